@@ -1,3 +1,4 @@
+import { oncePerText } from '../core/memo.js';
 import type { ArgumentPath, Database, EffectMatcher, ExternalName, Given, HookCall, HookMatcher, JobFunction, OfAdapter, StackAdapter, SubscriberMatcher, TransactionMatcher, Yield } from './adapter.js';
 import { callsToEffects, isCalledEmitter, isCalledTransactional, prefixFinder, tellingNames } from './telling-names.js';
 import type { TypeShape } from './type-shape.js';
@@ -295,7 +296,7 @@ function busesWithin(effects: readonly CatalogEffect[]): Readonly<Record<'names'
 /** Whether no adapter knows anything of a package, or of its family. */
 function foreignTo(adapters: readonly StackAdapter[]): Catalog['isForeign'] {
   const families = new Set(adapters.flatMap((a) => a.enablers.map(familyOf)));
-  return (module) => !families.has(familyOf(module));
+  return oncePerText((module) => !families.has(familyOf(module)));
 }
 
 function transactionFinder(transactions: readonly TransactionMatcher[], isForeign: Catalog['isForeign']): Catalog['decorator'] {

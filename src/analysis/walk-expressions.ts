@@ -1,3 +1,4 @@
+import { oncePerObject } from '../core/memo.js';
 import type { BindingFact, Expression, FileFacts, Step } from './facts.js';
 
 const NONE: readonly never[] = [];
@@ -61,19 +62,27 @@ export function expressionsOf(steps: readonly Step[]): readonly Expression[] {
 
 /** Calls `visit` for every expression below the steps; functions inside are visited with their own bodies, not here. */
 export function visitSteps(steps: readonly Step[], visit: (expression: Expression) => void): void {
+  for (const expression of expressionsBelow(steps)) visit(expression);
+}
+
+/** Every function is searched a dozen times, for one thing each: its tree is taken apart once. */
+const expressionsBelow = oncePerObject((steps: readonly Step[]): readonly Expression[] => {
+  const found: Expression[] = [];
+  const add = (expression: Expression): number => found.push(expression);
   const pending = [...steps];
   for (let step = pending.pop(); step !== undefined; step = pending.pop()) {
     const parts = stepParts(step);
-    for (const expression of parts.expressions) if (expression !== null) visitExpression(expression, visit);
-    pending.push(...parts.steps);
+    for (const expression of parts.expressions) if (expression !== null) visitExpression(expression, add);
+    for (const below of parts.steps) pending.push(below);
   }
-}
+  return found;
+});
 
 export function visitExpression(root: Expression, visit: (expression: Expression) => void): void {
   const pending = [root];
   for (let expression = pending.pop(); expression !== undefined; expression = pending.pop()) {
     visit(expression);
-    pending.push(...partsOf(expression));
+    for (const part of partsOf(expression)) pending.push(part);
   }
 }
 

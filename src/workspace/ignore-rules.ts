@@ -4,8 +4,8 @@ import ignore, { type Ignore } from 'ignore';
 import { toPosix } from './paths.js';
 
 interface Rules {
-  /** Directory that the patterns are relative to; absolute. */
-  readonly directory: string;
+  /** A path of the project as the patterns see it, from the folder that they stand in. */
+  readonly toOwn: (file: string) => string;
   readonly matcher: Ignore;
 }
 
@@ -18,8 +18,8 @@ export function readIgnoreRules(root: string, ignoreFiles: readonly string[]): (
   const byDirectory = new Map<string, Rules>();
   const above = rulesAbove(root);
   for (const file of ignoreFiles) {
-    const directory = path.dirname(path.join(root, file));
-    byDirectory.set(toPosix(path.relative(root, directory)), { directory, matcher: readRules(path.join(root, file)) });
+    const folder = file.slice(0, file.lastIndexOf('/') + 1);
+    byDirectory.set(folder.slice(0, -1), { toOwn: (below) => below.slice(folder.length), matcher: readRules(path.join(root, file)) });
   }
   if (byDirectory.size === 0 && above.length === 0) return () => false;
   const folders = new Map<string, boolean>();
@@ -27,12 +27,12 @@ export function readIgnoreRules(root: string, ignoreFiles: readonly string[]): (
     const parent = path.posix.dirname(relative);
     // Nothing below an ignored folder can be taken back in.
     if (parent !== '.' && isFolderIgnored(parent)) return true;
-    return decideAt(root, relative, rulesFor(relative, byDirectory, above));
+    return decideAt(relative, rulesFor(relative, byDirectory, above));
   };
   const isFolderIgnored = (folder: string): boolean => {
     const known = folders.get(folder);
     if (known !== undefined) return known;
-    const answer = decide(folder) || decideAt(root, `${folder}/`, rulesFor(folder, byDirectory, above));
+    const answer = decide(folder) || decideAt(`${folder}/`, rulesFor(folder, byDirectory, above));
     folders.set(folder, answer);
     return answer;
   };
@@ -49,10 +49,9 @@ function rulesFor(file: string, byDirectory: ReadonlyMap<string, Rules>, above: 
   }
 }
 
-function decideAt(root: string, file: string, rules: readonly Rules[]): boolean {
-  for (const { directory, matcher } of rules) {
-    const relative = toPosix(path.relative(directory, path.join(root, file))) + (file.endsWith('/') ? '/' : '');
-    const answer = matcher.test(relative);
+function decideAt(file: string, rules: readonly Rules[]): boolean {
+  for (const { toOwn, matcher } of rules) {
+    const answer = matcher.test(toOwn(file));
     if (answer.ignored) return true;
     if (answer.unignored) return false;
   }
@@ -64,10 +63,12 @@ function rulesAbove(root: string): Rules[] {
   const rules: Rules[] = [];
   for (let directory = root; ; directory = path.dirname(directory)) {
     const file = path.join(directory, '.gitignore');
-    if (directory !== root && existsSync(file)) rules.push({ directory, matcher: readRules(file) });
+    const down = directory === root ? '' : `${toPosix(path.relative(directory, root))}/`;
+    const toOwn = (below: string): string => down + below;
+    if (directory !== root && existsSync(file)) rules.push({ toOwn, matcher: readRules(file) });
     if (existsSync(path.join(directory, '.git'))) {
       const exclude = path.join(directory, '.git', 'info', 'exclude');
-      return existsSync(exclude) ? [...rules, { directory, matcher: readRules(exclude) }] : rules;
+      return existsSync(exclude) ? [...rules, { toOwn, matcher: readRules(exclude) }] : rules;
     }
     if (path.dirname(directory) === directory) return [];
   }

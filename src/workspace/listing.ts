@@ -46,7 +46,7 @@ export function listFiles({ root, limit, exclude }: ListingOptions): Listing {
   });
   const isIgnored = readIgnoreRules(root, found.filter((file) => file === '.gitignore' || file.endsWith('/.gitignore')));
   const wanted = found.filter((file) => !file.endsWith('.gitignore') && !isIgnored(file)).sort();
-  const isLink = (file: string): boolean => reader.links.has(path.join(root, file));
+  const isLink = (file: string): boolean => reader.links.size > 0 && reader.links.has(path.join(root, file));
   const targets = wanted.filter(isLink).map((file) => ({ file, target: targetOf(path.join(root, file)) }));
   const inside = targets.flatMap(({ file, target }) => (target !== null && isInside(limit, target) ? [[file, toPosix(path.relative(root, target)) || '.'] as const] : []));
   const unreadable = [...reader.unreadable].map(([folder, code]): SkippedFile => ({ file: toPosix(path.relative(root, folder)) || '.', reason: 'unreadable', message: `the folder can't be read: ${code}` }));
@@ -102,7 +102,7 @@ function folderReader(root: string): FolderReader {
     }
     const isPackage = directory === root || entries.some(({ name }) => manifests.has(name));
     for (const output of compilerOutputs(directory, entries)) outputs.add(output);
-    return entries.filter((entry) => isWanted(entry, isPackage) && !outputs.has(path.join(directory, entry.name))).map((entry) => {
+    return entries.filter((entry) => isWanted(entry, isPackage) && (entry.isFile() || !outputs.has(path.join(directory, entry.name)))).map((entry) => {
       if (!entry.isSymbolicLink()) return entry;
       links.add(path.join(directory, entry.name));
       return Object.create(entry, { isFile: { value: () => true }, isSymbolicLink: { value: () => false } }) as Dirent;

@@ -7,7 +7,7 @@ export function toPosix(file: string): string {
 
 /** `a/b` in `a`: whether `file` is `folder` or lies within it; both relative to the root, `.` is the root. */
 export function isInFolder(file: string, folder: string): boolean {
-  return folder === '.' || file === folder || file.startsWith(`${folder}/`);
+  return folder === '.' || file === folder || (file[folder.length] === '/' && file.startsWith(folder));
 }
 
 /** Whether a file only declares types: `global.d.ts`. */
@@ -27,6 +27,7 @@ export function joinPath(...parts: readonly string[]): string {
 
 /** Whether the absolute path `file` is `root` or lies within it. */
 export function isInside(root: string, file: string): boolean {
+  if (file[root.length] === path.sep && file.startsWith(root) && !file.includes('..')) return true;
   const relative = path.relative(root, file);
   return relative === '' || (relative !== '..' && !relative.startsWith(`..${path.sep}`) && !path.isAbsolute(relative));
 }

@@ -41,7 +41,9 @@ export function completeServices(workspace: Workspace, partial: readonly Partial
  * applications as nest-cli.json or folders with their own tsconfig name them; else the root itself.
  */
 export function detectServices(workspace: Workspace): readonly ServiceConfig[] {
-  const manifests = manifestsOf(workspace).map((manifest, _, all) => withLibraries(manifest, [...all, ...findManifestsBeside(workspace)]));
+  const declared = manifestsOf(workspace);
+  const byName = new Map([...declared, ...findManifestsBeside(workspace)].reverse().map((manifest) => [manifest.name, manifest]));
+  const manifests = declared.map((manifest) => withLibraries(manifest, byName));
   const own = manifests.filter((manifest) => manifest.root !== '.' && isService(manifest) && !isLibrary(manifest, manifests));
   const root = manifestOf(manifests, '.');
   const found = own.map((manifest) => candidate(manifest.root, manifest, manifest.name));
@@ -92,13 +94,10 @@ function isService({ dependencies }: Manifest): boolean {
 }
 
 /** What a package gets through the other packages of the project is its own as well: a bus is often in a shared one. */
-function withLibraries(manifest: Manifest, manifests: readonly Manifest[]): Manifest {
+function withLibraries(manifest: Manifest, byName: ReadonlyMap<Manifest['name'], Manifest>): Manifest {
   const dependencies = new Set(manifest.dependencies);
   // A set goes on over what is added while it is gone through: the libraries of libraries are met, each once.
-  for (const name of dependencies) {
-    const library = manifests.find((other) => other.name === name);
-    for (const inherited of library?.dependencies ?? []) dependencies.add(inherited);
-  }
+  for (const name of dependencies) for (const inherited of byName.get(name)?.dependencies ?? []) dependencies.add(inherited);
   return { ...manifest, dependencies };
 }
 

@@ -232,11 +232,13 @@ function kindsOf(node: Node): Kinds {
     case 'commit': case 'rollback': case 'unwritten': return BIT.undo;
     case 'call': return kindsOfCall(node.body);
     case 'scope': return BIT.transaction | kindsIn(node.body);
+    case 'exit': case 'risk': return NO_KINDS;
     default: return childrenOf(node).reduce((kinds, nodes) => kinds | kindsIn(nodes), NO_KINDS);
   }
 }
 
-function kindsOfCall(body: readonly Node[]): Kinds {
+/** Kinds of effect in the body of a call. */
+export function kindsOfCall(body: readonly Node[]): Kinds {
   let kinds = kindsOfBody.get(body);
   if (kinds === undefined) {
     kinds = kindsIn(body);

@@ -1,3 +1,4 @@
+import { oncePerText } from '../../core/memo.js';
 import { OUTBOX } from '../../core/finding.js';
 import type { Occurrence } from '../paths/path-state.js';
 import type { Pair } from '../paths/walk-result.js';
@@ -5,7 +6,7 @@ import type { Machine } from '../run/machine.js';
 import { alternatives, type Value } from '../values/values.js';
 import type { PublishEffect, WriteEffect } from './effects.js';
 
-const INSERTS = /^(?:create|insert|add)/i;
+const inserts = oncePerText((operation) => /^(?:create|insert|add)/i.test(operation));
 
 /** Messages are looked into this deep. */
 const DEEPEST = 3;
@@ -21,9 +22,7 @@ export function noteRelayed(machine: Machine, message: readonly Value[], depth =
 }
 
 /** Whether the name of a table says that it is an outbox. */
-export function isCalledOutbox(table: string): boolean {
-  return /outbox/i.test(table);
-}
+export const isCalledOutbox = oncePerText((table) => /outbox/i.test(table));
 
 /** Whether the name of a table says that it holds events or is a queue. Of concerts there are events, too: only one that workers take rows from is meant. */
 export function isEventQueue(table: string): boolean {
@@ -49,7 +48,7 @@ export interface Outboxes {
 
 /** The name of an outbox says so, or it is given events, and somebody publishes its rows, or workers take them for the subscribers. */
 export function outboxesOf({ relayed, eventTables, claimed }: Machine): Outboxes {
-  return { isOutbox: (table) => table !== null && (isCalledOutbox(table) || (eventTables.has(table) && relayed.has(table)) || (isEventQueue(table) && claimed.has(table))) };
+  return { isOutbox: (table) => table !== null && (isCalledOutbox(table) || (eventTables.has(table) && relayed.has(table)) || (claimed.has(table) && isEventQueue(table))) };
 }
 
 /** Whether a relay is at work: it claims the rows of an outbox before it publishes them, and marks them after. */
@@ -64,7 +63,7 @@ export function isMark({ isOutbox }: Outboxes, { effect: write, stack }: Pick<Oc
 
 /** Whether a write changes or deletes rows that were there. */
 export function changesRow({ operation, isInsert }: Pick<WriteEffect, 'operation' | 'isInsert'>): boolean {
-  return isInsert !== true && !INSERTS.test(operation);
+  return isInsert !== true && !inserts(operation);
 }
 
 interface Before {

@@ -1,3 +1,4 @@
+import { oncePerObject, oncePerText } from '../../core/memo.js';
 import type { CallNode, PublishEffect, WriteEffect } from '../effects/effects.js';
 import { changesRow } from '../effects/relays.js';
 import { isAnyFrom, partingOf } from '../paths/parting.js';
@@ -49,7 +50,17 @@ const OF_FAILURE = /(?:Error|Exception)\.constructor$/;
 const LOG_LINE = /^(?!.*(?:Audit|Activity|Event|History))(?:\w*[a-z])?Logger\.(?:log|trace|debug|verbose|silly|info|notice|success|warn(?:ing)?|error|fatal)$/;
 
 const lookups = new Map<string, boolean>();
-const logging = new WeakMap<readonly CallNode[], boolean>();
+const isBook = oncePerText((table) => BOOKS.test(table));
+const isNote = oncePerText((table) => HANDLED.test(table) || PROGRESS.test(table) || AUDIT.test(table));
+const isCalledLock = oncePerText((name) => LOCKS.test(name));
+const isCalledLogLine = oncePerText((name) => LOG_LINE.test(name));
+
+/** How far down a stack the last call of each kind lies; -1: there is none. One stack is part of many pairs. */
+const lastCallsIn = oncePerObject((stack: readonly CallNode[]) => ({
+  logLine: stack.findLastIndex(({ callee }) => isCalledLogLine(callee.name)),
+  lock: stack.findLastIndex(({ callee }) => isCalledLock(callee.name)),
+  lookup: stack.findLastIndex(isLookup),
+}));
 
 /**
  * Whether what is written keeps books beside what the handler does, so that no event of it tells of that: an interceptor or a limiter that counts requests, a check that
@@ -57,22 +68,12 @@ const logging = new WeakMap<readonly CallNode[], boolean>();
  * around it either, and an interceptor that looks at no result tells nothing of the request.
  */
 export function isBookkeeping(write: Occurrence<WriteEffect>, publish: Occurrence<PublishEffect>): boolean {
-  if (write.effect.isSighting === true || (write.effect.target !== null && BOOKS.test(write.effect.target))) return true;
-  if (isLogLine(write.stack)) return true;
+  if (write.effect.isSighting === true || (write.effect.target !== null && isBook(write.effect.target))) return true;
+  const { logLine, lock, lookup } = lastCallsIn(write.stack);
+  if (logLine >= 0) return true;
   const parting = partingOf({ write, publish });
   if (publish.stack[parting]?.intercepted !== undefined || write.stack[parting]?.intercepted === 'unseen') return true;
-  return isAnyFrom(write.stack, parting, isLock) || (isAnyFrom(write.stack, parting, isLookup) && isByTheWay(write, parting)) || isAnyFrom(publish.stack, parting, isLookup);
-}
-
-function isLock({ callee }: CallNode): boolean {
-  return LOCKS.test(callee.name);
-}
-
-/** What one call writes has one stack. */
-function isLogLine(stack: readonly CallNode[]): boolean {
-  let known = logging.get(stack);
-  if (known === undefined) logging.set(stack, (known = stack.some(({ callee }) => LOG_LINE.test(callee.name))));
-  return known;
+  return lock >= parting || lastCallsIn(publish.stack).lookup >= parting || (lookup >= parting && isByTheWay(write, parting));
 }
 
 /**
@@ -80,7 +81,7 @@ function isLogLine(stack: readonly CallNode[]): boolean {
  * message comes again, and what it leads to is published again; and no event tells of the note.
  */
 export function notesHandled({ effect: { target } }: Occurrence<WriteEffect>): boolean {
-  return target !== null && (HANDLED.test(target) || PROGRESS.test(target) || AUDIT.test(target));
+  return target !== null && isNote(target);
 }
 
 /** Whether nobody depends on what is published: the report of an error, telemetry, the caches of other instances, the state of a connection, or what goes on to browsers. */

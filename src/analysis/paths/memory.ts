@@ -42,11 +42,12 @@ export class Memory<K extends Remembered, V = null> {
       if (other === this) continue;
       let next = 0;
       for (let index = 0; index < other.keys.length; index += 1) {
-        const [key, value] = [other.keys[index] as K, other.values[index] as V];
+        const key = other.keys[index] as K;
+        const value = other.values[index] as V;
         // Both are in one order, mostly.
         const at = keys[next] === key ? next : keys.indexOf(key);
         if (at >= 0) next = at + 1;
-        if (at >= 0 && !isMore(value, values[at] as V)) continue;
+        if (at >= 0 && (value === values[at] || !isMore(value, values[at] as V))) continue;
         if (keys === this.keys) [keys, values] = [[...keys], [...values]];
         if (at >= 0) values[at] = value;
         else {
@@ -59,10 +60,13 @@ export class Memory<K extends Remembered, V = null> {
   }
 }
 
-/** The few that matter most: those with the fewest calls between them and the entry, and of these the latest. */
-function fewest<K extends Remembered, V>(keys: readonly K[], values: readonly V[]): Memory<K, V> {
-  if (keys.length <= MOST) return new Memory(keys, values);
-  const last = keys.map(({ stack }, index) => ({ index, depth: stack.length })).sort((a, b) => b.depth - a.depth || a.index - b.index).slice(0, keys.length - MOST);
-  const left = new Set(last.map(({ index }) => index));
-  return new Memory(keys.filter((_, index) => !left.has(index)), values.filter((_, index) => !left.has(index)));
+/** The few that matter most: those with the fewest calls between them and the entry, and of these the latest. The lists become its own. */
+function fewest<K extends Remembered, V>(keys: K[], values: V[]): Memory<K, V> {
+  while (keys.length > MOST) {
+    let deepest = 0;
+    for (let index = 1; index < keys.length; index += 1) if ((keys[index] as K).stack.length > (keys[deepest] as K).stack.length) deepest = index;
+    keys.splice(deepest, 1);
+    values.splice(deepest, 1);
+  }
+  return new Memory(keys, values);
 }

@@ -4,8 +4,9 @@ import type { Pair } from './walk-result.js';
 
 /** How many calls the way to a write and the way to a publish have in common. */
 export function partingOf({ write, publish }: Pick<Pair, 'write' | 'publish'>): number {
-  const parting = publish.stack.findIndex((call, index) => call !== write.stack[index]);
-  return parting < 0 ? publish.stack.length : parting;
+  let parting = 0;
+  while (parting < publish.stack.length && publish.stack[parting] === write.stack[parting]) parting += 1;
+  return parting;
 }
 
 /** Whether something is true of any call of a stack from there on down. Asked for very many pairs, so that it makes no lists. */

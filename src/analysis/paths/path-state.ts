@@ -110,9 +110,10 @@ const RANK = { committed: 2, pending: 1, started: 0 } as const;
 
 /** The state where paths meet: whatever happened on some path. Null when none gets there. */
 export function merge(states: readonly State[]): State | null {
-  const [first, ...rest] = new Set(states);
+  const first = states[0];
   if (first === undefined) return null;
-  if (rest.length === 0) return first;
+  if (states.every((state) => state === first)) return first;
+  const rest = [...new Set(states)].slice(1);
   return {
     writes: first.writes.merge(rest.map(({ writes }) => writes), (status, known) => RANK[status.kind] > RANK[known.kind]),
     publishes: first.publishes.merge(rest.map(({ publishes }) => publishes)),

@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { oncePerText } from '../../core/memo.js';
 import type { Catalog } from '../../adapters/catalog.js';
 import type { Config } from '../../core/config.js';
 import { harmless } from '../../adapters/harmless.js';
@@ -36,7 +37,7 @@ export function candidatesAmong(sources: readonly string[], given: { readonly wo
   const everything: Candidates = { files: sources, importedElsewhere: new Map() };
   // Functions named in the configuration may stand anywhere.
   if (config.publishers.length > 0 || config.writers.length > 0) return everything;
-  const isMeant = (module: string): boolean => isAtEdge(given.catalog, module);
+  const isMeant = oncePerText((module) => isAtEdge(given.catalog, module));
   const graph = readImports(sources, given);
   const manifests = findManifests(workspace);
   const packageOf = nearest(manifests.map(({ root }) => root));
@@ -140,5 +141,5 @@ export function nearest(roots: readonly string[]): (file: string) => string {
     known.set(folder, found);
     return found;
   };
-  return (file) => find(posix.dirname(file));
+  return oncePerText((file) => find(posix.dirname(file)));
 }

@@ -1,5 +1,6 @@
 import { isBuiltin } from 'node:module';
 import { posix } from 'node:path';
+import { getOrMake, oncePerText } from '../../core/memo.js';
 import { ts } from '../../core/typescript.js';
 import { parseLooseJson, toObject } from '../../workspace/json.js';
 import { isDeclaration } from '../../workspace/paths.js';
@@ -64,24 +65,25 @@ export function moduleLinks(workspace: Workspace): ModuleLinks {
     return mapped ?? throughPackages(find, packages, specifier);
   };
   const endingWith = endingFinder(workspace);
-  const resolve: ModuleResolver = (specifier, from) => {
-    const directory = posix.dirname(from);
-    if (specifier.startsWith(AT_RUN_TIME)) return remembered(relative, `${specifier}\0${directory}`, () => endingWith(specifier, from));
+  const resolveIn = (directory: string, specifier: string): string | null => {
     if (specifier.startsWith('.')) {
       const path = posix.join(directory, specifier);
-      return remembered(relative, path, () => findFile(find, path));
+      return getOrMake(relative, path, () => findFile(find, path));
     }
     const config = configOf(directory);
-    const found = remembered(remembered(named, config, () => new Map<string, string | null>()), specifier, () => resolveName(specifier, config));
+    const found = getOrMake(getOrMake(named, config, () => new Map<string, string | null>()), specifier, () => resolveName(specifier, config));
     const own = found === null && !isBuiltin(specifier) ? packageAround(directory) : null;
     if (own === null) return found;
-    return remembered(aliased, `${own.directory}\0${specifier}`, () => firstFile(find, specifier.startsWith('#') ? pathsOfImports(own, specifier) : pathsOfAlias(own, specifier)));
+    return getOrMake(aliased, `${own.directory}\0${specifier}`, () => firstFile(find, specifier.startsWith('#') ? pathsOfImports(own, specifier) : pathsOfAlias(own, specifier)));
   };
+  const ofFolder = oncePerText((directory) => oncePerText((specifier) => resolveIn(directory, specifier)));
+  const ofFile = oncePerText((file) => ofFolder(posix.dirname(file)));
+  const resolve: ModuleResolver = (specifier, from) => (specifier.startsWith(AT_RUN_TIME) ? getOrMake(relative, `${specifier}\0${posix.dirname(from)}`, () => endingWith(specifier, from)) : ofFile(from)(specifier));
   const beyond = posix.join(top, '..');
   const isOut = (path: string): boolean => path === beyond || path.startsWith(`${beyond}/`);
   /** Whether a tsconfig of the project inherits from one that is out of reach: a name that no manifest declares may be one of its `paths`. */
   const inheritsFromOutside = (directory: string): boolean =>
-    remembered(inheriting, directory, () => basesOf(workspace, directory).some(isOut) || (directory !== '.' && !isBeside(directory) && inheritsFromOutside(posix.dirname(directory))));
+    getOrMake(inheriting, directory, () => basesOf(workspace, directory).some(isOut) || (directory !== '.' && !isBeside(directory) && inheritsFromOutside(posix.dirname(directory))));
   return {
     resolve,
     leadsOut: (specifier, from) => {
@@ -127,13 +129,11 @@ function fileFinder({ files, links, surroundings, read }: Workspace): FindFile {
 }
 
 function findFile(find: FindFile, path: string): string | null {
-  const withoutJs = path.replace(/\.([cm]?)jsx?$/, '');
-  const names = [path, ...[...new Set([path, withoutJs])].flatMap((stem) => EXTENSIONS.map((extension) => stem + extension)), ...EXTENSIONS.map((extension) => posix.join(path, `index${extension}`))];
+  const stems = new Set([path, path.replace(/\.[cm]?jsx?$/, ''), posix.join(path, 'index')]);
   for (const isLoose of [false, true]) {
-    for (const name of names) {
-      const found = find(name, isLoose);
-      if (found !== null) return found;
-    }
+    let found = find(path, isLoose);
+    for (const stem of stems) for (const extension of EXTENSIONS) found ??= find(stem + extension, isLoose);
+    if (found !== null) return found;
   }
   return null;
 }
@@ -207,12 +207,6 @@ function throughPackages(find: FindFile, packages: ReadonlyMap<string, Workspace
   return found === undefined ? null : firstFile(find, pathsInPackage(found, specifier.slice(name.length + 1)));
 }
 
-function remembered<K, V>(known: Map<K, V>, key: K, make: () => V): V {
-  let value = known.get(key);
-  if (value === undefined) known.set(key, (value = make()));
-  return value;
-}
-
 function firstFile(find: FindFile, paths: readonly string[]): string | null {
   for (const path of paths) {
     const file = findFile(find, path);
@@ -249,7 +243,7 @@ export function isCode(specifier: string): boolean {
 }
 
 /** `@scope/name/sub` → `@scope/name`; `node:events` → `events`. */
-export function packageName(specifier: string): string {
+export const packageName = oncePerText((specifier): string => {
   const parts = specifier.replace(/^node:/, '').split('/');
   return specifier.startsWith('@') ? parts.slice(0, 2).join('/') : (parts[0] ?? specifier);
-}
+});

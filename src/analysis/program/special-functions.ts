@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { getOrMake } from '../../core/memo.js';
 import type { Config, ServiceConfig, WrapperConfig } from '../../core/config.js';
 import { functionRef, type Machine, type SpecialFunction } from '../run/machine.js';
 import type { Program } from './program.js';
@@ -6,12 +7,12 @@ import { packageName } from './resolve-modules.js';
 import { wrappedFunctions } from './wrappers.js';
 
 /** Exports of the generated outbox code, by file. */
-const GENERATED = {
-  'store.ts#store': 'store',
-  'store.ts#storeAll': 'store-all',
-  'inbox.ts#isFirstDelivery': 'guard',
-  'integration-event.ts#integrationEvent': 'event',
-} as const;
+const GENERATED = [
+  { file: 'store.ts', name: 'store', kind: 'store' },
+  { file: 'store.ts', name: 'storeAll', kind: 'store-all' },
+  { file: 'inbox.ts', name: 'isFirstDelivery', kind: 'guard' },
+  { file: 'integration-event.ts', name: 'integrationEvent', kind: 'event' },
+] as const;
 
 interface Project {
   readonly program: Program;
@@ -23,9 +24,10 @@ interface Project {
 
 /** Finds the functions that mean something by themselves: the generated outbox code of each service, and configured wrappers. */
 export function specialFunctions({ program, config, services, isDependency }: Project): Pick<Machine, 'special' | 'specialExternal'> {
-  const byPlace = new Map<string, SpecialFunction>();
+  const byFile = new Map<string, Map<string, SpecialFunction>>();
+  const inFile = (file: string): Map<string, SpecialFunction> => getOrMake(byFile, file, () => new Map());
   for (const service of services) {
-    for (const [name, kind] of Object.entries(GENERATED)) byPlace.set(posix.join(service.outbox, name), { kind });
+    for (const { file, name, kind } of GENERATED) inFile(posix.join(service.outbox, file)).set(name, { kind });
   }
   const byModule = new Map<string, SpecialFunction>();
   const imported = new Set([...program.importedModules()].map(packageName));
@@ -34,12 +36,12 @@ export function specialFunctions({ program, config, services, isDependency }: Pr
     const name = wrapper.method === undefined ? wrapper.export : `${wrapper.export}.${wrapper.method}`;
     const functions = wrappedFunctions(program, isPackage, { wrapper, path });
     if (functions === null) byModule.set(`${packageName(wrapper.module)}#${name}`, specialOf(name));
-    for (const { file, id } of functions ?? []) byPlace.set(`${file}#${functionRef({ program }, file, program.functionFact(file, id)).name}`, specialOf(name));
+    for (const { file, id } of functions ?? []) inFile(file).set(functionRef({ program }, file, program.functionFact(file, id)).name, specialOf(name));
   };
   config.publishers.forEach((wrapper, index) => add(wrapper, `publishers[${index}]`, (name) => ({ kind: 'publish', transport: wrapper.transport ?? 'broker', name })));
   config.writers.forEach((wrapper, index) => add(wrapper, `writers[${index}]`, (name) => ({ kind: 'write', name })));
   return {
-    special: (file, name) => byPlace.get(`${file}#${name}`),
+    special: (file, name) => byFile.get(file)?.get(name),
     specialExternal: (module, name) => byModule.get(`${module}#${name}`),
   };
 }

@@ -4,7 +4,7 @@ import { functionKey, homeOf, MODULE, type Frame, type Machine } from './machine
 import { handOver } from './closures.js';
 import { runFunction } from './run.js';
 import { collect } from './steps.js';
-import { alternatives, orElse, union, UNKNOWN, type FunctionValue, type Value } from '../values/values.js';
+import { allAlternatives, alternatives, orElse, union, UNKNOWN, type FunctionValue, type Value } from '../values/values.js';
 import type { Call } from './calls.js';
 import { invoke } from './invoke.js';
 
@@ -24,7 +24,7 @@ export function runCallbacks(machine: Machine, frame: Frame, call: Call, values:
   // `bot.register({ name: 'join', run: async () => … })`
   handOver(machine, call.args.filter((arg) => arg.kind === 'object' && triedIn(arg) === arg));
   const results: Value[] = [];
-  for (const fn of call.args.flatMap(alternatives).map(triedIn)) if (fn.kind === 'function') results.push(runInPlace(machine, frame, fn, call, values));
+  for (const fn of allAlternatives(call.args).map(triedIn)) if (fn.kind === 'function') results.push(runInPlace(machine, frame, fn, call, values));
   return union(...results);
 }
 
@@ -41,7 +41,7 @@ function triedIn(given: Value): Value {
 
 /** Whether something is made, at the top of a module, of the functions that a call is given: `export const place = middy(async () => …)`. What the module waits for runs in place. */
 export function isMadeAtTop(frame: Frame, { fact: { discarded, waited, kept }, args }: Call): boolean {
-  return frame.ref.name === MODULE && !discarded && !waited && kept === null && args.flatMap(alternatives).some(({ kind }) => kind === 'function');
+  return frame.ref.name === MODULE && !discarded && !waited && kept === null && allAlternatives(args).some(({ kind }) => kind === 'function');
 }
 
 /**
@@ -50,7 +50,7 @@ export function isMadeAtTop(frame: Frame, { fact: { discarded, waited, kept }, a
  */
 export function givenAtTop(machine: Machine, call: Call, made: Value): Value {
   handOver(machine, call.args);
-  const runs = call.fact.discarded ? [] : call.args.flatMap(alternatives).filter((arg) => arg.kind === 'function');
+  const runs = call.fact.discarded ? [] : allAlternatives(call.args).filter((arg) => arg.kind === 'function');
   const given = union(...runs.map((value) => {
     const fact = machine.program.functionFact(value.file, value.id);
     return runFunction(machine, { value, args: fact.parameters.map(() => UNKNOWN), home: homeOf(machine, value.file, fact) }).value;
@@ -82,7 +82,7 @@ export function runInPlace(machine: Machine, frame: Frame, fn: FunctionValue, ca
 }
 
 /** `callbackify(save)(order, (error, saved) => …)`: a function that is given behind all parameters runs when the call is done. */
-export function leftOver({ args, fact }: Call, { parameters, body }: FunctionFact): FunctionValue | null {
+export function leftOver({ args, fact }: Pick<Call, 'args' | 'fact'>, { parameters, body }: FunctionFact): FunctionValue | null {
   const last = args.at(-1);
   if (last?.kind !== 'function' || args.length <= parameters.length || parameters.at(-1)?.rest === true || fact.args.at(-1)?.kind !== 'function') return null;
   let takesMore = false;

@@ -24,7 +24,7 @@ import { asMethod, bound } from '../values/prototypes.js';
 import { continueQuery, isDone, isWrittenQuery } from '../effects/queries.js';
 import { resolve } from './promises.js';
 import { collect, pushChoice } from './steps.js';
-import { alternatives, mayVary, orElse, union, UNKNOWN, type ExternalValue, type FunctionValue, type Value } from '../values/values.js';
+import { allAlternatives, alternatives, mayVary, orElse, union, UNKNOWN, type ExternalValue, type FunctionValue, type Value } from '../values/values.js';
 import { byItsName } from './named-calls.js';
 import { registersHandlers } from '../injection/registrations.js';
 import { recordCall, type Outcome } from './record-call.js';
@@ -48,8 +48,9 @@ export interface Call {
 
 /** Runs a call: receiver, arguments, then the callee in each of its alternatives. */
 export function evaluateCall(machine: Machine, frame: Frame, written: CallFact): Value {
-  const [fact, ...others] = byItsName(machine, frame, written) as [CallFact, ...CallFact[]];
-  if (others.length > 0) return evaluateEither(machine, frame, [fact, ...others]);
+  const named = byItsName(machine, frame, written);
+  if (named.length > 1) return evaluateEither(machine, frame, named);
+  const fact = named[0] as CallFact;
   const loaded = loadedModules(machine, frame, fact);
   if (loaded.length > 0) return union(...loaded.map((module) => valueOfSymbol(machine, machine.program.moduleOf(frame.file, module))));
   const piped = callPipe(machine, frame, fact);
@@ -80,7 +81,7 @@ export function evaluateCall(machine: Machine, frame: Frame, written: CallFact):
   const before = frame.nodes.length;
   const outcomes: Outcome[] = [];
   const readsBefore = frame.reads;
-  const candidates = receiver !== null && !isSuper ? alternatives(object).flatMap((each) => (each.kind === 'undefined' && each.otherwise !== undefined ? alternatives(each.otherwise) : [each])) : alternatives(target);
+  const candidates = receiver !== null && !isSuper ? allAlternatives(alternatives(object).map((each) => (each.kind === 'undefined' ? (each.otherwise ?? each) : each))) : alternatives(target);
   const call: Call = { fact: spread.fact, args: spread.args, receiver, method, batch: isBatch ? batch : undefined, among: classesAmong(frame, receiver, candidates), isTouched: frame.reads };
   frame.reads = false;
   const runOne = (candidate: Value): void => {
@@ -101,6 +102,7 @@ export function evaluateCall(machine: Machine, frame: Frame, written: CallFact):
 
 /** The classes that a field may hold an instance of, `this.queue`, that a function makes one of by the settings, `makeSink()`, or that a map holds under a key that is not known, `handlers.get(type)`; undefined: there is only one. What a list gives is another one each time. */
 function classesAmong(frame: Frame, receiver: Expression | null, values: readonly Value[]): Call['among'] {
+  if (values.length < 2) return undefined;
   const picked = isPicked(frame, receiver);
   const field = picked ? PICKED : receiver?.kind === 'member' && receiver.object.kind === 'this' ? receiver.name : makerOf(frame, receiver);
   if (field === null) return undefined;
@@ -190,7 +192,7 @@ function callMember(machine: Machine, frame: Frame, object: Value, call: Call): 
   if (functions.length > 0) {
     const values: ReturnType<typeof invoke>[] = [];
     const isGuess = (object.kind === 'instance' || object.kind === 'object') && object.isGuess === true;
-    pushDistinct(frame, functions.map((fn) => collect(frame, () => values.push(invoke(machine, frame, fn, call, isGuess, object.kind === 'instance' && call.among !== undefined ? { ...call.among, chosen: classKey(object.ref) } : undefined)))));
+    pushDistinct(frame, functions.map((fn) => collect(frame, () => values.push(invoke(machine, frame, fn, call, isGuess, object.kind === 'instance' && call.among !== undefined ? { chosen: classKey(object.ref), ...call.among } : undefined)))));
     return { value: orPromised(machine, object, method, union(...values.map((v) => v.value))), callee: { kind: 'project', functions: values.map((v) => v.ref) }, receiver: null };
   }
   const maker = alternatives(member).find((value) => value.kind === 'maker');
@@ -213,7 +215,7 @@ function callMember(machine: Machine, frame: Frame, object: Value, call: Call): 
   }
   const value = callUnknown(machine, frame, object, call);
   const isOfLanguage = object.kind === 'array' || object.kind === 'map' || object.kind === 'string' || object.kind === 'template';
-  return { value, callee: { kind: 'unknown', text: method, ...(isOfLanguage ? { isOfLanguage } : {}) }, receiver: null };
+  return { value, callee: { kind: 'unknown', text: method, isOfLanguage }, receiver: null };
 }
 
 /** What a call gives, or else what the ports of the class say of it. */

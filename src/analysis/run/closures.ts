@@ -1,10 +1,11 @@
 import { classKey, functionKey, type Machine } from './machine.js';
-import { alternatives, type FunctionValue, type Value } from '../values/values.js';
+import type { FunctionValue, Value } from '../values/values.js';
 
 /** Notes the closures among some values: whoever has them now may run them at any time. */
-export function handOver(machine: Machine, values: readonly Value[], depth = 0): void {
-  for (const value of values.flatMap(alternatives)) {
-    if (value.kind === 'object' && depth < 2) handOver(machine, [...value.fields.values()], depth + 1);
+export function handOver(machine: Machine, values: Iterable<Value>, depth = 0): void {
+  for (const value of values) {
+    if (value.kind === 'union') handOver(machine, value.of, depth);
+    if (value.kind === 'object' && depth < 2) handOver(machine, value.fields.values(), depth + 1);
     if (value.kind !== 'function' || value.scope === null) continue;
     const key = closureKey(value);
     const known = machine.handedOver.get(key);
@@ -32,8 +33,16 @@ const DEEPEST = 1;
 
 /** Closures of one function differ by the functions that they were given, `wrap(handler)`, `pipe([first, second])`, and by the class whose `this` they use: what a base class makes of a method of its own is another one in each class. */
 export function closureKey({ file, id, scope, self }: FunctionValue, depth = 0): string {
-  const inside = (value: Value): readonly Value[] => (value.kind === 'array' ? value.items : value.kind === 'object' ? [...value.fields.values()] : [value]);
-  const given = [...(scope?.names.values() ?? [])].flatMap(alternatives).flatMap(inside)
-    .flatMap((value) => (value.kind !== 'function' ? [] : [depth < DEEPEST ? `(${closureKey(value, depth + 1)})` : functionKey(value.file, value.id)]));
-  return [functionKey(file, id), ...(self.kind === 'instance' ? [classKey(self.ref)] : []), ...given].join();
+  let key = self.kind === 'instance' ? `${functionKey(file, id)},${classKey(self.ref)}` : functionKey(file, id);
+  const add = (value: Value): void => {
+    if (value.kind === 'function') key += depth < DEEPEST ? `,(${closureKey(value, depth + 1)})` : `,${functionKey(value.file, value.id)}`;
+  };
+  const addInside = (value: Value): void => {
+    if (value.kind === 'union') value.of.forEach(addInside);
+    else if (value.kind === 'array') value.items.forEach(add);
+    else if (value.kind === 'object') value.fields.forEach(add);
+    else add(value);
+  };
+  scope?.names.forEach(addInside);
+  return key;
 }

@@ -20,7 +20,7 @@ import { spreadable } from '../values/collections.js';
 import { indexValue } from './indexed.js';
 import { besides, concatenated, either, statementOf } from '../values/texts.js';
 import { filledByType, typeValue } from '../values/typing.js';
-import { alternatives, externalOf, isKnown, MOST_ITEMS, Names, mayVary, NOTHING, orElse, THERE, truthOf, UNDEFINED, union, UNKNOWN, varying, type ExternalValue, type FunctionValue, type Value } from '../values/values.js';
+import { alternatives, externalOf, isKnown, mapAlternatives, MOST_ITEMS, Names, mayVary, NOTHING, orElse, THERE, truthOf, UNDEFINED, union, UNKNOWN, varying, type ExternalValue, type FunctionValue, type Value } from '../values/values.js';
 import { emptyWrite, SENSES, withoutWrite } from './written-tests.js';
 import { namedByFolder } from '../values/folder-names.js';
 import { newValue } from './new-values.js';
@@ -117,7 +117,7 @@ function memberExpression(machine: Machine, frame: Frame, e: Extract<Expression,
   const beside = besideWhole(machine, frame, e);
   if (beside !== null) return beside;
   const object = evaluate(machine, frame, e.object);
-  return reading(frame, e, () => union(...alternatives(object).map((value) => memberOrHung(machine, frame, value, e.name))));
+  return reading(frame, e, () => mapAlternatives(object, (value) => memberOrHung(machine, frame, value, e.name)));
 }
 
 /** What reading a member yields; where an accessor gives it, that is called there. */

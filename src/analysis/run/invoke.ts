@@ -4,7 +4,6 @@ import { pushOwnPublish, takesPart } from '../effects/call-publish.js';
 import type { CallNode, Node } from '../effects/effects.js';
 import { passedParameter } from '../effects/messages.js';
 import { isCaught } from '../effects/retries.js';
-import type { CallFact } from '../facts.js';
 import { askedResult, namedResult } from '../values/generics.js';
 import { mayBeChange } from '../values/texts.js';
 import { givenTo, orElse, UNKNOWN, type FunctionValue, type Value } from '../values/values.js';
@@ -12,7 +11,7 @@ import { leftOver, runCallbacks } from './callbacks.js';
 import type { Call } from './calls.js';
 import { handOver } from './closures.js';
 import { functionKey, functionRef, homeOf, lineAt, spanOf, type Frame, type Machine } from './machine.js';
-import { pushCall } from './push-calls.js';
+import { isIdle, pushCall, pushIdleCall } from './push-calls.js';
 import { runFunction } from './run.js';
 import { callSpecial } from './special-calls.js';
 
@@ -23,9 +22,9 @@ function bodyOf(machine: Machine, { within }: FunctionValue, body: readonly Node
   return [{ kind: 'scope', transaction: within, ambient: 'all', body, line: lineAt(machine, file, start) }];
 }
 
-function resultOf({ discarded, returned, taken }: CallFact): Pick<CallNode, 'result' | 'isTaken'> {
-  const isTaken = taken === true ? { isTaken: true } : {};
-  return discarded ? { result: 'dropped', ...isTaken } : returned === true ? { result: 'returned', ...isTaken } : {};
+function interceptedOf({ isBare, preset, isUnseen }: FunctionValue): CallNode['intercepted'] {
+  if (isBare !== true || preset === undefined) return undefined;
+  return isUnseen === true ? 'unseen' : 'seen';
 }
 
 /** Calls a function of the project. */
@@ -45,16 +44,23 @@ export function invoke(machine: Machine, frame: Frame, fn: FunctionValue, call: 
   noteOwnListener(machine, frame, call.fact, fn);
   const summary = runFunction(machine, { value: fn, args: givenTo(fn, call.args), home });
   frame.reads ||= summary.reads;
-  const callback = leftOver({ ...call, args: givenTo(fn, call.args) }, fact);
+  const callback = leftOver({ fact: call.fact, args: givenTo(fn, call.args) }, fact);
   const awaited = call.fact.awaited || fn.isWaited === true || callback !== null;
-  pushCall(frame, awaited === call.fact.awaited ? call.fact : { ...call.fact, awaited, kept: null }, {
-    kind: 'call', span: spanOf(frame.file, call.fact), line: call.fact.line, caller: frame.home, callee: ref, body: bodyOf(machine, fn, summary.nodes), isGuess, ...(among === undefined ? {} : { among }),
-    home, detached: fact.isAsync && !awaited, ...(fn.isBare === true && fn.preset !== undefined ? { intercepted: fn.isUnseen === true ? 'unseen' as const : 'seen' as const } : {}), ...(isOwnBus ? { isOwnBus } : {}), ...(call.args.some(mayBeChange) ? { isGivenChange: true } : {}), ...(isCaught(frame.scope) ? { isCaught: true } : {}), ...resultOf(call.fact),
-    args: [
-      ...preset.map(() => ({ span: spanOf(frame.file, call.fact), parameter: null })),
-      ...call.fact.args.map((arg) => ({ span: spanOf(frame.file, arg), parameter: passedParameter(machine.program, frame.file, frame.scope, arg) })),
-    ],
-  }, fact.isAsync);
+  const body = bodyOf(machine, fn, summary.nodes);
+  if (isIdle(body)) pushIdleCall(frame, body, fact.isAsync && awaited);
+  else {
+    const span = spanOf(frame.file, call.fact);
+    const { discarded, returned, taken, line } = call.fact;
+    pushCall(frame, awaited === call.fact.awaited ? call.fact : { ...call.fact, awaited, kept: null }, {
+      kind: 'call', span, line, caller: frame.home, callee: ref, home, body, isGuess, among, isOwnBus, detached: fact.isAsync && !awaited,
+      intercepted: interceptedOf(fn), isGivenChange: call.args.some(mayBeChange), isCaught: isCaught(frame.scope),
+      result: discarded ? 'dropped' : returned === true ? 'returned' : undefined, isTaken: taken,
+      args: [
+        ...preset.map(() => ({ span, parameter: null })),
+        ...call.fact.args.map((arg) => ({ span: spanOf(frame.file, arg), parameter: passedParameter(machine.program, frame.file, frame.scope, arg) })),
+      ],
+    }, fact.isAsync);
+  }
   if (callback !== null) runCallbacks(machine, frame, { ...call, args: [callback] }, [UNKNOWN, summary.value]);
   const value = askedResult(machine, summary.value, { file: frame.file, typeArgs: call.fact.typeArgs }, { file: fn.file, returns: fact.returns });
   return { value: value.kind === 'unknown' ? orElse(namedResult(machine, fn, fact, givenTo(fn, call.args)), value) : value, ref };

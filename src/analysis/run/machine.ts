@@ -1,3 +1,4 @@
+import { oncePerText } from '../../core/memo.js';
 import type { ContainerMatcher, ServiceMatcher, Use } from '../../adapters/wiring.js';
 import type { Catalog } from '../../adapters/catalog.js';
 import type { Contexts } from '../injection/contexts.js';
@@ -200,8 +201,11 @@ export function spanKey(span: Span): string {
   return `${span.file}:${span.start}:${span.end}`;
 }
 
+/** The same text is given each time: a new one would be hashed anew by every table that is asked for it. */
+const keysIn = oncePerText((): string[] => []);
+
 export function functionKey(file: string, id: number): string {
-  return `${file}#${id}`;
+  return (keysIn(file)[id] ??= `${file}#${id}`);
 }
 
 /** The 1-based line of an offset. */
@@ -259,7 +263,14 @@ function isRoute({ name }: FunctionFact): boolean {
 }
 
 export function classKey(ref: ClassRef): string {
-  return `${ref.file}#${ref.id}`;
+  return functionKey(ref.file, ref.id);
+}
+
+const memberKeysOf = oncePerText((owner) => oncePerText((name) => `${owner}.${name}`));
+
+/** Key of a field or a method of a class. */
+export function memberKey(ref: ClassRef, name: string): string {
+  return memberKeysOf(classKey(ref))(name);
 }
 
 /** Something that opens transactions of its own, or an in-process bus, where it is made: what is done through it is told apart from what is done through another. */

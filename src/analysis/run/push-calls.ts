@@ -1,15 +1,25 @@
-import { childrenOf, hasKind, kindsIn, NO_KINDS, type CallNode, type Node } from '../effects/effects.js';
+import { childrenOf, hasKind, kindsOfCall, NO_KINDS, type CallNode, type Node } from '../effects/effects.js';
 import type { CallFact } from '../facts.js';
 import { type Frame, spanOf, spanKey } from './machine.js';
 
 const RISK: Node = { kind: 'risk' };
 
-/** Adds a call to the frame. One without effects is at most something that may throw: by its own words, or because it is waited for. */
+/** Adds a call to the frame. */
 export function pushCall(frame: Frame, fact: CallFact, node: CallNode, isAsync: boolean): void {
-  const last = node.body.at(-1);
-  if (hasKind(kindsIn(node.body), 'write')) pushAwaited(frame, fact, node);
-  else if (kindsIn(node.body) !== NO_KINDS || (last?.kind === 'exit' && last.by === 'throw')) frame.nodes.push(node);
-  else if (((isAsync && fact.awaited && frame.tries > 0) || mayThrow(node.body)) && frame.nodes.at(-1) !== RISK) frame.nodes.push(RISK);
+  if (isIdle(node.body)) pushIdleCall(frame, node.body, isAsync && fact.awaited);
+  else if (hasKind(kindsOfCall(node.body), 'write')) pushAwaited(frame, fact, node);
+  else frame.nodes.push(node);
+}
+
+/** Whether the body of a call has no effects, and may return. Most are so. */
+export function isIdle(body: readonly Node[]): boolean {
+  const last = body.at(-1);
+  return kindsOfCall(body) === NO_KINDS && !(last?.kind === 'exit' && last.by === 'throw');
+}
+
+/** A call without effects is at most something that may throw: by its own words, or because its promise is waited for. */
+export function pushIdleCall(frame: Frame, body: readonly Node[], isWaited: boolean): void {
+  if (frame.nodes.at(-1) !== RISK && ((isWaited && frame.tries > 0) || mayThrow(body))) frame.nodes.push(RISK);
 }
 
 /** What settles a message that came in: when that fails, the message comes again, and whoever handles it tells again. */

@@ -42,7 +42,8 @@ function addEffects(before: ResolvedCall['effects'] | undefined, kinds: Kinds, r
 
 /** The callee, joined with that of other runs: functions of the project are collected, and win over what is not known. */
 function calleeOf(outcomes: readonly Outcome[], before: Callee | undefined): Callee {
-  const functions = outcomes.flatMap(({ callee }) => (callee.kind === 'project' ? callee.functions : []));
+  const functions: FunctionRef[] = [];
+  for (const { callee } of outcomes) if (callee.kind === 'project') functions.push(...callee.functions);
   if (before?.kind === 'project') {
     const more = functions.filter((fn) => !before.functions.includes(fn));
     return more.length === 0 ? before : { kind: 'project', functions: unique([...before.functions, ...more]) };

@@ -1,3 +1,4 @@
+import { oncePerObject } from '../../core/memo.js';
 import type { FunctionRef } from '../../core/finding.js';
 import { runAround } from './around.js';
 import { selfOf } from '../values/commonjs.js';
@@ -20,7 +21,7 @@ import { besides, either } from '../values/texts.js';
 import { saysNothing, typeValue } from '../values/typing.js';
 import { flushedAtEnd } from '../effects/unit-of-work.js';
 import { valueKey } from '../values/keys.js';
-import { alternatives, Names, orElse, UNDEFINED, union, UNKNOWN, type ExternalValue, type FunctionValue, type Scope, type Value } from '../values/values.js';
+import { alternatives, mapAlternatives, Names, orElse, UNDEFINED, union, UNKNOWN, type ExternalValue, type FunctionValue, type Scope, type Value } from '../values/values.js';
 
 const NOTHING: Summary = { nodes: [], value: UNKNOWN, reads: false };
 
@@ -38,7 +39,7 @@ export interface Run {
 export function runFunction(machine: Machine, run: Run): Summary {
   const { value, args } = run;
   const key = shortened(machine, `${functionKey(value.file, value.id)}${value.isBare === true ? '-' : ''}(${value.self.kind === 'object' ? value.self.id : valueKey(value.self)};${args.map((arg) => valueKey(arg)).join()})${run.isEntry === true ? '!' : ''}${keptKey(machine)}`);
-  const scopes = [value, ...args].flatMap(scopesIn);
+  const scopes = scopesIn([value, ...args]);
   // Closures do the same as long as what they see does not change; the next entry makes others.
   const shared = scopes.length === 0 ? key : `${key}~${scopes.map(markOf).join()}`;
   const memory = scopes.length === 0 ? machine.summaries : machine.ofClosures;
@@ -48,7 +49,7 @@ export function runFunction(machine: Machine, run: Run): Summary {
   // `traced('save', () => traced('tell', tell))`: the function that the inner closure calls is another one.
   const seen = value.scope === null ? '' : functionsSeenBy(value.scope);
   // What is given a closure that calls it again ends there; what calls itself with another closure each time would go on for ever.
-  const given = machine.caller !== null && isWithin(machine, machine.caller, value) ? '' : args.flatMap(scopesIn).map(functionsSeenBy).join();
+  const given = machine.caller !== null && isWithin(machine, machine.caller, value) ? '' : scopesIn(args).map(functionsSeenBy).join();
   const [current, nesting] = [`${key}~${seen}~${given}`, `${nestingKey(run)}~${seen}`];
   const nested = machine.nested.get(nesting) ?? 0;
   const isAgain = machine.running.has(current) || nested >= NESTING_LIMIT;
@@ -67,7 +68,7 @@ export function runFunction(machine: Machine, run: Run): Summary {
   const start = startRun(machine.lists);
   const done = runAround(machine, run, fact) ?? runBody(machine, run, fact);
   const lists = endRun(machine.lists, start);
-  const summary: Summary = lists === undefined ? done : { ...done, lists };
+  const summary: Summary = lists === undefined ? done : { nodes: done.nodes, value: done.value, reads: done.reads, isCut: done.isCut, lists };
   machine.depth -= 1;
   machine.nested.set(nesting, nested);
   machine.running.delete(current);
@@ -143,10 +144,15 @@ function keep(machine: Machine, memory: Map<string, Summary>, key: string, summa
   if (lost >= MOST_LOST) memory.set(key, { ...summary, isCut: true });
 }
 
-function scopesIn(value: Value): readonly Scope[] {
-  if (value.kind === 'function') return value.scope === null ? [] : [value.scope];
-  if (value.kind === 'object') return [...value.fields.values()].flatMap((field) => (field.kind === 'function' && field.scope !== null ? [field.scope] : []));
-  return value.kind === 'union' ? value.of.flatMap(scopesIn) : [];
+/** What the closures among some values see, and those among their fields. */
+function scopesIn(values: readonly Value[], found: Scope[] = []): readonly Scope[] {
+  for (const value of values) {
+    if (value.kind === 'function' && value.scope !== null) found.push(value.scope);
+    if (value.kind === 'union') scopesIn(value.of, found);
+    if (value.kind !== 'object') continue;
+    for (const field of value.fields.values()) if (field.kind === 'function' && field.scope !== null) found.push(field.scope);
+  }
+  return found;
 }
 
 /** A function that calls itself with other data each time, down a tree say, does the same at each level: it is followed this far. */
@@ -162,8 +168,8 @@ function runBody(machine: Machine, run: Run, fact: FunctionFact): Summary {
   const { value } = run;
   machine.budget -= 1 + fact.body.length;
   const scope: Scope = {
-    parent: value.scope, names: new Names(), definitions: new Map(), isBoundary: run.isInline !== true, ...(fact.isArrow ? {} : { given: run.args }),
-    parameters: new Map(fact.parameters.flatMap((p, index) => (p.binding.kind === 'name' ? [[p.binding.name, index] as const] : []))),
+    parent: value.scope, names: new Names(), definitions: new Map(), isBoundary: run.isInline !== true, given: fact.isArrow ? undefined : run.args,
+    parameters: parameterIndexes(fact),
   };
   const frame: Frame = {
     file: value.file, ref: run.isInline === true ? run.home : functionRef(machine, value.file, fact),
@@ -179,6 +185,8 @@ function runBody(machine: Machine, run: Run, fact: FunctionFact): Summary {
   const result = returned.kind === 'unknown' ? orElse(typeValue(machine, value.file, fact.returns), given) : returned;
   return { nodes: withDecorators(machine, frame, fact), value: withHeld(machine, value.file, fact.returns, result), reads: frame.reads };
 }
+
+const parameterIndexes = oncePerObject(({ parameters }: FunctionFact): Scope['parameters'] => new Map(parameters.flatMap(({ binding }, index) => (binding.kind === 'name' ? [[binding.name, index] as const] : []))));
 
 /** An arrow function keeps the `super` of the method that it stands in. */
 function classAround(machine: Machine, file: string, fact: FunctionFact): ClassRef | null {
@@ -286,7 +294,7 @@ function restOfObject(value: Value): Value {
 }
 
 function fieldOf(machine: Machine, frame: Frame, value: Value, key: string): Value {
-  return union(...alternatives(value).map((each) => memberOrHung(machine, frame, each, key)));
+  return mapAlternatives(value, (each) => memberOrHung(machine, frame, each, key));
 }
 
 /** Wraps the nodes of a function whose decorator, or whose class's, opens a transaction around it. */

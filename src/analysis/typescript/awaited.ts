@@ -125,7 +125,15 @@ function usesOf(declaration: ts.VariableDeclaration, name: string): ts.Identifie
   const block = declaration.parent.parent.parent;
   if (!isSearchable(block)) return [];
   const uses: ts.Identifier[] = [];
+  const [text, spelled] = [block.getFullText(), declaration.name.getText()];
+  // Nodes come in the order of the text: those that end before the name is next spelled are passed over.
+  let next = -1;
   const visit = (node: ts.Node): void => {
+    if (next < node.pos) {
+      const offset = text.indexOf(spelled, node.pos - block.pos);
+      next = offset < 0 ? block.end : block.pos + offset;
+    }
+    if (next >= node.end) return;
     if (ts.isIdentifier(node) && node.text === name && node !== declaration.name && !isPropertyName(node)) uses.push(node);
     ts.forEachChild(node, visit);
   };

@@ -22,8 +22,8 @@ function readUsing(statements: readonly ts.Statement[], index: number, declarati
   const disposals = list.declarations.toReversed().flatMap((node): Step[] => {
     if (!ts.isIdentifier(node.name)) return [];
     const range = { start: declarations.startOf(node), end: node.end };
-    const callee: Expression = { ...range, kind: 'member', object: { ...range, kind: 'name', name: node.name.text }, name: wellKnown(isAwaited ? 'asyncDispose' : 'dispose') };
-    return [{ kind: 'expression', expression: { ...range, kind: 'call', callee, args: [], typeArgs: [], line: declarations.lineOf(node), awaited: isAwaited, waited: isAwaited, discarded: true, kept: null, tagged: false } }];
+    const callee: Expression = { kind: 'member', ...range, object: { kind: 'name', ...range, name: node.name.text }, name: wellKnown(isAwaited ? 'asyncDispose' : 'dispose') };
+    return [{ kind: 'expression', expression: { kind: 'call', ...range, callee, args: [], typeArgs: [], line: declarations.lineOf(node), awaited: isAwaited, waited: isAwaited, discarded: true, kept: null, tagged: false } }];
   });
   const declared = list.declarations.map((node) => readDeclaration(node, declarations));
   const block = readStatements(statements.slice(index + 1), declarations);
@@ -88,7 +88,7 @@ function readFunction(node: ts.FunctionDeclaration, declarations: Declarations):
   const range = { start: declarations.startOf(node), end: node.end };
   const id = declarations.functionOf(node);
   if (node.name === undefined || node.body === undefined || !declarations.isNested()) return [];
-  return [{ kind: 'declare', binding: { kind: 'name', name: node.name.text }, type: null, value: { ...range, kind: 'function', id }, isHoisted: true }];
+  return [{ kind: 'declare', binding: { kind: 'name', name: node.name.text }, type: null, value: { kind: 'function', ...range, id }, isHoisted: true }];
 }
 
 /** What stands in a namespace, as if it stood around it, and an object of what that exports. */
@@ -99,7 +99,7 @@ function readNamespace(node: ts.ModuleDeclaration, declarations: Declarations): 
   if (!ts.isModuleBlock(body)) return [];
   const range = { start: declarations.startOf(node), end: node.end };
   const properties = body.statements.filter((statement) => hasModifier(statement, ts.SyntaxKind.ExportKeyword)).flatMap((statement) => membersOf(statement, range));
-  const object: Step = { kind: 'declare', binding: { kind: 'name', name: node.name.text }, type: null, value: { ...range, kind: 'object', properties } };
+  const object: Step = { kind: 'declare', binding: { kind: 'name', name: node.name.text }, type: null, value: { kind: 'object', ...range, properties } };
   return [...readStatements(body.statements, declarations), ...(properties.length === 0 ? [] : [object])];
 }
 
@@ -109,11 +109,11 @@ function hasModifier(node: ts.Node, kind: ts.SyntaxKind): boolean {
 
 /** What a statement of a namespace declares that is there when the code runs. Texts are told here, as several namespaces of a file may each have a `topic`. */
 function membersOf(statement: ts.Statement, range: Range): PropertyFact[] {
-  const named = ({ text: name }: ts.Identifier): PropertyFact => ({ name, value: { ...range, kind: 'name', name } });
+  const named = ({ text: name }: ts.Identifier): PropertyFact => ({ name, value: { kind: 'name', ...range, name } });
   if (ts.isVariableStatement(statement)) {
     return statement.declarationList.declarations.flatMap(({ name, initializer }) => {
       if (!ts.isIdentifier(name)) return [];
-      return initializer !== undefined && ts.isStringLiteralLike(initializer) ? [{ name: name.text, value: { ...range, kind: 'string', value: initializer.text } }] : [named(name)];
+      return initializer !== undefined && ts.isStringLiteralLike(initializer) ? [{ name: name.text, value: { kind: 'string', ...range, value: initializer.text } }] : [named(name)];
     });
   }
   const isValue = ts.isFunctionDeclaration(statement) || ts.isClassDeclaration(statement) || ts.isEnumDeclaration(statement) || ts.isModuleDeclaration(statement);

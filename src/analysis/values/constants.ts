@@ -10,7 +10,7 @@ import { plain, UNKNOWN, type Scope, type Value } from './values.js';
 export function asWritten(machine: Machine, frame: Frame, arg: Expression, value: Value): Value {
   if (arg.kind === 'boolean') return { kind: 'boolean', value: arg.value };
   if (value.kind !== 'string') return value;
-  if (arg.kind === 'string' || isEnumMember(machine, frame, arg)) return { ...value, isLiteral: true };
+  if (arg.kind === 'string' || isEnumMember(machine, frame, arg)) return { kind: 'string', value: value.value, isLiteral: true, varies: value.varies };
   return arg.kind === 'name' ? value : plain(value);
 }
 

@@ -24,7 +24,7 @@ import { exportedLater } from './commonjs.js';
 import { hungOn } from './hung.js';
 import { linkedValue } from './linked.js';
 import { apart, keepList, lookAt } from './lists.js';
-import { classKey, type Frame, type Machine } from '../run/machine.js';
+import { memberKey, type Frame, type Machine } from '../run/machine.js';
 import type { ClassRef } from '../program/program.js';
 import { handleOr } from './handles.js';
 import { withMethods } from './methods.js';
@@ -127,7 +127,7 @@ export function yieldValue(yields: Yield, receiver: ExternalValue | null, args: 
 
 /** A method of a class or of its bases: where it is declared. A static one may share its name with another: `Mail.send(order)` makes a mail and calls its `send()`. */
 export function methodOf(machine: Machine, ref: ClassRef, name: string, isStatic = false): { file: string; id: number } | null {
-  const key = `${classKey(ref)}${isStatic ? '::' : '.'}${name}`;
+  const key = memberKey(ref, isStatic ? `static ${name}` : name);
   const known = machine.methods.get(key);
   if (known !== undefined) return known;
   const found = findMethod(machine, ref, name, isStatic) ?? findMethod(machine, ref, name, !isStatic);
@@ -139,8 +139,9 @@ function findMethod(machine: Machine, ref: ClassRef, name: string, isStatic: boo
   for (const cls of chainOf(machine, ref)) {
     // Of a pair of accessors, the one that gives the value.
     const method = machine.program.classFact(cls).methods.find((candidate) => {
+      if (candidate.name !== name) return false;
       const fact = machine.program.functionFact(cls.file, candidate.id);
-      return candidate.name === name && fact.isStatic === isStatic && !isSetter(fact);
+      return fact.isStatic === isStatic && !isSetter(fact);
     });
     if (method !== undefined) return { file: cls.file, id: method.id };
   }
@@ -158,10 +159,10 @@ function instanceMember(machine: Machine, frame: Frame, value: Extract<Value, { 
   const method = methodOf(machine, value.ref, name);
   if (method !== null) {
     const fact = machine.program.functionFact(method.file, method.id);
-    const fn: FunctionValue = { kind: 'function', ...method, self: value, scope: null };
+    const fn: FunctionValue = { kind: 'function', file: method.file, id: method.id, self: value, scope: null };
     return fact.isAccessor ? runAccessor(machine, frame, fn, [], frame.at) : fn;
   }
-  const field = heldField(machine, value, name) ?? handleOr(machine, `${classKey(value.ref)}.${name}`, fieldValue(machine, value.ref, name));
+  const field = heldField(machine, value, name) ?? handleOr(machine, memberKey(value.ref, name), fieldValue(machine, value.ref, name));
   if (field.kind === 'array' && value.hasOwnLists !== true) return { ...field, isWhole: false }; // it may be another object than the one that the entry has filled
   if (isKnown(field)) return asMethod(machine, kept(field, value.transaction), value);
   const base = externalBase(machine, value.ref);
@@ -177,7 +178,7 @@ function kept(field: Value, transaction: TransactionRef): Value {
 
 /** What a field of a class holds: injected, initialised, or assigned in the constructor. */
 export function fieldValue(machine: Machine, ref: ClassRef, name: string): Value {
-  const assigned = `${classKey(ref)}.${name}`;
+  const assigned = memberKey(ref, name);
   const key = ref.madeAt === undefined ? assigned : `${assigned}@${ref.madeAt}`;
   const known = machine.fields.get(key);
   // What was not known where a cycle ended may have been assigned since.
@@ -212,12 +213,12 @@ function ownField(machine: Machine, ref: ClassRef, name: string, heir: ClassRef)
     return field?.value == null ? completed(machine, declared, () => constructorField(machine, ref, name, heir)) : declared;
   }
   const initial = field?.value == null ? UNKNOWN : filledByType(machine, ref.file, inFile(ref.file, field.value), field.type);
-  if (initial.kind !== 'unknown') return orLater(machine, initial, { file: ref.file, target: `this.${name}`, key: `${classKey(ref)}.${name}`, self: instanceOf(ref) });
+  if (initial.kind !== 'unknown') return orLater(machine, initial, { file: ref.file, target: `this.${name}`, key: memberKey(ref, name), self: instanceOf(ref) });
   const given = constructorField(machine, ref, name, heir);
   // `this.data = {}` waits for what start-up puts there.
   const isEmpty = given.kind === 'object' && given.fields.size === 0;
   if (isTold(given) && !isEmpty) return given;
-  const later = assignedLater(machine, { file: ref.file, target: `this.${name}`, key: `${classKey(ref)}.${name}`, self: instanceOf(ref) });
+  const later = assignedLater(machine, { file: ref.file, target: `this.${name}`, key: memberKey(ref, name), self: instanceOf(ref) });
   if (isEmpty) return isTold(later) && later !== given ? union(given, later) : given;
   return [later, declared, initial, given].find(isKnown) ?? UNKNOWN;
 }

@@ -26,7 +26,7 @@ const OF_AN_ALIAS = 0.25;
 
 /** The value that a declared type promises; `token` narrows an injected one. */
 export function typeValue(machine: Machine, file: string, type: TypeFact | null, depth = 0): Value {
-  if (depth === 0) machine.shapes.clear();
+  if (depth === 0 && machine.shapes.size > 0) machine.shapes.clear();
   if (type === null || depth > DEEPEST) return UNKNOWN;
   const inner = (of: TypeFact | undefined): Value => (of === undefined ? UNKNOWN : typeValue(machine, file, of, depth + 1));
   switch (type.kind) {
@@ -45,7 +45,7 @@ export function typeValue(machine: Machine, file: string, type: TypeFact | null,
   if (symbol === null || (symbol.kind === 'external' && SEEN_THROUGH.has(symbol.module))) {
     if (TRANSPARENT.has(type.name)) return (type.name === 'Pick' ? pickedValue(machine, file, type, depth) : null) ?? inner(type.args[0]);
     if (COLLECTIONS.has(type.name)) return { kind: 'array', items: [inner(type.args[0])] };
-    if (type.name === 'Record') return objectType(machine, file, { ...type, kind: 'object', members: [{ name: ANY_FIELD, type: type.args[1] ?? null, isMethod: false }] }, depth);
+    if (type.name === 'Record') return objectType(machine, file, { kind: 'object', name: type.name, args: [], members: [{ name: ANY_FIELD, type: type.args[1] ?? null, isMethod: false }] }, depth);
     if (MAPS.has(type.name)) return mapOf(type.args.slice(1).map(inner));
     const global = symbol === null ? machine.catalog.globalType(type.name) : undefined;
     if (global !== undefined) return externalOf(global);

@@ -2,7 +2,7 @@ import type { Transaction, TransactionRef, WriteEffect } from '../effects/effect
 import type { DecoratorFact, Expression } from '../facts.js';
 import type { ClassRef } from '../program/program.js';
 import { changesRows } from '../effects/sql.js';
-import { valueKey } from './keys.js';
+import { keysAmong, valueKey } from './keys.js';
 
 /** What an expression is, as far as the code tells. */
 export type Value =
@@ -185,16 +185,23 @@ export const MOST_ALTERNATIVES = 12;
 /** Both values; unknown ones add nothing, except that there may be something where else there is nothing, and another text where there is one. At most a dozen are kept. */
 export function union(...values: readonly Value[]): Value {
   if (values.length < 2) return values[0] ?? UNKNOWN;
-  const all = values.flatMap((value) => (value.kind === 'union' ? value.of : [plain(value)]));
-  const told = all.filter((value) => value.kind !== 'unknown');
-  const known = told.length < all.length || told.some(mayVary) ? told.map(varying) : told;
-  const flat = known.length < all.length && known.every(({ kind }) => kind === 'undefined') ? [] : known;
-  const unique = mostTelling(flat.length < 2 ? flat : [...new Map([...flat].reverse().map((value) => [valueKey(value), value])).values()].reverse());
-  const [first] = unique;
-  if (first === undefined) return all.find(({ kind }) => kind === 'unknown') ?? UNKNOWN;
-  const foreign = unique.every(isStub) ? all.find((value) => value.kind === 'unknown' && (value.foreign ?? '') !== '') : undefined;
-  if (foreign !== undefined) return { kind: 'union', of: [...unique, foreign] };
-  return unique.length === 1 ? first : { kind: 'union', of: unique };
+  const told: Value[] = [];
+  const unknown: Value[] = [];
+  for (const value of values) for (const each of alternatives(plain(value))) (each.kind === 'unknown' ? unknown : told).push(each);
+  if (unknown.length > 0 && told.every(({ kind }) => kind === 'undefined')) return unknown[0] as Value;
+  const unique = mostTelling(distinct(unknown.length > 0 || told.some(mayVary) ? told.map(varying) : told));
+  const foreign = unknown.find((value) => value.kind === 'unknown' && (value.foreign ?? '') !== '');
+  if (foreign !== undefined && unique.every(isStub)) return { kind: 'union', of: [...unique, foreign] };
+  return unique.length < 2 ? (unique[0] ?? UNKNOWN) : { kind: 'union', of: unique };
+}
+
+/** Of values that behave the same, the first, in the place of the last. */
+function distinct(values: readonly Value[]): readonly Value[] {
+  if (values.length < 2) return values;
+  const keys = keysAmong(values);
+  const byKey = new Map<unknown, Value>();
+  for (let index = values.length - 1; index >= 0; index -= 1) byKey.set(keys[index], values[index] as Value);
+  return byKey.size === values.length ? values : [...byKey.values()].reverse();
 }
 
 /** Whether it may stand in for what a package gives, `url ? connect(url) : { publish() {} }`: that is not to be forgotten beside it. */
@@ -235,6 +242,16 @@ export function orElse(value: Value, other: Value): Value {
 /** The possibilities of a value, one by one. */
 export function alternatives(value: Value): readonly Value[] {
   return value.kind === 'union' ? value.of : [value];
+}
+
+/** The possibilities of all of these values. */
+export function allAlternatives(values: readonly Value[]): readonly Value[] {
+  return values.some(({ kind }) => kind === 'union') ? values.flatMap(alternatives) : values;
+}
+
+/** What becomes of a value, whichever of its possibilities it is. */
+export function mapAlternatives(value: Value, map: (each: Value) => Value): Value {
+  return value.kind === 'union' ? union(...value.of.map((each) => map(each))) : map(value);
 }
 
 /** How many things a list or a map is known to hold: more of them tell nothing new. */

@@ -1,0 +1,24 @@
+/** A `Map` or a `WeakMap`. */
+interface Table<K, V> {
+  get(key: K): V | undefined;
+  set(key: K, value: V): unknown;
+}
+
+/** What a table holds under a key; the first to ask makes it. `make` may give null, but not undefined. */
+export function getOrMake<K, V>(table: Table<K, V>, key: K, make: (key: K) => V): V {
+  let value = table.get(key);
+  if (value === undefined) table.set(key, (value = make(key)));
+  return value;
+}
+
+/** A function of an object that never changes, worked out once and kept as long as the object is. */
+export function oncePerObject<K extends object, V>(make: (key: K) => V): (key: K) => V {
+  const known = new WeakMap<K, V>();
+  return (key) => getOrMake(known, key, make);
+}
+
+/** A function of a text, worked out once and kept as long as the function is: for names and paths, of which there are few. */
+export function oncePerText<V>(make: (text: string) => V): (text: string) => V {
+  const known = new Map<string, V>();
+  return (text) => getOrMake(known, text, make);
+}
