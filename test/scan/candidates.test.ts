@@ -68,6 +68,16 @@ describe('what is read', () => {
     expect(handlers(result)).toEqual(['Ferry.moor']);
   });
 
+  it('leaves out a front end that has its library built in, and not one that serves requests as well', () => {
+    const drawn = "import { createRoot } from 'react-dom/client';\nimport { title } from '../src/title';\ncreateRoot(document.body).render(title);\n";
+    const files = {
+      'package.json': manifest('harbour', 'pg'), 'src/berths.ts': berths, 'src/title.ts': "export const title = 'Harbour';\n",
+      'frontend/package.json': manifest('@harbour/frontend'), 'frontend/page.tsx': drawn,
+    };
+    expect(scan(files).stats.parsed).toBe(2);
+    expect(scan({ ...files, 'frontend/server.ts': "import express from 'express';\nexpress().listen(80);\n" }).stats.parsed).toBe(4);
+  });
+
   it('reads a package that imports one that stores or publishes, and what that one imports', () => {
     const result = scan({
       'package.json': manifest('harbour'),

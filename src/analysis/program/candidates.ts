@@ -41,15 +41,22 @@ export function candidatesAmong(sources: readonly string[], given: { readonly wo
   const graph = readImports(sources, given);
   const manifests = findManifests(workspace);
   const packageOf = nearest(manifests.map(({ root }) => root));
+  const packagesImporting = (names: readonly string[]): ReadonlySet<string> => new Set([...graph].filter(([, { packages }]) => packages.some((name) => names.includes(packageName(name)))).map(([file]) => packageOf(file)));
   const wanted = new Set(manifests.filter(({ dependencies }) => [...dependencies].some(isMeant)).map(({ root }) => root));
   const atEdge = [...graph.keys()].filter((file) => graph.get(file)?.packages.some(isMeant) === true);
   const pages = new Set(manifests.filter(isFrontEnd).map(({ root }) => root));
   // A front end that only takes types and constants from a server is none.
   const reaching = importersOf(atEdge, graph);
   const importers = importersOf([...atEdge, ...[...graph.keys()].filter((file) => wanted.has(packageOf(file)))], graph);
-  for (const file of importers) if (!pages.has(packageOf(file)) || reaching.has(file)) wanted.add(packageOf(file));
+  // What draws pages is built into them: often no manifest has it as a dependency.
+  const drawing = packagesImporting(BROWSER);
+  const serving = new Set([...packagesImporting(SERVER), ...manifests.filter(hasServer).map(({ root }) => root)]);
+  const isOfPages = (root: string): boolean => pages.has(root) || (drawing.has(root) && !serving.has(root));
+  for (const file of importers) if (!isOfPages(packageOf(file)) || reaching.has(file)) wanted.add(packageOf(file));
   const callsStore = (file: string): boolean => [...(workspace.read(file) ?? '').matchAll(CALLED)].some(([, name]) => given.catalog.ownerOfWrite(name as string) !== undefined);
-  for (const root of plugIns(graph, { manifests, packageOf, wanted, callsStore })) if (!pages.has(root)) wanted.add(root);
+  // A server may depend on the pages that it serves.
+  const isOpen = (root: string): boolean => !wanted.has(root) && !pages.has(root) && !drawing.has(root);
+  for (const root of plugIns(graph, { manifests, packageOf, wanted, isOpen, callsStore })) wanted.add(root);
   // Alone, a plug-in names nothing that it stores and publishes with.
   if (wanted.size === 0) for (const file of sources) if (!pages.has(packageOf(file))) wanted.add(packageOf(file));
   const [files, others] = [sources.filter((file) => wanted.has(packageOf(file))), sources.filter((file) => !wanted.has(packageOf(file)))];
@@ -68,6 +75,8 @@ interface Packages {
   readonly packageOf: (file: string) => string;
   /** The folders of those that count. */
   readonly wanted: ReadonlySet<string>;
+  /** Whether a package may yet come to count. */
+  readonly isOpen: (root: string) => boolean;
   /** Whether a file calls what only stores have: `context.collections.Orders.insertOne(…)`. */
   readonly callsStore: (file: string) => boolean;
 }
@@ -76,19 +85,21 @@ interface Packages {
  * The packages that name nothing that they store and publish with, as whoever loads them gives them all that: they call what only stores have,
  * or one that counts depends on them and imports none of their files, so that it loads them by name.
  */
-function plugIns(graph: ReadonlyMap<string, FileImports>, { manifests, packageOf, wanted, callsStore }: Packages): ReadonlySet<string> {
+function plugIns(graph: ReadonlyMap<string, FileImports>, { manifests, packageOf, wanted, isOpen, callsStore }: Packages): ReadonlySet<string> {
   const imported = new Set([...graph].flatMap(([file, { files }]) => files.map((target) => `${packageOf(file)} ${packageOf(target)}`)));
   const isLoadedBy = (by: Manifest, { name, root }: Manifest): boolean => name !== null && by.dependencies.has(name) && !imported.has(`${by.root} ${root}`);
   const loading = manifests.filter(({ root }) => wanted.has(root));
-  const loaded = manifests.filter((manifest) => loading.some((by) => isLoadedBy(by, manifest))).map(({ root }) => root);
-  const using = [...graph.keys()].filter((file) => !wanted.has(packageOf(file)) && callsStore(file)).map(packageOf);
-  // A server may depend on the pages that it serves. What draws them is built into these, and no dependency.
-  const drawing = new Set([...graph].flatMap(([file, { packages }]) => (packages.some((name) => BROWSER.some((each) => each === packageName(name))) ? [packageOf(file)] : [])));
-  return new Set([...loaded, ...using].filter((root) => !drawing.has(root)));
+  const loaded = manifests.filter((manifest) => isOpen(manifest.root) && loading.some((by) => isLoadedBy(by, manifest))).map(({ root }) => root);
+  const using = [...graph.keys()].filter((file) => isOpen(packageOf(file)) && callsStore(file)).map(packageOf);
+  return new Set([...loaded, ...using]);
 }
 
-function isFrontEnd({ dependencies }: Manifest): boolean {
-  return BROWSER.some((name) => dependencies.has(name)) && !SERVER.some((name) => dependencies.has(name));
+function isFrontEnd(manifest: Manifest): boolean {
+  return BROWSER.some((name) => manifest.dependencies.has(name)) && !hasServer(manifest);
+}
+
+function hasServer({ dependencies }: Manifest): boolean {
+  return SERVER.some((name) => dependencies.has(name));
 }
 
 /** Whether a package stores, or carries messages out of the process. A client for requests does so only in a project that has more than that. */
