@@ -1,3 +1,5 @@
+import { groupBy } from './group.js';
+import { oncePerObject } from './memo.js';
 import type { Finding, Handler, Subscriber } from './finding.js';
 import type { Place, Span } from './place.js';
 
@@ -21,8 +23,8 @@ export function subscriberSubject(subscriber: Subscriber, all: readonly Subscrib
 }
 
 /** How a person calls it: the name, with the file where others are called alike. */
-export function labelOf({ file, name, span }: Named, all: readonly Named[]): string {
-  return isWord(name) && !all.some((other) => other.name === name && !isSame(other, { file, span })) ? name : `${file}#${name}`;
+export function labelOf(named: Named, all: readonly Named[]): string {
+  return wordFor(named, all) ?? fullNameOf(named);
 }
 
 /** Whether a person who names a place means this: the line where it begins, or `extra` lines that belong to it. */
@@ -36,10 +38,18 @@ export function isFindingAt(subject: string, { handler, publish, witness }: Find
 }
 
 function wordFor(named: Named, all: readonly Named[]): string | null {
-  const others = all.filter((other) => !isSame(other, named));
-  const full = `${named.file}#${named.name}`;
-  if (isWord(named.name) && !others.some(({ name }) => name === named.name)) return named.name;
-  return isWord(full) && !others.some(({ file, name }) => file === named.file && name === named.name) ? full : null;
+  const { byName, byFullName } = indexOf(all);
+  const isOnly = (alike: readonly Named[] = []): boolean => alike.every((other) => isSame(other, named));
+  if (isWord(named.name) && isOnly(byName.get(named.name))) return named.name;
+  const full = fullNameOf(named);
+  return isWord(full) && isOnly(byFullName.get(full)) ? full : null;
+}
+
+/** A report names each of a list. */
+const indexOf = oncePerObject((all: readonly Named[]) => ({ byName: groupBy(all, ({ name }) => name), byFullName: groupBy(all, fullNameOf) }));
+
+function fullNameOf({ file, name }: Named): string {
+  return `${file}#${name}`;
 }
 
 function isWord(text: string): boolean {

@@ -1,3 +1,4 @@
+import { groupBy } from '../core/group.js';
 import type { DeclaredTable } from './shapes.js';
 import { isAttempts, isDelay, isPayload, isState, isType, type Statement } from './statement.js';
 
@@ -22,10 +23,11 @@ export const isConsumer = (column: string): boolean => /^(?:consumer|subscriber|
 
 /** The outboxes and inboxes among what the code names, by their names and columns. */
 export function recognise(statements: readonly Statement[], declared: readonly DeclaredTable[]): readonly HandMade[] {
-  const names = new Set([...statements.map(({ table }) => table), ...declared.map(({ name }) => name)]);
+  const [statementsOn, declaredAs] = [groupBy(statements, ({ table }) => table), groupBy(declared, ({ name }) => name)];
+  const names = new Set([...statementsOn.keys(), ...declaredAs.keys()]);
   return [...names].flatMap((name): HandMade[] => {
-    const own = declared.filter((each) => each.name === name);
-    const about = statements.filter(({ table }) => table === name);
+    const own = declaredAs.get(name) ?? [];
+    const about = statementsOn.get(name) ?? [];
     const columns = new Set([...own.flatMap((each) => each.columns), ...about.flatMap(({ where, set, order }) => [...(where ?? []), ...set.keys(), ...(order ?? [])])]);
     const role = roleOf(name, [...columns]);
     const shown = own.find(({ isClass }) => isClass) ?? own.find(({ aliases }) => aliases.length > 0) ?? own[0] ?? null;

@@ -1,6 +1,6 @@
 import type { ServiceConfig } from '../core/config.js';
-import { isInFolder, isOfTests, joinPath } from './paths.js';
-import type { Workspace } from './workspace.js';
+import { isOfTests, joinPath } from './paths.js';
+import { filesIn, type Workspace } from './workspace.js';
 
 /** Text of one file that opens a connection. */
 export interface DataSourceText {
@@ -17,7 +17,7 @@ const opensConnection = /new\s+DataSource\s*\(|TypeOrmModule\s*\.\s*forRoot|Data
 
 /** Files of a service that open a database connection, by a textual look; none of the project's code is run. */
 export function readDataSourceTexts(workspace: Workspace, root: string): readonly DataSourceText[] {
-  const scripts = workspace.files().filter((file) => isInFolder(file, root) && (/\.[cm]?[jt]s$/.test(file) || ormconfig.test(file)));
+  const scripts = filesIn(workspace, root).filter((file) => /\.[cm]?[jt]s$/.test(file) || ormconfig.test(file));
   const isLikely = (file: string): boolean => likelyFile.test(file) || ormconfig.test(file);
   const others = scripts.filter((file) => !isLikely(file) && !isOfTests(file));
   return [...scripts.filter(isLikely), ...others].flatMap((file) => {
@@ -67,7 +67,7 @@ export function detectDatabase(texts: readonly DataSourceText[], dependencies: R
 
 /** Folder of the migrations: where some are, else where the connection looks for them. Null when neither tells. */
 export function detectMigrationDirectory(workspace: Workspace, service: { readonly root: string; readonly texts: readonly DataSourceText[] }): string | null {
-  const existing = workspace.files().filter((file) => isInFolder(file, service.root) && /(?:^|\/)migrations?\/[^/]*\d{10,}[^/]*\.[cm]?[jt]s$/i.test(file));
+  const existing = filesIn(workspace, service.root).filter((file) => /(?:^|\/)migrations?\/[^/]*\d{10,}[^/]*\.[cm]?[jt]s$/i.test(file));
   const last = existing.at(-1);
   if (last !== undefined) return joinPath(last, '..');
   for (const { file, text } of service.texts) {

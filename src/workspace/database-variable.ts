@@ -1,16 +1,16 @@
 import { databaseTypes } from './data-source.js';
 import { isInFolder, isOfTests, joinPath } from './paths.js';
 import { datasourceIn } from './prisma.js';
-import type { Workspace } from './workspace.js';
+import { filesIn, type Workspace } from './workspace.js';
 
 /**
  * The variable of the environment from which a service has the address of its database, by a textual look at its connections.
  * Null: they read none, or several.
  */
 export function findDatabaseVariable(workspace: Workspace, root: string): string | null {
-  const packages = workspace.files().filter((file) => file.endsWith('/package.json')).map((file) => joinPath(file, '..'));
-  const inner = packages.filter((folder) => folder !== root && isInFolder(folder, root));
-  const own = workspace.files().filter((file) => /\.(?:[cm]?[jt]s|prisma)$/.test(file) && isInFolder(file, root) && !isOfTests(file) && !inner.some((folder) => isInFolder(file, folder)));
+  const packages = filesIn(workspace, root).filter((file) => file.endsWith('/package.json')).map((file) => joinPath(file, '..'));
+  const inner = packages.filter((folder) => folder !== root);
+  const own = filesIn(workspace, root).filter((file) => /\.(?:[cm]?[jt]s|prisma)$/.test(file) && !isOfTests(file) && !inner.some((folder) => isInFolder(file, folder)));
   const [name, other] = new Set(own.flatMap((file) => variablesIn(file, workspace.read(file) ?? '')));
   return other === undefined ? (name ?? null) : null;
 }

@@ -1,7 +1,8 @@
+import { oncePerObject, oncePerText } from '../core/memo.js';
 import type { SkippedFile } from '../core/report.js';
 import { isObject, lineOfError, parseLooseJson, toObject } from './json.js';
-import { isInFolder, joinPath } from './paths.js';
-import type { Workspace } from './workspace.js';
+import { joinPath } from './paths.js';
+import { filesIn, type Workspace } from './workspace.js';
 
 /** A package.json of the project. */
 export interface Manifest {
@@ -45,8 +46,10 @@ function manifestsAmong(workspace: Workspace, files: readonly string[]): readonl
     .sort((a, b) => Number(b.root === '.') - Number(a.root === '.') || (a.root < b.root ? -1 : 1));
 }
 
+const contentOf = oncePerText((text) => toObject(parseLooseJson(text)));
+
 function toManifest(workspace: Workspace, file: string): Manifest {
-  const content = toObject(parseLooseJson(workspace.read(file) ?? ''));
+  const content = contentOf(workspace.read(file) ?? '');
   const names = [content['dependencies'], content['peerDependencies']].flatMap((group) => Object.keys(toObject(group)));
   return {
     root: joinPath(file, '..'),
@@ -70,17 +73,22 @@ export function findNestProjects(workspace: Workspace): readonly NestProject[] {
   if (isObject(projects)) {
     return Object.entries(projects).flatMap(([name, value]) => {
       const { root, sourceRoot, type } = toObject(value);
-      if (typeof root !== 'string' || type === 'library' || !workspace.files().some((file) => isInFolder(file, joinPath(root)))) return [];
+      if (typeof root !== 'string' || type === 'library' || filesIn(workspace, joinPath(root)).length === 0) return [];
       return [{ name, root: joinPath(root), source: typeof sourceRoot === 'string' ? joinPath(sourceRoot) : null }];
     });
   }
+  return projectsAmong(workspace.files());
+}
+
+/** Asked for each service. */
+const projectsAmong = oncePerObject((files: readonly string[]): readonly NestProject[] => {
   const folders = new Map<string, NestProject>();
-  for (const file of workspace.files()) {
+  for (const file of files) {
     const name = monorepoFolder.exec(file)?.[1];
     if (name !== undefined) folders.set(name, { name, root: joinPath(file, '..'), source: null });
   }
   return [...folders.values()];
-}
+});
 
 /** Folders of the parts of a project: of its packages, of Nest's applications, and those that Nx knows by a `project.json`. */
 export function findParts(workspace: Workspace): readonly string[] {

@@ -1,6 +1,5 @@
 import { databaseTypes, type Database } from './data-source.js';
-import { isInFolder } from './paths.js';
-import type { Workspace } from './workspace.js';
+import { filesIn, type Workspace } from './workspace.js';
 
 /** What a schema of Prisma says of its datasource, without comments; null: it has none. */
 export function datasourceIn(text: string): string | null {
@@ -14,7 +13,7 @@ export function providerIn(datasource: string): string | null {
 
 /** The database of a service's schema: Prisma brings its own driver, so that the packages don't tell. Null: there is none, or several differ. */
 export function prismaDatabase(workspace: Workspace, root: string): Database | null {
-  const datasources = workspace.files().filter((file) => isInFolder(file, root) && file.endsWith('.prisma')).flatMap((file) => datasourceIn(workspace.read(file) ?? '') ?? []);
+  const datasources = filesIn(workspace, root).filter((file) => file.endsWith('.prisma')).flatMap((file) => datasourceIn(workspace.read(file) ?? '') ?? []);
   const [provider, other] = new Set(datasources.map(providerIn));
   return other === undefined ? (databaseTypes[provider ?? ''] ?? null) : null;
 }

@@ -8,7 +8,7 @@ import { parseLooseJson, toObject, toStrings } from './json.js';
 import { isInFolder, joinPath } from './paths.js';
 import { prismaDatabase } from './prisma.js';
 import { busPackages, ormPackages } from './stacks.js';
-import type { Workspace } from './workspace.js';
+import { filesIn, type Workspace } from './workspace.js';
 
 /** The services of a project: as configured, else as detected. Never empty. */
 export function resolveServices(workspace: Workspace, config: Config): readonly ServiceConfig[] {
@@ -144,13 +144,12 @@ function sourceFolder(workspace: Workspace, root: string): string {
     .filter((folder): folder is string => typeof folder === 'string' && /^[\w./-]+$/.test(folder))
     .map((folder) => joinPath(root, folder))
     .filter((folder) => folder !== root && folder !== '.' && !folder.startsWith('..'));
-  const found = [...(project?.source ? [project.source] : []), ...inside].find((folder) => workspace.files().some((file) => isInFolder(file, folder)));
+  const found = [...(project?.source ? [project.source] : []), ...inside].find((folder) => filesIn(workspace, folder).length > 0);
   return found ?? root;
 }
 
 function hasSource(workspace: Workspace, root: string): boolean {
-  const source = joinPath(root, 'src');
-  return workspace.files().some((file) => isInFolder(file, source));
+  return filesIn(workspace, joinPath(root, 'src')).length > 0;
 }
 
 function depth(folder: string): number {

@@ -94,6 +94,22 @@ export function memoryWorkspace(files: Readonly<Record<string, string>>, root = 
   };
 }
 
+/** The files of a workspace that lie in a folder, however deep; `.` is the root. Takes no longer in a large workspace: its list is sorted. */
+export function filesIn(workspace: Pick<Workspace, 'files'>, folder: string): readonly string[] {
+  const files = workspace.files();
+  const countBefore = (path: string): number => {
+    let [low, high] = [0, files.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if ((files[middle] as string) < path) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  };
+  // `0` is the character behind `/`.
+  return folder === '.' ? files : files.slice(countBefore(`${folder}/`), countBefore(`${folder}0`));
+}
+
 /** Whether a path, as the project sees it, leads out of the project. */
 export function isBeside(file: string): boolean {
   return file === '..' || file.startsWith('../');

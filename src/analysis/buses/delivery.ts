@@ -1,3 +1,5 @@
+import { oncePerObject } from '../../core/memo.js';
+import { listenerFinder } from './destinations.js';
 import type { CallNode, PublishEffect } from '../effects/effects.js';
 import { actionsFor } from './actions.js';
 import { mayBeOne } from './emitters.js';
@@ -12,32 +14,16 @@ import type { Deliver } from '../paths/around.js';
  */
 export function deliveryOf(machine: Machine): Deliver {
   noteDecoratedServices(machine);
-  const listeners = listenersOf(machine);
-  const known = new Map<PublishEffect, readonly CallNode[]>();
-  const summaries = new Map<Listener, Summary | null>();
-  const run = (listener: Listener): Summary | null => {
-    let summary = summaries.get(listener);
-    if (summary === undefined) summaries.set(listener, (summary = runListener(machine, listener)));
-    return summary;
+  const listenersFor = listenerFinder(listenersOf(machine));
+  const run = oncePerObject((listener: Listener) => runListener(machine, listener));
+  const hearing = ({ transport, destination, bus, emitter = [], span }: PublishEffect): readonly Listener[] => {
+    if (transport !== 'in-process' || destination === null) return [];
+    return listenersFor(destination).filter((each) => each.bus === bus && mayBeOne(each.emitter, emitter) && machine.isTogether(span.file, each.value.file));
   };
-  return (effect) => {
+  return oncePerObject((effect: PublishEffect) => {
     const asked = actionsFor(machine, effect);
-    if (asked.length === 0 && (effect.transport !== 'in-process' || effect.destination === null)) return [];
-    let calls = known.get(effect);
-    if (calls === undefined) known.set(effect, (calls = asked.length > 0 ? asked.flatMap((listener) => callOf(machine, effect, listener, run(listener))) : listeners.filter((listener) => isFor(listener, effect) && machine.isTogether(effect.span.file, listener.value.file)).flatMap((listener) => callOf(machine, effect, listener, run(listener)))));
-    return calls;
-  };
-}
-
-function isFor({ bus, destination, emitter }: Listener, effect: PublishEffect): boolean {
-  return bus === effect.bus && mayBeOne(emitter, effect.emitter ?? []) && destination !== null && effect.destination !== null && (destination === effect.destination || covers(destination, effect.destination));
-}
-
-/** Wildcards of EventEmitter2: `order.*` is one segment, `order.**` any number of them. */
-export function covers(pattern: string, name: string): boolean {
-  if (!pattern.includes('*')) return false;
-  const parts = pattern.split('.').map((part) => (part === '**' ? '.+' : part.replace(/[\\^$+?()[\]{}|]/g, '\\$&').replaceAll('*', '[^.]*')));
-  return new RegExp(`^${parts.join('\\.')}$`).test(name);
+    return (asked.length > 0 ? asked : hearing(effect)).flatMap((listener) => callOf(machine, effect, listener, run(listener)));
+  });
 }
 
 function callOf(machine: Machine, effect: PublishEffect, { value, fact }: Listener, summary: Summary | null): CallNode[] {

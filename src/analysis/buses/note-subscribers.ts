@@ -1,3 +1,4 @@
+import { setSubscriber } from './subscribed.js';
 import type { ArgumentPath } from '../../adapters/adapter.js';
 import type { CallSubscriber } from '../../adapters/catalog.js';
 import { argument, expressionAt, isGiven, textOf } from '../run/arguments.js';
@@ -109,7 +110,7 @@ function noteAround(machine: Machine, frame: Frame, { bus, gives }: Pick<CallSub
   if (isSaga === true) frame.commands = bus;
   const names = picked.flatMap((value) => classNamesIn(machine, value));
   const value: FunctionValue | null = fact === undefined ? null : { kind: 'function', file, id: fact.id, self: frame.self, scope: null };
-  if (value !== null) for (const name of names) machine.subscribers.set(`${spanKey(span)}#${name}`, { value, bus, destination: name, emitter: [], span, line });
+  if (value !== null) for (const name of names) setSubscriber(machine, `${spanKey(span)}#${name}`, { value, bus, destination: name, emitter: [], span, line });
   return true;
 }
 
@@ -125,7 +126,7 @@ function notePicked(machine: Machine, frame: Frame, { bus, callback, picks }: { 
   const found = callback.flatMap((path) => alternatives(argument(call, path))).flatMap((value) => (value.kind === 'function' ? [value] : []));
   for (const destination of destinations) {
     noteHearing(machine, frame, call, { bus, emitter: [], named: destination, callback, found: found.map((value) => ({ value, to: destination })) });
-    for (const value of found) machine.subscribers.set(`${functionKey(value.file, value.id)}#${destination ?? ''}`, { value, bus, destination, emitter: [], span: spanOf(frame.file, call.fact), line: call.fact.line });
+    for (const value of found) setSubscriber(machine, `${functionKey(value.file, value.id)}#${destination ?? ''}`, { value, bus, destination, emitter: [], span: spanOf(frame.file, call.fact), line: call.fact.line });
   }
   return found.length > 0;
 }
@@ -168,5 +169,5 @@ function note(machine: Machine, subscriber: CallbackSubscriber): void {
   const key = isSame || !machine.catalog.isInProcess(bus) ? own : `${own}#${destination}@${emitter[0] ?? ''}`;
   const known = machine.subscribers.get(key);
   if (known !== undefined && known.destination !== null && (destination === null || (emitter.length === 0 && known.emitter.length > 0) || knownNames(known.value) > knownNames(subscriber.value))) return;
-  machine.subscribers.set(key, subscriber);
+  setSubscriber(machine, key, subscriber);
 }

@@ -2,7 +2,7 @@ import { observers } from '../../adapters/observers.js';
 import type { CallFact, Expression, FileFacts, FunctionFact } from '../facts.js';
 import { mayBeOne, type Emitter } from './emitters.js';
 import type { FunctionRef } from '../../core/finding.js';
-import { covers } from './delivery.js';
+import { listenerFinder } from './destinations.js';
 import type { PublishEffect } from '../effects/effects.js';
 import { functionKey, type Machine } from '../run/machine.js';
 import { ASIDE, GLOBALS } from '../effects/names.js';
@@ -51,6 +51,8 @@ export type IsObserved = (event: PublishEffect, handler?: FunctionRef) => boolea
 /** To be made when every function has been run. */
 export function observedEvents(machine: Machine): IsObserved {
   const hearing = [...machine.hearing.values(), ...listenersOf(machine).map((each): Hearing => ({ ...each, listener: functionKey(each.value.file, each.value.id) }))];
+  const hearingOf = listenerFinder(hearing);
+  const ofUnknown = hearing.filter(({ destination }) => destination === null);
   const known = new Map<string, boolean>();
   const observes = (listener: string, mayResolve: boolean): boolean => {
     const key = `${listener} ${mayResolve}`;
@@ -68,9 +70,9 @@ export function observedEvents(machine: Machine): IsObserved {
     // Under a name that the code doesn't tell, anybody who listens to the same emitter may hear it.
     if ((destination === null && emitter.length === 0) || (transport !== 'in-process' && !isFleeting) || isCarried(bus, span.file)) return false;
     const isNear = (listener: string): boolean => listener === SOMEBODY || machine.isTogether(span.file, listener.slice(0, listener.lastIndexOf('#')));
-    const near = hearing.filter((each) => each.bus === bus && mayBeOne(each.emitter, emitter) && isNear(each.listener));
-    const named = near.filter(({ destination: to }) => to !== null && (destination === null || to === destination || covers(to, destination)));
-    const ofAny = near.filter(({ destination: to }) => to === null);
+    const mayHear = (each: Hearing): boolean => each.bus === bus && mayBeOne(each.emitter, emitter) && isNear(each.listener);
+    const named = (destination === null ? hearing.filter((each) => each.destination !== null) : hearingOf(destination)).filter(mayHear);
+    const ofAny = ofUnknown.filter(mayHear);
     const mayBeHeard = named.length > 0 || (ofAny.length > 0 && (isFleeting || destination === null));
     const isStatus = isOfItself && handler?.className !== publisher.className;
     // One listener of a connection to Redis gets whatever that has subscribed to.

@@ -55,6 +55,6 @@ export function meetingDepth(pair: Pair): number {
 function ownDepth(stack: readonly CallNode[], depth: number): number {
   const call = stack[depth];
   if (call === undefined || call.home === call.callee) return depth;
-  const owner = stack.slice(0, depth).findLastIndex(({ caller }) => caller === call.home);
-  return owner < 0 ? depth : owner;
+  for (let owner = depth - 1; owner >= 0; owner -= 1) if (stack[owner]?.caller === call.home) return owner;
+  return depth;
 }

@@ -1,3 +1,4 @@
+import { isSubscriber } from '../buses/subscribed.js';
 import type { Entry, FunctionRef } from '../../core/finding.js';
 import { begunElsewhere } from '../run/begun.js';
 import { deliveryOf } from '../buses/delivery.js';
@@ -78,9 +79,10 @@ export function runEntries(machine: Machine, groups: FindingGroups): EntryWalk[]
   const isMostlyInside = mostlyInside(candidates.map(({ summary }) => summary.nodes));
   /** Functions behind entries, and those of them whose entry was followed to its end. */
   const [reached, followed] = [new Set<string>(), new Set<string>()];
+  const [markReached, markFollowed] = [markerOf(reached), markerOf(followed)];
   const note = (file: string, nodes: readonly Node[], isCut: boolean): void => guarded(machine, file, () => {
-    markReached(nodes, reached);
-    if (!isCut) markReached(nodes, followed);
+    markReached(nodes);
+    if (!isCut) markFollowed(nodes);
   }, undefined);
   const walked: EntryWalk[] = [];
   /** Walks an entry; gives whether it was cut short. What it loses behind its largest calls is told all the same. */
@@ -223,17 +225,18 @@ function selvesOf(machine: Machine, file: string, fact: FunctionFact): readonly 
   return (classes.length > 0 ? classes : [ref]).map((cls) => instanceOf(cls));
 }
 
-function markReached(nodes: readonly Node[], reached: Set<string>): void {
+/** Adds the functions that some nodes call, however far. Entries share most of that: each body is looked at once. */
+function markerOf(reached: Set<string>): (nodes: readonly Node[]) => void {
   const seen = new Set<readonly Node[]>();
   const visit = (list: readonly Node[]): void => {
-    if (seen.has(list)) return;
+    if (list.length === 0 || seen.has(list)) return;
     seen.add(list);
     for (const node of list) {
       if (node.kind === 'call') reached.add(spanKey(node.callee.span));
       childrenOf(node).forEach(visit);
     }
   };
-  visit(nodes);
+  return visit;
 }
 
 /** Who calls a function that nothing in the project calls, by its decorators and those of its class. */
@@ -248,8 +251,4 @@ function entryOf(machine: Machine, file: string, fact: FunctionFact): Entry {
   };
   const ofClass = fact.classId === null ? [] : machine.program.classFact({ file, id: fact.classId }).decorators;
   return find(fact.decorators, false) ?? find(ofClass, true) ?? (isSubscriber(machine, { file, id: fact.id }) ? 'subscriber' : 'unknown');
-}
-
-function isSubscriber(machine: Machine, fn: { readonly file: string; readonly id: number }): boolean {
-  return [...machine.subscribers.values()].some(({ value }) => value.file === fn.file && value.id === fn.id);
 }

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { groupBy } from '../../core/group.js';
 import type { Entry, Finding, FunctionRef, Handler, MessageExpression, Publish, PublishRoute, Transport, Write } from '../../core/finding.js';
 import { isWithin, type CallSite, type Span } from '../../core/place.js';
 import type { IsObserved } from '../buses/observers.js';
@@ -47,9 +48,9 @@ export function findingGroups(): FindingGroups {
   const settled = new Set<string>();
   return {
     add(entry, pairs) {
-      const pairsOf = groupPairs(pairs);
+      const pairsOf = groupBy(pairs, ({ publish }) => publish);
       for (const publish of entry.walk.publishes) {
-        if (publish.effect.isRequest) continue;
+        if (publish.effect.isRequest || !pairsOf.has(publish)) continue;
         for (const met of whereWritten(publish, (pairsOf.get(publish) ?? []).filter(isOneOperation))) {
           const { depths, isSettled } = depthsOf(met.pairs);
           const handlerOf = (depth: number): Span => handlerAt(entry, met.publish.stack, depth).span;
@@ -123,16 +124,6 @@ function atDepthOf({ publish, depth }: Group, pair: Pair, own: number): Pair {
   if (own === depth) return pair;
   const stackOf = (stack: readonly CallNode[]): readonly CallNode[] => [...publish.stack.slice(0, depth), ...stack.slice(own)];
   return { ...pair, write: { ...pair.write, stack: stackOf(pair.write.stack) }, publish: { ...pair.publish, stack: stackOf(pair.publish.stack) } };
-}
-
-function groupPairs(pairs: readonly Pair[]): Map<Occurrence<PublishEffect>, Pair[]> {
-  const groups = new Map<Occurrence<PublishEffect>, Pair[]>();
-  for (const pair of pairs) {
-    const known = groups.get(pair.publish);
-    if (known === undefined) groups.set(pair.publish, [pair]);
-    else known.push(pair);
-  }
-  return groups;
 }
 
 function compare(a: string, b: string): number {

@@ -1,5 +1,5 @@
 import { OUTBOX, type Finding, type SafePublish, type SafeReason } from '../../core/finding.js';
-import { isBookkeeping, isObservedOnly, notesHandled } from './bookkeeping.js';
+import { isObservedOnly } from './bookkeeping.js';
 import { doubtfulPublishes } from '../effects/doubts.js';
 import type { IsObserved } from '../buses/observers.js';
 import type { CallNode, PublishEffect } from '../effects/effects.js';
@@ -55,7 +55,7 @@ function reasonOf({ walk, atStart }: EntryWalk, publish: Occurrence<PublishEffec
   if (isRelay(effect.span.file) || walk.relayed.has(publish)) return 'relay';
   if (walk.stored.has(publish)) return 'same-transaction';
   if (atStart.has(publish)) return 'start-up';
-  return walk.writes.some((write) => !isBookkeeping(write, publish) && !notesHandled(write)) ? 'exclusive-branches' : 'no-write';
+  return walk.besideWrites.has(publish) ? 'exclusive-branches' : 'no-write';
 }
 
 /** The publish itself; where it is also part of a finding, the nearest call that leads to it and not to that. Null: there is none. */

@@ -1,4 +1,5 @@
-import { functionRef, MODULE, spanKey, type Machine } from '../run/machine.js';
+import { oncePerText } from '../../core/memo.js';
+import { functionKey, MODULE, type Machine } from '../run/machine.js';
 import type { EntryWalk } from './findings.js';
 import type { Expression, Step } from '../facts.js';
 import { partingOf } from '../paths/parting.js';
@@ -16,7 +17,7 @@ export function findStarts(machine: Machine): ReadonlySet<string> {
     for (const fact of functions) {
       const calls = listensIn(fact.body);
       const given = calls.flatMap(({ args }) => args.flatMap((arg) => (arg.kind === 'function' ? (functions[arg.id] ?? []) : [])));
-      for (const each of calls.length > 0 ? [fact, ...given] : []) starts.add(spanKey(functionRef(machine, file, each).span));
+      for (const each of calls.length > 0 ? [fact, ...given] : []) starts.add(functionKey(file, each.start));
     }
   }
   return starts;
@@ -49,11 +50,12 @@ function isStopHeard({ callee, args: [event] }: CallExpression): boolean {
 
 /** Files that fill a database with something to begin with. A shop for gardens may well have a `src/seeds`. */
 const SEEDS = /(?:^|\/)(?:seed(?:ers?|ing)|(?:database|db|prisma|scripts)\/seeds?)\/|^seeds?\/|(?:^|[/.-])seed(?:s|er)?(?:[-.](?:database|db|data))?\.[cm]?[jt]sx?$/i;
+const isSeed = oncePerText((file) => SEEDS.test(file));
 
 /** Whether a write and a publish are but two steps of a start, or of a script that fills the database: who runs that once more takes both again. */
 export function isStartUp(starts: ReadonlySet<string>, { ref, entry }: Pick<EntryWalk, 'ref' | 'entry'>, pair: Pair): boolean {
-  if (entry === 'unknown' && SEEDS.test(ref.file)) return true;
+  if (entry === 'unknown' && isSeed(ref.file)) return true;
   if (starts.size === 0) return false;
   const around = pair.publish.stack[partingOf(pair) - 1]?.callee ?? ref;
-  return starts.has(around.name === MODULE ? around.file : spanKey(around.span));
+  return starts.has(around.name === MODULE ? around.file : functionKey(around.file, around.span.start));
 }

@@ -1,3 +1,4 @@
+import { setSubscriber } from '../buses/subscribed.js';
 import type { ExternalName } from '../../adapters/adapter.js';
 import type { ServiceMatcher } from '../../adapters/wiring.js';
 import type { Catalog } from '../../adapters/catalog.js';
@@ -133,7 +134,7 @@ function handlerOf(value: Value | undefined): FunctionValue | null {
 function subscribe({ machine }: Service, value: FunctionValue, bus: string, destination: string): void {
   const fact = machine.program.functionFact(value.file, value.id);
   const span = spanOf(value.file, fact);
-  machine.subscribers.set(spanKey(span), { value, bus, destination, emitter: [], span, line: fact.line });
+  setSubscriber(machine, spanKey(span), { value, bus, destination, emitter: [], span, line: fact.line });
 }
 
 /** What a service has of an object: its methods, what it keeps, what calls its handlers; first those of its mixins. */

@@ -8,6 +8,8 @@ export type PassesOn = (body: readonly Node[]) => boolean;
 export function passingOn(deliver: Deliver): PassesOn {
   const known = new Map<readonly Node[], boolean>();
   return (body) => {
+    const answer = known.get(body);
+    if (answer !== undefined) return answer;
     const seen = new Set<readonly Node[]>();
     const left = [body];
     for (let nodes = left.pop(); nodes !== undefined; nodes = left.pop()) {

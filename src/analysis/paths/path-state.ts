@@ -109,7 +109,8 @@ export function notWaitedFor(state: State, { writes: before }: State, until: str
 const RANK = { committed: 2, pending: 1, started: 0 } as const;
 
 /** The state where paths meet: whatever happened on some path. Null when none gets there. */
-export function merge(states: readonly State[]): State | null {
+export function merge(ends: readonly (State | null)[]): State | null {
+  const states = ends.filter((state) => state !== null);
   const first = states[0];
   if (first === undefined) return null;
   if (states.every((state) => state === first)) return first;

@@ -1,4 +1,4 @@
-import type { PublishEffect } from '../effects/effects.js';
+import type { PublishEffect, WriteEffect } from '../effects/effects.js';
 import { isWellStored } from '../effects/relays.js';
 import { isBookkeeping, isObservedOnly, notesHandled } from '../findings/bookkeeping.js';
 import { areOfTwoServices } from './parting.js';
@@ -13,4 +13,9 @@ export function relatedPairs(pairs: readonly Pair[], isSafe: (publish: Occurrenc
     const { write, publish, order } = pair;
     return !safe.has(publish) && !(order !== 'committed' && notesHandled(write)) && !isWellStored(pair) && !isBookkeeping(write, publish) && !areOfTwoServices(pair) && !isOtherTask(pair);
   });
+}
+
+/** The publishes that would have to do with one of these writes, if a path joined them. */
+export function besideWrites(publishes: readonly Occurrence<PublishEffect>[], writes: readonly Occurrence<WriteEffect>[]): ReadonlySet<Occurrence<PublishEffect>> {
+  return new Set(publishes.filter((publish) => writes.some((write) => !notesHandled(write) && !isBookkeeping(write, publish))));
 }

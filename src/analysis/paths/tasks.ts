@@ -1,14 +1,16 @@
+import { groupBy } from '../../core/group.js';
+import { oncePerObject } from '../../core/memo.js';
 import { isSameSpan, type Span } from '../../core/place.js';
 import { childrenOf, type CallNode, type Node } from '../effects/effects.js';
 import { MODULE } from '../run/machine.js';
-import { isAnyFrom, partingOf } from './parting.js';
+import { partingOf } from './parting.js';
 import type { Pair } from './walk-result.js';
 
 /** Whether the write is done by another task than the publish: they have nothing to do with each other. */
 export function isOtherTask(pair: Pair): boolean {
   const { write, publish } = pair;
   const common = partingOf(pair);
-  return isBegunAside(pair) || isBegunApart(pair, common) || isAnyFrom(publish.stack, common, isEndless) || isAnyFrom(write.stack, common, isEndless) || isSameWork(pair, common);
+  return isBegunAside(pair) || isBegunApart(pair, common) || lastEndless(publish.stack) >= common || lastEndless(write.stack) >= common || isSameWork(pair, common);
 }
 
 /**
@@ -26,27 +28,29 @@ function isBegunApart({ write, publish, order }: Pair, common: number): boolean 
   return order === 'started' && [write.stack[common], publish.stack[common]].every((call) => call?.detached === true && call.args.length === 0 && call.callee.className === null && isSameSpan(call.home.span, call.callee.span));
 }
 
-const endless = new WeakMap<readonly Node[], boolean>();
-
 /** A call that never comes back: `repeat(sendReminders); repeat(removeDrafts);`. */
-function isEndless({ body }: CallNode): boolean {
-  let known = endless.get(body);
-  if (known === undefined) endless.set(body, (known = body.some((node) => node.kind === 'loop' && node.isEndless === true)));
-  return known;
-}
+const isEndless = oncePerObject(({ body }: CallNode) => body.some((node) => node.kind === 'loop' && node.isEndless === true));
+const lastEndless = oncePerObject((stack: readonly CallNode[]) => stack.findLastIndex(isEndless));
 
 /** Two calls of one function that do the same, on other things: `await settle(first); await settle(rest);`. What belongs together, each of them does. */
 function isSameWork({ write, publish }: Pair, common: number): boolean {
   const [one, other] = [publish.stack[common], write.stack[common]];
   if (one === undefined || other === undefined || one.callee !== other.callee) return false;
-  return getsTo(other.body, publish.stack.slice(common + 1), publish.effect.span) && getsTo(one.body, write.stack.slice(common + 1), write.effect.span);
+  return getsTo(other.body, publish, common + 1) && getsTo(one.body, write, common + 1);
 }
 
-/** Whether a function goes this way to an effect. */
-function getsTo(nodes: readonly Node[], [call, ...rest]: readonly CallNode[], effect: Span): boolean {
-  return nodes.some((node) => {
-    if (node.kind === 'call') return call !== undefined && isSameSpan(node.span, call.span) && isSameSpan(node.callee.span, call.callee.span) && getsTo(node.body, rest, effect);
-    if (call === undefined && 'span' in node && node.span !== undefined && isSameSpan(node.span, effect)) return true;
-    return childrenOf(node).some((each) => getsTo(each, call === undefined ? [] : [call, ...rest], effect));
+/** Whether a function goes the way to an effect, from this depth on. */
+function getsTo(body: readonly Node[], way: Pair['write' | 'publish'], depth: number): boolean {
+  const call = way.stack[depth];
+  const { span } = call ?? way.effect;
+  return (placesIn(body).get(span.start) ?? []).some((node) => {
+    if (!isSameSpan(node.span, span)) return false;
+    return node.kind === 'call' ? call !== undefined && isSameSpan(node.callee.span, call.callee.span) && getsTo(node.body, way, depth + 1) : call === undefined;
   });
 }
+
+/** The calls and effects of a function itself, by where they start. */
+const placesIn = oncePerObject((body: readonly Node[]) => {
+  const own = (node: Node): readonly Node[] => (node.kind === 'call' ? [node] : [node, ...childrenOf(node).flat().flatMap(own)]);
+  return groupBy(body.flatMap(own).filter((node): node is Node & { readonly span: Span } => 'span' in node && node.span !== undefined), ({ span }) => span.start);
+});

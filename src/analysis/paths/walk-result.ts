@@ -16,7 +16,8 @@ export interface Walk {
   readonly publishes: readonly Occurrence<PublishEffect>[];
   /** The publishes that are in pairs. */
   readonly paired: ReadonlySet<Occurrence<PublishEffect>>;
-  readonly writes: readonly Occurrence<WriteEffect>[];
+  /** Those in no pair, of an entry that writes on other paths. */
+  readonly besideWrites: ReadonlySet<Occurrence<PublishEffect>>;
   readonly stores: readonly Occurrence<StoreEffect>[];
   /** Publishes of a loop over rows that marks each row afterwards: a relay at work. */
   readonly relayed: ReadonlySet<Occurrence<PublishEffect>>;
@@ -28,7 +29,6 @@ export interface Walk {
   readonly doubted: ReadonlyMap<Occurrence<PublishEffect>, Occurrence<DoubtEffect>>;
   /** Calls of which it isn't known whether they publish: those joined with a write, or with a call that may be one, and those that are likely. */
   readonly unclear: ReadonlySet<Occurrence<DoubtEffect>>;
-  readonly hasGuard: boolean;
   /** The tree was larger than what is looked at. */
   readonly isCut: boolean;
 }

@@ -9,7 +9,7 @@ import { asAnswered, asHeard } from '../effects/replies.js';
 import { Ends } from './ends.js';
 import { asSentAgain } from '../effects/retries.js';
 import type { Around } from './around.js';
-import { relatedPairs } from './related-pairs.js';
+import { besideWrites, relatedPairs } from './related-pairs.js';
 import { begin, committedElsewhere, isStoredIn, merge, notWaitedFor, NOTHING_YET, settle, waitFor, type Occurrence, type State, type Status } from './path-state.js';
 
 const EXITS = { return: 'returned', throw: 'thrown', break: 'breaks' } as const;
@@ -32,15 +32,16 @@ export function walk(nodes: readonly Node[], { begun, isShared }: Manner, around
   const isStored = walker.stores.length > 0 || walker.publishes.some(({ effect }) => effect.bus === OUTBOX);
   for (const publish of walker.publishes) if (isStored && wakesRelay(publish)) walker.relayed.add(publish);
   // An event of which the outbox says that it was sent is in there, should the code not get as far as to publish it.
-  walker.pairs = relatedPairs(walker.pairs, (publish) => walker.stored.has(publish) || walker.marked.has(publish) || (isStored && wakesRelay(publish)));
-  walker.paired = new Set(walker.pairs.map(({ publish }) => publish));
-  return walker;
+  const pairs = relatedPairs(walker.pairs, (publish) => walker.stored.has(publish) || walker.marked.has(publish) || (isStored && wakesRelay(publish)));
+  const paired = new Set(pairs.map(({ publish }) => publish));
+  // Kept for every entry until the scan ends: the writes and the states on the way are not.
+  const { publishes, writes, stores, relayed, stored, acrossRounds, doubted, unclear, isCut } = walker;
+  return { pairs, paired, besideWrites: besideWrites(publishes.filter((publish) => !paired.has(publish)), writes), publishes, stores, relayed, stored, acrossRounds, doubted, unclear, isCut };
 }
 
-class Walker implements Walk {
+class Walker {
   pairs: Pair[] = [];
   publishes: Occurrence<PublishEffect>[] = [];
-  paired: ReadonlySet<Occurrence<PublishEffect>> = new Set();
   readonly writes: Occurrence<WriteEffect>[] = [];
   readonly stores: Occurrence<StoreEffect>[] = [];
   readonly relayed = new Set<Occurrence<PublishEffect>>();
@@ -50,7 +51,6 @@ class Walker implements Walk {
   readonly acrossRounds = new Set<PublishEffect>();
   readonly doubted = new Map<Occurrence<PublishEffect>, Occurrence<DoubtEffect>>();
   readonly unclear = new Set<Occurrence<DoubtEffect>>();
-  hasGuard = false;
   isCut = false;
   /** What the pairs publish. */
   private told = new Set<PublishEffect>();
@@ -64,7 +64,8 @@ class Walker implements Walk {
   /** State behind the nodes; null when no path gets there. */
   run(nodes: readonly Node[], start: State, outer: Context): State | null {
     const last = nodes.at(-1);
-    const context = last?.kind === 'exit' ? { ...outer, beforeFailure: last.by === 'throw' ? (outer.beforeFailure ?? start.writes) : null } : outer;
+    const beforeFailure = last?.kind !== 'exit' ? outer.beforeFailure : last.by === 'throw' ? (outer.beforeFailure ?? start.writes) : null;
+    const context = beforeFailure === outer.beforeFailure ? outer : { ...outer, beforeFailure };
     let state: State | null = start;
     for (const node of nodes) {
       this.visited += 1;
@@ -89,16 +90,13 @@ class Walker implements Walk {
         this.stores.push({ effect: node, stack: context.stack, transaction: transactionOf(node.transaction, state, context) });
         return state;
       case 'doubt': return this.doubt(node, node.awaited ? mayThrow(state, context) : state, context);
-      case 'guard':
-        this.hasGuard = true;
-        return state;
       case 'unwritten': {
         const latestOne = state.writes.keys.findLast((write) => write.effect === node.write);
         return { ...state, writes: state.writes.filter((write) => write !== latestOne) };
       }
       case 'answered': return this.answered(node, state);
       case 'risk': return mayThrow(state, context);
-      case 'staged': return state;
+      case 'guard': case 'staged': return state;
       case 'open': return begin(state, node.transaction, isWithinItself(node.transaction, context));
       case 'commit': return this.runDeferred(node.transaction, settle(mayThrow(state, context), node.transaction, { span: node.span, line: node.line, isEnd: false }), context);
       case 'rollback': return settle(state, node.transaction, null);
@@ -111,12 +109,12 @@ class Walker implements Walk {
         const returned: State[] = [];
         const end = this.run(node.body, state, { ...context, returned, breaks: null, continues: null, leaving: null });
         // Whoever was given a function need not run it, nor now: `setTimeout(() => { throw new Error('too slow'); }, 30_000)`.
-        return (node.isApart === true ? null : merge([...returned, ...(end === null ? [] : [end])])) ?? state;
+        return (node.isApart === true ? null : merge([...returned, end])) ?? state;
       }
       case 'choice': {
         const breaks: State[] = [];
         const inner = node.isSwitch === true ? { ...context, breaks } : node.label === undefined ? context : { ...context, labels: [...context.labels, { name: node.label, breaks, continues: [] }] };
-        return merge([...node.arms.flatMap((arm) => this.run(arm, state, inner) ?? []), ...breaks]);
+        return merge(node.arms.map((arm) => this.run(arm, state, inner)).concat(breaks));
       }
       case 'loop': return this.loop(node, state, context);
       case 'try': return this.tryBlock(node, state, context);
@@ -152,10 +150,10 @@ class Walker implements Walk {
     const inside = node.label === undefined ? outer : { ...outer, labels: [...outer.labels, { name: node.label, breaks, continues }] };
     const context = node.rows === null ? inside : { ...inside, rows: [...outer.rows, node.rows], reads: node.readAt === undefined ? outer.reads : [...outer.reads, { rows: node.rows, at: node.readAt, depth: outer.stack.length }] };
     const end = this.run(node.body, state, { ...context, breaks, continues, leaving: null });
-    const round = merge([...(end === null ? [] : [end]), ...continues]);
+    const round = merge([end, ...continues]);
     const kinds = kindsIn(node.body);
     if (round !== null && outer.leaving === null && hasKind(kinds, 'write') && hasKind(kinds, 'publish')) this.secondRound(node, round, context);
-    return merge([state, ...(round === null ? [] : [round]), ...breaks]);
+    return merge([state, round, ...breaks]);
   }
 
   /** What is published as the last thing before a loop is left comes after the writes of the rounds before; not so what another round may follow. */
@@ -214,7 +212,7 @@ class Walker implements Walk {
     const heard = asSentAgain(asHeard(published, context.stack), context.stack);
     const effect = context.isTakenBack && heard.awaited && state.open.size === 0 ? asAnswered(heard) : heard;
     if (context.isDelivered && effect.transport === 'in-process') return this.delivered(effect, state, context);
-    const occurrence = { effect, stack: context.stack, transaction: effect.joins === undefined ? null : transactionOf(effect.joins, state, context), ...(context.rows.length === 0 ? {} : { rows: context.rows }) };
+    const occurrence = { effect, stack: context.stack, transaction: effect.joins === undefined ? null : transactionOf(effect.joins, state, context), rows: context.rows.length === 0 ? undefined : context.rows };
     this.publishes.push(occurrence);
     if (state.writes.values.some((status) => status.kind === 'pending' && isStoredIn(occurrence, status.transaction))) this.stored.add(occurrence);
     for (const [index, write] of state.writes.keys.entries()) {
@@ -277,7 +275,7 @@ class Walker implements Walk {
     const opened = begin(state, node.transaction, isWithinItself(node.transaction, context));
     const end = this.run(node.body, opened, { ...context, ambient, thrown, returned });
     for (const each of thrown) context.thrown?.push(settle(each, node.transaction, null));
-    const done = merge([...returned, ...(end === null ? [] : [end])]);
+    const done = merge([...returned, end]);
     if (done === null) return null;
     return this.runDeferred(node.transaction, settle(done, node.transaction, { span: node.span ?? node.transaction.site.span, line: node.line, isEnd: true }), context);
   }
@@ -309,11 +307,11 @@ class Walker implements Walk {
     const returned: State[] = [];
     const thrown = context.thrown === null ? null : [];
     const steps = this.isShared ? (this.visited + context.steps) / 2 : context.steps;
-    const inner: Context = { ...context, steps, stack: [...context.stack, node], beforeFailure: null, isTakenBack: context.isTakenBack && !node.detached, thrown, returned, breaks: null, continues: null, leaving: null };
+    const inner: Context = { ...context, steps, stack: context.stack.concat(node), beforeFailure: null, isTakenBack: context.isTakenBack && !node.detached, thrown, returned, breaks: null, continues: null, leaving: null };
     const end = this.run(condensed(node.body), state, inner);
-    if (thrown !== null) context.thrown?.push(...failedIn(thrown, state));
+    if (thrown !== null && thrown.length > 0) context.thrown?.push(...failedIn(thrown, state));
     this.ends.keep(node, returned, end);
-    return merge([...returned, ...(end === null ? [] : [end])]);
+    return merge([...returned, end]);
   }
 
   /** `first.then(fulfilled, rejected).finally(settled)`: what follows runs when the first is done, whoever waits for the chain. */
@@ -324,7 +322,7 @@ class Walker implements Walk {
     const caught = caughtOf(thrown, state);
     const rejected = node.rejected === null || caught === null ? null : this.run(node.rejected, caught, context);
     if (node.rejected === null) context.thrown?.push(...thrown);
-    return merge([...(fulfilled === null ? [] : [fulfilled]), ...(rejected === null ? [] : [rejected])]);
+    return merge([fulfilled, rejected]);
   }
 
   private tryBlock(node: Extract<Node, { kind: 'try' }>, state: State, outer: Context): State | null {
@@ -337,11 +335,11 @@ class Walker implements Walk {
     const handled = node.handler === null || caught === null ? null : this.run(node.handler, caught, context);
     noteDealtWith(node.handler ?? [], this.writes.slice(written));
     if (node.handler === null && outer.thrown !== null) outer.thrown.push(...thrown);
-    const after = merge([...(end === null ? [] : [end]), ...(handled === null ? [] : [handled])]);
+    const after = merge([end, handled]);
     if (!isFinished) return after;
     // A `return` goes through it as well: `try { return await work(); } finally { await transaction.commit(); }`.
     const { returned } = context;
-    const finished = this.run(node.finalizer, merge([...(after === null ? [] : [after]), ...returned, ...thrown.slice(-1)]) ?? state, outer);
+    const finished = this.run(node.finalizer, merge([after, ...returned, ...thrown.slice(-1)]) ?? state, outer);
     if (returned.length > 0 && finished !== null) outer.returned.push(finished);
     return after === null ? null : finished;
   }

@@ -1,3 +1,4 @@
+import { getOrMake } from '../../core/memo.js';
 import { assignersOf, exportsByName } from './assignments.js';
 import { autoImports } from './auto-imports.js';
 import type { Span } from '../../core/place.js';
@@ -27,9 +28,10 @@ export class Program {
   private readonly locals = new Map<string, Map<string, Symbol | null>>();
   private readonly subclassesOf = new Map<string, ClassRef[]>();
   private readonly classesByName = new Map<string, ClassRef[]>();
+  private readonly declaredByName = new Map<string, readonly Symbol[]>();
   /** Functions of a file, by where they begin and end. */
   private readonly places = new Map<string, ReadonlyMap<string, FunctionFact>>();
-
+  private modules: ReadonlySet<string> | null = null;
   private readonly unnamed: ReturnType<typeof autoImports>;
 
   constructor(readonly files: ReadonlyMap<string, FileFacts>, private readonly resolveModule: ModuleResolver, private readonly generated: ReadonlyMap<string, string> = new Map(), private readonly paths: ReadonlyMap<string, string> = new Map(), private readonly declared: readonly FileFacts[] = []) {
@@ -67,7 +69,7 @@ export class Program {
 
   /** The modules that some file imports, as it writes them. */
   importedModules(): ReadonlySet<string> {
-    return new Set([...this.files.values()].flatMap(({ imports }) => imports.map(({ module }) => module)));
+    return (this.modules ??= new Set([...this.files.values()].flatMap(({ imports }) => imports.map(({ module }) => module))));
   }
 
   /** Every class of a name. */
@@ -90,12 +92,12 @@ export class Program {
 
   /** A type that is declared for every file of a package: of several packages, by the one that is nearest. */
   declaredType(file: string, name: string): Symbol | null {
-    const all = this.declared.flatMap(({ file: at, interfaces, aliases }): Symbol[] => {
+    const all = getOrMake(this.declaredByName, name, () => this.declared.flatMap(({ file: at, interfaces, aliases }): Symbol[] => {
       if (interfaces.some((fact) => fact.name === name)) return [{ kind: 'interface', file: at, name }];
       return aliases.some((fact) => fact.name === name) ? [{ kind: 'alias', file: at, name }] : [];
-    });
+    }));
     const shared = (symbol: Symbol): number => ('file' in symbol ? commonFolders(symbol.file, file) : 0);
-    return all.sort((a, b) => shared(b) - shared(a))[0] ?? null;
+    return all.toSorted((a, b) => shared(b) - shared(a))[0] ?? null;
   }
 
   /** A member of a namespace or of an external module; null when it is not one. */
@@ -107,17 +109,7 @@ export class Program {
   }
 
   private local(file: string, name: string): Symbol | null {
-    let names = this.locals.get(file);
-    if (names === undefined) {
-      names = new Map();
-      this.locals.set(file, names);
-    }
-    let symbol = names.get(name);
-    if (symbol === undefined) {
-      symbol = this.findLocal(file, name);
-      names.set(name, symbol);
-    }
-    return symbol;
+    return getOrMake(getOrMake(this.locals, file, () => new Map()), name, () => this.findLocal(file, name));
   }
 
   private findLocal(file: string, name: string): Symbol | null {
@@ -259,7 +251,7 @@ export class Program {
   }
 
   private recordHeritage(file: string, cls: ClassFact): void {
-    if (cls.name !== null) this.classesByName.set(cls.name, [...this.classesNamed(cls.name), { file, id: cls.id }]);
+    if (cls.name !== null) getOrMake(this.classesByName, cls.name, () => []).push({ file, id: cls.id });
     const above = [...cls.interfaces.map((type) => this.lookup(file, type.name)), cls.base === null ? null : this.classBehind(file, cls.base)];
     for (const symbol of above) {
       if (symbol === null) continue;

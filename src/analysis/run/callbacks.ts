@@ -1,3 +1,4 @@
+import { onlyReturns } from './push-calls.js';
 import type { FunctionFact } from '../facts.js';
 import { visitSteps } from '../walk-expressions.js';
 import { functionKey, homeOf, MODULE, type Frame, type Machine } from './machine.js';
@@ -77,7 +78,7 @@ export function runInPlace(machine: Machine, frame: Frame, fn: FunctionValue, ca
   const params = values.length > 0 ? values : fact.parameters.map(() => UNKNOWN);
   const summary = runFunction(machine, { value: fn, args: [...params, ...fact.parameters.slice(params.length).map(() => UNKNOWN)], home: frame.home, isInline: true });
   frame.reads ||= summary.reads;
-  if (summary.nodes.length > 0) frame.nodes.push({ kind: 'inline', body: summary.nodes });
+  if (!onlyReturns(summary.nodes)) frame.nodes.push({ kind: 'inline', body: summary.nodes });
   return summary.value;
 }
 

@@ -1,4 +1,4 @@
-import { oncePerText } from '../../core/memo.js';
+import { getOrMake, oncePerText } from '../../core/memo.js';
 import type { ContainerMatcher, ServiceMatcher, Use } from '../../adapters/wiring.js';
 import type { Catalog } from '../../adapters/catalog.js';
 import type { Contexts } from '../injection/contexts.js';
@@ -63,8 +63,6 @@ export interface Machine {
   readonly catalog: Catalog;
   readonly special: (file: string, name: string) => SpecialFunction | undefined;
   readonly specialExternal: (module: string, name: string) => SpecialFunction | undefined;
-  /** Short keys of runs, by what makes them equal. */
-  readonly keys: Map<string, string>;
   readonly summaries: Map<string, Summary>;
   /** Those of runs that depend on closures: of one entry. */
   readonly ofClosures: Map<string, Summary>;
@@ -94,6 +92,8 @@ export interface Machine {
   readonly transactions: Map<string, Transaction>;
   readonly calls: Map<CallFact, ResolvedCall>;
   readonly subscribers: Map<string, CallbackSubscriber>;
+  /** The functions that have been among them, with the keys that they had there. */
+  readonly subscribed: Map<string, Set<string>>;
   /** What services do when they are asked by name, `orders.create`. */
   readonly actions: Map<string, ServiceAction[]>;
   /** Where messages come from that are handed over by a later call on the same receiver, by file and receiver; null: from several places. */
@@ -202,10 +202,10 @@ export function spanKey(span: Span): string {
 }
 
 /** The same text is given each time: a new one would be hashed anew by every table that is asked for it. */
-const keysIn = oncePerText((): string[] => []);
+const keysIn = oncePerText(() => new Map<number, string>());
 
 export function functionKey(file: string, id: number): string {
-  return (keysIn(file)[id] ??= `${file}#${id}`);
+  return getOrMake(keysIn(file), id, () => `${file}#${id}`);
 }
 
 /** The 1-based line of an offset. */

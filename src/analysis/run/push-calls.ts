@@ -22,6 +22,20 @@ export function pushIdleCall(frame: Frame, body: readonly Node[], isWaited: bool
   if (frame.nodes.at(-1) !== RISK && ((isWaited && frame.tries > 0) || mayThrow(body))) frame.nodes.push(RISK);
 }
 
+const MAY_THROW: readonly Node[] = [RISK];
+const RETURNS: readonly Node[] = [{ kind: 'exit', by: 'return' }];
+
+/** Of a body without effects, only whether it may throw is worth keeping. */
+export function asCallersSeeIt(body: readonly Node[]): readonly Node[] {
+  if (body.length === 0 || !isIdle(body)) return body;
+  return mayThrow(body) ? MAY_THROW : RETURNS;
+}
+
+/** Whether code does nothing but branch and leave: `(item) => item.id`. Paths go through it unchanged. */
+export function onlyReturns(nodes: readonly Node[]): boolean {
+  return nodes.every((node) => (node.kind === 'exit' ? node.by === 'return' : node.kind === 'choice' && node.arms.every(onlyReturns)));
+}
+
 /** What settles a message that came in: when that fails, the message comes again, and whoever handles it tells again. */
 const SETTLING = new Set(['ack', 'nack', 'completeMessage', 'abandonMessage', 'deadLetterMessage', 'deferMessage', 'commitOffsets']);
 

@@ -1,3 +1,5 @@
+import { hash } from 'node:crypto';
+import { asCallersSeeIt } from './push-calls.js';
 import { oncePerObject } from '../../core/memo.js';
 import type { FunctionRef } from '../../core/finding.js';
 import { runAround } from './around.js';
@@ -38,7 +40,7 @@ export interface Run {
 /** What a run of a function does. Equal runs are done once; a run within itself does nothing. */
 export function runFunction(machine: Machine, run: Run): Summary {
   const { value, args } = run;
-  const key = shortened(machine, `${functionKey(value.file, value.id)}${value.isBare === true ? '-' : ''}(${value.self.kind === 'object' ? value.self.id : valueKey(value.self)};${args.map((arg) => valueKey(arg)).join()})${run.isEntry === true ? '!' : ''}${keptKey(machine)}`);
+  const key = shortened(`${functionKey(value.file, value.id)}${value.isBare === true ? '-' : ''}(${value.self.kind === 'object' ? value.self.id : valueKey(value.self)};${args.map((arg) => valueKey(arg)).join()})${run.isEntry === true ? '!' : ''}${keptKey(machine)}`);
   const scopes = scopesIn([value, ...args]);
   // Closures do the same as long as what they see does not change; the next entry makes others.
   const shared = scopes.length === 0 ? key : `${key}~${scopes.map(markOf).join()}`;
@@ -94,11 +96,11 @@ function isWithin({ program }: Machine, { file, id }: FunctionValue, outer: Func
   return false;
 }
 
-/** A short key for a long one, which takes its time to look up. */
-function shortened({ keys }: Machine, long: string): string {
-  let key = keys.get(long);
-  if (key === undefined) keys.set(long, (key = `#${keys.size}`));
-  return key;
+const LONGEST_KEY = 200;
+
+/** A short key for a long one, which may hold pages of SQL and is kept until the scan ends. */
+function shortened(key: string): string {
+  return key.length <= LONGEST_KEY ? key : hash('sha1', key, 'base64');
 }
 
 /** Changes with what a closure can see. */
@@ -183,7 +185,8 @@ function runBody(machine: Machine, run: Run, fact: FunctionFact): Summary {
   const given = heldAs(machine, value.self, fact.returns) ?? either(...frame.returns);
   const returned = given.kind === 'unknown' && fact.returns !== null ? genericResult(machine, value.file, fact, run.args) : given;
   const result = returned.kind === 'unknown' ? orElse(typeValue(machine, value.file, fact.returns), given) : returned;
-  return { nodes: withDecorators(machine, frame, fact), value: withHeld(machine, value.file, fact.returns, result), reads: frame.reads };
+  const nodes = withDecorators(machine, frame, fact);
+  return { nodes: value.scope === null && run.isEntry !== true ? asCallersSeeIt(nodes) : nodes, value: withHeld(machine, value.file, fact.returns, result), reads: frame.reads };
 }
 
 const parameterIndexes = oncePerObject(({ parameters }: FunctionFact): Scope['parameters'] => new Map(parameters.flatMap(({ binding }, index) => (binding.kind === 'name' ? [[binding.name, index] as const] : []))));

@@ -305,7 +305,8 @@ export function collect(frame: Frame, work: () => void): Node[] {
   frame.nodes = inner;
   work();
   frame.nodes = outer;
-  return inner;
+  // A list that has been pushed to has room for 17 items; most of these have one, and all are kept.
+  return inner.length === 0 ? inner : inner.slice();
 }
 
 export function pushChoice(frame: Frame, arms: readonly (readonly Node[])[], isSwitch: boolean | string = false): void {

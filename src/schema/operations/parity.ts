@@ -1,3 +1,4 @@
+import { groupBy } from '../../core/group.js';
 import type { Binding } from '../connection.js';
 import { cutOverMark } from './figures.js';
 import { databaseNow, fromUuid, placeholders, toIso, toUuid, type OperatedTable } from './table.js';
@@ -129,14 +130,4 @@ function toConsumer(consumer: string, seen: readonly Sighting[], stored: readonl
 
 function oldest(times: readonly number[]): number {
   return times.reduce((least, time) => Math.min(least, time), Infinity);
-}
-
-function groupBy<Item>(items: readonly Item[], keyOf: (item: Item) => string): ReadonlyMap<string, readonly Item[]> {
-  const groups = new Map<string, Item[]>();
-  for (const item of items) {
-    const group = groups.get(keyOf(item));
-    if (group === undefined) groups.set(keyOf(item), [item]);
-    else group.push(item);
-  }
-  return groups;
 }
