@@ -1,5 +1,5 @@
 /**
- * Facts: what one file says, without looking at any other. Plain data, so that they can be cached by content and made by any
+ * Facts: what one file says, without looking at any other. What JSON can hold, so that they can be cached by content and made by any
  * front end (TypeScript, PHP). Offsets are UTF-16 code units.
  */
 

@@ -98,3 +98,19 @@ test.each<[string, Readonly<Record<string, string>>, Partial<Config>]>([
   expect(second.isRun).toBe(true);
   expect(second.said).toEqual(scan(texts, undefined, given).said);
 });
+
+test('files that nest deeper than their facts can be kept are read all the same', () => {
+  const depths = [1_000, 1_500, 2_000, 2_500, 3_000, 4_000, 6_000];
+  const texts = { ...files, ...Object.fromEntries(depths.map((depth) => [`services/orders/src/chain-${depth}.ts`, `export const last = first${'.next'.repeat(depth)};`])) };
+  const { result } = analyse({ ...memoryWorkspace(texts), caches: { facts: memoryCache(), analysis: memoryCache() } }, defaultConfig);
+  expect(first.said).toMatchObject({ findings: result.findings });
+});
+
+test('a file that can not be parsed is no reason to write the cache again', () => {
+  const texts = { ...files, 'services/orders/src/broken.ts': 'export class {{{' };
+  const caches = { facts: memoryCache(), analysis: memoryCache() };
+  scan(texts, caches);
+  const replace = vi.spyOn(caches.facts, 'replace');
+  scan(texts, caches);
+  expect(replace).not.toHaveBeenCalled();
+});

@@ -1,3 +1,4 @@
+import { oncePerObject } from '../../core/memo.js';
 import type { Expression, FileFacts, Step, TypeFact } from '../facts.js';
 import { stepsBelow } from '../walk-expressions.js';
 
@@ -45,3 +46,6 @@ function propertyOf(whole: Declaration | null, name: string): Declaration | null
   const property = whole?.value?.kind === 'object' ? whole.value.properties.find((candidate) => candidate.name === name) : undefined;
   return property === undefined ? null : { type: null, value: property.value };
 }
+
+/** The modules that a file imports or exports from, as it writes them, each once. */
+export const specifiersOf = oncePerObject(({ imports, exports }: FileFacts): readonly string[] => [...new Set([...imports, ...exports].map(({ module }) => module))].filter((module) => module !== null));

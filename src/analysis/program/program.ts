@@ -3,7 +3,7 @@ import { assignersOf, exportsByName } from './assignments.js';
 import { autoImports } from './auto-imports.js';
 import type { Span } from '../../core/place.js';
 import { EXPORTED, type ClassFact, type Expression, type FileFacts, type FunctionFact, type InterfaceFact, type TypeFact } from '../facts.js';
-import { declarationOf } from './declarations.js';
+import { declarationOf, specifiersOf } from './declarations.js';
 import { commonFolders } from './path-endings.js';
 import { isPath, isUnread, packageName, unreadModule, type ModuleResolver } from './resolve-modules.js';
 
@@ -62,9 +62,7 @@ export class Program {
 
   /** The files that a file imports, as far as they were read. */
   importsOf(file: string): readonly string[] {
-    const { imports, exports } = this.facts(file);
-    const modules = new Set([...imports, ...exports].flatMap(({ module }) => module ?? []));
-    return [...modules].flatMap((module) => this.resolveModule(module, file) ?? []).filter((target) => this.files.has(target));
+    return specifiersOf(this.facts(file)).flatMap((module) => this.resolveModule(module, file) ?? []).filter((target) => this.files.has(target));
   }
 
   /** The modules that some file imports, as it writes them. */

@@ -1,3 +1,4 @@
+import { specifiersOf } from './declarations.js';
 import type { UnreadImport } from '../../core/report.js';
 import { isDeclaration } from '../../workspace/paths.js';
 import { isBeside, type Workspace } from '../../workspace/workspace.js';
@@ -26,7 +27,8 @@ export function readReached(files: readonly string[], sources: readonly string[]
 /** Imports of code that no registry has and that is out of reach: what it writes or publishes is missing from the result. Each package, or path, once. */
 export function unreadImports(facts: Iterable<FileFacts>, { resolve, leadsOut }: ModuleLinks, workspace: Workspace): readonly UnreadImport[] {
   const found = new Map<string, { readonly file: string; readonly specifier: string; files: number }>();
-  for (const { file, ...each } of facts) {
+  for (const each of facts) {
+    const { file } = each;
     for (const specifier of specifiersOf(each)) {
       if (!isCode(specifier) || resolve(specifier, file) !== null || !leadsOut(specifier, file)) continue;
       const name = isPath(specifier) ? specifier : packageName(specifier);
@@ -51,10 +53,6 @@ export function importedPackages(facts: Iterable<FileFacts>, { resolve }: Module
     }
   }
   return packages;
-}
-
-function specifiersOf({ imports, exports }: Pick<FileFacts, 'imports' | 'exports'>): readonly string[] {
-  return [...new Set([...imports, ...exports].flatMap(({ module }) => (module === null ? [] : [module])))];
 }
 
 function lineOf(text: string, specifier: string): number {

@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { deserialize, serialize } from 'node:v8';
 import type { SkippedFile } from '../../core/report.js';
 import { ts } from '../../core/typescript.js';
 import { FEWEST_FILES } from '../../workspace/cache.js';
@@ -33,9 +32,10 @@ export function fileReader({ caches, read }: Workspace): FileReader {
     if (cache === undefined) return readSource(file, text);
     const key = keyOf(file, text);
     const known = cache.get(key);
-    const reading = (known === null ? null : restored(known)) ?? readSource(file, text);
-    if (known === null) isNew = true;
-    if (!('skipped' in reading) || reading.skipped.reason !== 'unparsable') entries.set(key, known ?? serialize(reading));
+    const reading = (known === null ? null : restored(file, known)) ?? readSource(file, text);
+    const bytes = known ?? toBytes(reading);
+    if (bytes !== null) entries.set(key, bytes);
+    isNew ||= bytes !== known;
     return reading;
   };
   return {
@@ -59,16 +59,27 @@ let reader: string | null = null;
 
 /** Equal for equal texts under one name that are read by the same code. */
 function keyOf(file: string, text: string): string {
-  reader ??= [buildOf('analysis'), ts.version, process.versions.v8].join('\0');
+  reader ??= [buildOf('analysis'), ts.version].join('\0');
   return createHash('sha1').update(`${reader}\0${file}\0${text}`).digest('base64');
 }
 
-/** A table without a prototype comes back with one. Null: it can't be read. */
-function restored(bytes: Buffer): Reading | null {
+/** Null: it is not kept. Whether a file can be parsed may depend on the stack that is left, and facts may nest deeper than they can be written. */
+function toBytes(reading: Reading): Buffer | null {
+  if ('skipped' in reading && reading.skipped.reason === 'unparsable') return null;
   try {
-    const reading = deserialize(bytes) as Reading;
+    return Buffer.from(JSON.stringify(reading));
+  } catch (error) {
+    if (error instanceof RangeError) return null;
+    throw error;
+  }
+}
+
+/** A table without a prototype comes back with one. Null: it can't be read. */
+function restored(file: string, bytes: Buffer): Reading | null {
+  try {
+    const reading = JSON.parse(bytes.toString()) as Reading;
     if ('skipped' in reading) return reading;
-    return { facts: { ...reading.facts, declarations: Object.assign(Object.create(null) as object, reading.facts.declarations) } };
+    return { facts: { ...reading.facts, file, declarations: Object.assign(Object.create(null) as object, reading.facts.declarations) } };
   } catch {
     return null;
   }

@@ -104,14 +104,16 @@ export function moduleLinks(workspace: Workspace): ModuleLinks {
 type FindFile = (path: string, isLoose?: boolean) => string | null;
 
 function fileFinder({ files, links, surroundings, read }: Workspace): FindFile {
-  const own = new Set(files());
+  // The name in the list is given, not an equal text: tables of files find that one without comparing.
+  const own = new Map(files().map((file) => [file, file]));
   let byLowerCase: ReadonlyMap<string, string> | null = null;
   let beside: ReadonlySet<string> | null = null;
   const home = surroundings === null ? null : `${posix.join(surroundings.root, surroundings.project)}/`;
   const find: FindFile = (path, isLoose = false) => {
-    if (own.has(path)) return path;
+    const listed = own.get(path);
+    if (listed !== undefined) return listed;
     if (isLoose) {
-      byLowerCase ??= new Map([...own].map((file) => [file.toLowerCase(), file]));
+      byLowerCase ??= new Map(files().map((file) => [file.toLowerCase(), file]));
       return byLowerCase.get(path.toLowerCase()) ?? null;
     }
     // Declarations are in no list of files: they are read where an import leads to them.
@@ -121,7 +123,7 @@ function fileFinder({ files, links, surroundings, read }: Workspace): FindFile {
       if (path.startsWith(`${link}/`)) return find(posix.join(target, path.slice(link.length)));
     }
     if (surroundings === null || home === null || !isBeside(path)) return null;
-    if (path.startsWith(home)) return own.has(path.slice(home.length)) ? path.slice(home.length) : null;
+    if (path.startsWith(home)) return own.get(path.slice(home.length)) ?? null;
     beside ??= new Set(surroundings.files());
     return beside.has(path) ? path : null;
   };

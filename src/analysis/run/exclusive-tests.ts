@@ -18,6 +18,7 @@ const known = new WeakMap<readonly Step[], readonly Step[]>();
 
 /** Steps in which tests of one value, each against another constant, are one choice: `if (kind === PAID) …` and then `if (kind === SENT) …`. */
 export function asChoices(steps: readonly Step[], bodyOf: BodyOf): readonly Step[] {
+  if (steps.length < 2) return steps;
   let result = known.get(steps);
   if (result === undefined) known.set(steps, (result = steps.some((step, index) => step.kind === 'if' && steps[index + 1]?.kind === 'if') ? joined(steps, bodyOf) : steps));
   return result;

@@ -110,7 +110,7 @@ function readValue(node: ts.Expression, { start, end }: Range, declarations: Dec
     return { kind: 'choice', start, end, first: read(node.condition), arms: [read(node.whenTrue), read(node.whenFalse)], yieldsFirst: false };
   }
   if (ts.isBinaryExpression(node)) return readBinary(node, { start, end }, read);
-  if (ts.isNumericLiteral(node)) return { kind: 'number', start, end, value: Number(node.text) };
+  if (ts.isNumericLiteral(node)) return { kind: 'number', start, end, value: Math.min(Number(node.text), Number.MAX_VALUE) }; // JSON has no infinity
   if (node.kind === ts.SyntaxKind.TrueKeyword || node.kind === ts.SyntaxKind.FalseKeyword) return { kind: 'boolean', start, end, value: node.kind === ts.SyntaxKind.TrueKeyword };
   if (ts.isPrefixUnaryExpression(node)) return { kind: 'other', start, end, parts: [read(node.operand)], operator: ts.tokenToString(node.operator) };
   const parts: Expression[] = [];
