@@ -49,6 +49,8 @@ export interface Catalog {
   jobIn(sql: string): JobFunction | undefined;
   /** Whether a value of this type opens and ends transactions by calls of its own, which no other value has part in. */
   opensByCall(type: string): boolean;
+  /** Whether the callback of a transaction is given a value of this type. */
+  isHandle(type: string): boolean;
   /** Matchers of functions exported by a module: `module:*` with the function as member. */
   decorator(name: string): Extract<TransactionMatcher, { style: 'decorator' }> | undefined;
   subscriberCall(type: string, member: string): CallSubscriber | undefined;
@@ -162,7 +164,7 @@ export function buildCatalog(adapters: readonly StackAdapter[]): Catalog {
     databaseOf: (name) => databases.get(name), jobIn: jobFinder(adapters),
     transaction: (type, member) => byCall.get(`${type}.${member}`) ?? byCall.get(`${type}.${promisified(member)}`),
     opensByCall: (type) => runners.has(type) && types.get(type)?.isShared !== true,
-    decorator,
+    decorator, isHandle: (type) => transactions.some((t) => t.style === 'callback' && t.handle === type),
     subscriberCall: (type, member) => calls.get(`${type}.${member}`),
     subscriberLoop: (type) => loops.get(type),
     isInProcess: (bus) => inProcess.names.has(bus), isEmitter: (type) => inProcess.types.has(type),

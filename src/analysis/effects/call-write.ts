@@ -18,6 +18,7 @@ import { transactionOfValue } from './shared.js';
 import { languageOf } from './query-languages.js';
 import { collect } from '../run/steps.js';
 import { alternatives, externalOf, NO_TRANSACTION, union, UNKNOWN, within, type ExternalValue, type Value } from '../values/values.js';
+import { handleParameterOf } from './handed-in.js';
 
 const INSERT = /^\s*insert\b/i;
 /** `DELETE FROM outbox … RETURNING *`, `findOneAndDelete(…)`. */
@@ -61,7 +62,8 @@ export function pushWrite(machine: Machine, frame: Frame, matcher: WriteMatcher,
   };
   const isInsert = sql === null ? plain.target !== null && (receiver.isNew === true || isNewEvent(plain.target, call.args)) : INSERT.test(sql);
   if (receiver.isNew === true) changeReceiver(frame, call, (row) => (row.kind === 'external' ? { ...row, isNew: false } : row));
-  const known = { ...plain, ...(isInsert ? { isInsert } : {}), ...((sql === null ? FOUND_AND_DELETED.test(plain.operation) : TAKES_OUT.test(sql)) ? { takesOut: true } : {}), ...changeOf(call, sql), ...(call.args.some((arg) => arg.kind === 'object' && arg.fields.has('upsert')) ? { mayInsert: true } : {}) };
+  const handed = plain.isHandedIn && typeof matcher.joins === 'string' ? { handleParameter: handleParameterOf(machine, frame, { call, option: matcher.joins }) } : {};
+  const known = { ...plain, ...handed, ...(isInsert ? { isInsert } : {}), ...((sql === null ? FOUND_AND_DELETED.test(plain.operation) : TAKES_OUT.test(sql)) ? { takesOut: true } : {}), ...changeOf(call, sql), ...(call.args.some((arg) => arg.kind === 'object' && arg.fields.has('upsert')) ? { mayInsert: true } : {}) };
   const event = storedEvent(machine, frame, { write: known, receiver: carried, call, sql });
   const write: WriteEffect = event === undefined ? known : { ...known, event };
   const written = writtenValue(machine, frame, { matcher, receiver: carried, call, write });

@@ -9,6 +9,8 @@ export interface Transaction {
   readonly site: TransactionSite;
   /** The transaction that this one is a savepoint of. */
   readonly parent: Transaction | null;
+  /** The name of the parameter that brings it, where an entry is given several. */
+  readonly parameter?: string;
 }
 
 /** How a write or a store finds its transaction. */
@@ -40,6 +42,8 @@ export interface WriteEffect extends At {
   readonly transaction: TransactionRef;
   /** Through a manager or repository that some caller gives, of whom nothing is known. */
   readonly isHandedIn: boolean;
+  /** Which parameter of its function the call names as that transaction. */
+  readonly handleParameter?: number | undefined;
   /** An ORM calls the function around it, and gives that the transaction which it is in. */
   readonly isHooked?: boolean;
   /** It runs one of several statements, of which others only read, or is called on something of which nothing is known. */
@@ -76,6 +80,8 @@ export interface PublishEffect extends At {
   readonly joins?: TransactionRef | undefined;
   /** Some caller gives that transaction, of whom nothing is known. */
   readonly isHandedIn?: boolean;
+  /** Which parameter of its function the call names as that transaction. */
+  readonly handleParameter?: number | undefined;
   /** Where one call publishes to several destinations, which of the others it is. */
   readonly part?: number;
   readonly route: PublishRoute;

@@ -5,6 +5,7 @@ import type { Pair } from '../paths/walk-result.js';
 import type { Machine } from '../run/machine.js';
 import { alternatives, type Value } from '../values/values.js';
 import type { PublishEffect, WriteEffect } from './effects.js';
+import { areHandedInApart } from './handed-in.js';
 
 const inserts = oncePerText((operation) => /^(?:create|insert|add)/i.test(operation));
 
@@ -84,8 +85,9 @@ export function eventIn({ isOutbox }: Outboxes, write: WriteEffect, { publishes,
  * Whether an event is stored as it should be, for all that is known: in a transaction that some caller gives, as is the write, or that of the write whose hook stores it; with changes of other
  * rows of its table; or by one of several storages, of which another one may join the transaction.
  */
-export function isWellStored({ write, publish }: Pair): boolean {
+export function isWellStored(pair: Pair): boolean {
+  const { write, publish } = pair;
   if (publish.effect.bus !== OUTBOX) return false;
-  if (publish.effect.isHandedIn === true && (write.effect.isHandedIn || write.effect.isHooked === true)) return true;
+  if (publish.effect.isHandedIn === true && (write.effect.isHandedIn || write.effect.isHooked === true) && !areHandedInApart(pair)) return true;
   return write.effect.target === publish.effect.destination || publish.stack.some((call, depth) => call.isGuess && call !== write.stack[depth]);
 }

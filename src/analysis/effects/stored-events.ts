@@ -65,7 +65,7 @@ export function storedEvent(machine: Machine, frame: Frame, { write, receiver, c
   if (isEvent) machine.eventTables.add(write.target);
   else if (!isRow || !isEventQueue(write.target)) return undefined;
   return {
-    kind: 'publish', publisher: frame.home, span: write.span, line: write.line, awaited: write.awaited, bus: OUTBOX, transport: 'same-database', database: write.database, joins: write.transaction, ...(write.isHandedIn ? { isHandedIn: true } : {}), destination: write.target,
+    kind: 'publish', publisher: frame.home, span: write.span, line: write.line, awaited: write.awaited, bus: OUTBOX, transport: 'same-database', database: write.database, joins: write.transaction, ...(write.isHandedIn ? { isHandedIn: true, handleParameter: write.handleParameter } : {}), destination: write.target,
     route: UNKNOWN_ROUTE, isRequest: false, isCommand: false, message: null, messageParameter: null, event: null,
   };
 }

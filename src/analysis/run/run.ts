@@ -24,6 +24,7 @@ import { saysNothing, typeValue } from '../values/typing.js';
 import { flushedAtEnd } from '../effects/unit-of-work.js';
 import { valueKey } from '../values/keys.js';
 import { alternatives, mapAlternatives, Names, orElse, UNDEFINED, union, UNKNOWN, type ExternalValue, type FunctionValue, type Scope, type Value } from '../values/values.js';
+import { tellHandlesApart } from '../effects/handed-in.js';
 
 const NOTHING: Summary = { nodes: [], value: UNKNOWN, reads: false };
 
@@ -180,6 +181,7 @@ function runBody(machine: Machine, run: Run, fact: FunctionFact): Summary {
     self: selfOf(machine, value), scope, returns: [], nodes: [], reads: false, tries: 0, at: null, registers: false, atEnd: [],
   };
   fact.parameters.forEach((parameter, index) => bindParameter(machine, frame, parameter, run, index));
+  if (run.isEntry === true && scope.names.size > 1) tellHandlesApart(machine, frame);
   runSteps(machine, frame, fact.body);
   if (frame.atEnd.length > 0) frame.nodes = [{ kind: 'try', block: frame.nodes, handler: null, finalizer: frame.atEnd }];
   const given = heldAs(machine, value.self, fact.returns) ?? either(...frame.returns);
