@@ -1,4 +1,5 @@
 import type { ArgumentPath, ExternalName, Yield } from './adapter.js';
+import type { Routing } from './wiring.js';
 
 /** Which thing is asked for what decorators have put there under a key: `any` of them, or `each` by itself. */
 export type Asking = 'any' | 'each';
@@ -68,6 +69,8 @@ export interface TypeShape {
    */
   readonly puts?: Readonly<Record<string, ExternalName>>;
   readonly finds?: readonly string[];
+  /** It is an application or a router. */
+  readonly routing?: Routing;
   /** Each request has one of its own, with whatever was put there for it. */
   readonly isOfRequest?: boolean;
   /** What plug-ins put on it, by the name that they use, where the project itself puts nothing there: `fastify.redis`. */

@@ -31,6 +31,23 @@ export interface HandlerMatcher {
   readonly isWaited?: boolean;
 }
 
+/** How applications and routers are put together, as far as that tells which middlewares run behind which routes. */
+export interface Routing {
+  /** Calls that add a route. */
+  readonly routes: readonly string[];
+  /** The call that adds a middleware; with `events`, only when its first argument is one of these. */
+  readonly use: string;
+  readonly events?: readonly string[];
+  /** Which part of a middleware runs behind the route: what follows `next()`, what listens to these events of the response, or all of it, wherever it is added. */
+  readonly behind: 'next' | readonly string[] | 'all';
+  /** Calls that put a router or a plug-in below it. */
+  readonly mounts: readonly string[];
+  /** Calls that are given only a path, and yield a router for that: `router.route('/orders')`. */
+  readonly branches?: readonly string[];
+  /** The path of a middleware covers those below it only where it ends in `*`. */
+  readonly isExact?: boolean;
+}
+
 /** Functions that a framework calls with the application as plug-ins, found without seeing who registers them. */
 export interface PlugInMatcher {
   /** Packages, and beginnings of the names of packages: who registers one of them is a plug-in, or starts the application. */

@@ -1,7 +1,14 @@
 import type { ExternalName, StackAdapter } from '../adapter.js';
+import type { Routing } from '../wiring.js';
 
-const ROUTES = ['get', 'post', 'put', 'patch', 'delete', 'del', 'head', 'options', 'all', 'use', 'any', 'param'];
+const METHODS = ['get', 'post', 'put', 'patch', 'delete', 'del', 'head', 'options', 'all', 'any'];
+const ROUTES = [...METHODS, 'use', 'param'];
 const EMITTERS: readonly ExternalName[] = ['express:Application', 'koa:Application'];
+
+const EXPRESS: Routing = { routes: METHODS, use: 'use', behind: ['finish', 'close'], mounts: ['use'], branches: ['route'] };
+const KOA: Routing = { routes: METHODS, use: 'use', behind: 'next', mounts: ['use'] };
+const HONO: Routing = { routes: [...METHODS, 'openapi'], use: 'use', behind: 'next', mounts: ['route'], branches: ['basePath'], isExact: true };
+const FASTIFY: Routing = { routes: [...METHODS, 'route'], use: 'addHook', events: ['preSerialization', 'onSend', 'onResponse'], behind: 'all', mounts: ['register'] };
 
 /** What a request brings: nothing that the project put there. */
 const DATA = { body: 'data', params: 'data', query: 'data', headers: 'data', cookies: 'data', session: 'data', log: 'data', raw: 'data' } as const;
@@ -30,23 +37,23 @@ const webFrameworks = {
   language: 'ts',
   enablers: ['express', 'restify', 'koa', 'fastify', 'hono', 'fastify-plugin', '@koa/router', 'koa-router', 'express-promise-router'],
   types: {
-    'express:Application': { members: { locals: 'express:Locals', 'route()': 'express:Router' }, puts: { set: 'express:Application' }, finds: ['get'] },
-    'express:Router': { members: { 'route()': 'express:Router' } },
+    'express:Application': { routing: EXPRESS, members: { locals: 'express:Locals', 'route()': 'express:Router' }, puts: { set: 'express:Application' }, finds: ['get'] },
+    'express:Router': { routing: EXPRESS, members: { 'route()': 'express:Router' } },
     'express:Request': { members: { ...DATA, app: 'express:Application', res: 'express:Response' }, isOfRequest: true, puts: {} },
     'express:Response': { members: { app: 'express:Application', req: 'express:Request', locals: 'express:ResponseLocals' }, endsWith: ['finish'] },
     'express:Locals': { members: {}, puts: {} },
     'express:ResponseLocals': { members: {}, isOfRequest: true, puts: {} },
-    'koa:Application': { members: { context: 'koa:Context' }, puts: {} },
+    'koa:Application': { routing: KOA, members: { context: 'koa:Context' }, puts: {} },
     'koa:Context': { members: { ...DATA, app: 'koa:Application', state: 'koa:State', request: 'data', response: 'data' }, isOfRequest: true, puts: {} },
     'koa:State': { members: {}, isOfRequest: true, puts: {} },
-    'koa:Router': { members: {} },
-    'fastify:FastifyInstance': { members: { 'withTypeProvider()': 'this', log: 'data' }, puts: { decorate: 'fastify:FastifyInstance', decorateRequest: 'fastify:FastifyRequest', decorateReply: 'fastify:FastifyReply' }, plugged: PLUGGED },
+    'koa:Router': { routing: KOA, members: { 'routes()': 'this', 'middleware()': 'this' } },
+    'fastify:FastifyInstance': { routing: FASTIFY, members: { 'withTypeProvider()': 'this', log: 'data' }, puts: { decorate: 'fastify:FastifyInstance', decorateRequest: 'fastify:FastifyRequest', decorateReply: 'fastify:FastifyReply' }, plugged: PLUGGED },
     'fastify:Mongo': { members: { client: 'mongodb:MongoClient', db: 'mongodb:Db' } },
     'fastify:Amqp': { members: { connection: 'amqplib:ChannelModel', channel: 'amqplib:Channel' } },
     'fastify:Kafka': { members: { client: 'kafkajs:Kafka', producer: 'kafkajs:Producer' } },
     'fastify:FastifyRequest': { members: { ...DATA, server: 'fastify:FastifyInstance' }, isOfRequest: true, puts: {} },
     'fastify:FastifyReply': { members: { server: 'fastify:FastifyInstance', request: 'fastify:FastifyRequest' }, isOfRequest: true, puts: {} },
-    'hono:Hono': { members: { 'basePath()': 'this', 'route()': 'this' }, typed: OF_HONO },
+    'hono:Hono': { routing: HONO, members: { 'basePath()': 'this', 'route()': 'this' }, typed: OF_HONO },
     'hono:Factory': { members: { 'createApp()': 'hono:Hono', 'createMiddleware()': 'argument:0' }, typed: OF_HONO },
     'hono:Context': { members: { var: 'this', req: 'data', env: 'data' }, isOfRequest: true, puts: { set: 'hono:Context' }, finds: ['get'], typed: OF_HONO },
   },

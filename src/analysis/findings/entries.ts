@@ -34,6 +34,8 @@ import type { Occurrence } from '../paths/path-state.js';
 import { walk } from '../paths/walk.js';
 import type { Walk } from '../paths/walk-result.js';
 import { visitSteps } from '../walk-expressions.js';
+import { followRoutes } from '../middlewares/behind-routes.js';
+import { pairsThroughFramework } from '../middlewares/framework-calls.js';
 
 interface Candidate {
   readonly value: FunctionValue;
@@ -71,8 +73,7 @@ export function runEntries(machine: Machine, groups: FindingGroups): EntryWalk[]
   // What one takes out of a list, those that were run after it may have put there.
   const candidates = withToldLater(machine, ran.flatMap((c) => (isStale(c.summary.lists) ? (candidateOf(machine, c.value) ?? []) : c))).filter(isActive);
   const roots = candidates.filter((c) => !machine.called.has(functionKey(c.file, c.fact.id)) || machine.hooks.has(functionKey(c.file, c.fact.id)));
-  const deliver = deliveryOf(machine);
-  const around: Around = { deliver, passesOn: passingOn(deliver), storedBy: storedBy(machine), ...outboxesOf(machine) };
+  const around = aroundOf(machine);
   const [starts, isPrivate] = [findStarts(machine), privateEmitters(machine)];
   const begun = begunElsewhere(machine, candidates.map(({ file, fact, summary }) => ({ file, fact, nodes: summary.nodes })));
   const inDispatch = dispatchedInside(machine, [...modules.map(({ nodes }) => nodes), ...roots.map(({ summary }) => summary.nodes)]);
@@ -119,8 +120,26 @@ export function runEntries(machine: Machine, groups: FindingGroups): EntryWalk[]
   followRest(new Set(reached));
   // What lies behind an entry that was not followed to its end is followed by itself, as long as that helps.
   followRest(followed);
+  addMiddlewares(machine, groups, (ref, nodes) => withoutPrivate(walk(nodes, { begun: begun(ref), isShared: false }, around), (publish) => isPrivate(publish, ref)));
   for (const key of idle) machine.cut.delete(key);
   return walked;
+}
+
+function aroundOf(machine: Machine): Around {
+  const deliver = deliveryOf(machine);
+  return { deliver, passesOn: passingOn(deliver), storedBy: storedBy(machine), ...outboxesOf(machine) };
+}
+
+/** Adds what middlewares and hooks publish for handlers. All else that either does, its own walk has told. */
+function addMiddlewares(machine: Machine, groups: FindingGroups, walkOf: (ref: FunctionRef, nodes: readonly Node[]) => Walk): void {
+  for (const { value: { file, id }, nodes } of followRoutes(machine)) {
+    const fact = machine.program.functionFact(file, id);
+    const ref = functionRef(machine, file, fact);
+    guarded(machine, file, () => {
+      const { pairs, ...rest } = walkOf(ref, nodes);
+      groups.add({ ref, entry: entryOf(machine, file, fact), walk: rest, atStart: new Set() }, pairsThroughFramework(nodes, pairs));
+    }, undefined);
+  }
 }
 
 /** What an entry does, without the events that only it hears itself. */

@@ -53,6 +53,7 @@ export function evaluate(machine: Machine, frame: Frame, e: Expression): Value {
     case 'cast': {
       const value = evaluate(machine, frame, e.of);
       const type = typeValue(machine, frame.file, e.type);
+      if (value === NOTHING) return value;
       if (value.kind === 'symbol') return orElse(type, value);
       return value.kind === 'unknown' || value.kind === 'undefined' ? type : filledByType(machine, frame.file, value, e.type);
     }

@@ -32,6 +32,8 @@ import { storesGiven } from '../values/stores-given.js';
 import { mayBeStatement } from '../values/texts.js';
 import { withTypeArgs } from '../values/typing.js';
 import { alternatives, externalOf, UNKNOWN, within, type ExternalValue, type Value } from '../values/values.js';
+import { noteRouting, noteSharedPlugIn } from '../middlewares/routers.js';
+import { callInVisit } from '../middlewares/visits.js';
 
 /** Calls a method of a type of a package. */
 export function callExternal(machine: Machine, frame: Frame, receiver: ExternalValue, call: Call): Value {
@@ -48,8 +50,11 @@ export function callExternal(machine: Machine, frame: Frame, receiver: ExternalV
   if (asked !== null) return asked;
   const told = askedOfHandler(machine, frame, receiver, call);
   if (told !== null) return told;
-  const found = callKeeper(machine, frame, receiver, call) ?? callFramework(machine, frame.file, receiver, call);
+  const found = callInVisit(machine, frame, { receiver, call }) ?? callKeeper(machine, frame, receiver, call) ?? callFramework(machine, frame.file, receiver, call);
   if (found !== null) return found;
+  const shape = machine.catalog.type(type);
+  const branch = shape?.routing === undefined ? null : noteRouting(machine, frame, { receiver, call, routing: shape.routing });
+  if (branch !== null) return branch;
   const effect = machine.catalog.effect(type, method);
   if (effect !== undefined) {
     const { matcher } = effect;
@@ -206,6 +211,7 @@ export function callSymbol(machine: Machine, frame: Frame, module: string, name:
   const made = yields === undefined ? UNKNOWN : yieldValue(yields, null, call.args);
   const isPassedOn = (yields === 'bound' || yields?.startsWith('argument:') === true) && made.kind === 'function';
   if (isPassedOn) handOver(machine, call.args);
+  if (isPassedOn) noteSharedPlugIn(machine, module, made);
   if (machine.catalog.isSequencer(module) && !isNoted && !frame.registers) {
     frame.nodes.push(...untilResolved(collect(frame, () => runAll(machine, frame, call, call.args))));
     return UNKNOWN;

@@ -18,6 +18,7 @@ import type { Tellers } from '../buses/told-later.js';
 import type { Together } from '../program/processes.js';
 import type { ClassRef, Program, Symbol } from '../program/program.js';
 import type { ExternalValue, FunctionValue, Scope, Value } from '../values/values.js';
+import type { Middlewares } from '../middlewares/middlewares.js';
 
 /** Functions of the project that mean something to the analysis: generated outbox code and wrappers named in the configuration. */
 export type SpecialFunction =
@@ -127,6 +128,7 @@ export interface Machine {
   /** Tables that workers take rows from, each row one of them. */
   readonly claimed: Set<string>;
   readonly arounds: Arounds;
+  readonly middlewares: Middlewares;
   /** Functions that some other function was seen to call. */
   readonly called: Set<string>;
   /** Files with code that is nested too deeply to follow. */
@@ -273,9 +275,9 @@ export function memberKey(ref: ClassRef, name: string): string {
   return memberKeysOf(classKey(ref))(name);
 }
 
-/** Something that opens transactions of its own, or an in-process bus, where it is made: what is done through it is told apart from what is done through another. */
+/** Something that opens transactions of its own, a router, or an in-process bus, where it is made: what is done through it is told apart from what is done through another. */
 export function withIdentity(machine: Machine, frame: Frame, value: ExternalValue, at: { readonly start: number; readonly end: number }): ExternalValue {
-  if (machine.catalog.isEmitter(`${value.module}:${value.type}`)) return { ...value, madeAt: `${frame.file}:${at.start}` };
+  if (machine.catalog.isEmitter(`${value.module}:${value.type}`) || machine.catalog.type(`${value.module}:${value.type}`)?.routing !== undefined) return { ...value, madeAt: `${frame.file}:${at.start}` };
   return machine.catalog.opensByCall(`${value.module}:${value.type}`) && value.transaction.kind === 'none' ? runnerMadeAt(machine, frame, value, at) : value;
 }
 

@@ -187,6 +187,7 @@ function runIterators(machine: Machine, frame: Frame, over: Value, at: Expressio
 function runLoop(machine: Machine, outer: Frame, step: Extract<Step, { kind: 'loop' }>): void {
   const frame = step.binding === null ? outer : frameOfLoop(outer);
   const gone = step.over === null ? UNKNOWN : evaluate(machine, frame, step.over);
+  if (gone === NOTHING) return;
   if (step.over !== null) runIterators(machine, frame, gone, step.over);
   const over = itemsOf(gone);
   noteLoop(machine, frame, over);

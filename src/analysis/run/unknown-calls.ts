@@ -18,7 +18,7 @@ import { pushAwaited, pushRisk } from './push-calls.js';
 import { resolveLater } from './promises.js';
 import { collect, readAt, roundsOver, rowsOf } from './steps.js';
 import { typeValue } from '../values/typing.js';
-import { alternatives, externalOf, NO_TRANSACTION, orElse, union, UNKNOWN, type Value } from '../values/values.js';
+import { alternatives, externalOf, NO_TRANSACTION, NOTHING, orElse, union, UNKNOWN, type Value } from '../values/values.js';
 import { madeOfText } from '../values/texts.js';
 import { type Call, callThrough } from './calls.js';
 
@@ -58,6 +58,7 @@ export function callUnknown(machine: Machine, frame: Frame, object: Value, call:
     putInto(machine.lists, object, call.args);
     return UNKNOWN;
   }
+  if (object === NOTHING && isLoop(method)) return UNKNOWN;
   if (isTimer(call)) noteTimed(machine, frame, call);
   if ((HANDLERS_FOR_LATER.test(method) && !isAtEnd(call)) || isInterval(call)) {
     handOver(machine, call.args);

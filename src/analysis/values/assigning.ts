@@ -18,6 +18,7 @@ import { itemAt } from '../run/run.js';
 import { asObject } from './whole-modules.js';
 import { bound } from './prototypes.js';
 import { besides, either, mayBeStatement } from './texts.js';
+import { noteLeft } from '../middlewares/visits.js';
 
 /** What an assignment yields; the place that is assigned to holds it from then on. */
 export function assign(machine: Machine, frame: Frame, e: Extract<Expression, { kind: 'assign' }>): Value {
@@ -71,6 +72,7 @@ function assignTo(machine: Machine, frame: Frame, e: Extract<Expression, { kind:
       if (each.kind === 'object') setField(each, name, value);
       else if (each.kind === 'namespace') noteAssigned(machine, exportKey(each.file, name), value);
       else if (each.kind === 'function') hang(each, name, value);
+      else if (each.kind === 'external') noteLeft(machine, frame, { object: each, name, value, at: e });
     }
     if (object.kind === 'external') noteExtension(machine, { file: frame.file, type: `${object.module}:${object.type}`, name: e.target.name }, value);
     else if (object.kind === 'class') noteAssigned(machine, staticKey(object.ref, e.target.name), value);

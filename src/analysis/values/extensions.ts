@@ -132,7 +132,8 @@ function noteHandlers(machine: Machine, values: readonly Value[], calling: Calli
 }
 
 function noteHandler(machine: Machine, key: string, { isArrow, classId }: FunctionFact, { given, self }: Calling): void {
-  machine.handlers.set(key, given);
+  // Each plug-in has an application of its own, below that which registers it.
+  machine.handlers.set(key, given.map((each) => (each.kind === 'external' && machine.catalog.type(`${each.module}:${each.type}`)?.routing !== undefined ? { ...each, madeAt: key } : each)));
   if (self !== null && !isArrow && classId === null) machine.owners.set(key, self);
 }
 

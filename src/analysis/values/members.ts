@@ -33,6 +33,7 @@ import { instanceOf } from './instances.js';
 import { filledByType } from './typing.js';
 import type { TransactionRef } from '../effects/effects.js';
 import type { Yield } from '../../adapters/adapter.js';
+import { findLeft } from '../middlewares/visits.js';
 
 /** Where the libraries put the number of rows that a write changed. */
 const COUNTS = new Set(['affected', 'affectedRows', 'rowCount', 'modifiedCount', 'deletedCount', 'numUpdatedRows', 'numDeletedRows', 'count', 'length']);
@@ -40,7 +41,7 @@ const COUNTS = new Set(['affected', 'affectedRows', 'rowCount', 'modifiedCount',
 /** A member of a value. */
 export function memberValue(machine: Machine, frame: Frame, value: Value, name: string): Value {
   switch (value.kind) {
-    case 'external': return externalMember(machine, frame, value, name);
+    case 'external': return findLeft(machine, value, name) ?? externalMember(machine, frame, value, name);
     case 'symbol': {
       const symbol = machine.program.member({ ...value, kind: 'external' }, name);
       return symbol === null ? UNKNOWN : valueOfSymbol(machine, symbol);
@@ -223,9 +224,9 @@ function ownField(machine: Machine, ref: ClassRef, name: string, heir: ClassRef)
   return [later, declared, initial, given].find(isKnown) ?? UNKNOWN;
 }
 
-/** A queue, topic or table whose declared type does not say which one, or an in-process bus that is made there: what the field is given may. */
+/** A queue, topic, table or router whose declared type does not say which one, or an in-process bus that is made there: what the field is given may. */
 function isOfSomeOne({ catalog }: Machine, value: Value, given: Expression | null): boolean {
   if (value.kind !== 'external' || value.token !== null) return false;
   const type = `${value.module}:${value.type}`;
-  return (given?.kind === 'new' && catalog.isEmitter(type)) || (value.target === null && catalog.isForOne(type));
+  return (given?.kind === 'new' && catalog.isEmitter(type)) || (value.extra === null && catalog.type(type)?.routing !== undefined) || (value.target === null && catalog.isForOne(type));
 }

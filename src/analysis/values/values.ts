@@ -64,7 +64,7 @@ export interface ExternalValue {
   readonly isUncertain: boolean;
   /** The class of the project that it is the base of. */
   readonly heir?: ClassRef;
-  /** Of an in-process bus, the place where it was made, as far as it can't be another one. */
+  /** Of an in-process bus or a router, the place where it was made, as far as it can't be another one. */
   readonly madeAt?: string | undefined;
   /** Of a query, what waiting for it gives. */
   readonly row?: Value;
