@@ -37,6 +37,7 @@ import leoric from './leoric/index.js';
 import medusa from './medusa/index.js';
 import memoryQueues from './memory-queues/index.js';
 import messageQueues from './message-queues/index.js';
+import middy from './middy/index.js';
 import mikroOrm from './mikro-orm/index.js';
 import moleculer from './moleculer/index.js';
 import moleculerDb from './moleculer-db/index.js';
@@ -123,6 +124,7 @@ export const adapters: readonly StackAdapter[] = [
   medusa,
   memoryQueues,
   messageQueues,
+  middy,
   mikroOrm,
   moleculer,
   moleculerDb,

@@ -1,5 +1,5 @@
 import type { ArgumentPath, ExternalName, Yield } from './adapter.js';
-import type { Routing } from './wiring.js';
+import type { Routing, Wrapping } from './wiring.js';
 
 /** Which thing is asked for what decorators have put there under a key: `any` of them, or `each` by itself. */
 export type Asking = 'any' | 'each';
@@ -71,6 +71,8 @@ export interface TypeShape {
   readonly finds?: readonly string[];
   /** It is an application or a router. */
   readonly routing?: Routing;
+  /** It is a handler with hooks around it. */
+  readonly wraps?: Wrapping;
   /** Each request has one of its own, with whatever was put there for it. */
   readonly isOfRequest?: boolean;
   /** What plug-ins put on it, by the name that they use, where the project itself puts nothing there: `fastify.redis`. */

@@ -48,6 +48,19 @@ export interface Routing {
   readonly isExact?: boolean;
 }
 
+/** The members of a handler that a package has wrapped: `middy(place).use({ after: tell })`. */
+export interface Wrapping {
+  /** The call that gives it the handler, where it was made without one. */
+  readonly handler: string;
+  /** The call that is given objects with hooks. */
+  readonly use: string;
+  /** The hooks: properties of those objects, and calls that are given one. */
+  readonly before: string;
+  readonly after: string;
+  /** Where the first parameter of a hook has the result of the handler. */
+  readonly result: string;
+}
+
 /** Functions that a framework calls with the application as plug-ins, found without seeing who registers them. */
 export interface PlugInMatcher {
   /** Packages, and beginnings of the names of packages: who registers one of them is a plug-in, or starts the application. */

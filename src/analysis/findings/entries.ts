@@ -36,6 +36,7 @@ import type { Walk } from '../paths/walk-result.js';
 import { visitSteps } from '../walk-expressions.js';
 import { followRoutes } from '../middlewares/behind-routes.js';
 import { pairsThroughFramework } from '../middlewares/framework-calls.js';
+import { followHooks } from '../middlewares/hooked-handlers.js';
 
 interface Candidate {
   readonly value: FunctionValue;
@@ -132,7 +133,7 @@ function aroundOf(machine: Machine): Around {
 
 /** Adds what middlewares and hooks publish for handlers. All else that either does, its own walk has told. */
 function addMiddlewares(machine: Machine, groups: FindingGroups, walkOf: (ref: FunctionRef, nodes: readonly Node[]) => Walk): void {
-  for (const { value: { file, id }, nodes } of followRoutes(machine)) {
+  for (const { value: { file, id }, nodes } of [...followRoutes(machine), ...followHooks(machine)]) {
     const fact = machine.program.functionFact(file, id);
     const ref = functionRef(machine, file, fact);
     guarded(machine, file, () => {

@@ -34,6 +34,7 @@ import { withTypeArgs } from '../values/typing.js';
 import { alternatives, externalOf, UNKNOWN, within, type ExternalValue, type Value } from '../values/values.js';
 import { noteRouting, noteSharedPlugIn } from '../middlewares/routers.js';
 import { callInVisit } from '../middlewares/visits.js';
+import { callWrapped, toWrapped } from '../middlewares/wrapped-handlers.js';
 
 /** Calls a method of a type of a package. */
 export function callExternal(machine: Machine, frame: Frame, receiver: ExternalValue, call: Call): Value {
@@ -55,6 +56,7 @@ export function callExternal(machine: Machine, frame: Frame, receiver: ExternalV
   const shape = machine.catalog.type(type);
   const branch = shape?.routing === undefined ? null : noteRouting(machine, frame, { receiver, call, routing: shape.routing });
   if (branch !== null) return branch;
+  if (shape?.wraps !== undefined) return callWrapped(machine, frame, { receiver, call, wraps: shape.wraps });
   const effect = machine.catalog.effect(type, method);
   if (effect !== undefined) {
     const { matcher } = effect;
@@ -195,6 +197,7 @@ export function callSymbol(machine: Machine, frame: Frame, module: string, name:
   }
   const subscriber = machine.catalog.subscriberCall(`${module}:*`, name);
   const yields = machine.catalog.result(whole);
+  if (yields !== undefined && machine.catalog.type(yields)?.wraps !== undefined) return toWrapped(machine, externalOf(yields), call.args[0]);
   // A queue that is made with its worker: `queue(pack, 4)`.
   const heard = yields !== undefined && machine.catalog.isEmitter(yields) ? withIdentity(machine, frame, externalOf(yields), call.fact) : externalOf(whole);
   const isNoted = subscriber !== undefined && noteSubscribers(machine, frame, subscriber, heard, call);
