@@ -138,6 +138,8 @@ export interface ServiceMatcher {
   readonly callable: string;
   /** Those that write and that nobody spells out, by the mixin that has them, or by what a function of a package gives for all of them; `on`: the type whose members they are, `this.actions.create()`. */
   readonly stores: { readonly on: ExternalName; readonly names: Readonly<Record<ExternalName, readonly string[]>> };
+  /** The property of a service, or of one action, that has the hooks of actions, and the two kinds of them. */
+  readonly hooks: { readonly property: string; readonly before: string; readonly after: string };
   /** Decorators of classes that are services, and of their actions. */
   readonly decorated: { readonly service: readonly ExternalName[]; readonly action: readonly ExternalName[] };
   /** Properties that are what the service has under that name: `adapter`. */

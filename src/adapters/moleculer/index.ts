@@ -41,6 +41,7 @@ const moleculer = {
       actions: { gives: [CONTEXT] }, events: { gives: [CONTEXT], subscribes: 'moleculer' }, channels: { gives: [CONTEXT], subscribes: 'moleculer' }, hooks: { gives: [CONTEXT] },
     },
     callable: 'actions',
+    hooks: { property: 'hooks', before: 'before', after: 'after' },
     stores: { on: 'moleculer:Actions', names: STORES },
     decorated: { service: DECORATORS.map((module): ExternalName => `${module}:Service`), action: DECORATORS.map((module): ExternalName => `${module}:Action`) },
     kept: ['adapter'],

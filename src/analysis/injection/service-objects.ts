@@ -9,6 +9,7 @@ import type { Program } from '../program/program.js';
 import { asMethod } from '../values/prototypes.js';
 import { alternatives, externalOf, UNKNOWN, type FunctionValue, type Value } from '../values/values.js';
 import { visitFile } from '../walk-expressions.js';
+import { noteActionHooks } from '../middlewares/action-hooks.js';
 
 type ObjectValue = Extract<Value, { kind: 'object' }>;
 
@@ -54,6 +55,7 @@ export function bindService(machine: Machine, frame: Frame, e: Expression, objec
   }
   take(service, object, own, 0);
   noteActions(service, frame.file, object, own);
+  noteActionHooks(machine, { matcher, target: service.target, object, own });
 }
 
 /** Notes what others may ask a service for by its name. */
