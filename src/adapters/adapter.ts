@@ -164,9 +164,9 @@ export type TransactionMatcher =
 export type SubscriberMatcher =
   /**
    * With `method`, the decorator stands on the class, and this method is the subscriber. Arguments that are classes each name a destination.
-   * `within`: a decorator of the class, whose arguments name the destination instead.
+   * `within`: a decorator of the class, whose arguments name the destination instead. `completed`: a decorator of the methods of that class which run when the subscriber has succeeded; with `event`, only when that is its argument.
    */
-  | { readonly by: 'decorator'; readonly decorator: ExternalName; readonly bus: string; readonly destination: readonly ArgumentPath[]; readonly method?: string; readonly within?: ExternalName }
+  | { readonly by: 'decorator'; readonly decorator: ExternalName; readonly bus: string; readonly destination: readonly ArgumentPath[]; readonly method?: string; readonly within?: ExternalName; readonly completed?: { readonly decorator: ExternalName; readonly event?: string } }
   /**
    * The callbacks that are there are the subscribers; in place of one, an object of them, whose names are the destinations. An empty name is
    * the constructor. `events`: only when the first argument is one of these, `client.on('message', …)`. `isForOne`: the constructor names the one queue.

@@ -73,6 +73,8 @@ export interface TypeShape {
   readonly routing?: Routing;
   /** It is a handler with hooks around it. */
   readonly wraps?: Wrapping;
+  /** Events that it tells when a subscriber of its queue has succeeded, with the job and the result: `worker.on('completed', tell)`. */
+  readonly completes?: { readonly bus: string; readonly events: readonly string[] };
   /** Each request has one of its own, with whatever was put there for it. */
   readonly isOfRequest?: boolean;
   /** What plug-ins put on it, by the name that they use, where the project itself puts nothing there: `fastify.redis`. */

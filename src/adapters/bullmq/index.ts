@@ -1,5 +1,7 @@
 import type { StackAdapter } from '../adapter.js';
 
+const WORKER = { members: { 'on()': 'this' }, completes: { bus: 'bullmq', events: ['completed', 'global:completed'] } } as const;
+
 /** BullMQ, Bull, Bee-Queue, Kue and node-resque, which Actionhero runs its tasks by: jobs in Redis, which no transaction of the database covers. A worker takes every job of its queue, whatever the name of the job. */
 const bullmq = {
   name: 'bullmq',
@@ -7,7 +9,8 @@ const bullmq = {
   docs: 'https://docs.bullmq.io/guide/queues',
   language: 'ts',
   enablers: ['bullmq', 'bull', '@nestjs/bullmq', '@nestjs/bull', 'bee-queue', 'kue', 'node-resque', 'actionhero', '@taskforcesh/bullmq-pro'],
-  types: { 'bee-queue:Queue': { members: { 'createJob()': 'bee-queue:Job' } }, 'bee-queue:Job': { members: {}, fluent: true },
+  types: { 'bullmq:Worker': WORKER, 'bull:Queue': WORKER,
+    'bee-queue:Queue': { members: { 'createJob()': 'bee-queue:Job' } }, 'bee-queue:Job': { members: {}, fluent: true },
     'kue:Queue': { members: { 'create()': 'kue:Job', 'createJob()': 'kue:Job' }, targetOf: ['create', 'createJob'] }, 'kue:Job': { members: {}, fluent: true } },
   aliases: { 'bull:default': 'bull:Queue', 'bull:*': 'bull:Queue', 'bullmq:QueuePro': 'bullmq:Queue', '@taskforcesh/bullmq-pro:QueuePro': 'bullmq:Queue', '@taskforcesh/bullmq-pro:WorkerPro': 'bullmq:Worker', '@taskforcesh/bullmq-pro:FlowProducerPro': 'bullmq:FlowProducer', 'bee-queue:default': 'bee-queue:Queue', 'bee-queue:*': 'bee-queue:Queue' },
   functions: { 'kue:createQueue': 'kue:Queue', 'bull:default': 'bull:Queue', 'bull:*': 'bull:Queue' },
@@ -28,8 +31,8 @@ const bullmq = {
     { by: 'call', on: ['bull:Queue'], call: ['process'], bus: 'bullmq', destination: [], callback: [0, 1, 2] },
     { by: 'call', on: ['bee-queue:Queue'], call: ['process'], bus: 'bee-queue', destination: [], callback: [0, 1], isForOne: true },
     { by: 'call', on: ['kue:Queue'], call: ['process'], bus: 'kue', destination: [0], callback: [1, 2] },
-    { by: 'decorator', decorator: '@nestjs/bullmq:Processor', method: 'process', bus: 'bullmq', destination: [0, { argument: 0, property: 'name' }] },
-    { by: 'decorator', decorator: '@nestjs/bull:Process', within: '@nestjs/bull:Processor', bus: 'bullmq', destination: [0, { argument: 0, property: 'name' }] },
+    { by: 'decorator', decorator: '@nestjs/bullmq:Processor', method: 'process', completed: { decorator: '@nestjs/bullmq:OnWorkerEvent', event: 'completed' }, bus: 'bullmq', destination: [0, { argument: 0, property: 'name' }] },
+    { by: 'decorator', decorator: '@nestjs/bull:Process', within: '@nestjs/bull:Processor', completed: { decorator: '@nestjs/bull:OnQueueCompleted' }, bus: 'bullmq', destination: [0, { argument: 0, property: 'name' }] },
   ],
   entries: [
     { decorator: '@nestjs/bullmq:Processor', entry: 'subscriber', method: 'process' },

@@ -12,6 +12,7 @@ import { symbolKey } from '../program/program.js';
 import { runFunction } from '../run/run.js';
 import { instanceOf } from '../values/instances.js';
 import { givenTo, UNKNOWN, type FunctionValue, type Value } from '../values/values.js';
+import { noteDecoratedCompletions } from '../middlewares/completed-jobs.js';
 
 /** A function that a bus calls with a message. */
 export interface Listener {
@@ -58,6 +59,7 @@ function byDecorator(machine: Machine, file: string, fact: FunctionFact, decorat
   const self = instanceOf({ file, id: fact.classId });
   const destinations = [firstText(args, matcher.destination), ...args.flatMap((arg) => classNamesIn(machine, arg))].filter((name) => name !== null);
   const listener = { value: { kind: 'function' as const, file, id: fact.id, self, scope: null }, fact, bus: matcher.bus, emitter: [], name: functionRef(machine, file, fact).name };
+  if (matcher.completed !== undefined) noteDecoratedCompletions(machine, listener.value, matcher.completed);
   return (destinations.length > 0 ? destinations : [null]).map((destination) => ({ ...listener, destination }));
 }
 

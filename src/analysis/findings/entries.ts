@@ -37,6 +37,7 @@ import { visitSteps } from '../walk-expressions.js';
 import { followRoutes } from '../middlewares/behind-routes.js';
 import { pairsThroughFramework } from '../middlewares/framework-calls.js';
 import { followHooks } from '../middlewares/hooked-handlers.js';
+import { hookCompletions } from '../middlewares/completed-jobs.js';
 
 interface Candidate {
   readonly value: FunctionValue;
@@ -133,6 +134,7 @@ function aroundOf(machine: Machine): Around {
 
 /** Adds what middlewares and hooks publish for handlers. All else that either does, its own walk has told. */
 function addMiddlewares(machine: Machine, groups: FindingGroups, walkOf: (ref: FunctionRef, nodes: readonly Node[]) => Walk): void {
+  hookCompletions(machine);
   for (const { value: { file, id }, nodes } of [...followRoutes(machine), ...followHooks(machine)]) {
     const fact = machine.program.functionFact(file, id);
     const ref = functionRef(machine, file, fact);

@@ -4,6 +4,7 @@ import type { FunctionValue } from '../values/values.js';
 import type { Visit } from './visits.js';
 import type { Layer, Mount } from './routers.js';
 import type { Hooked } from './hooked-handlers.js';
+import type { Completion } from './completed-jobs.js';
 
 /** What frameworks run around the handlers of the project, as far as the code has been run. */
 export interface Middlewares {
@@ -14,6 +15,7 @@ export interface Middlewares {
   /** Plug-ins whose hooks are those of whoever registers them: `fp(plugIn)`. */
   readonly shared: Set<string>;
   readonly hooked: Map<string, Hooked>;
+  readonly completions: Map<string, Completion>;
   /** Requests that are being followed, by the token that their objects carry. */
   readonly visits: Map<string, Visit>;
 }
@@ -26,7 +28,7 @@ export interface At {
 
 /** Before anything has been run. */
 export function noMiddlewares(): Middlewares {
-  return { routes: new Map(), used: new Map(), mounts: new Map(), shared: new Set(), hooked: new Map(), visits: new Map() };
+  return { routes: new Map(), used: new Map(), mounts: new Map(), shared: new Set(), hooked: new Map(), completions: new Map(), visits: new Map() };
 }
 
 /** Keeps a registration. Its code may be run several times: the run counts that knows most of what the function sees. */

@@ -35,6 +35,7 @@ import { alternatives, externalOf, UNKNOWN, within, type ExternalValue, type Val
 import { noteRouting, noteSharedPlugIn } from '../middlewares/routers.js';
 import { callInVisit } from '../middlewares/visits.js';
 import { callWrapped, toWrapped } from '../middlewares/wrapped-handlers.js';
+import { noteCompletion } from '../middlewares/completed-jobs.js';
 
 /** Calls a method of a type of a package. */
 export function callExternal(machine: Machine, frame: Frame, receiver: ExternalValue, call: Call): Value {
@@ -56,6 +57,7 @@ export function callExternal(machine: Machine, frame: Frame, receiver: ExternalV
   const shape = machine.catalog.type(type);
   const branch = shape?.routing === undefined ? null : noteRouting(machine, frame, { receiver, call, routing: shape.routing });
   if (branch !== null) return branch;
+  if (shape?.completes !== undefined) noteCompletion(machine, frame, { receiver, call });
   if (shape?.wraps !== undefined) return callWrapped(machine, frame, { receiver, call, wraps: shape.wraps });
   const effect = machine.catalog.effect(type, method);
   if (effect !== undefined) {
