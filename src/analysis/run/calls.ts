@@ -31,6 +31,8 @@ import { recordCall, type Outcome } from './record-call.js';
 import { invoke } from './invoke.js';
 import { withoutStandIns } from './given-work.js';
 import { noteNext } from './next-handlers.js';
+import { callInGroup } from '../injection/groups.js';
+import { groupsOf } from '../values/by-name.js';
 
 /** A call being evaluated: its parts are known, its target is one of the alternatives. */
 export interface Call {
@@ -213,7 +215,8 @@ function callMember(machine: Machine, frame: Frame, object: Value, call: Call): 
     const name = object.name === '*' || object.name === 'default' ? method : `${object.name}.${method}`;
     return { value: callSymbol(machine, frame, object.module, name, call), callee: { kind: 'external', module: object.module, type: null, member: name }, receiver: null };
   }
-  const value = callUnknown(machine, frame, object, call);
+  const gathered = object.kind === 'object' || (object.kind === 'unknown' && object.foreign === undefined) ? callInGroup(machine, frame, { groups: groupsOf(machine), call }) : null;
+  const value = gathered ?? callUnknown(machine, frame, object, call);
   const isOfLanguage = object.kind === 'array' || object.kind === 'map' || object.kind === 'string' || object.kind === 'template';
   return { value, callee: { kind: 'unknown', text: method, isOfLanguage }, receiver: null };
 }

@@ -4,6 +4,7 @@ import { memberValue } from './members.js';
 import type { Extension, Frame, Machine } from '../run/machine.js';
 import { alternatives, orElse, UNKNOWN, type Value } from './values.js';
 import { visitFile, visitSteps } from '../walk-expressions.js';
+import { noGroups, noteGroupCall, type Groups } from '../injection/groups.js';
 
 /** What has a store for each kind of data, and nothing else: `const { Order } = context.dataAccess`. */
 const STORES = /^(?:dataAccess|repositories|daos)$/;
@@ -68,10 +69,16 @@ function isThing(machine: Machine, value: Value): boolean {
   return value.kind === 'object' && [...value.fields.values()].some((field) => alternatives(field).some(({ kind }) => kind === 'function' || kind === 'external' || kind === 'instance'));
 }
 
+/** The groups of functions that the project gathers from plug-ins. */
+export function groupsOf(machine: Machine): Groups {
+  return namesAsked(machine).groups;
+}
+
 interface Names {
   readonly all: ReadonlySet<string>;
   /** Those that a framework is told. */
   readonly decorated: ReadonlySet<string>;
+  readonly groups: Groups;
 }
 
 const asked = new WeakMap<Machine, Names>();
@@ -82,16 +89,18 @@ function namesAsked(machine: Machine): Names {
   if (known !== undefined) return known;
   const names = new Set<string>();
   const decorated = new Set<string>();
+  const groups = noGroups();
   const own = ownEffectNames(machine);
   for (const facts of machine.program.files.values()) {
     visitFile(facts, (e) => {
       if (e.kind !== 'call') return;
+      noteGroupCall(machine, groups, { file: facts.file, call: e });
       const told = decoration(e);
       if (told !== null) decorated.add(told);
       if (e.callee.kind === 'member' && (own.has(e.callee.name) || machine.catalog.isEffectName(e.callee.name))) addNames(e.callee.object, names);
     });
   }
-  const found = { all: new Set([...names, ...decorated]), decorated };
+  const found = { all: new Set([...names, ...decorated]), decorated, groups };
   asked.set(machine, found);
   return found;
 }
