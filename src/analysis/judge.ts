@@ -4,7 +4,7 @@ import type { ResolvedCall, Unresolved } from '../core/finding.js';
 import type { Span } from '../core/place.js';
 import type { ScanResult, SkippedFile } from '../core/report.js';
 import { findManifests, findParts } from '../workspace/manifests.js';
-import { resolveServices } from '../workspace/services.js';
+import { outboxFolders } from '../workspace/services.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { nearest } from './program/candidates.js';
 import { findContexts, givenValues } from './injection/contexts.js';
@@ -35,19 +35,19 @@ export interface Judged extends Pick<ScanResult, 'findings' | 'safe' | 'subscrib
 
 /** Runs a project from every entry, and judges what it does. */
 export function judge({ workspace, config, program, catalog }: { readonly workspace: Workspace; readonly config: Config; readonly program: Program; readonly catalog: Catalog }): Judged {
-  const services = resolveServices(workspace, config);
+  const outboxes = outboxFolders(workspace, config);
   const manifests = findManifests(workspace);
   const packageOf = nearest(manifests.map(({ root }) => root));
   const isDependency = (name: string): boolean => manifests.some(({ dependencies }) => dependencies.has(name));
   const isTogether = togetherIn(program, nearest(findParts(workspace)));
-  const machine = newMachine(program, catalog, { ...specialFunctions({ program, config, services, isDependency }), packageOf, isTogether });
+  const machine = newMachine(program, catalog, { ...specialFunctions({ program, config, outboxes, isDependency }), packageOf, isTogether });
   const groups = findingGroups();
   const entries = runEntries(machine, groups);
   const textOf = ({ file, start, end }: Span): string => shorten((workspace.read(file) ?? '').slice(start, end));
   const isObserved = observedEvents(machine);
   const findings = groups.findings({ textOf }, isObserved);
-  const isRelay = (file: string): boolean => services.some((service) => file.startsWith(`${service.outbox}/relay/`));
-  const isGenerated = (file: string): boolean => services.some((service) => file.startsWith(`${service.outbox}/`));
+  const isRelay = (file: string): boolean => outboxes.some((outbox) => file.startsWith(`${outbox}/relay/`));
+  const isGenerated = (file: string): boolean => outboxes.some((outbox) => file.startsWith(`${outbox}/`));
   return {
     findings,
     safe: safeOf(entries, findings, { isRelay, isGenerated, isObserved }),

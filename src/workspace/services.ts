@@ -41,6 +41,19 @@ export function completeServices(workspace: Workspace, partial: readonly Partial
  * applications as nest-cli.json or folders with their own tsconfig name them; else the root itself.
  */
 export function detectServices(workspace: Workspace): readonly ServiceConfig[] {
+  return findCandidates(workspace).map((service) => describe(workspace, service)).sort((a, b) => (a.root < b.root ? -1 : 1));
+}
+
+/** The `outbox` of each service. Unlike `resolveServices`, it reads none of their code. */
+export function outboxFolders(workspace: Workspace, { services }: Config): readonly string[] {
+  return services.length > 0 ? services.map(({ outbox }) => outbox) : findCandidates(workspace).map(({ root }) => outboxIn(sourceFolder(workspace, root)));
+}
+
+function outboxIn(source: string): string {
+  return joinPath(source, 'outbox');
+}
+
+function findCandidates(workspace: Workspace): readonly Candidate[] {
   const declared = manifestsOf(workspace);
   const byName = new Map([...declared, ...findManifestsBeside(workspace)].reverse().map((manifest) => [manifest.name, manifest]));
   const manifests = declared.map((manifest) => withLibraries(manifest, byName));
@@ -53,7 +66,7 @@ export function detectServices(workspace: Workspace): readonly ServiceConfig[] {
     else if (found.length === 0 || hasSource(workspace, '.')) found.push(candidate('.', root, root.name));
   }
   if (found.length === 0) found.push(candidate('.', root, root.name));
-  return distinctNames(found).map((service) => describe(workspace, service)).sort((a, b) => (a.root < b.root ? -1 : 1));
+  return distinctNames(found);
 }
 
 /** A package that is named although nothing tells that it is a service: one that just writes. Null: there is none of this name or in this folder. */
@@ -124,7 +137,7 @@ function describe(workspace: Workspace, { root, name, manifest }: Candidate): Se
     buses: Object.entries(busPackages).filter(([, packages]) => packages.some((dependency) => dependencies.has(dependency))).map(([bus]) => bus),
     database: orm === 'mongoose' || orm === 'mongodb' ? 'mongodb' : orm === 'doctrine' ? (composerDatabase(workspace, root)?.database ?? null) : (orm === 'prisma' ? prismaDatabase(workspace, root) : null) ?? detectDatabase(texts, dependencies),
     migrations: orm !== 'typeorm' ? null : { tool: orm, directory: detectMigrationDirectory(workspace, { root, texts }) ?? joinPath(source, 'migrations') },
-    outbox: joinPath(source, 'outbox'),
+    outbox: outboxIn(source),
     databaseUrlEnv: findDatabaseVariable(workspace, root) ?? 'DATABASE_URL',
   };
 }

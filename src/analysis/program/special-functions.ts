@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { getOrMake } from '../../core/memo.js';
-import type { Config, ServiceConfig, WrapperConfig } from '../../core/config.js';
+import type { Config, WrapperConfig } from '../../core/config.js';
 import { functionRef, type Machine, type SpecialFunction } from '../run/machine.js';
 import type { Program } from './program.js';
 import { packageName } from './resolve-modules.js';
@@ -17,17 +17,18 @@ const GENERATED = [
 interface Project {
   readonly program: Program;
   readonly config: Config;
-  readonly services: readonly ServiceConfig[];
+  /** Folders of the generated code. */
+  readonly outboxes: readonly string[];
   /** Whether some manifest of the project asks for a package. */
   readonly isDependency: (name: string) => boolean;
 }
 
 /** Finds the functions that mean something by themselves: the generated outbox code of each service, and configured wrappers. */
-export function specialFunctions({ program, config, services, isDependency }: Project): Pick<Machine, 'special' | 'specialExternal'> {
+export function specialFunctions({ program, config, outboxes, isDependency }: Project): Pick<Machine, 'special' | 'specialExternal'> {
   const byFile = new Map<string, Map<string, SpecialFunction>>();
   const inFile = (file: string): Map<string, SpecialFunction> => getOrMake(byFile, file, () => new Map());
-  for (const service of services) {
-    for (const { file, name, kind } of GENERATED) inFile(posix.join(service.outbox, file)).set(name, { kind });
+  for (const outbox of outboxes) {
+    for (const { file, name, kind } of GENERATED) inFile(posix.join(outbox, file)).set(name, { kind });
   }
   const byModule = new Map<string, SpecialFunction>();
   const imported = new Set([...program.importedModules()].map(packageName));

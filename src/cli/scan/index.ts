@@ -7,6 +7,7 @@ import type { Analysis } from '../../analysis/analysis.js';
 import type { ScanResult } from '../../core/report.js';
 import { toProjectPath } from '../../workspace/disk.js';
 import { isInFolder } from '../../workspace/paths.js';
+import { readingOnce } from '../../workspace/workspace.js';
 import { writeReportFile } from '../../workspace/write.js';
 import { assertProject, assertServices, openContext, type CommandContext } from '../context.js';
 import type { ScanOptions } from '../options.js';
@@ -15,7 +16,9 @@ import { render } from './render.js';
 /** `outboxify scan [paths...]` */
 export async function runScan(options: ScanOptions): Promise<ExitCode> {
   const started = performance.now();
-  const context = await openContext(options);
+  const opened = await openContext(options);
+  // The report quotes the very texts that were analysed.
+  const context = { ...opened, workspace: readingOnce(opened.workspace) };
   const { workspace, config, out, cwd } = context;
   assertProject(context);
   assertServices(context);

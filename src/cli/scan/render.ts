@@ -3,10 +3,10 @@ import type { OutboxSeen } from '../../core/outbox.js';
 import type { Place } from '../../core/place.js';
 import { findOutboxes } from '../../outboxes/check.js';
 import type { Format } from '../../report/format.js';
-import { readGenerated } from '../../workspace/generated.js';
+import { generatedFile } from '../../workspace/generated.js';
 import { version } from '../../workspace/package.js';
 import { isInFolder } from '../../workspace/paths.js';
-import { resolveServices } from '../../workspace/services.js';
+import { outboxFolders } from '../../workspace/services.js';
 import type { CommandContext } from '../context.js';
 import { createPreview } from '../explain/preview.js';
 
@@ -40,7 +40,7 @@ export async function render(analysis: Analysis, { format, context, urlOf }: Ren
 
 /** Those that the project has made itself: what outboxify has written is no news. */
 function handmadeOutboxes(analysis: Analysis, { workspace, config }: CommandContext): readonly OutboxSeen[] {
-  const folders = resolveServices(workspace, config).filter((service) => readGenerated(workspace, service) !== null).map(({ outbox }) => outbox);
+  const folders = outboxFolders(workspace, config).filter((outbox) => workspace.read(generatedFile({ outbox })) !== null);
   return findOutboxes(analysis, workspace).filter(({ inserts, relays, guards }) => ![...inserts, ...relays, ...guards].some(({ file }) => folders.some((folder) => isInFolder(file, folder))));
 }
 
