@@ -3,35 +3,19 @@
 // one file changed. The folder is copied before.
 //   npm run build && node bench/scan.mjs <folder> [rounds]
 // ripgrep (`rg`) and ast-grep (`ast-grep`, from @ast-grep/cli) are taken from the PATH; one that is not there is left out.
-import { spawnSync } from 'node:child_process';
-import { appendFileSync, cpSync, mkdtempSync, rmSync } from 'node:fs';
-import os from 'node:os';
+import { appendFileSync, cpSync } from 'node:fs';
 import path from 'node:path';
+import { measure, scan, temporary } from './scan/measure.mjs';
 
 const [given, rounds = '3'] = process.argv.slice(2);
 if (given === undefined) {
   console.error('Name a folder: node bench/scan.mjs <folder> [rounds]');
   process.exit(2);
 }
-const temporary = mkdtempSync(path.join(os.tmpdir(), 'outboxify-bench-'));
 const folder = path.join(temporary, path.basename(path.resolve(given)));
-process.on('exit', () => rmSync(temporary, { recursive: true, force: true }));
 cpSync(given, folder, { recursive: true, filter: (file) => !/[\\/](?:node_modules|\.git)$/.test(file) });
 
-const cli = path.resolve(import.meta.dirname, '../bin/outboxify.js');
-/** A module that tells the most memory that the process had, in KiB. */
-const memory = `data:text/javascript,process.on('exit',()=>process.stderr.write('maxRSS '+process.resourceUsage().maxRSS+'\\n'))`;
-const scan = [process.execPath, '--import', memory, cli, 'scan', '--cwd', '.'];
-
-/** Seconds of one run, and the most memory in MB where the command tells; null: the command is not there. */
-function run([command, ...args]) {
-  const started = performance.now();
-  const { error, stderr, stdout } = spawnSync(command, args, { cwd: folder, encoding: 'utf8', maxBuffer: 1 << 30, env: { ...process.env, XDG_CACHE_HOME: temporary } });
-  if (error?.code === 'ENOENT') return null;
-  if (error) throw error;
-  const rss = /maxRSS (\d+)/.exec(stderr)?.[1];
-  return { seconds: (performance.now() - started) / 1000, megabytes: rss === undefined ? null : Math.round(Number(rss) / 1024), stdout };
-}
+const run = (command) => measure(command, folder);
 
 // The first scan fills the cache, and names a file that matters.
 const { findings } = JSON.parse(run([...scan, '--format', 'json']).stdout);
@@ -41,6 +25,7 @@ const change = (round) => appendFileSync(changing, `\nexport function added${rou
 const candidates = [
   { name: 'rg', command: ['rg', '-c', String.raw`\.(emit|publish|send|add)\(`, '-g', '*.{ts,tsx,js,jsx}', '.'] },
   { name: 'ast-grep', command: ['ast-grep', 'run', '-p', '$A.emit($$$)', '.'] },
+  { name: 'loading the parser alone', command: [process.execPath, path.resolve(import.meta.dirname, '../dist/src/core/typescript.js')] },
   { name: 'outboxify', command: [...scan, '--no-cache'] },
   { name: 'outboxify, nothing changed', command: scan },
   { name: 'outboxify, one file changed', command: scan, before: change },
