@@ -1,29 +1,26 @@
 import { hash } from 'node:crypto';
+import { bindParameter } from './parameters.js';
 import { asCallersSeeIt } from './push-calls.js';
 import { oncePerObject } from '../../core/memo.js';
 import type { FunctionRef } from '../../core/finding.js';
 import { runAround } from './around.js';
 import { selfOf } from '../values/commonjs.js';
-import { asWritten } from '../values/constants.js';
 import { decoratorsIn } from '../values/composed.js';
 import type { Node } from '../effects/effects.js';
-import { evaluate } from './evaluate.js';
 import { genericResult } from '../values/generics.js';
 import { heldAs, withHeld } from '../values/held.js';
 import { keptKey } from '../values/kept.js';
-import type { BindingFact, Expression, FunctionFact, ParameterFact } from '../facts.js';
+import type { FunctionFact } from '../facts.js';
 import { endRun, isVariant, keyAtStart, keyNow, repeat, startRun } from '../values/lists.js';
-import { memberOrHung } from '../values/by-name.js';
 import { DEPTH_LIMIT, functionKey, functionRef, homeOf, spanOf, transactionAt, type Frame, type Machine, type Summary } from './machine.js';
-import { decoratedParameter } from './parameter-decorators.js';
 import type { ClassRef } from '../program/program.js';
 import { ambientScope } from '../effects/propagation.js';
-import { collect, pushChoice, runSteps } from './steps.js';
-import { besides, either } from '../values/texts.js';
-import { saysNothing, typeValue } from '../values/typing.js';
+import { runSteps } from './steps.js';
+import { either } from '../values/texts.js';
+import { typeValue } from '../values/typing.js';
 import { flushedAtEnd } from '../effects/unit-of-work.js';
 import { valueKey } from '../values/keys.js';
-import { alternatives, mapAlternatives, Names, orElse, UNDEFINED, union, UNKNOWN, type ExternalValue, type FunctionValue, type Scope, type Value } from '../values/values.js';
+import { Names, orElse, UNKNOWN, type FunctionValue, type Scope, type Value } from '../values/values.js';
 import { tellHandlesApart } from '../effects/handed-in.js';
 
 const NOTHING: Summary = { nodes: [], value: UNKNOWN, reads: false };
@@ -197,109 +194,6 @@ const parameterIndexes = oncePerObject(({ parameters }: FunctionFact): Scope['pa
 function classAround(machine: Machine, file: string, fact: FunctionFact): ClassRef | null {
   if (fact.classId !== null) return { file, id: fact.classId };
   return fact.isArrow && fact.parent !== null ? classAround(machine, file, machine.program.functionFact(file, fact.parent)) : null;
-}
-
-function bindParameter(machine: Machine, frame: Frame, parameter: ParameterFact, run: Run, index: number): void {
-  const declared = (): Value => {
-    const type = typeValue(machine, frame.file, parameter.type);
-    return run.isEntry === true && type.kind === 'external' ? { ...type, isUncertain: true } : type;
-  };
-  let value: Value;
-  if (parameter.rest) value = { kind: 'array', items: restOf(run.args.slice(index)) ?? [declared()] };
-  else {
-    const given = run.args[index] ?? (run.isEntry === true ? UNKNOWN : (machine.handlers.get(functionKey(run.value.file, run.value.id))?.[index] ?? UNDEFINED));
-    value = orDefault(machine, frame, given, parameter.defaultValue);
-    const decorated = given.kind === 'unknown' && parameter.decorators.length > 0 ? decoratedParameter(machine, frame.file, parameter) : UNKNOWN;
-    if (decorated.kind !== 'unknown') value = decorated;
-    else if (given.kind === 'unknown' || value.kind === 'unknown') value = told(declared(), value);
-    else if (value.kind === 'object' && parameter.type !== null && [...value.fields.values()].some(saysNothing)) value = withFieldsOf(value, declared());
-    else if (value.kind === 'external' && parameter.type !== null && isToldByType(machine, value)) value = withDeclared(value, declared());
-  }
-  bind(machine, frame, parameter.binding, value);
-}
-
-/** Arguments beyond these are alike. */
-const MOST_APART = 8;
-
-function restOf(args: readonly Value[]): Value[] | null {
-  return args.length === 0 ? null : args.length > MOST_APART ? [union(...args)] : [...args];
-}
-
-/** What the type says, or else what is known otherwise. */
-function told(declared: Value, value: Value): Value {
-  return declared.kind === 'unknown' && value.kind !== 'unknown' ? value : orElse(declared, value);
-}
-
-/** What is given, or else the default value; where it is not known what is given, what making that does may be done. */
-function orDefault(machine: Machine, frame: Frame, given: Value, defaultValue: Expression | null): Value {
-  if (defaultValue === null || (given.kind !== 'undefined' && given.kind !== 'unknown')) return given;
-  if (given.kind === 'undefined') return asWritten(machine, frame, defaultValue, evaluate(machine, frame, defaultValue));
-  let made: Value = UNKNOWN;
-  const body = collect(frame, () => {
-    made = evaluate(machine, frame, defaultValue);
-  });
-  if (body.length > 0) pushChoice(frame, [body, []]);
-  const isTool = TOOLS.has(made.kind) || (made.kind === 'object' && [...made.fields.values()].some(({ kind }) => TOOLS.has(kind)));
-  return isTool ? made : besides(made, given);
-}
-
-/** Kinds of what is there to be called, `deps = { save, notify }`: who gives another one means it to do the same. */
-const TOOLS: ReadonlySet<Value['kind']> = new Set(['external', 'instance', 'written', 'function', 'method', 'namespace', 'class']);
-
-/** An object of which not every field is known, with what its declared type says of the others: `rename({ manager, id })`. */
-function withFieldsOf(value: Extract<Value, { kind: 'object' }>, declared: Value): Value {
-  if (declared.kind !== 'object') return value;
-  const told = [...declared.fields].filter(([name]) => saysNothing(value.fields.get(name) ?? UNDEFINED));
-  return told.length === 0 ? value : { ...value, fields: new Map([...value.fields, ...told]) };
-}
-
-/** Whether the declared type of what a framework hands over says what is in it. */
-function isToldByType(machine: Machine, { module, type }: ExternalValue): boolean {
-  return machine.contexts.has(`${module}:${type}`) || machine.catalog.type(`${module}:${type}`)?.typed !== undefined;
-}
-
-/** What a framework hands over, with what its declared type says of its members. */
-function withDeclared(value: ExternalValue, declared: Value): Value {
-  if (declared.kind === 'instance') return declared;
-  if (declared.kind === 'external' && declared.extra !== null) return { ...value, extra: declared.extra };
-  return declared.kind === 'object' ? { ...value, extra: declared.fields } : value;
-}
-
-/** Binds the names of a pattern. */
-export function bind(machine: Machine, frame: Frame, binding: BindingFact, given: Value): void {
-  const value = orDefault(machine, frame, given, binding.defaultValue ?? null);
-  if (binding.kind === 'name') {
-    frame.scope.names.set(binding.name, value);
-    return;
-  }
-  if (binding.kind === 'array') {
-    binding.items.forEach((item, index) => {
-      const exact = alternatives(value).map((each) => itemAt(each, index));
-      if (item?.isRest === true) bind(machine, frame, item, value);
-      else if (item !== null) bind(machine, frame, item, exact.length === 1 ? (exact[0] as Value) : union(...exact));
-    });
-    return;
-  }
-  for (const { key, binding: inner } of binding.properties) {
-    const field = key === null ? restOfObject(value) : fieldOf(machine, frame, value, key);
-    bind(machine, frame, inner, field);
-  }
-}
-
-/** An item of a list; a list with one item stands for any number of them. What a write gives tells in each part whether it changed anything: `const [result] = …`. */
-export function itemAt(value: Value, index: number): Value {
-  if (value.kind === 'written') return { ...value, of: itemAt(value.of, index) };
-  if (value.kind !== 'array') return UNKNOWN;
-  return (value.items.length > 1 ? value.items[index] : value.items[0]) ?? UNKNOWN;
-}
-
-/** What is left of an object is taken for all of it. */
-function restOfObject(value: Value): Value {
-  return value.kind === 'object' || value.kind === 'instance' ? value : UNKNOWN;
-}
-
-function fieldOf(machine: Machine, frame: Frame, value: Value, key: string): Value {
-  return mapAlternatives(value, (each) => memberOrHung(machine, frame, each, key));
 }
 
 /** Wraps the nodes of a function whose decorator, or whose class's, opens a transaction around it. */

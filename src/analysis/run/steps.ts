@@ -1,24 +1,17 @@
+import { runLoop } from './loops.js';
 import type { Node } from '../effects/effects.js';
-import { runAccessor } from '../values/accessors.js';
 import { pushSettled } from './chains.js';
-import { isEmptyList, itemsOf } from '../values/collections.js';
 import { chosenCase, comparedConstant, flagOf } from '../values/constants.js';
 import { evaluate, nameValue, reading } from './evaluate.js';
 import { isInstance, isList } from './instances.js';
 import { asChoices } from './exclusive-tests.js';
 import type { Expression, Step } from '../facts.js';
 import type { Frame, Machine } from './machine.js';
-import { chainOf } from '../values/heritage.js';
-import { memberValue } from '../values/members.js';
-import { definitionOf } from '../effects/messages.js';
-import { noteLoop } from '../buses/note-subscribers.js';
 import { callAt, outcomeOf, questionIn, type Question } from './outcomes.js';
-import { bind } from './run.js';
-import { frameOfLoop } from '../values/modules.js';
+import { bind } from './parameters.js';
 import { filledByType, typeValue } from '../values/typing.js';
-import { allSteps, visitSteps } from '../walk-expressions.js';
 import { emptyWrite, SENSES, withoutWrite } from './written-tests.js';
-import { alternatives, MOST_ALTERNATIVES, Names, NOTHING, orElse, plain, THERE, truthOf, UNDEFINED, union, UNKNOWN, type ExternalValue, type Value } from '../values/values.js';
+import { Names, NOTHING, orElse, plain, THERE, truthOf, UNDEFINED, UNKNOWN, type ExternalValue, type Value } from '../values/values.js';
 
 /** Runs steps in order; effects go to the frame. */
 export function runSteps(machine: Machine, frame: Frame, steps: readonly Step[]): void {
@@ -171,71 +164,12 @@ function isEntity(machine: Machine, { module, type, transaction }: ExternalValue
   return transaction.kind === 'none' && (shape === undefined || shape.isEntity === true);
 }
 
-const ITERATORS = ['[Symbol.asyncIterator]', '[Symbol.iterator]'];
-
-/** Going over something of the project calls what it says for that. */
-function runIterators(machine: Machine, frame: Frame, over: Value, at: Expression): void {
-  for (const each of alternatives(over)) {
-    if (each.kind !== 'instance' && each.kind !== 'object') continue;
-    for (const name of ITERATORS) {
-      const iterator = memberValue(machine, frame, each, name);
-      if (iterator.kind === 'function') runAccessor(machine, frame, iterator, [], at);
-    }
-  }
-}
-
-function runLoop(machine: Machine, outer: Frame, step: Extract<Step, { kind: 'loop' }>): void {
-  const frame = step.binding === null ? outer : frameOfLoop(outer);
-  const gone = step.over === null ? UNKNOWN : evaluate(machine, frame, step.over);
-  if (gone === NOTHING) return;
-  if (step.over !== null) runIterators(machine, frame, gone, step.over);
-  const over = itemsOf(gone);
-  noteLoop(machine, frame, over);
-  const body = collect(frame, () => {
-    const rounds = roundsOver(over, step.body);
-    for (const item of rounds) {
-      if (step.binding !== null) bind(machine, frame, step.binding, item);
-      for (const part of step.head) evaluate(machine, frame, part);
-      runSteps(machine, frame, step.body);
-    }
-    // What a round has handed over to be called later, `bus.on(name, () => listener.hear())`, has the item of that round.
-    if (step.binding !== null && rounds.length > 1) bind(machine, frame, step.binding, union(...rounds));
-  });
-  if (body.length > 0) frame.nodes.push({ kind: 'loop', body, rows: rowsOf(over), ...readAt(frame, step.over), hasItems: step.binding !== null, ...(isEndless(machine, frame, step) ? { isEndless: true } : {}), ...labelled(step.label) });
-}
-
-/** Where a function reads what a loop goes over: `const orders = await repository.find()`. */
-export function readAt({ scope }: Frame, over: Expression | null): { readonly readAt?: number } {
-  const read = over?.kind === 'name' ? definitionOf(scope, over.name) : over;
-  return read?.kind === 'await' ? { readAt: read.start } : {};
-}
-
-/** `for (;;) …` and `while (true) …` that no code in it leaves, and `while (this.isRunning) …` that goes on until somebody calls `stop()`. */
-function isEndless(machine: Machine, frame: Frame, { over, head, body }: Extract<Step, { kind: 'loop' }>): boolean {
-  if (over !== null || !head.every((part) => (part.kind === 'boolean' && part.value) || isUntilStopped(machine, frame, part))) return false;
-  return allSteps(body).every((step) => step.kind !== 'return' && !(step.kind === 'jump' && step.by === 'break'));
-}
-
-const STOPS = /^(?:stop|close|shut_?down|destroy|dispose|terminate|halt|onModuleDestroy|(?:on|before)ApplicationShutdown)/i;
-
-/** Whether a condition asks for a field that a method sets by which the object is stopped. */
-function isUntilStopped(machine: Machine, { classRef }: Frame, condition: Expression): boolean {
-  const asked = condition.kind === 'other' && condition.operator === '!' ? condition.parts[0] : condition;
-  if (asked?.kind !== 'member' || asked.object.kind !== 'this' || classRef === null) return false;
-  const sets = (e: Expression): boolean => e.kind === 'assign' && e.target.kind === 'member' && e.target.object.kind === 'this' && e.target.name === asked.name;
-  return chainOf(machine, classRef).some(({ file, id }) => machine.program.classFact({ file, id }).methods.some(({ name, id: method }) => {
-    let isSet = false;
-    if (STOPS.test(name)) visitSteps(machine.program.functionFact(file, method).body, (e) => { isSet ||= sets(e); });
-    return isSet;
-  }));
-}
-
 function runBlock(machine: Machine, frame: Frame, { body, label }: Extract<Step, { kind: 'block' }>): void {
   if (label === undefined) runSteps(machine, frame, body);
   else pushChoice(frame, [collect(frame, () => runSteps(machine, frame, body))], label);
 }
 
-function labelled(label: string | undefined): { readonly label?: string } {
+export function labelled(label: string | undefined): { readonly label?: string } {
   return label === undefined ? {} : { label };
 }
 
@@ -254,49 +188,6 @@ function runHandler(machine: Machine, frame: Frame, steps: readonly Step[]): rea
   const nodes = collect(inside, () => runSteps(machine, inside, steps));
   frame.reads ||= inside.reads;
   return nodes;
-}
-
-/** A list of more steps than this is taken for a list of items that are alike. */
-const MOST_STEPS = 8;
-
-/** The rounds of a loop that differ: objects and functions of the project that are listed one by one all have their turn, and names of modules that are loaded in it. */
-export function roundsOver(over: Value, body: readonly Step[]): readonly Value[] {
-  if (isEmptyList(over)) return [];
-  const all = [...new Set(alternatives(over).flatMap((each) => (each.kind === 'array' ? each.items : [])))];
-  if (all.length > 1 && all.every(({ kind }) => kind === 'string') && loadsByName(body)) return all;
-  const items = all.filter(({ kind }) => kind !== 'unknown'); // what nobody in the project gives
-  const isList = items.length > 1 && items.length <= MOST_STEPS && items.every(({ kind }) => kind === 'instance' || kind === 'function');
-  if (isList) return items;
-  // So many handlers, `for (const { queue, handle } of workers) …`, are more than one value can stand for.
-  const isCallable = items.length > MOST_ALTERNATIVES && items.every(({ kind }) => kind === 'instance' || kind === 'function' || kind === 'object');
-  return isCallable ? all.flatMap((_, index) => (index % MOST_ALTERNATIVES === 0 ? [union(...all.slice(index, index + MOST_ALTERNATIVES))] : [])) : [union(...all)];
-}
-
-const loading = new WeakMap<readonly Step[], boolean>();
-
-/** Whether code loads modules by names that it is given: `` require(`./${name}`) ``. */
-function loadsByName(body: readonly Step[]): boolean {
-  let known = loading.get(body);
-  if (known === undefined) {
-    known = false;
-    visitSteps(body, (e) => { known ||= e.kind === 'call' && e.callee.kind === 'name' && e.callee.name === 'require' && e.args[0]?.kind === 'template'; });
-    loading.set(body, known);
-  }
-  return known;
-}
-
-/** The entity or table whose rows a value holds, or what was made of them: `rows.map((row) => ({ id: row.id }))`. */
-export function rowsOf(value: Value): string | null {
-  const items = value.kind === 'array' ? value.items.flatMap(alternatives) : [];
-  const row = items.find((item) => item.kind === 'external' && item.type === 'Row');
-  return row?.kind === 'external' ? row.target : (items.map(madeOfRow).find((target) => target !== null) ?? null);
-}
-
-/** The table whose columns an object has, where they are all of one. */
-function madeOfRow(item: Value): string | null {
-  const fields = item.kind === 'object' ? [...item.fields.values()].flatMap(alternatives) : [];
-  const [table = null, other] = new Set(fields.flatMap((field) => (field.kind === 'unknown' && field.column !== undefined ? [field.column] : [])));
-  return other === undefined ? table : null;
 }
 
 /** The effects of some work, apart from the frame's own list. */

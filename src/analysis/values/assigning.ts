@@ -14,7 +14,7 @@ import { isTold, alternatives, plain, union, UNKNOWN, varying, type Value } from
 import { memberValue } from './members.js';
 import { staticKey } from './statics.js';
 import { noteMethod } from './methods.js';
-import { itemAt } from '../run/run.js';
+import { itemAt } from '../run/parameters.js';
 import { asObject } from './whole-modules.js';
 import { bound } from './prototypes.js';
 import { besides, either, mayBeStatement } from './texts.js';

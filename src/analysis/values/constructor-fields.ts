@@ -7,7 +7,7 @@ import { alternatives, isTold, orElse, union, UNKNOWN, varying, type ExternalVal
 import { memberValue } from './members.js';
 import { moduleFrame } from './modules.js';
 import type { ClassRef, Program } from '../program/program.js';
-import { bind } from '../run/run.js';
+import { bind } from '../run/parameters.js';
 import { givenToConstructor, isHandedIn, isLeftOut } from './sites.js';
 import { instanceOf } from './instances.js';
 import { allSteps, visitExpression, visitSteps } from '../walk-expressions.js';

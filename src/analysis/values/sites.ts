@@ -7,7 +7,7 @@ import { chainOf } from './heritage.js';
 import { apart } from './lists.js';
 import { moduleFrame } from './modules.js';
 import { dotted, symbolKey, type ClassRef, type Program, type Symbol } from '../program/program.js';
-import { bind } from '../run/run.js';
+import { bind } from '../run/parameters.js';
 import { runSteps } from '../run/steps.js';
 import { instanceOf } from './instances.js';
 import { typeValue } from './typing.js';
