@@ -1,3 +1,4 @@
+import { noteBatch } from './batches.js';
 import type { ExternalName, TransactionMatcher } from '../../adapters/adapter.js';
 import { allTexts, textOf } from '../run/arguments.js';
 import type { Call } from '../run/calls.js';
@@ -60,7 +61,7 @@ export function callTransaction(machine: Machine, frame: Frame, matcher: Transac
   frame.reads ||= readsBefore;
   const isBatch = callback === undefined && call.batch !== undefined;
   if (outer !== null) frame.nodes.push(...body); // a savepoint commits nothing by itself
-  else if (matcher.style === 'callback') pushAwaited(frame, call.fact, { kind: 'scope', transaction, ambient: isBatch || isAmbient(machine, matcher) ? 'all' : 'no', body, line: call.fact.line });
+  else if (matcher.style === 'callback') pushAwaited(frame, call.fact, { kind: 'scope', transaction, ambient: isBatch || isAmbient(machine, matcher) ? 'all' : 'no', body: isBatch ? noteBatch(frame, call.args[0] ?? UNKNOWN, body) : body, line: call.fact.line });
   else for (const node of ambientScope({ kind: 'scope', transaction, ambient: matcher.joins, body, line: call.fact.line }, call.args)) pushAwaited(frame, call.fact, node);
   return isBatch ? (call.args[0] ?? UNKNOWN) : value;
 }

@@ -6,6 +6,7 @@ import type { FunctionRef, ResolvedCall } from '../../core/finding.js';
 import type { Span } from '../../core/place.js';
 import type { Node, Transaction } from '../effects/effects.js';
 import type { CallFact, Expression, FunctionFact, Range } from '../facts.js';
+import type { Batch } from '../effects/batches.js';
 import type { GivenHook } from '../effects/hooks.js';
 import type { Arounds } from './around.js';
 import type { Kept } from '../values/kept.js';
@@ -187,6 +188,7 @@ export interface Frame {
   registers: boolean;
   /** What runs when the function is done: `response.on('finish', …)`. */
   readonly atEnd: Node[];
+  readonly batches: Batch[];
   /** The bus whose events it picks and turns into commands, which that runs: a saga. */
   commands?: string;
 }

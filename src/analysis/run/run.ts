@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { moveIntoBatches } from '../effects/batches.js';
 import { bindParameter } from './parameters.js';
 import { asCallersSeeIt } from './push-calls.js';
 import { oncePerObject } from '../../core/memo.js';
@@ -175,11 +176,12 @@ function runBody(machine: Machine, run: Run, fact: FunctionFact): Summary {
     file: value.file, ref: run.isInline === true ? run.home : functionRef(machine, value.file, fact),
     home: value.scope === null ? homeOf(machine, value.file, fact) : run.home,
     classRef: classAround(machine, value.file, fact),
-    self: selfOf(machine, value), scope, returns: [], nodes: [], reads: false, tries: 0, at: null, registers: false, atEnd: [],
+    self: selfOf(machine, value), scope, returns: [], nodes: [], reads: false, tries: 0, at: null, registers: false, atEnd: [], batches: [],
   };
   fact.parameters.forEach((parameter, index) => bindParameter(machine, frame, parameter, run, index));
   if (run.isEntry === true && scope.names.size > 1) tellHandlesApart(machine, frame);
   runSteps(machine, frame, fact.body);
+  if (frame.batches.length > 0) moveIntoBatches(frame, fact.body);
   if (frame.atEnd.length > 0) frame.nodes = [{ kind: 'try', block: frame.nodes, handler: null, finalizer: frame.atEnd }];
   const given = heldAs(machine, value.self, fact.returns) ?? either(...frame.returns);
   const returned = given.kind === 'unknown' && fact.returns !== null ? genericResult(machine, value.file, fact, run.args) : given;

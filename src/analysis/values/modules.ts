@@ -99,7 +99,7 @@ function memberOfVariable(machine: Machine, file: string, name: string): Value {
 export function moduleFrame(machine: Machine, file: string): Frame {
   const ref = { name: MODULE, file, line: 1, span: { file, start: 0, end: 0 }, className: null };
   return {
-    file, ref, home: ref, classRef: null, self: UNKNOWN, returns: [], nodes: [], reads: false, tries: 0, at: null, registers: false, atEnd: [],
+    file, ref, home: ref, classRef: null, self: UNKNOWN, returns: [], nodes: [], reads: false, tries: 0, at: null, registers: false, atEnd: [], batches: [],
     scope: { parent: null, names: new Names(), parameters: new Map(), definitions: new Map(), isBoundary: true },
   };
 }
