@@ -11,7 +11,7 @@ import { findContexts, givenValues } from './injection/contexts.js';
 import { unresolvedOf } from './effects/doubts.js';
 import { runEntries } from './findings/entries.js';
 import { findingGroups, type EntryWalk } from './findings/findings.js';
-import { collectProviders } from './injection/injection.js';
+import { collectProviders } from './injection/providers.js';
 import { keptNothing } from './values/kept.js';
 import { BUDGET } from './run/budget.js';
 import { spanKey, type Machine } from './run/machine.js';
@@ -60,10 +60,10 @@ export function judge({ workspace, config, program, catalog }: { readonly worksp
 
 /** A machine that has run nothing yet. */
 function newMachine(program: Program, catalog: Catalog, given: Pick<Machine, 'special' | 'specialExternal' | 'packageOf' | 'isTogether'>): Machine {
-  const { providers, given: called, injected, hung } = collectProviders(program, catalog);
+  const { providers, given: called, injected, factories, hung } = collectProviders(program, catalog);
   const contexts = findContexts(program, catalog);
   return {
-    program, catalog, ...given, providers, injected,
+    program, catalog, ...given, providers, injected, factories,
     services: findServiceObjects(program, catalog), contexts: contexts.made,
     handlers: new Map([...called, ...contexts.given, ...findPlugIns(program, catalog)].map(([key, names]) => [key, givenValues(names)])),
     extensions: { values: new Map([...hung].map(([key, name]) => [key, new Map([['', externalOf(name)]])])), sought: new Set() }, byName: { known: new Map(), isSeeking: false },

@@ -1,11 +1,11 @@
+import { getOrMake } from '../../core/memo.js';
 import type { ExternalName } from '../../adapters/adapter.js';
 import type { ContainerMatcher } from '../../adapters/wiring.js';
-import type { Catalog } from '../../adapters/catalog.js';
 import type { Call } from '../run/calls.js';
 import { handleType } from '../values/ambient-handles.js';
-import { collectBindings, namedKey, qualifiersIn, type Bindings } from './containers.js';
+import { namedKey, qualifiersIn } from './containers.js';
 import { evaluate } from '../run/evaluate.js';
-import type { CallFact, DecoratorFact, Expression, FunctionFact, TypeFact } from '../facts.js';
+import type { DecoratorFact, Expression, FunctionFact, TypeFact } from '../facts.js';
 import { externalBase } from '../values/heritage.js';
 import { functionKey, homeOf, type Machine, type Provider } from '../run/machine.js';
 import { moduleFrame, valueOfSymbol } from '../values/modules.js';
@@ -17,45 +17,6 @@ import { constantText, tokenKey } from '../program/tokens.js';
 import { instancesOf } from '../values/instances.js';
 import { externalType, typeValue } from '../values/typing.js';
 import { alternatives, externalOf, union, UNKNOWN, type Value } from '../values/values.js';
-import { visitFile } from '../walk-expressions.js';
-
-const USES = [['useClass', 'class'], ['useExisting', 'existing'], ['useFactory', 'factory'], ['useValue', 'value']] as const;
-
-/** Every `{ provide, useClass | useExisting | useFactory | useValue }` of the project, by token, and what its containers are told. */
-export function collectProviders(program: Program, catalog: Catalog): Bindings {
-  const bindings = collectBindings(program, catalog);
-  const { providers } = bindings;
-  for (const facts of program.files.values()) {
-    visitFile(facts, (expression) => {
-      if (expression.kind === 'call') noteRegistered(program, catalog, facts.file, expression, providers);
-      if (expression.kind !== 'object') return;
-      const property = (name: string): Expression | undefined => expression.properties.find((p) => p.name === name)?.value;
-      const provide = property('provide');
-      const token = provide === undefined ? null : tokenKey(program, facts.file, provide);
-      if (token === null) return;
-      for (const [name, use] of USES) {
-        const value = property(name);
-        if (value !== undefined) providers.set(token, [...(providers.get(token) ?? []), { file: facts.file, use, of: value, home: null, container: null }]);
-      }
-    });
-  }
-  return bindings;
-}
-
-/** What a module of a package provides under names: `ClientsModule.register([{ name: 'ORDERS', transport }])`. */
-function noteRegistered(program: Program, catalog: Catalog, file: string, { callee, args: [given] }: CallFact, providers: Bindings['providers']): void {
-  const name = given === undefined ? null : dotted(callee);
-  const symbol = name === null ? null : program.lookup(file, name);
-  const yields = symbol?.kind === 'external' ? catalog.registers(symbolKey(symbol)) : undefined;
-  if (yields === undefined) return;
-  const clients = given?.kind === 'object' ? given.properties.find((property) => property.name === 'clients')?.value : given;
-  for (const client of clients?.kind === 'array' ? clients.items : []) {
-    const called = client.kind === 'object' ? client.properties.find((property) => property.name === 'name')?.value : undefined;
-    const token = called === undefined ? null : tokenKey(program, file, called);
-    const colon = yields.lastIndexOf(':');
-    if (token !== null) providers.set(token, [...(providers.get(token) ?? []), { file, use: 'value', of: { symbol: { kind: 'external', module: yields.slice(0, colon), name: yields.slice(colon + 1) } }, home: null, container: null }]);
-  }
-}
 
 /** What is asked of a container: the token, and which of several things it stands for. */
 interface Asked {
@@ -137,16 +98,36 @@ function heldBy(holds: NonNullable<ContainerMatcher['holds']>, token: Value): Ex
   return Object.hasOwn(holds, name) ? holds[name] : undefined;
 }
 
-/** What a container calls a function with, by the names of its parameters; null: none calls it so. */
+/** What a container calls a function with, by the names of its parameters or by the tokens that its provider names; null: none calls it so. */
 export function givenByName(machine: Machine, file: string, fact: FunctionFact): readonly Value[] | null {
   const injected = machine.injected.get(functionKey(file, fact.id));
-  if (injected === undefined) return null;
+  if (injected === undefined) return givenByTokens(machine, file, fact);
   const cradle = externalOf(injected.matcher.byName?.cradle as string);
   return fact.parameters.map(({ binding, type }, index) => {
     const isNamed = injected.isClassic && binding.kind === 'name' && machine.providers.has(`"${binding.name}`);
     if (isNamed) return ofCradle(machine, file, binding.name);
     return index === 0 && !(injected.isClassic && isService(machine, file, type)) ? { ...cradle, extra: unregistered(machine, file, type) } : UNKNOWN;
   });
+}
+
+/** What `inject` names for the parameters of a factory whose types don't tell; null: it is no factory. */
+function givenByTokens(machine: Machine, file: string, { id, parameters }: FunctionFact): readonly Value[] | null {
+  const providers = machine.factories.get(functionKey(file, id));
+  if (providers === undefined) return null;
+  return parameters.map(({ type, rest }, index) => getOrMake(machine.variables, `${functionKey(file, id)}:inject:${index}`, (key) => {
+    machine.variables.set(key, UNKNOWN); // a cycle ends here
+    if (rest || isService(machine, file, type)) return UNKNOWN;
+    return union(...providers.map(({ file: at, tokens }) => (tokens.slice(0, index).some(({ kind }) => kind === 'spread') ? UNKNOWN : valueOfToken(machine, at, tokens[index]))));
+  }));
+}
+
+/** What is provided under a token, or else an instance of the class that it is. */
+function valueOfToken(machine: Machine, file: string, token: Expression | undefined): Value {
+  if (token === undefined) return UNKNOWN;
+  const provided = union(...providedUnder(machine, file, tokenKey(machine.program, file, token) ?? ''));
+  const symbol = provided.kind === 'unknown' ? machine.program.lookup(file, dotted(token) ?? '') : null;
+  if (symbol?.kind === 'external' && !machine.catalog.isForeign(symbol.module)) return externalType(machine, symbol.module, symbol.name);
+  return symbol?.kind === 'class' ? instancesOf(machine, symbol) : provided;
 }
 
 /** Whether a declared type is that of one service, and no list of them: what a container of the project's own has under a name may not be known. */

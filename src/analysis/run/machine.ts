@@ -87,6 +87,8 @@ export interface Machine {
   readonly providers: ReadonlyMap<string, readonly Provider[]>;
   /** Functions and constructors that a container calls with what the names of their parameters say, by their key. */
   readonly injected: ReadonlyMap<string, Injected>;
+  /** Factories of providers, by their key, with what each provider says that it is given: `inject: [Orders, BUS]`. */
+  readonly factories: ReadonlyMap<string, readonly { readonly file: string; readonly tokens: readonly Expression[] }[]>;
   /** Object literals of which a framework makes services. */
   readonly services: ReadonlyMap<Expression, ServiceMatcher>;
   /** Where the project makes what frameworks hand to their handlers, by its type. */
