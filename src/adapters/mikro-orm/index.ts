@@ -11,12 +11,14 @@ const SAME: readonly (readonly [ExternalName, ExternalName])[] = [...DRIVERS, 'm
   [`${module}:MikroORM`, '@mikro-orm/core:MikroORM'] as const, [`${module}:QueryBuilder`, BUILDER] as const,
 ]);
 const BOTH: readonly ExternalName[] = [EM, REPOSITORY];
-const HOOKS: readonly HookMatcher[] = ['Create', 'Update', 'Delete', 'Upsert'].flatMap((event) => ['Before', 'After'].flatMap((when): HookMatcher[] => [
-  { by: `@mikro-orm/core:${when}${event}`, name: `${when}${event}`, isInside: true },
-  { by: '@mikro-orm/core:EventSubscriber', method: `${when.toLowerCase()}${event}`, name: `${when}${event}`, isInside: true },
-]));
-const FLUSH = { orm: 'mikro-orm', operation: 'flush' };
 const MODULES = ['@mikro-orm/core', 'mikro-orm', ...DRIVERS] as const;
+/** Each driver exports all that the core does; since version 7, decorators have a package of their own. */
+const DECORATING = [...MODULES, '@mikro-orm/decorators'] as const;
+const HOOKS: readonly HookMatcher[] = ['Create', 'Update', 'Delete', 'Upsert'].flatMap((event) => ['Before', 'After'].flatMap((when) => DECORATING.flatMap((module): HookMatcher[] => [
+  { by: `${module}:${when}${event}`, name: `${when}${event}`, isInside: true },
+  { by: `${module}:EventSubscriber`, method: `${when.toLowerCase()}${event}`, name: `${when}${event}`, isInside: true },
+])));
+const FLUSH = { orm: 'mikro-orm', operation: 'flush' };
 
 /**
  * MikroORM 3 to 7. Facts from the typings of `@mikro-orm/core` 4 and 6 (`EntityManager.d.ts`, `entity/EntityRepository.d.ts`), of `@mikro-orm/knex`
@@ -68,8 +70,7 @@ const mikroOrm = {
   transactions: [
     { style: 'ambient-callback', on: [EM], call: ['transactional'], joins: 'all', handle: EM, flushes: FLUSH },
     { style: 'imperative', on: [EM], open: 'begin', commit: 'commit', rollback: 'rollback', flushes: FLUSH },
-    { style: 'decorator', decorator: '@mikro-orm/core:Transactional', joins: 'all', flushes: FLUSH },
-    { style: 'decorator', decorator: '@mikro-orm/decorators:Transactional', joins: 'all', flushes: FLUSH },
+    ...DECORATING.map((module) => ({ style: 'decorator', decorator: `${module}:Transactional`, joins: 'all', flushes: FLUSH }) as const),
   ],
   injectors: ['@mikro-orm/nestjs:InjectRepository', '@mikro-orm/nestjs:InjectEntityManager', '@mikro-orm/nestjs:InjectMikroORM'],
 } satisfies StackAdapter;
