@@ -184,7 +184,7 @@ export type SubscriberMatcher =
 
 /** A function that an ORM calls around a write. */
 export interface HookMatcher {
-  /** A decorator of the function; with `method`, an interface that its class implements, or a class that it extends. */
+  /** A decorator of the function; with `method`, a decorator of its class, an interface that this implements, or a class that it extends. */
   readonly by: ExternalName;
   readonly method?: string;
   /** What stands for the write in a report: `AfterInsert`. */

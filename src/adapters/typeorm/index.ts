@@ -9,9 +9,10 @@ const WRITES = ['save', 'insert', 'update', 'updateAll', 'upsert', 'delete', 'de
 const BUILDER_READS = ['getOne', 'getOneOrFail', 'getMany', 'getManyAndCount', 'getRawOne', 'getRawMany', 'getRawAndEntities', 'getCount', 'getExists', 'stream'];
 
 const EVENTS = ['Insert', 'Update', 'Remove', 'SoftRemove', 'Recover'];
+const SUBSCRIBERS = ['typeorm:EntitySubscriberInterface', 'typeorm:EventSubscriber'] as const;
 const HOOKS: readonly HookMatcher[] = ['Before', 'After'].flatMap((when) => EVENTS.flatMap((event): HookMatcher[] => [
   { by: `typeorm:${when}${event}`, name: `${when}${event}`, isInside: true },
-  { by: 'typeorm:EntitySubscriberInterface', method: `${when.toLowerCase()}${event}`, name: `${when}${event}`, isInside: true },
+  ...SUBSCRIBERS.map((by) => ({ by, method: `${when.toLowerCase()}${event}`, name: `${when}${event}`, isInside: true })),
 ]));
 
 /** TypeORM 0.2, 0.3 and 1.x. Facts from the typings of `typeorm` (repository, entity-manager, query-builder, query-runner). */
@@ -79,7 +80,7 @@ const typeorm = {
     { effect: 'read', on: ['typeorm:Repository', 'typeorm:EntityManager'], call: READS, many: MANY, one: ONE },
     { effect: 'read', on: ['typeorm:SelectQueryBuilder'], call: BUILDER_READS, many: ['getMany', 'getRawMany'], one: ['getOne', 'getOneOrFail'] },
   ],
-  hooks: [...HOOKS, { by: 'typeorm:EntitySubscriberInterface', method: 'afterTransactionCommit', name: 'AfterTransactionCommit', isInside: false }],
+  hooks: [...HOOKS, ...SUBSCRIBERS.map((by) => ({ by, method: 'afterTransactionCommit', name: 'AfterTransactionCommit', isInside: false }))],
   transactions: [
     { style: 'callback', on: ['typeorm:DataSource', 'typeorm:EntityManager'], call: ['transaction'], handle: 'typeorm:EntityManager' },
     { style: 'callback', on: ['typeorm:getManager', 'typeorm:getConnection'], call: ['transaction'], handle: 'typeorm:EntityManager' },

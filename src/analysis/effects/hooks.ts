@@ -46,7 +46,7 @@ function isDeferred(node: Node): boolean {
   return node.kind === 'deferred' || childrenOf(node).some((nodes) => nodes.some(isDeferred));
 }
 
-/** By a decorator of the method, or by the interface that its class implements, or the class that it extends. */
+/** By a decorator of the method or of its class, by the interface that this implements, or the class that it extends. */
 function hookOf(machine: Machine, file: string, fact: FunctionFact): Hook | null {
   for (const decorator of fact.decorators) {
     const symbol = machine.program.lookup(file, decorator.name);
@@ -57,8 +57,9 @@ function hookOf(machine: Machine, file: string, fact: FunctionFact): Hook | null
   if (fact.classId === null || fact.name === null) return null;
   const ref = { file, id: fact.classId };
   const at = { start: fact.start, end: fact.nameEnd, line: fact.line };
-  for (const type of machine.program.classFact(ref).interfaces) {
-    const symbol = machine.program.lookup(file, type.name);
+  const { interfaces, decorators } = machine.program.classFact(ref);
+  for (const { name } of [...interfaces, ...decorators]) {
+    const symbol = machine.program.lookup(file, name);
     const matcher = symbol?.kind === 'external' ? machine.catalog.hook(symbolKey(symbol), fact.name) : undefined;
     if (matcher !== undefined) return { matcher, file, at, target: null };
   }
