@@ -39,6 +39,8 @@ export interface WriteMatcher {
   readonly stages?: readonly string[];
   /** Calls of these names give a list of rows. */
   readonly many?: readonly string[];
+  /** Calls of these names give a list of rows, where `rows` says, beside their number. */
+  readonly counted?: readonly string[];
   /** Calls of these names give one row. */
   readonly one?: readonly string[];
   /** Argument that names the entity, when it is a class: `manager.save(Order, …)`; or is the entity itself. */

@@ -56,7 +56,7 @@ const sequelize = {
       call: ['create', 'bulkCreate', 'findOrCreate', 'findCreateFind', 'upsert', 'insertOrUpdate', 'update', 'updateAttributes', 'destroy', 'restore', 'truncate', 'increment', 'decrement', 'save', 'bulkUpdate'],
       one: ['create', 'save', 'updateAttributes', 'restore'], many: ['bulkCreate', 'findOrCreate', 'findCreateFind', 'upsert'],
     },
-    { effect: 'read', on: ['sequelize:Model'], call: READS, many: ['findAll'], one: ['findOne', 'findByPk', 'findById', 'findByPrimary', 'reload'] },
+    { effect: 'read', on: ['sequelize:Model'], call: READS, many: ['findAll'], counted: ['findAndCountAll'], rows: { property: 'rows' }, one: ['findOne', 'findByPk', 'findById', 'findByPrimary', 'reload'] },
     { effect: 'write', on: ['sequelize:Sequelize'], call: ['query'], sql: 0, joins: 'transaction' },
     { effect: 'write', on: ['sequelize:QueryInterface'], call: ['insert', 'bulkInsert', 'upsert', 'update', 'bulkUpdate', 'delete', 'bulkDelete', 'increment', 'decrement'], joins: 'transaction' },
   ],

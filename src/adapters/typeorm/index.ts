@@ -8,6 +8,8 @@ const WRITES = ['save', 'insert', 'update', 'updateAll', 'upsert', 'delete', 'de
   'increment', 'decrement', 'clear'];
 const BUILDER_READS = ['getOne', 'getOneOrFail', 'getMany', 'getManyAndCount', 'getRawOne', 'getRawMany', 'getRawAndEntities', 'getCount', 'getExists', 'stream'];
 
+const COUNTED = { counted: ['findAndCount', 'findAndCountBy', 'getManyAndCount'], rows: 'first' } as const;
+
 const EVENTS = ['Insert', 'Update', 'Remove', 'SoftRemove', 'Recover'];
 const SUBSCRIBERS = ['typeorm:EntitySubscriberInterface', 'typeorm:EventSubscriber'] as const;
 const HOOKS: readonly HookMatcher[] = ['Before', 'After'].flatMap((when) => EVENTS.flatMap((event): HookMatcher[] => [
@@ -73,12 +75,12 @@ const typeorm = {
   effects: [
     { effect: 'write', on: ['typeorm:Repository', 'typeorm:EntityManager'], call: WRITES, target: 0 },
     { effect: 'write', on: ['typeorm:BaseEntity'], call: WRITES },
-    { effect: 'read', on: ['typeorm:BaseEntity'], call: READS, many: MANY, one: ONE },
+    { effect: 'read', on: ['typeorm:BaseEntity'], call: READS, many: MANY, one: ONE, ...COUNTED },
     { effect: 'write', on: ['typeorm:InsertQueryBuilder', 'typeorm:UpdateQueryBuilder', 'typeorm:DeleteQueryBuilder', 'typeorm:SoftDeleteQueryBuilder'], call: ['execute'] },
     { effect: 'write', on: ['typeorm:RelationQueryBuilder'], call: ['add', 'remove', 'set', 'addAndRemove'] },
     { effect: 'write', on: ['typeorm:DataSource', 'typeorm:EntityManager', 'typeorm:QueryRunner', 'typeorm:Repository'], call: ['query', 'sql'], sql: 0 },
-    { effect: 'read', on: ['typeorm:Repository', 'typeorm:EntityManager'], call: READS, many: MANY, one: ONE },
-    { effect: 'read', on: ['typeorm:SelectQueryBuilder'], call: BUILDER_READS, many: ['getMany', 'getRawMany'], one: ['getOne', 'getOneOrFail'] },
+    { effect: 'read', on: ['typeorm:Repository', 'typeorm:EntityManager'], call: READS, many: MANY, one: ONE, ...COUNTED },
+    { effect: 'read', on: ['typeorm:SelectQueryBuilder'], call: BUILDER_READS, many: ['getMany', 'getRawMany'], one: ['getOne', 'getOneOrFail'], ...COUNTED },
   ],
   hooks: [...HOOKS, ...SUBSCRIBERS.map((by) => ({ by, method: 'afterTransactionCommit', name: 'AfterTransactionCommit', isInside: false }))],
   transactions: [

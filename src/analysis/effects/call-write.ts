@@ -94,7 +94,8 @@ function stagesOf({ args: [list] }: Call): readonly Value[] {
 
 /** What was found or written, in the transaction that it was found or written in; where the call builds a query, that; null: it gives no rows. */
 function foundValue(machine: Machine, frame: Frame, { matcher, receiver, call, transaction }: { matcher: WriteMatcher; receiver: ExternalValue; call: Call; transaction: TransactionRef }): Value | null {
-  const isMany = matcher.many?.includes(call.method as string) === true;
+  const isCounted = matcher.counted?.includes(call.method as string) === true;
+  const isMany = isCounted || matcher.many?.includes(call.method as string) === true;
   if (!isMany && matcher.one?.includes(call.method as string) !== true) return null;
   const one = within(entityValue(machine, frame, receiver, matcher.effect === 'read' ? call.args[0] : undefined), transaction);
   const [asked] = call.args;
@@ -102,6 +103,7 @@ function foundValue(machine: Machine, frame: Frame, { matcher, receiver, call, t
   const rows = matcher.effect === 'read' ? union(externalOf('database:Row', { target, isUncertain: true }), one) : one;
   const isList = isMany || (matcher.effect === 'write' && call.args[0]?.kind === 'array'); // `create([…])`
   const found: Value = isList ? { kind: 'array', items: [rows] } : one;
+  if (isCounted) return rowsValue(matcher, target, rows);
   const query = queryAfter(machine, receiver, call);
   return query === null ? found : { ...query, transaction, row: found };
 }
@@ -119,9 +121,9 @@ function sqlOf(where: NonNullable<WriteMatcher['sql']>, receiver: ExternalValue,
 }
 
 /** What a query gives: rows of a table. */
-function rowsValue({ rows }: WriteMatcher, table: string | null): Value {
+function rowsValue({ rows }: WriteMatcher, table: string | null, row: Value = externalOf('database:Row', { target: table, isUncertain: true })): Value {
   if (rows === undefined) return UNKNOWN;
-  const list: Value = { kind: 'array', items: [externalOf('database:Row', { target: table, isUncertain: true })] };
+  const list: Value = { kind: 'array', items: [row] };
   if (rows === 'itself') return list;
   return rows === 'first' ? { kind: 'array', items: [list, UNKNOWN] } : { kind: 'object', fields: new Map([[rows.property, list]]), id: `rows:${table ?? ''}` };
 }

@@ -1,3 +1,4 @@
+import { awaitedValue } from '../effects/queries.js';
 import { runSteps, labelled, collect } from './steps.js';
 import { runAccessor } from '../values/accessors.js';
 import { isEmptyList, itemsOf } from '../values/collections.js';
@@ -18,7 +19,7 @@ export function runLoop(machine: Machine, outer: Frame, step: Extract<Step, { ki
   const gone = step.over === null ? UNKNOWN : evaluate(machine, frame, step.over);
   if (gone === NOTHING) return;
   if (step.over !== null) runIterators(machine, frame, gone, step.over);
-  const over = itemsOf(gone);
+  const over = itemsOf(gone.kind === 'external' && gone.row !== undefined ? awaitedValue(machine, gone) : gone);
   noteLoop(machine, frame, over);
   const body = collect(frame, () => {
     const rounds = roundsOver(over, step.body);
