@@ -9,9 +9,10 @@ const bullmq = {
   docs: 'https://docs.bullmq.io/guide/queues',
   language: 'ts',
   enablers: ['bullmq', 'bull', '@nestjs/bullmq', '@nestjs/bull', 'bee-queue', 'kue', 'node-resque', 'actionhero', '@taskforcesh/bullmq-pro'],
-  types: { 'bullmq:Worker': WORKER, 'bull:Queue': WORKER,
+  types: { 'bullmq:Worker': WORKER, 'bullmq:QueueEvents': WORKER, 'bull:Queue': WORKER,
     'bee-queue:Queue': { members: { 'createJob()': 'bee-queue:Job' } }, 'bee-queue:Job': { members: {}, fluent: true },
     'kue:Queue': { members: { 'create()': 'kue:Job', 'createJob()': 'kue:Job' }, targetOf: ['create', 'createJob'] }, 'kue:Job': { members: {}, fluent: true } },
+  madeFor: { 'bullmq:QueueEvents': [0] },
   aliases: { 'bull:default': 'bull:Queue', 'bull:*': 'bull:Queue', 'bullmq:QueuePro': 'bullmq:Queue', '@taskforcesh/bullmq-pro:QueuePro': 'bullmq:Queue', '@taskforcesh/bullmq-pro:WorkerPro': 'bullmq:Worker', '@taskforcesh/bullmq-pro:FlowProducerPro': 'bullmq:FlowProducer', 'bee-queue:default': 'bee-queue:Queue', 'bee-queue:*': 'bee-queue:Queue' },
   functions: { 'kue:createQueue': 'kue:Queue', 'bull:default': 'bull:Queue', 'bull:*': 'bull:Queue' },
   effects: [
