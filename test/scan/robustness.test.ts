@@ -217,6 +217,16 @@ describe('programs that are hard to follow', () => {
     expect(handlers(scan({ ...manifest, 'src/hive.ts': hive, 'src/bees.ts': source }))).toEqual(['Hive.seal']);
   });
 
+  it.each([[12, ['rule'], []], [200, [], ['work(…)']]])('follows the last of %i implementations, or says that it does not', (count, found, unresolved) => {
+    const idle = lines(count - 1, (i) => `export class Drone${i} implements Bee { async work() {} }`);
+    const source = `import type { Channel } from 'amqplib';\nimport { Repository } from 'typeorm';\nexport interface Bee { work(): Promise<void> }\n${idle}
+export class Scout implements Bee { constructor(private readonly channel: Channel) {} async work() { this.channel.publish('bees', 'meadow.found', Buffer.from('')); } }
+export async function rule(combs: Repository<object>, bee: Bee) { await combs.save({}); await bee.work(); }\n`;
+    const result = scan({ ...manifest, 'src/bees.ts': source });
+    expect(handlers(result)).toEqual(found);
+    expect(result.unresolved.map(({ text }) => text)).toEqual(unresolved);
+  });
+
   it('ends values that contain themselves', () => {
     const source = "import { Hive } from './hive';\nexport async function knot(hive: Hive, items: unknown[]) {\n  const all = [];\n  const box = { all };\n  all.push(box, all);\n  box.self = box;\n  for (const one of all) await tie(hive, one, all, box);\n}\nasync function tie(hive: Hive, ...rest: unknown[]) {\n  await hive.seal(String(rest));\n}\n";
     expect(handlers(scan({ ...manifest, 'src/hive.ts': hive, 'src/knot.js': source.replace(/: [A-Za-z[\]]+(?=[,)])/g, '') }))).toEqual(['Hive.seal']);

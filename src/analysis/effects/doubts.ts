@@ -1,4 +1,7 @@
 import { isBuiltin } from 'node:module';
+import { collect, pushChoice } from '../run/steps.js';
+import { methodOf } from '../values/members.js';
+import { classesLeftOut } from '../values/instances.js';
 import { harmless } from '../../adapters/harmless.js';
 import { OUTBOX, type Finding, type Unresolved } from '../../core/finding.js';
 import { allTexts } from '../run/arguments.js';
@@ -6,12 +9,12 @@ import { pushWrapperPublish } from './call-publish.js';
 import { pushWrapperWrite } from './call-write.js';
 import type { Call } from '../run/calls.js';
 import type { DoubtEffect, PublishEffect } from './effects.js';
-import type { Expression } from '../facts.js';
+import type { Expression, FunctionFact } from '../facts.js';
 import type { EntryWalk } from '../findings/findings.js';
 import { isOfBus, isPublishByName, isStoreByName } from './foreign.js';
 import { spanKey, spanOf, type Frame, type Machine } from '../run/machine.js';
 import { ASIDE, GLOBALS } from './names.js';
-import type { Program } from '../program/program.js';
+import type { ClassRef, Program } from '../program/program.js';
 import { specifierOf, isUnread } from '../program/resolve-modules.js';
 import { changesRows, tableOf } from './sql.js';
 import { alternatives, type Value } from '../values/values.js';
@@ -135,6 +138,20 @@ export function noteComputed(machine: Machine, frame: Frame, object: Value, call
     if (value.kind === 'external' && machine.catalog.isOnlyBus(value.module)) pushDoubt(frame, call, 'publish', '[…]', true);
     else if ((value.kind === 'external' && machine.catalog.isStore(value.module)) || (value.kind === 'instance' && call.fact.waited)) pushDoubt(frame, call, 'write', '[…]');
   }
+}
+
+/** Notes a call that may run a method of a class which is not followed, as its type has too many. Whoever only asks for something, and does not wait, wants nothing done. */
+export function noteLeftOut(machine: Machine, frame: Frame, { call, followed }: { readonly call: Call; readonly followed: readonly Value[] }): void {
+  const { method, fact } = call;
+  const others = classesLeftOut(followed);
+  if (method === null || others.length === 0 || !(fact.waited || fact.discarded)) return;
+  const codeOf = (ref: ClassRef): FunctionFact[] => {
+    const found = methodOf(machine, ref, method);
+    return found === null ? [] : [machine.program.functionFact(found.file, found.id)];
+  };
+  const seen = new Set(followed.flatMap((value) => (value.kind === 'instance' ? codeOf(value.ref) : [])));
+  if (!others.some((ref) => codeOf(ref).some((code) => !seen.has(code) && code.body.length > 0))) return;
+  pushChoice(frame, (['write', 'publish'] as const).map((may) => collect(frame, () => pushDoubt(frame, call, may, method))));
 }
 
 /** Notes a statement whose text is not known: it may change rows. */

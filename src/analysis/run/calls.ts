@@ -6,7 +6,7 @@ import { callExternal, callSymbol } from './external-calls.js';
 import { isLink, isObserver, runChain } from './chains.js';
 import { asWritten } from '../values/constants.js';
 import { pushSuper, subscribesBase } from './constructions.js';
-import { noteComputed } from '../effects/doubts.js';
+import { noteComputed, noteLeftOut } from '../effects/doubts.js';
 import { evaluate, reading } from './evaluate.js';
 import type { CallFact, Expression } from '../facts.js';
 import { spreadOut } from './language-calls.js';
@@ -93,6 +93,7 @@ export function evaluateCall(machine: Machine, frame: Frame, written: CallFact):
   if (isChain) outcomes.push({ value: runChain(machine, frame, call, { nodes: first, value: object }), callee: { kind: 'unknown', text: method as string }, receiver: null });
   else if (candidates.length === 1) runOne(candidates[0] as Value);
   else pushDistinct(frame, withoutStandIns(frame, fact, candidates.map((candidate) => collect(frame, () => runOne(candidate)))));
+  if (candidates.length > 1) noteLeftOut(machine, frame, { call, followed: candidates });
   recordCall(machine, frame, fact, { outcomes, kinds: kindsIn(frame.nodes, before) });
   runDescribed(machine, frame, fact, { args: start, call: before });
   frame.reads = frame.reads || readsBefore;

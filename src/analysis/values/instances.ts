@@ -1,7 +1,7 @@
 import type { Machine } from '../run/machine.js';
 import { symbolKey, type ClassRef, type Symbol } from '../program/program.js';
 import { isMade } from './sites.js';
-import { union, type InstanceValue, type Value } from './values.js';
+import { MOST_ALTERNATIVES, union, type InstanceValue, type Value } from './values.js';
 
 /** Instances that a class or interface type may hold: the class itself when it is concrete, else what implements it. */
 export function instancesOf(machine: Machine, symbol: Symbol): Value {
@@ -18,7 +18,17 @@ function findInstances(machine: Machine, symbol: Symbol): Value {
   const own = symbol.kind === 'class' ? all.filter((ref) => ref.file === symbol.file && ref.id === symbol.id) : [];
   const [self] = own;
   const chosen = self !== undefined && !standsForOthers(machine, self) ? own : all;
-  return union(...chosen.slice(0, 12).map((ref) => instanceOf(ref, chosen.length > 1)));
+  const instances = chosen.slice(0, MOST_ALTERNATIVES).map((ref) => instanceOf(ref, chosen.length > 1));
+  if (chosen.length > MOST_ALTERNATIVES) leftOut.set(instances[0] as Value, chosen.slice(MOST_ALTERNATIVES));
+  return union(...instances);
+}
+
+/** By the first of the instances that stand for a type. */
+const leftOut = new WeakMap<Value, readonly ClassRef[]>();
+
+/** The classes that a value may be of besides these, where its type has more than are followed. */
+export function classesLeftOut(possible: readonly Value[]): readonly ClassRef[] {
+  return possible.length < MOST_ALTERNATIVES ? [] : possible.flatMap((each) => leftOut.get(each) ?? []);
 }
 
 /** Whether a class is the base of others and no more, though it is not called abstract: nobody makes one, and a method of it does nothing, or says that it is not implemented. */
