@@ -1,3 +1,4 @@
+import { optionsOf } from '../values/options.js';
 import type { FunctionRef } from '../../core/finding.js';
 import { eventSource, noteOwnListener, toldBy } from '../buses/own-buses.js';
 import { pushOwnPublish, takesPart } from '../effects/call-publish.js';
@@ -42,7 +43,7 @@ export function invoke(machine: Machine, frame: Frame, fn: FunctionValue, call: 
   const isOwnBus = event !== null && (event.parameter ?? preset.length) >= preset.length;
   if (isOwnBus) pushOwnPublish(machine, frame, ref.name, toldBy(machine, frame, event, call, fn), takesPart(machine, call));
   noteOwnListener(machine, frame, call.fact, fn);
-  const summary = runFunction(machine, { value: fn, args: givenTo(fn, call.args), home });
+  const summary = runFunction(machine, { value: fn, args: givenTo(fn, call.args), options: optionsOf(machine, frame, { fn, call }), home });
   frame.reads ||= summary.reads;
   const callback = leftOver({ fact: call.fact, args: givenTo(fn, call.args) }, fact);
   const awaited = call.fact.awaited || fn.isWaited === true || callback !== null;

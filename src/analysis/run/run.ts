@@ -29,6 +29,7 @@ const NOTHING: Summary = { nodes: [], value: UNKNOWN, reads: false };
 export interface Run {
   readonly value: FunctionValue;
   readonly args: readonly Value[];
+  readonly options?: Scope['options'];
   readonly home: FunctionRef;
   /** Nobody in the project calls it: parameters have what their types promise, or are missing. */
   readonly isEntry?: boolean;
@@ -39,7 +40,7 @@ export interface Run {
 /** What a run of a function does. Equal runs are done once; a run within itself does nothing. */
 export function runFunction(machine: Machine, run: Run): Summary {
   const { value, args } = run;
-  const key = shortened(`${functionKey(value.file, value.id)}${value.isBare === true ? '-' : ''}(${value.self.kind === 'object' ? value.self.id : valueKey(value.self)};${args.map((arg) => valueKey(arg)).join()})${run.isEntry === true ? '!' : ''}${keptKey(machine)}`);
+  const key = shortened(`${functionKey(value.file, value.id)}${value.isBare === true ? '-' : ''}(${value.self.kind === 'object' ? value.self.id : valueKey(value.self)};${args.map((arg) => valueKey(arg)).join()})${run.isEntry === true ? '!' : ''}${run.options === undefined ? '' : [...run.options].join()}${keptKey(machine)}`);
   const scopes = scopesIn([value, ...args]);
   // Closures do the same as long as what they see does not change; the next entry makes others.
   const shared = scopes.length === 0 ? key : `${key}~${scopes.map(markOf).join()}`;
@@ -170,7 +171,7 @@ function runBody(machine: Machine, run: Run, fact: FunctionFact): Summary {
   machine.budget -= 1 + fact.body.length;
   const scope: Scope = {
     parent: value.scope, names: new Names(), definitions: new Map(), isBoundary: run.isInline !== true, given: fact.isArrow ? undefined : run.args,
-    parameters: parameterIndexes(fact),
+    parameters: parameterIndexes(fact), options: run.options,
   };
   const frame: Frame = {
     file: value.file, ref: run.isInline === true ? run.home : functionRef(machine, value.file, fact),

@@ -1,3 +1,4 @@
+import { optionAt } from './options.js';
 import { assignersOf } from '../program/assignments.js';
 import { evaluate, nameValue } from '../run/evaluate.js';
 import type { Expression, Step } from '../facts.js';
@@ -46,11 +47,15 @@ function outcomeOf(test: Expression, partIs: (part: Expression) => boolean | nul
   return parts.includes(decisive) ? decisive : parts.includes(null) ? null : !decisive;
 }
 
-/** Whether a flag is set in this run, `notify`, `!silent`, `notify && !silent`; null: either. */
+/** Whether a flag is set in this run, `notify`, `notify && !silent`, `options.notify !== false`; null: either. */
 export function flagOf(machine: Machine, frame: Frame, test: Expression): boolean | null {
   return outcomeOf(test, (part) => {
+    if (part.kind === 'other' && (part.operator === '===' || part.operator === '!==') && part.parts.length === 2 && part.parts[1]?.kind === 'boolean') {
+      const option = optionAt(frame.scope, part.parts[0] as Expression);
+      return option === null ? null : (option === part.parts[1].value) === (part.operator === '===');
+    }
     const value = givenAs(machine, frame, part);
-    return value?.kind === 'boolean' ? value.value : null;
+    return value?.kind === 'boolean' ? value.value : optionAt(frame.scope, part);
   });
 }
 

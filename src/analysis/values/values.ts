@@ -3,6 +3,7 @@ import type { DecoratorFact, Expression } from '../facts.js';
 import type { ClassRef } from '../program/program.js';
 import { changesRows } from '../effects/sql.js';
 import { keysAmong, valueKey } from './keys.js';
+import type { Options } from './options.js';
 
 /** What an expression is, as far as the code tells. */
 export type Value =
@@ -156,6 +157,7 @@ export interface Scope {
   readonly ofLoop?: Scope;
   /** It is that of a `catch`. */
   readonly isCaught?: boolean;
+  readonly options?: Options;
   /** What the function was called with; not of an arrow function. */
   readonly given?: readonly Value[];
 }
