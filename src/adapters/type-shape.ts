@@ -41,6 +41,8 @@ export interface TypeShape {
    * members of the value itself, `Order.place = …`.
    */
   readonly collects?: Readonly<Record<string, ExternalName>>;
+  /** Calls that add to one of those members, by a name and a function or by an object: `schema.static('close', close)`. */
+  readonly collectsBy?: readonly { readonly call: string; readonly into: string }[];
   /** Calls that are given a class whose methods it collects: `schema.loadClass(OrderMethods)`. */
   readonly collectsFrom?: readonly string[];
   /** Members by which an object takes note of an event that it publishes later: `aggregate.apply(event)`. */

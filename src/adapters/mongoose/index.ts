@@ -32,7 +32,7 @@ const mongoose = {
       members: { collection: 'mongodb:Collection', db: 'mongoose:Connection', 'startSession()': 'mongodb:ClientSession', 'discriminator()': 'mongoose:Model', ...QUERIES },
       targetOf: ['discriminator'], identityOf: ['startSession'], fluent: true, isEntity: true, collects: { '': 'mongoose:Model' }, adopts: ['$session', 'save'], callbacks: [...WRITES, ...READS],
     },
-    'mongoose:Schema': { members: {}, collects: { methods: 'mongoose:Model', statics: 'mongoose:Model' }, collectsFrom: ['loadClass'], plugsIn: ['plugin'] },
+    'mongoose:Schema': { members: {}, collects: { methods: 'mongoose:Model', statics: 'mongoose:Model' }, collectsBy: [{ call: 'method', into: 'methods' }, { call: 'static', into: 'statics' }], collectsFrom: ['loadClass'], plugsIn: ['plugin'] },
     'mongoose:Models': { members: {}, anyMember: 'mongoose:Model' },
     'mongoose:Query': { members: { 'lean()': 'mongoose:Query' }, fluent: true, joins: ['session'], isQuery: true, callbacks: ['exec'] },
   },

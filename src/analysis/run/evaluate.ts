@@ -1,3 +1,4 @@
+import { isOnlyNamed } from '../values/methods.js';
 import { runAccessor } from '../values/accessors.js';
 import { assign } from '../values/assigning.js';
 import { evaluateCall } from './calls.js';
@@ -219,7 +220,7 @@ function choiceValue(machine: Machine, frame: Frame, e: Extract<Expression, { ki
   const truth = (e.yieldsFirst ? null : comparedConstant(machine, frame, e.first)) ?? truthOf(first);
   const chosen = (arm: Expression): Value => (mayVary(first) ? varying(evaluate(machine, frame, arm)) : evaluate(machine, frame, arm));
   if (e.yieldsFirst) { // `first || other`, `first ?? other`
-    if (truth === true) return first;
+    if (truth === true && !isOnlyNamed(machine, first)) return first;
     const [other] = e.arms as [Expression];
     if (first === NOTHING && standsForNothing(other)) return first;
     return truth === false ? chosen(other) : either(first, branch(machine, frame, { test: null, arms: [other], orNone: true }));

@@ -20,7 +20,7 @@ import { MODULE, runnerMadeAt, withIdentity, type Frame, type Machine, spanOf } 
 import { pushRisk } from './push-calls.js';
 import { callOwnPublisher } from '../buses/own-publishers.js';
 import { resolveLater, untilResolved } from './promises.js';
-import { extended, noteClass, withMethods } from '../values/methods.js';
+import { noteMethods, extended, noteClass, withMethods } from '../values/methods.js';
 import { collect } from './steps.js';
 import { callUnknown, HANDLERS_FOR_LATER, isLoop } from './unknown-calls.js';
 import { loadedFolder, runLoaded } from '../values/folders.js';
@@ -113,6 +113,7 @@ function memberResult(machine: Machine, frame: Frame, receiver: ExternalValue, c
     resolveLater(machine, frame, call);
   }
   if (shape?.collectsFrom?.includes(method) === true) noteClass(machine, receiver, call.args[0]);
+  for (const { call: name, into } of shape?.collectsBy ?? []) if (name === method) noteMethods(machine, receiver, { into, args: call.args });
   if (shape?.noted?.includes(method) === true) return notedEvents(machine, receiver);
   if (shape?.plugsIn?.includes(method) === true) {
     const [plugIn = UNKNOWN, ...options] = call.args;

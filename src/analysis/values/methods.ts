@@ -3,7 +3,7 @@ import { functionKey, type Machine } from '../run/machine.js';
 import { handOver } from '../run/closures.js';
 import { asMethod } from './prototypes.js';
 import { chainOf } from './heritage.js';
-import { externalOf, UNKNOWN, type ExternalValue, type Value } from './values.js';
+import { externalOf, UNKNOWN, type ExternalValue, type FunctionValue, type Value } from './values.js';
 
 /** What the project adds to models and schemas of a package: their methods, under the name of the model, or of a schema where it is made. */
 export type Methods = Map<string, Map<string, Value>>;
@@ -35,14 +35,32 @@ export function extended(machine: Machine, model: ExternalValue, own: readonly (
   return made;
 }
 
-/** Notes `schema.methods.rename = …`, `Order.place = …`, `Order.prototype.cancel = …`. False: nothing of the kind. */
+/** Notes `schema.methods.rename = …`, `schema.statics = { … }`, `Order.place = …`, `Order.prototype.cancel = …`. False: nothing of the kind. */
 export function noteMethod(machine: Machine, target: Extract<Expression, { kind: 'member' }>, value: Value, valueOf: (e: Expression) => Value): boolean {
+  if (value.kind === 'object' && [...value.fields.values()].some(({ kind }) => kind === 'function')) return noteMethods(machine, valueOf(target.object), { into: target.name, args: [value] });
   if (value.kind !== 'function') return false;
   const direct = valueOf(target.object);
   if (direct.kind === 'external') return add(machine, direct, '', target.name, value);
   if (target.object.kind !== 'member') return false;
   const owner = valueOf(target.object.object);
   return owner.kind === 'external' && add(machine, owner, target.object.name, target.name, value);
+}
+
+/** Notes the methods of an object, or one that is given behind its name. False: the owner collects none there. */
+export function noteMethods(machine: Machine, owner: Value, { into, args: [first, second = UNKNOWN] }: { readonly into: string; readonly args: readonly Value[] }): boolean {
+  if (owner.kind !== 'external') return false;
+  const given = first?.kind === 'string' ? [[first.value, second] as const] : first?.kind === 'object' ? [...first.fields] : [];
+  return given.filter(([name, fn]) => fn.kind === 'function' && add(machine, owner, into, name, detached(fn))).length > 0;
+}
+
+/** A method of an object literal that is called on something else. */
+function detached(fn: FunctionValue): FunctionValue {
+  return fn.self.kind === 'object' ? { ...fn, self: UNKNOWN } : fn;
+}
+
+/** Whether it is a model that is known by its name alone, and may have yet to be made: `mongoose.models.Order || mongoose.model('Order', schema)`. */
+export function isOnlyNamed({ catalog }: Machine, value: Value): boolean {
+  return value.kind === 'external' && value.extra?.size === 0 && value.isRow !== true && catalog.type(`${value.module}:${value.type}`)?.collects !== undefined;
 }
 
 /** Notes what a class has that a schema is given, `schema.loadClass(OrderMethods)`, and what that extends. */
