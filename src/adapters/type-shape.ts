@@ -43,6 +43,10 @@ export interface TypeShape {
   readonly collects?: Readonly<Record<string, ExternalName>>;
   /** Calls that add to one of those members, by a name and a function or by an object: `schema.static('close', close)`. */
   readonly collectsBy?: readonly { readonly call: string; readonly into: string }[];
+  /** A call whose object has, in a property, methods for what `anyMember` gives, by its name or for `all`: `prisma.$extends({ model: { order: { close } } })`. */
+  readonly extendsMembers?: { readonly call: string; readonly property: string; readonly all: string };
+  /** A function of its package that gives back the value that it is given: `Prisma.getExtensionContext(this)`. */
+  readonly castBy?: ExternalName;
   /** Calls that are given a class whose methods it collects: `schema.loadClass(OrderMethods)`. */
   readonly collectsFrom?: readonly string[];
   /** Members by which an object takes note of an event that it publishes later: `aggregate.apply(event)`. */

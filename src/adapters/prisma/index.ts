@@ -24,7 +24,8 @@ const prisma = {
   enablers: ['@prisma/client', 'nestjs-prisma'],
   generated: ['PrismaClient', 'Prisma'],
   types: {
-    '@prisma/client:PrismaClient': { members: { '$extends()': 'this', '$on()': 'this' }, anyMember: '@prisma/client:Delegate' },
+    '@prisma/client:PrismaClient': { members: { '$extends()': 'this', '$on()': 'this' }, anyMember: '@prisma/client:Delegate', extendsMembers: { call: '$extends', property: 'model', all: '$allModels' } },
+    '@prisma/client:Delegate': { members: {}, castBy: '@prisma/client:Prisma.getExtensionContext' },
     '@prisma/client:Query': { members: { '()': 'database:Row' } },
     'nestjs-prisma:CustomPrismaService': { members: { client: '@prisma/client:PrismaClient' } },
   },
@@ -32,7 +33,7 @@ const prisma = {
     '@prisma/client:Prisma.TransactionClient': '@prisma/client:PrismaClient', '@prisma/client:Prisma.DefaultPrismaClient': '@prisma/client:PrismaClient',
     'nestjs-prisma:PrismaService': '@prisma/client:PrismaClient',
   },
-  functions: { '@prisma/client:Prisma.sql': 'argument:0', '@prisma/client:Prisma.raw': 'argument:0', '@prisma/client:Prisma.getExtensionContext': '@prisma/client:Delegate' },
+  functions: { '@prisma/client:Prisma.defineExtension': 'argument:0', '@prisma/client:Prisma.sql': 'argument:0', '@prisma/client:Prisma.raw': 'argument:0', '@prisma/client:Prisma.getExtensionContext': '@prisma/client:Delegate' },
   effects: [
     { effect: 'write', on: ['@prisma/client:Delegate'], call: WRITES },
     { effect: 'write', on: ['@prisma/client:Query'], call: [''] },

@@ -20,7 +20,7 @@ import { MODULE, runnerMadeAt, withIdentity, type Frame, type Machine, spanOf } 
 import { pushRisk } from './push-calls.js';
 import { callOwnPublisher } from '../buses/own-publishers.js';
 import { resolveLater, untilResolved } from './promises.js';
-import { noteMethods, extended, noteClass, withMethods } from '../values/methods.js';
+import { noteModelMethods, noteMethods, extended, noteClass, withMethods } from '../values/methods.js';
 import { collect } from './steps.js';
 import { callUnknown, HANDLERS_FOR_LATER, isLoop } from './unknown-calls.js';
 import { loadedFolder, runLoaded } from '../values/folders.js';
@@ -114,6 +114,7 @@ function memberResult(machine: Machine, frame: Frame, receiver: ExternalValue, c
   }
   if (shape?.collectsFrom?.includes(method) === true) noteClass(machine, receiver, call.args[0]);
   for (const { call: name, into } of shape?.collectsBy ?? []) if (name === method) noteMethods(machine, receiver, { into, args: call.args });
+  if (shape?.extendsMembers?.call === method) noteModelMethods(machine, shape, call.args[0]);
   if (shape?.noted?.includes(method) === true) return notedEvents(machine, receiver);
   if (shape?.plugsIn?.includes(method) === true) {
     const [plugIn = UNKNOWN, ...options] = call.args;
@@ -200,6 +201,7 @@ export function callSymbol(machine: Machine, frame: Frame, module: string, name:
   }
   const subscriber = machine.catalog.subscriberCall(`${module}:*`, name);
   const yields = machine.catalog.result(whole);
+  if (yields !== undefined && machine.catalog.type(yields)?.castBy === whole && call.args[0]?.kind === 'external') return call.args[0];
   if (yields !== undefined && machine.catalog.type(yields)?.wraps !== undefined) return toWrapped(machine, externalOf(yields), call.args[0]);
   // A queue that is made with its worker: `queue(pack, 4)`.
   const heard = yields !== undefined && machine.catalog.isEmitter(yields) ? withIdentity(machine, frame, externalOf(yields), call.fact) : externalOf(whole);

@@ -27,7 +27,7 @@ import { apart, keepList, lookAt } from './lists.js';
 import { memberKey, type Frame, type Machine } from '../run/machine.js';
 import type { ClassRef } from '../program/program.js';
 import { handleOr } from './handles.js';
-import { withMethods } from './methods.js';
+import { findModelMethod, withMethods } from './methods.js';
 import { asMethod } from './prototypes.js';
 import { instanceOf } from './instances.js';
 import { filledByType } from './typing.js';
@@ -94,6 +94,8 @@ function externalMember(machine: Machine, frame: Frame, value: ExternalValue, na
   if (yields !== undefined) return yieldValue(yields, value, []);
   const hasEffect = machine.catalog.effect(type, name) !== undefined || machine.catalog.transaction(type, name) !== undefined;
   if (hasEffect) return { kind: 'method', object: value, name };
+  const ofModel = shape?.collects === undefined ? findModelMethod(machine, value, name) : undefined;
+  if (ofModel !== undefined) return asMethod(machine, ofModel, value);
   if (shape?.puts !== undefined) {
     const own = lookAt(machine.lists, orDeclared(value, name, extensionOf(machine, { file: frame.file, type, name })));
     const plugged = shape.plugged?.[name];

@@ -1,3 +1,5 @@
+import { getOrMake } from '../../core/memo.js';
+import type { TypeShape } from '../../adapters/type-shape.js';
 import type { Expression } from '../facts.js';
 import { functionKey, type Machine } from '../run/machine.js';
 import { handOver } from '../run/closures.js';
@@ -51,6 +53,23 @@ export function noteMethods(machine: Machine, owner: Value, { into, args: [first
   if (owner.kind !== 'external') return false;
   const given = first?.kind === 'string' ? [[first.value, second] as const] : first?.kind === 'object' ? [...first.fields] : [];
   return given.filter(([name, fn]) => fn.kind === 'function' && add(machine, owner, into, name, detached(fn))).length > 0;
+}
+
+/** Stands for every model of a type. */
+const EVERY = '*';
+
+/** Notes the methods that a call gives the models of a client. */
+export function noteModelMethods({ added }: Machine, { anyMember, extendsMembers }: TypeShape, given: Value | undefined): void {
+  const models = given?.kind === 'object' ? given.fields.get(extendsMembers?.property ?? '') : undefined;
+  for (const [model, own] of models?.kind === 'object' ? models.fields : []) {
+    const methods = getOrMake(added, `${anyMember}#${model === extendsMembers?.all ? EVERY : model}`, () => new Map<string, Value>());
+    for (const [name, fn] of own.kind === 'object' ? own.fields : []) if (fn.kind === 'function') methods.set(name, detached(fn));
+  }
+}
+
+/** Such a method of a model; undefined: it was given none of this name. */
+export function findModelMethod({ added }: Machine, { module, type, target }: ExternalValue, name: string): Value | undefined {
+  return target === null ? undefined : (added.get(`${module}:${type}#${target}`)?.get(name) ?? added.get(`${module}:${type}#${EVERY}`)?.get(name));
 }
 
 /** A method of an object literal that is called on something else. */
