@@ -20,6 +20,8 @@ export interface TypeShape {
   readonly adopts?: readonly string[];
   /** Members after which it is for good what they yield: `job.repeatEvery('1 day'); await job.save();`. */
   readonly becomes?: readonly string[];
+  /** It is only another name for its first type argument: `Relation<Order>`. */
+  readonly isTransparent?: boolean;
   /** It may have methods of the project's own that are not seen. */
   readonly isOpen?: boolean;
   /** A query being built, executed when it is waited for. A call that writes yields it, so that what follows may still say in which transaction. */

@@ -50,6 +50,7 @@ const typeorm = {
       members: { 'createQueryBuilder()': 'typeorm:SelectQueryBuilder', 'getRepository()': 'typeorm:Repository', 'create()': 'entity', 'merge()': 'entity', 'reload()': 'this' },
       isEntity: true,
     },
+    'typeorm:Relation': { members: {}, isTransparent: true },
     'typeorm:QueryRunner': { members: { manager: 'typeorm:EntityManager', connection: 'typeorm:DataSource', 'connect()': 'this' } },
     'typeorm:SelectQueryBuilder': {
       members: {

@@ -13,7 +13,7 @@ import { commonFolders } from '../program/path-endings.js';
 import { dotted, symbolKey, type ClassRef, type Program, type Symbol } from '../program/program.js';
 import { runFunction } from '../run/run.js';
 import { valueAt } from '../values/sites.js';
-import { constantText, tokenKey } from '../program/tokens.js';
+import { unwrapped, constantText, tokenKey } from '../program/tokens.js';
 import { instancesOf } from '../values/instances.js';
 import { externalType, typeValue } from '../values/typing.js';
 import { alternatives, externalOf, union, UNKNOWN, type Value } from '../values/values.js';
@@ -31,6 +31,8 @@ type Evaluate = (file: string, expression: Expression) => Value;
 export function injectedValue(machine: Machine, file: string, type: TypeFact | null, decorators: readonly DecoratorFact[], inFile: Evaluate): Value {
   const asked: { token: Expression | null; names: string[]; isAll: boolean } = { token: null, names: [], isAll: false };
   let otherwise: ExternalName | undefined;
+  // `@InjectRepository(Order)` names a class, too, and asks for something else.
+  let isForClass = false;
   for (const decorator of decorators) {
     const symbol = decoratorBehind(machine.program, file, decorator.name);
     if (symbol?.kind !== 'external') continue;
@@ -43,10 +45,12 @@ export function injectedValue(machine: Machine, file: string, type: TypeFact | n
     else if (asks !== undefined) {
       asked.token = decorator.args[0] ?? null;
       asked.isAll = asks === 'all';
+      isForClass = symbol.name.toLowerCase() === 'inject';
     }
   }
   const found = askedValue(machine, file, type, asked, inFile);
-  if (found.kind !== 'unknown' || otherwise === undefined) return found;
+  if (found.kind !== 'unknown') return found;
+  if (otherwise === undefined) return asked.token !== null && isForClass ? valueOfToken(machine, file, asked.token) : found;
   return externalOf(otherwise, asked.token === null ? {} : { token: constantText(machine.program, file, asked.token) ?? dotted(asked.token) });
 }
 
@@ -66,6 +70,7 @@ function askedValue(machine: Machine, file: string, type: TypeFact | null, { tok
   const key = token === null ? classToken(machine, file, type) : tokenKey(machine.program, file, token);
   if (key !== null && isAll) return listOf(boundValues(machine, file, namedKey(key, names), inFile, 0), declared);
   const bound = key === null ? UNKNOWN : boundValue(machine, file, namedKey(key, names), inFile);
+  if (bound.kind === 'array' && declared.kind === 'array' && bound.items.length > 0 && bound.items.every(({ kind }) => kind === 'unknown')) return declared;
   if (bound.kind !== 'unknown' && !alternatives(declared).some((value) => value.kind === 'external')) return bound;
   if (bound.kind !== 'unknown' && alternatives(bound).every((value) => isHeirOf(machine, value, declared))) return bound;
   const text = token === null ? null : (constantText(machine.program, file, token) ?? dotted(token));
@@ -114,9 +119,10 @@ export function givenByName(machine: Machine, file: string, fact: FunctionFact):
 function givenByTokens(machine: Machine, file: string, { id, parameters }: FunctionFact): readonly Value[] | null {
   const providers = machine.factories.get(functionKey(file, id));
   if (providers === undefined) return null;
-  return parameters.map(({ type, rest }, index) => getOrMake(machine.variables, `${functionKey(file, id)}:inject:${index}`, (key) => {
+  const length = parameters.at(-1)?.rest === true ? Math.max(...providers.map(({ tokens }) => tokens.length)) : parameters.length;
+  return Array.from({ length }, (_, index) => getOrMake(machine.variables, `${functionKey(file, id)}:inject:${index}`, (key) => {
     machine.variables.set(key, UNKNOWN); // a cycle ends here
-    if (rest || isService(machine, file, type)) return UNKNOWN;
+    if (isService(machine, file, parameters[index]?.type ?? null)) return UNKNOWN;
     return union(...providers.map(({ file: at, tokens }) => (tokens.slice(0, index).some(({ kind }) => kind === 'spread') ? UNKNOWN : valueOfToken(machine, at, tokens[index]))));
   }));
 }
@@ -125,7 +131,7 @@ function givenByTokens(machine: Machine, file: string, { id, parameters }: Funct
 function valueOfToken(machine: Machine, file: string, token: Expression | undefined): Value {
   if (token === undefined) return UNKNOWN;
   const provided = union(...providedUnder(machine, file, tokenKey(machine.program, file, token) ?? ''));
-  const symbol = provided.kind === 'unknown' ? machine.program.lookup(file, dotted(token) ?? '') : null;
+  const symbol = provided.kind === 'unknown' ? machine.program.lookup(file, dotted(unwrapped(machine.program, file, token)) ?? '') : null;
   if (symbol?.kind === 'external' && !machine.catalog.isForeign(symbol.module)) return externalType(machine, symbol.module, symbol.name);
   return symbol?.kind === 'class' ? instancesOf(machine, symbol) : provided;
 }

@@ -27,7 +27,7 @@ export function tokenKey(program: Program, file: string, expression: Expression)
 }
 
 /** What a token is that is only named later, where files import each other: `() => Orders`, `forwardRef(() => Orders)`, `new LazyServiceIdentifier(() => Orders)`. */
-function unwrapped(program: Program, file: string, e: Expression): Expression {
+export function unwrapped(program: Program, file: string, e: Expression): Expression {
   const fn = e.kind === 'call' || e.kind === 'new' ? e.args[0] : e;
   const [step] = fn?.kind === 'function' ? program.functionFact(file, fn.id).body : [];
   return step?.kind === 'return' && step.value !== null ? step.value : e;

@@ -41,6 +41,7 @@ export function typeValue(machine: Machine, file: string, type: TypeFact | null,
     case 'reference': break;
   }
   const symbol = symbolOf(machine, file, type);
+  if (symbol?.kind === 'external' && machine.catalog.type(symbolKey(symbol))?.isTransparent === true) return inner(type.args[0]);
   if (RESULTS.has(type.name)) return union(...alternatives(inner(type.args[0])).map((fn) => resultOf(machine, fn)));
   if (symbol === null || (symbol.kind === 'external' && SEEN_THROUGH.has(symbol.module))) {
     if (TRANSPARENT.has(type.name)) return (type.name === 'Pick' ? pickedValue(machine, file, type, depth) : null) ?? inner(type.args[0]);
