@@ -16,6 +16,8 @@ export interface TypeShape {
   readonly joins?: readonly string[];
   /** Members that run a query at once, unless somebody waits for them: `db.update(orders).set({ state }).run()`. */
   readonly runs?: readonly string[];
+  /** The member that keeps a query for later instead of running it: each call on what it yields runs the query. */
+  readonly preparedBy?: string;
   /** Members that put what they are called on into a transaction for good, by its handle or by a `session`: `doc.$session(session)`. */
   readonly adopts?: readonly string[];
   /** Members after which it is for good what they yield: `job.repeatEvery('1 day'); await job.save();`. */

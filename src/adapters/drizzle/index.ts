@@ -24,7 +24,7 @@ const drizzle = {
       targetOf: ['insert', 'update', 'delete'],
     },
     // Drivers for SQLite within the process run them at once: whoever has another one waits.
-    'drizzle-orm:Query': { members: {}, fluent: true, isQuery: true, runs: ['run', 'all', 'get', 'values'] },
+    'drizzle-orm:Query': { members: {}, fluent: true, isQuery: true, runs: ['run', 'all', 'get', 'values'], preparedBy: 'prepare' },
     'drizzle-orm:Select': { members: {}, fluent: true, isQuery: true, targetOf: ['from'] },
     'drizzle-orm:Queries': { members: {}, anyMember: 'drizzle-orm:RelationalQuery' },
     'drizzle-orm:RelationalQuery': { members: {} },

@@ -51,6 +51,11 @@ export function doneAtOnce(frame: Frame, write: WriteEffect): WriteEffect {
   return changeWrite(frame, write, (_, done) => done, { awaited: true, isSync: true });
 }
 
+/** The write is not done here after all: `db.insert(orders).values(…).prepare()`. Gives the write. */
+export function notDone(frame: Frame, write: WriteEffect): WriteEffect {
+  return changeWrite(frame, write, () => ({ kind: 'inline', body: [] }), {});
+}
+
 function changeWrite(frame: Frame, write: WriteEffect, place: (node: Node, changed: WriteEffect) => Node, changes: Partial<WriteEffect>): WriteEffect {
   const index = frame.nodes.findLastIndex((node) => awaitedNode(node) === write);
   if (index < 0) return write; // made by another function: its summary is shared

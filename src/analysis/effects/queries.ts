@@ -1,6 +1,8 @@
+import { changesRow } from './relays.js';
+import { pushAwaited } from '../run/push-calls.js';
 import type { Call } from '../run/calls.js';
-import { doneAtOnce, joinedTransaction, rejoin } from './joins.js';
-import type { Frame, Machine } from '../run/machine.js';
+import { doneAtOnce, joinedTransaction, notDone, rejoin } from './joins.js';
+import { spanOf, type Frame, type Machine } from '../run/machine.js';
 import { yieldValue } from '../values/members.js';
 import { instanceOf } from '../values/instances.js';
 import { externalOf, union, UNKNOWN, within, type ExternalValue, type Value } from '../values/values.js';
@@ -26,7 +28,15 @@ export function isWrittenQuery(machine: Machine, value: Value): value is Written
 /** What a call on a query with a write in it yields: the same query, in the transaction that the call names. */
 export function continueQuery(machine: Machine, frame: Frame, query: WrittenQuery, call: Call): Value {
   const shape = machine.catalog.type(`${query.of.module}:${query.of.type}`);
-  if (!query.write.awaited && shape?.runs?.includes(call.method ?? '') === true) return { ...query, write: doneAtOnce(frame, query.write) };
+  const isAtOnce = shape?.runs?.includes(call.method ?? '') === true;
+  if (shape?.preparedBy === call.method) return { ...query, write: notDone(frame, query.write), isPrepared: true };
+  if (query.isPrepared === true) {
+    const here = { span: spanOf(frame.file, call.fact), line: call.fact.line, awaited: call.fact.awaited };
+    const write = { ...query.write, ...here, operation: call.method as string, isInsert: !changesRow(query.write), event: query.write.event && { ...query.write.event, ...here, publisher: frame.home } };
+    pushAwaited(frame, call.fact, write);
+    return { kind: 'written', write: isAtOnce && !write.awaited ? doneAtOnce(frame, write) : write, of: query.of };
+  }
+  if (!query.write.awaited && isAtOnce) return { ...query, write: doneAtOnce(frame, query.write) };
   const joins = shape?.joins?.includes(call.method ?? '') === true;
   const joined = joins ? joinedTransaction(call, null) : null;
   return joined === null ? query : { kind: 'written', write: rejoin(frame, query.write, joined.transaction), of: { ...query.of, transaction: joined.transaction } };

@@ -39,8 +39,8 @@ export type Value =
   /** A `Map`: what its type says that it holds, and what `set` has put there, under keys that are not known and under others. */
   | { readonly kind: 'map'; readonly declared: readonly Value[]; readonly values: Value[]; readonly keyed: Map<string, Value[]> }
   | { readonly kind: 'enum'; readonly file: string; readonly name: string }
-  /** What a write gave back: its result, the number of rows in it, or whether there is any. `isError`: why it failed, if it did. */
-  | { readonly kind: 'written'; readonly write: WriteEffect; readonly of: Value; readonly isError?: boolean }
+  /** What a write gave back: its result, the number of rows in it, or whether there is any. `isError`: why it failed, if it did. `isPrepared`: it is a statement that has yet to be run. */
+  | { readonly kind: 'written'; readonly write: WriteEffect; readonly of: Value; readonly isError?: boolean; readonly isPrepared?: boolean }
   /** An integration event; the id says which creation. */
   | { readonly kind: 'event'; readonly id: string; readonly of: Value }
   | { readonly kind: 'union'; readonly of: readonly Value[] };
