@@ -31,7 +31,7 @@ const typeorm = {
         'getCustomRepository()': 'instance-of:0', 'createQueryRunner()': 'typeorm:QueryRunner', 'createQueryBuilder()': 'typeorm:SelectQueryBuilder',
         'createEntityManager()': 'typeorm:EntityManager', 'initialize()': 'this', 'connect()': 'this',
       },
-      targetOf: ['getRepository', 'getTreeRepository', 'createQueryBuilder'],
+      targetOf: ['getRepository', 'getTreeRepository', 'createQueryBuilder'], joins: ['createQueryBuilder'],
       identityOf: ['createQueryRunner'],
     },
     'typeorm:EntityManager': {
@@ -40,11 +40,11 @@ const typeorm = {
         'getRepository()': 'typeorm:Repository', 'getTreeRepository()': 'typeorm:Repository', 'withRepository()': 'argument:0', 'getCustomRepository()': 'instance-of:0',
         'createQueryBuilder()': 'typeorm:SelectQueryBuilder',
       },
-      targetOf: ['getRepository', 'getTreeRepository', 'createQueryBuilder'],
+      targetOf: ['getRepository', 'getTreeRepository', 'createQueryBuilder'], joins: ['createQueryBuilder'],
     },
     'typeorm:Repository': {
       members: { manager: 'typeorm:EntityManager', 'createQueryBuilder()': 'typeorm:SelectQueryBuilder', 'extend()': 'this', 'create()': 'entity' },
-      extendedBy: 'extend', creates: 'typeorm:BaseEntity',
+      extendedBy: 'extend', joins: ['createQueryBuilder'], creates: 'typeorm:BaseEntity',
     },
     'typeorm:BaseEntity': {
       members: { 'createQueryBuilder()': 'typeorm:SelectQueryBuilder', 'getRepository()': 'typeorm:Repository', 'create()': 'entity', 'merge()': 'entity', 'reload()': 'this' },
