@@ -1,3 +1,4 @@
+import { noteHooked } from './hooked-handlers.js';
 import type { Routing } from '../../adapters/wiring.js';
 import type { Span } from '../../core/place.js';
 import { textOf } from '../run/arguments.js';
@@ -42,6 +43,7 @@ export function noteRouting(machine: Machine, frame: Frame, { receiver, call, ro
   }
   const isUse = method === routing.use && (routing.events?.includes(textOf(call, [0]) ?? '') ?? true);
   const layers = isUse ? middlewares.used : routing.routes.includes(method) ? middlewares.routes : null;
+  if (layers === middlewares.routes) noteOwnHooks(machine, call, routing);
   for (const value of call.args.flatMap(alternatives).flatMap(partsOf)) {
     if (value.kind === 'function' && layers !== null) keepBest(layers, `${key}:${closureKey(value)}`, { ...mount, value, routing, given: machine.handlers.get(functionKey(value.file, value.id)) ?? [] });
     else if (!routing.mounts.includes(method)) continue;
@@ -49,6 +51,17 @@ export function noteRouting(machine: Machine, frame: Frame, { receiver, call, ro
     else if (value.kind === 'external' && value.madeAt !== undefined) addBelow(value.madeAt);
   }
   return null;
+}
+
+/** Notes the hooks among the options of a route that run behind it: `app.post('/orders', { onResponse: tell }, place)`. */
+function noteOwnHooks(machine: Machine, { args }: Call, { events = [] }: Routing): void {
+  const handler = args.flatMap(partsOf).findLast((value) => value.kind === 'function');
+  const hooks = args.flatMap((arg) => (arg.kind === 'object' ? events.flatMap((event) => arg.fields.get(event) ?? []) : []));
+  for (const value of hooks.flatMap(partsOf)) {
+    if (handler === undefined || value.kind !== 'function') continue;
+    const fact = machine.program.functionFact(value.file, value.id);
+    noteHooked(machine, handler, { value, isBehind: true, span: spanOf(value.file, fact), line: fact.line, given: () => machine.handlers.get(functionKey(value.file, value.id)) ?? [] });
+  }
 }
 
 /** Notes a plug-in that a package wraps so that it shares the application of whoever registers it. */
