@@ -5,7 +5,7 @@ import { functionKey, type Machine } from '../run/machine.js';
 import { handOver } from '../run/closures.js';
 import { asMethod } from './prototypes.js';
 import { chainOf } from './heritage.js';
-import { externalOf, UNKNOWN, type ExternalValue, type FunctionValue, type Value } from './values.js';
+import { externalOf, UNKNOWN, type ExternalValue, type Value } from './values.js';
 
 /** What the project adds to models and schemas of a package: their methods, under the name of the model, or of a schema where it is made. */
 export type Methods = Map<string, Map<string, Value>>;
@@ -52,7 +52,7 @@ export function noteMethod(machine: Machine, target: Extract<Expression, { kind:
 export function noteMethods(machine: Machine, owner: Value, { into, args: [first, second = UNKNOWN] }: { readonly into: string; readonly args: readonly Value[] }): boolean {
   if (owner.kind !== 'external') return false;
   const given = first?.kind === 'string' ? [[first.value, second] as const] : first?.kind === 'object' ? [...first.fields] : [];
-  return given.filter(([name, fn]) => fn.kind === 'function' && add(machine, owner, into, name, detached(fn))).length > 0;
+  return given.filter(([name, fn]) => fn.kind === 'function' && add(machine, owner, into, name, fn)).length > 0;
 }
 
 /** Stands for every model of a type. */
@@ -63,18 +63,13 @@ export function noteModelMethods({ added }: Machine, { anyMember, extendsMembers
   const models = given?.kind === 'object' ? given.fields.get(extendsMembers?.property ?? '') : undefined;
   for (const [model, own] of models?.kind === 'object' ? models.fields : []) {
     const methods = getOrMake(added, `${anyMember}#${model === extendsMembers?.all ? EVERY : model}`, () => new Map<string, Value>());
-    for (const [name, fn] of own.kind === 'object' ? own.fields : []) if (fn.kind === 'function') methods.set(name, detached(fn));
+    for (const [name, fn] of own.kind === 'object' ? own.fields : []) if (fn.kind === 'function') methods.set(name, fn);
   }
 }
 
 /** Such a method of a model; undefined: it was given none of this name. */
 export function findModelMethod({ added }: Machine, { module, type, target }: ExternalValue, name: string): Value | undefined {
   return target === null ? undefined : (added.get(`${module}:${type}#${target}`)?.get(name) ?? added.get(`${module}:${type}#${EVERY}`)?.get(name));
-}
-
-/** A method of an object literal that is called on something else. */
-function detached(fn: FunctionValue): FunctionValue {
-  return fn.self.kind === 'object' ? { ...fn, self: UNKNOWN } : fn;
 }
 
 /** Whether it is a model that is known by its name alone, and may have yet to be made: `mongoose.models.Order || mongoose.model('Order', schema)`. */
