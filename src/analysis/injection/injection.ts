@@ -72,7 +72,7 @@ function askedValue(machine: Machine, file: string, type: TypeFact | null, { tok
   const bound = key === null ? UNKNOWN : boundValue(machine, file, namedKey(key, names), inFile);
   if (bound.kind === 'array' && declared.kind === 'array' && bound.items.length > 0 && bound.items.every(({ kind }) => kind === 'unknown')) return declared;
   if (bound.kind !== 'unknown' && !alternatives(declared).some((value) => value.kind === 'external')) return bound;
-  if (bound.kind !== 'unknown' && alternatives(bound).every((value) => isHeirOf(machine, value, declared))) return bound;
+  if (bound.kind !== 'unknown' && alternatives(bound).every((value) => extendsDeclared(machine, value, declared))) return bound;
   const text = token === null ? null : (constantText(machine.program, file, token) ?? dotted(token));
   const withToken = alternatives(declared).map((value): Value => (value.kind === 'external' ? { ...value, token: text } : value));
   const result = union(...withToken);
@@ -158,9 +158,9 @@ function classToken(machine: Machine, file: string, type: TypeFact | null): stri
   return symbol?.kind === 'class' || symbol?.kind === 'external' ? symbolKey(symbol) : null;
 }
 
-/** Whether a value is of a class of the project that extends the declared one of a package: `{ provide: EventBus, useClass: KafkaEventBus }`. */
-function isHeirOf(machine: Machine, value: Value, declared: Value): boolean {
-  const base = value.kind === 'instance' ? externalBase(machine, value.ref) : null;
+/** Whether a value is of a class of the project that extends the declared one of a package: `{ provide: EventBus, useClass: KafkaEventBus }`; or that with more methods, `repository.extend({ … })`. */
+function extendsDeclared(machine: Machine, value: Value, declared: Value): boolean {
+  const base = value.kind === 'instance' ? externalBase(machine, value.ref) : value.kind === 'external' && (value.extra?.size ?? 0) > 0 ? value : null;
   return base !== null && alternatives(declared).some((each) => each.kind === 'external' && each.module === base.module && each.type === base.type);
 }
 
