@@ -56,7 +56,7 @@ class FileReader implements Declarations {
     const id = this.functions.length;
     const parent = this.enclosing.at(-1) ?? null;
     const field = fieldOfClass(node);
-    const isMethod = field !== null || (ts.isClassElement(node) && !ts.isArrowFunction(node));
+    const isMethod = field !== null || ts.isClassLike(node.parent);
     this.functions.push(null as unknown as FunctionFact); // the place is taken; children come after
     if (ts.isFunctionDeclaration(node) && node.name !== undefined) this.declareFunction(node.name.text, node, id);
     else if (isUnnamedDefault(node)) this.declarations[EXPORTED] ??= { kind: 'function', id };
