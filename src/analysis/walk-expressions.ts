@@ -75,7 +75,7 @@ const expressionsBelow = oncePerObject((steps: readonly Step[]): readonly Expres
     for (const expression of parts.expressions) if (expression !== null) visitExpression(expression, add);
     for (const below of parts.steps) pending.push(below);
   }
-  return found;
+  return found.slice(); // without room to grow
 });
 
 export function visitExpression(root: Expression, visit: (expression: Expression) => void): void {

@@ -218,10 +218,10 @@ describe('programs that are hard to follow', () => {
   });
 
   it.each([[12, ['rule'], []], [200, [], ['work(…)']]])('follows the last of %i implementations, or says that it does not', (count, found, unresolved) => {
-    const idle = lines(count - 1, (i) => `export class Drone${i} implements Bee { async work() {} }`);
-    const source = `import type { Channel } from 'amqplib';\nimport { Repository } from 'typeorm';\nexport interface Bee { work(): Promise<void> }\n${idle}
+    const idle = lines(count - 1, (i) => `export class Drone${i} implements Bee { async work() {} async rest() { return ${i}; } }`);
+    const source = `import type { Channel } from 'amqplib';\nimport { Repository } from 'typeorm';\nexport interface Bee { work(): Promise<void>; rest(): Promise<number> }\n${idle}
 export class Scout implements Bee { constructor(private readonly channel: Channel) {} async work() { this.channel.publish('bees', 'meadow.found', Buffer.from('')); } }
-export async function rule(combs: Repository<object>, bee: Bee) { await combs.save({}); await bee.work(); }\n`;
+export async function rule(combs: Repository<object>, bee: Bee) { await combs.save({}); await bee.rest(); await bee.work(); }\n`;
     const result = scan({ ...manifest, 'src/bees.ts': source });
     expect(handlers(result)).toEqual(found);
     expect(result.unresolved.map(({ text }) => text)).toEqual(unresolved);

@@ -1,5 +1,4 @@
 import { isBuiltin } from 'node:module';
-import { collect, pushChoice } from '../run/steps.js';
 import { methodOf } from '../values/members.js';
 import { classesLeftOut } from '../values/instances.js';
 import { harmless } from '../../adapters/harmless.js';
@@ -150,8 +149,9 @@ export function noteLeftOut(machine: Machine, frame: Frame, { call, followed }: 
     return found === null ? [] : [machine.program.functionFact(found.file, found.id)];
   };
   const seen = new Set(followed.flatMap((value) => (value.kind === 'instance' ? codeOf(value.ref) : [])));
-  if (!others.some((ref) => codeOf(ref).some((code) => !seen.has(code) && code.body.length > 0))) return;
-  pushChoice(frame, (['write', 'publish'] as const).map((may) => collect(frame, () => pushDoubt(frame, call, may, method))));
+  const leftOut = others.flatMap(codeOf).filter((code) => !seen.has(code));
+  const doubt = (may: DoubtEffect['may']): DoubtEffect => ({ kind: 'doubt', may, isTold: false, text: `${method}(…)`, span: spanOf(frame.file, fact), line: fact.line, awaited: fact.awaited, leftOut });
+  if (leftOut.length > 0) frame.nodes.push({ kind: 'choice', arms: [[doubt('write')], [doubt('publish')]] });
 }
 
 /** Notes a statement whose text is not known: it may change rows. */

@@ -1,6 +1,7 @@
 import type { Database } from '../../adapters/adapter.js';
 import type { FunctionRef, MessageExpression, PublishRoute, Receiver, TransactionSite, Transport } from '../../core/finding.js';
 import type { Span } from '../../core/place.js';
+import type { FunctionFact } from '../facts.js';
 import type { Emitter } from '../buses/emitters.js';
 
 /** A transaction that a run opens. Equal ids mean the same transaction. */
@@ -126,6 +127,8 @@ export interface StoreEffect extends At {
 /** A call whose callee is not known and that, by its name, may write or publish. */
 export interface DoubtEffect extends At {
   readonly kind: 'doubt';
+  /** The methods that the call may run and that are not followed there: it is in doubt only where one of them does such a thing. */
+  readonly leftOut?: readonly FunctionFact[];
   readonly may: 'write' | 'publish';
   /** Told even where no write is near: a known name of a publish, called on something unknown. */
   readonly isTold: boolean;

@@ -1,3 +1,5 @@
+import { oncePerObject } from '../../core/memo.js';
+import { groupBy } from '../../core/group.js';
 import { isSubscriber } from '../buses/subscribed.js';
 import type { Entry, FunctionRef } from '../../core/finding.js';
 import { begunElsewhere } from '../run/begun.js';
@@ -5,7 +7,7 @@ import { deliveryOf } from '../buses/delivery.js';
 import { storedBy } from '../buses/actions.js';
 import { privateEmitters } from '../buses/private-emitters.js';
 import { leavesToTell, tellersAmong } from '../buses/told-later.js';
-import { childrenOf, hasKind, kindsIn, NO_KINDS, type Node, type PublishEffect } from '../effects/effects.js';
+import { childrenOf, hasKind, kindsIn, NO_KINDS, type DoubtEffect, type Node, type PublishEffect } from '../effects/effects.js';
 import type { FileFacts, FunctionFact, Step } from '../facts.js';
 import { isNearLoss, type EntryWalk, type FindingGroups } from './findings.js';
 import { noteDecoratorHooks, withHookedWrite } from '../effects/hooks.js';
@@ -57,25 +59,9 @@ interface ModuleRun {
 
 /** Runs every function by itself, then follows the paths of those that nothing in the project calls. */
 export function runEntries(machine: Machine, groups: FindingGroups): EntryWalk[] {
-  const ran: Candidate[] = [];
-  /** Functions that do nothing to speak of, all that they call included. */
-  const idle = new Set<string>();
-  const all = { ran, idle };
-  const modules = [...machine.program.files.values()].flatMap((facts) => guarded(machine, facts.file, () => runModule(machine, facts), []));
-  runPlugIns(machine);
-  // What the handlers of requests are given is known before they are run.
-  for (const facts of machine.program.files.values()) for (const value of valuesIn(machine, facts)) if (registersRoutes(machine.program.functionFact(value.file, value.id))) candidateOf(machine, value);
-  for (const facts of machine.program.files.values()) for (const value of valuesIn(machine, facts)) addCandidate(machine, value, all);
-  for (const { value } of machine.subscribers.values()) addCandidate(machine, value, all);
-  for (const { value } of machine.hooks.values()) if (value.scope !== null) addCandidate(machine, value, all);
-  for (const facts of machine.program.files.values()) handOver(machine, wrappedIn(machine, facts));
-  // Running one may hand over more.
-  for (const value of machine.handedOver.values()) if (!machine.called.has(functionKey(value.file, value.id)) && !isSubscriber(machine, value)) addCandidate(machine, value, all);
-  nextEntry(machine.lists);
-  // What one takes out of a list, those that were run after it may have put there.
-  const candidates = withToldLater(machine, ran.flatMap((c) => (isStale(c.summary.lists) ? (candidateOf(machine, c.value) ?? []) : c))).filter(isActive);
+  const { modules, candidates, idle } = runFunctions(machine);
   const roots = candidates.filter((c) => !machine.called.has(functionKey(c.file, c.fact.id)) || machine.hooks.has(functionKey(c.file, c.fact.id)));
-  const around = aroundOf(machine);
+  const around = aroundOf(machine, candidates);
   const [starts, isPrivate] = [findStarts(machine), privateEmitters(machine)];
   const begun = begunElsewhere(machine, candidates.map(({ file, fact, summary }) => ({ file, fact, nodes: summary.nodes })));
   const inDispatch = dispatchedInside(machine, [...modules.map(({ nodes }) => nodes), ...roots.map(({ summary }) => summary.nodes)]);
@@ -127,9 +113,33 @@ export function runEntries(machine: Machine, groups: FindingGroups): EntryWalk[]
   return walked;
 }
 
-function aroundOf(machine: Machine): Around {
+/** Runs the top of every module, and every function by itself. `candidates`: those that do something. */
+function runFunctions(machine: Machine): { readonly modules: readonly ModuleRun[]; readonly candidates: readonly Candidate[]; readonly idle: ReadonlySet<string> } {
+  const ran: Candidate[] = [];
+  /** Functions that do nothing to speak of, all that they call included. */
+  const idle = new Set<string>();
+  const all = { ran, idle };
+  const modules = [...machine.program.files.values()].flatMap((facts) => guarded(machine, facts.file, () => runModule(machine, facts), []));
+  runPlugIns(machine);
+  // What the handlers of requests are given is known before they are run.
+  for (const facts of machine.program.files.values()) for (const value of valuesIn(machine, facts)) if (registersRoutes(machine.program.functionFact(value.file, value.id))) candidateOf(machine, value);
+  for (const facts of machine.program.files.values()) for (const value of valuesIn(machine, facts)) addCandidate(machine, value, all);
+  for (const { value } of machine.subscribers.values()) addCandidate(machine, value, all);
+  for (const { value } of machine.hooks.values()) if (value.scope !== null) addCandidate(machine, value, all);
+  for (const facts of machine.program.files.values()) handOver(machine, wrappedIn(machine, facts));
+  // Running one may hand over more.
+  for (const value of machine.handedOver.values()) if (!machine.called.has(functionKey(value.file, value.id)) && !isSubscriber(machine, value)) addCandidate(machine, value, all);
+  nextEntry(machine.lists);
+  // What one takes out of a list, those that were run after it may have put there.
+  const candidates = withToldLater(machine, ran.flatMap((c) => (isStale(c.summary.lists) ? (candidateOf(machine, c.value) ?? []) : c))).filter(isActive);
+  return { modules, candidates, idle };
+}
+
+function aroundOf(machine: Machine, candidates: readonly Candidate[]): Around {
+  const runsOf = groupBy(candidates, ({ fact }) => fact);
+  const isInDoubt = oncePerObject(({ leftOut, may }: DoubtEffect) => leftOut?.some((fact) => runsOf.get(fact)?.some(({ summary }) => hasKind(kindsIn(summary.nodes), may))) ?? true);
   const deliver = deliveryOf(machine);
-  return { deliver, passesOn: passingOn(deliver), storedBy: storedBy(machine), ...outboxesOf(machine) };
+  return { deliver, isInDoubt, passesOn: passingOn(deliver), storedBy: storedBy(machine), ...outboxesOf(machine) };
 }
 
 /** Adds what middlewares and hooks publish for handlers. All else that either does, its own walk has told. */

@@ -11,9 +11,9 @@ export function condensed(body: readonly Node[]): readonly Node[] {
   return short;
 }
 
-/** Calls that may publish, and of those that may write the last one: one is enough to ask about. */
+/** Calls that may publish or that run what is left out, and of the others, which may write, the last one: one is enough to ask about. */
 function shortOf(body: readonly Node[]): readonly Node[] {
-  const publishes = new Set<DoubtEffect>();
+  const kept = new Set<DoubtEffect>();
   let write: DoubtEffect | null = null;
   // Bodies of calls are shared by all callers.
   const seen = new Set<readonly Node[]>();
@@ -21,13 +21,13 @@ function shortOf(body: readonly Node[]): readonly Node[] {
     if (seen.has(nodes)) return;
     seen.add(nodes);
     for (const node of nodes) {
-      if (node.kind === 'doubt' && node.may === 'publish') publishes.add(node);
+      if (node.kind === 'doubt' && (node.may === 'publish' || node.leftOut !== undefined)) kept.add(node);
       else if (node.kind === 'doubt') write = node;
       childrenOf(node).forEach(visit);
     }
   };
   visit(body);
-  return [RISK, ...publishes, ...(write === null ? [] : [write])];
+  return [RISK, ...kept, ...(write === null ? [] : [write])];
 }
 
 /** Whether some part of the body throws, whichever way the code goes there. */

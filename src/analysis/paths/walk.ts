@@ -89,7 +89,7 @@ class Walker {
       case 'store':
         this.stores.push({ effect: node, stack: context.stack, transaction: transactionOf(node.transaction, state, context) });
         return state;
-      case 'doubt': return this.doubt(node, node.awaited ? mayThrow(state, context) : state, context);
+      case 'doubt': return this.around.isInDoubt(node) ? this.doubt(node, node.awaited ? mayThrow(state, context) : state, context) : state;
       case 'unwritten': {
         const latestOne = state.writes.keys.findLast((write) => write.effect === node.write);
         return { ...state, writes: state.writes.filter((write) => write !== latestOne) };
