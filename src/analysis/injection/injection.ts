@@ -132,7 +132,8 @@ function valueOfToken(machine: Machine, file: string, token: Expression | undefi
   if (token === undefined) return UNKNOWN;
   const provided = union(...providedUnder(machine, file, tokenKey(machine.program, file, token) ?? ''));
   const symbol = provided.kind === 'unknown' ? machine.program.lookup(file, dotted(unwrapped(machine.program, file, token)) ?? '') : null;
-  if (symbol?.kind === 'external' && !machine.catalog.isForeign(symbol.module)) return externalType(machine, symbol.module, symbol.name);
+  // Other packages export tokens that are no types: `@Inject(REQUEST)`.
+  if (symbol?.kind === 'external' && (machine.catalog.isStore(symbol.module) || machine.catalog.isBroker(symbol.module))) return externalType(machine, symbol.module, symbol.name);
   return symbol?.kind === 'class' ? instancesOf(machine, symbol) : provided;
 }
 
