@@ -142,6 +142,8 @@ export interface FunctionFact extends Range {
   readonly isAccessor: boolean;
   /** An arrow function keeps the `this` of where it stands. */
   readonly isArrow: boolean;
+  /** It is a method of an object literal within its class: named and run with the methods of that, but `this` is whatever it is called on. */
+  readonly isOfObject: boolean;
   readonly hasBody: boolean;
   readonly returns: TypeFact | null;
   readonly decorators: readonly DecoratorFact[];

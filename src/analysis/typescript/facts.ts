@@ -56,7 +56,7 @@ class FileReader implements Declarations {
     const id = this.functions.length;
     const parent = this.enclosing.at(-1) ?? null;
     const field = fieldOfClass(node);
-    const isMethod = field !== null || ts.isClassLike(node.parent);
+    const isMethod = field !== null || (ts.isClassElement(node) && !ts.isArrowFunction(node));
     this.functions.push(null as unknown as FunctionFact); // the place is taken; children come after
     if (ts.isFunctionDeclaration(node) && node.name !== undefined) this.declareFunction(node.name.text, node, id);
     else if (isUnnamedDefault(node)) this.declarations[EXPORTED] ??= { kind: 'function', id };
@@ -68,7 +68,7 @@ class FileReader implements Declarations {
       parameters: node.parameters.filter(({ name }) => !(ts.isIdentifier(name) && name.text === 'this')).map((parameter) => this.parameterOf(parameter)),
       body: this.bodyOf(node),
       isAsync: hasModifier(node, ts.SyntaxKind.AsyncKeyword), isStatic: hasModifier(field ?? node, ts.SyntaxKind.StaticKeyword),
-      isAccessor: ts.isAccessor(node), isArrow: ts.isArrowFunction(node), hasBody: node.body !== undefined,
+      isAccessor: ts.isAccessor(node), isArrow: ts.isArrowFunction(node), isOfObject: isMethod && this.enclosingClass.length > 0 && ts.isObjectLiteralExpression(node.parent), hasBody: node.body !== undefined,
       returns: declaredType(node), decorators: this.decoratorsOf(field ?? node),
     };
     this.enclosing.pop();

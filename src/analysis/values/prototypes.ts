@@ -29,8 +29,8 @@ function indexOf(program: Program): Map<string, ClassRef[]> {
 /** A function as a method of what it is called on: `this` in it is that, where nothing has bound it. */
 export function asMethod({ program }: Machine, value: Value, self: Value): Value {
   if (value.kind !== 'function') return value;
-  const { isArrow, classId } = program.functionFact(value.file, value.id);
-  return isArrow || classId !== null || value.self.kind === 'instance' || value.preset !== undefined ? value : withSelf(value, self);
+  const { isArrow, classId, isOfObject } = program.functionFact(value.file, value.id);
+  return isArrow || (classId !== null && !isOfObject) || value.self.kind === 'instance' || value.preset !== undefined ? value : withSelf(value, self);
 }
 
 function withSelf(value: FunctionValue, self: Value): FunctionValue {

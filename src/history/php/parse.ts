@@ -162,7 +162,7 @@ class Parser {
     const hasBody = !this.accept(';');
     const body = !hasBody ? [] : this.accept('=>') ? [{ kind: 'return', value: this.readExpression() } as const] : this.readBlock();
     this.parent = parent;
-    this.functions[id] = { id, name, parent, parameters, body, start, end: this.endOf(), nameEnd: this.endOf(), line: this.lineOf(start), classId: null, isAsync: false, isStatic: false, isAccessor: false, isArrow: true, hasBody, returns: null, decorators: [] };
+    this.functions[id] = { id, name, parent, parameters, body, start, end: this.endOf(), nameEnd: this.endOf(), line: this.lineOf(start), classId: null, isAsync: false, isStatic: false, isAccessor: false, isOfObject: false, isArrow: true, hasBody, returns: null, decorators: [] };
     return id;
   }
 
