@@ -1,11 +1,10 @@
-import { createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import amqp from 'amqplib';
 import type { DataSource } from 'typeorm';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { connectWithTables } from './generated-tables.js';
 import { buildRelayApp, type RelayProcess } from './relay-app.js';
-import { eventually, statusCounts, storeEvents } from './relay-kit.js';
+import { eventually, freePort, statusCounts, storeEvents } from './relay-kit.js';
 import { freshDatabase, ownBroker, service, type OwnBroker } from './service.js';
 
 const database = await freshDatabase();
@@ -56,9 +55,14 @@ describe.skipIf(!database.available || !rabbitmq.available)('the generated relay
   const drain = async (count: number): Promise<void> => {
     await eventually(() => statusCounts(dataSource), (counts) => counts['sent'] === count, 30_000);
   };
-  const terminate = async ({ child, ended }: RelayProcess): Promise<string | number> => {
-    child.kill('SIGTERM');
-    return ended;
+  const started = async ({ log }: RelayProcess): Promise<void> => {
+    await eventually(() => log, (lines) => lines.some(({ event }) => event === 'outbox-relay.started'));
+  };
+  const terminate = async (relay: RelayProcess): Promise<string | number> => {
+    // A process that has not started yet is ended by the signal itself.
+    await started(relay);
+    relay.child.kill('SIGTERM');
+    return relay.ended;
   };
 
   it.each([
@@ -87,20 +91,18 @@ describe.skipIf(!database.available || !rabbitmq.available)('the generated relay
 
   it('loses nothing with two relays that are killed again and again while events are stored', async () => {
     const kills = 6;
-    let relays = [app.start(env), app.start(env)];
+    let relays: [RelayProcess, RelayProcess] = [app.start(env), app.start(env)];
     const storing = Promise.all([storeEvents(dataSource, 400), storeEvents(dataSource, 400, 'order.paid')]);
     for (let kill = 0; kill < kills; kill += 1) {
       const [victim, other] = relays;
-      await eventually(() => victim?.log ?? [], (lines) => lines.some(({ event }) => event === 'outbox-relay.started'));
+      await started(victim);
       await sleep(20 + 35 * kill);
-      victim?.child.kill('SIGKILL');
-      await victim?.ended;
-      relays = [...(other === undefined ? [] : [other]), app.start(env)];
+      victim.child.kill('SIGKILL');
+      await victim.ended;
+      relays = [other, app.start(env)];
     }
     const ids = (await storing).flat();
     await drain(800);
-    // A process that has not started yet is ended by the signal itself.
-    for (const relay of relays) await eventually(() => relay.log, (lines) => lines.some(({ event }) => event === 'outbox-relay.started'));
     expect(await Promise.all(relays.map(terminate))).toEqual([0, 0]);
     const times = await arrivals();
     expect(times.size).toBe(ids.length);
@@ -109,6 +111,7 @@ describe.skipIf(!database.available || !rabbitmq.available)('the generated relay
 
   it('publishes each event once with two relays that live', async () => {
     const relays = [app.start(env), app.start(env)];
+    await Promise.all(relays.map(started));
     await storeBoth(150);
     await drain(300);
     expect(await Promise.all(relays.map(terminate))).toEqual([0, 0]);
@@ -161,11 +164,3 @@ describe.skipIf(!database.available || !rabbitmq.available)('the generated relay
     expect(await terminate(relay)).toBe(0);
   });
 });
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0);
-  const address = server.address();
-  await new Promise((resolve) => server.close(resolve));
-  if (address === null || typeof address === 'string') throw new Error('no port');
-  return address.port;
-}
