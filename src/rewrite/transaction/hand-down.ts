@@ -1,7 +1,7 @@
 import { ts } from '../../core/typescript.js';
 import type { FunctionRef } from '../../core/finding.js';
 import { guardAfterFailures } from '../handler/after-failure.js';
-import { decoratorNames, enclosingClass, enclosingFunction, findCall, findFunction, functionLabel, isAsync, lineOf, walk, type FunctionNode } from '../source/ast.js';
+import { decoratorNames, enclosingFunction, findCall, findFunction, functionLabel, isAsync, lineOf, walk, type FunctionNode } from '../source/ast.js';
 import { callsOf, isAwaited, usesDatabase, type LocatedCall } from '../handler/calls.js';
 import type { CodemodContext } from '../codemod.js';
 import type { EditSet } from '../source/edits.js';
@@ -14,6 +14,7 @@ import { findOverride } from '../source/overrides.js';
 import { isTestFile, projectOf, type Declared, type TypeDeclaration } from '../source/project.js';
 import { refuse } from '../refusal.js';
 import { freeName, takenNames } from '../source/scope.js';
+import { signaturesCalled } from '../source/signatures.js';
 import { indentAt } from '../source/style.js';
 
 type Plain = ts.MethodDeclaration | ts.FunctionDeclaration;
@@ -33,11 +34,20 @@ export class HandDown {
     const [count] = counts;
     if (count === undefined || counts.some((other) => other !== count)) refuse('helper-not-plain', `The functions that '${short(node)}' (${file}:${lineOf(node)}) may call have different numbers of parameters.`);
     if (node.arguments.length > count) refuse('helper-not-plain', `'${short(node)}' (${file}:${lineOf(node)}) passes more arguments than the function has parameters.`);
+    this.guardDeclared({ file, node }, count);
     const missing = Array.from({ length: count - node.arguments.length }, () => 'undefined');
     const added = [...missing, manager].join(', ');
     const last = node.arguments[node.arguments.length - 1];
     if (last === undefined) this.edits.insert(file, node.getEnd() - 1, added);
     else this.edits.insert(file, last.getEnd(), this.ownLine(file, node) ? `,${this.edits.open(file).style.eol}${indentAt(this.edits.open(file).text, last.getStart())}${added}` : `, ${added}`);
+  }
+
+  /** What a method is called on may have a type that its class does not say it implements: that has not got the parameter. */
+  private guardDeclared(call: Declared<ts.CallExpression>, count: number): void {
+    const lacking = signaturesCalled(projectOf(this.context.workspace), call)
+      .find(({ file, node }) => node.parameters.length <= count && !ts.hasRestParameter(node) && !this.done.has(`${file}:${node.getStart()}`));
+    if (lacking === undefined) return;
+    refuse('helper-not-plain', `'${short(call.node)}' (${call.file}:${lineOf(call.node)}) is declared in ${lacking.file}:${lineOf(lacking.node)}, which has no parameter for the transaction. Declare it in an interface that the class 'implements', and run this again.`);
   }
 
   /** Whether the arguments of a call stand on lines of their own. */
@@ -156,8 +166,8 @@ export class HandDown {
 
   /** Adds the parameter to the interface or abstract method that a method implements, at every level. */
   private acceptInBases(file: string, method: ts.MethodDeclaration, seen: Set<string>): void {
-    const owner = enclosingClass(method);
-    if (owner === null) return;
+    const owner = method.parent;
+    if (!ts.isClassDeclaration(owner)) return;
     this.acceptInHeritage({ file, node: owner }, method.name.getText(), method.parameters.length, seen);
   }
 
