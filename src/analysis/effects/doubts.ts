@@ -1,4 +1,5 @@
 import { isBuiltin } from 'node:module';
+import { namesakesOf } from './namesakes.js';
 import { methodOf } from '../values/members.js';
 import { classesLeftOut } from '../values/instances.js';
 import { harmless } from '../../adapters/harmless.js';
@@ -62,6 +63,7 @@ export function noteDoubt(machine: Machine, frame: Frame, call: Call, module: st
   if (module === null && PUBLISH.test(name) && call.args.length > 0 && (OWN_BUS.test(lastName(call.receiver)) || (call.receiver !== null && TELLS_EVENT.test(name) && !isOwnMethod(machine.program, name)))) return pushWrapperPublish(machine, frame, 'unknown', lastName(call.receiver), call);
   if (call.receiver !== null && (PUBLISH.test(name) || machine.catalog.isPublishName(name))) pushDoubt(frame, call, 'publish', name, module === null && machine.catalog.isPublishName(name));
   else if (about !== 'no-store' && call.fact.waited && (WRITE.test(name) || (module === null && call.method !== null && OWN_WRITE.test(name)))) pushDoubt(frame, call, 'write', name);
+  else if (module === null && call.method !== null && call.fact.waited) pushLeftOut(frame, call, namesakesOf(machine, frame.file, name).filter(({ start }) => start !== frame.home.span.start));
 }
 
 /** What a project calls its connections. */
@@ -149,7 +151,11 @@ export function noteLeftOut(machine: Machine, frame: Frame, { call, followed }: 
     return found === null ? [] : [machine.program.functionFact(found.file, found.id)];
   };
   const seen = new Set(followed.flatMap((value) => (value.kind === 'instance' ? codeOf(value.ref) : [])));
-  const leftOut = others.flatMap(codeOf).filter((code) => !seen.has(code));
+  pushLeftOut(frame, call, others.flatMap(codeOf).filter((code) => !seen.has(code)));
+}
+
+/** A call that is in doubt if one of these functions turns out to write or to publish. */
+function pushLeftOut(frame: Frame, { method, fact }: Call, leftOut: readonly FunctionFact[]): void {
   const doubt = (may: DoubtEffect['may']): DoubtEffect => ({ kind: 'doubt', may, isTold: false, text: `${method}(…)`, span: spanOf(frame.file, fact), line: fact.line, awaited: fact.awaited, leftOut });
   if (leftOut.length > 0) frame.nodes.push({ kind: 'choice', arms: [[doubt('write')], [doubt('publish')]] });
 }

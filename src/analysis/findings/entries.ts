@@ -30,6 +30,7 @@ import { instanceOf } from '../values/instances.js';
 import { UNKNOWN, type FunctionValue, type Value } from '../values/values.js';
 import { flushedBehind } from '../effects/unit-of-work.js';
 import { outboxesOf } from '../effects/relays.js';
+import { condenser } from '../paths/condense.js';
 import { passingOn } from '../paths/passing-on.js';
 import type { Around } from '../paths/around.js';
 import type { Occurrence } from '../paths/path-state.js';
@@ -129,6 +130,7 @@ function runFunctions(machine: Machine): { readonly modules: readonly ModuleRun[
   for (const facts of machine.program.files.values()) handOver(machine, wrappedIn(machine, facts));
   // Running one may hand over more.
   for (const value of machine.handedOver.values()) if (!machine.called.has(functionKey(value.file, value.id)) && !isSubscriber(machine, value)) addCandidate(machine, value, all);
+  for (const value of machine.notRun.values()) if (value !== null && !machine.called.has(functionKey(value.file, value.id))) addCandidate(machine, value, all);
   nextEntry(machine.lists);
   // What one takes out of a list, those that were run after it may have put there.
   const candidates = withToldLater(machine, ran.flatMap((c) => (isStale(c.summary.lists) ? (candidateOf(machine, c.value) ?? []) : c))).filter(isActive);
@@ -139,7 +141,7 @@ function aroundOf(machine: Machine, candidates: readonly Candidate[]): Around {
   const runsOf = groupBy(candidates, ({ fact }) => fact);
   const isInDoubt = oncePerObject(({ leftOut, may }: DoubtEffect) => leftOut?.some((fact) => runsOf.get(fact)?.some(({ summary }) => hasKind(kindsIn(summary.nodes), may))) ?? true);
   const deliver = deliveryOf(machine);
-  return { deliver, isInDoubt, passesOn: passingOn(deliver), storedBy: storedBy(machine), ...outboxesOf(machine) };
+  return { deliver, isInDoubt, condensed: condenser(isInDoubt), passesOn: passingOn(deliver), storedBy: storedBy(machine), ...outboxesOf(machine) };
 }
 
 /** Adds what middlewares and hooks publish for handlers. All else that either does, its own walk has told. */

@@ -1,4 +1,4 @@
-import type { CallNode, DoubtEffect, PublishEffect, WriteEffect } from '../effects/effects.js';
+import type { CallNode, DoubtEffect, Node, PublishEffect, WriteEffect } from '../effects/effects.js';
 import type { Outboxes } from '../effects/relays.js';
 import type { PassesOn } from './passing-on.js';
 
@@ -11,6 +11,8 @@ export type StoredBy = (effect: PublishEffect) => WriteEffect | null;
 /** What is known of events beside the runs that publish them. */
 export interface Around extends Outboxes {
   readonly deliver: Deliver;
+  /** As much of the body of a call as a walk has to see. */
+  readonly condensed: (body: readonly Node[]) => readonly Node[];
   /** Whether a doubt is left, now that every function has been run. */
   readonly isInDoubt: (doubt: DoubtEffect) => boolean;
   readonly passesOn: PassesOn;

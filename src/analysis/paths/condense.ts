@@ -1,18 +1,17 @@
+import { oncePerObject } from '../../core/memo.js';
 import { childrenOf, DOUBTS_ONLY, kindsIn, type DoubtEffect, type Node } from '../effects/effects.js';
+import type { Around } from './around.js';
 
 const RISK: Node = { kind: 'risk' };
 const throwing = new WeakMap<readonly Node[], boolean>();
-const known = new WeakMap<readonly Node[], readonly Node[]>();
 
-/** The body of a call, or where nothing is in it but doubts, just these: walks meet such bodies over and over. */
-export function condensed(body: readonly Node[]): readonly Node[] {
-  let short = known.get(body);
-  if (short === undefined) known.set(body, (short = kindsIn(body) === DOUBTS_ONLY && !mayNotReturn(body) ? shortOf(body) : body));
-  return short;
+/** Gives the body of a call, or where nothing is in it but doubts, just these: walks meet such bodies over and over. */
+export function condenser(isInDoubt: Around['isInDoubt']): Around['condensed'] {
+  return oncePerObject((body: readonly Node[]) => (kindsIn(body) === DOUBTS_ONLY && !mayNotReturn(body) ? shortOf(body, isInDoubt) : body));
 }
 
-/** Calls that may publish or that run what is left out, and of the others, which may write, the last one: one is enough to ask about. */
-function shortOf(body: readonly Node[]): readonly Node[] {
+/** Calls that may publish, and of the others, which may write, the last one: one is enough to ask about. */
+function shortOf(body: readonly Node[], isInDoubt: Around['isInDoubt']): readonly Node[] {
   const kept = new Set<DoubtEffect>();
   let write: DoubtEffect | null = null;
   // Bodies of calls are shared by all callers.
@@ -21,9 +20,10 @@ function shortOf(body: readonly Node[]): readonly Node[] {
     if (seen.has(nodes)) return;
     seen.add(nodes);
     for (const node of nodes) {
-      if (node.kind === 'doubt' && (node.may === 'publish' || node.leftOut !== undefined)) kept.add(node);
-      else if (node.kind === 'doubt') write = node;
       childrenOf(node).forEach(visit);
+      if (node.kind !== 'doubt' || !isInDoubt(node)) continue;
+      if (node.may === 'publish') kept.add(node);
+      else write = node;
     }
   };
   visit(body);

@@ -1,7 +1,6 @@
 import { OUTBOX } from '../../core/finding.js';
 import type { Pair, Walk } from './walk-result.js';
 import { hasKind, kindsIn, type CallNode, type DoubtEffect, type Node, type PublishEffect, type StoreEffect, type Transaction, type WriteEffect } from '../effects/effects.js';
-import { condensed } from './condense.js';
 import { isBeforeRead, isWithinItself, mayThrow, transactionOf, type Context } from './walk-context.js';
 import { caughtOf, failedIn, isOfFailure, isTakenBack, noteDealtWith, publishMayFail } from './failures.js';
 import { eventIn, isMark, wakesRelay } from '../effects/relays.js';
@@ -308,7 +307,7 @@ class Walker {
     const thrown = context.thrown === null ? null : [];
     const steps = this.isShared ? (this.visited + context.steps) / 2 : context.steps;
     const inner: Context = { ...context, steps, stack: context.stack.concat(node), beforeFailure: null, isTakenBack: context.isTakenBack && !node.detached, thrown, returned, breaks: null, continues: null, leaving: null };
-    const end = this.run(condensed(node.body), state, inner);
+    const end = this.run(this.around.condensed(node.body), state, inner);
     if (thrown !== null && thrown.length > 0) context.thrown?.push(...failedIn(thrown, state));
     this.ends.keep(node, returned, end);
     return merge([...returned, end]);

@@ -1,5 +1,19 @@
-import { classKey, functionKey, type Machine } from './machine.js';
+import { classKey, functionKey, MODULE, type Frame, type Machine } from './machine.js';
 import type { FunctionValue, Value } from '../values/values.js';
+
+/** The value of a function that is written in the code under way. */
+export function makeFunction(machine: Machine, { file, self, ref, scope }: Frame, id: number): FunctionValue {
+  const value: FunctionValue = { kind: 'function', file, id, self, scope: ref.name === MODULE ? (scope.ofLoop ?? null) : scope };
+  if (value.scope !== null) noteMade(machine, value);
+  return value;
+}
+
+/** Keeps a closure until it is run: wherever it gets to, somebody may call it. Of those of one function, that which sees most. */
+export function noteMade({ program, notRun }: Machine, value: FunctionValue): void {
+  const fact = program.functionFact(value.file, value.id);
+  const known = notRun.get(fact);
+  if (known === undefined || (known !== null && (known.scope === value.scope || knownNames(known) < knownNames(value)))) notRun.set(fact, value);
+}
 
 /** Notes the closures among some values: whoever has them now may run them at any time. */
 export function handOver(machine: Machine, values: Iterable<Value>, depth = 0): void {

@@ -9,8 +9,8 @@ import { ANY_FIELD, EXPORTED, type Expression, type Range } from '../facts.js';
 import { setByClosures } from '../values/set-by-closures.js';
 import { methodOf } from '../values/members.js';
 import { moduleValue } from '../values/modules.js';
-import { functionKey, MODULE, type Frame, type Machine } from './machine.js';
-import { handOver } from './closures.js';
+import { functionKey, type Frame, type Machine } from './machine.js';
+import { handOver, makeFunction, noteMade } from './closures.js';
 import { globalName, globalValue } from '../values/globals.js';
 import { besideWhole, ownExports } from '../values/commonjs.js';
 import { taggedService } from '../injection/injection.js';
@@ -41,7 +41,7 @@ export function evaluate(machine: Machine, frame: Frame, e: Expression): Value {
     case 'new': return newValue(machine, frame, e);
     case 'object': return objectValue(machine, frame, e);
     case 'array': return { kind: 'array', items: e.items.flatMap((item) => itemsIn(item, evaluate(machine, frame, item))) };
-    case 'function': return { kind: 'function', file: frame.file, id: e.id, self: frame.self, scope: frame.ref.name === MODULE ? (frame.scope.ofLoop ?? null) : frame.scope };
+    case 'function': return makeFunction(machine, frame, e.id);
     case 'class': return { kind: 'class', ref: { file: frame.file, id: e.id } };
     case 'spread': return evaluate(machine, frame, e.of);
     case 'await': {
@@ -187,6 +187,7 @@ function ownMethod(machine: Machine, value: Value, object: Value): Value {
   const method = value.kind === 'function' ? asMethod(machine, { ...value, self: UNKNOWN }, object) : value;
   if (value.kind !== 'function' || method.kind !== 'function' || method.self.kind !== 'object') return value;
   if (method.scope === null) machine.owners.set(functionKey(method.file, method.id), object);
+  else noteMade(machine, method);
   return method;
 }
 

@@ -118,6 +118,8 @@ export interface Machine {
   readonly hooks: Map<string, GivenHook>;
   /** Closures that something unknown runs later: event listeners, what a factory returns, processors of a queue. */
   readonly handedOver: Map<string, FunctionValue>;
+  /** Every closure that was made, until it has been run; null from then on. */
+  readonly notRun: Map<FunctionFact, FunctionValue | null>;
   /** Functions that timers run, by their keys; and who tells later what was put into a list. */
   readonly timed: Set<string>;
   tellers: Tellers;

@@ -169,6 +169,7 @@ function nestingKey({ value, args }: Run): string {
 function runBody(machine: Machine, run: Run, fact: FunctionFact): Summary {
   const { value } = run;
   machine.budget -= 1 + fact.body.length;
+  if (value.scope !== null) machine.notRun.set(fact, null);
   const scope: Scope = {
     parent: value.scope, names: new Names(), definitions: new Map(), isBoundary: run.isInline !== true, given: fact.isArrow ? undefined : run.args,
     parameters: parameterIndexes(fact), options: run.options,
