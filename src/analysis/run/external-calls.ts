@@ -1,3 +1,4 @@
+import { followStream, isPipeline, runStreams } from './streams.js';
 import { allTexts, textOf } from './arguments.js';
 import type { Call } from './calls.js';
 import { givenAtTop, isMadeAtTop, runAtEnd, runCallbacks, runInPlace } from './callbacks.js';
@@ -106,6 +107,7 @@ function memberResult(machine: Machine, frame: Frame, receiver: ExternalValue, c
   const method = call.method as string;
   const carried = carriedBy(machine, receiver, call);
   const yields = shape?.members[`${method}()`];
+  if (followStream(machine, frame, call)) return carried;
   const [event] = call.args;
   if (frame.ref.name !== MODULE && HANDLERS_FOR_LATER.test(method) && event?.kind === 'string' && shape?.endsWith?.includes(event.value) === true) runAtEnd(machine, frame, call);
   else if (HANDLERS_FOR_LATER.test(method)) {
@@ -182,6 +184,10 @@ export function callSymbol(machine: Machine, frame: Frame, module: string, name:
   if (machine.catalog.isScheduler(module)) {
     handOver(machine, call.args);
     return unknownOf(machine, module);
+  }
+  if (isPipeline(whole)) {
+    runStreams(machine, frame, call);
+    return UNKNOWN;
   }
   const overList = machine.catalog.isListHelper(module) ? callOverList(machine, frame, name, call) : null;
   if (overList !== null) return overList;

@@ -1,3 +1,4 @@
+import { streamMethods } from './streams.js';
 import { allTexts } from './arguments.js';
 import { asNewRow } from '../effects/entities.js';
 import { givenByConstructor, madeFor, newInstance, pushConstruction } from './constructions.js';
@@ -90,8 +91,9 @@ function madeWith(machine: Machine, ref: ClassRef, args: readonly Value[]): Valu
 /** An instance of a class of a package: made for what a text names, with what an object says, with callbacks that it will call. */
 function externalInstance(machine: Machine, frame: Frame, name: string, e: Extract<Expression, { kind: 'new' }>, args: readonly Value[]): Value {
   const [first] = args;
+  const module = name.slice(0, name.lastIndexOf(':'));
   const isKeeper = machine.catalog.type(name)?.keeps !== undefined;
-  const own = withTypeArgs(machine, frame.file, externalOf(name, { target: isKeeper ? `${frame.file}:${e.start}` : madeFor(machine, name, args), extra: first?.kind === 'object' && machine.catalog.isCommand(name) ? first.fields : runnersOf(machine, name.slice(0, name.lastIndexOf(':')), args) }), e.typeArgs);
+  const own = withTypeArgs(machine, frame.file, externalOf(name, { target: isKeeper ? `${frame.file}:${e.start}` : madeFor(machine, name, args), extra: first?.kind === 'object' && machine.catalog.isCommand(name) ? first.fields : (streamMethods(module, args) ?? runnersOf(machine, module, args)) }), e.typeArgs);
   const made = { ...(own.extra === null ? withMethods(machine, own, `${frame.file}:${e.start}`) : own), ...(machine.catalog.isForeign(own.module) ? { isMade: true } : {}) };
   const madeIn = machine.catalog.type(name)?.madeIn;
   const transaction = madeIn === undefined ? undefined : jobTransaction(machine, { args }, madeIn);

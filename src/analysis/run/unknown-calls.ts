@@ -1,3 +1,4 @@
+import { followStream } from './streams.js';
 import { harmless } from '../../adapters/harmless.js';
 import { givenAtTop, runAtEnd, runCallbacks } from './callbacks.js';
 import { callCollection, merged, spreadable, valuesOf } from '../values/collections.js';
@@ -60,6 +61,7 @@ export function callUnknown(machine: Machine, frame: Frame, object: Value, call:
     return UNKNOWN;
   }
   if (object === NOTHING && isLoop(method)) return UNKNOWN;
+  if (followStream(machine, frame, call)) return UNKNOWN;
   if (isTimer(call)) noteTimed(machine, frame, call);
   if ((HANDLERS_FOR_LATER.test(method) && !isAtEnd(call)) || isInterval(call)) {
     handOver(machine, call.args);
