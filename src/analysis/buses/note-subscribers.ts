@@ -28,7 +28,7 @@ export function noteSubscribers(machine: Machine, frame: Frame, { callback, bus,
   if (callback.length === 0) return noteSource(machine, frame, call, destination);
   const isStream = destination.length === 0 && machine.catalog.isInProcess(bus);
   const named = isStream ? (emitter[0] ?? null) : textOf(call, destination) ?? classAt(machine, call, destination) ?? receiver.target ?? null;
-  const found = callback.flatMap((path) => alternatives(argument(call, path))).flatMap((value) => (value.kind === 'array' && method !== undefined ? methodsIn(machine, value.items, method).map((one) => ({ value: one, to: named })) : callbacksIn(value, named)));
+  const found = [...(isStream ? workOnTheWay(machine, frame, call) : []), ...callback.flatMap((path) => alternatives(argument(call, path)))].flatMap((value) => (value.kind === 'array' && method !== undefined ? methodsIn(machine, value.items, method).map((one) => ({ value: one, to: named })) : callbacksIn(value, named)));
   if (machine.catalog.isInProcess(bus)) noteHearing(machine, frame, call, { bus, emitter, named, callback, found });
   for (const { value, to } of found) {
     note(machine, { value, bus, destination: to, ...(to === null ? { source: sourceKey(frame, call) } : {}), emitter, span: spanOf(frame.file, call.fact), line: call.fact.line });
@@ -123,12 +123,21 @@ function notePicked(machine: Machine, frame: Frame, { bus, callback, picks }: { 
   for (const name of names) machine.subscribers.delete(`${spanKey(frame.home.span)}#${name}`);
   const isAll = picking.length === 0 && operators.every((operator) => !CHOOSES.test(nameOf(operator) ?? ''));
   const destinations = names.length > 0 ? names : [isAll ? '**' : null];
-  const found = callback.flatMap((path) => alternatives(argument(call, path))).flatMap((value) => (value.kind === 'function' ? [value] : []));
+  const found = [...workOnTheWay(machine, frame, call), ...callback.flatMap((path) => alternatives(argument(call, path)))].flatMap((value) => (value.kind === 'function' ? [value] : []));
   for (const destination of destinations) {
     noteHearing(machine, frame, call, { bus, emitter: [], named: destination, callback, found: found.map((value) => ({ value, to: destination })) });
     for (const value of found) setSubscriber(machine, `${functionKey(value.file, value.id)}#${destination ?? ''}`, { value, bus, destination, emitter: [], span: spanOf(frame.file, call.fact), line: call.fact.line });
   }
   return found.length > 0;
+}
+
+/** Operators whose function does something for each event. */
+const WORKS = /^(?:tap|(?:concat|merge|switch|exhaust|flat)Map)$/;
+
+/** What a stream runs for its events before they get to whoever subscribes: `placed.pipe(concatMap(tell)).subscribe()`. */
+function workOnTheWay(machine: Machine, frame: Frame, { receiver }: Call): readonly Value[] {
+  const given = operatorsOf(frame, receiver).filter((operator) => WORKS.test(nameOf(operator) ?? '')).flatMap(({ args }) => args.slice(0, 1));
+  return given.flatMap((e) => alternatives(evaluate(machine, { ...frame, nodes: [] }, e))).filter(({ kind }) => kind === 'function');
 }
 
 /** Operators that let only some events through. */
