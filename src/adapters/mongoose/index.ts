@@ -34,7 +34,7 @@ const mongoose = {
     },
     'mongoose:Schema': { members: {}, collects: { methods: 'mongoose:Model', statics: 'mongoose:Model' }, collectsBy: [{ call: 'method', into: 'methods' }, { call: 'static', into: 'statics' }], collectsFrom: ['loadClass'], plugsIn: ['plugin'] },
     'mongoose:Models': { members: {}, anyMember: 'mongoose:Model' },
-    'mongoose:Query': { members: { 'lean()': 'mongoose:Query' }, fluent: true, joins: ['session'], isQuery: true, callbacks: ['exec'] },
+    'mongoose:Query': { members: { 'lean()': 'mongoose:Query' }, fluent: true, joins: ['session'], isQuery: true, callbacks: ['exec'], gives: { eachAsync: 'mongoose:Model' } },
   },
   aliases: {
     'mongoose:Document': 'mongoose:Model', 'mongoose:HydratedDocument': 'mongoose:Model', 'mongoose:PaginateModel': 'mongoose:Model', 'mongoose-delete:SoftDeleteModel': 'mongoose:Model', 'mongoose-delete:SoftDeleteDocument': 'mongoose:Model', 'mongoose:AggregatePaginateModel': 'mongoose:Model', 'mongoose:Model.default': 'mongoose:Model',

@@ -113,6 +113,7 @@ export function yieldValue(yields: Yield, receiver: ExternalValue | null, args: 
   const carried = receiver === null ? {} : { transaction: receiver.transaction, target: receiver.target, token: receiver.token, isUncertain: receiver.isUncertain, ...(receiver.entity === undefined ? {} : { entity: receiver.entity }) };
   if (yields === 'this') return receiver ?? UNKNOWN;
   if (yields === 'entity') return UNKNOWN;
+  if (yields.startsWith('list:')) return { kind: 'array', items: [externalOf(yields.slice('list:'.length), carried)] };
   if (yields === 'merged') return merged(args);
   if (yields === 'picked') return picked(args);
   if (yields.startsWith('in:')) return { kind: 'object', fields: new Map([[yields.slice('in:'.length), args[0] ?? UNKNOWN]]), id: `${yields}:${valueKey(args[0] ?? UNKNOWN)}` };
