@@ -1,3 +1,4 @@
+import { basename } from 'node:path';
 import { adapters } from '../adapters/registry.js';
 import { buildCatalog, generatedExports, pathExports } from '../adapters/catalog.js';
 import type { Config } from '../core/config.js';
@@ -35,7 +36,8 @@ export function analyse(project: Workspace, config: Config, options: AnalyseOpti
   const catalog = buildCatalog(adapters);
   const sources = sourcesOf(files);
   // What only documentation holds is no part of the service, unless that imports it.
-  const candidates = candidatesAmong(sources.filter((file) => !file.startsWith('docs/')), { workspace, resolve: links.resolve, catalog, config });
+  const isOfDocs = (file: string): boolean => file.startsWith('docs/') && basename(workspace.root) !== 'src';
+  const candidates = candidatesAmong(sources.filter((file) => !isOfDocs(file)), { workspace, resolve: links.resolve, catalog, config });
   const reader = fileReader(workspace);
   const facts = readReached(candidates.files, sources, links, reader.read);
   const declared = declaredTypes(workspace, catalog, reader.read);

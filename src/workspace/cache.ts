@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 
@@ -23,7 +23,7 @@ const DIGEST = 20;
 export function openCache(root: string, name: 'facts' | 'analysis'): Cache {
   const own = path.join(root, 'node_modules');
   const folder = existsSync(own) ? path.join(own, '.cache', 'outboxify') : path.join(userFolder(), 'outboxify');
-  const file = path.join(folder, `${digest(root).toString('hex').slice(0, 16)}.${name}.cache`);
+  const file = path.join(folder, `${digest([root]).toString('hex').slice(0, 16)}.${name}.cache`);
   let known: ReadonlyMap<string, Buffer> | null = null;
   return {
     get: (key) => (known ??= readEntries(file)).get(key) ?? null,
@@ -51,7 +51,7 @@ function readEntries(file: string): ReadonlyMap<string, Buffer> {
   try {
     const bytes = readFileSync(file);
     const rest = bytes.subarray(DIGEST);
-    if (!digest(rest).equals(bytes.subarray(0, DIGEST))) return entries;
+    if (!digest([rest]).equals(bytes.subarray(0, DIGEST))) return entries;
     let at = 4 + rest.readUInt32LE(0);
     for (const [key, length] of JSON.parse(rest.toString('latin1', 4, at)) as [string, number][]) entries.set(key, rest.subarray(at, (at += length)));
   } catch {
@@ -65,17 +65,26 @@ function write(file: string, entries: ReadonlyMap<string, Buffer>): void {
   const index = Buffer.from(JSON.stringify([...entries].map(([key, value]) => [key, value.length])), 'latin1');
   const size = Buffer.alloc(4);
   size.writeUInt32LE(index.length);
-  const bytes = Buffer.concat([Buffer.alloc(DIGEST), size, index, ...entries.values()]);
-  if (bytes.length > LARGEST) return;
-  digest(bytes.subarray(DIGEST)).copy(bytes);
+  const parts = [size, index, ...entries.values()];
+  if (parts.reduce((sum, { length }) => sum + length, DIGEST) > LARGEST) return;
   mkdirSync(path.dirname(file), { recursive: true });
   const temporary = `${file}.${process.pid}`;
   try {
-    writeFileSync(temporary, bytes);
+    writeParts(temporary, [digest(parts), ...parts]);
     renameSync(temporary, file);
   } catch (error) {
     rmSync(temporary, { force: true });
     throw error;
+  }
+}
+
+/** One by one: joined, they would be in memory twice. */
+function writeParts(file: string, parts: readonly Buffer[]): void {
+  const descriptor = openSync(file, 'w');
+  try {
+    for (const part of parts) writeFileSync(descriptor, part);
+  } finally {
+    closeSync(descriptor);
   }
 }
 
@@ -84,6 +93,6 @@ function forgetOld(folder: string): void {
   for (const name of readdirSync(folder)) if (statSync(path.join(folder, name)).mtimeMs < oldest) rmSync(path.join(folder, name), { force: true });
 }
 
-function digest(content: string | Buffer): Buffer {
-  return createHash('sha1').update(content).digest();
+function digest(parts: readonly (string | Buffer)[]): Buffer {
+  return parts.reduce((hash, part) => hash.update(part), createHash('sha1')).digest();
 }

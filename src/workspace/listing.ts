@@ -100,7 +100,7 @@ function folderReader(root: string): FolderReader {
       unreadable.set(directory, error instanceof Error && 'code' in error ? String(error.code) : String(error));
       return [];
     }
-    const isPackage = directory === root || entries.some(({ name }) => manifests.has(name));
+    const isPackage = (directory === root && path.basename(root) !== 'src') || entries.some(({ name }) => manifests.has(name));
     for (const output of compilerOutputs(directory, entries)) outputs.add(output);
     return entries.filter((entry) => isWanted(entry, isPackage) && (entry.isFile() || !outputs.has(path.join(directory, entry.name)))).map((entry) => {
       if (!entry.isSymbolicLink()) return entry;

@@ -40,6 +40,17 @@ function scan(files: Readonly<Record<string, string>>, config = defaultConfig): 
 const handlers = (result: ScanResult): string[] => result.findings.map((finding) => finding.handler.name);
 
 describe('what is read', () => {
+  const service = (folder: string) => ({ [`${folder}/berths.ts`]: berths, [`${folder}/pier.ts`]: pier, [`${folder}/ferry.ts`]: ferry, [`${folder}/main.ts`]: wiring('./ferry') });
+
+  it('takes `docs` among the sources for a part of the service', () => {
+    expect(handlers(analyse(memoryWorkspace(service('docs'), '/harbour/src'), defaultConfig).result)).toEqual(['Ferry.moor']);
+  });
+
+  it('leaves out pages that have only the widgets and the HTTP client of a framework that stores', () => {
+    const result = scan({ 'api/package.json': manifest('api', 'pg', 'kafkajs'), ...service('api'), 'shop/package.json': manifest('shop', 'react-dom', '@medusajs/ui', '@medusajs/js-sdk'), 'shop/page.tsx': page });
+    expect(result.stats.parsed).toBe(4);
+  });
+
   it('leaves out a package that nothing stores or publishes in, nor in what it imports', () => {
     const result = scan({
       'package.json': manifest('harbour'),

@@ -26,6 +26,11 @@ describe('files', () => {
     expect(openWorkspace(root, everything).files().filter((file) => !file.endsWith('.json'))).toEqual(['out/a.ts', 'parts/a/x.ts', 'src/.private/d.ts', 'src/build/b.ts', 'src/coverage/c.ts', 'src/dist/a.ts']);
   });
 
+  test('takes no folder for build output when it is opened at the sources of a package', () => {
+    const root = temporaryProject({ 'package.json': '{}', 'src/build/a.ts': '', 'src/coverage/b.ts': '' });
+    expect(openWorkspace(`${root}/src`, everything).files()).toEqual(['build/a.ts', 'coverage/b.ts']);
+  });
+
   test('leaves out what git ignores, at every level, as git itself says', () => {
     const root = temporaryProject({
       '.gitignore': 'generated/\n*.log.ts\n/only-root.ts\n!keep.log.ts\nvendor/*\n!vendor/ours\n# a comment\nspace\\ .ts\n',

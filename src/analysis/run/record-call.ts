@@ -30,14 +30,17 @@ function asKnown(outcome: Outcome): Outcome {
   return callee.kind === 'external' && isUnread(callee.module) ? { ...outcome, callee: { kind: 'unknown', text: callee.member ?? '' }, receiver: null } : outcome;
 }
 
+/** Calls with equal effects have the same object. */
+const sharedEffects: ResolvedCall['effects'][] = [];
+
 function addEffects(before: ResolvedCall['effects'] | undefined, kinds: Kinds, reads: boolean): ResolvedCall['effects'] {
   const write = hasKind(kinds, 'write') || before?.write === true;
   const read = reads || before?.read === true;
   const publish = hasKind(kinds, 'publish') || before?.publish === true;
   const store = hasKind(kinds, 'store') || before?.store === true;
   const transaction = hasKind(kinds, 'transaction') || before?.transaction === true;
-  const isSame = before !== undefined && before.write === write && before.read === read && before.publish === publish && before.store === store && before.transaction === transaction;
-  return isSame ? before : { write, read, publish, store, transaction };
+  const bits = Number(write) + 2 * Number(read) + 4 * Number(publish) + 8 * Number(store) + 16 * Number(transaction);
+  return (sharedEffects[bits] ??= { write, read, publish, store, transaction });
 }
 
 /** The callee, joined with that of other runs: functions of the project are collected, and win over what is not known. */
