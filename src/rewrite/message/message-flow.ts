@@ -6,9 +6,10 @@ import { short } from './message.js';
 import { isLogging } from './publish.js';
 import { refuse } from '../refusal.js';
 import { isReference } from '../source/scope.js';
+import { guardNotWithheld } from './withheld.js';
 
 /**
- * Guards: on the way from the handler down to the publish, every function passes the message on as it is. One that picks
+ * Guards: on the way from the handler down to the publish, every function passes the message on, always and as it is. One that picks
  * fields out of it, or wraps it, would publish something else than what is stored.
  */
 export function guardMessageFlow(finding: Finding, call: ts.CallExpression, message: ts.Expression, context: CodemodContext): void {
@@ -24,6 +25,7 @@ export function guardMessageFlow(finding: Finding, call: ts.CallExpression, mess
     guardUses(finding, call, fn, parameter.name.text);
     index = next.arguments.findIndex((argument) => mentions(argument, parameter.name.getText(), 0));
     if (index === -1) built(finding, call);
+    guardNotWithheld(fn, { file: site.file, node: next });
   }
 }
 
