@@ -78,7 +78,7 @@ const stacks: readonly KnownStack[] = [
   { title: 'Lucid', packages: ['@adonisjs/lucid'], isRead: true },
   { title: 'LoopBack', packages: ['@loopback/repository'], isRead: true },
   { title: 'Auth.js', packages: ['@auth/prisma-adapter', '@next-auth/prisma-adapter', '@auth/mongodb-adapter', '@auth/drizzle-adapter', '@auth/typeorm-adapter', '@auth/kysely-adapter', '@auth/mikro-orm-adapter', '@auth/sequelize-adapter', '@auth/pg-adapter'], isRead: true },
-  { title: 'Medusa', packages: busPackages.medusa, isRead: true },
+  { title: 'Medusa', packages: busPackages['medusa'] ?? [], isRead: true },
   { title: 'Strapi', packages: ['@strapi/strapi', 'strapi'], isRead: true },
   { title: 'Payload', packages: ['payload'], isRead: true },
   { title: 'Keystone', packages: ['@keystone-6/core'], isRead: true },

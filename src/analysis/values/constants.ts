@@ -73,10 +73,16 @@ export function comparedConstant(machine: Machine, frame: Frame, test: Expressio
 function compared(machine: Machine, frame: Frame, test: Expression): boolean | null {
   if (test.kind !== 'other' || test.operator === undefined || !/^[!=]==?$/.test(test.operator)) return null;
   const [left, right] = test.parts as [Expression, Expression];
+  if (asksForTests(left, right) || asksForTests(right, left)) return test.operator.startsWith('!');
   const constant = constantOf(machine, frame, left) ?? constantOf(machine, frame, right);
   if (constant === null) return null;
   const other = textOf(machine, frame, constantOf(machine, frame, left) === null ? left : right);
   return other === null ? null : (other === constant) === test.operator.startsWith('=');
+}
+
+/** `process.env.NODE_ENV === 'test'`: what runs only under tests is no part of a service. */
+function asksForTests(asked: Expression, text: Expression): boolean {
+  return text.kind === 'string' && text.value === 'test' && (asked.kind === 'member' || asked.kind === 'name') && asked.name === 'NODE_ENV';
 }
 
 /** The case that a switch over a parameter takes in this run; undefined: any, null: none. */
