@@ -174,7 +174,7 @@ function aliasValue(machine: Machine, symbol: TypeSymbol, depth: number): Value 
   const implemented = instancesOf(machine, symbol);
   if (implemented.kind !== 'unknown') return implemented;
   const type = aliasOf(machine, symbol)?.type ?? null;
-  const made = type?.kind === 'object' ? madeObjects(machine, symbol, type.members ?? []) : UNKNOWN;
+  const made = madeObjects(machine, symbol, (type?.kind === 'union' ? type.args : [type]).flatMap((part) => part?.members ?? []));
   return made.kind === 'unknown' ? typeValue(machine, symbol.file, type, depth + OF_AN_ALIAS) : made;
 }
 
@@ -197,9 +197,9 @@ function interfaceValue(machine: Machine, symbol: TypeSymbol, depth: number): Va
   if (implemented.kind !== 'unknown') return union(implemented, made());
   const bases = (fact?.bases ?? []).map((base) => typeValue(machine, symbol.file, base, depth + 1));
   const own = (): Value => (fact === undefined ? UNKNOWN : objectType(machine, symbol.file, { kind: 'object', name: symbol.name, args: [], members: fact.members }, depth));
-  if (bases.some((base) => base.kind !== 'unknown')) return union(...bases.flatMap(alternatives).map((base) => withMembers(base, own())));
-  const objects = made();
-  return objects.kind === 'unknown' ? own() : withFields(objects, own());
+  const objects = bases.some((base) => base.kind === 'external' && !machine.catalog.isForeign(base.module)) ? UNKNOWN : made();
+  if (objects.kind !== 'unknown') return withFields(objects, own());
+  return bases.some((base) => base.kind !== 'unknown') ? union(...bases.flatMap(alternatives).map((base) => withMembers(base, own()))) : own();
 }
 
 /** What an interface adds to the one that it extends: `interface SignedIn extends Context { orders: Orders }`. */
@@ -211,11 +211,22 @@ function withMembers(base: Value, own: Value): Value {
 
 /** `Pick<Parts, 'pool' | 'bus'>`: what makes the other parts may need this one. Null: the type says more than what its members are. */
 function pickedValue(machine: Machine, file: string, { args: [of, names] }: TypeFact, depth: number): Value | null {
-  const symbol = of?.kind === 'reference' ? symbolOf(machine, file, of) : null;
-  const fact = symbol?.kind === 'interface' ? machine.program.interfaceFact(symbol.file, symbol.name) : undefined;
   const picked = new Set((names?.kind === 'union' ? names.args : [names]).flatMap((each) => (each?.kind === 'other' && each.name !== '' ? [each.name] : [])));
-  if (symbol?.kind !== 'interface' || fact === undefined || fact.bases.length > 0 || picked.size === 0 || instancesOf(machine, symbol).kind !== 'unknown') return null;
-  return objectType(machine, symbol.file, { kind: 'object', name: symbol.name, args: [], members: fact.members.filter(({ name }) => picked.has(name)) }, depth);
+  const whole = picked.size === 0 ? null : listedType(machine, file, of);
+  return whole === null ? null : objectType(machine, whole.file, { kind: 'object', name: whole.name, args: [], members: whole.members.filter(({ name }) => picked.has(name)) }, depth);
+}
+
+/** A type that is nothing but its members, also behind aliases. Null: a class implements it, or it is made of others. */
+function listedType(machine: Machine, file: string, type: TypeFact | undefined, depth = 0): { readonly file: string; readonly name: string; readonly members: readonly MemberFact[] } | null {
+  const symbol = type?.kind === 'reference' && depth < DEEPEST ? symbolOf(machine, file, type) : null;
+  if ((symbol?.kind !== 'interface' && symbol?.kind !== 'alias') || instancesOf(machine, symbol).kind !== 'unknown') return null;
+  if (symbol.kind === 'interface') {
+    const fact = machine.program.interfaceFact(symbol.file, symbol.name);
+    return fact?.bases.length === 0 ? { file: symbol.file, name: symbol.name, members: fact.members } : null;
+  }
+  const aliased = aliasOf(machine, symbol)?.type;
+  if (aliased?.members === undefined) return listedType(machine, symbol.file, aliased, depth + 1);
+  return aliased.members.some(({ isMethod }) => isMethod) ? null : { file: symbol.file, name: symbol.name, members: aliased.members };
 }
 
 function objectType(machine: Machine, file: string, type: TypeFact, depth: number): Value {
