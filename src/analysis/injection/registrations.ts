@@ -26,13 +26,24 @@ export function registersHandlers(machine: Machine, file: string, fact: CallFact
   if (args[0]?.kind === 'string' && ENDS.has(args[0].value)) return false;
   if (!alternatives(object).every((value) => isOpen(machine, value))) return false;
   if (isNamedHandler(machine.program, file, fact)) return true;
-  if (callee.kind !== 'member') return false;
-  if ((ROUTES.has(callee.name) || OTHERS.has(callee.name)) && alternatives(object).some((value) => FRAMEWORKS.has(packageOf(value) ?? ''))) return true;
+  if (makesJob(fact) && alternatives(object).every((value) => (packageOf(value) ?? '') !== '')) return true;
+  if (callee.kind !== 'member') return callee.kind === 'index' && alternatives(object).some(isOfFramework);
+  if ((ROUTES.has(callee.name) || OTHERS.has(callee.name)) && alternatives(object).some(isOfFramework)) return true;
   if (COMMANDS.has(callee.name) && alternatives(object).some((value) => COMMAND_LINES.has(packageOf(value) ?? ''))) return true;
   if (TOOLS.has(callee.name) && alternatives(object).some((value) => TOOL_SERVERS.has(packageOf(value) ?? ''))) return true;
   if (CONSUMES.test(callee.name) && args.length > 0 && !isMadeOf(callee.object) && alternatives(object).every((value) => (packageOf(value) ?? '') !== '')) return true;
   if (callee.name === 'route') return args[0]?.kind === 'object' && args[0].properties.some(({ name }) => name === 'handler');
   return ROUTES.has(callee.name) && (isPath(args[0]) || isBehindRoute(callee.object));
+}
+
+function isOfFramework(value: Value): boolean {
+  const module = packageOf(value) ?? '';
+  return FRAMEWORKS.has(module) || module.endsWith('router');
+}
+
+/** `const sweep = createJob(() => carts.expire(), 60_000)` */
+function makesJob({ callee }: CallFact): boolean {
+  return (callee.kind === 'name' || callee.kind === 'member') && /^(?:create|make|define|register)\w*(?:Job|Cron|Worker|Consumer|Schedule|Poller)/.test(callee.name);
 }
 
 /** How a handler is written: `place`, `orders.place`, `async () => …`. */
