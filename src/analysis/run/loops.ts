@@ -1,9 +1,10 @@
+import { oncePerObject } from '../../core/memo.js';
 import { awaitedValue } from '../effects/queries.js';
 import { runSteps, labelled, collect } from './steps.js';
 import { runAccessor } from '../values/accessors.js';
 import { isEmptyList, itemsOf } from '../values/collections.js';
 import { evaluate } from './evaluate.js';
-import type { Expression, Step } from '../facts.js';
+import type { CallFact, Expression, Step } from '../facts.js';
 import type { Frame, Machine } from './machine.js';
 import { chainOf } from '../values/heritage.js';
 import { memberValue } from '../values/members.js';
@@ -12,7 +13,7 @@ import { noteLoop } from '../buses/note-subscribers.js';
 import { bind } from './parameters.js';
 import { frameOfLoop } from '../values/modules.js';
 import { allSteps, visitSteps } from '../walk-expressions.js';
-import { alternatives, MOST_ALTERNATIVES, NOTHING, union, UNKNOWN, type Value } from '../values/values.js';
+import { alternatives, MOST_ALTERNATIVES, MOST_ITEMS, NOTHING, union, UNKNOWN, type Value } from '../values/values.js';
 
 export function runLoop(machine: Machine, outer: Frame, step: Extract<Step, { kind: 'loop' }>): void {
   const frame = step.binding === null ? outer : frameOfLoop(outer);
@@ -76,11 +77,12 @@ function isUntilStopped(machine: Machine, { classRef }: Frame, condition: Expres
 /** A list of more steps than this is taken for a list of items that are alike. */
 const MOST_STEPS = 8;
 
-/** The rounds of a loop that differ: objects and functions of the project that are listed one by one all have their turn, and names of modules that are loaded in it. */
+/** The rounds of a loop that differ: objects and functions of the project that are listed one by one all have their turn, and names of modules that are loaded in it, or of events that are listened to. */
 export function roundsOver(over: Value, body: readonly Step[]): readonly Value[] {
   if (isEmptyList(over)) return [];
   const all = [...new Set(alternatives(over).flatMap((each) => (each.kind === 'array' ? each.items : [])))];
   if (all.length > 1 && all.every(({ kind }) => kind === 'string') && loadsByName(body)) return all;
+  if (all.length > 1 && all.length <= MOST_ITEMS && listensByName(body)) return all;
   const items = all.filter(({ kind }) => kind !== 'unknown'); // what nobody in the project gives
   const isList = items.length > 1 && items.length <= MOST_STEPS && items.every(({ kind }) => kind === 'instance' || kind === 'function');
   if (isList) return items;
@@ -89,18 +91,20 @@ export function roundsOver(over: Value, body: readonly Step[]): readonly Value[]
   return isCallable ? all.flatMap((_, index) => (index % MOST_ALTERNATIVES === 0 ? [union(...all.slice(index, index + MOST_ALTERNATIVES))] : [])) : [union(...all)];
 }
 
-const loading = new WeakMap<readonly Step[], boolean>();
+/** Tells whether code has such a call. */
+function calling(isMeant: (call: CallFact) => boolean): (body: readonly Step[]) => boolean {
+  return oncePerObject((body: readonly Step[]) => {
+    let found = false;
+    visitSteps(body, (e) => { found ||= e.kind === 'call' && isMeant(e); });
+    return found;
+  });
+}
 
 /** Whether code loads modules by names that it is given: `` require(`./${name}`) ``. */
-function loadsByName(body: readonly Step[]): boolean {
-  let known = loading.get(body);
-  if (known === undefined) {
-    known = false;
-    visitSteps(body, (e) => { known ||= e.kind === 'call' && e.callee.kind === 'name' && e.callee.name === 'require' && e.args[0]?.kind === 'template'; });
-    loading.set(body, known);
-  }
-  return known;
-}
+const loadsByName = calling(({ callee, args }) => callee.kind === 'name' && callee.name === 'require' && args[0]?.kind === 'template');
+
+/** Whether code listens to events by names that it is given: `bus.on(name, forward)`. */
+const listensByName = calling(({ callee, args }) => callee.kind === 'member' && /^(?:on|once|addListener)$/.test(callee.name) && args.length > 1 && args[0]?.kind !== 'string');
 
 /** The entity or table whose rows a value holds, or what was made of them: `rows.map((row) => ({ id: row.id }))`. */
 export function rowsOf(value: Value): string | null {

@@ -35,9 +35,21 @@ export function callCollection(machine: Machine, object: Value, call: Call): Val
   if (maker === 'Array.from' && call.args.length === 1 && (given.kind === 'array' || given.kind === 'map')) return itemsOf(given);
   if (maker === 'Object.fromEntries') return objectOf(given);
   if (SAME.has(maker) && (given.kind === 'object' || given.kind === 'function')) return given;
+  if (maker === 'Object.values' && given.kind === 'enum') return namesAmongOthers(machine.program.facts(given.file).enums.find(({ name }) => name === given.name)?.members.flatMap(({ value }) => value ?? []) ?? []);
   if (given.kind !== 'object') return null;
+  if (maker === 'Object.keys' && isTable(given)) return namesAmongOthers([...given.fields.keys()]);
   if (maker === 'Object.values') return { kind: 'array', items: [...given.fields.values()] };
   return maker === 'Object.entries' ? { kind: 'array', items: [...given.fields].map(([name, value]) => pairOf({ kind: 'string', value: name }, value)) } : null;
+}
+
+/** Whether an object says what to do under each of its names. Data has more fields than are seen. */
+function isTable({ fields }: Extract<Value, { kind: 'object' }>): boolean {
+  return !fields.has(ANY_FIELD) && [...fields.values()].every(({ kind }) => kind === 'function');
+}
+
+/** A list of texts that may have others, too. Null: there are none, or too many to tell apart. */
+function namesAmongOthers(names: readonly string[]): Value | null {
+  return names.length === 0 || names.length > MOST_ITEMS ? null : { kind: 'array', items: names.map((value) => ({ kind: 'string', value, varies: true })) };
 }
 
 /** Calls on a list that give its items, or some of them. */
