@@ -141,7 +141,7 @@ export function noteComputed(machine: Machine, frame: Frame, object: Value, call
   }
 }
 
-/** Notes a call that may run a method of a class which is not followed, as its type has too many. Whoever only asks for something, and does not wait, wants nothing done. */
+/** Notes a call that may run a method of a class which is not followed, though its type allows it. Whoever only asks for something, and does not wait, wants nothing done. */
 export function noteLeftOut(machine: Machine, frame: Frame, { call, followed }: { readonly call: Call; readonly followed: readonly Value[] }): void {
   const { method, fact } = call;
   const others = classesLeftOut(followed);
@@ -151,7 +151,7 @@ export function noteLeftOut(machine: Machine, frame: Frame, { call, followed }: 
     return found === null ? [] : [machine.program.functionFact(found.file, found.id)];
   };
   const seen = new Set(followed.flatMap((value) => (value.kind === 'instance' ? codeOf(value.ref) : [])));
-  pushLeftOut(frame, call, others.flatMap(codeOf).filter((code) => !seen.has(code)));
+  pushLeftOut(frame, call, [...new Set(others.flatMap(codeOf))].filter((code) => !seen.has(code)));
 }
 
 /** A call that is in doubt if one of these functions turns out to write or to publish. */

@@ -93,7 +93,7 @@ export function evaluateCall(machine: Machine, frame: Frame, written: CallFact):
   if (isChain) outcomes.push({ value: runChain(machine, frame, call, { nodes: first, value: object }), callee: { kind: 'unknown', text: method as string }, receiver: null });
   else if (candidates.length === 1) runOne(candidates[0] as Value);
   else pushDistinct(frame, withoutStandIns(frame, fact, candidates.map((candidate) => collect(frame, () => runOne(candidate)))));
-  if (candidates.length > 1) noteLeftOut(machine, frame, { call, followed: candidates });
+  if (candidates.length > 1 || object.kind === 'instance') noteLeftOut(machine, frame, { call, followed: candidates });
   recordCall(machine, frame, fact, { outcomes, kinds: kindsIn(frame.nodes, before) });
   runDescribed(machine, frame, fact, { args: start, call: before });
   frame.reads = frame.reads || readsBefore;

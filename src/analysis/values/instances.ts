@@ -19,16 +19,18 @@ function findInstances(machine: Machine, symbol: Symbol): Value {
   const [self] = own;
   const chosen = self !== undefined && !standsForOthers(machine, self) ? own : all;
   const instances = chosen.slice(0, MOST_ALTERNATIVES).map((ref) => instanceOf(ref, chosen.length > 1));
-  if (chosen.length > MOST_ALTERNATIVES) leftOut.set(instances[0] as Value, chosen.slice(MOST_ALTERNATIVES));
+  // Of a class with decorators, a container gives that very one.
+  const others = chosen === own && self !== undefined && machine.program.classFact(self).decorators.length === 0 ? all.filter((ref) => ref !== self) : chosen.slice(MOST_ALTERNATIVES);
+  if (others.length > 0) leftOut.set(instances[0] as Value, others);
   return union(...instances);
 }
 
 /** By the first of the instances that stand for a type. */
 const leftOut = new WeakMap<Value, readonly ClassRef[]>();
 
-/** The classes that a value may be of besides these, where its type has more than are followed. */
+/** The classes that a value may be of besides these, where its type has more than are followed, or is a class that others extend. */
 export function classesLeftOut(possible: readonly Value[]): readonly ClassRef[] {
-  return possible.length < MOST_ALTERNATIVES ? [] : possible.flatMap((each) => leftOut.get(each) ?? []);
+  return possible.flatMap((each) => leftOut.get(each) ?? []);
 }
 
 /** Whether a class is the base of others and no more, though it is not called abstract: nobody makes one, and a method of it does nothing, or says that it is not implemented. */
