@@ -20,7 +20,7 @@ import { runFunction } from './run.js';
 import { runnersOf } from '../values/runners.js';
 import { collect } from './steps.js';
 import { MAPS, typeValue, withTypeArgs } from '../values/typing.js';
-import { alternatives, externalOf, OF_THE_LANGUAGE, union, UNKNOWN, type FunctionValue, type Value } from '../values/values.js';
+import { allAlternatives, alternatives, externalOf, OF_THE_LANGUAGE, union, UNKNOWN, type FunctionValue, type Value } from '../values/values.js';
 import { evaluate } from './evaluate.js';
 
 /** What `new` makes. */
@@ -84,7 +84,9 @@ function madeWith(machine: Machine, ref: ClassRef, args: readonly Value[]): Valu
   const row = asNewRow(machine, newInstance(machine, ref));
   const table = row.kind === 'instance' ? tableGiven(machine, ref, args) : null;
   const named = table === null ? row : { ...row, table };
-  const made = args.some((arg) => holdsHandle(machine, arg)) ? { ...named, hasHandle: true } : named;
+  const functions = allAlternatives(args).flatMap((arg) => (arg.kind === 'function' ? functionKey(arg.file, arg.id) : []));
+  const given = functions.length > 0 ? { ...named, functions } : named;
+  const made = args.some((arg) => holdsHandle(machine, arg)) ? { ...given, hasHandle: true } : given;
   return handle !== undefined && 'transaction' in handle ? { ...made, transaction: handle.transaction } : made;
 }
 

@@ -98,9 +98,9 @@ export function callUnknown(machine: Machine, frame: Frame, object: Value, call:
   if (isOf(call, 'Promise')) return promiseValue(call);
   if ((isOf(call, 'JSON') && method === 'stringify') || (isOf(call, 'Buffer') && method === 'from')) {
     // An event on its way to the wire is still that event.
-    const event = alternatives(call.args[0] ?? UNKNOWN).find((value) => value.kind === 'event');
-    if (event !== undefined) return event;
+    return alternatives(call.args[0] ?? UNKNOWN).find((value) => value.kind === 'event') ?? UNKNOWN;
   }
+  if (isOf(call, 'console') || method === 'isArray') return UNKNOWN; // they look at a function, and don't call it
   if (AFTER_COMMIT.test(method)) {
     frame.nodes.push({ kind: 'deferred', body: collect(frame, () => runCallbacks(machine, frame, call, [])), transaction: NO_TRANSACTION });
     return UNKNOWN;

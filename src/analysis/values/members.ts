@@ -24,7 +24,7 @@ import { exportedLater } from './commonjs.js';
 import { hungOn } from './hung.js';
 import { linkedValue } from './linked.js';
 import { apart, keepList, lookAt } from './lists.js';
-import { memberKey, type Frame, type Machine } from '../run/machine.js';
+import { functionKey, memberKey, type Frame, type Machine } from '../run/machine.js';
 import type { ClassRef } from '../program/program.js';
 import { handleOr } from './handles.js';
 import { findModelMethod, withMethods } from './methods.js';
@@ -54,6 +54,7 @@ export function memberValue(machine: Machine, frame: Frame, value: Value, name: 
     case 'class': return staticMember(machine, value.ref, name, frame);
     case 'instance': return instanceMember(machine, frame, value, name);
     case 'object': return objectMember(machine, frame, value, name);
+    case 'string': case 'template': return name === 'text' || name === 'sql' ? value : UNKNOWN; // of a statement that a tag has made
     case 'event': return memberValue(machine, frame, value.of, name);
     case 'written': return COUNTS.has(name) ? value : memberValue(machine, frame, value.of, name);
     case 'enum': {
@@ -168,9 +169,15 @@ function instanceMember(machine: Machine, frame: Frame, value: Extract<Value, { 
   }
   const field = heldField(machine, value, name) ?? handleOr(machine, memberKey(value.ref, name), fieldValue(machine, value.ref, name));
   if (field.kind === 'array' && value.hasOwnLists !== true) return { ...field, isWhole: false }; // it may be another object than the one that the entry has filled
-  if (isKnown(field)) return asMethod(machine, kept(field, value.transaction), value);
+  if (isKnown(field)) return asMethod(machine, kept(ownAmong(field, value), value.transaction), value);
   const base = externalBase(machine, value.ref);
   return base === null ? UNKNOWN : externalMember(machine, frame, { ...base, transaction: value.transaction }, name);
+}
+
+/** Of the functions that the objects of a class have in a field, those that this one was made with. */
+function ownAmong(field: Value, { functions }: Extract<Value, { kind: 'instance' }>): Value {
+  const own = field.kind === 'union' && functions !== undefined ? field.of.filter((each) => each.kind === 'function' && functions.includes(functionKey(each.file, each.id))) : [];
+  return own.length === 0 ? field : union(...own);
 }
 
 /** What an object holds that keeps the handle of a transaction: it is in that. */

@@ -95,6 +95,8 @@ export interface InstanceValue {
   readonly isNew?: boolean;
   /** The table that it was made for, and the field that keeps the name: `new InsertQuery('orders')`. */
   readonly table?: { readonly field: string; readonly name: string };
+  /** Keys of the functions that it was made with. */
+  readonly functions?: readonly string[];
   /** What its type arguments stand for, where the code says it: a `Result<Order>` has an order. */
   readonly holds?: readonly Value[];
 }
