@@ -27,6 +27,9 @@ export interface AnalyseOptions {
 /** Below `src`, a folder `test` may be what the project is about; the files of tests have names that say so, and what stands in for the real thing lies in `test/fixtures` and its like. */
 const TESTS = /(^|\/)(__tests__|__mocks__|([^/]+-)?test-(utils|helpers|kit|support))\/|(^|\/)tests?\/(fixtures|mocks|fakes|stubs|doubles|helpers|support|_*set-?up)\/|(^|\/)(?<!(?:^|\/)src\/(?:.*\/)?)(tests?|e2e)\/|([.-](spec|test|e2e-spec|e2e)|\.(spec|test)\.(unit|int|integration|functional|e2e|api|db|it|smoke|contract|acceptance|component|system)|\.[a-z-]+(spec|test))\.[cm]?[jt]sx?$/;
 
+/** Wherever a test lies, it has this at its top: `describe('orders', () => …`. */
+const SUITE = /^(?:describe|it)\(['"`].{0,200},\s*(?:async\s*)?(?:function\s*)?\((?:done)?\)/m;
+
 /** Analyses a project: facts of every file, linked, run from every entry, and judged. Runs none of the project's code. */
 export function analyse(project: Workspace, config: Config, options: AnalyseOptions = {}): Analysis {
   const started = performance.now();
@@ -35,9 +38,9 @@ export function analyse(project: Workspace, config: Config, options: AnalyseOpti
   const links = moduleLinks(workspace);
   const catalog = buildCatalog(adapters);
   const sources = sourcesOf(files);
-  // What only documentation holds is no part of the service, unless that imports it.
+  // What only documentation or a test holds is no part of the service, unless that imports it.
   const isOfDocs = (file: string): boolean => file.startsWith('docs/') && basename(workspace.root) !== 'src';
-  const candidates = candidatesAmong(sources.filter((file) => !isOfDocs(file)), { workspace, resolve: links.resolve, catalog, config });
+  const candidates = candidatesAmong(sources.filter((file) => !isOfDocs(file) && !SUITE.test(workspace.read(file) ?? '')), { workspace, resolve: links.resolve, catalog, config });
   const reader = fileReader(workspace);
   const facts = readReached(candidates.files, sources, links, reader.read);
   const declared = declaredTypes(workspace, catalog, reader.read);

@@ -46,7 +46,7 @@ export const importNotRead: CodeRule = {
   title: 'An import of code that is out of reach',
   severity: 'warning',
   problem: 'The import leads out of the project, or to a package of the workspace whose sources are not there. What that code writes and publishes is missing from the check.',
-  solution: 'Run the check in a folder that holds both.',
+  solution: 'Run the check in a folder that holds both. If a script makes or links the code, run that first.',
 };
 
 export const ormNotSupported: CodeRule = {

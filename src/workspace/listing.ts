@@ -47,7 +47,8 @@ export function listFiles({ root, limit, exclude }: ListingOptions): Listing {
   const isIgnored = readIgnoreRules(root, found.filter((file) => file === '.gitignore' || file.endsWith('/.gitignore')));
   const wanted = found.filter((file) => !file.endsWith('.gitignore') && !isIgnored(file)).sort();
   const isLink = (file: string): boolean => reader.links.size > 0 && reader.links.has(path.join(root, file));
-  const targets = wanted.filter(isLink).map((file) => ({ file, target: targetOf(path.join(root, file)) }));
+  // A link that git ignores is made by a script of the project: imports go through it all the same.
+  const targets = found.filter(isLink).sort().map((file) => ({ file, target: targetOf(path.join(root, file)) }));
   const inside = targets.flatMap(({ file, target }) => (target !== null && isInside(limit, target) ? [[file, toPosix(path.relative(root, target)) || '.'] as const] : []));
   const unreadable = [...reader.unreadable].map(([folder, code]): SkippedFile => ({ file: toPosix(path.relative(root, folder)) || '.', reason: 'unreadable', message: `the folder can't be read: ${code}` }));
   const present = wanted.filter((file) => !isLink(file));
@@ -55,7 +56,7 @@ export function listFiles({ root, limit, exclude }: ListingOptions): Listing {
     files: present.filter((file) => !isDeclaration(file)),
     declarations: present.filter((file) => isDeclaration(file)),
     links: new Map(inside),
-    skipped: [...unreadable.filter(({ file }) => !isIgnored(file)), ...targets.flatMap(({ file, target }) => lostLink(file, target, limit))],
+    skipped: [...unreadable, ...targets.flatMap(({ file, target }) => lostLink(file, target, limit))].filter(({ file }) => !isIgnored(file)),
   };
 }
 

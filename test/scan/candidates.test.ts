@@ -46,6 +46,12 @@ describe('what is read', () => {
     expect(handlers(analyse(memoryWorkspace(service('docs'), '/harbour/src'), defaultConfig).result)).toEqual(['Ferry.moor']);
   });
 
+  it('names an import whose path the compiler is told of, and that is not there', () => {
+    const paths = { '@harbour/*': ['linked/*'], '*': ['types/*'], pg: ['node_modules/pg'] };
+    const result = scan({ 'tsconfig.json': JSON.stringify({ compilerOptions: { paths } }), ...service('src'), 'src/main.ts': wiring('@harbour/ferry') });
+    expect(result.unread.map(({ specifier }) => specifier)).toEqual(['@harbour/ferry']);
+  });
+
   it('leaves out pages that have only the widgets and the HTTP client of a framework that stores', () => {
     const result = scan({ 'api/package.json': manifest('api', 'pg', 'kafkajs'), ...service('api'), 'shop/package.json': manifest('shop', 'react-dom', '@medusajs/ui', '@medusajs/js-sdk'), 'shop/page.tsx': page });
     expect(result.stats.parsed).toBe(4);

@@ -31,6 +31,14 @@ describe('files', () => {
     expect(openWorkspace(`${root}/src`, everything).files()).toEqual(['build/a.ts', 'coverage/b.ts']);
   });
 
+  test('knows where a link leads that git ignores, and says nothing of one that leads nowhere', () => {
+    const root = temporaryProject({ '.gitignore': 'linked*', 'libs/a.ts': '' });
+    symlinkSync('libs', `${root}/linked`);
+    symlinkSync('gone.ts', `${root}/linked.ts`);
+    const workspace = openWorkspace(root, everything);
+    expect([workspace.files(), [...workspace.links()], workspace.skipped()]).toEqual([['libs/a.ts'], [['linked', 'libs']], []]);
+  });
+
   test('leaves out what git ignores, at every level, as git itself says', () => {
     const root = temporaryProject({
       '.gitignore': 'generated/\n*.log.ts\n/only-root.ts\n!keep.log.ts\nvendor/*\n!vendor/ours\n# a comment\nspace\\ .ts\n',

@@ -39,7 +39,7 @@ export function unreadImports(facts: Iterable<FileFacts>, { resolve, leadsOut }:
   }
   return [...found].map(([name, { file, specifier, files }]) => ({
     file, line: lineOf(workspace.read(file) ?? '', specifier), specifier,
-    hint: `'${files === 1 ? specifier : name}' was not read${files === 1 ? '' : `, which ${files} imports ask for`}: it lies outside the project, or only its build is there. Scan a folder that holds both.`,
+    hint: `'${files === 1 ? specifier : name}' was not read${files === 1 ? '' : `, which ${files} imports ask for`}: it lies outside the project, or only its build is there. Scan a folder that holds both. If a script makes or links it, run that first.`,
   }));
 }
 

@@ -12,6 +12,9 @@ import { AT_RUN_TIME } from '../typescript/specifiers.js';
 /** What has code comes before what only declares. */
 const EXTENSIONS = ['.ts', '.tsx', '.mts', '.cts', '.js', '.jsx', '.mjs', '.cjs', '.d.ts'];
 
+/** Where AWS Lambda puts the files of layers, https://docs.aws.amazon.com/lambda/latest/dg/packaging-layers.html. */
+const LAYER = /^\/opt\/(?:nodejs\/(?!node_modules))?/;
+
 /** Specifiers that no package can have; SvelteKit makes some modules of them itself. */
 const ALIAS = /^(?:~|@\/|\$(?!env\/|app\/|service-worker))/;
 
@@ -70,6 +73,7 @@ export function moduleLinks(workspace: Workspace): ModuleLinks {
       const path = posix.join(directory, specifier);
       return getOrMake(relative, path, () => findFile(find, path));
     }
+    if (LAYER.test(specifier)) return endingWith(specifier.replace(LAYER, '${}/'), directory);
     const config = configOf(directory);
     const found = getOrMake(getOrMake(named, config, () => new Map<string, string | null>()), specifier, () => resolveName(specifier, config));
     const own = found === null && !isBuiltin(specifier) ? packageAround(directory) : null;
@@ -88,13 +92,13 @@ export function moduleLinks(workspace: Workspace): ModuleLinks {
     resolve,
     leadsOut: (specifier, from) => {
       const directory = posix.dirname(from);
-      if (isPath(specifier)) return specifier.startsWith('.') && isOut(posix.join(directory, specifier));
+      if (isPath(specifier)) return specifier.startsWith('.') ? isOut(posix.join(directory, specifier)) : LAYER.test(specifier);
       if (ALIAS.test(specifier)) return true;
       const config = configOf(directory);
       if (config !== null && pathsOf({ ...config, hasBaseUrl: false }, specifier).some(isOut)) return true;
       const name = packageName(specifier);
       const version = versionOf(name);
-      if (packages.has(name)) return true;
+      if (packages.has(name) || (version === null && config !== null && isMapped(config, specifier))) return true;
       return version === null ? !isBuiltin(specifier) && inheritsFromOutside(directory) : /^(?:file|link|portal|workspace):/.test(version);
     },
   };
@@ -150,6 +154,12 @@ function pathsOf({ base, hasBaseUrl, paths }: PathConfig, specifier: string): re
     return targets.map((target) => posix.join(base, target.replace('*', middle)));
   });
   return hasBaseUrl ? [...mapped, posix.join(base, specifier)] : mapped;
+}
+
+/** Whether tsconfig says by its name that a specifier is a script of the project. One that is not there is made later: a link, or generated code. */
+function isMapped(config: PathConfig, specifier: string): boolean {
+  const targets = pathsOf({ ...config, hasBaseUrl: false, paths: config.paths.filter(([pattern]) => /\w/.test(pattern)) }, specifier);
+  return targets.length > 0 && !targets.some((target) => /node_modules\/|\.(?:vue|svelte|astro)$/.test(target));
 }
 
 /** How the project's manifest asks for a package; null: it does not. */
@@ -219,7 +229,7 @@ function firstFile(find: FindFile, paths: readonly string[]): string | null {
 
 /** Whether a specifier is that of a file, and of no package. */
 export function isPath(specifier: string): boolean {
-  return specifier.startsWith('.') || specifier.startsWith(AT_RUN_TIME);
+  return specifier.startsWith('.') || specifier.startsWith(AT_RUN_TIME) || LAYER.test(specifier);
 }
 
 /** What stands for a module of the project that is missing or can't be read: nobody knows what it does. Null for data and styles, which do nothing. */
