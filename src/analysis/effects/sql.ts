@@ -35,9 +35,9 @@ const ROLLS_BACK = /^\s*(?:rollback|abort)\b(?!\s+(?:(?:transaction|work)\s+)?to
 
 const STATEMENT = /^[\s(]*(?:select|insert|update|delete|with|merge|replace|truncate|call|exec|execute|do|copy|load|values|table|explain|begin|start|commit|rollback|set|create|alter|drop)\s/i;
 
-/** SQL without its comments and the texts in it. */
+/** SQL without its comments and the texts in it. `$${}` begins none: it is a parameter whose number is not known. */
 function plain(sql: string): string {
-  return /['$]|--|\/\*/.test(sql) ? sql.replace(/--[^\n]*|\/\*[^]*?\*\/|'(?:[^'\\]|''|\\.)*'|\$(\w*)\$[^]*?\$\1\$/g, (part) => (part.startsWith('-') || part.startsWith('/') ? ' ' : '\'\'')) : sql;
+  return /['$]|--|\/\*/.test(sql) ? sql.replace(/--[^\n]*|\/\*[^]*?\*\/|'(?:[^'\\]|''|\\.)*'|\$(\w*)\$(?!\{\})[^]*?\$\1\$/g, (part) => (part.startsWith('-') || part.startsWith('/') ? ' ' : '\'\'')) : sql;
 }
 
 /** Whether a text is SQL, by how it begins. */
