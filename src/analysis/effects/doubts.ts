@@ -16,7 +16,7 @@ import { spanKey, spanOf, type Frame, type Machine } from '../run/machine.js';
 import { ASIDE, GLOBALS } from './names.js';
 import type { ClassRef, Program } from '../program/program.js';
 import { specifierOf, isUnread } from '../program/resolve-modules.js';
-import { changesRows, tableOf } from './sql.js';
+import { changesRows, isStatement, tableOf } from './sql.js';
 import { alternatives, type Value } from '../values/values.js';
 import type { Occurrence } from '../paths/path-state.js';
 
@@ -61,9 +61,17 @@ export function noteDoubt(machine: Machine, frame: Frame, call: Call, module: st
   if (module !== null && about === undefined && pushGuess(machine, frame, call, name, [module, exported])) return;
   if (module !== null && isUnread(module) && mayWriteUnread(call, name)) return pushDoubt(frame, call, 'write', name);
   if (module === null && PUBLISH.test(name) && call.args.length > 0 && (OWN_BUS.test(lastName(call.receiver)) || (call.receiver !== null && TELLS_EVENT.test(name) && !isOwnMethod(machine.program, name)))) return pushWrapperPublish(machine, frame, 'unknown', lastName(call.receiver), call);
-  if (call.receiver !== null && (PUBLISH.test(name) || machine.catalog.isPublishName(name))) pushDoubt(frame, call, 'publish', name, module === null && machine.catalog.isPublishName(name));
-  else if (about !== 'no-store' && call.fact.waited && (WRITE.test(name) || (module === null && call.method !== null && OWN_WRITE.test(name)))) pushDoubt(frame, call, 'write', name);
+  if (call.receiver !== null && (PUBLISH.test(name) || machine.catalog.isPublishName(name) || (module !== null && name === 'enqueue'))) pushDoubt(frame, call, 'publish', name, module === null && machine.catalog.isPublishName(name));
+  else if (about !== 'no-store' && mayWrite(machine, call, name, module)) pushDoubt(frame, call, 'write', name);
   else if (module === null && call.method !== null && call.fact.waited) pushLeftOut(frame, call, namesakesOf(machine, frame.file, name).filter(({ start }) => start !== frame.home.span.start));
+}
+
+/** Whether the name of a call, and how it is made, are those of a write. */
+function mayWrite({ catalog }: Machine, call: Call, name: string, module: string | null): boolean {
+  if (!call.fact.waited) return call.receiver !== null && (catalog.ownerOfWrite(name) !== undefined || (isToldByCallback(call) && /^(?:save|insert|update|upsert|remove|destroy)$/.test(name)));
+  // `db.sql('close_order')`: the statement is kept elsewhere.
+  if (/^(?:sql|query|execute)$/.test(name) && /^(?:db|database)$/.test(lastName(call.receiver)) && !allTexts(call, [0]).some(isStatement)) return true;
+  return WRITE.test(name) || (module === null && call.method !== null && OWN_WRITE.test(name));
 }
 
 /** What a project calls its connections. */

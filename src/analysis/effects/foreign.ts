@@ -29,7 +29,7 @@ function wordsOf(names: readonly string[]): string {
 }
 
 /** Names that need no other word beside them: `publishEvent(…)`, `new PublishEventBatch(…)`, `eventPublish(…)`. */
-const PUBLISHES = /(?:^|\.)(?:(?:publish|produce)(?:Event|Message|ToQueue|ToTopic|ToExchange)|(?:event|message)s?(?:Publish|Produce|Emit|Dispatch)$)/i;
+const PUBLISHES = /(?:^|\.)(?:(?:publish|produce)(?:Event|Message|Task|Job|ToQueue|ToTopic|ToExchange)|(?:event|message)s?(?:Publish|Produce|Emit|Dispatch)$)/i;
 
 /** Whether the names of a package and of a call say that it publishes. */
 export function isPublishByName(names: readonly string[], call: string): boolean {

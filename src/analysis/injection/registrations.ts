@@ -32,6 +32,7 @@ export function registersHandlers(machine: Machine, file: string, fact: CallFact
   if (COMMANDS.has(callee.name) && alternatives(object).some((value) => COMMAND_LINES.has(packageOf(value) ?? ''))) return true;
   if (TOOLS.has(callee.name) && alternatives(object).some((value) => TOOL_SERVERS.has(packageOf(value) ?? ''))) return true;
   if (CONSUMES.test(callee.name) && args.length > 0 && !isMadeOf(callee.object) && alternatives(object).every((value) => (packageOf(value) ?? '') !== '')) return true;
+  if (/^(?:subscribe|consume)$/.test(callee.name) && args.length > 1 && args[0]?.kind !== 'function' && callee.object.kind !== 'call') return true;
   if (callee.name === 'route') return args[0]?.kind === 'object' && args[0].properties.some(({ name }) => name === 'handler');
   return ROUTES.has(callee.name) && (isPath(args[0]) || isBehindRoute(callee.object));
 }
