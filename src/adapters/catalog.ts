@@ -323,6 +323,6 @@ function membersOf(matcher: TransactionMatcher): string[] {
 }
 
 /** What a method is called before Bluebird's `promisifyAll` gives it a sibling that returns a promise: `queryAsync`. */
-function promisified(member: string): string {
+export function promisified(member: string): string {
   return member.endsWith('Async') ? member.slice(0, -'Async'.length) : member;
 }

@@ -15,12 +15,16 @@ const EVENTS: HookCall['events'] = Object.fromEntries(HOOKED.flatMap((event) => 
   [`before${event}`, { name: `before${event}`, isInside: true }], [`after${event}`, { name: `after${event}`, isInside: 'as-written' }],
 ]));
 
-/** Facts from `hooks.d.ts`: `addHook(type, name?, fn)`, the static of each type, and `hooks` of the options of a model. */
+const ROW: HookCall['row'] = { yields: 'sequelize:Model', events: Object.keys(EVENTS).filter((event) => !/Bulk|Upsert/.test(event)), isGiven: true };
+
+/** Facts from `hooks.d.ts`: `addHook(type, name?, fn)`, the static of each type, and `hooks` of the options of a model or a connection. */
 const HOOK_CALLS: readonly HookCall[] = [
-  { on: ['sequelize:Model', 'sequelize:Sequelize'], call: ['addHook', 'hook'], given: { event: 0, callback: [1, 2] }, events: EVENTS },
-  { on: ['sequelize:Model', 'sequelize:Sequelize'], call: Object.keys(EVENTS), given: { event: 'call', callback: [0, 1] }, events: EVENTS },
-  { on: ['sequelize:Sequelize'], call: ['define'], given: { object: { argument: 2, property: 'hooks' } }, events: EVENTS },
-  { on: ['sequelize:Model'], call: ['init'], given: { object: { argument: 1, property: 'hooks' } }, events: EVENTS },
+  { on: ['sequelize:Model', 'sequelize:Sequelize'], call: ['addHook', 'hook'], given: { event: 0, callback: [1, 2] }, events: EVENTS, row: ROW },
+  { on: ['sequelize:Model', 'sequelize:Sequelize'], call: Object.keys(EVENTS), given: { event: 'call', callback: [0, 1] }, events: EVENTS, row: ROW },
+  { on: ['sequelize:Sequelize'], call: ['define'], given: { object: { argument: 2, property: 'hooks' } }, events: EVENTS, row: ROW },
+  { on: ['sequelize-typescript:*'], call: ['Table'], given: { object: { argument: 0, property: 'hooks' } }, events: EVENTS },
+  { on: ['sequelize:Sequelize'], call: [''], given: { object: { argument: 0, property: 'hooks' } }, events: EVENTS },
+  { on: ['sequelize:Model'], call: ['init'], given: { object: { argument: 1, property: 'hooks' } }, events: EVENTS, row: ROW },
 ];
 
 /** Sequelize 5 and 6, and sequelize-typescript. Facts from the typings of `sequelize` (`types/model.d.ts`, `sequelize.d.ts`, `transaction.d.ts`, `query-interface.d.ts`). */

@@ -1,3 +1,4 @@
+import { promisified } from '../../adapters/catalog.js';
 import type { WriteMatcher } from '../../adapters/adapter.js';
 import type { Receiver } from '../../core/finding.js';
 import { allTexts, argument, textOf } from '../run/arguments.js';
@@ -94,9 +95,10 @@ function stagesOf({ args: [list] }: Call): readonly Value[] {
 
 /** What was found or written, in the transaction that it was found or written in; where the call builds a query, that; null: it gives no rows. */
 function foundValue(machine: Machine, frame: Frame, { matcher, receiver, call, transaction }: { matcher: WriteMatcher; receiver: ExternalValue; call: Call; transaction: TransactionRef }): Value | null {
-  const isCounted = matcher.counted?.includes(call.method as string) === true;
-  const isMany = isCounted || matcher.many?.includes(call.method as string) === true;
-  if (!isMany && matcher.one?.includes(call.method as string) !== true) return null;
+  const method = promisified(call.method as string);
+  const isCounted = matcher.counted?.includes(method) === true;
+  const isMany = isCounted || matcher.many?.includes(method) === true;
+  if (!isMany && matcher.one?.includes(method) !== true) return null;
   const one = within(entityValue(machine, frame, receiver, matcher.effect === 'read' ? call.args[0] : undefined), transaction);
   const [asked] = call.args;
   const target = receiver.target ?? (asked?.kind === 'class' || asked?.kind === 'symbol' ? nameOfTarget(machine, asked) : null);

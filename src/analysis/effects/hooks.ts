@@ -1,3 +1,5 @@
+import { withMethods } from '../values/methods.js';
+import { instanceOf } from '../values/instances.js';
 import type { HookCall, HookMatcher } from '../../adapters/adapter.js';
 import { argument } from '../run/arguments.js';
 import { childrenOf, type Node, type WriteEffect } from './effects.js';
@@ -79,7 +81,7 @@ interface HookingCall {
 /** Notes the functions that a call gives an ORM to call around its writes. True: that is all that the call is for. */
 export function noteHooks(machine: Machine, file: string, matcher: OwnHookCall, call: HookingCall, target: string | null): boolean {
   const { given } = matcher;
-  const row = matcher.row === undefined || call.on === undefined ? null : externalOf(matcher.row.yields, { target, extra: call.on.extra, isRow: true });
+  const row = matcher.row === undefined || call.on === undefined ? null : rowOf(machine, externalOf(matcher.row.yields, { target, extra: call.on.extra, isRow: true }), call.on);
   const source = { machine, file, matcher, at: call.at, row };
   if ('object' in given) {
     noteObject(source, argument(call, given.object), target, given.byEntity === true);
@@ -88,6 +90,12 @@ export function noteHooks(machine: Machine, file: string, matcher: OwnHookCall, 
   const callbacks = given.callback.map((path) => argument(call, path));
   for (const event of given.event === 'call' ? [call.method] : textsOf(argument(call, given.event), matcher)) for (const value of callbacks) noteHook(source, event, value, target);
   return true;
+}
+
+/** The row of a hook, with the methods that the class or the model has which the hook is given to. */
+function rowOf(machine: Machine, row: ExternalValue, { heir }: ExternalValue): Value {
+  if (heir !== undefined) return instanceOf(heir);
+  return row.extra === null ? withMethods(machine, row, row.target) : row;
 }
 
 type OwnHookCall = HookCall & { readonly orm: string };

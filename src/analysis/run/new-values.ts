@@ -1,3 +1,4 @@
+import { noteHooks } from '../effects/hooks.js';
 import { streamMethods } from './streams.js';
 import { allTexts } from './arguments.js';
 import { asNewRow } from '../effects/entities.js';
@@ -97,6 +98,9 @@ function externalInstance(machine: Machine, frame: Frame, name: string, e: Extra
   const isKeeper = machine.catalog.type(name)?.keeps !== undefined;
   const own = withTypeArgs(machine, frame.file, externalOf(name, { target: isKeeper ? `${frame.file}:${e.start}` : madeFor(machine, name, args), extra: first?.kind === 'object' && machine.catalog.isCommand(name) ? first.fields : (streamMethods(module, args) ?? runnersOf(machine, module, args)) }), e.typeArgs);
   const made = { ...(own.extra === null ? withMethods(machine, own, `${frame.file}:${e.start}`) : own), ...(machine.catalog.isForeign(own.module) ? { isMade: true } : {}) };
+  const hook = machine.catalog.hookCall(name, '');
+  // Options come last, whatever a constructor takes before them.
+  if (hook !== undefined) noteHooks(machine, frame.file, hook, { args: args.slice(-1), method: '', at: e }, null);
   const madeIn = machine.catalog.type(name)?.madeIn;
   const transaction = madeIn === undefined ? undefined : jobTransaction(machine, { args }, madeIn);
   if (transaction !== undefined) return { ...made, transaction };

@@ -1,4 +1,4 @@
-import { isTold, UNKNOWN, varying, type Value } from './values.js';
+import { alternatives, isTold, UNKNOWN, varying, type Value } from './values.js';
 import { isSetter } from './members.js';
 import type { FileFacts, FunctionFact } from '../facts.js';
 import { assignersAtTop, assignersOf, isReplaced } from '../program/assignments.js';
@@ -26,6 +26,16 @@ export function orLater(machine: Machine, value: Value, place: Place): Value {
   if (!mayBeStatement(value)) return (isGiven && mayBeReplaced(value, facts, place.target)) || assignersAtTop(facts, place.target).length > 0 ? varying(value) : value;
   const later = assignedLater(machine, place);
   return isGiven || isTold(later) ? either(value, later) : value;
+}
+
+/** A bus within the process may only stand in until a method has connected to a broker: then it is the client of that. */
+export function orBroker(machine: Machine, value: Value, place: Place): Value {
+  const transportOf = (each: Value): string | null => {
+    const matcher = each.kind === 'external' ? machine.catalog.effect(`${each.module}:${each.type}`, 'publish')?.matcher : undefined;
+    return matcher !== undefined && 'bus' in matcher ? matcher.transport : null;
+  };
+  if (transportOf(value) !== 'in-process') return value;
+  return alternatives(assignedLater(machine, place)).find((each) => transportOf(each) === 'broker') ?? value;
 }
 
 /** Whether what assigns to something, or puts something into it, may leave another one there: a queue that is given a task stays the same. */

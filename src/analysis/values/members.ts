@@ -1,4 +1,5 @@
-import { orLater, assignedLater } from './later.js';
+import { promisified } from '../../adapters/catalog.js';
+import { orBroker, orLater, assignedLater } from './later.js';
 import { valueKey } from './keys.js';
 import { isKnown, isEmptyMap, isTold, alternatives, externalOf, union, UNKNOWN, type ExternalValue, type FunctionValue, type Value } from './values.js';
 import { valueOfSymbol, moduleFrame } from './modules.js';
@@ -80,11 +81,19 @@ function named(machine: Machine, value: Value, name: string): Value {
   if (own !== undefined) return own;
   const [first] = all;
   const isOfOneKind = first?.kind === 'external' && all.every((each) => each.kind === 'external' && each.module === first.module && each.type === first.type);
-  return isOfOneKind && (first.target === null || all.length > 1) ? withMethods(machine, { ...first, target: name }, name) : moduleNamed(value, name);
+  if (!isOfOneKind || (first.target !== null && all.length === 1)) return moduleNamed(value, name);
+  return modelNamed(machine, { ...first, target: name }, name);
+}
+
+/** A model that is asked for by its name: the class of the project that has it, or else one with the methods that were added to it. */
+function modelNamed(machine: Machine, model: ExternalValue, name: string): Value {
+  const type = `${model.module}:${model.type}`;
+  const own = machine.catalog.type(type)?.isEntity === true ? classOfModel(machine, type, name) : null;
+  return own === null ? withMethods(machine, model, name) : { kind: 'class', ref: own };
 }
 
 function externalMember(machine: Machine, frame: Frame, value: ExternalValue, name: string): Value {
-  const added = value.extra?.get(name);
+  const added = value.extra?.get(name) ?? value.extra?.get(promisified(name));
   const type = `${value.module}:${value.type}`;
   const shape = machine.catalog.type(type);
   const isDeclared = shape?.puts !== undefined && shape.typed?.[name] === undefined && shape.typed?.[''] !== undefined;
@@ -105,8 +114,7 @@ function externalMember(machine: Machine, frame: Frame, value: ExternalValue, na
   if (type === 'database:Row' && value.target !== null) return { kind: 'unknown', column: value.target };
   const any = shape?.anyMember;
   if (any === undefined) return givenMember(machine, frame.file, type, name) ?? foreignHandle(machine, value.module, name) ?? unknownOf(machine, value.module);
-  const own = machine.catalog.type(any)?.isEntity === true ? classOfModel(machine, any, name) : null;
-  return own === null ? withMethods(machine, { ...externalOf(any), transaction: value.transaction, isUncertain: value.isUncertain, target: name }, name) : { kind: 'class', ref: own };
+  return modelNamed(machine, { ...externalOf(any), transaction: value.transaction, isUncertain: value.isUncertain, target: name }, name);
 }
 
 /** What an adapter says a member yields; what the receiver carries goes along. */
@@ -197,7 +205,7 @@ export function fieldValue(machine: Machine, ref: ClassRef, name: string): Value
   machine.fields.set(key, UNKNOWN);
   let value: Value = UNKNOWN;
   for (const cls of chainOf(machine, ref)) {
-    value = linkedValue(machine, { ref, owner: cls, name }, apart(machine.lists, () => ownField(machine, cls, name, ref)));
+    value = linkedValue(machine, { ref, owner: cls, name }, apart(machine.lists, () => orBroker(machine, ownField(machine, cls, name, ref), { file: cls.file, target: `this.${name}`, key: memberKey(cls, name), self: instanceOf(cls) })));
     if (isKnown(value)) break;
   }
   machine.fields.set(key, keepList(machine.lists, value, { isEmptied: value.kind === 'array' && chainOf(machine, ref).some(({ file }) => isEmptied(machine.program.facts(file), `this.${name}`)) }));
