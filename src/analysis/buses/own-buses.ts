@@ -198,6 +198,10 @@ function namesOf(event: string, { parameter, path }: EventSource, given: Names['
 /** Notes what the names stand for that a step binds: `for (const event of aggregate.events)`, `const events = this.queue`. */
 function nameParts(step: Step, names: Names): void {
   if (step.kind === 'loop' && step.binding !== null && step.over !== null) for (const name of boundNames(step.binding)) addItem(name, step.over, names);
+  // `for (let at = 0; …) { const listener = this.listeners[at]; … }`
+  for (const inner of step.kind === 'loop' && step.over === null ? allSteps(step.body) : []) {
+    if (inner.kind === 'declare' && inner.binding.kind === 'name' && inner.value?.kind === 'index') addItem(inner.binding.name, inner.value.object, names);
+  }
   if (step.kind !== 'declare' || step.value === null || step.binding.kind !== 'name' || names.given.has(step.binding.name)) return;
   const source = sourceOf(step.value, names.given);
   if (source !== undefined && source.path?.length !== 0) names.given.set(step.binding.name, source);

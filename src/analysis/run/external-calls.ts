@@ -239,9 +239,13 @@ export function callSymbol(machine: Machine, frame: Frame, module: string, name:
   if (yields === undefined) return value.kind === 'unknown' ? (foreignHandle(machine, module, name.slice(dot + 1), true) ?? unknownOf(machine, module)) : value;
 
   if (made.kind === 'function' && handler?.isWaited === true) return { ...made, isWaited: true };
-  if (made.kind !== 'external' || made === call.args[0]) return made;
+  return made.kind !== 'external' || made === call.args[0] ? made : asMadeBy(machine, frame, { made, maker: whole, call });
+}
+
+/** What a function of a package has made, with what the call says of it: its table or queue, its SQL, its methods. */
+function asMadeBy(machine: Machine, frame: Frame, { made, maker, call }: { readonly made: ExternalValue; readonly maker: string; readonly call: Call }): Value {
   const sql = allTexts(call, [0]);
-  const paths = machine.catalog.madeFor(whole);
+  const paths = machine.catalog.madeFor(maker);
   const target = paths === undefined ? nameOfTarget(machine, call.args[0]) : textOf(call, paths);
   return withIdentity(machine, frame, withMethods(machine, { ...withTypeArgs(machine, frame.file, made, call.fact.typeArgs), target, ...(call.fact.tagged && sql.length > 0 ? { sql } : {}) }, target, call.args), call.fact);
 }

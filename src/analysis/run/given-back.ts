@@ -19,6 +19,7 @@ function closuresIn({ body }: FunctionFact): ReadonlySet<number> {
     else if (e.kind === 'object') for (const { value } of e.properties) add(value);
     else if (e.kind === 'array') e.items.forEach(add);
     else if (e.kind === 'cast' || e.kind === 'spread') add(e.of);
+    else if (e.kind === 'call' && e.callee.kind === 'member' && e.callee.name === 'freeze') e.args.forEach(add);
     else if (e.kind === 'name' && !names.has(e.name)) {
       names.add(e.name);
       for (const step of steps) if (step.kind === 'declare' && step.value !== null && step.binding.kind === 'name' && step.binding.name === e.name) add(step.value);

@@ -10,7 +10,7 @@ import { classKey, type Frame, type Machine } from '../run/machine.js';
 import { handOver } from '../run/closures.js';
 import { exportKey } from './commonjs.js';
 import { hang } from './hung.js';
-import { isTold, alternatives, plain, union, UNKNOWN, varying, type Value } from './values.js';
+import { isTold, alternatives, plain, TAGS, union, UNKNOWN, varying, type Value } from './values.js';
 import { memberValue } from './members.js';
 import { staticKey } from './statics.js';
 import { noteMethod } from './methods.js';
@@ -65,7 +65,7 @@ function assignTo(machine: Machine, frame: Frame, e: Extract<Expression, { kind:
     const object = evaluate(machine, frame, e.target.object);
     if (alternatives(object).filter((each) => runSetter(machine, frame, each, { name, value, at: e })).length > 0) return value;
     if (object.kind === 'unknown' || object.kind === 'object') noteExtension(machine, { file: frame.file, type: ANYTHING, name }, value);
-    if (object.kind === 'unknown' || object.kind === 'function') handOver(machine, [value]);
+    if (object.kind === 'unknown' || object.kind === 'function' || (object.kind === 'instance' && value.kind === 'function')) handOver(machine, [value]);
     const before = e.isFallback === true && (object.kind === 'instance' || object.kind === 'object') ? memberValue(machine, frame, object, name) : UNKNOWN;
     if (before.kind === 'array' || (object.kind === 'object' && before.kind === 'external')) return before;
     for (const each of alternatives(object)) {
@@ -102,7 +102,9 @@ function assignTo(machine: Machine, frame: Frame, e: Extract<Expression, { kind:
 /** Gives a field a value. One of which nothing is known takes no client away: the callback that puts it there may be looked at once more without what it is given. */
 function setField({ fields }: Extract<Value, { kind: 'object' }>, name: string, value: Value): void {
   const known = fields.get(name);
-  if (value.kind !== 'unknown' || (known?.kind !== 'external' && known?.kind !== 'instance')) fields.set(name, besides(known, value));
+  // It may be assigned on some paths only.
+  if (value.kind === 'string' && TAGS.includes(name)) fields.set(name, known === undefined ? value : varying(value));
+  else if (value.kind !== 'unknown' || (known?.kind !== 'external' && known?.kind !== 'instance')) fields.set(name, besides(known, value));
 }
 
 /** `({ id, ...rest } = order)`, `[first = 1] = items`. */

@@ -5,7 +5,7 @@ import type { Expression, Step } from '../facts.js';
 import type { Frame, Machine } from '../run/machine.js';
 import { dotted } from '../program/program.js';
 import { collect } from '../run/steps.js';
-import { plain, UNKNOWN, type Scope, type Value } from './values.js';
+import { plain, TAGS, UNKNOWN, type Scope, type Value } from './values.js';
 
 /** An argument as a function gets it: a text that is written at the call, or a member of an enumeration, is that in the whole run of the callee. */
 export function asWritten(machine: Machine, frame: Frame, arg: Expression, value: Value): Value {
@@ -29,8 +29,13 @@ function givenAs(machine: Machine, frame: Frame, e: Expression): Value | null {
   return nameValue(machine, frame, e.name);
 }
 
-/** The text that a parameter is in this run; null: it may be another. */
+/** The text that a parameter is in this run, or the tag of the object that it is, `event.type`; null: it may be another. */
 function constantOf(machine: Machine, frame: Frame, e: Expression): string | null {
+  if (e.kind === 'member' && TAGS.includes(e.name)) {
+    const event = givenAs(machine, frame, e.object);
+    const tag = event?.kind === 'object' ? event.fields.get(e.name) : undefined;
+    return tag?.kind === 'string' && tag.varies !== true ? tag.value : null;
+  }
   const value = givenAs(machine, frame, e);
   return value?.kind === 'string' && value.isLiteral === true ? value.value : null;
 }

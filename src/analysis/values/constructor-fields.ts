@@ -92,6 +92,7 @@ function targetOf({ module, type }: ExternalValue, given: Value): string | null 
 
 /** An object whose type tells some of its members, with what the others are given where the class is made: `constructor(parts: Parts)`. A client of a package may be all that a type of the project's own asks for. */
 export function completed(machine: Machine, declared: Value, given: () => Value): Value {
+  if (declared.kind === 'array' && declared.items.every(({ kind }) => kind === 'unknown' || kind === 'maker')) return functionsAmong(given()) ?? declared;
   if (declared.kind !== 'object') return declared;
   const all = alternatives(given());
   const clients = all.filter((each) => each.kind === 'external' && machine.catalog.type(`${each.module}:${each.type}`) !== undefined);
@@ -103,6 +104,12 @@ export function completed(machine: Machine, declared: Value, given: () => Value)
     fields.set(name, isTold(own) ? completed(machine, own, () => field) : union(fields.get(name) ?? UNKNOWN, field));
   }
   return { ...declared, fields };
+}
+
+/** The functions in the lists that a class is made with, `new Bus([audit, forward])`; null: there are none. */
+function functionsAmong(lists: Value): Value | null {
+  const items = alternatives(lists).flatMap((each) => (each.kind === 'array' ? each.items.flatMap(alternatives) : [])).filter(({ kind }) => kind === 'function');
+  return items.length === 0 ? null : { kind: 'array', items };
 }
 
 /** Of several implementations that a type allows, those that the class is made with: `new PlaceOrder(new StoredEvents(db))`. */

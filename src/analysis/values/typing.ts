@@ -1,3 +1,4 @@
+import { pickedValue } from './picked-types.js';
 import { alternatives, external, externalOf, OF_THE_LANGUAGE, UNKNOWN, union, type ExternalValue, type Value } from './values.js';
 import { functionKey, homeOf, MODULE, transactionAt, type Machine } from '../run/machine.js';
 import { mapOf } from './maps.js';
@@ -20,7 +21,8 @@ const COLLECTIONS = new Set(['Array', 'ReadonlyArray', 'Set', 'Iterable', 'Async
 export const MAPS = new Set(['Map', 'ReadonlyMap', 'WeakMap']);
 /** Classes of the language and of Node. */
 const LANGUAGE = new Set(['WeakSet', 'Date', 'RegExp', 'Error', 'Buffer', 'URL', 'URLSearchParams', 'FormData', 'Headers', 'Request', 'Response', 'AbortController']);
-const DEEPEST = 6;
+/** Types within types are looked into this far. */
+export const DEEPEST = 6;
 /** An alias is another name for a type, hardly a level of its own. */
 const OF_AN_ALIAS = 0.25;
 
@@ -57,7 +59,8 @@ export function typeValue(machine: Machine, file: string, type: TypeFact | null,
   return namedType(machine, symbol, type, depth, file);
 }
 
-function symbolOf({ program }: Machine, file: string, { module, name }: TypeFact): Symbol | null {
+/** What the name of a type means in a file; null: nothing that is declared or imported. */
+export function symbolOf({ program }: Machine, file: string, { module, name }: TypeFact): Symbol | null {
   return module === undefined ? program.lookup(file, name) : program.exportOfModule(file, module, name);
 }
 
@@ -110,7 +113,8 @@ function given(machine: Machine, file: string, { fn, index }: { readonly fn: Typ
   return type.startsWith('argument:') ? typeValue(machine, file, of.args[Number(type.slice('argument:'.length))] ?? null, depth + 1) : externalOf(type);
 }
 
-function aliasOf(machine: Machine, { file, name }: { readonly file: string; readonly name: string }): FileFacts['aliases'][number] | undefined {
+/** The declaration of a type alias. */
+export function aliasOf(machine: Machine, { file, name }: { readonly file: string; readonly name: string }): FileFacts['aliases'][number] | undefined {
   return machine.program.facts(file).aliases.find((candidate) => candidate.name === name);
 }
 
@@ -209,27 +213,8 @@ function withMembers(base: Value, own: Value): Value {
   return base.kind === 'external' ? { ...base, extra: new Map([...(base.extra ?? []), ...own.fields]) } : base;
 }
 
-/** `Pick<Parts, 'pool' | 'bus'>`: what makes the other parts may need this one. Null: the type says more than what its members are. */
-function pickedValue(machine: Machine, file: string, { args: [of, names] }: TypeFact, depth: number): Value | null {
-  const picked = new Set((names?.kind === 'union' ? names.args : [names]).flatMap((each) => (each?.kind === 'other' && each.name !== '' ? [each.name] : [])));
-  const whole = picked.size === 0 ? null : listedType(machine, file, of);
-  return whole === null ? null : objectType(machine, whole.file, { kind: 'object', name: whole.name, args: [], members: whole.members.filter(({ name }) => picked.has(name)) }, depth);
-}
-
-/** A type that is nothing but its members, also behind aliases. Null: a class implements it, or it is made of others. */
-function listedType(machine: Machine, file: string, type: TypeFact | undefined, depth = 0): { readonly file: string; readonly name: string; readonly members: readonly MemberFact[] } | null {
-  const symbol = type?.kind === 'reference' && depth < DEEPEST ? symbolOf(machine, file, type) : null;
-  if ((symbol?.kind !== 'interface' && symbol?.kind !== 'alias') || instancesOf(machine, symbol).kind !== 'unknown') return null;
-  if (symbol.kind === 'interface') {
-    const fact = machine.program.interfaceFact(symbol.file, symbol.name);
-    return fact?.bases.length === 0 ? { file: symbol.file, name: symbol.name, members: fact.members } : null;
-  }
-  const aliased = aliasOf(machine, symbol)?.type;
-  if (aliased?.members === undefined) return listedType(machine, symbol.file, aliased, depth + 1);
-  return aliased.members.some(({ isMethod }) => isMethod) ? null : { file: symbol.file, name: symbol.name, members: aliased.members };
-}
-
-function objectType(machine: Machine, file: string, type: TypeFact, depth: number): Value {
+/** An object with those members of a type that promise something. */
+export function objectType(machine: Machine, file: string, type: TypeFact, depth: number): Value {
   const fields = new Map<string, Value>();
   for (const member of type.members ?? []) {
     const declared = typeValue(machine, file, member.type, depth + 1);

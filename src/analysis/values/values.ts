@@ -223,8 +223,18 @@ export function mayVary(value: Value): boolean {
   return value.kind === 'string' && value.varies === true;
 }
 
-/** A text that may be another one at times, `process.env.EXCHANGE ?? 'orders'`; or a bus, `global.bus ?? new EventEmitter()`. */
+/** Fields that say which event an object is. */
+export const TAGS: readonly string[] = ['type', 'eventType', 'eventName'];
+
+/** A text that may be another one at times, `process.env.EXCHANGE ?? 'orders'`; an event, `given ?? { type: 'placed' }`; or a bus, `global.bus ?? new EventEmitter()`. */
 export function varying(value: Value): Value {
+  if (value.kind === 'object') {
+    const sure = TAGS.flatMap((name) => {
+      const tag = value.fields.get(name);
+      return tag?.kind === 'string' && tag.varies !== true ? [[name, varying(tag)] as const] : [];
+    });
+    return sure.length === 0 ? value : { ...value, fields: new Map([...value.fields, ...sure]) };
+  }
   if (value.kind === 'external' && value.madeAt !== undefined) return { ...value, madeAt: undefined };
   return value.kind === 'string' && value.varies !== true ? { kind: 'string', value: value.value, varies: true } : value;
 }
