@@ -7,5 +7,8 @@ if (major < 20 || (major === 20 && minor < 19)) {
 // Node 22 and later keep what they have compiled: the next command starts in half the time.
 const { enableCompileCache } = await import('node:module');
 enableCompileCache?.();
+// Where memory is plenty, V8 lets the heap grow to four times of what is in use before it collects.
+const { setFlagsFromString } = await import('node:v8');
+setFlagsFromString('--heap-growing-percent=40');
 const { main } = await import('../dist/src/cli/main.js');
 await main(process.argv);
