@@ -70,7 +70,7 @@ function newMachine(program: Program, catalog: Catalog, given: Pick<Machine, 'sp
     summaries: new Map(), ofClosures: new Map(), lost: new Map(), running: new Set(), caller: null, nested: new Map(),
     fields: new Map(), methods: new Map(), instances: new Map(), shapes: new Map(), variables: new Map(), assigned: new Map(), lists: noLists(), kept: keptNothing(), relayed: new Set(), eventTables: new Set(), claimed: new Set(),
     transactions: new Map(), calls: new Map(), subscribers: new Map(), subscribed: new Map(), actions: new Map(), sources: new Map(), hearing: new Map(), hooks: new Map(), handedOver: new Map(), notRun: new Map(),
-    owners: new Map(), arounds: new Map(), middlewares: noMiddlewares(), timed: new Set(), tellers: new Map(), added: new Map(), called: new Set(),
+    owners: new Map(), arounds: new Map(), middlewares: noMiddlewares(), timed: new Set(), tellers: new Map(), added: new Map(), called: new Set(), choosers: new Set(),
     tooDeep: new Set(), cut: new Map(), cuts: 0, budget: BUDGET, given: BUDGET, spent: 0, inVain: new Map(), depth: 0,
   };
 }

@@ -1,3 +1,4 @@
+import { markerOf, publishesUnreached } from './reached.js';
 import { oncePerObject } from '../../core/memo.js';
 import { groupBy } from '../../core/group.js';
 import { isSubscriber } from '../buses/subscribed.js';
@@ -7,7 +8,7 @@ import { deliveryOf } from '../buses/delivery.js';
 import { storedBy } from '../buses/actions.js';
 import { privateEmitters } from '../buses/private-emitters.js';
 import { leavesToTell, tellersAmong } from '../buses/told-later.js';
-import { childrenOf, hasKind, kindsIn, NO_KINDS, type DoubtEffect, type Node, type PublishEffect } from '../effects/effects.js';
+import { hasKind, kindsIn, NO_KINDS, type DoubtEffect, type Node, type PublishEffect } from '../effects/effects.js';
 import type { FileFacts, FunctionFact, Step } from '../facts.js';
 import { isNearLoss, type EntryWalk, type FindingGroups } from './findings.js';
 import { noteDecoratorHooks, withHookedWrite } from '../effects/hooks.js';
@@ -101,6 +102,8 @@ export function runEntries(machine: Machine, groups: FindingGroups): EntryWalk[]
   };
   const isRoot = new Set(roots);
   roots.forEach(follow);
+  // Events of the types that no caller is seen to give come from elsewhere.
+  for (const c of candidates) if (machine.choosers.has(functionRef(machine, c.file, c.fact)) && publishesUnreached(c.summary.nodes, reached)) follow(c);
   let left = MOST_CUT;
   const followRest = (seen: ReadonlySet<string>): void => {
     for (const c of candidates) if (left > 0 && !isRoot.has(c) && !seen.has(spanKey(functionRef(machine, c.file, c.fact).span)) && follow(c)) left -= 1;
@@ -129,12 +132,17 @@ function runFunctions(machine: Machine): { readonly modules: readonly ModuleRun[
   for (const { value } of machine.hooks.values()) if (value.scope !== null) addCandidate(machine, value, all);
   for (const facts of machine.program.files.values()) handOver(machine, wrappedIn(machine, facts));
   // Running one may hand over more.
-  for (const value of machine.handedOver.values()) if (!machine.called.has(functionKey(value.file, value.id)) && !isSubscriber(machine, value)) addCandidate(machine, value, all);
+  for (const value of machine.handedOver.values()) if (!isSeenWhole(machine, value) && !isSubscriber(machine, value)) addCandidate(machine, value, all);
   for (const value of machine.notRun.values()) if (value !== null && !machine.called.has(functionKey(value.file, value.id))) addCandidate(machine, value, all);
   nextEntry(machine.lists);
   // What one takes out of a list, those that were run after it may have put there.
   const candidates = withToldLater(machine, ran.flatMap((c) => (isStale(c.summary.lists) ? (candidateOf(machine, c.value) ?? []) : c))).filter(isActive);
   return { modules, candidates, idle };
+}
+
+/** Whether those that call a closure show all that it does. */
+function isSeenWhole(machine: Machine, { file, id }: FunctionValue): boolean {
+  return machine.called.has(functionKey(file, id)) && !machine.choosers.has(functionRef(machine, file, machine.program.functionFact(file, id)));
 }
 
 function aroundOf(machine: Machine, candidates: readonly Candidate[]): Around {
@@ -257,20 +265,6 @@ function selvesOf(machine: Machine, file: string, fact: FunctionFact): readonly 
   };
   const classes = machine.program.concreteClasses({ kind: 'class', ...ref }).filter((cls) => !isOverridden(cls));
   return (classes.length > 0 ? classes : [ref]).map((cls) => instanceOf(cls));
-}
-
-/** Adds the functions that some nodes call, however far. Entries share most of that: each body is looked at once. */
-function markerOf(reached: Set<string>): (nodes: readonly Node[]) => void {
-  const seen = new Set<readonly Node[]>();
-  const visit = (list: readonly Node[]): void => {
-    if (list.length === 0 || seen.has(list)) return;
-    seen.add(list);
-    for (const node of list) {
-      if (node.kind === 'call') reached.add(spanKey(node.callee.span));
-      childrenOf(node).forEach(visit);
-    }
-  };
-  return visit;
 }
 
 /** Who calls a function that nothing in the project calls, by its decorators and those of its class. */

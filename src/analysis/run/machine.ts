@@ -136,6 +136,8 @@ export interface Machine {
   readonly middlewares: Middlewares;
   /** Functions that some other function was seen to call. */
   readonly called: Set<string>;
+  /** Those that were run for one type of event, `switch (event.type)`, and may have code for others. */
+  readonly choosers: Set<FunctionRef>;
   /** Files with code that is nested too deeply to follow. */
   readonly tooDeep: Set<string>;
   /** Functions whose callees were not all followed: the work for one entry was used up, or the calls nest too deep. */

@@ -34,7 +34,9 @@ function constantOf(machine: Machine, frame: Frame, e: Expression): string | nul
   if (e.kind === 'member' && TAGS.includes(e.name)) {
     const event = givenAs(machine, frame, e.object);
     const tag = event?.kind === 'object' ? event.fields.get(e.name) : undefined;
-    return tag?.kind === 'string' && tag.varies !== true ? tag.value : null;
+    if (tag?.kind !== 'string' || tag.varies === true) return null;
+    machine.choosers.add(frame.ref);
+    return tag.value;
   }
   const value = givenAs(machine, frame, e);
   return value?.kind === 'string' && value.isLiteral === true ? value.value : null;
