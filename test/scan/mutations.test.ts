@@ -7,8 +7,8 @@ import { memoryWorkspace } from '../../src/workspace/workspace.js';
 
 const fixtures = path.resolve(import.meta.dirname, '../../fixtures/scan');
 const workspace = openWorkspace(fixtures, defaultConfig);
-/** What stands in for the real thing in tests is not read. */
-const files = workspace.files().filter((file) => /\.[jt]s$/.test(file) && !/\/test\/(?:fixtures|setup)\//.test(file));
+/** Tests are not read, nor what stands in for the real thing in them. */
+const files = workspace.files().filter((file) => /\.[jt]s$/.test(file) && !/\/test\/(?:fixtures|setup)\/|skip-suite-among-the-sources\/src\/checks/.test(file));
 
 /** Numbers in [0, 1) that are the same in every run (mulberry32). */
 function numbers(seed: number): () => number {
