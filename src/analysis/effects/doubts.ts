@@ -63,7 +63,7 @@ export function noteDoubt(machine: Machine, frame: Frame, call: Call, module: st
   if (module === null && PUBLISH.test(name) && call.args.length > 0 && (OWN_BUS.test(lastName(call.receiver)) || (call.receiver !== null && TELLS_EVENT.test(name) && !isOwnMethod(machine.program, name)))) return pushWrapperPublish(machine, frame, 'unknown', lastName(call.receiver), call);
   if (call.receiver !== null && (PUBLISH.test(name) || machine.catalog.isPublishName(name) || (module !== null && name === 'enqueue'))) pushDoubt(frame, call, 'publish', name, module === null && machine.catalog.isPublishName(name));
   else if (about !== 'no-store' && mayWrite(machine, call, name, module)) pushDoubt(frame, call, 'write', name);
-  else if (module === null && call.method !== null && call.fact.waited) pushLeftOut(frame, call, namesakesOf(machine, frame.file, name).filter(({ start }) => start !== frame.home.span.start));
+  else if (module === null && call.method !== null && call.fact.waited) pushLeftOut(frame, call, namesakesOf(machine, frame.home.span, name));
 }
 
 /** Whether the name of a call, and how it is made, are those of a write. */

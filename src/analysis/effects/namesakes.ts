@@ -1,5 +1,6 @@
 import { groupBy } from '../../core/group.js';
 import { oncePerObject } from '../../core/memo.js';
+import type { Span } from '../../core/place.js';
 import type { FunctionFact } from '../facts.js';
 import type { Program } from '../program/program.js';
 import type { Machine } from '../run/machine.js';
@@ -14,8 +15,8 @@ const functionsByName = oncePerObject((program: Program) => groupBy(
   ({ fact }) => fact.name,
 ));
 
-/** The functions of the project that a call in a file may mean by a name, where nothing is known of what it is made on: `request.user.pay()`. */
-export function namesakesOf({ program, isTogether }: Machine, file: string, name: string): readonly FunctionFact[] {
+/** The other functions of the project that a call in a function may mean by a name, where nothing is known of what it is made on: `request.user.pay()`. */
+export function namesakesOf({ program, isTogether }: Machine, { file, start }: Span, name: string): readonly FunctionFact[] {
   const all = COMMON.test(name) ? [] : (functionsByName(program).get(name) ?? []);
-  return all.length > MOST_NAMESAKES ? [] : all.filter((each) => isTogether(file, each.file)).map(({ fact }) => fact);
+  return all.length > MOST_NAMESAKES ? [] : all.filter((each) => isTogether(file, each.file) && !(each.file === file && each.fact.start === start)).map(({ fact }) => fact);
 }

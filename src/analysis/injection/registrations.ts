@@ -42,9 +42,9 @@ function isOfFramework(value: Value): boolean {
   return FRAMEWORKS.has(module) || module.endsWith('router');
 }
 
-/** `const sweep = createJob(() => carts.expire(), 60_000)` */
-function makesJob({ callee }: CallFact): boolean {
-  return (callee.kind === 'name' || callee.kind === 'member') && /^(?:create|make|define|register)\w*(?:Job|Cron|Worker|Consumer|Schedule|Poller)/.test(callee.name);
+/** `const sweep = createJob(() => carts.expire(), 60_000)`. Where nobody keeps the result, the function is called back with that. */
+function makesJob({ callee, discarded }: CallFact): boolean {
+  return !discarded && (callee.kind === 'name' || callee.kind === 'member') && /^(?:create|make|define|register)\w*(?:Job|Cron|Worker|Consumer|Schedule|Poller)/.test(callee.name);
 }
 
 /** How a handler is written: `place`, `orders.place`, `async () => …`. */
