@@ -19,12 +19,13 @@ const clients: readonly Client[] = [
   { module: '@aws-sdk/client-kinesis', type: '@aws-sdk/client-kinesis:KinesisClient', old: 'aws-sdk:Kinesis', bus: 'aws-kinesis', commands: ['PutRecord', 'PutRecords'], destination: 'StreamName', message: 'Data' },
   { module: '@aws-sdk/client-firehose', type: '@aws-sdk/client-firehose:FirehoseClient', old: 'aws-sdk:Firehose', bus: 'aws-firehose', commands: ['PutRecord', 'PutRecordBatch'], destination: 'DeliveryStreamName', message: 'Record' },
   { module: '@aws-sdk/client-sfn', type: '@aws-sdk/client-sfn:SFNClient', old: 'aws-sdk:StepFunctions', bus: 'aws-sfn', commands: ['StartExecution', 'StartSyncExecution'], destination: 'stateMachineArn', message: 'input' },
+  { module: '@aws-sdk/client-batch', type: '@aws-sdk/client-batch:BatchClient', old: 'aws-sdk:Batch', bus: 'aws-batch', commands: ['SubmitJob'], destination: 'jobQueue', message: 'parameters' },
   { module: '@aws-sdk/client-scheduler', type: '@aws-sdk/client-scheduler:SchedulerClient', old: 'aws-sdk:Scheduler', bus: 'aws-scheduler', commands: ['CreateSchedule'], destination: 'Name', message: 'Target' },
   { module: '@aws-sdk/client-iot-data-plane', type: '@aws-sdk/client-iot-data-plane:IoTDataPlaneClient', old: 'aws-sdk:IotData', bus: 'aws-iot', commands: ['Publish'], destination: 'topic', message: 'payload' },
 ];
 
 /**
- * What the AWS SDK sends to others: SNS, SQS, EventBridge, Kinesis, Firehose and Step Functions; commands of version 3, methods of version 2. And events of SST, by the typings of
+ * What the AWS SDK sends to others: SNS, SQS, EventBridge, Kinesis, Firehose, Batch and Step Functions; commands of version 3, methods of version 2. And events of SST, by the typings of
  * its versions 2 (`node/event-bus`) and 3 (`aws/bus`).
  */
 const awsMessaging = {
@@ -32,7 +33,7 @@ const awsMessaging = {
   title: 'AWS SNS, SQS, EventBridge, Kinesis, Step Functions',
   docs: 'https://docs.aws.amazon.com/AWSJavaScriptSDK/v3/latest/',
   language: 'ts',
-  enablers: ['@aws-sdk/client-sns', '@aws-sdk/client-sqs', '@aws-sdk/client-eventbridge', '@aws-sdk/client-kinesis', '@aws-sdk/client-firehose', '@aws-sdk/client-sfn', '@aws-sdk/client-scheduler', '@aws-sdk/client-iot-data-plane', 'aws-sdk', 'sqs-producer', 'sqs-consumer', '@ssut/nestjs-sqs', 'sst'],
+  enablers: ['@aws-sdk/client-sns', '@aws-sdk/client-sqs', '@aws-sdk/client-eventbridge', '@aws-sdk/client-kinesis', '@aws-sdk/client-firehose', '@aws-sdk/client-sfn', '@aws-sdk/client-batch', '@aws-sdk/client-scheduler', '@aws-sdk/client-iot-data-plane', 'aws-sdk', 'sqs-producer', 'sqs-consumer', '@ssut/nestjs-sqs', 'sst'],
   types: {
     'sst:EventBuilder': { members: { '()': 'sst:Event' }, targetOf: [''] },
     '@aws-lambda-powertools/tracer:Tracer': { members: { 'captureAWSv3Client()': 'argument:0', 'captureAWS()': 'argument:0', 'captureAWSClient()': 'argument:0' } },
@@ -44,9 +45,9 @@ const awsMessaging = {
     ...Object.fromEntries(['aws-xray-sdk', 'aws-xray-sdk-core'].flatMap((module) => ['captureAWS', 'captureAWSClient', 'captureAWSv3Client'].map((name) => [`${module}:${name}`, 'argument:0' as const]))),
   },
   madeFor: { 'sqs-producer:Producer.create': [{ argument: 0, property: 'queueUrl' }], 'sqs-producer:Producer': [{ argument: 0, property: 'queueUrl' }] },
-  paths: Object.fromEntries(['SNS', 'SQS', 'EventBridge', 'Kinesis', 'Firehose', 'StepFunctions'].map((name) => [`aws-sdk/clients/${name.toLowerCase()}`, `aws-sdk:${name}` as const])),
+  paths: Object.fromEntries(['SNS', 'SQS', 'EventBridge', 'Kinesis', 'Firehose', 'Batch', 'StepFunctions'].map((name) => [`aws-sdk/clients/${name.toLowerCase()}`, `aws-sdk:${name}` as const])),
   aliases: {
-    '@aws-sdk/client-sns:SNS': '@aws-sdk/client-sns:SNSClient', '@aws-sdk/client-sqs:SQS': '@aws-sdk/client-sqs:SQSClient', '@aws-sdk/client-eventbridge:EventBridge': '@aws-sdk/client-eventbridge:EventBridgeClient',
+    '@aws-sdk/client-batch:Batch': '@aws-sdk/client-batch:BatchClient', '@aws-sdk/client-sns:SNS': '@aws-sdk/client-sns:SNSClient', '@aws-sdk/client-sqs:SQS': '@aws-sdk/client-sqs:SQSClient', '@aws-sdk/client-eventbridge:EventBridge': '@aws-sdk/client-eventbridge:EventBridgeClient',
     '@aws-sdk/client-kinesis:Kinesis': '@aws-sdk/client-kinesis:KinesisClient', '@aws-sdk/client-sfn:SFN': '@aws-sdk/client-sfn:SFNClient', '@aws-sdk/client-firehose:Firehose': '@aws-sdk/client-firehose:FirehoseClient', '@aws-sdk/client-scheduler:Scheduler': '@aws-sdk/client-scheduler:SchedulerClient', '@aws-sdk/client-iot-data-plane:IoTDataPlane': '@aws-sdk/client-iot-data-plane:IoTDataPlaneClient',
   },
   effects: [

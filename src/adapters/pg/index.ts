@@ -1,7 +1,7 @@
 import type { ArgumentPath, StackAdapter } from '../adapter.js';
 
 const SQL: readonly ArgumentPath[] = [0, { argument: 0, property: 'text' }];
-const TEMPLATES = ['pg-format:*', 'pg-format:default', 'sql-template-strings:default', 'sql-template-strings:SQL', 'sql-template-strings:*', '@nearform/sql:default', '@nearform/sql:*'] as const;
+const TEMPLATES = ['pg-copy-streams:from', 'pg-copy-streams:to', 'pg-format:*', 'pg-format:default', 'sql-template-strings:default', 'sql-template-strings:SQL', 'sql-template-strings:*', '@nearform/sql:default', '@nearform/sql:*'] as const;
 
 /** node-postgres. Facts from the typings of `@types/pg`: a pool commits each statement, a client has the transaction that its statements open. */
 const pg = {
