@@ -1,17 +1,18 @@
+import { pushWrite } from './call-write.js';
 import { noteBatch } from './batches.js';
 import type { ExternalName, TransactionMatcher } from '../../adapters/adapter.js';
 import { allTexts, textOf } from '../run/arguments.js';
 import type { Call } from '../run/calls.js';
 import { runInPlace } from '../run/callbacks.js';
 import { isCalledAnywhere } from '../run/anywhere.js';
-import type { Transaction, TransactionRef } from './effects.js';
+import type { Node, Transaction, TransactionRef } from './effects.js';
 import { joinedTransaction } from './joins.js';
 import { handOver } from '../run/closures.js';
 import { spanOf, transactionAt, type Frame, type Machine } from '../run/machine.js';
 import { pushAwaited } from '../run/push-calls.js';
 import { ambientScope } from './propagation.js';
 import { transactionOfValue } from './shared.js';
-import { transactionControl } from './sql.js';
+import { changesRows, transactionControl } from './sql.js';
 import { collect } from '../run/steps.js';
 import { flushedAtCommit, flushedAtEnd } from './unit-of-work.js';
 import { alternatives, externalOf, OF_THE_LANGUAGE, UNKNOWN, type ExternalValue, type FunctionValue, type Value } from '../values/values.js';
@@ -39,7 +40,9 @@ export function callTransaction(machine: Machine, frame: Frame, matcher: Transac
     const declared = transactionAt(machine, { style: 'query-runner', span: { file: frame.file, start: 0, end: 0 }, function: frame.home.name }, null);
     const own = transactionOfValue(machine, receiver);
     if (kind === 'commit' && matcher.style === 'imperative') frame.nodes.push(...flushedAtCommit(frame.nodes, call, matcher, { span, line: call.fact.line, transaction: own }));
-    frame.nodes.push({ kind, transaction: 'transaction' in own ? own.transaction : declared, span, line: call.fact.line });
+    const control: Node = { kind, transaction: 'transaction' in own ? own.transaction : declared, span, line: call.fact.line };
+    const writes = matcher.style === 'statement' && allTexts(call, matcher.sql).some(changesRows) ? writesOf(machine, frame, receiver, call) : [];
+    frame.nodes.push(...(kind === 'open' ? [control, ...writes] : [...writes, control]));
     run([]);
     return OF_THE_LANGUAGE;
   }
@@ -64,6 +67,13 @@ export function callTransaction(machine: Machine, frame: Frame, matcher: Transac
   else if (matcher.style === 'callback') pushAwaited(frame, call.fact, { kind: 'scope', transaction, ambient: isBatch || isAmbient(machine, matcher) ? 'all' : 'no', body: isBatch ? noteBatch(frame, call.args[0] ?? UNKNOWN, body) : body, line: call.fact.line });
   else for (const node of ambientScope({ kind: 'scope', transaction, ambient: matcher.joins, body, line: call.fact.line }, call.args)) pushAwaited(frame, call.fact, node);
   return isBatch ? (call.args[0] ?? UNKNOWN) : value;
+}
+
+/** The write of SQL that also opens or ends its transaction. What the call runs afterwards is no part of it. */
+function writesOf(machine: Machine, frame: Frame, receiver: ExternalValue, call: Call): readonly Node[] {
+  const { matcher, adapter = '' } = machine.catalog.effect(`${receiver.module}:${receiver.type}`, call.method as string) ?? {};
+  const alone: Call = { ...call, args: call.args.filter(({ kind }) => kind !== 'function'), fact: { ...call.fact, awaited: true, kept: null } };
+  return matcher === undefined || 'bus' in matcher ? [] : collect(frame, () => pushWrite(machine, frame, matcher, adapter, receiver, alone));
 }
 
 /** `session.withTransaction(async () => { … })`: what names the session takes part. */

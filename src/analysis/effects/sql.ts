@@ -30,6 +30,8 @@ const LOCK = /\bfor\s+(?:no\s+key\s+)?update\b/gi;
 const READ = new RegExp(String.raw`\bfrom\s+${NAME}`, 'i');
 
 const OPENS = /^\s*(?:begin|start\s+transaction)\b/i;
+/** It begins a block of procedural code, and no transaction: `BEGIN TRY`, `BEGIN close_orders(); END;`. */
+const BLOCK = /^\s*begin\s+(?!\s|$|(?:tran|transaction|work|isolation|read|deferred|deferrable|immediate|exclusive)\b)/i;
 const COMMITS = /^\s*(?:commit|end)\b/i;
 const ROLLS_BACK = /^\s*(?:rollback|abort)\b(?!\s+(?:(?:transaction|work)\s+)?to\b)/i;
 
@@ -75,8 +77,14 @@ export function tableOf(sql: string): string | null {
   return /^[\p{L}_#][\p{L}\p{N}_$#]*$/u.test(table) && !/^(?:into|from|table)$/i.test(table) ? table : null;
 }
 
-/** What a statement does to the transaction of its connection. */
+/** What SQL does to the transaction of its connection. Of several statements, the last that does anything to it tells: `BEGIN; UPDATE …`. */
 export function transactionControl(sql: string | null): 'open' | 'commit' | 'rollback' | null {
-  if (sql === null || changesRows(sql)) return null;
-  return OPENS.test(sql) ? 'open' : COMMITS.test(sql) ? 'commit' : ROLLS_BACK.test(sql) ? 'rollback' : null;
+  const statements = plain(sql ?? '').split(';').filter((each) => each.trim() !== '');
+  const isOpened = statements.some((each) => OPENS.test(each) && !BLOCK.test(each));
+  const isOfBlock = (each: string): boolean => statements.length > 1 && (BLOCK.test(each) || (!isOpened && /^\s*end\b/i.test(each)));
+  const last = statements.findLast((each) => [OPENS, COMMITS, ROLLS_BACK].some((control) => control.test(each)) && !changesRows(each) && !isOfBlock(each));
+  if (last === undefined) return null;
+  if (OPENS.test(last)) return 'open';
+  // A whole transaction is one write.
+  return isOpened ? null : COMMITS.test(last) ? 'commit' : 'rollback';
 }
