@@ -67,6 +67,8 @@ export interface TypeShape {
   readonly sqlOf?: readonly string[];
   /** Where the constructor is given the SQL that it runs: `new PreparedQuery({ statement })`. */
   readonly sqlAt?: ArgumentPath;
+  /** What is published through it goes out only with one of these calls: `pipeline.exec()`. */
+  readonly sentBy?: readonly string[];
   /** Members that are told by name what to do: `redis.call('PUBLISH', channel, text)`, `redis.multi([['publish', channel, text]])`. */
   readonly spelled?: readonly string[];
   /** Members that may be given a callback `(error, result)`, which runs when they are done. */

@@ -12,6 +12,8 @@ const kafkajs = {
   types: {
     'kafkajs:Kafka': { members: { 'producer()': 'kafkajs:Producer', 'consumer()': 'kafkajs:Consumer' } },
     'kafkajs:Producer': { members: { 'transaction()': 'kafkajs:Transaction' } },
+    // Consumers read only what is committed, unless they ask otherwise: https://kafka.js.org/docs/transactions
+    'kafkajs:Transaction': { members: {}, sentBy: ['commit'] },
   },
   aliases: { '@confluentinc/kafka-javascript:KafkaJS.Kafka': 'kafkajs:Kafka', '@confluentinc/kafka-javascript:KafkaJS.Producer': 'kafkajs:Producer', '@confluentinc/kafka-javascript:KafkaJS.Consumer': 'kafkajs:Consumer' },
   effects: [

@@ -19,7 +19,7 @@ const redisMessaging = {
     'ioredis:ScanStream': { members: {}, fluent: true },
     'nestjs-redis:RedisService': { members: { 'getClient()': 'ioredis:Redis', 'getOrThrow()': 'ioredis:Redis', 'getOrNil()': 'ioredis:Redis' } },
     'redis:RedisClientType': { members: { 'duplicate()': 'this', 'connect()': 'this', 'on()': 'this', 'multi()': 'ioredis:Pipeline', 'batch()': 'ioredis:Pipeline' }, spelled: SPELLED },
-    'ioredis:Pipeline': { members: {}, fluent: true, spelled: SPELLED },
+    'ioredis:Pipeline': { members: {}, fluent: true, spelled: SPELLED, sentBy: ['exec', 'execAsPipeline'] },
   },
   aliases: {
     '@upstash/redis:Redis': 'ioredis:Redis', 'redis:RedisClusterType': 'redis:RedisClientType', 'ioredis:ChainableCommander': 'ioredis:Pipeline', 'rsmq:default': 'rsmq:RedisSMQ', 'rsmq:*': 'rsmq:RedisSMQ', 'node-redis-pubsub:default': 'node-redis-pubsub:NodeRedisPubsub', 'node-redis-pubsub:*': 'node-redis-pubsub:NodeRedisPubsub',

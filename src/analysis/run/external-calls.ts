@@ -1,3 +1,4 @@
+import { holdMessages, sendHeld } from '../effects/held-messages.js';
 import { followStream, isPipeline, runStreams } from './streams.js';
 import { allTexts, textOf } from './arguments.js';
 import type { Call } from './calls.js';
@@ -70,7 +71,9 @@ export function callExternal(machine: Machine, frame: Frame, receiver: ExternalV
       return memberResult(machine, frame, receiver, call);
     }
     if ('bus' in matcher) {
+      const before = frame.nodes.length;
       pushPublish(machine, frame, matcher, receiver, call);
+      if (shape?.sentBy !== undefined) holdMessages(frame, call, frame.nodes.slice(before));
       callOwnPublisher(machine, frame, matcher, call);
       // `send(messages, (error) => …)`
       if (matcher.transport === 'broker') runCallbacks(machine, frame, call, []);
@@ -78,6 +81,7 @@ export function callExternal(machine: Machine, frame: Frame, receiver: ExternalV
     } else return pushWrite(machine, frame, matcher, effect.adapter, receiver, call);
     return UNKNOWN;
   }
+  if (shape?.sentBy?.includes(method) === true) sendHeld(frame, call);
   pushSpelled(machine, frame, receiver, call);
   const subscriber = machine.catalog.subscriberCall(type, method);
   if (subscriber !== undefined && noteSubscribers(machine, frame, subscriber, receiver, call)) {
