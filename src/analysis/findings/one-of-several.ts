@@ -1,3 +1,4 @@
+import { spanKey } from '../run/machine.js';
 import { isSameSpan, type Span } from '../../core/place.js';
 import { childrenOf, type CallNode, type Node, type PublishEffect } from '../effects/effects.js';
 
@@ -28,7 +29,14 @@ export function oneOfEach<T>(items: readonly T[], wayOf: (item: T) => Way, desti
     if (!before.some((other) => isSame(other) && isInsteadOf(wayOf(other), way))) kept.set(key, [...before, item]);
   }
   const left = new Set([...kept.values()].flatMap((ways) => withoutActions(ways, wayOf)));
-  return items.filter((item) => left.has(item));
+  const eventOf = (item: T): string => `${spanKey(wayOf(item).effect.span)}#${destinationOf(item) ?? ''}`;
+  const direct = new Set([...left].filter((item) => wayOf(item).calls.length === 0).map(eventOf));
+  // `transaction ? transaction.afterCommit(tell) : tell()`
+  return items.filter((item) => left.has(item) && !(isByOwnClosure(wayOf(item)) && direct.has(eventOf(item))));
+}
+
+function isByOwnClosure({ calls }: Way): boolean {
+  return calls.length > 0 && calls.every(({ caller, callee, home }) => callee !== home && home === caller);
 }
 
 /** One call that may run more functions than this runs any of them, such as the action whose name is in the database: what one of these publishes stands for the others. */
