@@ -74,7 +74,7 @@ export function pushWrite(machine: Machine, frame: Frame, matcher: WriteMatcher,
 }
 
 /** Changes what is known of the variable that a call is made on. */
-export function changeReceiver(frame: Frame, { receiver }: Call, change: (known: Value) => Value): void {
+export function changeReceiver(frame: Frame, { receiver }: Pick<Call, 'receiver'>, change: (known: Value) => Value): void {
   if (receiver?.kind !== 'name') return;
   for (let scope: Frame['scope'] | null = frame.scope; scope !== null; scope = scope.parent) {
     const known = scope.names.get(receiver.name);

@@ -38,7 +38,8 @@ function isHandle(value: Value): value is Extract<Value, { kind: 'external' }> {
 /** Whether a value is the handle of a transaction, or has one: who is given it can take part in that. A row that was found or written in it has none. */
 export function holdsHandle(machine: Machine, given: Value): boolean {
   const isOne = (value: Value): boolean => isHandle(value) && value.isRow !== true && value.module !== 'database' && machine.catalog.type(`${value.module}:${value.type}`)?.isEntity !== true;
-  return alternatives(given).some((value) => isOne(value) || (value.kind === 'instance' && value.hasHandle === true) || (value.kind === 'object' && [...value.fields.values()].flatMap(alternatives).some(isOne)));
+  const hasOne = (value: Value): boolean => isOne(value) || (value.kind === 'instance' && value.connections !== undefined);
+  return alternatives(given).some((value) => hasOne(value) || (value.kind === 'object' && [...value.fields.values()].flatMap(alternatives).some(hasOne)));
 }
 
 /** The write is in this transaction after all: what builds it says so behind it, `.insert(…).transacting(trx)`. Gives the write as it is now. */

@@ -181,7 +181,7 @@ export interface Frame {
   readonly classRef: ClassRef | null;
   /** The named function that this code belongs to. */
   readonly home: FunctionRef;
-  readonly self: Value;
+  self: Value;
   readonly scope: Scope;
   readonly returns: Value[];
   /** Where effects go. */

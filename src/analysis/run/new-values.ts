@@ -1,3 +1,4 @@
+import { madeWithHandle } from '../values/own-handles.js';
 import { noteHooks } from '../effects/hooks.js';
 import { streamMethods } from './streams.js';
 import { allTexts } from './arguments.js';
@@ -87,7 +88,7 @@ function madeWith(machine: Machine, ref: ClassRef, args: readonly Value[]): Valu
   const named = table === null ? row : { ...row, table };
   const functions = allAlternatives(args).flatMap((arg) => (arg.kind === 'function' ? functionKey(arg.file, arg.id) : []));
   const given = functions.length > 0 ? { ...named, functions } : named;
-  const made = args.some((arg) => holdsHandle(machine, arg)) ? { ...given, hasHandle: true } : given;
+  const made = given.kind === 'instance' && args.some((arg) => holdsHandle(machine, arg)) ? madeWithHandle(machine, given, args) : given;
   return handle !== undefined && 'transaction' in handle ? { ...made, transaction: handle.transaction } : made;
 }
 

@@ -1,3 +1,4 @@
+import { assignHandles, fieldsAmong } from '../values/own-handles.js';
 import { followStream } from './streams.js';
 import { harmless } from '../../adapters/harmless.js';
 import { givenAtTop, runAtEnd, runCallbacks } from './callbacks.js';
@@ -79,7 +80,7 @@ export function callUnknown(machine: Machine, frame: Frame, object: Value, call:
   }
   const ofLanguage = calledOfLanguage(machine, frame, object, call);
   if (ofLanguage !== null) return ofLanguage;
-  if (method === 'assign' && isOf(call, 'Object') && object.kind === 'unknown') return merged(call.args.map((arg) => spreadable(machine, arg)));
+  if (method === 'assign' && isOf(call, 'Object') && object.kind === 'unknown') return assigned(machine, frame, call);
   const made = object.kind === 'unknown' ? madeOf(machine, frame, call) : null;
   if (made !== null) return made;
   if (object.kind === 'unknown' || object.kind === 'object') noteDecoration(machine, frame.file, call);
@@ -114,6 +115,12 @@ export function callUnknown(machine: Machine, frame: Frame, object: Value, call:
   if (asked.kind !== 'unknown') return asked;
   // `socket.broadcast.to(room).emit(…)`: what a harmless package makes is harmless. `db.from('orders').where(…).update(…)`: a query is of its store.
   return object.kind === 'unknown' && (harmless[object.foreign ?? ''] === 'neither' || CONDITION.test(method) || (isOfPackage(object) && FINDS.test(method))) ? orElse(given, object) : given;
+}
+
+/** What `Object.assign` gives. */
+function assigned(machine: Machine, frame: Frame, { args, fact }: Call): Value {
+  const object = merged(args.map((arg) => spreadable(machine, arg)));
+  return object.kind === 'instance' ? assignHandles(machine, frame, { object, written: fact.args[0] ?? null }, fieldsAmong(args)) : object;
 }
 
 /** What a call gives that only reads or makes data; null: it is another one. */

@@ -1,3 +1,4 @@
+import { assignHandles } from './own-handles.js';
 import { runSetter } from './accessors.js';
 import { evaluate } from '../run/evaluate.js';
 import { ANYTHING, noteExtension } from './extensions.js';
@@ -68,6 +69,7 @@ function assignTo(machine: Machine, frame: Frame, e: Extract<Expression, { kind:
     if (object.kind === 'unknown' || object.kind === 'function' || (object.kind === 'instance' && value.kind === 'function')) handOver(machine, [value]);
     const before = e.isFallback === true && (object.kind === 'instance' || object.kind === 'object') ? memberValue(machine, frame, object, name) : UNKNOWN;
     if (before.kind === 'array' || (object.kind === 'object' && before.kind === 'external')) return before;
+    if (object.kind === 'instance') assignHandles(machine, frame, { object, written: e.target.object }, [[name, value]]);
     for (const each of alternatives(object)) {
       if (each.kind === 'object') setField(each, name, value);
       else if (each.kind === 'namespace') noteAssigned(machine, exportKey(each.file, name), value);

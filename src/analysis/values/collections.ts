@@ -35,6 +35,8 @@ export function callCollection(machine: Machine, object: Value, call: Call): Val
   if (maker === 'Array.from' && call.args.length === 1 && (given.kind === 'array' || given.kind === 'map')) return itemsOf(given);
   if (maker === 'Object.fromEntries') return objectOf(given);
   if (SAME.has(maker) && (given.kind === 'object' || given.kind === 'function')) return given;
+  // A copy has the methods of the original: `Object.create(Object.getPrototypeOf(this))`.
+  if ((SAME.has(maker) || maker === 'Object.getPrototypeOf') && given.kind === 'instance') return given;
   if (maker === 'Object.values' && given.kind === 'enum') return namesAmongOthers(machine.program.facts(given.file).enums.find(({ name }) => name === given.name)?.members.flatMap(({ value }) => value ?? []) ?? []);
   if (given.kind !== 'object') return null;
   if (maker === 'Object.keys' && isTable(given)) return namesAmongOthers([...given.fields.keys()]);

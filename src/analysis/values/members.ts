@@ -1,3 +1,4 @@
+import { ownConnection } from './own-handles.js';
 import { promisified } from '../../adapters/catalog.js';
 import { orBroker, orLater, assignedLater } from './later.js';
 import { valueKey } from './keys.js';
@@ -176,6 +177,8 @@ function instanceMember(machine: Machine, frame: Frame, value: Extract<Value, { 
     return fact.isAccessor ? runAccessor(machine, frame, fn, [], frame.at) : fn;
   }
   const field = heldField(machine, value, name) ?? handleOr(machine, memberKey(value.ref, name), fieldValue(machine, value.ref, name));
+  const own = value.connections?.get(name);
+  if (own !== undefined) return ownConnection(machine, own, field);
   if (field.kind === 'array' && value.hasOwnLists !== true) return { ...field, isWhole: false }; // it may be another object than the one that the entry has filled
   if (isKnown(field)) return asMethod(machine, kept(ownAmong(field, value), value.transaction), value);
   const base = externalBase(machine, value.ref);

@@ -89,8 +89,8 @@ export interface InstanceValue {
   readonly isGuess: boolean;
   /** The code that is followed has made it: what its lists hold is known. */
   readonly hasOwnLists?: boolean;
-  /** It was made with the handle of a transaction, or an object that holds one: `new OrderPlacing({ order, session })`. */
-  readonly hasHandle?: boolean;
+  /** It was made with the handle of a transaction, or was given one since, `new OrderPlacing({ order, session })`: what it has in its fields of that and of other connections. */
+  readonly connections?: ReadonlyMap<string, Value>;
   /** It was made just now, and is a row of an outbox. */
   readonly isNew?: boolean;
   /** The table that it was made for, and the field that keeps the name: `new InsertQuery('orders')`. */
