@@ -10,9 +10,9 @@ export type ArgumentPath = number | { readonly argument: number; readonly proper
 
 /**
  * What a member of an external type yields: another type, `this`, the value of an argument (`argument:0`), or an instance of
- * the class given as an argument (`instance-of:0`), a text (`text:INSERT INTO ${}`), or of the entity that the receiver is for, where entities save themselves (`entity`). `data` is nothing that has effects, `merged` the first argument with the members of the others, `picked` the first one with the members that the others name, `bound` the function that is the first one, which has been given the others, `list:…` a list of that type, and `in:value` what holds the first one under a name. What the receiver carries (transaction, entity, token) is passed on.
+ * the class given as an argument (`instance-of:0`), a text (`text:INSERT INTO ${}`), or of the entity that the receiver is for, where entities save themselves (`entity`). `data` is nothing that has effects, `merged` the first argument with the members of the others, `picked` the first one with the members that the others name, `bound` the function that is the first one, which has been given the others, `item` one of the list that the first one is, `chunks` that in several lists, `flat` its lists as one, `list:…` a list of that type, and `in:value` what holds the first one under a name. What the receiver carries (transaction, entity, token) is passed on.
  */
-export type Yield = ExternalName | `text:${string}` | 'this' | 'entity' | 'data' | 'merged' | 'picked' | 'bound' | `in:${string}` | `argument:${number}` | `instance-of:${number}`;
+export type Yield = ExternalName | `text:${string}` | 'this' | 'entity' | 'data' | 'merged' | 'picked' | 'bound' | 'item' | 'chunks' | 'flat' | `in:${string}` | `argument:${number}` | `instance-of:${number}`;
 
 /** What a function is given by a framework: a type, or what a type argument says. */
 export type Given = ExternalName | `argument:${number}`;

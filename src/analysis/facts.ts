@@ -34,7 +34,8 @@ export type Expression =
   | (Range & { readonly kind: 'array'; readonly items: readonly Expression[] })
   | (Range & { readonly kind: 'function'; readonly id: number })
   | (Range & { readonly kind: 'class'; readonly id: number })
-  | (Range & { readonly kind: 'await' | 'spread'; readonly of: Expression })
+  /** `gives`: it is a statement of a generator, whose caller gets it as an item (`yield`), or gets its items (`yield*`). */
+  | (Range & { readonly kind: 'await' | 'spread'; readonly of: Expression; readonly gives?: 'item' | 'items' })
   /** `a ? b : c`, `a && b`, `a || b`, `a ?? b`: `first` always runs, then at most one arm. */
   | (Range & { readonly kind: 'choice'; readonly first: Expression; readonly arms: readonly Expression[]; readonly yieldsFirst: boolean })
   /** `isFallback`: only where there is nothing yet, `this.events ??= []`, `if (!this.events) this.events = []`. */

@@ -66,6 +66,15 @@ export function noteDoubt(machine: Machine, frame: Frame, call: Call, module: st
   else if (module === null && call.method !== null && call.fact.waited) pushLeftOut(frame, call, namesakesOf(machine, frame.home.span, name));
 }
 
+/** Notes a call of a method that an object of the project is not seen to have: `Object.assign(found, changes).save()`. */
+export function noteUnseenMethod(machine: Machine, frame: Frame, call: Call): void {
+  const { method, receiver, fact } = call;
+  if (method === null || !fact.waited || ASIDE.test(method) || ASIDE.test(lastName(receiver))) return;
+  if (WRITE.test(method)) pushDoubt(frame, call, 'write', method);
+  else if (PUBLISH.test(method)) pushDoubt(frame, call, 'publish', method);
+  else pushLeftOut(frame, call, namesakesOf(machine, frame.home.span, method));
+}
+
 /** Whether the name of a call, and how it is made, are those of a write. */
 function mayWrite({ catalog }: Machine, call: Call, name: string, module: string | null): boolean {
   if (!call.fact.waited) return call.receiver !== null && (catalog.ownerOfWrite(name) !== undefined || (isToldByCallback(call) && /^(?:save|insert|update|upsert|remove|destroy)$/.test(name)));

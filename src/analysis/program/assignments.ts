@@ -1,3 +1,4 @@
+import { declarationOf } from './declarations.js';
 import { EXPORTED, type Expression, type FileFacts, type FunctionFact, type Step } from '../facts.js';
 import { visitSteps } from '../walk-expressions.js';
 
@@ -71,7 +72,7 @@ function fillerIndex(facts: FileFacts): Map<string, Step[]> {
     if (step.kind === 'declare') continue;
     const note = (expression: Expression): void => {
       if (expression.kind === 'function') visitSteps((facts.functions[expression.id] as FunctionFact).body, note);
-      const object = filledBy(expression);
+      const object = filledBy(expression) ?? filledByHelper(facts, expression);
       const key = exportsSome(expression) ? SOME_EXPORT : object?.kind === 'name' ? object.name : expression.kind === 'assign' && expression.target.kind === 'name' ? `=${expression.target.name}` : null;
       const steps = key === null ? [] : (index.get(key) ?? []);
       if (key !== null && !steps.includes(step)) index.set(key, [...steps, step]);
@@ -96,7 +97,13 @@ const PUTS = new Set(['set', 'push', 'unshift', 'add']);
 function filledBy(e: Expression): Expression | null {
   if (e.kind === 'assign') return e.target.kind === 'member' || e.target.kind === 'index' ? rootOf(e.target.object) : null;
   if (e.kind !== 'call' || e.callee.kind !== 'member') return null;
-  return PUTS.has(e.callee.name) ? e.callee.object : MERGES.has(e.callee.name) ? (e.args[0] ?? null) : null;
+  return PUTS.has(e.callee.name) ? e.callee.object : MERGES.has(e.callee.name) || e.callee.name === 'defineProperty' ? (e.args[0] ?? null) : null;
+}
+
+/** The object that a module makes empty and gives to a function for nothing in return: `const models = {}; register(models);`. */
+function filledByHelper(facts: FileFacts, e: Expression): Expression | null {
+  const isEmpty = (value: Expression | null): boolean => (value?.kind === 'cast' ? isEmpty(value.of) : value?.kind === 'object' && value.properties.length === 0);
+  return e.kind === 'call' && e.discarded && e.callee.kind !== 'member' ? (e.args.find((arg) => arg.kind === 'name' && isEmpty(declarationOf(facts, arg.name)?.value ?? null)) ?? null) : null;
 }
 
 /** `schema` of `schema.methods`. */

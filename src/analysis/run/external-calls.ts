@@ -240,6 +240,8 @@ export function callSymbol(machine: Machine, frame: Frame, module: string, name:
   // `create(options, (error, broker) => …)`
   const value = isNoted || isPassedOn ? UNKNOWN : runCallbacks(machine, frame, call, made.kind === 'external' && made !== call.args[0] ? [UNKNOWN, made] : service === null ? [] : [service]);
   if (frame.commands !== undefined) pushCommands(machine, frame, frame.commands, value, call);
+  // What such a helper takes out of something of the project is of the project: `_.get(services, 'loans')`.
+  if (yields === undefined && machine.catalog.isListHelper(module) && ['object', 'array', 'instance', 'namespace'].includes(call.args[0]?.kind ?? '')) return value;
   if (yields === undefined) return value.kind === 'unknown' ? (foreignHandle(machine, module, name.slice(dot + 1), true) ?? unknownOf(machine, module)) : value;
 
   if (made.kind === 'function' && handler?.isWaited === true) return { ...made, isWaited: true };

@@ -5,7 +5,7 @@ import type { Frame, Machine } from './machine.js';
 import { externalBase } from '../values/heritage.js';
 import { keyedMember } from '../values/keyed.js';
 import { memberValue } from '../values/members.js';
-import { externalOf, union, UNKNOWN, type Value } from '../values/values.js';
+import { externalOf, union, UNKNOWN, WHOLE, type Value } from '../values/values.js';
 
 /** Of what a module exports, so many may be meant by a name that is not known: `models[name]`. */
 const MOST_EXPORTS = 40;
@@ -14,6 +14,7 @@ const MOST_EXPORTS = 40;
 export function indexValue(machine: Machine, frame: Frame, e: Extract<Expression, { kind: 'index' }>): Value {
   const object = evaluate(machine, frame, e.object);
   const index = evaluate(machine, frame, e.index);
+  if (index === WHOLE) return object;
   if (object.kind === 'array') return union(...object.items);
   const external = object.kind === 'instance' ? externalBase(machine, object.ref) : object.kind === 'external' ? object : null;
   const any = external === null ? undefined : machine.catalog.type(`${external.module}:${external.type}`)?.anyMember;

@@ -1,6 +1,6 @@
 import type { Call } from './calls.js';
 import type { CallFact } from '../facts.js';
-import { UNKNOWN, type Value } from '../values/values.js';
+import { union, UNKNOWN, type Value } from '../values/values.js';
 
 /** Whether a call is one of a method of this object of the language. */
 export function isOf({ receiver }: Call, name: string): boolean {
@@ -43,5 +43,6 @@ export function spreadOut(fact: CallFact, args: readonly Value[]): Pick<Call, 'f
 /** What waiting for a combinator of promises gives. */
 export function promiseValue(call: Call): Value {
   const [first] = call.args;
+  if (first?.kind === 'array' && (call.method === 'race' || call.method === 'any')) return union(...first.items);
   return first?.kind === 'array' ? { kind: 'array', items: [...first.items] } : (first ?? UNKNOWN);
 }

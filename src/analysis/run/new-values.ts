@@ -1,3 +1,4 @@
+import { proxyOf } from './reflection.js';
 import { madeWithHandle } from '../values/own-handles.js';
 import { noteHooks } from '../effects/hooks.js';
 import { streamMethods } from './streams.js';
@@ -33,7 +34,7 @@ export function newValue(machine: Machine, frame: Frame, e: Extract<Expression, 
   const ofLanguage = e.callee.kind === 'name' && machine.program.lookup(frame.file, e.callee.name) === null ? e.callee.name : '';
   if (MAPS.has(ofLanguage)) return newMap(machine, frame, e);
   if (ofLanguage === 'Set') return args[0]?.kind === 'array' || args[0]?.kind === 'map' ? itemsOf(args[0]) : { kind: 'array', items: [] };
-  if (ofLanguage === 'Proxy') return proxyOf(args);
+  if (ofLanguage === 'Proxy') return proxyOf(machine, frame, args);
   handOver(machine, args);
   return union(...alternatives(callee).map((value): Value => {
     if (value.kind === 'class') {
@@ -46,13 +47,6 @@ export function newValue(machine: Machine, frame: Frame, e: Extract<Expression, 
     if (value.kind === 'symbol') return externalInstance(machine, frame, machine.catalog.canonical(`${value.module}:${value.name}`), e, args);
     return ofLanguage !== '' && value.kind === 'unknown' ? OF_THE_LANGUAGE : UNKNOWN;
   }));
-}
-
-/** What a proxy stands for. Most hand on what they are asked for; one around a function may have code that is called in its place. */
-function proxyOf([target = UNKNOWN, traps]: readonly Value[]): Value {
-  const trap = traps?.kind === 'object' ? traps.fields.get('apply') : undefined;
-  const isCalled = target.kind === 'function' || target.kind === 'method' || target.kind === 'maker' || target.kind === 'unknown';
-  return trap?.kind === 'function' && isCalled ? { ...trap, preset: [target, UNKNOWN], isGivenList: true } : target;
 }
 
 /** A class with the place where an object of it is made, where that is given functions, and others elsewhere. */

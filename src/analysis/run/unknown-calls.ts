@@ -1,13 +1,14 @@
+import { callReflection } from './reflection.js';
 import { assignHandles, fieldsAmong } from '../values/own-handles.js';
 import { followStream } from './streams.js';
 import { harmless } from '../../adapters/harmless.js';
 import { givenAtTop, runAtEnd, runCallbacks } from './callbacks.js';
-import { callCollection, merged, spreadable, valuesOf } from '../values/collections.js';
+import { callCollection, flattened, itemsOf, merged, spreadable, valuesOf } from '../values/collections.js';
 import { isOwnTask } from './timers.js';
 import { noteTimed, pushToldLater } from '../buses/told-later.js';
 import { givenByTimer, isInterval, isOf, isTimer, promiseValue } from './language-calls.js';
 import { failureOf } from '../effects/call-write.js';
-import { isToldByCallback, noteDoubt } from '../effects/doubts.js';
+import { isToldByCallback, noteDoubt, noteUnseenMethod } from '../effects/doubts.js';
 import { ENDS } from '../injection/registrations.js';
 import { noteRelayed } from '../effects/relays.js';
 import { noteDecoration } from '../values/extensions.js';
@@ -25,7 +26,7 @@ import { alternatives, externalOf, NO_TRANSACTION, NOTHING, orElse, union, UNKNO
 import { madeOfText } from '../values/texts.js';
 import { type Call, callThrough } from './calls.js';
 
-const LOOPS = new Set(['forEach', 'map', 'filter', 'flatMap', 'some', 'every', 'find', 'findIndex', 'reduce', 'sort', 'mapSeries', 'each']);
+const LOOPS = new Set(['forEach', 'map', 'filter', 'flatMap', 'some', 'every', 'find', 'findLast', 'findIndex', 'reduce', 'reduceRight', 'sort', 'mapSeries', 'each']);
 
 /** Whether a call of this name goes over a list. */
 export function isLoop(method: string): boolean {
@@ -86,7 +87,10 @@ export function callUnknown(machine: Machine, frame: Frame, object: Value, call:
   if (object.kind === 'unknown' || object.kind === 'object') noteDecoration(machine, frame.file, call);
   // `new Observable((subscriber) => { … subscriber.next(row); })`: whoever subscribes is told the rows of a table.
   if (object.kind === 'unknown' && method === 'next') noteRelayed(machine, call.args);
-  const noted = collect(frame, () => { if (object.kind === 'unknown' && object.foreign !== '') noteDoubt(machine, frame, call, object.foreign ?? null); });
+  const noted = collect(frame, () => {
+    if (object.kind === 'unknown' && object.foreign !== '') noteDoubt(machine, frame, call, object.foreign ?? null);
+    else if (object.kind === 'object' || object.kind === 'instance') noteUnseenMethod(machine, frame, call);
+  });
   const [write] = noted;
   if (write?.kind === 'write' && isToldByCallback(call)) {
     // Whoever is called back goes on when it is done.
@@ -96,7 +100,7 @@ export function callUnknown(machine: Machine, frame: Frame, object: Value, call:
   frame.nodes.push(...noted);
   pushRisk(frame, call.fact, call.method);
   if (isLoop(method) && call.args.some((arg) => arg.kind === 'function')) return runOverItems(machine, frame, valuesOf(object), call);
-  if (isOf(call, 'Promise')) return promiseValue(call);
+  if (isOf(call, 'Promise')) return method === 'try' ? runCallbacks(machine, frame, call, call.args.slice(1)) : promiseValue(call);
   if ((isOf(call, 'JSON') && method === 'stringify') || (isOf(call, 'Buffer') && method === 'from')) {
     // An event on its way to the wire is still that event.
     return alternatives(call.args[0] ?? UNKNOWN).find((value) => value.kind === 'event') ?? UNKNOWN;
@@ -129,10 +133,11 @@ function calledOfLanguage(machine: Machine, frame: Frame, object: Value, call: C
   if (method === 'apply' && isOf(call, 'Reflect')) return applied(machine, frame, call);
   const told = METADATA.test(method) && isOf(call, 'Reflect') ? underKey(machine, frame, 'any', call) : null;
   if (told !== null) return told;
+  if (/^from(?:Async)?$/.test(method) && isOf(call, 'Array') && call.args[1]?.kind === 'function') return runOverItems(machine, frame, itemsOf(call.args[0] ?? UNKNOWN), { ...call, method: 'map', args: [call.args[1]], receiver: call.fact.args[0] ?? null });
   // `Layer.succeed(Orders, Orders.of({ place }))`
   if (method === 'of' && object.kind === 'class' && call.args.length === 1) return call.args[0] ?? UNKNOWN;
   if (method === 'raw' && call.fact.tagged && isOf(call, 'String')) return call.args[0] ?? UNKNOWN;
-  return madeOfText(object, method, call.args) ?? callCollection(machine, object, call);
+  return madeOfText(object, method, call.args) ?? callReflection(machine, frame, call) ?? callCollection(machine, object, call);
 }
 
 /** What an unknown container is asked for by its type: `container.get<EntityManager>('manager')`. Data is of no interest. */
@@ -170,14 +175,16 @@ function runOverItems(machine: Machine, frame: Frame, object: Value, call: Call)
   const [callback] = call.args;
   const rounds = roundsOver(object, callback?.kind === 'function' ? machine.program.functionFact(callback.file, callback.id).body : []);
   if (rounds.length === 0) return object;
+  const isFold = call.method === 'reduce' || call.method === 'reduceRight';
   const results: Value[] = [];
   const body = collect(frame, () => {
-    for (const item of rounds) results.push(runCallbacks(machine, frame, call, call.method === 'reduce' ? [call.args[1] ?? UNKNOWN, item] : [item]));
+    for (const item of rounds) results.push(runCallbacks(machine, frame, call, isFold ? [call.args[1] ?? UNKNOWN, item] : [item]));
   });
   const result = union(...results);
   if (body.length > 0) frame.nodes.push({ kind: 'loop', body, rows: rowsOf(object), ...readAt(frame, call.receiver), hasItems: true });
   // Pairs, `names.map((name) => [name, load(name)])`, are kept apart.
-  if (call.method === 'map' || call.method === 'flatMap') return { kind: 'array', items: results.every(({ kind }) => kind === 'array') ? results : [result] };
-  if (call.method === 'reduce') return result.kind === 'unknown' ? object : result;
-  return call.method === 'find' ? union(...rounds) : object;
+  if (call.method === 'flatMap') return flattened(results);
+  if (call.method === 'map') return { kind: 'array', items: results.every(({ kind }) => kind === 'array') ? results : [result] };
+  if (isFold) return result.kind === 'unknown' ? object : result;
+  return call.method === 'find' || call.method === 'findLast' ? union(...rounds) : object;
 }

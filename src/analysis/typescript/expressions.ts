@@ -1,3 +1,4 @@
+import { isItem } from './generators.js';
 import { ts } from '../../core/typescript.js';
 import { ANY_FIELD, setterKey, type CallFact, type Expression, type PropertyFact, type Range } from '../facts.js';
 import { waitingOf } from './awaited.js';
@@ -51,6 +52,7 @@ export function readExpression(node: ts.Expression, declarations: Declarations):
   if (ts.isNewExpression(node)) {
     return { kind: 'new', start, end, callee: read(node.expression), args: (node.arguments ?? []).map(read), typeArgs: (node.typeArguments ?? []).flatMap((type) => typeFact(type) ?? []), line: declarations.lineOf(node) };
   }
+  if (ts.isYieldExpression(node) && node.expression !== undefined && isItem(node)) return { kind: 'await', start, end, of: read(node.expression), gives: node.asteriskToken === undefined ? 'item' : 'items' };
   // Whoever runs a generator gives back what was yielded to it, once that is done: `const order = yield* orders.find(id)`.
   if ((ts.isAwaitExpression(node) || ts.isYieldExpression(node)) && node.expression !== undefined) return { kind: 'await', start, end, of: read(node.expression) };
   if (ts.isSpreadElement(node)) return { kind: 'spread', start, end, of: read(node.expression) };

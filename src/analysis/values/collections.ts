@@ -29,6 +29,9 @@ export function callCollection(machine: Machine, object: Value, call: Call): Val
     const parts = [object, ...(call.method === 'concat' ? call.args : [])];
     return { kind: 'array', items: parts.flatMap((each) => (each.kind === 'array' ? each.items : [each])).slice(0, MOST_ITEMS), isWhole: parts.every(isEmptyList) };
   }
+  if (object.kind === 'array' && PICKS.has(call.method ?? '')) return anyOf(object);
+  if (object.kind === 'array' && call.method === 'flat') return flattened(object.items);
+  if (object.kind === 'array' && call.method === 'entries') return { kind: 'array', items: [pairOf(UNKNOWN, anyOf(object))] };
   if (call.receiver?.kind !== 'name') return null;
   const maker = `${call.receiver.name}.${call.method ?? ''}`;
   const given = maker.startsWith('Object.') ? asObject(machine, call.args[0] ?? UNKNOWN) : call.args[0] ?? UNKNOWN;
@@ -53,6 +56,19 @@ function isTable({ fields }: Extract<Value, { kind: 'object' }>): boolean {
 function namesAmongOthers(names: readonly string[]): Value | null {
   return names.length === 0 || names.length > MOST_ITEMS ? null : { kind: 'array', items: names.map((value) => ({ kind: 'string', value, varies: true })) };
 }
+
+/** Some item of a list. Of texts, it may hold more than are seen. */
+export function anyOf(list: Value): Value {
+  return list.kind === 'array' ? union(UNKNOWN, ...list.items) : UNKNOWN;
+}
+
+/** One list of some values, with the items of those that are lists. */
+export function flattened(values: readonly Value[]): Value {
+  return { kind: 'array', items: [union(...values.flatMap(alternatives).map((each) => (each.kind === 'array' ? anyOf(each) : each)))] };
+}
+
+/** Calls on a list that give one of its items. */
+const PICKS = new Set(['at', 'pop', 'shift']);
 
 /** Calls on a list that give its items, or some of them. */
 const COPIES = new Set(['slice', 'splice', 'concat', 'reverse', 'toReversed', 'toSorted', 'values']);

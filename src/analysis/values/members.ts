@@ -13,7 +13,7 @@ import { runAccessor } from './accessors.js';
 import { evaluate } from '../run/evaluate.js';
 import { ANY_FIELD, type Expression, type FunctionFact } from '../facts.js';
 import { extensionOf, orDeclared } from './extensions.js';
-import { merged, picked } from './collections.js';
+import { anyOf, flattened, merged, picked } from './collections.js';
 import { bound } from './prototypes.js';
 import { isMadeOften } from './sites.js';
 import { isEmptied } from '../program/assignments.js';
@@ -125,6 +125,9 @@ export function yieldValue(yields: Yield, receiver: ExternalValue | null, args: 
   if (yields === 'entity') return UNKNOWN;
   if (yields.startsWith('list:')) return { kind: 'array', items: [externalOf(yields.slice('list:'.length), carried)] };
   if (yields === 'merged') return merged(args);
+  if (yields === 'item') return anyOf(args[0] ?? UNKNOWN);
+  if (yields === 'chunks') return { kind: 'array', items: args.slice(0, 1) };
+  if (yields === 'flat') return flattened([anyOf(args[0] ?? UNKNOWN)]);
   if (yields === 'picked') return picked(args);
   if (yields.startsWith('in:')) return { kind: 'object', fields: new Map([[yields.slice('in:'.length), args[0] ?? UNKNOWN]]), id: `${yields}:${valueKey(args[0] ?? UNKNOWN)}` };
   if (yields === 'bound') return args[0]?.kind === 'function' || args[0]?.kind === 'method' ? bound(args[0], args.slice(1)) : UNKNOWN;

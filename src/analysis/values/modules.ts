@@ -36,13 +36,18 @@ export function valueOfSymbol(machine: Machine, symbol: Symbol | null): Value {
   const fillers = found.kind === 'object' || found.kind === 'array' || found.kind === 'map' || found.kind === 'unknown' || (found.kind === 'external' && found.extra !== null) ? fillersOf(machine.program.facts(symbol.file), symbol.name) : [];
   const filled: Value = { kind: 'object', fields: new Map(), id: key };
   // What comes out of a package has its own members besides: `store.orders.countAll = …`.
-  const value: Value = found.kind !== 'unknown' || fillers.length === 0 ? found : (found.foreign ?? '') === '' ? filled : { kind: 'union', of: [found, filled] };
+  const value: Value = fillers.length === 0 ? found : found.kind !== 'unknown' ? asOwn(found, key) : (found.foreign ?? '') === '' ? filled : { kind: 'union', of: [found, filled] };
   // What functions put in there, some function takes out again.
   if (value.kind === 'array' && value.items.length === 0 && isEmptied(machine.program.facts(symbol.file), symbol.name)) keepList(machine.lists, value, { isEmptied: true });
   machine.variables.set(key, value);
   if (fillers.length > 0) runSteps(machine, moduleFrame(machine, symbol.file), fillers);
   if (isEmptyMap(value)) assignedLater(machine, { file: symbol.file, target: symbol.name, key, self: UNKNOWN });
   return lookAt(machine.lists, value);
+}
+
+/** The top of the module makes an equal object. Equal runs are done once, so a helper would fill only one of the two. */
+function asOwn(value: Value, id: string): Value {
+  return value.kind === 'object' && value.fields.size === 0 ? { ...value, id } : value;
 }
 
 /** What a package exports: an object of one of its types, or what can be called or made; of a package without an adapter, `prisma`, `db.knex` and the like are what they are called. */

@@ -1,3 +1,4 @@
+import { instanceOf } from './instances.js';
 import { chainOf, externalBase } from './heritage.js';
 import { runAccessor } from './accessors.js';
 import type { FieldFact } from '../facts.js';
@@ -13,6 +14,7 @@ import { memberValue, methodOf } from './members.js';
 import { moduleFrame } from './modules.js';
 
 export function staticMember(machine: Machine, ref: ClassRef, name: string, frame: Frame): Value {
+  if (name === 'prototype') return instanceOf(ref);
   const method = methodOf(machine, ref, name, true);
   if (method !== null) {
     const fn: FunctionValue = { kind: 'function', ...method, self: { kind: 'class', ref }, scope: null };

@@ -171,6 +171,8 @@ export const UNDEFINED: Value = { kind: 'undefined' };
 export const NOTHING: Value = { kind: 'undefined', isCertain: true };
 /** It is certain that there is something, or that a test holds. */
 export const THERE: Value = { kind: 'boolean', value: true };
+/** The key with which a proxy is asked what it stands for: under it, everything has itself. */
+export const WHOLE: Value = { kind: 'template', text: '${}*' };
 export const NO_TRANSACTION: TransactionRef = { kind: 'none' };
 
 export function external(module: string, type: string, more: Partial<Omit<ExternalValue, 'kind' | 'module' | 'type'>> = {}): ExternalValue {
