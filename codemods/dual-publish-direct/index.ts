@@ -32,6 +32,8 @@ export const dualPublishDirect = {
   plan: (findings, context) => guarded(() => plan(findings, context)),
 } as const satisfies HandlerCodemod;
 
+const WRITES_FIRST = 'The publish now stands behind the commit: where it fails, the write is kept, with its event in the outbox. Until the relay runs, nobody sends that one.';
+
 function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult {
   const code = readHandler(findings, context, { inTransactionCallback: false, messageBefore: true, conditional: true });
   guardNotAmbient(code, context);
@@ -54,7 +56,7 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   const events = planEvents(code, context);
   wrap(code, region, { ...opened, events });
   importOutbox(code, context);
-  return { kind: 'edits', edits: finishEdits(code.edits), followUps: [...opened.followUps, ...aggregateNotes(events)] };
+  return { kind: 'edits', edits: finishEdits(code.edits), followUps: [...opened.followUps, ...aggregateNotes(events), ...(region.publishesFirst ? [WRITES_FIRST] : [])] };
 }
 
 /** How the transaction is opened, and what `store` gets in it. */

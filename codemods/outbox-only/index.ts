@@ -1,3 +1,4 @@
+import { guardNoOtherWork } from '../../src/rewrite/message/other-work.js';
 import { ts } from '../../src/core/typescript.js';
 import type { CodemodResult } from '../../src/core/outcome.js';
 import type { Finding } from '../../src/core/finding.js';
@@ -29,6 +30,7 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   const fn = findFunction(source, handler.span);
   if (fn === null) refuse('publish-not-found', `The function '${handler.name}' (${handler.file}:${handler.line}) could not be found again.`);
   const publishes = uniqueBy(findings, ({ publish }) => `${(publish.path[0]?.span ?? publish.span).start}`).map((finding) => readLegacyPublish(source, finding));
+  for (const finding of findings) guardNoOtherWork(finding, context);
   const single = publishes.map(({ statement }) => statement);
   single.push(...preparations(fn, single));
   const gone = [...new Set(single.map((statement) => withItsBranch(statement, single, handler.file)))];

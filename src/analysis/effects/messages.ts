@@ -16,8 +16,8 @@ function unwrap(scope: Scope, e: Expression, depth: number): { expression: Expre
   if (e.kind === 'call' && depth < 6) {
     const name = dotted(e.callee);
     const [first] = e.args;
-    if (first !== undefined && name === 'JSON.stringify') return { expression: unwrapName(scope, first, depth), encoding: 'json-string' };
-    if (first !== undefined && (name === 'Buffer.from' || name === 'encodeURIComponent')) {
+    if (first !== undefined && isWholeJson(e)) return { expression: unwrapName(scope, first, depth), encoding: 'json-string' };
+    if (first !== undefined && name === 'Buffer.from') {
       const inner = unwrap(scope, first, depth + 1);
       if (inner.encoding !== 'plain') return { ...inner, encoding: 'json-buffer' };
     }
@@ -28,6 +28,11 @@ function unwrap(scope: Scope, e: Expression, depth: number): { expression: Expre
     if (inner !== null && inner.encoding !== 'plain') return inner;
   }
   return { expression: e.kind === 'await' || e.kind === 'cast' ? e.of : e, encoding: 'plain' };
+}
+
+/** `JSON.stringify` without a replacer, which would pick or change fields. */
+function isWholeJson({ callee, args: [, replacer] }: CallFact): boolean {
+  return dotted(callee) === 'JSON.stringify' && (replacer === undefined || (replacer.kind === 'name' && replacer.name === 'undefined') || (replacer.kind === 'other' && replacer.parts.length === 0));
 }
 
 function unwrapName(scope: Scope, e: Expression, depth: number): Expression {
@@ -80,7 +85,7 @@ export function passedParameter(program: Program, file: string, scope: Scope, e:
 /** `JSON.stringify`, `Buffer.from`, or a function of the project that only passes its first parameter to such. */
 function isEncoder(program: Program, file: string, call: CallFact, depth: number): boolean {
   const name = dotted(call.callee);
-  if (name === 'JSON.stringify' || name === 'Buffer.from') return true;
+  if (isWholeJson(call) || name === 'Buffer.from') return true;
   const fn = name === null || depth > 4 ? null : functionNamed(program, file, name);
   if (fn === null) return false;
   const fact = program.functionFact(fn.file, fn.id);

@@ -1,7 +1,7 @@
 import { ts } from '../../core/typescript.js';
 import type { FunctionRef, ResolvedCall } from '../../core/finding.js';
-import { findFunction, isFunctionNode, lineOf, statementIndex, unwrap, walk } from '../source/ast.js';
-import { waitsForOthers } from './calls.js';
+import { findFunction, isFunctionNode, lineOf, spanOf, statementIndex, unwrap, walk } from '../source/ast.js';
+import { usesDatabase, waitsForOthers } from './calls.js';
 import type { CodemodContext } from '../codemod.js';
 import type { HandlerCode } from './handler.js';
 import { short } from '../message/message.js';
@@ -56,6 +56,13 @@ export function guardFailures(code: HandlerCode, region: Region, context: Codemo
 export function guardFailuresBehind(code: HandlerCode, transaction: { readonly list: Region['list']; readonly statement: ts.Statement }, context: CodemodContext): void {
   const last = transaction.list.statements.indexOf(transaction.statement);
   for (const site of code.publishes) guardBefore(code, { list: transaction.list, last, from: transaction.statement.getEnd() }, site, context);
+  for (const site of code.publishes) guardNoQuery(code.file, site, context);
+}
+
+/** The message moves into the transaction. A query in it would not see what that has written, and would wait for a second connection while it holds one. */
+function guardNoQuery(file: string, { message: { node } }: PublishSite, { analysis }: CodemodContext): void {
+  if (!analysis.callsIn(spanOf(file, node)).some(usesDatabase)) return;
+  refuse('mixed-transactions', `The message '${short(node)}' (${file}:${lineOf(node)}) uses the database behind the commit. Made before it, it would do so on another connection. Read what it needs in the transaction, through its manager.`);
 }
 
 function guardBefore(code: HandlerCode, at: { readonly list: Region['list']; readonly last: number; readonly from: number }, site: PublishSite, context: CodemodContext): void {

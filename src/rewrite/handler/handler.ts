@@ -1,3 +1,4 @@
+import { guardOneDestination } from '../message/destination.js';
 import { ts } from '../../core/typescript.js';
 import { findCall, findFunction, isAsync, lineOf, type FunctionNode } from '../source/ast.js';
 import type { Finding, Write } from '../../core/finding.js';
@@ -120,6 +121,7 @@ export function planEvents(code: HandlerCode, context: CodemodContext): readonly
   const routes: NewRoute[] = [];
   const plan = (site: PublishSite): PlannedEvent => {
     const name = eventName(site.finding, site.message, context);
+    guardOneDestination(code.fn, site);
     const variable = freeName(name.variables, taken);
     taken.add(variable);
     routes.push({ type: name.type, fields: routeEntry(site.finding, site.options, context) });

@@ -1,6 +1,6 @@
 import { ts } from '../../core/typescript.js';
 import type { ResolvedCall } from '../../core/finding.js';
-import { findCall, findFunction, isFunctionNode, lineOf, unwrap, walk, type FunctionNode } from '../source/ast.js';
+import { isInside, findCall, findFunction, isFunctionNode, lineOf, unwrap, walk, type FunctionNode } from '../source/ast.js';
 import { isAwaited } from './calls.js';
 import type { CodemodContext } from '../codemod.js';
 import { short } from '../message/message.js';
@@ -119,10 +119,6 @@ function endsFlow(statements: readonly ts.Statement[]): boolean {
   const last = statements[statements.length - 1];
   if (last !== undefined && ts.isBlock(last)) return endsFlow(last.statements);
   return last !== undefined && (ts.isBreakStatement(last) || ts.isReturnStatement(last) || ts.isThrowStatement(last) || ts.isContinueStatement(last));
-}
-
-function isInside(node: ts.Node, outer: ts.Node | undefined): boolean {
-  return outer !== undefined && node.pos >= outer.pos && node.end <= outer.end;
 }
 
 function isArgument(node: ts.Node): boolean {

@@ -2,7 +2,7 @@ import { ts } from '../../core/typescript.js';
 import { carriedAggregate, nouns } from './aggregate-in-message.js';
 import type { Finding, PublishRoute, Write } from '../../core/finding.js';
 import { isTestFile, projectOf } from '../source/project.js';
-import { decoratorNames, lineOf, unwrap } from '../source/ast.js';
+import { decoratorNames, isInside, lineOf, unwrap } from '../source/ast.js';
 import type { CodemodContext } from '../codemod.js';
 import type { Message } from './message.js';
 import { refuse } from '../refusal.js';
@@ -138,8 +138,14 @@ function entityVariables({ call, write, returnsEntity }: AggregateSource, messag
   if (argument !== undefined && isMany(argument)) return [];
   const parent = ts.isAwaitExpression(call.parent) ? call.parent.parent : call.parent;
   if (returnsEntity && ts.isVariableDeclaration(parent) && ts.isIdentifier(parent.name) && isVisible(parent, message)) names.push(parent.name.text);
-  if (argument !== undefined && ts.isIdentifier(argument) && isInstance(argument, write.target ?? '') && takesEntity(write) && isVisible(declarationOf(argument), message)) names.push(argument.text);
+  if (argument !== undefined && ts.isIdentifier(argument) && isInstance(argument, write.target ?? '') && takesEntity(write) && hasId(argument, call, message) && isVisible(declarationOf(argument), message)) names.push(argument.text);
   return names;
+}
+
+/** Whether an entity has its id when the event is stored: it was found, or is saved on every way there. */
+function hasId(entity: ts.Identifier, write: ts.Node, message: Message): boolean {
+  const isBranch = (node: ts.Node): boolean => ts.isIfStatement(node) || ts.isSwitchStatement(node) || ts.isConditionalExpression(node) || ts.isIterationStatement(node, false);
+  return /\.findOne\w*\(/.test(declarationOf(entity)?.initializer?.getText() ?? '') || ts.findAncestor(write, (node) => (isInside(message.node, node) ? 'quit' : isBranch(node))) === undefined;
 }
 
 /** Whether a variable can be seen where the event is stored: by the message, or at the end of the transaction. */

@@ -1,6 +1,7 @@
+import { guardOnlyPassedOn, guardPlainPublisher, publishersOf } from './publishers.js';
 import { ts } from '../../core/typescript.js';
 import type { Finding } from '../../core/finding.js';
-import { findCall, findFunction, lineOf, walk, type FunctionNode } from '../source/ast.js';
+import { lineOf, walk, type FunctionNode } from '../source/ast.js';
 import type { CodemodContext } from '../codemod.js';
 import { short } from './message.js';
 import { isLogging } from './publish.js';
@@ -13,31 +14,18 @@ import { guardNotWithheld } from './withheld.js';
  * fields out of it, or wraps it, would publish something else than what is stored.
  */
 export function guardMessageFlow(finding: Finding, call: ts.CallExpression, message: ts.Expression, context: CodemodContext): void {
-  const sites = [...finding.publish.path.slice(1).map(({ span }) => span), finding.publish.span];
   let index = call.arguments.findIndex((argument) => argument.pos <= message.pos && argument.end >= message.end);
-  if (finding.publish.path.length === 0) return;
-  for (const site of sites) {
-    const source = context.analysis.sourceFile(site.file);
-    const fn = source === null ? null : outermostFunction(source, site, context);
-    const next = source === null ? null : findCall(source, site);
-    const parameter = fn?.parameters[index];
-    if (fn === null || next === null || parameter === undefined || !ts.isIdentifier(parameter.name)) return built(finding, call);
+  for (const publisher of publishersOf(finding, context)) {
+    const { file, fn, next } = publisher;
+    const parameter = fn.parameters[index];
+    if (parameter === undefined || !ts.isIdentifier(parameter.name)) return built(finding, call);
     guardUses(finding, call, fn, parameter.name.text);
     index = next.arguments.findIndex((argument) => mentions(argument, parameter.name.getText(), 0));
     if (index === -1) built(finding, call);
-    guardNotWithheld(fn, { file: site.file, node: next });
+    guardNotWithheld(fn, { file, node: next });
+    guardPlainPublisher(publisher, context);
+    guardOnlyPassedOn(publisher, parameter.name.text);
   }
-}
-
-/** The named function around the publish: callbacks inside it (retries, promise executors) see its parameters. */
-function outermostFunction(source: ts.SourceFile, site: { readonly file: string; readonly start: number; readonly end: number }, context: CodemodContext): FunctionNode | null {
-  const ref = context.analysis.functionAt(site);
-  const inner = ref === null ? null : findFunction(source, ref.span);
-  let fn = inner;
-  for (let node: ts.Node | undefined = inner?.parent; node !== undefined && fn !== null && !ts.isMethodDeclaration(fn) && !ts.isFunctionDeclaration(fn); node = node.parent) {
-    if (ts.isMethodDeclaration(node) || ts.isFunctionDeclaration(node) || ts.isArrowFunction(node)) fn = node;
-  }
-  return fn;
 }
 
 function guardUses(finding: Finding, call: ts.CallExpression, fn: FunctionNode, name: string): void {

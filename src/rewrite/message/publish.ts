@@ -1,7 +1,7 @@
 import { ts } from '../../core/typescript.js';
 import type { Finding } from '../../core/finding.js';
 import { isWithin } from '../../core/place.js';
-import { findCall, findNode, isStatementList, lineOf, unwrap, walk, type FunctionNode, type StatementList } from '../source/ast.js';
+import { isInside, findCall, findNode, isStatementList, lineOf, unwrap, walk, type FunctionNode, type StatementList } from '../source/ast.js';
 import type { CodemodContext } from '../codemod.js';
 import type { EditSet } from '../source/edits.js';
 import { fallible } from '../handler/fallible.js';
@@ -71,10 +71,6 @@ function messageNode(source: ts.SourceFile, finding: Finding): ts.Expression | n
   if (message === null || !isWithin(message.span, finding.handler.span)) return null;
   const node = findNode(source, message.span);
   return node !== null && ts.isExpression(node) ? node : null;
-}
-
-function isInside(inner: ts.Node, outer: ts.Node): boolean {
-  return inner.pos >= outer.pos && inner.end <= outer.end;
 }
 
 function guardNotInClosure(call: ts.Node, fn: FunctionNode, finding: Finding, allowed: ReadPublishOptions): void {

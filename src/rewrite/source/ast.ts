@@ -99,6 +99,23 @@ export function walk(root: ts.Node, visit: (node: ts.Node) => boolean | void): v
   });
 }
 
+/** The first node that passes a test, `root` itself or one below it. */
+export function findIn(root: ts.Node, test: (node: ts.Node) => boolean): ts.Node | undefined {
+  return test(root) ? root : root.forEachChild((child) => findIn(child, test));
+}
+
+/** Whether a node lies in another one of the same file, or is that. */
+export function isInside(inner: ts.Node, outer: ts.Node | undefined): boolean {
+  return outer !== undefined && inner.pos >= outer.pos && inner.end <= outer.end;
+}
+
+/** `a = b`, `a += b`, `a++`, `delete a.b`. */
+export function isAssignment(node: ts.Node): boolean {
+  if (ts.isBinaryExpression(node)) return node.operatorToken.kind >= ts.SyntaxKind.FirstAssignment && node.operatorToken.kind <= ts.SyntaxKind.LastAssignment;
+  if (ts.isPrefixUnaryExpression(node)) return node.operator === ts.SyntaxKind.PlusPlusToken || node.operator === ts.SyntaxKind.MinusMinusToken;
+  return ts.isPostfixUnaryExpression(node) || ts.isDeleteExpression(node);
+}
+
 /** Decorator names of a declaration. */
 export function decoratorNames(node: ts.Node): readonly string[] {
   return decoratorsOf(node).map((decorator) => {

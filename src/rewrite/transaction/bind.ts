@@ -4,7 +4,7 @@ import { decoratorNames, enclosingClass, findNode, lineOf, unwrap } from '../sou
 import type { CodemodContext } from '../codemod.js';
 import type { EditSet } from '../source/edits.js';
 import { short } from '../message/message.js';
-import { projectOf } from '../source/project.js';
+import { isTestFile, projectOf } from '../source/project.js';
 import { refuse } from '../refusal.js';
 import { findVariable } from '../source/scope.js';
 import { findManifests } from '../../workspace/manifests.js';
@@ -100,7 +100,17 @@ function isCustomRepository(file: string, receiver: ts.Expression, context: Code
   if (!ts.isPropertyAccessExpression(inner) || inner.expression.kind !== ts.SyntaxKind.ThisKeyword) return true;
   const property = propertyOf(enclosingClass(inner), inner.name.text);
   const name = /^[\w$]+/.exec(property?.type?.getText() ?? '')?.[0] ?? '';
-  return property === null || !decoratorNames(property).includes('InjectRepository') || projectOf(context.workspace).moduleOf(file, name) !== 'typeorm';
+  return property === null || !decoratorNames(property).includes('InjectRepository') || projectOf(context.workspace).moduleOf(file, name) !== 'typeorm' || isProvidedByProject(file, property, context);
+}
+
+/** `@InjectRepository(OrderRepository)`, or a provider of the project's own under the token of the entity. */
+function isProvidedByProject(file: string, property: ts.Node, { workspace }: CodemodContext): boolean {
+  const project = projectOf(workspace);
+  const token = /@InjectRepository\(\s*(\w+)/.exec(property.getText())?.[1] ?? '';
+  const declared = project.findType(file, token)?.node;
+  if (declared?.heritageClauses !== undefined && !decoratorNames(declared).some((name) => name.endsWith('Entity'))) return true;
+  const provider = new RegExp(`provide:\\s*getRepositoryToken\\(\\s*(?:${token}\\b|[a-z])`);
+  return project.filesMentioning('getRepositoryToken').some((other) => !isTestFile(other) && provider.test(workspace.read(other) ?? ''));
 }
 
 /**

@@ -204,6 +204,8 @@ function isPromiseReturn(fn: Plain): boolean {
 function isValue(node: ts.Node): boolean {
   const { parent } = node;
   if (ts.isCallExpression(parent)) return parent.arguments.some((argument) => argument === node);
+  if (ts.isPropertyAccessExpression(parent)) return parent.expression === node && /^(?:bind|apply)$/.test(parent.name.text);
+  if (ts.isParenthesizedExpression(parent) || ts.isAsExpression(parent)) return isValue(parent);
   if (ts.isPropertyAssignment(parent)) return parent.initializer === node;
   if (ts.isVariableDeclaration(parent)) return parent.initializer === node;
   return ts.isReturnStatement(parent) || ts.isArrayLiteralExpression(parent) || ts.isShorthandPropertyAssignment(parent) || ts.isConditionalExpression(parent);
