@@ -1,9 +1,8 @@
-import { createRequire } from 'node:module';
 import path from 'node:path';
-import type * as TsMorph from 'ts-morph';
 import { ts } from '../../core/typescript.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
+import { compilerOptions, programOf } from './compiler.js';
 import { directoriesUp } from './style.js';
 
 /** Messages of the syntax errors of a file. */
@@ -53,23 +52,20 @@ export function checkTypes(workspace: Workspace, changes: readonly Change[], ser
 
 /** Checks the files of one tsconfig; what they import is as the other changes make it. */
 function checkUnder(workspace: Workspace, tsconfig: string, own: readonly Change[], files: readonly Change[]): TypesCheck | null {
-  // Only who proves a rewrite waits for the library.
-  const { Project } = createRequire(import.meta.url)('ts-morph') as typeof TsMorph;
-  const project = new Project({ tsConfigFilePath: path.join(workspace.root, tsconfig), skipAddingFilesFromTsConfig: true, compilerOptions: { noEmit: true, incremental: false, composite: false } });
-  const containing = path.join(workspace.root, own[0]?.file ?? '');
-  if (ts.resolveModuleName('typeorm', containing, project.getCompilerOptions(), ts.sys).resolvedModule === undefined) return null;
-  const sources = files.map((change) => ({ ...change, source: project.createSourceFile(path.join(workspace.root, change.file), change.before ?? '', { overwrite: true }) }));
-  const checked = sources.filter(({ file }) => own.some((change) => change.file === file));
-  const before = new Map(checked.map(({ file, source }) => [file, messages(project, source.getFilePath())]));
-  for (const { source, after } of sources) source.replaceWithText(after ?? '');
-  const errors = checked.flatMap(({ file, source }) => surplus(before.get(file) ?? [], messages(project, source.getFilePath())).map((message) => `${file}: ${message}`));
-  const reserved = checked.flatMap(({ file, before: old }) => reservedFields(project, path.join(workspace.root, file), old ?? '').map((text) => `${file}: ${text}`));
-  return { errors, reserved };
+  const absolute = (file: string): string => path.resolve(workspace.root, file);
+  const options = compilerOptions(absolute(tsconfig));
+  if (ts.resolveModuleName('typeorm', absolute(own[0]?.file ?? ''), options, ts.sys).resolvedModule === undefined) return null;
+  const texts = (when: 'before' | 'after'): ReadonlyMap<string, string> => new Map(files.map((change) => [absolute(change.file), change[when] ?? '']));
+  const after = programOf(texts('after'), options);
+  const left = own.map(({ file }) => ({ file, found: messages(after, absolute(file)) })).filter(({ found }) => found.length > 0);
+  const reserved = own.flatMap(({ file, before: old }) => reservedFields(after, absolute(file), old ?? '').map((text) => `${file}: ${text}`));
+  if (left.length === 0) return { errors: [], reserved };
+  const before = programOf(texts('before'), options);
+  return { errors: left.flatMap(({ file, found }) => surplus(messages(before, absolute(file)), found).map((message) => `${file}: ${message}`)), reserved };
 }
 
 /** Messages of new `integrationEvent(…)` calls that have, by their type, an `eventId`, or an `occurredAt` that is no time. */
-function reservedFields(project: TsMorph.Project, file: string, old: string): readonly string[] {
-  const program = project.getProgram().compilerObject;
+function reservedFields(program: ts.Program, file: string, old: string): readonly string[] {
   const source = program.getSourceFile(file);
   const checker = program.getTypeChecker();
   const found: string[] = [];
@@ -96,8 +92,7 @@ function findTsconfig(workspace: Workspace, file: string): string | null {
   return directoriesUp(file).map((directory) => `${directory}tsconfig.json`).find((candidate) => workspace.read(candidate) !== null) ?? null;
 }
 
-function messages(project: TsMorph.Project, file: string): readonly string[] {
-  const program = project.getProgram().compilerObject;
+function messages(program: ts.Program, file: string): readonly string[] {
   const source = program.getSourceFile(file);
   return source === undefined ? [] : program.getSemanticDiagnostics(source).map((diagnostic) => ts.flattenDiagnosticMessageText(diagnostic.messageText, ' ').slice(0, 300));
 }
