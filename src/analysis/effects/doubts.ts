@@ -70,6 +70,7 @@ export function noteDoubt(machine: Machine, frame: Frame, call: Call, module: st
 export function noteUnseenMethod(machine: Machine, frame: Frame, call: Call): void {
   const { method, receiver, fact } = call;
   if (method === null || !fact.waited || ASIDE.test(method) || ASIDE.test(lastName(receiver))) return;
+  if (method === 'replace' && isOfText(call)) return;
   if (WRITE.test(method)) pushDoubt(frame, call, 'write', method);
   else if (PUBLISH.test(method)) pushDoubt(frame, call, 'publish', method);
   else pushLeftOut(frame, call, namesakesOf(machine, frame.home.span, method));

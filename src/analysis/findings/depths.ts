@@ -10,7 +10,9 @@ export function depthsOf(pairs: readonly Pair[]): { readonly depths: readonly nu
   const innermost = Math.max(...pairs.map(meetingDepth));
   const deepest = (loses: (pair: Pair, depth: number) => boolean, order: Pair['order'] = 'committed'): number => Math.max(...pairs.map((pair) => (pair.order === order && loses(pair, meetingDepth(pair)) ? meetingDepth(pair) : -1)));
   const isMet = (pair: Pair, depth: number): boolean => !(depth === innermost && isPassedBy(pair, innermost));
-  const losing = deepest(isMet);
+  const isReported = deepest(() => true) === innermost;
+  // What a lookup of the caller writes now and then adds nothing to a loss that is reported below it.
+  const losing = deepest((pair, depth) => isMet(pair, depth) && !(isReported && depth < innermost && isOfLookup(pair, depth)));
   // Where all is in one transaction, nothing is lost, but told too early.
   const early = losing < 0 ? deepest(isMet, 'pending') : -1;
   const isSure = pairs.some((pair) => meetingDepth(pair) === innermost && !isPerhapsWritten(pair, innermost));
@@ -35,6 +37,13 @@ export function atDepths(pairs: readonly Pair[], depths: readonly number[], hand
 function isPassedBy({ write, publish }: Pair, depth: number): boolean {
   const around = publish.stack[depth - 1];
   return around !== undefined && mayGoWithout(around.body, publish.stack[depth]?.span ?? publish.effect.span, write.stack[depth]?.span ?? write.effect.span);
+}
+
+const LOOKUP = /(?:^|\.)(?:get|find|load|fetch|resolve|ensure|lookup)(?![a-z])\w*$/;
+
+/** Whether the write is made on the side by what is asked for something: `getAccount` fills in what an old row lacks. */
+function isOfLookup(pair: Pair, depth: number): boolean {
+  return pair.write.stack.slice(depth).some(({ callee }) => LOOKUP.test(callee.name)) && isPerhapsWritten(pair, depth);
 }
 
 /** Whether what that function calls may come back without having written. */
