@@ -1,6 +1,6 @@
 import { ts } from '../../core/typescript.js';
 import type { ResolvedCall } from '../../core/finding.js';
-import { isInside, findCall, findFunction, isFunctionNode, lineOf, unwrap, walk, type FunctionNode } from '../source/ast.js';
+import { isInside, findCall, findFunction, isFunctionNode, lineOf, spanOf, unwrap, walk, type FunctionNode } from '../source/ast.js';
 import { isAwaited } from './calls.js';
 import type { CodemodContext } from '../codemod.js';
 import { short } from '../message/message.js';
@@ -43,6 +43,12 @@ export function guardUnchangedBehind({ file, fn }: { readonly file: string; read
     if (!runsBehind(change, site.statement, fn) || !reached.some((place) => isPartOf(change.object, place))) continue;
     refuse('message-changed-behind', `'${short(change.node)}' (${file}:${lineOf(change.node)}) changes the message, or an object in it, behind the publish (line ${lineOf(site.statement)}). The client may encode the message later than that, and the outbox keeps what it was before: the two would differ. Change it before the write, or publish a copy.`);
   }
+}
+
+/** Where a function changes what hangs on `this`, itself or through what it calls. */
+export function changesOfState({ file, fn }: { readonly file: string; readonly fn: FunctionNode }, context: CodemodContext): readonly ts.Node[] {
+  const changes = changesIn(fn, { file, calls: context.analysis.callsIn(spanOf(file, fn)), context, depth: 0 });
+  return changes.filter(({ object }) => object.own?.root === 'this').map(({ node }) => node);
 }
 
 /** `message.order = order` makes the message hold that object, too. */

@@ -1,8 +1,9 @@
+import { guardSkipped } from './duplicates.js';
 import { ts } from '../../core/typescript.js';
 import { isAsync, isStatementList, lineOf, unwrap, walk } from '../source/ast.js';
 import { indentLines } from '../source/edits.js';
 import { guardText } from './inbox-guard.js';
-import { mentionsHandle } from '../handler/join.js';
+import { isCallOn, mentionsHandle } from '../handler/join.js';
 import { short } from '../message/message.js';
 import { refuse } from '../refusal.js';
 import { declaredNames, freeName, referencedNames, takenNames } from '../source/scope.js';
@@ -23,6 +24,7 @@ export function joinCallbackTransaction(code: SubscriberCode, delivery: Delivery
   guardBefore(code, delivery, statement);
   guardInside(code, { handle: manager.text, start: callback.getStart(), end: callback.getEnd(), statement });
   guardHandles(code, delivery, [callback.body]);
+  guardSkipped(code, delivery, { roots: [callback.body], returns: false });
   const wantsValue = skipForDuplicates(code, delivery, statement);
   const { edits, file } = code;
   const { text, style } = edits.open(file);
@@ -148,7 +150,9 @@ export function joinRunnerTransaction(code: SubscriberCode, delivery: Delivery):
   const [first, before] = firstOfWork(start.statement, commit.statement, at);
   guardBefore(code, delivery, start.statement, start.runner);
   guardInside(code, { handle: start.runner, start: start.statement.getEnd(), end: commit.statement.getStart(), statement: commit.statement });
-  guardHandles(code, delivery, [...commit.list.statements.slice(commit.list.statements.indexOf(first), commit.list.statements.indexOf(commit.statement))]);
+  const roots = commit.list.statements.slice(commit.list.statements.indexOf(first), commit.list.statements.indexOf(commit.statement));
+  guardHandles(code, delivery, roots);
+  guardSkipped(code, delivery, { roots, returns: true });
   const exits = duplicateExits(code, delivery, commit);
   const { edits, file } = code;
   const { text, style } = edits.open(file);
@@ -196,6 +200,7 @@ function duplicateExits(code: SubscriberCode, delivery: Delivery, commit: Runner
     if (!isStatementList(parent)) continue;
     for (const statement of parent.statements.filter((candidate) => candidate.pos >= node.end)) {
       if (ts.isReturnStatement(statement) || isLogStatement(statement)) continue;
+      if (isCallOn(statement, commit.runner, 'release')) refuse('transaction-shape', `'${short(statement)}' (${code.file}:${lineOf(statement)}) would be passed over by a duplicate. Put it into a 'finally'.`);
       if (acknowledges(delivery, statement) && isTrailing(code, delivery, statement)) exits.push(statement.getText());
       else if (!code.calls.some(({ call, node: found }) => call.effects.publish && found.pos >= statement.pos && found.end <= statement.end)) {
         refuse('effect-behind-commit', `'${short(statement)}' (${code.file}:${lineOf(statement)}) runs behind the commit, and a redelivery would not repeat it when a crash prevents it. Put it into the transaction, or let an event that is stored there do it.`);

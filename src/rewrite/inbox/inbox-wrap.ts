@@ -1,3 +1,5 @@
+import { failureBehindWrite } from '../handler/failures.js';
+import { guardSkipped } from './duplicates.js';
 import { ts } from '../../core/typescript.js';
 import { enclosingFunction, lineOf, walk, type FunctionNode } from '../source/ast.js';
 import { usesDatabase } from '../handler/calls.js';
@@ -22,6 +24,8 @@ export function wrapWork(code: SubscriberCode, delivery: Delivery, work: Work, c
   const removed = guardExits(code, delivery, work, roots);
   guardMessage(code, delivery, work);
   guardNames(code, work, roots);
+  guardSkipped(code, delivery, { roots, returns: false });
+  guardCalledFailures(code, roots, context);
   const { edits, file, fn } = code;
   const manager = freeName(['manager', 'entityManager', 'transactionManager'], takenNames(fn));
   const owner = findOwner(edits, file, methodAround(fn), code.calls.filter(({ call, node }) => call.callee.kind !== 'project' && usesDatabase(call) && roots.some((root) => root.pos <= node.pos && root.end >= node.end)), context);
@@ -134,6 +138,15 @@ function guardThrow(code: SubscriberCode, root: ts.Statement): void {
     return true;
   };
   if (visit(root)) walk(root, visit);
+}
+
+/** So does a call that fails on purpose. */
+function guardCalledFailures({ file, calls }: SubscriberCode, roots: readonly ts.Statement[], context: CodemodContext): void {
+  const write = calls.find(({ call }) => call.effects.write)?.node;
+  for (const body of roots) {
+    const failure = write === undefined ? null : failureBehindWrite(file, { body, calls: calls.map(({ call }) => call), write }, context);
+    if (failure !== null) refuse('exit-in-span', `The work may fail behind a write (${file}:${failure.line}): ${failure.cause}. In the transaction that would take the write back. Decide before the write.`);
+  }
 }
 
 /** Guards: what is declared in the work is used in it only. */

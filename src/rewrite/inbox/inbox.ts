@@ -1,3 +1,4 @@
+import { guardNoState, guardSkipped } from './duplicates.js';
 import { ts } from '../../core/typescript.js';
 import type { Subscriber } from '../../core/finding.js';
 import type { CodemodResult } from '../../core/outcome.js';
@@ -22,6 +23,7 @@ export function planSubscriber(subscriber: Subscriber, context: CodemodContext, 
   const delivery = readDelivery(code);
   guardPublishes(code, context);
   const followUps = [...delivery.followUps, ...place(code, delivery, context)];
+  guardNoState(code, context);
   importInbox(code, context);
   return { kind: 'edits', edits: finishEdits(code.edits), followUps };
 }
@@ -74,10 +76,11 @@ function joinAmbientTransaction(code: SubscriberCode, delivery: Delivery, { ambi
   }
   guardPlainOptions(ambient, code);
   const [acknowledgement] = acknowledgements(delivery, code.body);
-  if (acknowledgement !== undefined) refuse('acknowledge-in-span', `'${short(acknowledgement)}' (${code.file}:${lineOf(acknowledgement)}) acknowledges in the transaction of '@Transactional()', before it commits: a crash between the two would lose the message. Move the work into a method that is '@Transactional()', and acknowledge behind its call.`);
+  if (acknowledgement !== undefined) refuse('acknowledge-in-span', `'${short(acknowledgement)}' (${code.file}:${lineOf(acknowledgement)}) acknowledges in the transaction of '@Transactional()', before it commits: a crash between the two would lose the message. Remove the decorator, and run this again: the work then gets a transaction that ends before the acknowledgement.`);
   const work = findWork(code, delivery);
   guardHandles(code, delivery, work.list.statements);
   if (work.list !== code.body) refuse('subscriber-shape', `The work of '${code.name}' (${at}) is in a 'try' inside the transaction of '@Transactional()'. After a failed statement PostgreSQL refuses all others, and the commit with them. Let the error pass.`);
+  guardSkipped(code, delivery, { roots: work.list.statements.slice(work.first), returns: true });
   const first = work.list.statements[work.first];
   if (first === undefined) return [];
   const direct = code.calls.filter(({ call }) => call.callee.kind !== 'project' && usesDatabase(call));
