@@ -1,7 +1,7 @@
 import { ts } from '../../src/core/typescript.js';
 import type { CodemodResult } from '../../src/core/outcome.js';
 import { guardNotAmbient } from '../../src/rewrite/transaction/ambient-decorator.js';
-import { findCall, isStatementList, lineOf, unwrap, type FunctionNode } from '../../src/rewrite/source/ast.js';
+import { findIn, isAssignment, isInside, findCall, isStatementList, lineOf, unwrap, type FunctionNode } from '../../src/rewrite/source/ast.js';
 import { ambientManager } from '../../src/rewrite/transaction/ambient-callback.js';
 import { isAwaited } from '../../src/rewrite/handler/calls.js';
 import { guardClosuresBehind } from '../../src/rewrite/handler/closures.js';
@@ -14,7 +14,7 @@ import { standalone } from '../../src/rewrite/jscodeshift.js';
 import { short } from '../../src/rewrite/message/message.js';
 import { guarded, refuse } from '../../src/rewrite/refusal.js';
 import { guardBehind } from '../../src/rewrite/handler/region.js';
-import { declaredNames, findVariable, freeName, referencedNames, takenNames } from '../../src/rewrite/source/scope.js';
+import { assignedNames, bindingNames, declaredNames, findVariable, freeName, referencedNames, takenNames } from '../../src/rewrite/source/scope.js';
 import { indentAt } from '../../src/rewrite/source/style.js';
 import { namesIn } from '../../src/rewrite/handler/variables.js';
 
@@ -73,10 +73,6 @@ function guardAwaitedWrites(code: HandlerCode): void {
   }
 }
 
-function isInside(inner: ts.Node, outer: ts.Node): boolean {
-  return inner.pos >= outer.pos && inner.end <= outer.end;
-}
-
 function readTransaction(code: HandlerCode, context: CodemodContext): Transaction {
   const site = code.writes[0].write.transaction;
   const call = site === null || site.span.file !== code.file ? null : findCall(code.edits.open(code.file).source, site.span);
@@ -114,6 +110,7 @@ function statementAround(call: ts.CallExpression, at: string): ts.Statement {
   while (ts.isAwaitExpression(node) || ts.isParenthesizedExpression(node)) node = node.parent;
   if (ts.isExpressionStatement(node) || ts.isReturnStatement(node)) {
     if (ts.isExpressionStatement(node) && !ts.isAwaitExpression(unwrap(node.expression))) refuse('write-not-awaited', `The transaction (${at}) is not awaited. Await it.`);
+    if (call.parent === node && ts.findAncestor(node, (around) => (ts.isFunctionLike(around) ? 'quit' : ts.isTryStatement(around))) !== undefined) refuse('write-not-awaited', `The transaction (${at}) is returned from a 'try' that does not wait for it, and would then. Write 'return await', if that is meant.`);
     return node;
   }
   if (ts.isVariableDeclaration(node) && ts.isVariableDeclarationList(node.parent) && node.parent.declarations.length === 1 && ts.isVariableStatement(node.parent.parent)) return node.parent.parent;
@@ -124,7 +121,7 @@ function statementAround(call: ts.CallExpression, at: string): ts.Statement {
 interface ResultNames {
   /** Names that the callback returns besides the events. */
   readonly names: readonly string[];
-  /** Statement that has to be added before the `return`, to give its value a name. */
+  /** Statement that has to be added before the `return`, to give its value a name, or to do what it did. */
   readonly declaration: string | null;
 }
 
@@ -132,15 +129,16 @@ function resultNames(code: HandlerCode, transaction: Transaction): ResultNames {
   const { statement, result, callback } = transaction;
   const taken = takenNames(callback);
   const { style } = code.edits.open(code.file);
-  if (ts.isExpressionStatement(statement)) return { names: [], declaration: null };
+  if (ts.isExpressionStatement(statement)) return { names: [], declaration: result === null || !hasEffect(result) ? null : `${asStatement(result)}${style.semicolon}` };
   if (ts.isReturnStatement(statement)) {
     if (result === null) return { names: [], declaration: null };
-    if (ts.isIdentifier(result)) return { names: [result.text], declaration: null };
+    if (ts.isIdentifier(result) && takenInside(transaction).has(result.text) && findVariable(statement, result.text) === null) return { names: [result.text], declaration: null };
     const name = freeName(['result'], new Set([...taken, ...takenNames(code.fn)]));
     return { names: [name], declaration: `const ${name} = ${awaitedText(result)}${style.semicolon}` };
   }
   const declaration = ts.isVariableStatement(statement) ? statement.declarationList.declarations[0] : undefined;
   if (declaration === undefined || result === null) refuse('transaction-shape', `The transaction of '${code.name}' (${code.file}:${lineOf(statement)}) gives back nothing, and its value is kept.`);
+  if (bindingNames(declaration.name).some((name) => assignedNames(code.fn).has(name)) && (declaration.parent.flags & ts.NodeFlags.Const) === 0) refuse('reassigned-variable', `The variable that holds the transaction's value (${code.file}:${lineOf(statement)}) gets another one later. Make it a constant.`);
   if (declaration.type !== undefined) refuse('transaction-shape', `The constant that holds the transaction's value (${code.file}:${lineOf(statement)}) has a declared type. Remove it: it follows from the callback.`);
   if (ts.isIdentifier(declaration.name)) {
     const name = declaration.name.text;
@@ -154,6 +152,16 @@ function resultNames(code: HandlerCode, transaction: Transaction): ResultNames {
     refuse('transaction-shape', `The value of the transaction (${code.file}:${lineOf(statement)}) is taken apart in a way that an event can not be added to. Return the variables by their names.`);
   }
   return { names: returned.filter((name) => names.includes(name)), declaration: null };
+}
+
+function hasEffect(result: ts.Expression): boolean {
+  return findIn(result, (node) => ts.isCallLikeExpression(node) || ts.isAwaitExpression(node) || isAssignment(node)) !== undefined;
+}
+
+/** `return manager.save(order);`, whose value nobody takes. */
+function asStatement(result: ts.Expression): string {
+  const text = awaitedText(result);
+  return text.startsWith('await ') ? text : `void ${text}`;
 }
 
 /** An async callback waits for what it returns; inside an object nobody would. */
@@ -256,7 +264,8 @@ function returnEvents(code: HandlerCode, transaction: Transaction, how: { readon
   }
   const indent = indentAt(text, statement.getStart());
   edits.replace(file, { start: statement.getStart(), end: call.getStart() }, `const ${list} = await `);
-  const returns = ts.isReturnStatement(statement) && names[0] !== undefined ? `${style.eol}${indent}return ${names[0]}${style.semicolon}` : '';
+  const leaves = ts.isReturnStatement(statement) && (names.length > 0 || statement.parent !== code.fn.body);
+  const returns = leaves ? `${style.eol}${indent}${['return', ...names].join(' ')}${style.semicolon}` : '';
   if (how.behind !== '' || returns !== '') edits.insert(file, statement.getEnd(), how.behind + returns);
 }
 

@@ -1,3 +1,4 @@
+import { lostCalls } from './source/lost-calls.js';
 import { analyse } from '../analysis/analyse.js';
 import type { Analysis } from '../analysis/analysis.js';
 import type { Config } from '../core/config.js';
@@ -49,12 +50,14 @@ export interface ProofInput {
   readonly promised: Promised;
 }
 
-/** Proves a rewrite in memory: it parses, has no new type error, and scanning it says what was promised and nothing else. */
+/** Proves a rewrite in memory: it parses, has lost no call, has no new type error, and scanning it says what was promised and nothing else. */
 export function prove(input: ProofInput): Proof {
   for (const { file, after } of input.changes) {
     const errors = after === null ? [] : syntaxErrors(parse(file, after));
     if (errors[0] !== undefined) return failed('syntax-error', `'${file}' would not parse: ${errors[0]}.`);
   }
+  const lost = input.changes.flatMap(lostCalls).find((name) => !mayGo(name, input.promised));
+  if (lost !== undefined) return failed('call-lost', `A call of '${lost}' would be gone, which is a fault of outboxify. Rewrite this by hand, and please report it.`);
   const types = checkTypes(input.workspace, input.changes, input.serviceRoot);
   if (types !== null && types.reserved[0] !== undefined) return failed('message-has-event-id', `By its type, a message has a field that the event sets itself (${types.reserved.slice(0, 3).join('; ')}). Rename that field, or write down the fields that subscribers need.`);
   if (types !== null && types.errors.length > 0) return failed('type-errors', typeErrors(types.errors));
@@ -62,6 +65,11 @@ export function prove(input: ProofInput): Proof {
   const difference = input.promised.kind === 'handler' ? handlerDifference(input.before, analysis, input.promised) : subscriberDifference(input.before, analysis, input.promised.subscriber);
   if (difference !== null) return { ...failed('scan-differs', difference), analysis };
   return { problems: [], analysis, typesChecked: types !== null };
+}
+
+/** The legacy publish goes with all that served it; equal acknowledgements of several branches become one. */
+function mayGo(call: string, promised: Promised): boolean {
+  return promised.kind === 'handler' ? promised.stage === 'outbox-only' : /^ack|Ack|^(?:commitOffsets|resolveOffset|get(?:ChannelRef|Message|Consumer))/.test(call);
 }
 
 /** What is left without a use can't be taken out before the rewrite, which is what leaves it. */
