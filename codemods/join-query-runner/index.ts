@@ -1,7 +1,9 @@
+import { short } from '../../src/rewrite/message/message.js';
+import { isLogging } from '../../src/rewrite/message/publish.js';
 import { ts } from '../../src/core/typescript.js';
 import type { CodemodResult } from '../../src/core/outcome.js';
 import { guardNotAmbient } from '../../src/rewrite/transaction/ambient-decorator.js';
-import { isStatementList, lineOf, unwrap, walk, type StatementList } from '../../src/rewrite/source/ast.js';
+import { findIn, isAssignment, isStatementList, lineOf, unwrap, walk, type StatementList } from '../../src/rewrite/source/ast.js';
 import { guardClosuresBehind } from '../../src/rewrite/handler/closures.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../../src/rewrite/codemod.js';
 import { guardFailuresBehind } from '../../src/rewrite/handler/failures.js';
@@ -78,6 +80,7 @@ function storeBefore(code: HandlerCode, transaction: RunnerTransaction, events: 
       guardOnlyOnCommit(code, around);
       guardBehind(code, around.parent, around, site);
       guardTail(code, transaction, site.message.node);
+      guardQuietEnd(code, transaction);
     }
   }
   const transactionEnd = inside || around === null || !isStatementList(around.parent) ? { list, statement: commit } : { list: around.parent, statement: around };
@@ -104,6 +107,15 @@ function guardTail(code: HandlerCode, { list, commit }: RunnerTransaction, messa
       }
     });
   }
+}
+
+/** Between the commit and a publish behind the `try` there is only releasing and logging: anything else may leave, or change what the message tells. */
+function guardQuietEnd(code: HandlerCode, { list, commit, around, runner }: RunnerTransaction): void {
+  const rest = [...list.statements.slice(list.statements.indexOf(commit) + 1), ...(around?.finallyBlock?.statements ?? [])];
+  const isWork = (node: ts.Node): boolean => ts.isReturnStatement(node) || ts.isThrowStatement(node) || ts.isBreakOrContinueStatement(node) || isAssignment(node)
+    || (ts.isCallExpression(node) && !isLogging(node) && node.expression.getText() !== `${runner}.release`);
+  const work = rest.find((statement) => findIn(statement, isWork) !== undefined);
+  if (work !== undefined) refuse('no-sound-place', `'${short(work)}' (${code.file}:${lineOf(work)}) runs between the commit and the publish, and the event would be stored before it. Do it before the commit, or behind the publish.`);
 }
 
 /** The publish is before the commit: the event takes its place, and the publish moves behind the commit. */
