@@ -29,8 +29,7 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   const { source, text } = edits.open(handler.file);
   const fn = findFunction(source, handler.span);
   if (fn === null) refuse('publish-not-found', `The function '${handler.name}' (${handler.file}:${handler.line}) could not be found again.`);
-  const publishes = uniqueBy(findings, ({ publish }) => `${(publish.path[0]?.span ?? publish.span).start}`).map((finding) => readLegacyPublish(source, finding));
-  for (const finding of findings) guardNoOtherWork(finding, context);
+  const publishes = uniqueBy(findings, ({ publish }) => `${(publish.path[0]?.span ?? publish.span).start}`).map((finding) => readLegacyPublish(source, finding, context));
   const single = publishes.map(({ statement }) => statement);
   single.push(...preparations(fn, single));
   const gone = [...new Set(single.map((statement) => withItsBranch(statement, single, handler.file)))];
@@ -42,11 +41,12 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
 }
 
 /** The publish statement, and the variable of the event that it sends. */
-function readLegacyPublish(source: ts.SourceFile, finding: Finding): { readonly statement: ts.Statement; readonly event: ts.Identifier | null } {
+function readLegacyPublish(source: ts.SourceFile, finding: Finding, context: CodemodContext): { readonly statement: ts.Statement; readonly event: ts.Identifier | null } {
   const span = finding.publish.path[0]?.span ?? finding.publish.span;
   const call = span.file === finding.handler.file ? findCall(source, span) : null;
   if (call === null) refuse('publish-not-found', `The publish of '${finding.handler.name}' (${finding.publish.file}:${finding.publish.line}) could not be found again.`);
   const statement = publishStatement(call);
+  guardNoOtherWork(finding, call, context);
   const message = finding.publish.message === null ? null : findNode(source, finding.publish.message.span);
   return { statement: inboxBranch(statement) ?? statement, event: message !== null && ts.isIdentifier(message) ? message : null };
 }

@@ -14,10 +14,9 @@ export function messageExpression(file: string, scope: Scope, e: Expression): Me
 
 function unwrap(scope: Scope, e: Expression, depth: number): { expression: Expression; encoding: MessageExpression['encoding'] } {
   if (e.kind === 'call' && depth < 6) {
-    const name = dotted(e.callee);
     const [first] = e.args;
     if (first !== undefined && isWholeJson(e)) return { expression: unwrapName(scope, first, depth), encoding: 'json-string' };
-    if (first !== undefined && name === 'Buffer.from') {
+    if (first !== undefined && isUtf8(e)) {
       const inner = unwrap(scope, first, depth + 1);
       if (inner.encoding !== 'plain') return { ...inner, encoding: 'json-buffer' };
     }
@@ -33,6 +32,11 @@ function unwrap(scope: Scope, e: Expression, depth: number): { expression: Expre
 /** `JSON.stringify` without a replacer, which would pick or change fields. */
 function isWholeJson({ callee, args: [, replacer] }: CallFact): boolean {
   return dotted(callee) === 'JSON.stringify' && (replacer === undefined || (replacer.kind === 'name' && replacer.name === 'undefined') || (replacer.kind === 'other' && replacer.parts.length === 0));
+}
+
+/** `Buffer.from` with the encoding that the relay uses. */
+function isUtf8({ callee, args: [, encoding] }: CallFact): boolean {
+  return dotted(callee) === 'Buffer.from' && (encoding === undefined || (encoding.kind === 'string' && /^utf-?8$/i.test(encoding.value)));
 }
 
 function unwrapName(scope: Scope, e: Expression, depth: number): Expression {
@@ -85,7 +89,7 @@ export function passedParameter(program: Program, file: string, scope: Scope, e:
 /** `JSON.stringify`, `Buffer.from`, or a function of the project that only passes its first parameter to such. */
 function isEncoder(program: Program, file: string, call: CallFact, depth: number): boolean {
   const name = dotted(call.callee);
-  if (isWholeJson(call) || name === 'Buffer.from') return true;
+  if (isWholeJson(call) || isUtf8(call)) return true;
   const fn = name === null || depth > 4 ? null : functionNamed(program, file, name);
   if (fn === null) return false;
   const fact = program.functionFact(fn.file, fn.id);

@@ -2,7 +2,7 @@ import { ts } from '../../core/typescript.js';
 import type { Finding } from '../../core/finding.js';
 import type { CodemodContext } from '../codemod.js';
 import { refuse } from '../refusal.js';
-import { findFunction, functionLabel, isAssignment, isInside, lineOf, spanOf, walk } from '../source/ast.js';
+import { enclosingFunction, findFunction, isAssignment, isInside, lineOf, spanOf, walk } from '../source/ast.js';
 import type { Declared } from '../source/project.js';
 import { findVariable } from '../source/scope.js';
 import { short } from './message.js';
@@ -11,7 +11,7 @@ import { guardPlainPublisher, isEncoding, publishersOf } from './publishers.js';
 
 interface Search {
   readonly context: CodemodContext;
-  /** Packages whose calls belong to publishing: connecting, declaring an exchange, waiting for the confirmation. */
+  /** Packages whose calls belong to publishing: connecting, waiting for the confirmation. */
   readonly modules: ReadonlySet<string>;
   /** The call that leads on to the publish; null: in a function beside the way. */
   readonly next: ts.CallExpression | null;
@@ -19,19 +19,24 @@ interface Search {
 }
 
 /** What a publisher keeps of its connection. */
-const OF_CONNECTION = /conn|channel|client|producer|ready/i;
+const OF_CONNECTION = /conn|chan|\bch\b|client|producer|ready/i;
+/** Calls of a client that serve only the publish. Acknowledging does not, nor declaring a queue, which the relay does not do. */
+const OF_PUBLISHING = /^(?:connect|create(?:Confirm)?Channel|producer|waitFor\w+|on|once)$/;
 const SETTLES = /^(?:Promise\.)?(?:resolve|reject)$/;
 
-/** Guards: the functions that a legacy publish goes through only publish. Whatever else they do would go away with the call. */
-export function guardNoOtherWork(finding: Finding, context: CodemodContext): void {
+/** Guards: a legacy publish, its arguments and the functions that it goes through only publish. Whatever else they do would go away with the call. */
+export function guardNoOtherWork(finding: Finding, call: ts.CallExpression, context: CodemodContext): void {
   const { span } = finding.publish;
-  const modules = new Set(['rxjs', ...context.analysis.callsIn(span).flatMap(({ callee, effects }) => (callee.kind === 'external' && effects.publish ? callee.module : []))]);
+  const modules = new Set(context.analysis.callsIn(span).flatMap(({ callee, effects }) => (callee.kind === 'external' && effects.publish ? callee.module : [])));
+  const guard = (code: Declared<ts.Node>, next: ts.CallExpression): void => {
+    const work = workIn(code, { context, modules, next, seen: new Set() });
+    if (work === undefined) return;
+    refuse('publisher-does-more', `'${short(call)}' does more than to publish ('${short(work.node)}', ${work.file}:${lineOf(work.node)}), and that would go away with it. Move that into a statement of '${finding.handler.name}', or to where the service starts; or remove the call by hand.`);
+  };
+  guard({ file: finding.handler.file, node: call }, call);
   for (const publisher of publishersOf(finding, context)) {
-    const { file, fn, next } = publisher;
     guardPlainPublisher(publisher, context);
-    const work = workIn({ file, node: fn }, { context, modules, next, seen: new Set() });
-    if (work === undefined) continue;
-    refuse('publisher-does-more', `'${functionLabel(fn)}' does more than to publish ('${short(work.node)}', ${work.file}:${lineOf(work.node)}), and that would go away with its call. Move it into '${finding.handler.name}', or remove the call by hand.`);
+    guard({ file: publisher.file, node: publisher.fn }, publisher.next);
   }
 }
 
@@ -58,7 +63,7 @@ function workOfCall(call: Declared<ts.CallExpression>, search: Search): Declared
   const { context: { analysis }, modules, seen } = search;
   const { callee, effects } = analysis.callsIn(spanOf(file, node)).find(({ span }) => span.end === node.end && span.start === node.getStart()) ?? {};
   if (effects?.write === true || effects?.publish === true) return call;
-  if (callee?.kind !== 'project') return (callee?.kind === 'external' && modules.has(callee.module)) || isEncoding(node) || SETTLES.test(node.expression.getText()) || isForItsValue(node) ? undefined : call;
+  if (callee?.kind !== 'project') return (callee?.kind === 'external' && (callee.module === 'rxjs' || (modules.has(callee.module) && (OF_PUBLISHING.test(callee.member ?? '') || closesOwn(node))))) || isEncoding(node) || SETTLES.test(node.expression.getText()) || isForItsValue(node, search) ? undefined : call;
   for (const { span } of callee.functions) {
     if (seen.has(`${span.file}:${span.start}`)) continue;
     seen.add(`${span.file}:${span.start}`);
@@ -70,7 +75,14 @@ function workOfCall(call: Declared<ts.CallExpression>, search: Search): Declared
   return undefined;
 }
 
+/** `const channel = await connection.createChannel(); …; await channel.close();` */
+function closesOwn(call: ts.CallExpression): boolean {
+  const name = /^(\w+)\??\.(?:close|disconnect)$/.exec(call.expression.getText())?.[1];
+  const variable = name === undefined ? null : findVariable(call, name);
+  return variable !== null && ts.isVariableDeclaration(variable) && enclosingFunction(variable) !== null;
+}
+
 /** `const queue = config.get('QUEUE')`, `{ timestamp: Date.now() }`. */
-function isForItsValue({ parent }: ts.CallExpression): boolean {
-  return ts.isVariableDeclaration(parent) || ts.isPropertyAssignment(parent) || ts.isTemplateSpan(parent) || ts.isPropertyAccessExpression(parent);
+function isForItsValue({ parent }: ts.CallExpression, { next }: Search): boolean {
+  return parent === next || ts.isVariableDeclaration(parent) || ts.isPropertyAssignment(parent) || ts.isTemplateSpan(parent) || ts.isPropertyAccessExpression(parent);
 }
