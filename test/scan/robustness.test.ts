@@ -39,6 +39,12 @@ it('reads folders of the source whatever they are called, and leaves out tests',
   expect(result.findings.map(({ handler }) => handler.file).sort()).toEqual([...code].sort());
 });
 
+it('ends where constructors hand a transaction on to each other', () => {
+  const cells = lines(24, (index) => `class Cell${index} { constructor(tx) { this.left = new Cell${index + 1}(tx); this.right = new Cell${index + 1}(tx); } }`);
+  const build = 'export const build = (combs: Repository<object>) => combs.manager.transaction(async (tx) => new Cell0(tx));';
+  expect(handlers(scan({ ...manifest, 'src/hive.ts': `${hive}${cells}\n${build}` }))).toEqual(['Hive.seal']);
+});
+
 describe('files that can not be read', () => {
   it('lists an unparsable file and passes it over', () => {
     const result = scan({ ...manifest, 'src/hive.ts': hive, 'src/broken.ts': 'export class Broken {\n  seal( {{{\n' });

@@ -25,7 +25,7 @@ const functionHelpers = {
   title: 'Lodash, Ramda, neverthrow, fp-ts, Bluebird, co, async, util.promisify, express-async-handler, require-all',
   docs: 'http://bluebirdjs.com/docs/api/promise.coroutine.html',
   language: 'ts',
-  enablers: ['lodash', 'lodash-es', 'underscore', 'ramda', 'bluebird', 'co', 'express-async-handler', 'express-async-wrap', 'async-express-handler', 'util', 'async', 'neo-async', 'neverthrow', 'fp-ts', 'class-transformer', ...folderLoaders],
+  enablers: ['lodash', 'lodash-es', 'underscore', 'ramda', 'bluebird', 'co', 'express-async-handler', 'express-async-wrap', 'async-express-handler', 'util', 'async', 'neo-async', 'neverthrow', 'fp-ts', ...folderLoaders],
   sequencers: ['async', 'neo-async'],
   schedulers: ['node-cron', 'cron', 'node-schedule', 'croner', 'toad-scheduler'],
   listHelpers: ['lodash', 'lodash-es', 'underscore', 'bluebird'],
@@ -40,7 +40,6 @@ const functionHelpers = {
     ...['lodash', 'lodash-es', 'underscore'].flatMap(lodash),
     ...named('bluebird', ['coroutine', 'method', 'promisify', 'promisifyAll'], 'argument:0'),
     ...named('bluebird', ['Promise.coroutine', 'Promise.method', 'Promise.promisify'], 'argument:0'),
-    ...named('class-transformer', ['plainToInstance', 'plainToClass'], 'instance-of:0'),
     ...named('co', ['wrap'], 'argument:0'),
     // Results that are asked whether they hold something: `saved.isOk() && saved.value`, `isSome(found) && found.value`.
     ...named('neverthrow', ['ok', 'okAsync'], 'in:value'), ...named('fp-ts', ['some', 'option.some'], 'in:value'), ...named('fp-ts', ['right', 'either.right'], 'in:right'),

@@ -12,7 +12,7 @@ import { spanOf, transactionAt, type Frame, type Machine } from '../run/machine.
 import { pushAwaited } from '../run/push-calls.js';
 import { ambientScope } from './propagation.js';
 import { transactionOfValue } from './shared.js';
-import { changesRows, transactionControl } from './sql.js';
+import { changesRows, transactionControl, writesFirst } from './sql.js';
 import { collect } from '../run/steps.js';
 import { flushedAtCommit, flushedAtEnd } from './unit-of-work.js';
 import { alternatives, externalOf, OF_THE_LANGUAGE, UNKNOWN, type ExternalValue, type FunctionValue, type Value } from '../values/values.js';
@@ -41,8 +41,9 @@ export function callTransaction(machine: Machine, frame: Frame, matcher: Transac
     const own = transactionOfValue(machine, receiver);
     if (kind === 'commit' && matcher.style === 'imperative') frame.nodes.push(...flushedAtCommit(frame.nodes, call, matcher, { span, line: call.fact.line, transaction: own }));
     const control: Node = { kind, transaction: 'transaction' in own ? own.transaction : declared, span, line: call.fact.line };
-    const writes = matcher.style === 'statement' && allTexts(call, matcher.sql).some(changesRows) ? writesOf(machine, frame, receiver, call) : [];
-    frame.nodes.push(...(kind === 'open' ? [control, ...writes] : [...writes, control]));
+    const texts = matcher.style === 'statement' ? allTexts(call, matcher.sql) : [];
+    const writes = texts.some(changesRows) ? writesOf(machine, frame, receiver, call) : [];
+    frame.nodes.push(...(texts.some(writesFirst) ? [...writes, control] : [control, ...writes]));
     run([]);
     return OF_THE_LANGUAGE;
   }

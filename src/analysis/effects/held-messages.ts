@@ -1,22 +1,31 @@
 /** Messages that a client holds back until it is told to send them: those of a Kafka transaction, or of a Redis pipeline. */
-import { getOrMake, oncePerObject } from '../../core/memo.js';
+import { isReplaced } from '../program/assignments.js';
+import type { Expression } from '../facts.js';
 import type { Call } from '../run/calls.js';
-import type { Frame } from '../run/machine.js';
+import type { Frame, Machine } from '../run/machine.js';
 import { childrenOf, type Node } from './effects.js';
+import { definitionOf } from './messages.js';
 
-/** By the name of the variable that holds them. */
-const heldIn = oncePerObject<Frame['home'], Map<string, WeakSet<Node>>>(() => new Map());
+/** By what the variable that holds them is declared as. */
+const heldBy = new WeakMap<Expression, WeakSet<Node>>();
+
+function holderOf({ scope }: Frame, { receiver }: Call): Expression | null {
+  return receiver?.kind === 'name' ? definitionOf(scope, receiver.name) : null;
+}
 
 /** Notes that these publishes wait in what the call is made on. */
-export function holdMessages({ home }: Frame, { receiver }: Call, publishes: readonly Node[]): void {
-  if (receiver?.kind === 'name') for (const publish of publishes) getOrMake(heldIn(home), receiver.name, () => new WeakSet<Node>()).add(publish);
+export function holdMessages({ program }: Machine, frame: Frame, call: Call, publishes: readonly Node[]): void {
+  const holder = holderOf(frame, call);
+  if (holder === null || call.receiver?.kind !== 'name' || isReplaced(program.facts(frame.file), call.receiver.name)) return;
+  for (const publish of publishes) heldBy.set(holder, (heldBy.get(holder) ?? new WeakSet<Node>()).add(publish));
 }
 
 /** Moves them to the call that sends them, with the loops and branches around them that do nothing else. Others stay where they are written. */
-export function sendHeld(frame: Frame, { receiver }: Call): void {
-  const held = receiver?.kind === 'name' ? heldIn(frame.home).get(receiver.name) : undefined;
-  if (receiver?.kind !== 'name' || held === undefined) return;
-  heldIn(frame.home).delete(receiver.name);
+export function sendHeld(frame: Frame, call: Call): void {
+  const holder = holderOf(frame, call);
+  const held = holder === null ? undefined : heldBy.get(holder);
+  if (holder === null || held === undefined) return;
+  heldBy.delete(holder);
   const leavesOf = (node: Node): readonly Node[] => (node.kind === 'loop' || node.kind === 'choice' || node.kind === 'inline' ? childrenOf(node).flat().flatMap(leavesOf) : [node]);
   const sent = frame.nodes.filter((node) => {
     const leaves = leavesOf(node);

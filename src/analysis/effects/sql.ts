@@ -31,7 +31,7 @@ const READ = new RegExp(String.raw`\bfrom\s+${NAME}`, 'i');
 
 const OPENS = /^\s*(?:begin|start\s+transaction)\b/i;
 /** It begins a block of procedural code, and no transaction: `BEGIN TRY`, `BEGIN close_orders(); END;`. */
-const BLOCK = /^\s*begin\s+(?!\s|$|(?:tran|transaction|work|isolation|read|deferred|deferrable|immediate|exclusive)\b)/i;
+const BLOCK = /^\s*begin\s+(?!\s|$|\$|(?:tran|transaction|work|isolation|read|deferred|deferrable|immediate|exclusive)\b)/i;
 const COMMITS = /^\s*(?:commit|end)\b/i;
 const ROLLS_BACK = /^\s*(?:rollback|abort)\b(?!\s+(?:(?:transaction|work)\s+)?to\b)/i;
 
@@ -77,14 +77,22 @@ export function tableOf(sql: string): string | null {
   return /^[\p{L}_#][\p{L}\p{N}_$#]*$/u.test(table) && !/^(?:into|from|table)$/i.test(table) ? table : null;
 }
 
-/** What SQL does to the transaction of its connection. Of several statements, the last that does anything to it tells: `BEGIN; UPDATE …`. */
+/** What SQL does to the transaction of its connection. A text with writes may do one thing to it, before or behind all of them, `BEGIN; UPDATE …`; any other is just a write. */
 export function transactionControl(sql: string | null): 'open' | 'commit' | 'rollback' | null {
   const statements = plain(sql ?? '').split(';').filter((each) => each.trim() !== '');
-  const isOpened = statements.some((each) => OPENS.test(each) && !BLOCK.test(each));
-  const isOfBlock = (each: string): boolean => statements.length > 1 && (BLOCK.test(each) || (!isOpened && /^\s*end\b/i.test(each)));
-  const last = statements.findLast((each) => [OPENS, COMMITS, ROLLS_BACK].some((control) => control.test(each)) && !changesRows(each) && !isOfBlock(each));
-  if (last === undefined) return null;
-  if (OPENS.test(last)) return 'open';
-  // A whole transaction is one write.
-  return isOpened ? null : COMMITS.test(last) ? 'commit' : 'rollback';
+  const controls = statements.map(controlBy);
+  const at = controls.findIndex((control) => control !== null);
+  const control = controls[at] ?? null;
+  if (!statements.some(changesRows)) return at === 0 || control === 'open' ? control : null;
+  if (controls.findLastIndex((each) => each !== null) !== at || statements.some((each) => BLOCK.test(each) || UNKNOWN_STATEMENT.test(each))) return null;
+  return writesFirst(sql ?? '') && (control === 'open' || statements.slice(at).some(changesRows)) ? null : control;
+}
+
+/** Whether SQL changes rows before it does anything to its transaction. */
+export function writesFirst(sql: string): boolean {
+  return changesRows(plain(sql).split(';').find((each) => changesRows(each) || controlBy(each) !== null) ?? '');
+}
+
+function controlBy(statement: string): 'open' | 'commit' | 'rollback' | null {
+  return changesRows(statement) ? null : OPENS.test(statement) ? 'open' : COMMITS.test(statement) ? 'commit' : ROLLS_BACK.test(statement) ? 'rollback' : null;
 }

@@ -17,7 +17,7 @@ import { taggedService } from '../injection/injection.js';
 import { bindService } from '../injection/service-objects.js';
 import { asMethod } from '../values/prototypes.js';
 import { awaitedValue } from '../effects/queries.js';
-import { anyOf, spreadable } from '../values/collections.js';
+import { anyOf, isThing, spreadable } from '../values/collections.js';
 import { indexValue } from './indexed.js';
 import { besides, concatenated, either, statementOf } from '../values/texts.js';
 import { filledByType, typeValue } from '../values/typing.js';
@@ -47,7 +47,7 @@ export function evaluate(machine: Machine, frame: Frame, e: Expression): Value {
     case 'await': {
       const value = evaluate(machine, frame, e.of);
       pushSettled(frame, e.of);
-      if (e.gives !== undefined && value.kind !== 'unknown') frame.returns.push({ kind: 'array', items: [e.gives === 'item' ? value : anyOf(value)] });
+      if (e.gives !== undefined && isThing(value)) frame.returns.push({ kind: 'array', items: [e.gives === 'item' ? value : anyOf(value)] });
       return value.kind === 'class' ? taggedService(machine, frame.file, value.ref) ?? value : awaitedValue(machine, value);
     }
     case 'choice': return choiceValue(machine, frame, e);

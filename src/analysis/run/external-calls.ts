@@ -73,7 +73,7 @@ export function callExternal(machine: Machine, frame: Frame, receiver: ExternalV
     if ('bus' in matcher) {
       const before = frame.nodes.length;
       pushPublish(machine, frame, matcher, receiver, call);
-      if (shape?.sentBy !== undefined) holdMessages(frame, call, frame.nodes.slice(before));
+      if (shape?.sentBy !== undefined) holdMessages(machine, frame, call, frame.nodes.slice(before));
       callOwnPublisher(machine, frame, matcher, call);
       // `send(messages, (error) => …)`
       if (matcher.transport === 'broker') runCallbacks(machine, frame, call, []);

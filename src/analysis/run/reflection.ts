@@ -26,7 +26,9 @@ export function callReflection(machine: Machine, frame: Frame, { receiver, metho
   if (key.kind !== 'string') return null;
   if (method === 'get') return mapAlternatives(object, (each) => memberValue(machine, frame, each, key.value));
   if (object.kind !== 'object' || (method !== 'set' && method !== 'defineProperty')) return null;
-  object.fields.set(key.value, method === 'set' ? given : describedBy(machine, frame, given));
+  const value = method === 'set' ? given : describedBy(machine, frame, given);
+  // It may be defined on some paths only, or get nothing but attributes.
+  object.fields.set(key.value, union(object.fields.get(key.value) ?? value, value));
   return object;
 }
 

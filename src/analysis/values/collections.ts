@@ -57,14 +57,19 @@ function namesAmongOthers(names: readonly string[]): Value | null {
   return names.length === 0 || names.length > MOST_ITEMS ? null : { kind: 'array', items: names.map((value) => ({ kind: 'string', value, varies: true })) };
 }
 
-/** Some item of a list. Of texts, it may hold more than are seen. */
+/** Some item of a list of things. Of data, and beside what is not known, nothing can be said. */
 export function anyOf(list: Value): Value {
-  return list.kind === 'array' ? union(UNKNOWN, ...list.items) : UNKNOWN;
+  return list.kind === 'array' && list.items.every(isThing) ? union(...list.items) : UNKNOWN;
+}
+
+/** Whether there is something to call in a value. */
+export function isThing(value: Value): boolean {
+  return alternatives(value).every(({ kind }) => ['instance', 'external', 'function', 'object', 'array'].includes(kind));
 }
 
 /** One list of some values, with the items of those that are lists. */
 export function flattened(values: readonly Value[]): Value {
-  return { kind: 'array', items: [union(...values.flatMap(alternatives).map((each) => (each.kind === 'array' ? anyOf(each) : each)))] };
+  return { kind: 'array', items: [union(...values.flatMap(alternatives).flatMap((each) => (each.kind === 'array' ? each.items : each)))] };
 }
 
 /** Calls on a list that give one of its items. */

@@ -1,24 +1,53 @@
 /** Fields are known by class. The handle of a transaction is the exception: one object has it, `new Orders({ tx })`, and the others of its class have not. */
 import { changeReceiver } from '../effects/call-write.js';
 import { holdsHandle } from '../effects/joins.js';
-import type { Expression } from '../facts.js';
-import { isMerge } from '../program/assignments.js';
-import type { ClassRef } from '../program/program.js';
+import type { Expression, Step } from '../facts.js';
+import { assignersOf, isMerge } from '../program/assignments.js';
+import { dotted, type ClassRef } from '../program/program.js';
 import { evaluate } from '../run/evaluate.js';
 import { spreadOut } from '../run/language-calls.js';
 import { classKey, functionRef, homeOf, type Frame, type Machine } from '../run/machine.js';
 import { bind } from '../run/parameters.js';
-import { allSteps } from '../walk-expressions.js';
+import { allSteps, stepsBelow } from '../walk-expressions.js';
+import { chainOf } from './heritage.js';
 import { instanceOf } from './instances.js';
 import { moduleFrame } from './modules.js';
-import { UNDEFINED, type InstanceValue, type Value } from './values.js';
+import { truthOf, UNDEFINED, UNKNOWN, type InstanceValue, type Value } from './values.js';
 
 type Field = readonly [name: string, value: Value];
 
+/** Objects that a constructor makes are looked into, and not those that these make. */
+const LEVELS = ['handles:outer', 'handles:inner'];
+
 /** An object whose constructor is given a handle, with the fields that get it and those that get a connection of their own: `new Orders(client, pool)`. */
 export function madeWithHandle(machine: Machine, made: InstanceValue, args: readonly Value[]): InstanceValue {
+  const level = LEVELS.find((each) => !machine.running.has(each));
+  if (level === undefined) return { ...made, connections: new Map() };
+  machine.running.add(level);
+  const fields = [...new Map(fieldsGiven(machine, made.ref, args))];
+  machine.running.delete(level);
   const isOwn = (value: Value): boolean => holdsHandle(machine, value) || (value.kind === 'external' && args.includes(value));
-  return { ...made, connections: new Map(fieldsGiven(machine, made.ref, args).filter(([, value]) => isOwn(value))) };
+  return { ...made, connections: new Map(fields.filter(([name, value]) => isOwn(value) && !isSetElsewhere(machine, made.ref, name))) };
+}
+
+/** Whether a method besides the one under way may give a field another value: `reset()`. */
+function isSetElsewhere(machine: Machine, ref: ClassRef, name: string): boolean {
+  const { caller, program } = machine;
+  return chainOf(machine, ref).some(({ file, id }) => assignersOf(program.facts(file), `this.${name}`).some((fact) => fact.classId === id && fact.name !== 'constructor' && !(caller?.file === file && caller.id === fact.id)));
+}
+
+/** The steps that run in any case, and the others. `if (tx)` is decided by what is given. */
+function stepsOf(steps: readonly Step[], valueOf: (e: Expression) => Value): readonly { readonly step: Step; readonly isSure: boolean }[] {
+  return steps.flatMap((step) => {
+    if (step.kind !== 'if') return [{ step, isSure: true }, ...stepsOf(stepsBelow(step), valueOf)];
+    const truth = dotted(step.test) === null ? null : truthOf(valueOf(step.test));
+    return truth === null ? allSteps(stepsBelow(step)).map((each) => ({ step: each, isSure: false })) : stepsOf(truth ? step.then : step.otherwise, valueOf);
+  });
+}
+
+function isPerhapsRun(machine: Machine, frame: Frame, at: Expression): boolean {
+  const body = machine.caller === null ? [] : machine.program.functionFact(machine.caller.file, machine.caller.id).body;
+  return stepsOf(body, (e) => evaluate(machine, { ...frame, nodes: [] }, e)).some(({ step, isSure }) => !isSure && step.kind === 'expression' && step.expression.start <= at.start && step.expression.end >= at.end);
 }
 
 /** An object after assignments to its fields; the same one where they neither bring a handle nor take one away. */
@@ -30,8 +59,10 @@ function withAssigned(machine: Machine, object: InstanceValue, fields: readonly 
 /** Notes assignments to the fields of `this` or of a variable: `copy.db = tx`. Gives the object as it is then. */
 export function assignHandles(machine: Machine, frame: Frame, { object, written }: { readonly object: InstanceValue; readonly written: Expression | null }, fields: readonly Field[]): InstanceValue {
   const changed = withAssigned(machine, object, fields);
+  if (changed === object || fields.some(([name]) => isSetElsewhere(machine, object.ref, name))) return object;
+  if (written !== null && fields.some(([, value]) => holdsHandle(machine, value)) && isPerhapsRun(machine, frame, written)) return object;
   if (written?.kind === 'this') frame.self = changed;
-  else if (changed !== object) changeReceiver(frame, { receiver: written?.kind === 'cast' ? written.of : written }, () => changed);
+  else changeReceiver(frame, { receiver: written?.kind === 'cast' ? written.of : written }, () => changed);
   return changed;
 }
 
@@ -68,10 +99,10 @@ function setByConstructor(machine: Machine, ref: ClassRef, id: number, args: rea
     bind(machine, frame, binding, value);
     if (isField && binding.kind === 'name') fields.push([binding.name, value]);
   });
-  for (const step of allSteps(fact.body)) {
+  for (const { step, isSure } of stepsOf(fact.body, valueOf)) {
     if (step.kind === 'declare' && step.value !== null) bind(machine, frame, step.binding, valueOf(step.value));
     const e = step.kind === 'expression' ? step.expression : null;
-    if (e?.kind === 'assign' && e.target.kind === 'member' && e.target.object.kind === 'this') fields.push([e.target.name, valueOf(e.value)]);
+    if (e?.kind === 'assign' && e.target.kind === 'member' && e.target.object.kind === 'this') fields.push([e.target.name, isSure ? valueOf(e.value) : UNKNOWN]);
     if (e?.kind !== 'call') continue;
     if (e.callee.kind === 'super') fields.push(...givenToBase(machine, ref, spreadOut(e, e.args.map(valueOf)).args));
     if (e.callee.kind === 'member' && isMerge(e.callee.name) && e.args[0]?.kind === 'this') fields.push(...fieldsAmong(e.args.map(valueOf)));
