@@ -3,7 +3,7 @@ import type { CodemodResult } from '../../src/core/outcome.js';
 import { guardNotAmbient } from '../../src/rewrite/transaction/ambient-decorator.js';
 import { lineOf, statementIndex } from '../../src/rewrite/source/ast.js';
 import { ambientHost, guardAmbient, hostOwner } from '../../src/rewrite/transaction/ambient-host.js';
-import { callsOf, usesDatabase, type TransactionCode } from '../../src/rewrite/handler/calls.js';
+import { callsOf, guardReturnAwaited, usesDatabase, type TransactionCode } from '../../src/rewrite/handler/calls.js';
 import { guardClosures } from '../../src/rewrite/handler/closures.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../../src/rewrite/codemod.js';
 import { indentLines } from '../../src/rewrite/source/edits.js';
@@ -150,6 +150,7 @@ function conditionText(text: string, condition: ts.Expression): string {
 function returnedWrite(code: HandlerCode, region: Region): string | null {
   const statement = region.list.statements[region.last];
   if (!isReturnedWrite(region, region.last) || statement === undefined || !ts.isReturnStatement(statement) || statement.expression === undefined) return null;
+  guardReturnAwaited(code.file, statement);
   const name = freeName(['saved', 'result'], takenNames(code.fn));
   const value = ts.isAwaitExpression(statement.expression) ? statement.expression.expression : statement.expression;
   code.edits.replace(code.file, { start: statement.getStart(), end: value.getStart() }, `const ${name} = await `);

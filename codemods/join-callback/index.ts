@@ -3,7 +3,7 @@ import type { CodemodResult } from '../../src/core/outcome.js';
 import { guardNotAmbient } from '../../src/rewrite/transaction/ambient-decorator.js';
 import { findIn, isAssignment, isInside, findCall, isStatementList, lineOf, unwrap, type FunctionNode } from '../../src/rewrite/source/ast.js';
 import { ambientManager } from '../../src/rewrite/transaction/ambient-callback.js';
-import { isAwaited } from '../../src/rewrite/handler/calls.js';
+import { guardReturnAwaited, isAwaited } from '../../src/rewrite/handler/calls.js';
 import { guardClosuresBehind } from '../../src/rewrite/handler/closures.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../../src/rewrite/codemod.js';
 import { guardFailuresBehind } from '../../src/rewrite/handler/failures.js';
@@ -87,6 +87,7 @@ function readTransaction(code: HandlerCode, context: CodemodContext): Transactio
   const isAmbient = site?.style === 'ambient';
   const manager = isAmbient ? ambientManager(code.edits, { file: code.file, call, callback }, context) : managerParameter(call, callback, at);
   const statement = statementAround(call, at);
+  if (ts.isReturnStatement(statement)) guardReturnAwaited(code.file, statement);
   const list = statement.parent;
   if (!isStatementList(list)) refuse('transaction-shape', `'${short(call.expression)}' (${at}) is the only statement of a branch without braces.`);
   const last = callback.body.statements[callback.body.statements.length - 1];
@@ -110,9 +111,9 @@ function statementAround(call: ts.CallExpression, at: string): ts.Statement {
   while (ts.isAwaitExpression(node) || ts.isParenthesizedExpression(node)) node = node.parent;
   if (ts.isExpressionStatement(node) || ts.isReturnStatement(node)) {
     if (ts.isExpressionStatement(node) && !ts.isAwaitExpression(unwrap(node.expression))) refuse('write-not-awaited', `The transaction (${at}) is not awaited. Await it.`);
-    if (call.parent === node && ts.findAncestor(node, (around) => (ts.isFunctionLike(around) ? 'quit' : ts.isTryStatement(around))) !== undefined) refuse('write-not-awaited', `The transaction (${at}) is returned from a 'try' that does not wait for it, and would then. Write 'return await', if that is meant.`);
     return node;
   }
+  if (ts.isVariableDeclaration(call.parent)) refuse('write-not-awaited', `The transaction (${at}) is not awaited where it is opened. Await it there.`);
   if (ts.isVariableDeclaration(node) && ts.isVariableDeclarationList(node.parent) && node.parent.declarations.length === 1 && ts.isVariableStatement(node.parent.parent)) return node.parent.parent;
   refuse('transaction-shape', `What the transaction (${at}) gives back is used in an expression. Put it into a constant first.`);
 }

@@ -1,3 +1,4 @@
+import { declaredNames, referencedNames } from '../../src/rewrite/source/scope.js';
 import { short } from '../../src/rewrite/message/message.js';
 import { isLogging } from '../../src/rewrite/message/publish.js';
 import { ts } from '../../src/core/typescript.js';
@@ -80,7 +81,7 @@ function storeBefore(code: HandlerCode, transaction: RunnerTransaction, events: 
       guardOnlyOnCommit(code, around);
       guardBehind(code, around.parent, around, site);
       guardTail(code, transaction, site.message.node);
-      guardQuietEnd(code, transaction);
+      guardQuietEnd(code, transaction, site.message.node);
     }
   }
   const transactionEnd = inside || around === null || !isStatementList(around.parent) ? { list, statement: commit } : { list: around.parent, statement: around };
@@ -100,6 +101,8 @@ function guardTail(code: HandlerCode, { list, commit }: RunnerTransaction, messa
   walk(message.parent, (node) => {
     if (ts.isIdentifier(node) && node.pos >= message.pos && node.end <= message.end) names.add(node.text);
   });
+  const shadowed = list.statements.flatMap(declaredNames).find((name) => referencedNames(message).has(name));
+  if (shadowed !== undefined) refuse('transaction-shape', `'${shadowed}', which the message (${code.file}:${lineOf(message)}) uses, means something else inside the 'try'. Rename one.`);
   for (const statement of list.statements.slice(list.statements.indexOf(commit) + 1)) {
     walk(statement, (node) => {
       if (ts.isBinaryExpression(node) && node.operatorToken.kind === ts.SyntaxKind.EqualsToken && ts.isIdentifier(node.left) && names.has(node.left.text)) {
@@ -109,10 +112,11 @@ function guardTail(code: HandlerCode, { list, commit }: RunnerTransaction, messa
   }
 }
 
-/** Between the commit and a publish behind the `try` there is only releasing and logging: anything else may leave, or change what the message tells. */
-function guardQuietEnd(code: HandlerCode, { list, commit, around, runner }: RunnerTransaction): void {
+/** Between the commit and a publish behind the `try` there is only releasing, logging and keeping a result: anything else may leave, or change what the message tells. */
+function guardQuietEnd(code: HandlerCode, { list, commit, around, runner }: RunnerTransaction, message: ts.Expression): void {
+  const isOfOthers = (node: ts.Node): boolean => ts.isBinaryExpression(node) && ts.isIdentifier(node.left) && !referencedNames(message).has(node.left.text);
   const rest = [...list.statements.slice(list.statements.indexOf(commit) + 1), ...(around?.finallyBlock?.statements ?? [])];
-  const isWork = (node: ts.Node): boolean => ts.isReturnStatement(node) || ts.isThrowStatement(node) || ts.isBreakOrContinueStatement(node) || isAssignment(node)
+  const isWork = (node: ts.Node): boolean => ts.isReturnStatement(node) || ts.isThrowStatement(node) || ts.isBreakOrContinueStatement(node) || (isAssignment(node) && !isOfOthers(node))
     || (ts.isCallExpression(node) && !isLogging(node) && node.expression.getText() !== `${runner}.release`);
   const work = rest.find((statement) => findIn(statement, isWork) !== undefined);
   if (work !== undefined) refuse('no-sound-place', `'${short(work)}' (${code.file}:${lineOf(work)}) runs between the commit and the publish, and the event would be stored before it. Do it before the commit, or behind the publish.`);

@@ -1,7 +1,8 @@
 import { ts } from '../../core/typescript.js';
 import type { ResolvedCall } from '../../core/finding.js';
+import type { Span } from '../../core/place.js';
 import { guardAfterFailures } from './after-failure.js';
-import { enclosingFunction, findCall, findFunction, isAsync, lineOf, unwrap, walk, type FunctionNode } from '../source/ast.js';
+import { enclosingFunction, findCall, findFunction, isAsync, isDiscarded, isInTry, lineOf, unwrap, walk, type FunctionNode } from '../source/ast.js';
 import type { CodemodContext } from '../codemod.js';
 import type { EditSet } from '../source/edits.js';
 import { short } from '../message/message.js';
@@ -86,6 +87,12 @@ function guardDatabaseCall(code: TransactionCode, call: ResolvedCall, node: ts.C
   }
 }
 
+/** Guards: a promise that is returned, and will be awaited, is in no `try`: its `catch` does not see the failure today, and would then. */
+export function guardReturnAwaited(file: string, statement: ts.ReturnStatement): void {
+  if (statement.expression === undefined || ts.isAwaitExpression(unwrap(statement.expression)) || !isInTry(statement)) return;
+  refuse('write-not-awaited', `'${short(statement)}' (${file}:${lineOf(statement)}) stands in a 'try' that does not wait for it, and would then. Write 'return await', if that is meant.`);
+}
+
 /** Awaited on the spot; parentheses and casts may stand between. */
 export function isAwaited(node: ts.CallExpression, returnCounts: boolean): boolean {
   let parent: ts.Node = node.parent;
@@ -100,10 +107,13 @@ function isInPromiseAll(node: ts.Node): boolean {
 
 function guardOtherCall(code: TransactionCode, call: ResolvedCall, node: ts.CallExpression, at: string, context: CodemodContext): void {
   if (isLogging(node) || isChained(node)) return;
-  const awaited = isAwaited(node, false) || (code.returnIsAwaited && enclosingFunction(node) === code.fn && isAwaited(node, true) && call.callee.kind !== 'unknown');
+  const awaited = isAwaited(node, false) || (code.returnIsAwaited && enclosingFunction(node) === code.fn && isAwaited(node, true) && (call.callee.kind !== 'unknown' || (call.callee.isOfLanguage !== true && node.expression.getText().startsWith('this.'))));
   if (call.callee.kind === 'project') {
     if (awaited && !call.callee.functions.every((fn) => isLocal(fn.span, context, new Set()))) {
       refuse('external-await', `'${short(node)}' (${at}) waits for something other than the database, so the transaction would stay open meanwhile. Do it before the transaction or behind it.`);
+    }
+    if (isDiscarded(node) && call.callee.functions.some((fn) => !isLocal(fn.span, context, new Set()) || tellsService(fn.span, context))) {
+      refuse('unknown-call', `'${short(node)}' (${at}) starts something outside of the database, and would do so before the commit. Do it before the transaction or behind it.`);
     }
     return;
   }
@@ -111,10 +121,22 @@ function guardOtherCall(code: TransactionCode, call: ResolvedCall, node: ts.Call
     if (call.callee.kind === 'external' && localModules.has(call.callee.module)) return;
     refuse(call.callee.kind === 'external' ? 'external-await' : 'unknown-call', `'${short(node)}' (${at}) is awaited inside what becomes the transaction and is no database call that can be told. Do it before the transaction or behind it.`);
   }
-  const member = ts.isPropertyAccessExpression(node.expression) ? node.expression.name.text : '';
-  if (ts.isExpressionStatement(node.parent) && !builtinMutators.has(member)) {
+  if (isForEffect(node)) {
     refuse('unknown-call', `What '${short(node)}' (${at}) does can not be told; it may use the database outside of the transaction. Do it before the transaction or behind it.`);
   }
+}
+
+function isForEffect(node: ts.CallExpression): boolean {
+  return isDiscarded(node) && !(ts.isPropertyAccessExpression(node.expression) && builtinMutators.has(node.expression.name.text));
+}
+
+/** Whether a function has something done that it does not wait for: `this.mailer.send(letter);`. */
+function tellsService(span: Span, { analysis }: CodemodContext): boolean {
+  const source = analysis.sourceFile(span.file);
+  return analysis.callsIn(span).some((call) => {
+    const node = source === null || call.callee.kind === 'project' ? null : findCall(source, call.span);
+    return node !== null && isForEffect(node) && !isLogging(node) && /^(?:this\.\w+\.|fetch\b|axios\b)/.test(node.expression.getText());
+  });
 }
 
 /** A call on what another call of the same chain returned: judged with the call that the chain is awaited by. */

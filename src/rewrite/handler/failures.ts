@@ -1,3 +1,4 @@
+import { isUntold } from '../../analysis/effects/sql.js';
 import { ts } from '../../core/typescript.js';
 import type { FunctionRef, ResolvedCall } from '../../core/finding.js';
 import { findFunction, isFunctionNode, lineOf, spanOf, statementIndex, unwrap, walk } from '../source/ast.js';
@@ -145,6 +146,7 @@ function failureOf(node: ts.Node, place: Place): Failure | null {
   const text = node.expression.getText();
   if (text === 'JSON.parse') return { node, cause: `'JSON.parse' fails on text that is no JSON` };
   if (/\.(?:find\w*|getOne|get)OrFail$/.test(text)) return { node, cause: `'${text.replace(/^.*\./s, '')}' fails where there is no row` };
+  if (place.countsAwaits && text.endsWith('.query') && !isToldSql(node.arguments[0])) return { node, cause: 'what its SQL does can not be told' };
   const call = place.calls.find(({ span }) => span.start === node.getStart() && span.end === node.getEnd());
   if (call?.effects.publish === true) return null;
   if (call?.callee.kind === 'project') return calledFailure(node, call.callee.functions, place);
@@ -155,6 +157,11 @@ function failureOf(node: ts.Node, place: Place): Failure | null {
   place.seen.add(`${place.file}:${value.pos}`);
   const inner = failureIn(value.body, { ...place, from: 0, to: Infinity, countsThrow: true, publish: null });
   return inner === null ? null : { node, cause: inner.cause };
+}
+
+/** A procedure may write, or raise an error. */
+function isToldSql(sql: ts.Expression | undefined): boolean {
+  return sql !== undefined && ts.isStringLiteralLike(sql) && !isUntold(sql.text);
 }
 
 function waitsElsewhere(node: ts.AwaitExpression, { calls, context }: Place): boolean {

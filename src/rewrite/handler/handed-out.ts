@@ -113,8 +113,9 @@ function dropResult(edits: EditSet, file: string, { initializer, parent }: ts.Va
   if (initializer === undefined || !ts.isVariableStatement(statement) || statement.declarationList.declarations.length > 1) return;
   edits.replace(file, { start: statement.getStart(), end: initializer.getStart() }, '');
   edits.replace(file, lineRange(edits.open(file).text, last), '');
-  walk(initializer, (node) => {
+  walk(last.parent, (node) => {
     if (ts.isReturnStatement(node) && node.expression?.kind === ts.SyntaxKind.NullKeyword) edits.replace(file, { start: node.getStart() + 'return'.length, end: node.expression.getEnd() }, '');
+    return !ts.isFunctionLike(node);
   });
 }
 

@@ -50,15 +50,19 @@ export function guardJoined(code: HandlerCode, handle: string): void {
   }
 }
 
-/** Whether an expression uses a handle, itself or through local variables. */
+/** Whether an expression uses a handle, itself or through local variables. A row that came from it is no handle. */
 export function mentionsHandle(node: ts.Node, handle: string, depth = 0): boolean {
   const names = referencedNames(node);
   if (names.has(handle)) return true;
   if (depth > 3) return false;
   return [...names].some((name) => {
     const declaration = findVariable(node, name);
-    return declaration !== null && ts.isVariableDeclaration(declaration) && declaration.initializer !== undefined && mentionsHandle(declaration.initializer, handle, depth + 1);
+    return declaration !== null && ts.isVariableDeclaration(declaration) && declaration.initializer !== undefined && !isData(unwrap(declaration.initializer)) && mentionsHandle(declaration.initializer, handle, depth + 1);
   });
+}
+
+function isData(value: ts.Expression): boolean {
+  return ts.isAwaitExpression(value) || (ts.isCallExpression(value) && /\.(?:create|merge|map)$/.test(value.expression.getText()));
 }
 
 /** Guards for a publish that moves: it is a plain statement of the list, and all but its message means the same outside. */

@@ -1,9 +1,10 @@
+import { guardTakesPart } from './joined.js';
 import { guardSkipped } from './duplicates.js';
 import { ts } from '../../core/typescript.js';
 import { isAsync, isStatementList, lineOf, unwrap, walk } from '../source/ast.js';
 import { indentLines } from '../source/edits.js';
 import { guardText } from './inbox-guard.js';
-import { isCallOn, mentionsHandle } from '../handler/join.js';
+import { isCallOn } from '../handler/join.js';
 import { short } from '../message/message.js';
 import { refuse } from '../refusal.js';
 import { declaredNames, freeName, referencedNames, takenNames } from '../source/scope.js';
@@ -71,8 +72,7 @@ function guardInside(code: SubscriberCode, transaction: { readonly handle: strin
     if (call.effects.transaction && (call.effects.write || call.effects.read) && node.pos <= transaction.start && node.end >= transaction.end) continue;
     const isInside = node.getStart() >= transaction.start && node.getEnd() <= transaction.end;
     if (!isInside && call.effects.write) refuse('mixed-transactions', `'${short(node)}' (${at}) writes outside of the transaction that the subscriber has. Put all of its work into one.`);
-    if (!isInside || call.effects.transaction) continue;
-    if (!mentionsHandle(node, transaction.handle)) refuse('transaction-shape', `'${short(node)}' (${at}) stands in a transaction and is not given '${transaction.handle}', so it can not be told whether it takes part.`);
+    if (isInside) guardTakesPart(code, { call, node }, [transaction.handle]);
   }
 }
 
@@ -199,6 +199,7 @@ function duplicateExits(code: SubscriberCode, delivery: Delivery, commit: Runner
     if (ts.isIterationStatement(parent, false)) refuse('transaction-shape', `The transaction of '${code.name}' (${code.file}:${lineOf(parent)}) is in a loop: one message would be several deliveries.`);
     if (!isStatementList(parent)) continue;
     for (const statement of parent.statements.filter((candidate) => candidate.pos >= node.end)) {
+      if (ts.isReturnStatement(statement) && acknowledges(delivery, statement)) refuse('acknowledge-in-span', `'${short(statement)}' (${code.file}:${lineOf(statement)}) would be passed over by a duplicate. Make the acknowledgement a statement of its own.`);
       if (ts.isReturnStatement(statement) || isLogStatement(statement)) continue;
       if (isCallOn(statement, commit.runner, 'release')) refuse('transaction-shape', `'${short(statement)}' (${code.file}:${lineOf(statement)}) would be passed over by a duplicate. Put it into a 'finally'.`);
       if (acknowledges(delivery, statement) && isTrailing(code, delivery, statement)) exits.push(statement.getText());

@@ -2,7 +2,7 @@ import { failureBehindWrite } from '../handler/failures.js';
 import { guardSkipped } from './duplicates.js';
 import { ts } from '../../core/typescript.js';
 import { enclosingFunction, lineOf, walk, type FunctionNode } from '../source/ast.js';
-import { usesDatabase } from '../handler/calls.js';
+import { guardReturnAwaited, usesDatabase } from '../handler/calls.js';
 import type { CodemodContext } from '../codemod.js';
 import { indentLines } from '../source/edits.js';
 import { enlist } from '../transaction/enlist.js';
@@ -80,6 +80,7 @@ function removeLine({ edits, file }: SubscriberCode, statement: ts.Statement): v
 function unwrapReturn(code: SubscriberCode, work: Work): void {
   const last = work.list.statements[work.last];
   if (last === undefined || !ts.isReturnStatement(last) || last.expression === undefined) return;
+  guardReturnAwaited(code.file, last);
   const isAwaited = ts.isAwaitExpression(last.expression);
   code.edits.replace(code.file, { start: last.getStart(), end: last.expression.getStart() }, isAwaited ? '' : 'await ');
 }

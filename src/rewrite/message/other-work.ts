@@ -19,7 +19,7 @@ interface Search {
 }
 
 /** What a publisher keeps of its connection. */
-const OF_CONNECTION = /conn|chan|\bch\b|client|producer|ready/i;
+const OF_CONNECTION = /(?:conn(?:ect(?:ion|ed|ing))?|chan(?:nel)?|\bch|client|producer|ready)(?:Promise|Wrapper)?$/i;
 /** Calls of a client that serve only the publish. Acknowledging does not, nor declaring a queue, which the relay does not do. */
 const OF_PUBLISHING = /^(?:connect|create(?:Confirm)?Channel|producer|waitFor\w+|on|once)$/;
 const SETTLES = /^(?:Promise\.)?(?:resolve|reject)$/;
@@ -63,7 +63,8 @@ function workOfCall(call: Declared<ts.CallExpression>, search: Search): Declared
   const { context: { analysis }, modules, seen } = search;
   const { callee, effects } = analysis.callsIn(spanOf(file, node)).find(({ span }) => span.end === node.end && span.start === node.getStart()) ?? {};
   if (effects?.write === true || effects?.publish === true) return call;
-  if (callee?.kind !== 'project') return (callee?.kind === 'external' && (callee.module === 'rxjs' || (modules.has(callee.module) && (OF_PUBLISHING.test(callee.member ?? '') || closesOwn(node))))) || isEncoding(node) || SETTLES.test(node.expression.getText()) || isForItsValue(node, search) ? undefined : call;
+  if (callee?.kind === 'external' && (callee.module === 'rxjs' || (modules.has(callee.module) && (OF_PUBLISHING.test(callee.member ?? '') || closesOwn(node))))) return undefined;
+  if (callee?.kind !== 'project') return isEncoding(node) || SETTLES.test(node.expression.getText()) || isForItsValue(node, search) ? undefined : call;
   for (const { span } of callee.functions) {
     if (seen.has(`${span.file}:${span.start}`)) continue;
     seen.add(`${span.file}:${span.start}`);

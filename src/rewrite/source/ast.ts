@@ -109,6 +109,16 @@ export function isInside(inner: ts.Node, outer: ts.Node | undefined): boolean {
   return outer !== undefined && inner.pos >= outer.pos && inner.end <= outer.end;
 }
 
+/** Whether nobody takes what a call gives, nor waits for it: `tell();`, `void tell();`. */
+export function isDiscarded({ parent }: ts.CallExpression): boolean {
+  return ts.isExpressionStatement(parent) || ts.isVoidExpression(parent);
+}
+
+/** Whether a `try` of the same function is around a node. */
+export function isInTry(node: ts.Node): boolean {
+  return ts.findAncestor(node, (around) => (ts.isFunctionLike(around) ? 'quit' : ts.isTryStatement(around))) !== undefined;
+}
+
 /** `a = b`, `a += b`, `a++`, `delete a.b`. */
 export function isAssignment(node: ts.Node): boolean {
   if (ts.isBinaryExpression(node)) return node.operatorToken.kind >= ts.SyntaxKind.FirstAssignment && node.operatorToken.kind <= ts.SyntaxKind.LastAssignment;

@@ -33,8 +33,18 @@ export function bindCall(edits: EditSet, file: string, call: ResolvedCall, node:
     if (scope.isBound(inner)) return;
     refuse('receiver-unknown', `'${short(inner)}' (${file}:${lineOf(node)}) gives a repository or query builder that can not be bound to the transaction.`);
   }
+  if (mayBeMissing(inner)) refuse('receiver-unknown', `'${short(inner)}' (${file}:${lineOf(node)}) is optional, and would be bound to the transaction also where it is missing. Rewrite this by hand.`);
   const text = bound(edits, file, receiver, expression, node, scope);
   if (text !== null) edits.replace(file, { start: expression.getStart(), end: expression.getEnd() }, text);
+}
+
+/** A parameter or a field that is declared with `?` or `@Optional()`, also behind a constant. */
+function mayBeMissing(receiver: ts.Expression): boolean {
+  const variable = ts.isIdentifier(receiver) ? findVariable(receiver, receiver.text) : null;
+  if (variable !== null && ts.isParameter(variable) && variable.questionToken !== undefined) return true;
+  const field = variable?.initializer ?? receiver;
+  const property = ts.isPropertyAccessExpression(field) && field.expression.kind === ts.SyntaxKind.ThisKeyword ? propertyOf(enclosingClass(field), field.name.text) : null;
+  return property !== null && (property.questionToken !== undefined || decoratorNames(property).includes('Optional'));
 }
 
 /** What is around a call that is being bound. */
