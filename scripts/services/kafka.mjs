@@ -41,7 +41,8 @@ async function startNode({ java, classPath }, directory) {
   writeFileSync(settings, Object.entries(nodeSettings({ port, controller, data: path.join(home, 'data') })).map(([name, value]) => `${name}=${value}\n`).join(''));
   const memory = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'];
   const program = (name, ...args) => [...memory, '-cp', classPath, name, ...args];
-  await run(java, program('kafka.tools.StorageTool', 'format', '-t', randomBytes(16).toString('base64url'), '-c', settings), { cwd: home });
+  // As an argument of its own, an id that begins with a dash would be taken for an option.
+  await run(java, program('kafka.tools.StorageTool', 'format', `--cluster-id=${randomBytes(16).toString('base64url')}`, '-c', settings), { cwd: home });
   const log = openSync(path.join(home, 'output.log'), 'a');
   let child = null;
   const isRunning = () => child !== null && child.exitCode === null && child.signalCode === null;
