@@ -32,7 +32,7 @@ export const busPackages: Readonly<Record<string, readonly string[]>> = {
   'platformatic-kafka': ['@platformatic/kafka'],
   nats: ['nats', 'nats.ws', 'ts-nats', '@nats-io/nats-core', '@nats-io/transport-node', '@nats-io/jetstream', 'node-nats-streaming'],
   bullmq: ['bullmq', 'bull', '@nestjs/bullmq', '@nestjs/bull', 'bee-queue', 'kue', 'node-resque', 'actionhero', '@taskforcesh/bullmq-pro'],
-  'aws-messaging': ['@aws-sdk/client-sns', '@aws-sdk/client-sqs', '@aws-sdk/client-eventbridge', '@aws-sdk/client-kinesis', '@aws-sdk/client-firehose', '@aws-sdk/client-sfn', '@aws-sdk/client-scheduler', '@aws-sdk/client-iot-data-plane', 'aws-sdk', 'sqs-producer', 'sqs-consumer', '@ssut/nestjs-sqs', 'sst'],
+  'aws-messaging': ['@aws-sdk/client-sns', '@aws-sdk/client-sqs', '@aws-sdk/client-eventbridge', '@aws-sdk/client-kinesis', '@aws-sdk/client-firehose', '@aws-sdk/client-sfn', '@aws-sdk/client-batch', '@aws-sdk/client-scheduler', '@aws-sdk/client-iot-data-plane', 'aws-sdk', 'sqs-producer', 'sqs-consumer', '@ssut/nestjs-sqs', 'sst'],
   'google-cloud': ['@google-cloud/pubsub', '@google-cloud/tasks'],
   'azure-messaging': ['@azure/functions', '@azure/service-bus', '@azure/event-hubs', '@azure/eventgrid', '@azure/storage-queue', 'azure-sb'],
   mqtt: ['mqtt', 'async-mqtt', 'aedes'],
