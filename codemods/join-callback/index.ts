@@ -1,7 +1,7 @@
 import { ts } from '../../src/core/typescript.js';
 import type { CodemodResult } from '../../src/core/outcome.js';
 import { guardNotAmbient } from '../../src/rewrite/transaction/ambient-decorator.js';
-import { findIn, isAssignment, isInside, findCall, isStatementList, lineOf, unwrap, type FunctionNode } from '../../src/rewrite/source/ast.js';
+import { hasEffect, isInside, findCall, isStatementList, lineOf, unwrap, type FunctionNode } from '../../src/rewrite/source/ast.js';
 import { ambientManager } from '../../src/rewrite/transaction/ambient-callback.js';
 import { guardReturnAwaited, isAwaited } from '../../src/rewrite/handler/calls.js';
 import { guardClosuresBehind } from '../../src/rewrite/handler/closures.js';
@@ -153,10 +153,6 @@ function resultNames(code: HandlerCode, transaction: Transaction): ResultNames {
     refuse('transaction-shape', `The value of the transaction (${code.file}:${lineOf(statement)}) is taken apart in a way that an event can not be added to. Return the variables by their names.`);
   }
   return { names: returned.filter((name) => names.includes(name)), declaration: null };
-}
-
-function hasEffect(result: ts.Expression): boolean {
-  return findIn(result, (node) => ts.isCallLikeExpression(node) || ts.isAwaitExpression(node) || isAssignment(node)) !== undefined;
 }
 
 /** `return manager.save(order);`, whose value nobody takes. */

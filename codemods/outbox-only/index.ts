@@ -2,7 +2,7 @@ import { guardNoOtherWork } from '../../src/rewrite/message/other-work.js';
 import { ts } from '../../src/core/typescript.js';
 import type { CodemodResult } from '../../src/core/outcome.js';
 import type { Finding } from '../../src/core/finding.js';
-import { findCall, findFunction, findNode, isStatementList, lineOf, walk, type FunctionNode } from '../../src/rewrite/source/ast.js';
+import { findCall, findFunction, findNode, hasEffect, isStatementList, lineOf, walk, type FunctionNode } from '../../src/rewrite/source/ast.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../../src/rewrite/codemod.js';
 import { EditSet } from '../../src/rewrite/source/edits.js';
 import { uniqueBy } from '../../src/rewrite/handler/handler.js';
@@ -67,7 +67,7 @@ function withItsBranch(statement: ts.Statement, single: readonly ts.Statement[],
   if (ts.isBlock(parent) && ts.isArrowFunction(parent.parent)) return commitHook(parent.parent) ?? statement;
   const branch = ts.isBlock(parent) && ts.isIfStatement(parent.parent) ? parent : statement;
   const around = branch.parent;
-  if (ts.isIfStatement(around) && around.thenStatement === branch && around.elseStatement === undefined && isPlain(around.expression) && isStatementList(around.parent)) return around;
+  if (ts.isIfStatement(around) && around.thenStatement === branch && around.elseStatement === undefined && !hasEffect(around.expression) && isStatementList(around.parent)) return around;
   if (isStatementList(parent)) return statement;
   refuse('conditional-publish', `The publish (${file}:${lineOf(statement)}) is the only statement of a branch without braces. Give it braces, and run this again.`);
 }
@@ -77,18 +77,6 @@ function commitHook(callback: ts.ArrowFunction): ts.Statement | null {
   const call = callback.parent;
   const isHook = ts.isCallExpression(call) && call.expression.getText() === 'runOnTransactionCommit' && call.arguments.length === 1;
   return isHook && ts.isExpressionStatement(call.parent) && isStatementList(call.parent.parent) ? call.parent : null;
-}
-
-/** A condition that does nothing but look at variables. */
-function isPlain(condition: ts.Expression): boolean {
-  let plain = true;
-  const visit = (node: ts.Node): void => {
-    if (ts.isCallExpression(node) || ts.isAwaitExpression(node) || ts.isNewExpression(node) || (ts.isBinaryExpression(node) && node.operatorToken.kind >= ts.SyntaxKind.FirstAssignment && node.operatorToken.kind <= ts.SyntaxKind.LastAssignment)) plain = false;
-    if (ts.isPostfixUnaryExpression(node)) plain = false;
-  };
-  visit(condition);
-  walk(condition, visit);
-  return plain;
 }
 
 /** `emit<void, OrderPlaced>(…)` checked the message; `integrationEvent<OrderPlaced>(…)` goes on doing so. */

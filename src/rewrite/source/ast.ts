@@ -126,6 +126,11 @@ export function isAssignment(node: ts.Node): boolean {
   return ts.isPostfixUnaryExpression(node) || ts.isDeleteExpression(node);
 }
 
+/** Whether an expression may do more than to look at variables. */
+export function hasEffect(expression: ts.Expression): boolean {
+  return findIn(expression, (node) => ts.isCallOrNewExpression(node) || ts.isTaggedTemplateExpression(node) || ts.isAwaitExpression(node) || isAssignment(node)) !== undefined;
+}
+
 /** Decorator names of a declaration. */
 export function decoratorNames(node: ts.Node): readonly string[] {
   return decoratorsOf(node).map((decorator) => {
