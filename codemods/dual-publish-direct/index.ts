@@ -12,7 +12,14 @@ import { enlist } from '../../src/rewrite/transaction/enlist.js';
 import { guardFailures } from '../../src/rewrite/handler/failures.js';
 import { guardHandedIn } from '../../src/rewrite/handler/handed-in.js';
 import { HandDown } from '../../src/rewrite/transaction/hand-down.js';
-import { aggregateNotes, importOutbox, planEvents, readHandler, type HandlerCode, type PlannedEvent } from '../../src/rewrite/handler/handler.js';
+import {
+  aggregateNotes,
+  importOutbox,
+  planEvents,
+  readHandler,
+  type HandlerCode,
+  type PlannedEvent,
+} from '../../src/rewrite/handler/handler.js';
 import { finishEdits } from '../../src/rewrite/source/imports.js';
 import { standalone } from '../../src/rewrite/jscodeshift.js';
 import { short } from '../../src/rewrite/message/message.js';
@@ -32,31 +39,52 @@ export const dualPublishDirect = {
   plan: (findings, context) => guarded(() => plan(findings, context)),
 } as const satisfies HandlerCodemod;
 
-const WRITES_FIRST = 'The publish now stands behind the commit: where it fails, the write is kept, with its event in the outbox. Until the relay runs, nobody sends that one.';
+const WRITES_FIRST =
+  'The publish now stands behind the commit: where it fails, the write is kept, with its event in the outbox. Until the relay runs, nobody sends that one.';
 
 function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult {
   const code = readHandler(findings, context, { inTransactionCallback: false, messageBefore: true, conditional: true });
   guardNotAmbient(code, context);
   const inTransaction = code.writes.find(({ write }) => write.transaction !== null);
-  if (inTransaction !== undefined) refuse('mixed-transactions', `A write of '${code.name}' (${inTransaction.write.file}:${inTransaction.write.line}) has a transaction and another has none. Put them into one first.`);
+  if (inTransaction !== undefined)
+    refuse(
+      'mixed-transactions',
+      `A write of '${code.name}' (${inTransaction.write.file}:${inTransaction.write.line}) has a transaction and another has none. Put them into one first.`,
+    );
   const region = findRegion(code.fn, code.writes, code.publishes);
   for (const { message, call } of code.publishes) {
     const isBefore = message.node.pos < call.pos;
-    if (isBefore && (region.publishesFirst || message.node.pos < region.end)) refuse('message-built-elsewhere', `The message of '${short(call.expression)}' (${code.file}:${lineOf(call)}) is encoded before the last write. Encode it behind, or where it is published.`);
+    if (isBefore && (region.publishesFirst || message.node.pos < region.end))
+      refuse(
+        'message-built-elsewhere',
+        `The message of '${short(call.expression)}' (${code.file}:${lineOf(call)}) is encoded before the last write. Encode it behind, or where it is published.`,
+      );
   }
   guardExits(region, code.publishes);
   guardFailures(code, region, context);
   guardClosures(code.fn, code.file, {
-    list: region.list, first: region.first, end: region.end,
-    last: region.publishesFirst ? region.last : Math.max(...code.publishes.map(({ statement }) => statementIndex(region.list, statement))),
-    messages: region.publishesFirst ? [] : code.publishes.flatMap(({ message, condition }) => (condition === null ? [message.node] : [message.node, condition])),
+    list: region.list,
+    first: region.first,
+    end: region.end,
+    last: region.publishesFirst
+      ? region.last
+      : Math.max(...code.publishes.map(({ statement }) => statementIndex(region.list, statement))),
+    messages: region.publishesFirst
+      ? []
+      : code.publishes.flatMap(({ message, condition }) =>
+          condition === null ? [message.node] : [message.node, condition],
+        ),
   });
   const transaction = transactionCode(code, region);
   const opened = openTransaction(code, transaction, context);
   const events = planEvents(code, context);
   wrap(code, region, { ...opened, events });
   importOutbox(code, context);
-  return { kind: 'edits', edits: finishEdits(code.edits), followUps: [...opened.followUps, ...aggregateNotes(events), ...(region.publishesFirst ? [WRITES_FIRST] : [])] };
+  return {
+    kind: 'edits',
+    edits: finishEdits(code.edits),
+    followUps: [...opened.followUps, ...aggregateNotes(events), ...(region.publishesFirst ? [WRITES_FIRST] : [])],
+  };
 }
 
 /** How the transaction is opened, and what `store` gets in it. */
@@ -79,28 +107,59 @@ function openTransaction(code: HandlerCode, transaction: TransactionCode, contex
   guardHandedIn(code.file, calls);
   const direct = calls.filter(({ call }) => call.callee.kind !== 'project' && usesDatabase(call));
   const owner = findOwner(code.edits, code.file, code.fn, direct, context);
-  enlist(code.edits, transaction, { binder: transactionBinder(manager), handDown: new HandDown(code.edits, context), manager }, context);
+  enlist(
+    code.edits,
+    transaction,
+    { binder: transactionBinder(manager), handDown: new HandDown(code.edits, context), manager },
+    context,
+  );
   const followUps = [...owner.followUps, ...testModules(code.file, code.fn, owner.expression, context)];
   return { opening: `${owner.expression}.transaction(async (${manager}) => {`, manager, followUps };
 }
 
 function transactionCode(code: HandlerCode, region: Region): TransactionCode {
   const statements = region.list.statements.slice(region.first, region.last + 1);
-  const messages = region.publishesFirst ? [] : code.publishes.flatMap(({ message, condition }) => (condition === null ? [message.node] : [message.node, condition]));
-  return { file: code.file, fn: code.fn, roots: [...statements, ...messages], returnIsAwaited: isReturnedWrite(region, region.last) };
+  const messages = region.publishesFirst
+    ? []
+    : code.publishes.flatMap(({ message, condition }) =>
+        condition === null ? [message.node] : [message.node, condition],
+      );
+  return {
+    file: code.file,
+    fn: code.fn,
+    roots: [...statements, ...messages],
+    returnIsAwaited: isReturnedWrite(region, region.last),
+  };
 }
 
-function wrap(code: HandlerCode, region: Region, how: { readonly opening: string; readonly manager: string; readonly events: readonly PlannedEvent[] }): void {
+function wrap(
+  code: HandlerCode,
+  region: Region,
+  how: { readonly opening: string; readonly manager: string; readonly events: readonly PlannedEvent[] },
+): void {
   const { edits, file } = code;
   const { text, style } = edits.open(file);
   const indent = indentAt(text, region.start);
   const inner = indent + style.indent;
   const end = ts.getTrailingCommentRanges(text, region.end)?.at(-1)?.end ?? region.end;
-  const needed = regionVariables(region, region.publishesFirst ? [] : code.publishes.flatMap(({ message, condition }) => (condition === null ? [message.node] : [message.node, condition])), code.fn);
+  const needed = regionVariables(
+    region,
+    region.publishesFirst
+      ? []
+      : code.publishes.flatMap(({ message, condition }) =>
+          condition === null ? [message.node] : [message.node, condition],
+        ),
+    code.fn,
+  );
   const saved = returnedWrite(code, region);
-  const names = [...(saved === null ? [] : [saved]), ...needed, ...(region.publishesFirst ? [] : how.events.map(({ variable }) => variable))];
+  const names = [
+    ...(saved === null ? [] : [saved]),
+    ...needed,
+    ...(region.publishesFirst ? [] : how.events.map(({ variable }) => variable)),
+  ];
   const { pattern, value } = returned(names);
-  const moved = (node: ts.Node, to: string): string => reindent(edits.rendered(file, range(node)), indentAt(text, node.getStart()), to);
+  const moved = (node: ts.Node, to: string): string =>
+    reindent(edits.rendered(file, range(node)), indentAt(text, node.getStart()), to);
   const build = (event: PlannedEvent): string => {
     const made = `integrationEvent(${moved(event.site.message.node, region.publishesFirst ? indent : inner)})`;
     const { condition } = event.site;
@@ -114,7 +173,11 @@ function wrap(code: HandlerCode, region: Region, how: { readonly opening: string
   if (!region.publishesFirst) for (const event of how.events) tail.push(`${inner}${build(event)}`);
   for (const event of how.events) {
     const store = (depth: string): string => storeLines(style, depth, { ...event, manager: how.manager });
-    tail.push(event.site.condition === null ? store(inner) : `${inner}if (${event.variable}) {${style.eol}${store(inner + style.indent)}${style.eol}${inner}}`);
+    tail.push(
+      event.site.condition === null
+        ? store(inner)
+        : `${inner}if (${event.variable}) {${style.eol}${store(inner + style.indent)}${style.eol}${inner}}`,
+    );
   }
   if (names.length > 0) tail.push(`${inner}return ${value}${style.semicolon}`);
   const builds = region.publishesFirst ? how.events.map((event) => ({ event, text: build(event) })) : [];
@@ -125,7 +188,9 @@ function wrap(code: HandlerCode, region: Region, how: { readonly opening: string
     edits.drop(file, range(site.condition));
     edits.replace(file, range(site.condition), variable);
   }
-  const behind = region.publishesFirst ? code.publishes.map(({ statement }) => `${style.eol}${indent}${moved(statement, indent)}`) : [];
+  const behind = region.publishesFirst
+    ? code.publishes.map(({ statement }) => `${style.eol}${indent}${moved(statement, indent)}`)
+    : [];
   if (saved !== null) behind.push(`${style.eol}${indent}return ${saved}${style.semicolon}`);
   indentLines(edits, file, { start: region.start, end });
   const declaration = names.length === 0 ? '' : `const ${pattern} = `;
@@ -142,14 +207,25 @@ function wrap(code: HandlerCode, region: Region, how: { readonly opening: string
 
 /** A condition in front of `?`: what binds weaker gets parentheses. */
 function conditionText(text: string, condition: ts.Expression): string {
-  const isWeak = ts.isConditionalExpression(condition) || ts.isArrowFunction(condition) || (ts.isBinaryExpression(condition) && condition.operatorToken.kind >= ts.SyntaxKind.FirstAssignment && condition.operatorToken.kind <= ts.SyntaxKind.LastAssignment);
+  const isWeak =
+    ts.isConditionalExpression(condition) ||
+    ts.isArrowFunction(condition) ||
+    (ts.isBinaryExpression(condition) &&
+      condition.operatorToken.kind >= ts.SyntaxKind.FirstAssignment &&
+      condition.operatorToken.kind <= ts.SyntaxKind.LastAssignment);
   return isWeak ? `(${text})` : text;
 }
 
 /** `return this.orders.save(order)` becomes `const saved = await …`; the name that its value gets. */
 function returnedWrite(code: HandlerCode, region: Region): string | null {
   const statement = region.list.statements[region.last];
-  if (!isReturnedWrite(region, region.last) || statement === undefined || !ts.isReturnStatement(statement) || statement.expression === undefined) return null;
+  if (
+    !isReturnedWrite(region, region.last) ||
+    statement === undefined ||
+    !ts.isReturnStatement(statement) ||
+    statement.expression === undefined
+  )
+    return null;
   guardReturnAwaited(code.file, statement);
   const name = freeName(['saved', 'result'], takenNames(code.fn));
   const value = ts.isAwaitExpression(statement.expression) ? statement.expression.expression : statement.expression;
@@ -164,8 +240,16 @@ function range(node: ts.Node): { readonly start: number; readonly end: number } 
 /** A publish before the write moves behind it, so it has to stand in the same list. */
 function guardMovable(code: HandlerCode, region: Region): void {
   for (const { statement, list, condition } of code.publishes) {
-    if (condition !== null) refuse('conditional-publish', `The publish (${code.file}:${lineOf(statement)}) stands in a branch before the write. Decide behind the write, or rewrite this handler by hand.`);
-    if (list !== region.list || statementIndex(region.list, statement) < 0) refuse('no-sound-place', `The publish (${code.file}) is in a 'try' before the write; moved behind it, its 'catch' would see other failures.`);
+    if (condition !== null)
+      refuse(
+        'conditional-publish',
+        `The publish (${code.file}:${lineOf(statement)}) stands in a branch before the write. Decide behind the write, or rewrite this handler by hand.`,
+      );
+    if (list !== region.list || statementIndex(region.list, statement) < 0)
+      refuse(
+        'no-sound-place',
+        `The publish (${code.file}) is in a 'try' before the write; moved behind it, its 'catch' would see other failures.`,
+      );
   }
 }
 

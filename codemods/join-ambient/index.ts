@@ -3,7 +3,14 @@ import type { CodemodResult } from '../../src/core/outcome.js';
 import { ambientDecorator, guardPlainOptions } from '../../src/rewrite/transaction/ambient-decorator.js';
 import { lineOf, unwrap } from '../../src/rewrite/source/ast.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../../src/rewrite/codemod.js';
-import { aggregateNotes, importOutbox, planEvents, readHandler, type HandlerCode, type PlannedEvent } from '../../src/rewrite/handler/handler.js';
+import {
+  aggregateNotes,
+  importOutbox,
+  planEvents,
+  readHandler,
+  type HandlerCode,
+  type PlannedEvent,
+} from '../../src/rewrite/handler/handler.js';
 import { finishEdits } from '../../src/rewrite/source/imports.js';
 import { eventLines, guardMovable, publishText, range } from '../../src/rewrite/handler/join.js';
 import { standalone } from '../../src/rewrite/jscodeshift.js';
@@ -49,9 +56,16 @@ function guardLibrary(code: HandlerCode, context: CodemodContext): void {
   const at = `${code.file}:${lineOf(code.fn)}`;
   const ambient = ambientDecorator(code, context);
   if (ambient?.library === '@nestjs-cls/transactional') {
-    refuse('no-sound-place', `'${code.name}' (${at}) publishes in the transaction of '@Transactional()', and @nestjs-cls/transactional has no hook behind the commit. Move the publish to the caller.`);
+    refuse(
+      'no-sound-place',
+      `'${code.name}' (${at}) publishes in the transaction of '@Transactional()', and @nestjs-cls/transactional has no hook behind the commit. Move the publish to the caller.`,
+    );
   }
-  if (ambient === null || ambient.isOfClass) refuse('transaction-shape', `The transaction of '${code.name}' (${at}) is not opened by '@Transactional()' on the function itself.`);
+  if (ambient === null || ambient.isOfClass)
+    refuse(
+      'transaction-shape',
+      `The transaction of '${code.name}' (${at}) is not opened by '@Transactional()' on the function itself.`,
+    );
   guardPlainOptions(ambient, code);
 }
 
@@ -61,8 +75,15 @@ function guardFireAndForget(code: HandlerCode, statement: ts.ExpressionStatement
   const inner = ts.isAwaitExpression(expression) ? unwrap(expression.expression) : expression;
   const { route, path } = code.publishes[0].finding.publish;
   if (inner === call && route.transport === 'nest' && path.length === 0) return;
-  if (inner === call && !ts.isAwaitExpression(expression)) refuse('no-sound-place', `'${short(statement)}' (${code.file}:${lineOf(statement)}) may throw where it is called, and nobody catches that in a hook behind the commit: only 'emit' of a client of Nest fails later. Move the publish to the caller of '${code.name}'.`);
-  refuse('no-sound-place', `'${short(statement)}' (${code.file}:${lineOf(statement)}) is waited for in the transaction, and nobody waits for a hook behind the commit. Move the publish to the caller of '${code.name}'.`);
+  if (inner === call && !ts.isAwaitExpression(expression))
+    refuse(
+      'no-sound-place',
+      `'${short(statement)}' (${code.file}:${lineOf(statement)}) may throw where it is called, and nobody catches that in a hook behind the commit: only 'emit' of a client of Nest fails later. Move the publish to the caller of '${code.name}'.`,
+    );
+  refuse(
+    'no-sound-place',
+    `'${short(statement)}' (${code.file}:${lineOf(statement)}) is waited for in the transaction, and nobody waits for a hook behind the commit. Move the publish to the caller of '${code.name}'.`,
+  );
 }
 
 /** The event takes the place of the publish; the publish moves into a hook that runs behind the commit. */

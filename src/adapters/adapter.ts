@@ -1,4 +1,12 @@
-import type { InterceptorMatcher, HandlerMatcher, ContainerMatcher, ServiceMatcher, ContextMatcher, EntryMatcher, PlugInMatcher } from './wiring.js';
+import type {
+  InterceptorMatcher,
+  HandlerMatcher,
+  ContainerMatcher,
+  ServiceMatcher,
+  ContextMatcher,
+  EntryMatcher,
+  PlugInMatcher,
+} from './wiring.js';
 import type { Transport } from '../core/finding.js';
 import type { TypeShape } from './type-shape.js';
 
@@ -12,7 +20,21 @@ export type ArgumentPath = number | { readonly argument: number; readonly proper
  * What a member of an external type yields: another type, `this`, the value of an argument (`argument:0`), or an instance of
  * the class given as an argument (`instance-of:0`), a text (`text:INSERT INTO ${}`), or of the entity that the receiver is for, where entities save themselves (`entity`). `data` is nothing that has effects, `merged` the first argument with the members of the others, `picked` the first one with the members that the others name, `bound` the function that is the first one, which has been given the others, `item` one of the list that the first one is, `chunks` that in several lists, `flat` its lists as one, `list:…` a list of that type, and `in:value` what holds the first one under a name. What the receiver carries (transaction, entity, token) is passed on.
  */
-export type Yield = ExternalName | `text:${string}` | 'this' | 'entity' | 'data' | 'merged' | 'picked' | 'bound' | 'item' | 'chunks' | 'flat' | `in:${string}` | `argument:${number}` | `instance-of:${number}`;
+export type Yield =
+  | ExternalName
+  | `text:${string}`
+  | 'this'
+  | 'entity'
+  | 'data'
+  | 'merged'
+  | 'picked'
+  | 'bound'
+  | 'item'
+  | 'chunks'
+  | 'flat'
+  | `in:${string}`
+  | `argument:${number}`
+  | `instance-of:${number}`;
 
 /** What a function is given by a framework: a type, or what a type argument says. */
 export type Given = ExternalName | `argument:${number}`;
@@ -94,7 +116,11 @@ export interface PublishMatcher {
   /** Only where the project calls one of these members somewhere: `commit` of an aggregate tells nobody before `mergeObjectContext` has connected it. */
   readonly connectedBy?: readonly string[];
   /** What the project has put there publishes in its place, `bus.publisher = …`: its method for each call. */
-  readonly through?: { readonly on: ExternalName; readonly member: string; readonly calls: Readonly<Record<string, string>> };
+  readonly through?: {
+    readonly on: ExternalName;
+    readonly member: string;
+    readonly calls: Readonly<Record<string, string>>;
+  };
   /** Packages that put a publisher of their own into such a bus: where one is imported, its events leave the process. */
   readonly carriedBy?: readonly string[];
   /** Of the calls, those that publish what the receiver has taken note of. */
@@ -145,30 +171,76 @@ export type TransactionMatcher =
    * `joins`: property of an argument that holds the handle of the transaction that this one is a savepoint of.
    * `ambientBy`: where the project calls this static method, or calls it with this text, `set('name')`, every write inside takes part.
    */
-  | { readonly style: 'callback'; readonly on: readonly ExternalName[]; readonly call: readonly string[]; readonly handle: ExternalName; readonly opens?: boolean; readonly batch?: boolean; readonly joins?: string; readonly ambientBy?: string }
+  | {
+      readonly style: 'callback';
+      readonly on: readonly ExternalName[];
+      readonly call: readonly string[];
+      readonly handle: ExternalName;
+      readonly opens?: boolean;
+      readonly batch?: boolean;
+      readonly joins?: string;
+      readonly ambientBy?: string;
+    }
   /** Without `open`, it is open from when it is there. `flushes`: what the function has read or staged is written before the commit. */
-  | { readonly style: 'imperative'; readonly on: readonly ExternalName[]; readonly open?: string; readonly commit: string; readonly rollback: string; readonly flushes?: Flush }
+  | {
+      readonly style: 'imperative';
+      readonly on: readonly ExternalName[];
+      readonly open?: string;
+      readonly commit: string;
+      readonly rollback: string;
+      readonly flushes?: Flush;
+    }
   /** Gives back the function that it is given; each call of that runs in a transaction, and so does every write in it: `db.transaction(fn)(order)`. */
   | { readonly style: 'wrapper'; readonly on: readonly ExternalName[]; readonly call: readonly string[] }
   /** A call with the SQL that opens or ends a transaction: `client.query('BEGIN')`. */
-  | { readonly style: 'statement'; readonly on: readonly ExternalName[]; readonly call: readonly string[]; readonly sql: readonly ArgumentPath[] }
+  | {
+      readonly style: 'statement';
+      readonly on: readonly ExternalName[];
+      readonly call: readonly string[];
+      readonly sql: readonly ArgumentPath[];
+    }
   /**
    * `joins`: `all` when every write of the ORM takes part, `handle` when only writes through the library's own handle do. `handle`: the
    * callback is given one of the ambient transaction. `flushes`: what was read or staged inside is written at its end.
    */
-  | { readonly style: 'decorator'; readonly decorator: ExternalName; readonly joins: 'all' | 'handle'; readonly flushes?: Flush }
-  | { readonly style: 'ambient-callback'; readonly on: readonly ExternalName[]; readonly call: readonly string[]; readonly joins: 'all' | 'handle'; readonly handle?: ExternalName; readonly flushes?: Flush }
+  | {
+      readonly style: 'decorator';
+      readonly decorator: ExternalName;
+      readonly joins: 'all' | 'handle';
+      readonly flushes?: Flush;
+    }
+  | {
+      readonly style: 'ambient-callback';
+      readonly on: readonly ExternalName[];
+      readonly call: readonly string[];
+      readonly joins: 'all' | 'handle';
+      readonly handle?: ExternalName;
+      readonly flushes?: Flush;
+    }
   /** The callback runs in the transaction of the receiver, which the call opens and commits; writes join that by naming the receiver. */
   | { readonly style: 'session'; readonly on: readonly ExternalName[]; readonly call: readonly string[] }
   /** The callback runs after the commit of the transaction whose handle it is called on, or else of the ambient one. `event`: only when this is the first argument, `trx.after('commit', tell)`. */
-  | { readonly style: 'after-commit'; readonly on: readonly ExternalName[]; readonly call: readonly string[]; readonly event?: string };
+  | {
+      readonly style: 'after-commit';
+      readonly on: readonly ExternalName[];
+      readonly call: readonly string[];
+      readonly event?: string;
+    };
 
 export type SubscriberMatcher =
   /**
    * With `method`, the decorator stands on the class, and this method is the subscriber. Arguments that are classes each name a destination.
    * `within`: a decorator of the class, whose arguments name the destination instead. `completed`: a decorator of the methods of that class which run when the subscriber has succeeded; with `event`, only when that is its argument.
    */
-  | { readonly by: 'decorator'; readonly decorator: ExternalName; readonly bus: string; readonly destination: readonly ArgumentPath[]; readonly method?: string; readonly within?: ExternalName; readonly completed?: { readonly decorator: ExternalName; readonly event?: string } }
+  | {
+      readonly by: 'decorator';
+      readonly decorator: ExternalName;
+      readonly bus: string;
+      readonly destination: readonly ArgumentPath[];
+      readonly method?: string;
+      readonly within?: ExternalName;
+      readonly completed?: { readonly decorator: ExternalName; readonly event?: string };
+    }
   /**
    * The callbacks that are there are the subscribers; in place of one, an object of them, whose names are the destinations. An empty name is
    * the constructor. `events`: only when the first argument is one of these, `client.on('message', …)`. `isForOne`: the constructor names the one queue.
@@ -178,9 +250,19 @@ export type SubscriberMatcher =
    * `method`: in place of a callback, a list may have classes with this method, and the name of another one: `emitter.on(OrderPlaced, [TellSales, 'placed'])`.
    */
   | {
-    readonly by: 'call'; readonly on: readonly ExternalName[]; readonly call: readonly string[]; readonly bus: string; readonly destination: readonly ArgumentPath[]; readonly callback: readonly ArgumentPath[];
-    readonly events?: readonly string[]; readonly isForOne?: boolean; readonly isAround?: boolean; readonly gives?: ExternalName; readonly method?: string; readonly picks?: string;
-  }
+      readonly by: 'call';
+      readonly on: readonly ExternalName[];
+      readonly call: readonly string[];
+      readonly bus: string;
+      readonly destination: readonly ArgumentPath[];
+      readonly callback: readonly ArgumentPath[];
+      readonly events?: readonly string[];
+      readonly isForOne?: boolean;
+      readonly isAround?: boolean;
+      readonly gives?: ExternalName;
+      readonly method?: string;
+      readonly picks?: string;
+    }
   /** A loop over a value of these types is the subscriber: `for await (const message of subscription)`. */
   | { readonly by: 'loop'; readonly on: readonly ExternalName[]; readonly bus: string };
 
@@ -204,7 +286,9 @@ export interface HookCall {
    * Where the functions are: behind the text, or list of texts, that names the event; in a call whose own name says it; or in an object,
    * each under the name of its event, which may lie below the name of an entity.
    */
-  readonly given: { readonly event: ArgumentPath | 'call'; readonly callback: readonly ArgumentPath[] } | { readonly object: ArgumentPath; readonly byEntity?: boolean };
+  readonly given:
+    | { readonly event: ArgumentPath | 'call'; readonly callback: readonly ArgumentPath[] }
+    | { readonly object: ArgumentPath; readonly byEntity?: boolean };
   /** The events that are writes. */
   readonly events: Readonly<Record<string, Pick<HookMatcher, 'name' | 'isInside'>>>;
   /** What it works on, which has the methods of what the call is made on: `this` for these events, and with `isGiven` also its first parameter. */

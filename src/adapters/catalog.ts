@@ -1,8 +1,30 @@
 import { oncePerText } from '../core/memo.js';
-import type { ArgumentPath, Database, EffectMatcher, ExternalName, Given, HookCall, HookMatcher, JobFunction, OfAdapter, StackAdapter, SubscriberMatcher, TransactionMatcher, Yield } from './adapter.js';
+import type {
+  ArgumentPath,
+  Database,
+  EffectMatcher,
+  ExternalName,
+  Given,
+  HookCall,
+  HookMatcher,
+  JobFunction,
+  OfAdapter,
+  StackAdapter,
+  SubscriberMatcher,
+  TransactionMatcher,
+  Yield,
+} from './adapter.js';
 import { callsToEffects, isCalledEmitter, isCalledTransactional, prefixFinder, tellingNames } from './telling-names.js';
 import type { TypeShape } from './type-shape.js';
-import type { ContainerMatcher, ContextMatcher, EntryMatcher, HandlerMatcher, InterceptorMatcher, PlugInMatcher, ServiceMatcher } from './wiring.js';
+import type {
+  ContainerMatcher,
+  ContextMatcher,
+  EntryMatcher,
+  HandlerMatcher,
+  InterceptorMatcher,
+  PlugInMatcher,
+  ServiceMatcher,
+} from './wiring.js';
 
 /** A subscriber that is a callback. */
 export type CallSubscriber = Extract<SubscriberMatcher, { by: 'call' }>;
@@ -103,7 +125,7 @@ export interface Catalog {
   /** What this function makes of the tokens that it is given. */
   registers(name: string): ExternalName | undefined;
   isModule(decorator: string): boolean;
-  injected(decorator: string): OfAdapter & { readonly ambient: boolean } | undefined;
+  injected(decorator: string): (OfAdapter & { readonly ambient: boolean }) | undefined;
   ambientHandle(type: string, member: string): OfAdapter | undefined;
   /** Whether no adapter knows anything of the package, or of its family. */
   isForeign(module: string): boolean;
@@ -124,7 +146,10 @@ export interface Catalog {
 }
 
 /** Whether some adapter names a package, or a function, in this list of its. */
-function anyLists(adapters: readonly StackAdapter[], list: 'sequencers' | 'describers' | 'folderLoaders' | 'pipes' | 'listHelpers' | 'schedulers'): (name: string) => boolean {
+function anyLists(
+  adapters: readonly StackAdapter[],
+  list: 'sequencers' | 'describers' | 'folderLoaders' | 'pipes' | 'listHelpers' | 'schedulers',
+): (name: string) => boolean {
   const names = new Set<string>(adapters.flatMap((a) => a[list] ?? []));
   return (name) => names.has(name);
 }
@@ -132,50 +157,96 @@ function anyLists(adapters: readonly StackAdapter[], list: 'sequencers' | 'descr
 /** Builds the index. */
 export function buildCatalog(adapters: readonly StackAdapter[]): Catalog {
   const aliases = new Map<string, ExternalName>(adapters.flatMap((a) => Object.entries(a.aliases ?? {})));
-  const types = new Map<string, TypeShape>(adapters.flatMap((a) => Object.entries(a.types ?? {}).map(([name, shape]: [string, TypeShape]) => [name, withOwnNames(shape)] as const)));
-  const [functions, exported] = [new Map<string, Yield>(adapters.flatMap((a) => Object.entries(a.functions ?? {}))), new Map<string, ExternalName>(adapters.flatMap((a) => Object.entries(a.exported ?? {})))];
-  const [effects, globals] = [effectsOf(adapters), new Map<string, ExternalName>(adapters.flatMap((a) => Object.entries(a.globals ?? {})))];
-  const [named, databases] = [new Map<string, readonly ArgumentPath[]>(adapters.flatMap((a) => Object.entries(a.madeFor ?? {}))), new Map(adapters.map(({ name, database }) => [name, database] as const))];
+  const types = new Map<string, TypeShape>(
+    adapters.flatMap((a) =>
+      Object.entries(a.types ?? {}).map(([name, shape]: [string, TypeShape]) => [name, withOwnNames(shape)] as const),
+    ),
+  );
+  const [functions, exported] = [
+    new Map<string, Yield>(adapters.flatMap((a) => Object.entries(a.functions ?? {}))),
+    new Map<string, ExternalName>(adapters.flatMap((a) => Object.entries(a.exported ?? {}))),
+  ];
+  const [effects, globals] = [
+    effectsOf(adapters),
+    new Map<string, ExternalName>(adapters.flatMap((a) => Object.entries(a.globals ?? {}))),
+  ];
+  const [named, databases] = [
+    new Map<string, readonly ArgumentPath[]>(adapters.flatMap((a) => Object.entries(a.madeFor ?? {}))),
+    new Map(adapters.map(({ name, database }) => [name, database] as const)),
+  ];
   const transactions = adapters.flatMap((a) => a.transactions ?? []);
-  const byCall = new Map<string, TransactionMatcher>(transactions.flatMap((t) => membersOf(t).map((key) => [key, t] as const)));
-  const runners = new Set<string>(transactions.flatMap((t) => (t.style === 'imperative' || t.style === 'statement' ? t.on : [])));
+  const byCall = new Map<string, TransactionMatcher>(
+    transactions.flatMap((t) => membersOf(t).map((key) => [key, t] as const)),
+  );
+  const runners = new Set<string>(
+    transactions.flatMap((t) => (t.style === 'imperative' || t.style === 'statement' ? t.on : [])),
+  );
   const isForeign = foreignTo(adapters);
   const decorator = transactionFinder(transactions, isForeign);
   const subscribers = adapters.flatMap((a) => a.subscribers ?? []);
-  const calls = new Map<string, CallSubscriber>(subscribers.flatMap((s) => (s.by === 'call' ? s.on.flatMap((on) => s.call.map((call) => [`${on}.${call}`, s] as const)) : [])));
+  const calls = new Map<string, CallSubscriber>(
+    subscribers.flatMap((s) =>
+      s.by === 'call' ? s.on.flatMap((on) => s.call.map((call) => [`${on}.${call}`, s] as const)) : [],
+    ),
+  );
   const loops = loopsOf(subscribers);
-  const decorated = new Map(subscribers.flatMap((s) => (s.by === 'decorator' ? [[s.decorator as string, s] as const] : [])));
+  const decorated = new Map(
+    subscribers.flatMap((s) => (s.by === 'decorator' ? [[s.decorator as string, s] as const] : [])),
+  );
   const entries = new Map(adapters.flatMap((a) => (a.entries ?? []).map((e) => [e.decorator as string, e] as const)));
-  const [handlers, signatures] = [handlersOf(adapters), new Map<string, readonly Given[]>(adapters.flatMap((a) => Object.entries(a.signatures ?? {})))];
+  const [handlers, signatures] = [
+    handlersOf(adapters),
+    new Map<string, readonly Given[]>(adapters.flatMap((a) => Object.entries(a.signatures ?? {}))),
+  ];
   const puts = new Set([...types.values()].flatMap((shape) => Object.keys(shape.puts ?? {})));
   const modules = new Set<string>(adapters.flatMap((a) => a.modules ?? []));
   const injected = new Map(adapters.flatMap((a) => (a.injected ?? []).map((i) => [i.decorator as string, i] as const)));
-  const handles = new Map<string, OfAdapter>(adapters.flatMap((a) => (a.ambientHandles ?? []).map((h) => [`${h.on}.${h.member}`, h] as const)));
+  const handles = new Map<string, OfAdapter>(
+    adapters.flatMap((a) => (a.ambientHandles ?? []).map((h) => [`${h.on}.${h.member}`, h] as const)),
+  );
   const { buses, stores, brokers } = modulesOf(effects, aliases);
   const forOne = madeForOne([...effects.values()], subscribers, types);
   const inProcess = busesWithin([...effects.values()]);
   const commands = new Set<string>([...effects.values()].flatMap(({ matcher }) => matcher.commands ?? []));
   const byPrefix = prefixFinder(effects, types);
   return {
-    canonical: (name) => aliases.get(name) ?? (isCalledEmitter(name) && isForeign(moduleOf(name)) ? 'events:EventEmitter' : name),
-    type: (name) => types.get(name), globalType: (name) => globals.get(name), variable: variableFinder(adapters), folders: new Map(adapters.flatMap((a) => Object.entries(a.folders ?? {}))), declarations: adapters.flatMap((a) => a.declarations ?? []),
-    result: (name) => functions.get(name), exported: (name) => exported.get(name), isSequencer: anyLists(adapters, 'sequencers'), isDescriber: anyLists(adapters, 'describers'), isPipe: anyLists(adapters, 'pipes'), isListHelper: anyLists(adapters, 'listHelpers'), isScheduler: anyLists(adapters, 'schedulers'), loadsFolders: anyLists(adapters, 'folderLoaders'),
-    effect: (type, member) => effects.get(`${type}.${member}`) ?? effects.get(`${type}.${promisified(member)}`) ?? byPrefix(type, member),
-    databaseOf: (name) => databases.get(name), jobIn: jobFinder(adapters),
+    canonical: (name) =>
+      aliases.get(name) ?? (isCalledEmitter(name) && isForeign(moduleOf(name)) ? 'events:EventEmitter' : name),
+    type: (name) => types.get(name),
+    globalType: (name) => globals.get(name),
+    variable: variableFinder(adapters),
+    folders: new Map(adapters.flatMap((a) => Object.entries(a.folders ?? {}))),
+    declarations: adapters.flatMap((a) => a.declarations ?? []),
+    result: (name) => functions.get(name),
+    exported: (name) => exported.get(name),
+    isSequencer: anyLists(adapters, 'sequencers'),
+    isDescriber: anyLists(adapters, 'describers'),
+    isPipe: anyLists(adapters, 'pipes'),
+    isListHelper: anyLists(adapters, 'listHelpers'),
+    isScheduler: anyLists(adapters, 'schedulers'),
+    loadsFolders: anyLists(adapters, 'folderLoaders'),
+    effect: (type, member) =>
+      effects.get(`${type}.${member}`) ?? effects.get(`${type}.${promisified(member)}`) ?? byPrefix(type, member),
+    databaseOf: (name) => databases.get(name),
+    jobIn: jobFinder(adapters),
     transaction: (type, member) => byCall.get(`${type}.${member}`) ?? byCall.get(`${type}.${promisified(member)}`),
     opensByCall: (type) => runners.has(type) && types.get(type)?.isShared !== true,
-    decorator, isHandle: (type) => transactions.some((t) => t.style === 'callback' && t.handle === type),
+    decorator,
+    isHandle: (type) => transactions.some((t) => t.style === 'callback' && t.handle === type),
     subscriberCall: (type, member) => calls.get(`${type}.${member}`),
     subscriberLoop: (type) => loops.get(type),
-    isInProcess: (bus) => inProcess.names.has(bus), isEmitter: (type) => inProcess.types.has(type),
-    isForOne: (type) => forOne.has(type), madeFor: (name) => named.get(name),
+    isInProcess: (bus) => inProcess.names.has(bus),
+    isEmitter: (type) => inProcess.types.has(type),
+    isForOne: (type) => forOne.has(type),
+    madeFor: (name) => named.get(name),
     isCommand: (type) => commands.has(type),
     subscriberDecorator: (name) => decorated.get(name),
     hook: hookFinder(adapters),
     hookCall: hookCallFinder(adapters),
     entry: (name) => entries.get(name),
     ...decoratorFinders(adapters, decorator),
-    handler: (type, member) => handlers.get(`${type}.${member}`), givenTo: (type) => signatures.get(type) ?? [],
+    handler: (type, member) => handlers.get(`${type}.${member}`),
+    givenTo: (type) => signatures.get(type) ?? [],
     isPut: (member) => puts.has(member),
     ...injection(adapters),
     isModule: (name) => modules.has(name),
@@ -185,7 +256,12 @@ export function buildCatalog(adapters: readonly StackAdapter[]): Catalog {
     isOnlyBus: (module) => buses.has(module) && !stores.has(module),
     isStore: (module) => stores.has(module),
     isBroker: (module) => brokers.has(module),
-    carriersOf: (bus) => new Set([...effects.values()].flatMap(({ matcher }) => ('bus' in matcher && matcher.bus === bus ? (matcher.carriedBy ?? []) : []))),
+    carriersOf: (bus) =>
+      new Set(
+        [...effects.values()].flatMap(({ matcher }) =>
+          'bus' in matcher && matcher.bus === bus ? (matcher.carriedBy ?? []) : [],
+        ),
+      ),
     ...tellingNames(adapters, [...effects.values()]),
     isEffectName: callsToEffects(types, [...effects.keys(), ...byCall.keys()]),
   };
@@ -193,14 +269,24 @@ export function buildCatalog(adapters: readonly StackAdapter[]): Catalog {
 
 /** A type whose tables are asked for any name that the project calls, `toString` too. */
 function withOwnNames(shape: TypeShape): TypeShape {
-  const bare = <T>(table: Readonly<Record<string, T>>): Readonly<Record<string, T>> => Object.assign(Object.create(null) as Record<string, T>, table);
+  const bare = <T>(table: Readonly<Record<string, T>>): Readonly<Record<string, T>> =>
+    Object.assign(Object.create(null) as Record<string, T>, table);
   const { gives, targetAt, puts, collects, plugged } = shape;
-  return { ...shape, ...(gives && { gives: bare(gives) }), ...(targetAt && { targetAt: bare(targetAt) }), ...(puts && { puts: bare(puts) }), ...(collects && { collects: bare(collects) }), ...(plugged && { plugged: bare(plugged) }) };
+  return {
+    ...shape,
+    ...(gives && { gives: bare(gives) }),
+    ...(targetAt && { targetAt: bare(targetAt) }),
+    ...(puts && { puts: bare(puts) }),
+    ...(collects && { collects: bare(collects) }),
+    ...(plugged && { plugged: bare(plugged) }),
+  };
 }
 
 /** Exports of generated clients, and the package that a client is one of. */
 export function generatedExports(adapters: readonly StackAdapter[]): ReadonlyMap<string, string> {
-  return new Map(adapters.flatMap(({ generated = [], enablers }) => generated.map((name) => [name, enablers[0] as string] as const)));
+  return new Map(
+    adapters.flatMap(({ generated = [], enablers }) => generated.map((name) => [name, enablers[0] as string] as const)),
+  );
 }
 
 /** What paths into packages export as a whole. */
@@ -214,47 +300,111 @@ function variableFinder(adapters: readonly StackAdapter[]): Catalog['variable'] 
 }
 
 function effectsOf(adapters: readonly StackAdapter[]): ReadonlyMap<string, CatalogEffect> {
-  const effects = adapters.flatMap(({ name: adapter, effects: own = [] }) => own.map((matcher): CatalogEffect => ({ matcher, adapter })));
-  return new Map(effects.flatMap((effect) => effect.matcher.on.flatMap((on) => effect.matcher.call.map((call) => [`${on}.${call}` as string, effect] as const))));
+  const effects = adapters.flatMap(({ name: adapter, effects: own = [] }) =>
+    own.map((matcher): CatalogEffect => ({ matcher, adapter })),
+  );
+  return new Map(
+    effects.flatMap((effect) =>
+      effect.matcher.on.flatMap((on) =>
+        effect.matcher.call.map((call) => [`${on}.${call}` as string, effect] as const),
+      ),
+    ),
+  );
 }
 
-function injection(adapters: readonly StackAdapter[]): Pick<Catalog, 'containers' | 'container' | 'isCradle' | 'injector' | 'injects' | 'registers' | 'services' | 'contexts' | 'plugIns'> {
+function injection(
+  adapters: readonly StackAdapter[],
+): Pick<
+  Catalog,
+  'containers' | 'container' | 'isCradle' | 'injector' | 'injects' | 'registers' | 'services' | 'contexts' | 'plugIns'
+> {
   const containers = adapters.flatMap((a) => a.containers ?? []);
-  const containerOf = new Map(containers.flatMap((container) => container.on.map((on) => [on as string, container] as const)));
+  const containerOf = new Map(
+    containers.flatMap((container) => container.on.map((on) => [on as string, container] as const)),
+  );
   const cradles = new Set<string>(containers.flatMap(({ byName }) => byName?.cradle ?? []));
-  const injectors = new Map(adapters.flatMap((a) => [
-    ...(a.injectors ?? []).map((name) => [name as string, 'one'] as const),
-    ...(a.multiInjectors ?? []).map((name) => [name as string, 'all'] as const),
-    ...(a.qualifiers ?? []).map((name) => [name as string, 'which'] as const),
-  ]));
+  const injectors = new Map(
+    adapters.flatMap((a) => [
+      ...(a.injectors ?? []).map((name) => [name as string, 'one'] as const),
+      ...(a.multiInjectors ?? []).map((name) => [name as string, 'all'] as const),
+      ...(a.qualifiers ?? []).map((name) => [name as string, 'which'] as const),
+    ]),
+  );
   const injects = new Map<string, ExternalName>(adapters.flatMap((a) => Object.entries(a.injects ?? {})));
   const registers = new Map<string, ExternalName>(adapters.flatMap((a) => Object.entries(a.registers ?? {})));
-  return { injects: (name) => injects.get(name), registers: (name) => registers.get(name), services: adapters.flatMap((a) => a.services ?? []), contexts: adapters.flatMap((a) => a.contexts ?? []), plugIns: adapters.flatMap((a) => a.plugIns ?? []), containers, container: (type) => containerOf.get(type), isCradle: (type) => cradles.has(type), injector: (name) => injectors.get(name) };
+  return {
+    injects: (name) => injects.get(name),
+    registers: (name) => registers.get(name),
+    services: adapters.flatMap((a) => a.services ?? []),
+    contexts: adapters.flatMap((a) => a.contexts ?? []),
+    plugIns: adapters.flatMap((a) => a.plugIns ?? []),
+    containers,
+    container: (type) => containerOf.get(type),
+    isCradle: (type) => cradles.has(type),
+    injector: (name) => injectors.get(name),
+  };
 }
 
-function decoratorFinders(adapters: readonly StackAdapter[], transaction: Catalog['decorator']): Pick<Catalog, 'interceptor' | 'interceptors' | 'isComposer' | 'isMarker' | 'parameterMaker' | 'continuation' | 'makesDecorator'> {
+function decoratorFinders(
+  adapters: readonly StackAdapter[],
+  transaction: Catalog['decorator'],
+): Pick<
+  Catalog,
+  'interceptor' | 'interceptors' | 'isComposer' | 'isMarker' | 'parameterMaker' | 'continuation' | 'makesDecorator'
+> {
   const interceptors = adapters.flatMap((a) => a.interceptors ?? []);
-  const [composers, markers] = [new Set<string>(adapters.flatMap((a) => a.composers ?? [])), new Set<string>(adapters.flatMap((a) => a.markers ?? []))];
+  const [composers, markers] = [
+    new Set<string>(adapters.flatMap((a) => a.composers ?? [])),
+    new Set<string>(adapters.flatMap((a) => a.markers ?? [])),
+  ];
   const makers = new Map<string, ExternalName>(adapters.flatMap((a) => Object.entries(a.parameterMakers ?? {})));
-  const continuations = new Map<string, 'failed' | 'either'>(adapters.flatMap((a) => Object.entries(a.continuations ?? {})));
-  const interceptor = (name: string): InterceptorMatcher | undefined => interceptors.find(({ decorator }) => decorator === name);
-  const known = new Set<string>([...composers, ...markers, ...makers.keys(), ...interceptors.map(({ decorator }) => decorator)]);
-  return { interceptor, interceptors, isComposer: (name) => composers.has(name), isMarker: (name) => markers.has(name), parameterMaker: (name) => makers.get(name), continuation: (name) => continuations.get(name), makesDecorator: (name) => known.has(name) || transaction(name) !== undefined };
+  const continuations = new Map<string, 'failed' | 'either'>(
+    adapters.flatMap((a) => Object.entries(a.continuations ?? {})),
+  );
+  const interceptor = (name: string): InterceptorMatcher | undefined =>
+    interceptors.find(({ decorator }) => decorator === name);
+  const known = new Set<string>([
+    ...composers,
+    ...markers,
+    ...makers.keys(),
+    ...interceptors.map(({ decorator }) => decorator),
+  ]);
+  return {
+    interceptor,
+    interceptors,
+    isComposer: (name) => composers.has(name),
+    isMarker: (name) => markers.has(name),
+    parameterMaker: (name) => makers.get(name),
+    continuation: (name) => continuations.get(name),
+    makesDecorator: (name) => known.has(name) || transaction(name) !== undefined,
+  };
 }
 
 function handlersOf(adapters: readonly StackAdapter[]): ReadonlyMap<string, HandlerMatcher> {
   const handlers = adapters.flatMap((a) => a.handlers ?? []);
-  return new Map(handlers.flatMap((handler) => handler.on.flatMap((on) => handler.call.map((call) => [`${on}.${call}` as string, handler] as const))));
+  return new Map(
+    handlers.flatMap((handler) =>
+      handler.on.flatMap((on) => handler.call.map((call) => [`${on}.${call}` as string, handler] as const)),
+    ),
+  );
 }
 
 function hookFinder(adapters: readonly StackAdapter[]): Catalog['hook'] {
-  const hooks = new Map(adapters.flatMap((a) => (a.hooks ?? []).map((hook) => [`${hook.by}.${hook.method ?? ''}` as string, { ...hook, orm: a.name }] as const)));
+  const hooks = new Map(
+    adapters.flatMap((a) =>
+      (a.hooks ?? []).map((hook) => [`${hook.by}.${hook.method ?? ''}` as string, { ...hook, orm: a.name }] as const),
+    ),
+  );
   return (by, method) => hooks.get(`${by}.${method ?? ''}`);
 }
 
 function hookCallFinder(adapters: readonly StackAdapter[]): Catalog['hookCall'] {
   const hooks = adapters.flatMap(({ name: orm, hookCalls = [] }) => hookCalls.map((hook) => ({ ...hook, orm })));
-  const calls = new Map(hooks.flatMap((hook) => hook.on.flatMap((on) => hook.call.map((call) => [`${on}.${call}` as string, hook] as const))));
+  const calls = new Map(
+    hooks.flatMap((hook) =>
+      hook.on.flatMap((on) => hook.call.map((call) => [`${on}.${call}` as string, hook] as const)),
+    ),
+  );
   return (type, member) => calls.get(`${type}.${member}`);
 }
 
@@ -267,10 +417,22 @@ function jobFinder(adapters: readonly StackAdapter[]): Catalog['jobIn'] {
 }
 
 /** Types that stand for one queue, topic or table. */
-function madeForOne(effects: readonly CatalogEffect[], subscribers: readonly SubscriberMatcher[], types: ReadonlyMap<string, TypeShape>): ReadonlySet<string> {
-  const tables = [...types.values()].flatMap(({ targetOf = [], members }) => targetOf.flatMap((member) => members[`${member}()`] ?? []));
-  const published = effects.flatMap(({ matcher }) => ('bus' in matcher && matcher.isForOne !== undefined ? matcher.on : []));
-  return new Set([...published, ...tables, ...subscribers.flatMap((s) => (s.by === 'call' && (s.call.includes('') || s.isForOne === true) ? s.on : []))]);
+function madeForOne(
+  effects: readonly CatalogEffect[],
+  subscribers: readonly SubscriberMatcher[],
+  types: ReadonlyMap<string, TypeShape>,
+): ReadonlySet<string> {
+  const tables = [...types.values()].flatMap(({ targetOf = [], members }) =>
+    targetOf.flatMap((member) => members[`${member}()`] ?? []),
+  );
+  const published = effects.flatMap(({ matcher }) =>
+    'bus' in matcher && matcher.isForOne !== undefined ? matcher.on : [],
+  );
+  return new Set([
+    ...published,
+    ...tables,
+    ...subscribers.flatMap((s) => (s.by === 'call' && (s.call.includes('') || s.isForOne === true) ? s.on : [])),
+  ]);
 }
 
 /** The buses of the types that one loops over to get messages. */
@@ -279,19 +441,28 @@ function loopsOf(subscribers: readonly SubscriberMatcher[]): ReadonlyMap<string,
 }
 
 /** Modules of the things that publish, that store, and that carry messages out of the process: under other names, too. */
-function modulesOf(effects: ReadonlyMap<string, CatalogEffect>, aliases: ReadonlyMap<string, ExternalName>): Readonly<Record<'buses' | 'stores' | 'brokers', ReadonlySet<string>>> {
-  const those = (isOne: (matcher: EffectMatcher) => boolean): ReadonlySet<string> => new Set([...effects].flatMap(([key, { matcher }]) => (isOne(matcher) ? [moduleOf(key)] : [])));
+function modulesOf(
+  effects: ReadonlyMap<string, CatalogEffect>,
+  aliases: ReadonlyMap<string, ExternalName>,
+): Readonly<Record<'buses' | 'stores' | 'brokers', ReadonlySet<string>>> {
+  const those = (isOne: (matcher: EffectMatcher) => boolean): ReadonlySet<string> =>
+    new Set([...effects].flatMap(([key, { matcher }]) => (isOne(matcher) ? [moduleOf(key)] : [])));
   const brokers = those((matcher) => 'bus' in matcher && matcher.transport !== 'in-process');
   return {
     buses: those((matcher) => 'bus' in matcher),
     stores: those((matcher) => !('bus' in matcher)),
-    brokers: new Set([...brokers, ...[...aliases].flatMap(([alias, name]) => (brokers.has(moduleOf(name)) ? [moduleOf(alias)] : []))]),
+    brokers: new Set([
+      ...brokers,
+      ...[...aliases].flatMap(([alias, name]) => (brokers.has(moduleOf(name)) ? [moduleOf(alias)] : [])),
+    ]),
   };
 }
 
 /** Buses whose messages stay in the process, and the types by which one sends them. */
 function busesWithin(effects: readonly CatalogEffect[]): Readonly<Record<'names' | 'types', ReadonlySet<string>>> {
-  const matchers = effects.flatMap(({ matcher }) => ('bus' in matcher && matcher.transport === 'in-process' ? [matcher] : []));
+  const matchers = effects.flatMap(({ matcher }) =>
+    'bus' in matcher && matcher.transport === 'in-process' ? [matcher] : [],
+  );
   return { names: new Set(matchers.map(({ bus }) => bus)), types: new Set(matchers.flatMap(({ on }) => on)) };
 }
 
@@ -301,9 +472,18 @@ function foreignTo(adapters: readonly StackAdapter[]): Catalog['isForeign'] {
   return oncePerText((module) => !families.has(familyOf(module)));
 }
 
-function transactionFinder(transactions: readonly TransactionMatcher[], isForeign: Catalog['isForeign']): Catalog['decorator'] {
-  const decorators = new Map(transactions.flatMap((t) => (t.style === 'decorator' ? [[t.decorator as string, t] as const] : [])));
-  return (name) => decorators.get(name) ?? (isCalledTransactional(name) && isForeign(moduleOf(name)) ? { style: 'decorator', decorator: name as ExternalName, joins: 'all' } : undefined);
+function transactionFinder(
+  transactions: readonly TransactionMatcher[],
+  isForeign: Catalog['isForeign'],
+): Catalog['decorator'] {
+  const decorators = new Map(
+    transactions.flatMap((t) => (t.style === 'decorator' ? [[t.decorator as string, t] as const] : [])),
+  );
+  return (name) =>
+    decorators.get(name) ??
+    (isCalledTransactional(name) && isForeign(moduleOf(name))
+      ? { style: 'decorator', decorator: name as ExternalName, joins: 'all' }
+      : undefined);
 }
 
 /** `@acme/kit` of `@acme/kit:Transactional`. */
@@ -318,7 +498,10 @@ function familyOf(module: string): string {
 
 function membersOf(matcher: TransactionMatcher): string[] {
   if (matcher.style === 'decorator') return [];
-  const calls = matcher.style === 'imperative' ? [...(matcher.open === undefined ? [] : [matcher.open]), matcher.commit, matcher.rollback] : matcher.call;
+  const calls =
+    matcher.style === 'imperative'
+      ? [...(matcher.open === undefined ? [] : [matcher.open]), matcher.commit, matcher.rollback]
+      : matcher.call;
   return matcher.on.flatMap((on) => calls.map((call) => `${on}.${call}`));
 }
 

@@ -95,7 +95,12 @@ export interface TypeShape {
    * What it keeps is there for as long as something runs, and for whatever that calls. `run`: its first argument for the callback, `storage.run(store, work)`.
    * `begin`: the callback sees what is kept, and what it keeps ends with it. `set`, `get`: under the name that is their first argument, or, without one, as a whole.
    */
-  readonly keeps?: { readonly run?: readonly string[]; readonly begin?: readonly string[]; readonly set?: readonly string[]; readonly get?: readonly string[] };
+  readonly keeps?: {
+    readonly run?: readonly string[];
+    readonly begin?: readonly string[];
+    readonly set?: readonly string[];
+    readonly get?: readonly string[];
+  };
   /** Events that it tells once, when the code that it was given to is done: `response.on('finish', …)`. */
   readonly endsWith?: readonly string[];
   /** A class that extends this type is an entity that saves itself: active record. */

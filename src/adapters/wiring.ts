@@ -83,11 +83,22 @@ export type BindingMatcher =
    * The token is the first argument; what it stands for is given to the call behind, `bind(TOKEN).to(Orders)`; `self`: the token itself.
    * `named`: calls further behind, whose arguments are what parameters must ask for beside the token.
    */
-  | { readonly by: 'next'; readonly call: readonly string[]; readonly uses: Readonly<Record<string, Use | 'self'>>; readonly named: readonly string[] }
+  | {
+      readonly by: 'next';
+      readonly call: readonly string[];
+      readonly uses: Readonly<Record<string, Use | 'self'>>;
+      readonly named: readonly string[];
+    }
   /** The token is the first argument, what it stands for the second; without that, the token itself. */
   | { readonly by: 'argument'; readonly call: readonly string[]; readonly use: Use }
   /** An object in this argument, or each of a list of them, says it: the property that is there tells how, and where `token` is none of its properties, the first argument is the token. */
-  | { readonly by: 'object'; readonly call: readonly string[]; readonly argument: number; readonly token?: string; readonly uses: Readonly<Record<string, Use>> }
+  | {
+      readonly by: 'object';
+      readonly call: readonly string[];
+      readonly argument: number;
+      readonly token?: string;
+      readonly uses: Readonly<Record<string, Use>>;
+    }
   /** The names in an object are the tokens, or the first argument is; functions around what they stand for say how: `register({ orders: asClass(Orders).singleton() })`. */
   | { readonly by: 'names'; readonly call: readonly string[]; readonly uses: Readonly<Record<ExternalName, Use>> }
   /** Each argument is one of those that this token of the package stands for: `useGlobalInterceptors(new Audit(), new Events())`. */
@@ -100,9 +111,15 @@ export interface ContainerMatcher {
   readonly on: readonly ExternalName[];
   readonly binds: readonly BindingMatcher[];
   /** Decorators that say it, for the class that they stand on, or as an object or a list of them: `@registry([{ token: 'Orders', useClass: Orders }])`. */
-  readonly decorators?: readonly { readonly decorator: ExternalName; readonly token: ArgumentPath | Extract<BindingMatcher, { by: 'object' }> }[];
+  readonly decorators?: readonly {
+    readonly decorator: ExternalName;
+    readonly token: ArgumentPath | Extract<BindingMatcher, { by: 'object' }>;
+  }[];
   /** Functions of the package that say it: `Module('loyalty', { service: Loyalty })`, `Layer.succeed(Orders, orders)`. */
-  readonly told?: readonly { readonly by: ExternalName; readonly binding: Extract<BindingMatcher, { by: 'object' | 'argument' }> }[];
+  readonly told?: readonly {
+    readonly by: ExternalName;
+    readonly binding: Extract<BindingMatcher, { by: 'object' | 'argument' }>;
+  }[];
   /** What the framework itself has put there, by the text or the name of its token: `order`, `Modules.ORDER`. What the project says goes before. */
   readonly holds?: Readonly<Record<string, ExternalName>>;
   /** Calls that give what their first argument stands for: one thing, everything in a list, the one of the name in the second argument, or what it makes of the argument itself. */
@@ -114,7 +131,9 @@ export interface ContainerMatcher {
    * may give each parameter what that is called.
    */
   readonly byName?: {
-    readonly cradle: ExternalName; readonly classic: readonly string[]; readonly functions: readonly ExternalName[];
+    readonly cradle: ExternalName;
+    readonly classic: readonly string[];
+    readonly functions: readonly ExternalName[];
     /** Functions that are given patterns of files, which export what is to be called so. */
     readonly files: readonly ExternalName[];
   };
@@ -145,7 +164,11 @@ export interface ServiceMatcher {
   /** Properties that are what the service has under that name: `adapter`. */
   readonly kept: readonly string[];
   /** Functions of the object itself that are called behind a write of the service, and what they are given; null: data. */
-  readonly afterWrite: { readonly orm: string; readonly names: readonly string[]; readonly gives: readonly (ExternalName | null)[] };
+  readonly afterWrite: {
+    readonly orm: string;
+    readonly names: readonly string[];
+    readonly gives: readonly (ExternalName | null)[];
+  };
 }
 
 /** What a framework hands to every handler: an object that the project makes for each request. */
@@ -154,7 +177,11 @@ export interface ContextMatcher {
   /** What stands for it: its members are those of what is made. */
   readonly type: ExternalName;
   /** Calls, or constructors, that are given the object, or the function that makes it; `type`: their type argument says what it is. `member`: it is only this member of the context. */
-  readonly made: readonly { readonly by: readonly ExternalName[]; readonly from: ArgumentPath | 'type'; readonly member?: string }[];
+  readonly made: readonly {
+    readonly by: readonly ExternalName[];
+    readonly from: ArgumentPath | 'type';
+    readonly member?: string;
+  }[];
   /** The call by which a middleware hands on more of it: `next({ ctx: { user } })`. */
   readonly passedBy?: { readonly call: string; readonly at: ArgumentPath };
   /** Objects that have one of these properties hold functions for requests, which are given this; null: data. */

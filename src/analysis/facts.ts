@@ -6,7 +6,8 @@
 /** A declared type, as written. `name` is dotted (`amqp.Channel`); arguments are kept, everything else is flattened. `function`: the first argument is what it gives, the others are its parameters. `member`: that of the one argument, `Services['db']`; `other`: a text is named by itself; `parameter`: of that function, by its place. */
 export interface TypeFact {
   /** `keyed`: one of the members of a type, by the name that a type parameter stands for, `Parts[K]`. */
-  readonly kind: 'reference' | 'union' | 'array' | 'object' | 'typeof' | 'member' | 'keyed' | 'function' | 'parameter' | 'other';
+  readonly kind:
+    'reference' | 'union' | 'array' | 'object' | 'typeof' | 'member' | 'keyed' | 'function' | 'parameter' | 'other';
   readonly name: string;
   readonly args: readonly TypeFact[];
   /** Of a reference: where it says itself what it is imported from, `import('./bus').Bus`. */
@@ -26,7 +27,13 @@ export type Expression =
   | (Range & { readonly kind: 'member'; readonly object: Expression; readonly name: string })
   | (Range & { readonly kind: 'index'; readonly object: Expression; readonly index: Expression })
   | CallFact
-  | (Range & { readonly kind: 'new'; readonly callee: Expression; readonly args: readonly Expression[]; readonly typeArgs: readonly TypeFact[]; readonly line: number })
+  | (Range & {
+      readonly kind: 'new';
+      readonly callee: Expression;
+      readonly args: readonly Expression[];
+      readonly typeArgs: readonly TypeFact[];
+      readonly line: number;
+    })
   | (Range & { readonly kind: 'string'; readonly value: string })
   /** A template or a concatenation: literal pieces and holes in order; in the text a hole is `${}`. */
   | (Range & { readonly kind: 'template'; readonly text: string; readonly parts: readonly Expression[] })
@@ -37,9 +44,19 @@ export type Expression =
   /** `gives`: it is a statement of a generator, whose caller gets it as an item (`yield`), or gets its items (`yield*`). */
   | (Range & { readonly kind: 'await' | 'spread'; readonly of: Expression; readonly gives?: 'item' | 'items' })
   /** `a ? b : c`, `a && b`, `a || b`, `a ?? b`: `first` always runs, then at most one arm. */
-  | (Range & { readonly kind: 'choice'; readonly first: Expression; readonly arms: readonly Expression[]; readonly yieldsFirst: boolean })
+  | (Range & {
+      readonly kind: 'choice';
+      readonly first: Expression;
+      readonly arms: readonly Expression[];
+      readonly yieldsFirst: boolean;
+    })
   /** `isFallback`: only where there is nothing yet, `this.events ??= []`, `if (!this.events) this.events = []`. */
-  | (Range & { readonly kind: 'assign'; readonly target: Expression; readonly value: Expression; readonly isFallback?: boolean })
+  | (Range & {
+      readonly kind: 'assign';
+      readonly target: Expression;
+      readonly value: Expression;
+      readonly isFallback?: boolean;
+    })
   | (Range & { readonly kind: 'cast'; readonly of: Expression; readonly type: TypeFact })
   /** Anything else: its parts run in order. `operator` is that of a unary or binary expression; `absent` and `present` ask whether the one part is null or undefined. */
   | (Range & { readonly kind: 'other'; readonly parts: readonly Expression[]; readonly operator?: string })
@@ -87,18 +104,51 @@ export const ANY_FIELD = '[]';
 /** What a declaration binds: a name, or a pattern; in a pattern, perhaps with what it is where nothing is given. */
 export type BindingFact = { readonly defaultValue?: Expression; readonly isRest?: boolean } & (
   | { readonly kind: 'name'; readonly name: string }
-  | { readonly kind: 'object'; readonly properties: readonly { readonly key: string | null; readonly binding: BindingFact }[] }
-  | { readonly kind: 'array'; readonly items: readonly (BindingFact | null)[] });
+  | {
+      readonly kind: 'object';
+      readonly properties: readonly { readonly key: string | null; readonly binding: BindingFact }[];
+    }
+  | { readonly kind: 'array'; readonly items: readonly (BindingFact | null)[] }
+);
 
 export type Step =
   | { readonly kind: 'expression'; readonly expression: Expression }
   /** `isHoisted`: a function, which is there before the steps around it run. */
-  | { readonly kind: 'declare'; readonly binding: BindingFact; readonly type: TypeFact | null; readonly value: Expression | null; readonly isHoisted?: boolean }
-  | { readonly kind: 'if'; readonly test: Expression; readonly then: readonly Step[]; readonly otherwise: readonly Step[] }
+  | {
+      readonly kind: 'declare';
+      readonly binding: BindingFact;
+      readonly type: TypeFact | null;
+      readonly value: Expression | null;
+      readonly isHoisted?: boolean;
+    }
+  | {
+      readonly kind: 'if';
+      readonly test: Expression;
+      readonly then: readonly Step[];
+      readonly otherwise: readonly Step[];
+    }
   /** `labels`: one for each case; null: the default. */
-  | { readonly kind: 'switch'; readonly subject: Expression; readonly labels: readonly (Expression | null)[]; readonly cases: readonly (readonly Step[])[]; readonly hasDefault: boolean }
-  | { readonly kind: 'loop'; readonly binding: BindingFact | null; readonly over: Expression | null; readonly head: readonly Expression[]; readonly body: readonly Step[]; readonly label?: string }
-  | { readonly kind: 'try'; readonly block: readonly Step[]; readonly handler: readonly Step[] | null; readonly finalizer: readonly Step[] | null }
+  | {
+      readonly kind: 'switch';
+      readonly subject: Expression;
+      readonly labels: readonly (Expression | null)[];
+      readonly cases: readonly (readonly Step[])[];
+      readonly hasDefault: boolean;
+    }
+  | {
+      readonly kind: 'loop';
+      readonly binding: BindingFact | null;
+      readonly over: Expression | null;
+      readonly head: readonly Expression[];
+      readonly body: readonly Step[];
+      readonly label?: string;
+    }
+  | {
+      readonly kind: 'try';
+      readonly block: readonly Step[];
+      readonly handler: readonly Step[] | null;
+      readonly finalizer: readonly Step[] | null;
+    }
   | { readonly kind: 'return'; readonly value: Expression | null }
   | { readonly kind: 'throw'; readonly value: Expression | null }
   | { readonly kind: 'jump'; readonly by: 'break' | 'continue'; readonly label?: string }
@@ -214,8 +264,15 @@ export interface FileFacts {
   readonly classes: readonly ClassFact[];
   readonly interfaces: readonly InterfaceFact[];
   /** `parameters`: the names of its type parameters. */
-  readonly aliases: readonly { readonly name: string; readonly type: TypeFact; readonly parameters?: readonly string[] }[];
-  readonly enums: readonly { readonly name: string; readonly members: readonly { readonly name: string; readonly value: string | null }[] }[];
+  readonly aliases: readonly {
+    readonly name: string;
+    readonly type: TypeFact;
+    readonly parameters?: readonly string[];
+  }[];
+  readonly enums: readonly {
+    readonly name: string;
+    readonly members: readonly { readonly name: string; readonly value: string | null }[];
+  }[];
   /** Named functions and classes by their local name. */
   readonly declarations: Readonly<Record<string, { readonly kind: 'function' | 'class'; readonly id: number }>>;
   /** Statements at the top of the module. */

@@ -34,13 +34,27 @@ export interface Judged extends Pick<ScanResult, 'findings' | 'safe' | 'subscrib
 }
 
 /** Runs a project from every entry, and judges what it does. */
-export function judge({ workspace, config, program, catalog }: { readonly workspace: Workspace; readonly config: Config; readonly program: Program; readonly catalog: Catalog }): Judged {
+export function judge({
+  workspace,
+  config,
+  program,
+  catalog,
+}: {
+  readonly workspace: Workspace;
+  readonly config: Config;
+  readonly program: Program;
+  readonly catalog: Catalog;
+}): Judged {
   const outboxes = outboxFolders(workspace, config);
   const manifests = findManifests(workspace);
   const packageOf = nearest(manifests.map(({ root }) => root));
   const isDependency = (name: string): boolean => manifests.some(({ dependencies }) => dependencies.has(name));
   const isTogether = togetherIn(program, nearest(findParts(workspace)));
-  const machine = newMachine(program, catalog, { ...specialFunctions({ program, config, outboxes, isDependency }), packageOf, isTogether });
+  const machine = newMachine(program, catalog, {
+    ...specialFunctions({ program, config, outboxes, isDependency }),
+    packageOf,
+    isTogether,
+  });
   const groups = findingGroups();
   const entries = runEntries(machine, groups);
   const textOf = ({ file, start, end }: Span): string => shorten((workspace.read(file) ?? '').slice(start, end));
@@ -52,38 +66,108 @@ export function judge({ workspace, config, program, catalog }: { readonly worksp
     findings,
     safe: safeOf(entries, findings, { isRelay, isGenerated, isObserved }),
     subscribers: subscribersOf(machine),
-    unresolved: [...unresolvedOf(entries, findings), ...cutShort(machine, entries)].sort((a, b) => (a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line)),
+    unresolved: [...unresolvedOf(entries, findings), ...cutShort(machine, entries)].sort((a, b) =>
+      a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line,
+    ),
     calls: [...machine.calls.values()],
     tooDeep: [...machine.tooDeep].map(tooDeep),
   };
 }
 
 /** A machine that has run nothing yet. */
-function newMachine(program: Program, catalog: Catalog, given: Pick<Machine, 'special' | 'specialExternal' | 'packageOf' | 'isTogether'>): Machine {
+function newMachine(
+  program: Program,
+  catalog: Catalog,
+  given: Pick<Machine, 'special' | 'specialExternal' | 'packageOf' | 'isTogether'>,
+): Machine {
   const { providers, given: called, injected, factories, hung } = collectProviders(program, catalog);
   const contexts = findContexts(program, catalog);
   return {
-    program, catalog, ...given, providers, injected, factories,
-    services: findServiceObjects(program, catalog), contexts: contexts.made,
-    handlers: new Map([...called, ...contexts.given, ...findPlugIns(program, catalog)].map(([key, names]) => [key, givenValues(names)])),
-    extensions: { values: new Map([...hung].map(([key, name]) => [key, new Map([['', externalOf(name)]])])), sought: new Set() }, byName: { known: new Map(), isSeeking: false },
-    summaries: new Map(), ofClosures: new Map(), lost: new Map(), running: new Set(), caller: null, nested: new Map(),
-    fields: new Map(), methods: new Map(), instances: new Map(), shapes: new Map(), variables: new Map(), assigned: new Map(), lists: noLists(), kept: keptNothing(), relayed: new Set(), eventTables: new Set(), claimed: new Set(),
-    transactions: new Map(), calls: new Map(), subscribers: new Map(), subscribed: new Map(), actions: new Map(), sources: new Map(), hearing: new Map(), hooks: new Map(), handedOver: new Map(), notRun: new Map(),
-    owners: new Map(), arounds: new Map(), middlewares: noMiddlewares(), timed: new Set(), tellers: new Map(), added: new Map(), called: new Set(), choosers: new Set(),
-    tooDeep: new Set(), cut: new Map(), cuts: 0, budget: BUDGET, given: BUDGET, spent: 0, inVain: new Map(), depth: 0,
+    program,
+    catalog,
+    ...given,
+    providers,
+    injected,
+    factories,
+    services: findServiceObjects(program, catalog),
+    contexts: contexts.made,
+    handlers: new Map(
+      [...called, ...contexts.given, ...findPlugIns(program, catalog)].map(([key, names]) => [key, givenValues(names)]),
+    ),
+    extensions: {
+      values: new Map([...hung].map(([key, name]) => [key, new Map([['', externalOf(name)]])])),
+      sought: new Set(),
+    },
+    byName: { known: new Map(), isSeeking: false },
+    summaries: new Map(),
+    ofClosures: new Map(),
+    lost: new Map(),
+    running: new Set(),
+    caller: null,
+    nested: new Map(),
+    fields: new Map(),
+    methods: new Map(),
+    instances: new Map(),
+    shapes: new Map(),
+    variables: new Map(),
+    assigned: new Map(),
+    lists: noLists(),
+    kept: keptNothing(),
+    relayed: new Set(),
+    eventTables: new Set(),
+    claimed: new Set(),
+    transactions: new Map(),
+    calls: new Map(),
+    subscribers: new Map(),
+    subscribed: new Map(),
+    actions: new Map(),
+    sources: new Map(),
+    hearing: new Map(),
+    hooks: new Map(),
+    handedOver: new Map(),
+    notRun: new Map(),
+    owners: new Map(),
+    arounds: new Map(),
+    middlewares: noMiddlewares(),
+    timed: new Set(),
+    tellers: new Map(),
+    added: new Map(),
+    called: new Set(),
+    choosers: new Set(),
+    tooDeep: new Set(),
+    cut: new Map(),
+    cuts: 0,
+    budget: BUDGET,
+    given: BUDGET,
+    spent: 0,
+    inVain: new Map(),
+    depth: 0,
   };
 }
 
 /** Where the analysis stopped short of what the code can do. */
 function cutShort(machine: Machine, entries: readonly EntryWalk[]): Unresolved[] {
   // One function may be made into many: `asyncHandler(create)`, `asyncHandler(remove)`.
-  const refs = new Map([...machine.cut.values(), ...entries.filter(({ walk }) => walk.isCut).map(({ ref }) => ref)].map((ref) => [spanKey(ref.span), ref]));
-  return [...refs.values()].map(({ file, line, name }) => ({ file, line, text: name, hint: `More code is reached from '${name}' than is followed: what lies behind may be missing here. Scan its parts by themselves.` }));
+  const refs = new Map(
+    [...machine.cut.values(), ...entries.filter(({ walk }) => walk.isCut).map(({ ref }) => ref)].map((ref) => [
+      spanKey(ref.span),
+      ref,
+    ]),
+  );
+  return [...refs.values()].map(({ file, line, name }) => ({
+    file,
+    line,
+    text: name,
+    hint: `More code is reached from '${name}' than is followed: what lies behind may be missing here. Scan its parts by themselves.`,
+  }));
 }
 
 function tooDeep(file: string): SkippedFile {
-  return { file, reason: 'unparsable', message: `'${file}' nests code too deeply to be followed: parts of it were passed over.` };
+  return {
+    file,
+    reason: 'unparsable',
+    message: `'${file}' nests code too deeply to be followed: parts of it were passed over.`,
+  };
 }
 
 function shorten(text: string): string {

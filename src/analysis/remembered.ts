@@ -23,19 +23,39 @@ interface Given {
  * Does some work on a project, unless an earlier run has done it: `scan`, then `explain`, then `rewrite` look at the same files. What it finds has to
  * be plain data.
  */
-export function remembered<T>(workspace: RereadWorkspace, { config, scripts }: Given, work: (workspace: Workspace) => T): T {
+export function remembered<T>(
+  workspace: RereadWorkspace,
+  { config, scripts }: Given,
+  work: (workspace: Workspace) => T,
+): T {
   const cache = workspace.caches?.analysis;
   if (cache === undefined || workspace.texts.size < FEWEST_FILES) return work(workspace);
-  const key = digest(JSON.stringify([buildOf('.'), ts.version, process.versions.v8, config, [...scripts], workspace.files(), [...workspace.links()], workspace.surroundings?.files()]));
+  const key = digest(
+    JSON.stringify([
+      buildOf('.'),
+      ts.version,
+      process.versions.v8,
+      config,
+      [...scripts],
+      workspace.files(),
+      [...workspace.links()],
+      workspace.surroundings?.files(),
+    ]),
+  );
   const kept = restored<T>(cache.get(key));
-  if (kept !== null && [...kept.seen].every(([file, text]) => digestOf(workspace.read(file)) === text)) return kept.found;
+  if (kept !== null && [...kept.seen].every(([file, text]) => digestOf(workspace.read(file)) === text))
+    return kept.found;
   const looked = new Set(scripts);
   const read = (file: string): string | null => {
     looked.add(file);
     return workspace.read(file);
   };
   const found = work({ ...workspace, read });
-  const seen = new Map([...workspace.texts].flatMap(([file, text]) => (looked.has(file) || !isScript(file) ? [[file, digestOf(text)] as const] : [])));
+  const seen = new Map(
+    [...workspace.texts].flatMap(([file, text]) =>
+      looked.has(file) || !isScript(file) ? [[file, digestOf(text)] as const] : [],
+    ),
+  );
   cache.replace(new Map([[key, serialize({ seen, found } satisfies Kept<T>)]]));
   return found;
 }

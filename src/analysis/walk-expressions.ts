@@ -6,30 +6,54 @@ const NONE: readonly never[] = [];
 /** The expressions directly inside an expression. */
 export function partsOf(e: Expression): readonly Expression[] {
   switch (e.kind) {
-    case 'member': return [e.object];
-    case 'index': return [e.object, e.index];
-    case 'call': case 'new': return [e.callee, ...e.args];
-    case 'template': case 'other': return e.parts;
-    case 'object': return e.properties.flatMap(({ key, value }) => (key === undefined ? [value] : [key, value]));
-    case 'array': return e.items;
-    case 'await': case 'spread': case 'cast': return [e.of];
-    case 'choice': return [e.first, ...e.arms];
-    case 'assign': return [e.target, e.value];
-    default: return NONE;
+    case 'member':
+      return [e.object];
+    case 'index':
+      return [e.object, e.index];
+    case 'call':
+    case 'new':
+      return [e.callee, ...e.args];
+    case 'template':
+    case 'other':
+      return e.parts;
+    case 'object':
+      return e.properties.flatMap(({ key, value }) => (key === undefined ? [value] : [key, value]));
+    case 'array':
+      return e.items;
+    case 'await':
+    case 'spread':
+    case 'cast':
+      return [e.of];
+    case 'choice':
+      return [e.first, ...e.arms];
+    case 'assign':
+      return [e.target, e.value];
+    default:
+      return NONE;
   }
 }
 
 /** The expressions directly inside a step, and the steps below it. */
 function stepParts(step: Step): { expressions: readonly (Expression | null)[]; steps: readonly Step[] } {
   switch (step.kind) {
-    case 'expression': return { expressions: [step.expression], steps: [] };
-    case 'declare': case 'return': case 'throw': return { expressions: [step.value], steps: [] };
-    case 'if': return { expressions: [step.test], steps: [...step.then, ...step.otherwise] };
-    case 'switch': return { expressions: [step.subject], steps: step.cases.flat() };
-    case 'loop': return { expressions: [step.over, ...step.head], steps: step.body };
-    case 'try': return { expressions: [], steps: [...step.block, ...(step.handler ?? []), ...(step.finalizer ?? [])] };
-    case 'block': return { expressions: [], steps: step.body };
-    case 'jump': return { expressions: [], steps: [] };
+    case 'expression':
+      return { expressions: [step.expression], steps: [] };
+    case 'declare':
+    case 'return':
+    case 'throw':
+      return { expressions: [step.value], steps: [] };
+    case 'if':
+      return { expressions: [step.test], steps: [...step.then, ...step.otherwise] };
+    case 'switch':
+      return { expressions: [step.subject], steps: step.cases.flat() };
+    case 'loop':
+      return { expressions: [step.over, ...step.head], steps: step.body };
+    case 'try':
+      return { expressions: [], steps: [...step.block, ...(step.handler ?? []), ...(step.finalizer ?? [])] };
+    case 'block':
+      return { expressions: [], steps: step.body };
+    case 'jump':
+      return { expressions: [], steps: [] };
   }
 }
 
@@ -52,7 +76,9 @@ export function allSteps(steps: readonly Step[]): readonly Step[] {
 /** The names that a pattern binds. */
 export function boundNames(binding: BindingFact): readonly string[] {
   if (binding.kind === 'name') return [binding.name];
-  return binding.kind === 'array' ? binding.items.flatMap((item) => (item === null ? [] : boundNames(item))) : binding.properties.flatMap(({ binding: inner }) => boundNames(inner));
+  return binding.kind === 'array'
+    ? binding.items.flatMap((item) => (item === null ? [] : boundNames(item)))
+    : binding.properties.flatMap(({ binding: inner }) => boundNames(inner));
 }
 
 /** The expressions that the steps are made of, and those below them: each as a whole. */

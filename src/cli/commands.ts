@@ -1,7 +1,19 @@
 import type { ExitCode } from '../core/exit-code.js';
 import type {
-  CheckOptions, CiOptions, ExplainOptions, InboxOptions, InitOptions, MigrationOptions, OpsOptions, PlanOptions, RelayOptions, RewriteOptions, ScanOptions,
-  StatusOptions, UpdateOptions, WizardOptions,
+  CheckOptions,
+  CiOptions,
+  ExplainOptions,
+  InboxOptions,
+  InitOptions,
+  MigrationOptions,
+  OpsOptions,
+  PlanOptions,
+  RelayOptions,
+  RewriteOptions,
+  ScanOptions,
+  StatusOptions,
+  UpdateOptions,
+  WizardOptions,
 } from './options.js';
 
 /** One function per command. */

@@ -28,7 +28,13 @@ export async function openContext(options: CommonOptions): Promise<CommandContex
   const workspace = openWorkspace(cwd, draft, { isCached: options.cache !== false });
   const out = createUi(options);
   if (options.config === undefined) noteOtherConfig(workspace, out);
-  return { cwd, workspace, config: completeConfig(draft, workspace), out, configFile: options.config ?? configFileName };
+  return {
+    cwd,
+    workspace,
+    config: completeConfig(draft, workspace),
+    out,
+    configFile: options.config ?? configFileName,
+  };
 }
 
 /** The configuration of a workspace says nothing about one member: its paths are those of the workspace. Whoever counts on it has to know. */
@@ -36,7 +42,9 @@ function noteOtherConfig(workspace: Workspace, out: Ui): void {
   if (workspace.surroundings === null || workspace.read(configFileName) !== null) return;
   const { root, project } = workspace.surroundings;
   if (workspace.read(joinPath(root, configFileName)) === null) return;
-  out.note(`The ${configFileName} in '${root}' does not count here: it is that of the whole workspace. To use it: outboxify scan ${project} --cwd ${root}`);
+  out.note(
+    `The ${configFileName} in '${root}' does not count here: it is that of the whole workspace. To use it: outboxify scan ${project} --cwd ${root}`,
+  );
 }
 
 const sourceFile = /\.[cm]?[jt]sx?$/;
@@ -61,10 +69,13 @@ export function assertProject({ workspace, cwd }: Pick<CommandContext, 'workspac
   const files = workspace.files();
   if (isProject(workspace)) return;
   if (isPhpProject(workspace)) {
-    throw new UsageError(`'${path.basename(cwd)}' is a project in PHP, and outboxify reads handlers in TypeScript and JavaScript.`, {
-      code: 'not-a-project',
-      hint: "Its tables are looked after all the same: 'outboxify migration outbox' and 'outboxify check'.",
-    });
+    throw new UsageError(
+      `'${path.basename(cwd)}' is a project in PHP, and outboxify reads handlers in TypeScript and JavaScript.`,
+      {
+        code: 'not-a-project',
+        hint: "Its tables are looked after all the same: 'outboxify migration outbox' and 'outboxify check'.",
+      },
+    );
   }
   const why = files.length === 0 ? 'is empty' : 'holds no TypeScript or JavaScript file';
   throw new UsageError(`'${path.basename(cwd)}' ${why}; it is not a project that outboxify can read.`, {
@@ -77,13 +88,20 @@ export function assertProject({ workspace, cwd }: Pick<CommandContext, 'workspac
  * Throws unless every service that the configuration names is there: a misspelt root would leave its handlers to no service.
  * Not asked by commands that only talk to the database: they run where the code need not be.
  */
-export function assertServices({ workspace, config, configFile }: Pick<CommandContext, 'workspace' | 'config' | 'configFile'>): void {
+export function assertServices({
+  workspace,
+  config,
+  configFile,
+}: Pick<CommandContext, 'workspace' | 'config' | 'configFile'>): void {
   const index = config.services.findIndex(({ root }) => !workspace.files().some((file) => isInFolder(file, root)));
   const service = config.services[index];
   if (service === undefined) return;
-  throw new ConfigError(`'services[${index}].root' in '${configFile}': there is no file to look at in '${service.root}', where the service '${service.name}' is said to be.`, {
-    code: 'service-root-missing',
-    hint: `Correct it in '${configFile}', or run 'outboxify init --force' to detect the services anew.`,
-    file: configFile,
-  });
+  throw new ConfigError(
+    `'services[${index}].root' in '${configFile}': there is no file to look at in '${service.root}', where the service '${service.name}' is said to be.`,
+    {
+      code: 'service-root-missing',
+      hint: `Correct it in '${configFile}', or run 'outboxify init --force' to detect the services anew.`,
+      file: configFile,
+    },
+  );
 }

@@ -19,7 +19,11 @@ export interface DatabaseTarget {
  * `--db`, else the environment variable that the configuration names for the service, else what the project's own settings name. The
  * address itself is in no file of ours.
  */
-export function databaseTarget({ workspace, config, out }: CommandContext, options: DatabaseOptions, env: NodeJS.ProcessEnv = process.env): DatabaseTarget {
+export function databaseTarget(
+  { workspace, config, out }: CommandContext,
+  options: DatabaseOptions,
+  env: NodeJS.ProcessEnv = process.env,
+): DatabaseTarget {
   const services = resolveServices(workspace, config);
   const named = options.service === undefined ? null : serviceNamed(workspace, services, options.service);
   const service = named ?? (services.length === 1 ? (services[0] ?? null) : null);
@@ -33,10 +37,13 @@ export function databaseTarget({ workspace, config, out }: CommandContext, optio
   }
   const found = findDatabaseSettings(workspace, service, env);
   if (found === null) {
-    throw new UsageError(`The environment variable '${service.databaseUrlEnv}' of service '${service.name}' is not set, its settings name no database in a way that can be read, and no '--db <url>' is given.`, {
-      code: 'no-database-url',
-      hint: `Set it to '${service.database === 'mysql' || service.database === 'mariadb' ? 'mysql://user:password@host:3306/database' : 'postgres://user:password@host:5432/database'}', or name another one as 'databaseUrlEnv' in outboxify.json.`,
-    });
+    throw new UsageError(
+      `The environment variable '${service.databaseUrlEnv}' of service '${service.name}' is not set, its settings name no database in a way that can be read, and no '--db <url>' is given.`,
+      {
+        code: 'no-database-url',
+        hint: `Set it to '${service.database === 'mysql' || service.database === 'mariadb' ? 'mysql://user:password@host:3306/database' : 'postgres://user:password@host:5432/database'}', or name another one as 'databaseUrlEnv' in outboxify.json.`,
+      },
+    );
   }
   if (found.file !== `$${service.databaseUrlEnv}`) out.note(`The database is that of ${found.file}.`);
   return { url: found.url, tables, service };

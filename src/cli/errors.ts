@@ -8,7 +8,10 @@ const issuesPage = 'the issue tracker of outboxify';
 
 /** What commander refuses, and the command that it was said of. */
 export class CommandLineError extends CommanderError {
-  constructor(error: CommanderError, readonly command: string) {
+  constructor(
+    error: CommanderError,
+    readonly command: string,
+  ) {
     super(error.exitCode, error.code, error.message);
   }
 }
@@ -36,7 +39,10 @@ function usageErrorOf(error: CommanderError): ToolError {
   const sentence = `${message.charAt(0).toUpperCase()}${message.slice(1)}`.replace(/\.?$/, '.');
   const suggestion = more.join(' ').replace(/[()]/g, '').trim();
   const command = error instanceof CommandLineError && error.command !== 'outboxify' ? error.command : null;
-  const help = command === null ? "Run 'outboxify --help' for the commands and their flags." : `Run 'outboxify ${command} --help' for its arguments and flags.`;
+  const help =
+    command === null
+      ? "Run 'outboxify --help' for the commands and their flags."
+      : `Run 'outboxify ${command} --help' for its arguments and flags.`;
   return new ToolError(sentence, {
     code: error.code.replace(/^commander\./, '').replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`),
     hint: [suggestion === '' ? '' : suggestion.replace(/[^.?]$/, '$&.'), help].filter(Boolean).join(' '),
@@ -45,9 +51,21 @@ function usageErrorOf(error: CommanderError): ToolError {
 
 function toJson(error: unknown): object {
   if (error instanceof ToolError) {
-    return { code: error.code, message: error.message, hint: error.hint ?? null, file: error.file ?? null, line: error.line ?? null };
+    return {
+      code: error.code,
+      message: error.message,
+      hint: error.hint ?? null,
+      file: error.file ?? null,
+      line: error.line ?? null,
+    };
   }
-  return { code: 'internal-error', message: `This is a bug of outboxify: ${messageOf(error)}`, hint: `Report it on ${issuesPage}.`, file: null, line: null };
+  return {
+    code: 'internal-error',
+    message: `This is a bug of outboxify: ${messageOf(error)}`,
+    hint: `Report it on ${issuesPage}.`,
+    file: null,
+    line: null,
+  };
 }
 
 function toText(error: unknown, { style }: Ui): string {

@@ -12,7 +12,10 @@ export interface ReadProject {
   readonly facts: ProjectFacts;
 }
 
-export async function readProject(context: CommandContext, figures?: ReadonlyMap<string, Figures>): Promise<ReadProject> {
+export async function readProject(
+  context: CommandContext,
+  figures?: ReadonlyMap<string, Figures>,
+): Promise<ReadProject> {
   assertProject(context);
   assertServices(context);
   const { workspace, config, out } = context;
@@ -23,13 +26,25 @@ export async function readProject(context: CommandContext, figures?: ReadonlyMap
   return { analysis, facts: projectFacts(context, analysis, figures) };
 }
 
-export function projectFacts({ workspace, config }: CommandContext, { result }: Analysis, figures?: ReadonlyMap<string, Figures>): ProjectFacts {
-  return factsOf({ workspace, config, result, evidence: readEvidence(workspace), now: Date.now(), ...(figures === undefined ? {} : { figures }) });
+export function projectFacts(
+  { workspace, config }: CommandContext,
+  { result }: Analysis,
+  figures?: ReadonlyMap<string, Figures>,
+): ProjectFacts {
+  return factsOf({
+    workspace,
+    config,
+    result,
+    evidence: readEvidence(workspace),
+    now: Date.now(),
+    ...(figures === undefined ? {} : { figures }),
+  });
 }
 
 /** Says what the answer knows nothing of, where the answer itself has no place for it. */
 export function noteNotRead({ out }: Pick<CommandContext, 'out'>, { result }: Analysis): void {
   const problems = notReadProblems(result);
-  for (const { file, line, message } of problems.slice(0, 5)) out.note(printable(`Not read: ${file}:${line}: ${message}`));
+  for (const { file, line, message } of problems.slice(0, 5))
+    out.note(printable(`Not read: ${file}:${line}: ${message}`));
   if (problems.length > 5) out.note(`Not read: ${problems.length - 5} more; 'outboxify check' lists all.`);
 }

@@ -14,13 +14,18 @@ export interface LiveFigures {
 }
 
 /** Reads the figures of the database that the options or the environment name. What `--db` names must answer; another one only where it is needed. */
-export async function liveFigures(context: CommandContext, options: DatabaseOptions, { isNeeded = false } = {}): Promise<LiveFigures> {
+export async function liveFigures(
+  context: CommandContext,
+  options: DatabaseOptions,
+  { isNeeded = false } = {},
+): Promise<LiveFigures> {
   try {
     const { url, tables, service }: DatabaseTarget = databaseTarget(context, options);
     const figures = await withConnection(url, (connection) => readFigures(forUsualColumns(connection, tables), tables));
     return { figures: new Map([[service?.name ?? '', figures]]), why: null };
   } catch (error) {
-    if (isNeeded || options.db !== undefined || !(error instanceof ToolError) || error.code === 'unknown-service') throw error;
+    if (isNeeded || options.db !== undefined || !(error instanceof ToolError) || error.code === 'unknown-service')
+      throw error;
     return { figures: new Map(), why: error.message };
   }
 }

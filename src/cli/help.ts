@@ -55,7 +55,8 @@ interface CommandText {
 const texts: Readonly<Record<string, CommandText>> = {
   scan: {
     usage: 'scan [paths...] [flags]',
-    about: 'Reports every handler that writes to the database and publishes without one transaction over both.\nRuns none of your code and needs no installed dependencies. Exit code 1 when there are findings; a file that cannot be read is named.',
+    about:
+      'Reports every handler that writes to the database and publishes without one transaction over both.\nRuns none of your code and needs no installed dependencies. Exit code 1 when there are findings; a file that cannot be read is named.',
     examples: ['scan', 'scan services/orders', 'scan --format sarif --output scan.sarif'],
   },
   explain: {
@@ -70,18 +71,29 @@ const texts: Readonly<Record<string, CommandText>> = {
   },
   plan: {
     usage: 'plan [flags]',
-    about: 'Writes OUTBOX-MIGRATION.md: what to do, in which order, most painful handler first.\nA second run changes only what changed and keeps what you wrote.',
+    about:
+      'Writes OUTBOX-MIGRATION.md: what to do, in which order, most painful handler first.\nA second run changes only what changed and keeps what you wrote.',
     examples: ['plan', 'plan --dry-run'],
   },
   migration: {
     usage: 'migration outbox|inbox [flags]',
-    about: "The table's migration and entity, in the project's own tool and dialect. A table that is there is compared, and what it lacks is added. A dry run without --write.",
-    examples: ['migration outbox', 'migration inbox --service payments --write', 'migration outbox --db "$DATABASE_URL" --concurrently --write'],
+    about:
+      "The table's migration and entity, in the project's own tool and dialect. A table that is there is compared, and what it lacks is added. A dry run without --write.",
+    examples: [
+      'migration outbox',
+      'migration inbox --service payments --write',
+      'migration outbox --db "$DATABASE_URL" --concurrently --write',
+    ],
   },
   rewrite: {
     usage: 'rewrite <handler> --to dual-publish|outbox-only [flags]',
-    about: 'Rewrites one handler, proves the result, and prints the patch; --write writes it.\nA rewrite that cannot be proved is refused, with the reason.',
-    examples: ['rewrite OrderService.place --to dual-publish', 'rewrite OrderService.place --to outbox-only --commit', 'rewrite OrderService.place --undo --write'],
+    about:
+      'Rewrites one handler, proves the result, and prints the patch; --write writes it.\nA rewrite that cannot be proved is refused, with the reason.',
+    examples: [
+      'rewrite OrderService.place --to dual-publish',
+      'rewrite OrderService.place --to outbox-only --commit',
+      'rewrite OrderService.place --undo --write',
+    ],
   },
   inbox: {
     usage: 'inbox <subscriber> [flags]',
@@ -90,12 +102,21 @@ const texts: Readonly<Record<string, CommandText>> = {
   },
   relay: {
     usage: 'relay [flags]',
-    about: "Writes the relay that publishes stored events. Run 'outboxify ops cut-over' before it starts.\nWith --cdc, the connector that takes its place; --switch asks the database (on MySQL and MariaDB also Kafka Connect) whether the one may take over from the other.",
-    examples: ['relay --service orders', 'relay --service orders --write', 'relay --transport kafkajs --write', 'relay --cdc debezium --write', 'relay --switch cdc --db "$DATABASE_URL"', 'relay --switch polling --connect http://localhost:8083'],
+    about:
+      "Writes the relay that publishes stored events. Run 'outboxify ops cut-over' before it starts.\nWith --cdc, the connector that takes its place; --switch asks the database (on MySQL and MariaDB also Kafka Connect) whether the one may take over from the other.",
+    examples: [
+      'relay --service orders',
+      'relay --service orders --write',
+      'relay --transport kafkajs --write',
+      'relay --cdc debezium --write',
+      'relay --switch cdc --db "$DATABASE_URL"',
+      'relay --switch polling --connect http://localhost:8083',
+    ],
   },
   update: {
     usage: 'update [flags]',
-    about: 'Merges the code that migration and relay wrote with the templates of this version; your edits stay. A dry run without --write.\nWhere you and the template changed the same lines, both stand between markers, as git puts them, and the exit code is 1.',
+    about:
+      'Merges the code that migration and relay wrote with the templates of this version; your edits stay. A dry run without --write.\nWhere you and the template changed the same lines, both stand between markers, as git puts them, and the exit code is 1.',
     examples: ['update', 'update --service orders --write'],
   },
   status: {
@@ -105,18 +126,32 @@ const texts: Readonly<Record<string, CommandText>> = {
   },
   check: {
     usage: 'check [flags]',
-    about: "Fails on a new dual write, a step back, a file that can't be read, or a table that is not as it must be. Read-only.\nWith --probe, the statements of relay and inbox are tried on a scratch database: on a backlog, with a second relay, and with copies.",
-    examples: ['check', 'check --db', 'check --db "$DATABASE_URL"', 'check --db "$SCRATCH_URL" --probe', 'check --update-baseline'],
+    about:
+      "Fails on a new dual write, a step back, a file that can't be read, or a table that is not as it must be. Read-only.\nWith --probe, the statements of relay and inbox are tried on a scratch database: on a backlog, with a second relay, and with copies.",
+    examples: [
+      'check',
+      'check --db',
+      'check --db "$DATABASE_URL"',
+      'check --db "$SCRATCH_URL" --probe',
+      'check --update-baseline',
+    ],
   },
   ci: {
     usage: 'ci [flags]',
-    about: 'Writes the GitHub workflow or GitLab job that runs the check for every pull or merge request, in the style of those that are there.\nA dry run without --write; it changes no file but its own.',
+    about:
+      'Writes the GitHub workflow or GitLab job that runs the check for every pull or merge request, in the style of those that are there.\nA dry run without --write; it changes no file but its own.',
     examples: ['ci', 'ci --provider gitlab --write', 'ci --secret DATABASE_URL --write'],
   },
   ops: {
     usage: 'ops lag|failed|show|retry|purge|cut-over|parity [ids...] [flags]',
     about: 'Day-two work on the outbox and inbox tables. Rows change only with --write.',
-    examples: ['ops lag', 'ops show 01890a5d-ac96-774b-bcce-b302099a8057', 'ops retry --all --write', 'ops purge --days 14 --write', 'ops cut-over --before 2026-03-01T12:00:00Z --write'],
+    examples: [
+      'ops lag',
+      'ops show 01890a5d-ac96-774b-bcce-b302099a8057',
+      'ops retry --all --write',
+      'ops purge --days 14 --write',
+      'ops cut-over --before 2026-03-01T12:00:00Z --write',
+    ],
   },
 };
 

@@ -17,7 +17,9 @@ function watchOutput(): void {
   const isClosed = ({ code }: NodeJS.ErrnoException): boolean => code === 'EPIPE' || code === 'ERR_STREAM_DESTROYED';
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (isClosed(error)) return;
-    process.stderr.write(`error The output can't be written (${error.code ?? error.message}).\n  Free space where it goes, or send it elsewhere, and run the command again.\n`);
+    process.stderr.write(
+      `error The output can't be written (${error.code ?? error.message}).\n  Free space where it goes, or send it elsewhere, and run the command again.\n`,
+    );
     process.exit(exitCode.error);
   });
   process.stderr.on('error', (error: NodeJS.ErrnoException) => {
@@ -41,5 +43,7 @@ export async function runCommandLine(argv: readonly string[]): Promise<ExitCode>
 
 /** Asked of the raw arguments: an error may come before they are parsed. */
 function wantsJson(argv: readonly string[]): boolean {
-  return argv.some((argument, index) => argument === '--format=json' || (argument === '--format' && argv[index + 1] === 'json'));
+  return argv.some(
+    (argument, index) => argument === '--format=json' || (argument === '--format' && argv[index + 1] === 'json'),
+  );
 }

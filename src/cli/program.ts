@@ -27,14 +27,21 @@ export function createProgram(done: (code: ExitCode) => void, commands: Commands
       done(await commands.wizard(options));
     })
     .hook('preAction', (_, command) => inheritFlags(program, command));
-  const run = <T extends object>(call: (options: T) => Promise<ExitCode>) => async (options: T): Promise<void> => done(await call(options));
+  const run =
+    <T extends object>(call: (options: T) => Promise<ExitCode>) =>
+    async (options: T): Promise<void> =>
+      done(await call(options));
   addReading(program, commands, run);
   addWriting(program, commands, run);
   addOperating(program, commands, run);
   for (const command of program.commands) command.configureHelp({ formatHelp: () => commandHelp(command) });
   for (const command of [program, ...program.commands]) {
     // Errors are thrown and printed in one place, with the exit code of a usage error.
-    command.exitOverride((error) => { throw new CommandLineError(error, command.name()); }).configureOutput({ writeErr: () => undefined, writeOut: (text) => void process.stdout.write(text) });
+    command
+      .exitOverride((error) => {
+        throw new CommandLineError(error, command.name());
+      })
+      .configureOutput({ writeErr: () => undefined, writeOut: (text) => void process.stdout.write(text) });
   }
   return program;
 }
@@ -63,8 +70,10 @@ function addReading(program: Command, commands: Commands, run: Run): void {
   common(program.command('scan').argument('[paths...]', 'files and folders to report on'), formats)
     .option('--output <file>', 'write the report to a file')
     .action((paths, options) => run(commands.scan)({ ...options, paths }));
-  common(program.command('explain').argument('<subject>', 'id of a finding, name of a handler, file:line, or a rule'), dataFormats)
-    .action((subject, options) => run(commands.explain)({ ...options, subject }));
+  common(
+    program.command('explain').argument('<subject>', 'id of a finding, name of a handler, file:line, or a rule'),
+    dataFormats,
+  ).action((subject, options) => run(commands.explain)({ ...options, subject }));
   common(program.command('plan'), dataFormats)
     .option('--dry-run', 'print the plan and write nothing')
     .option('--output <file>', 'file of the plan (default: OUTBOX-MIGRATION.md)')
@@ -73,7 +82,10 @@ function addReading(program: Command, commands: Commands, run: Run): void {
     .option('--record', 'keep what the database says as evidence')
     .action(run(commands.status));
   common(program.command('check'), ['pretty', 'json', 'sarif', 'github', 'gitlab'])
-    .option('--db [url]', "check the tables as well; without a connection string, those that the project's own settings name")
+    .option(
+      '--db [url]',
+      "check the tables as well; without a connection string, those that the project's own settings name",
+    )
     .option('--service <name>', 'service whose database is meant')
     .option('--base <ref>', 'git revision whose baseline counts')
     .option('--update-baseline', 'accept the findings of today')
@@ -83,7 +95,9 @@ function addReading(program: Command, commands: Commands, run: Run): void {
 }
 
 function addWriting(program: Command, commands: Commands, run: Run): void {
-  common(program.command('init'), dataFormats).option('--force', 'replace an existing outboxify.json').action(run(commands.init));
+  common(program.command('init'), dataFormats)
+    .option('--force', 'replace an existing outboxify.json')
+    .action(run(commands.init));
   addMigration(program, commands, run);
   common(program.command('ci'), dataFormats)
     .option('--write', 'write the file; without it, print the patch')
@@ -98,17 +112,32 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
     .option('--aggregate-type <name>', 'aggregate type')
     .option('--aggregate-id <expression>', 'expression for the id of the aggregate')
     .action((handler, options) => run(commands.rewrite)({ ...options, handler }));
-  change(program.command('inbox').argument('<subscriber>', 'Class.method, or file:line')).action((subscriber, options) => run(commands.inbox)({ ...options, subscriber }));
+  change(program.command('inbox').argument('<subscriber>', 'Class.method, or file:line')).action(
+    (subscriber, options) => run(commands.inbox)({ ...options, subscriber }),
+  );
   common(program.command('relay'), dataFormats)
     .option('--write', 'write the files; without it, print the patch')
     .option('--service <name>', 'service to write for')
     .option('--module <file#class>', "the application's root module")
     .option('--transport <name...>', 'clients of brokers that it is to have, besides those of the routes')
-    .addOption(new Option('--leader <server>', 'where relays can agree on which one works, besides the outbox').choices(leaderServers))
+    .addOption(
+      new Option('--leader <server>', 'where relays can agree on which one works, besides the outbox').choices(
+        leaderServers,
+      ),
+    )
     .option('--force <why>', 'pass a gate that is not met, and say why')
-    .addOption(new Option('--cdc <tool>', "a connector that reads the database's log, in place of the relay").choices(['debezium']))
+    .addOption(
+      new Option('--cdc <tool>', "a connector that reads the database's log, in place of the relay").choices([
+        'debezium',
+      ]),
+    )
     .addOption(new Option('--rows <fate>', 'with --cdc: what becomes of stored rows').choices(['keep', 'delete']))
-    .addOption(new Option('--switch <to>', 'ask whether relay or connector may take over from the other').choices(['polling', 'cdc']))
+    .addOption(
+      new Option('--switch <to>', 'ask whether relay or connector may take over from the other').choices([
+        'polling',
+        'cdc',
+      ]),
+    )
     .option('--db <url>', 'connection string, for --switch')
     .option('--connect <url>', 'address of Kafka Connect, for --switch on MySQL and MariaDB')
     .action(run(commands.relay));
@@ -119,31 +148,65 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
 }
 
 function addMigration(program: Command, commands: Commands, run: Run): void {
-  common(program.command('migration').addArgument(new Argument('<role>', 'outbox or inbox').choices(['outbox', 'inbox'])), dataFormats)
+  common(
+    program.command('migration').addArgument(new Argument('<role>', 'outbox or inbox').choices(['outbox', 'inbox'])),
+    dataFormats,
+  )
     .option('--write', 'write the files; without it, print the patch')
     .option('--name <name>', 'name of the migration')
     .addOption(new Option('--tool <tool>', 'migration tool, where several are used').choices([...migrationToolIds]))
-    .addOption(new Option('--database <database>', 'database, where the drivers do not tell').choices(['postgresql', 'mysql', 'mariadb', 'sqlite']))
+    .addOption(
+      new Option('--database <database>', 'database, where the drivers do not tell').choices([
+        'postgresql',
+        'mysql',
+        'mariadb',
+        'sqlite',
+      ]),
+    )
     .option('--service <name>', 'service to write for')
     .option('--table <name>', 'name of the table')
     .option('--schema <name>', 'schema of the tables')
     .option('--key <name>', 'name of the primary key')
     .option('--index <name>', 'name of the index')
-    .addOption(new Option('--columns <names>', "names of the columns: ours, or those of Debezium's event router").choices(['usual', 'debezium']))
+    .addOption(
+      new Option('--columns <names>', "names of the columns: ours, or those of Debezium's event router").choices([
+        'usual',
+        'debezium',
+      ]),
+    )
     .option('--two-columns', 'index over status and time alone')
     .option('--partial-index', 'index without what was sent (PostgreSQL)')
-    .addOption(new Option('--partitions <by>', 'a partition for each day, made by a procedure of the migration or by pg_partman').choices(['procedure', 'pg_partman']))
+    .addOption(
+      new Option(
+        '--partitions <by>',
+        'a partition for each day, made by a procedure of the migration or by pg_partman',
+      ).choices(['procedure', 'pg_partman']),
+    )
     .option('--traceparent', 'a column for the trace in which an event was stored; the relay sends it on')
-    .option('--storage <parameters>', 'storage parameters of PostgreSQL, such as fillfactor=80,autovacuum_vacuum_threshold=500', toStorage)
+    .option(
+      '--storage <parameters>',
+      'storage parameters of PostgreSQL, such as fillfactor=80,autovacuum_vacuum_threshold=500',
+      toStorage,
+    )
     .option('--no-tests', 'without the test that Vitest or Jest runs on a database of yours')
     .option('--concurrently', 'make the index of a table that is in use without a lock on it (PostgreSQL)')
     .option('--db <url>', 'connection string of a database that has the table: what it lacks is added')
-    .action((role, { table: tableName, tests, ...options }) => run(commands.migration)({ ...options, ...(tableName === undefined ? {} : { tableName }), ...(tests === false ? { tests } : {}), table: role }));
+    .action((role, { table: tableName, tests, ...options }) =>
+      run(commands.migration)({
+        ...options,
+        ...(tableName === undefined ? {} : { tableName }),
+        ...(tests === false ? { tests } : {}),
+        table: role,
+      }),
+    );
 }
 
 function addOperating(program: Command, commands: Commands, run: Run): void {
   const action = new Argument('<action>', 'what to do').choices([...opsActions]);
-  common(database(program.command('ops').addArgument(action).argument('[ids...]', 'ids of messages, for show and retry')), dataFormats)
+  common(
+    database(program.command('ops').addArgument(action).argument('[ids...]', 'ids of messages, for show and retry')),
+    dataFormats,
+  )
     .option('--all', 'every failed message, for retry')
     .option('--type <message-type>', 'only messages of this type')
     .option('--before <instant>', 'instant of the cut-over, ISO 8601', toInstant)
@@ -169,7 +232,9 @@ function common(command: Command, accepted: readonly Format[]): Command {
 }
 
 function database(command: Command): Command {
-  return command.option('--db <url>', 'connection string').option('--service <name>', 'service whose database is meant');
+  return command
+    .option('--db <url>', 'connection string')
+    .option('--service <name>', 'service whose database is meant');
 }
 
 function change(command: Command): Command {
@@ -189,15 +254,22 @@ function toCount(value: string): number {
 }
 
 function toStorage(value: string): StorageParameters {
-  return Object.fromEntries(value.split(',').map((part) => {
-    const [, name = '', number = ''] = /^\s*(\w+)\s*=\s*(-?[\d.]+)\s*$/.exec(part) ?? [];
-    if (isStorageParameter(name, Number(number || Number.NaN))) return [name, Number(number)];
-    throw new InvalidArgumentError(`Expected ${Object.entries(storageRanges).map(([known, [least, greatest]]) => `${known}=${least}…${greatest}`).join(', ')}.`);
-  }));
+  return Object.fromEntries(
+    value.split(',').map((part) => {
+      const [, name = '', number = ''] = /^\s*(\w+)\s*=\s*(-?[\d.]+)\s*$/.exec(part) ?? [];
+      if (isStorageParameter(name, Number(number || Number.NaN))) return [name, Number(number)];
+      throw new InvalidArgumentError(
+        `Expected ${Object.entries(storageRanges)
+          .map(([known, [least, greatest]]) => `${known}=${least}…${greatest}`)
+          .join(', ')}.`,
+      );
+    }),
+  );
 }
 
 function toInstant(value: string): string {
   const isComplete = /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}(?::\d{2}(?:\.\d+)?)?(?:Z|[+-]\d{2}:\d{2})$/.test(value);
-  if (!isComplete || Number.isNaN(Date.parse(value))) throw new InvalidArgumentError("Expected an instant with its offset, such as '2026-03-01T12:00:00Z'.");
+  if (!isComplete || Number.isNaN(Date.parse(value)))
+    throw new InvalidArgumentError("Expected an instant with its offset, such as '2026-03-01T12:00:00Z'.");
   return value;
 }

@@ -18,6 +18,9 @@ export async function readProgress(context: CommandContext, { analysis, facts }:
     hasBaseline: parseBaseline(workspace.read(baselineFile)) !== null,
     // The gate has its own place; the rewrite knows of none and refuses for it.
     canInbox: (subscriber) => inboxPreview(subscriber).possible,
-    canRewrite: ({ findings }) => findings.map(preview).every(({ possible, reasons }) => possible || reasons.every(({ code }) => code === 'gate-not-met')),
+    canRewrite: ({ findings }) =>
+      findings
+        .map(preview)
+        .every(({ possible, reasons }) => possible || reasons.every(({ code }) => code === 'gate-not-met')),
   };
 }

@@ -67,16 +67,49 @@ export const storageRanges: Readonly<Record<string, readonly [least: number, gre
 /** Whether PostgreSQL takes this value for a storage parameter. */
 export function isStorageParameter(name: string, value: unknown): value is number {
   const [least, greatest] = (Object.hasOwn(storageRanges, name) ? storageRanges[name] : undefined) ?? [1, 0];
-  return typeof value === 'number' && value >= least && value <= greatest && (Number.isInteger(value) || /scale_factor|cost_delay/.test(name));
+  return (
+    typeof value === 'number' &&
+    value >= least &&
+    value <= greatest &&
+    (Number.isInteger(value) || /scale_factor|cost_delay/.test(name))
+  );
 }
 
 /** The migration tools that are written for, by the names that users give them. */
-export const migrationToolIds = ['typeorm', 'prisma', 'doctrine', 'knex', 'sequelize', 'kysely', 'mikro-orm', 'drizzle', 'node-pg-migrate', 'dbmate', 'goose', 'flyway', 'sql-pairs', 'sql'] as const;
+export const migrationToolIds = [
+  'typeorm',
+  'prisma',
+  'doctrine',
+  'knex',
+  'sequelize',
+  'kysely',
+  'mikro-orm',
+  'drizzle',
+  'node-pg-migrate',
+  'dbmate',
+  'goose',
+  'flyway',
+  'sql-pairs',
+  'sql',
+] as const;
 
 export type MigrationToolId = (typeof migrationToolIds)[number];
 
 /** What code reaches the database through, by the names that the configuration has; ORMs before the drivers that they stand on. */
-export const ormIds = ['typeorm', 'mikro-orm', 'prisma', 'sequelize', 'drizzle', 'kysely', 'knex', 'pg', 'mysql2', 'mongoose', 'mongodb', 'doctrine'] as const;
+export const ormIds = [
+  'typeorm',
+  'mikro-orm',
+  'prisma',
+  'sequelize',
+  'drizzle',
+  'kysely',
+  'knex',
+  'pg',
+  'mysql2',
+  'mongoose',
+  'mongodb',
+  'doctrine',
+] as const;
 
 export type OrmId = (typeof ormIds)[number];
 

@@ -11,14 +11,16 @@ export interface Edit extends Span {
  * Throws on overlap and on a range outside the text: both are bugs of a codemod.
  */
 export function applyEdits(text: string, edits: readonly Edit[]): string {
-  const ordered = edits.map((edit, index) => ({ edit, index }))
+  const ordered = edits
+    .map((edit, index) => ({ edit, index }))
     .sort((a, b) => a.edit.start - b.edit.start || a.edit.end - b.edit.end || a.index - b.index)
     .map(({ edit }) => edit);
   let result = '';
   let position = 0;
   for (const edit of ordered) {
     if (edit.start < position) throw new Error(`overlapping edits at offset ${edit.start} of ${edit.file}`);
-    if (edit.end < edit.start || edit.end > text.length) throw new Error(`edit outside the file: ${edit.start}..${edit.end} of ${edit.file}`);
+    if (edit.end < edit.start || edit.end > text.length)
+      throw new Error(`edit outside the file: ${edit.start}..${edit.end} of ${edit.file}`);
     result += text.slice(position, edit.start) + edit.text;
     position = edit.end;
   }

@@ -182,7 +182,12 @@ export interface ResolvedCall {
   readonly awaited: boolean;
   readonly callee:
     | { readonly kind: 'project'; readonly functions: readonly FunctionRef[] }
-    | { readonly kind: 'external'; readonly module: string; readonly type: string | null; readonly member: string | null }
+    | {
+        readonly kind: 'external';
+        readonly module: string;
+        readonly type: string | null;
+        readonly member: string | null;
+      }
     /** `isOfLanguage`: of a list, a map or a text, which live no longer than the process. */
     | { readonly kind: 'unknown'; readonly text: string; readonly isOfLanguage?: boolean };
   /** The receiver, when its type is known to an ORM adapter. */

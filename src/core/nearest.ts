@@ -17,7 +17,8 @@ export function nearestNames(wanted: string, names: readonly string[]): readonly
 /** A part of `Class.method` counts like the whole: `place` finds `OrderService.place`. */
 function nameDistance(target: string, name: string): number {
   const distances = [editDistance(target, name)];
-  if (!target.includes('.') && name.includes('.')) distances.push(...name.split('.').map((part) => editDistance(target, part) + 0.5));
+  if (!target.includes('.') && name.includes('.'))
+    distances.push(...name.split('.').map((part) => editDistance(target, part) + 0.5));
   return Math.min(...distances);
 }
 

@@ -15,7 +15,12 @@ export interface NewFile {
 
 /** What a codemod answers. */
 export type CodemodResult =
-  | { readonly kind: 'edits'; readonly edits: readonly Edit[]; readonly newFiles?: readonly NewFile[]; readonly followUps: readonly string[] }
+  | {
+      readonly kind: 'edits';
+      readonly edits: readonly Edit[];
+      readonly newFiles?: readonly NewFile[];
+      readonly followUps: readonly string[];
+    }
   | { readonly kind: 'suggest'; readonly range: Span; readonly text: string; readonly reason: Reason }
   | { readonly kind: 'skip'; readonly reason: Reason };
 

@@ -46,7 +46,10 @@ function wordFor(named: Named, all: readonly Named[]): string | null {
 }
 
 /** A report names each of a list. */
-const indexOf = oncePerObject((all: readonly Named[]) => ({ byName: groupBy(all, ({ name }) => name), byFullName: groupBy(all, fullNameOf) }));
+const indexOf = oncePerObject((all: readonly Named[]) => ({
+  byName: groupBy(all, ({ name }) => name),
+  byFullName: groupBy(all, fullNameOf),
+}));
 
 function fullNameOf({ file, name }: Named): string {
   return `${file}#${name}`;

@@ -14,7 +14,18 @@ export type Column = LiveColumn & { readonly collation: string | null };
 export type Key = Pick<LiveKey, 'column' | 'text' | 'isDescending' | 'nullsFirst' | 'collation' | 'prefix'>;
 
 /** An index or a unique constraint as a migration declares it. */
-export interface Index extends Pick<LiveIndex, 'method' | 'isUnique' | 'isPrimary' | 'isDeferrable' | 'nullsNotDistinct' | 'predicate' | 'included' | 'isVisible' | 'isValid'> {
+export interface Index extends Pick<
+  LiveIndex,
+  | 'method'
+  | 'isUnique'
+  | 'isPrimary'
+  | 'isDeferrable'
+  | 'nullsNotDistinct'
+  | 'predicate'
+  | 'included'
+  | 'isVisible'
+  | 'isValid'
+> {
   /** Null: the database gives it one. */
   readonly name: string | null;
   readonly isConstraint: boolean;
@@ -58,30 +69,87 @@ export interface IndexReference {
  * comes to the same.
  */
 export type Change =
-  | { readonly kind: 'create-table'; readonly table: TableName; readonly isLenient: boolean; readonly made: NewTable; readonly like: Pattern | null }
-  | { readonly kind: 'create-partition'; readonly of: TableName; readonly table: TableName; readonly isUnlogged: boolean; /** The rows that it takes, as SQL. */ readonly bound?: string }
+  | {
+      readonly kind: 'create-table';
+      readonly table: TableName;
+      readonly isLenient: boolean;
+      readonly made: NewTable;
+      readonly like: Pattern | null;
+    }
+  | {
+      readonly kind: 'create-partition';
+      readonly of: TableName;
+      readonly table: TableName;
+      readonly isUnlogged: boolean;
+      /** The rows that it takes, as SQL. */ readonly bound?: string;
+    }
   | { readonly kind: 'drop-table'; readonly table: TableName }
   | { readonly kind: 'drop-schema'; readonly schema: string }
   | { readonly kind: 'rename-table'; readonly table: TableName; readonly to: TableName }
-  | { readonly kind: 'set-table'; readonly table: TableName; readonly persistence?: LiveTable['persistence']; readonly engine?: string; readonly collation?: string }
-  | { readonly kind: 'add-column'; readonly table: TableName; readonly column: Column; readonly indexes: readonly Index[] }
+  | {
+      readonly kind: 'set-table';
+      readonly table: TableName;
+      readonly persistence?: LiveTable['persistence'];
+      readonly engine?: string;
+      readonly collation?: string;
+    }
+  | {
+      readonly kind: 'add-column';
+      readonly table: TableName;
+      readonly column: Column;
+      readonly indexes: readonly Index[];
+    }
   | { readonly kind: 'drop-column'; readonly table: TableName; readonly name: string }
   | { readonly kind: 'rename-column'; readonly table: TableName; readonly name: string; readonly to: string }
   /** `isMadeAnew`: where its type changes, the column is dropped with its indexes and added again. */
-  | { readonly kind: 'change-column'; readonly table: TableName; readonly name: string; readonly change: Partial<Column>; readonly isMadeAnew?: boolean }
-  | { readonly kind: 'add-index'; readonly table: TableName; readonly index: Index; readonly isLenient: boolean; readonly isConcurrent?: boolean }
+  | {
+      readonly kind: 'change-column';
+      readonly table: TableName;
+      readonly name: string;
+      readonly change: Partial<Column>;
+      readonly isMadeAnew?: boolean;
+    }
+  | {
+      readonly kind: 'add-index';
+      readonly table: TableName;
+      readonly index: Index;
+      readonly isLenient: boolean;
+      readonly isConcurrent?: boolean;
+    }
   /** A constraint takes an index over that is there. */
-  | { readonly kind: 'adopt-index'; readonly table: TableName; readonly index: string; readonly name: string | null; readonly isPrimary: boolean; readonly isDeferrable: boolean }
-  | { readonly kind: 'change-index'; readonly index: IndexReference; readonly change: Partial<Pick<Index, 'isVisible' | 'isValid'>> }
+  | {
+      readonly kind: 'adopt-index';
+      readonly table: TableName;
+      readonly index: string;
+      readonly name: string | null;
+      readonly isPrimary: boolean;
+      readonly isDeferrable: boolean;
+    }
+  | {
+      readonly kind: 'change-index';
+      readonly index: IndexReference;
+      readonly change: Partial<Pick<Index, 'isVisible' | 'isValid'>>;
+    }
   | { readonly kind: 'drop-index'; readonly index: IndexReference; readonly isConcurrent?: boolean }
   | { readonly kind: 'rename-index'; readonly index: IndexReference; readonly to: string }
   | { readonly kind: 'define'; readonly what: 'loose-collation'; readonly name: string }
   | { readonly kind: 'define'; readonly what: 'domain'; readonly name: string; readonly column: Column }
   | { readonly kind: 'define'; readonly what: 'function'; readonly name: string; readonly text: string }
   /** Values that an enum has; `isMore`: besides those that it had. */
-  | { readonly kind: 'define'; readonly what: 'enum'; readonly name: string; readonly labels: readonly string[]; readonly isMore?: boolean }
+  | {
+      readonly kind: 'define';
+      readonly what: 'enum';
+      readonly name: string;
+      readonly labels: readonly string[];
+      readonly isMore?: boolean;
+    }
   | { readonly kind: 'set-beside'; readonly table: TableName; readonly beside: Partial<Beside> }
-  | { readonly kind: 'drop-beside'; readonly table: TableName | null; readonly lists: readonly NamedBeside[]; readonly name: string }
+  | {
+      readonly kind: 'drop-beside';
+      readonly table: TableName | null;
+      readonly lists: readonly NamedBeside[];
+      readonly name: string;
+    }
   /** Without a name, all of them. */
   | { readonly kind: 'switch-trigger'; readonly table: TableName; readonly name: string | null; readonly isOn: boolean }
   /** A table inherits from this one no more. */
@@ -95,21 +163,58 @@ export type PlacedChange = Change & { readonly line?: number };
 
 /** A column of which nothing else is said. */
 export function columnOf(name: string, more: Partial<Column> = {}): Column {
-  return { name: name.toLowerCase(), type: '', notNull: false, fractionalDigits: null, isSetOnUpdate: false, collation: null, ...more };
+  return {
+    name: name.toLowerCase(),
+    type: '',
+    notNull: false,
+    fractionalDigits: null,
+    isSetOnUpdate: false,
+    collation: null,
+    ...more,
+  };
 }
 
 /** Key columns in the order that they have when nothing else is said. */
 export function keysOf(columns: readonly string[]): Key[] {
-  return columns.map((name) => ({ column: name.toLowerCase(), text: name, isDescending: false, nullsFirst: false, collation: null, prefix: null }));
+  return columns.map((name) => ({
+    column: name.toLowerCase(),
+    text: name,
+    isDescending: false,
+    nullsFirst: false,
+    collation: null,
+    prefix: null,
+  }));
 }
 
 /** An index that is whole, as CREATE INDEX makes it. */
 export function indexOf(name: string | null, keys: readonly Key[], more: Partial<Index> = {}): Index {
   return {
-    name, keys, method: 'btree', isUnique: false, isPrimary: false, isConstraint: false, isDeferrable: false, nullsNotDistinct: false, predicate: null, included: [], isVisible: true, isValid: true, ...more,
+    name,
+    keys,
+    method: 'btree',
+    isUnique: false,
+    isPrimary: false,
+    isConstraint: false,
+    isDeferrable: false,
+    nullsNotDistinct: false,
+    predicate: null,
+    included: [],
+    isVisible: true,
+    isValid: true,
+    ...more,
   };
 }
 
 export function tableOf(made: Partial<NewTable> = {}): NewTable {
-  return { kind: 'table', persistence: 'permanent', engine: null, collation: null, partitionKey: [], columns: [], indexes: [], beside: {}, ...made };
+  return {
+    kind: 'table',
+    persistence: 'permanent',
+    engine: null,
+    collation: null,
+    partitionKey: [],
+    columns: [],
+    indexes: [],
+    beside: {},
+    ...made,
+  };
 }

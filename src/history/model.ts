@@ -4,7 +4,10 @@ import type { Dialect, TableRole } from '../schema/tables.js';
 import { toSurroundings, type Beside } from './beside.js';
 import type { Column, Index, Key, NewTable, TableName } from './changes.js';
 
-export type ModelIndex = Index & { readonly name: string; /** An invalid one of that name would have kept it from being made. */ readonly isDoubtful: boolean };
+export type ModelIndex = Index & {
+  readonly name: string;
+  /** An invalid one of that name would have kept it from being made. */ readonly isDoubtful: boolean;
+};
 
 /** A table as the migrations so far have made it. */
 export interface ModelTable extends Omit<NewTable, 'columns' | 'indexes' | 'beside'> {
@@ -40,7 +43,19 @@ export interface Model {
 }
 
 export function newModel(dialect: Dialect, schema: string | null, isDoctrine = false): Model {
-  return { dialect, isDoctrine, home: (schema ?? (dialect === 'postgresql' ? 'public' : '')).toLowerCase(), path: null, tables: new Map(), domains: new Map(), functions: new Map(), enums: new Map(), looseCollations: new Set(), cleared: new Set(), wanted: new Set() };
+  return {
+    dialect,
+    isDoctrine,
+    home: (schema ?? (dialect === 'postgresql' ? 'public' : '')).toLowerCase(),
+    path: null,
+    tables: new Map(),
+    domains: new Map(),
+    functions: new Map(),
+    enums: new Map(),
+    looseCollations: new Set(),
+    cleared: new Set(),
+    wanted: new Set(),
+  };
 }
 
 /** The table as the rules of the check look at it. */
@@ -48,21 +63,49 @@ export function toLive(model: Model, table: ModelTable, role: TableRole): LiveTa
   const { dialect } = model;
   const schema = table.name.schema ?? (dialect === 'sqlite' ? '' : model.home);
   return {
-    role, dialect, schema, name: table.name.name, kind: table.kind, persistence: table.persistence, engine: table.engine, partitionKey: table.partitionKey, isDoctrine: model.isDoctrine,
-    columns: table.columns.map((column) => withLabels(model, column)), surroundings: toSurroundings(table.beside, { functions: model.functions, bounds: table.partitions.flatMap(({ bound }) => bound ?? []) }),
+    role,
+    dialect,
+    schema,
+    name: table.name.name,
+    kind: table.kind,
+    persistence: table.persistence,
+    engine: table.engine,
+    partitionKey: table.partitionKey,
+    isDoctrine: model.isDoctrine,
+    columns: table.columns.map((column) => withLabels(model, column)),
+    surroundings: toSurroundings(table.beside, {
+      functions: model.functions,
+      bounds: table.partitions.flatMap(({ bound }) => bound ?? []),
+    }),
     indexes: table.indexes.map((index) => toLiveIndex(model, table, index, schema)),
     unloggedPartitions: table.partitions.filter(({ isUnlogged }) => isUnlogged).map(({ name }) => `"${name}"`),
-    takenNames: [...model.tables.values()].flatMap((other) => other.indexes.map(({ name }) => ({ name, table: other.name.name }))),
+    takenNames: [...model.tables.values()].flatMap((other) =>
+      other.indexes.map(({ name }) => ({ name, table: other.name.name })),
+    ),
   };
 }
 
 function withLabels({ enums }: Model, column: Column): Column {
-  const labels = enums.get(column.type) ?? (/^enum\(/.test(column.type) ? [...column.type.matchAll(/'([^']*)'/g)].map(([, label = '']) => label) : undefined);
+  const labels =
+    enums.get(column.type) ??
+    (/^enum\(/.test(column.type) ? [...column.type.matchAll(/'([^']*)'/g)].map(([, label = '']) => label) : undefined);
   return labels === undefined ? column : { ...column, labels };
 }
 
-function toLiveIndex(model: Model, table: ModelTable, { isConstraint, keys, ...index }: ModelIndex, schema: string): LiveIndex {
-  return { ...index, schema, isReady: true, isLive: true, constraint: isConstraint ? index.name : null, keys: keys.map((key) => toLiveKey(model, table, key)) };
+function toLiveIndex(
+  model: Model,
+  table: ModelTable,
+  { isConstraint, keys, ...index }: ModelIndex,
+  schema: string,
+): LiveIndex {
+  return {
+    ...index,
+    schema,
+    isReady: true,
+    isLive: true,
+    constraint: isConstraint ? index.name : null,
+    keys: keys.map((key) => toLiveKey(model, table, key)),
+  };
 }
 
 function toLiveKey({ dialect, looseCollations }: Model, table: ModelTable, key: Key): LiveKey {
@@ -70,8 +113,14 @@ function toLiveKey({ dialect, looseCollations }: Model, table: ModelTable, key: 
   const isText = /char|text|enum/i.test(column?.type ?? '');
   const own = column?.collation ?? (isText && dialect !== 'sqlite' ? table.collation : null);
   const collation = key.collation ?? own;
-  const isSame = (key.collation ?? '').toLowerCase() === (own ?? (dialect === 'sqlite' ? 'binary' : 'default')).toLowerCase();
-  return { ...key, collation, hasOtherCollation: key.collation !== null && !isSame, isDeterministic: isDeterministic() };
+  const isSame =
+    (key.collation ?? '').toLowerCase() === (own ?? (dialect === 'sqlite' ? 'binary' : 'default')).toLowerCase();
+  return {
+    ...key,
+    collation,
+    hasOtherCollation: key.collation !== null && !isSame,
+    isDeterministic: isDeterministic(),
+  };
 
   function isDeterministic(): boolean {
     if (dialect === 'postgresql') return collation === null || !looseCollations.has(collation.toLowerCase());

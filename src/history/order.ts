@@ -10,7 +10,8 @@ export interface MigrationFile {
 }
 
 /** Tools that take their files in the order of letters, so that `10_` comes before `2_`. */
-const BY_LETTERS = /\bknex\b|query_?interface|\bkysely\b|\bumzug\b|^--\s*migrate:up|\bIlluminate\\|\bAbstractMigration\b/im;
+const BY_LETTERS =
+  /\bknex\b|query_?interface|\bkysely\b|\bumzug\b|^--\s*migrate:up|\bIlluminate\\|\bAbstractMigration\b/im;
 
 /** The name that orders a migration: Prisma names the folder, the others the file. */
 export function orderName(file: string): string {
@@ -26,9 +27,13 @@ export function folderOf(file: string): string {
 
 /** In the order in which their tool runs them, from the last one on that stands for all before it. */
 export function inOrder(files: readonly MigrationFile[], workspace: Workspace): readonly MigrationFile[] {
-  const journals = new Map([...new Set(files.map(({ file }) => folderOf(file)))].map((folder) => [folder, journalOf(workspace, folder)]));
+  const journals = new Map(
+    [...new Set(files.map(({ file }) => folderOf(file)))].map((folder) => [folder, journalOf(workspace, folder)]),
+  );
   const byLetters = files.some(({ text }) => BY_LETTERS.test(text));
-  const keys = new Map(files.map((each) => [each, keyOf(each, journals.get(folderOf(each.file)) ?? new Map<string, number>())]));
+  const keys = new Map(
+    files.map((each) => [each, keyOf(each, journals.get(folderOf(each.file)) ?? new Map<string, number>())]),
+  );
   const sorted = [...files].sort((a, b) => {
     const [left, right] = [keys.get(a) as Key, keys.get(b) as Key];
     if (left.group !== right.group) return left.group - right.group;
@@ -62,5 +67,7 @@ function isBaseline({ file, text }: MigrationFile): boolean {
 /** Drizzle keeps the order in a journal. */
 function journalOf(workspace: Workspace, folder: string): ReadonlyMap<string, number> {
   const entries = toObject(parseLooseJson(workspace.read(joinPath(folder, 'meta/_journal.json')) ?? ''))['entries'];
-  return new Map((Array.isArray(entries) ? entries : []).map((entry, index) => [String(toObject(entry)['tag']), index]));
+  return new Map(
+    (Array.isArray(entries) ? entries : []).map((entry, index) => [String(toObject(entry)['tag']), index]),
+  );
 }

@@ -13,7 +13,12 @@ export function scriptOf(file: string, text: string): Script {
 }
 
 /** What an import of the project's own files leads to; null: it is somebody else's. */
-export function loadScript<T>(workspace: Workspace, from: string, specifier: string, use: (script: Script) => T): T | null {
+export function loadScript<T>(
+  workspace: Workspace,
+  from: string,
+  specifier: string,
+  use: (script: Script) => T,
+): T | null {
   const source = sourceAt(workspace, from, specifier);
   return source === null ? null : use(parsedOnce(workspace, source));
 }
@@ -33,7 +38,10 @@ function parsedOnce(workspace: Workspace, { file, text }: MigrationFile): Script
 function sourceAt(workspace: Workspace, from: string, specifier: string): MigrationFile | null {
   for (const target of targetsOf(from, specifier)) {
     const bare = target.replace(/\.[cm]?js$/, '');
-    for (const file of [target, ...['.ts', '.js', '.mts', '.cts', '.mjs', '.cjs', '/index.ts', '/index.js'].map((end) => bare + end)]) {
+    for (const file of [
+      target,
+      ...['.ts', '.js', '.mts', '.cts', '.mjs', '.cjs', '/index.ts', '/index.js'].map((end) => bare + end),
+    ]) {
       const text = /\.[cm]?[jt]s$/.test(file) ? workspace.read(file) : null;
       if (text !== null) return { file, text };
     }
@@ -46,7 +54,10 @@ function targetsOf(from: string, specifier: string): readonly string[] {
   if (specifier.startsWith('.')) return [joinPath(from, '..', specifier)];
   if (!/^(?:src|[@~])\//.test(specifier)) return [];
   const parts = path.posix.dirname(from).split('/');
-  return parts.map((_, index) => joinPath(...parts.slice(0, parts.length - index))).concat('.').map((folder) => joinPath(folder, specifier.replace(/^[@~](?=\/)/, 'src')));
+  return parts
+    .map((_, index) => joinPath(...parts.slice(0, parts.length - index)))
+    .concat('.')
+    .map((folder) => joinPath(folder, specifier.replace(/^[@~](?=\/)/, 'src')));
 }
 
 const IMPORTED = /(?:\bfrom|\bimport|\brequire\s*\(|\bimport\s*\()\s*(['"])((?:\.|src\/|[@~]\/)[^'"\n]*)\1/g;
@@ -59,9 +70,16 @@ export function broughtAlong(workspace: Workspace, migration: MigrationFile): re
   const found = new Map([[migration.file, migration]]);
   for (const { file, text } of found.values()) {
     if (found.size > MOST) break;
-    const imported = file.endsWith('.sql') ? [] : [...text.matchAll(IMPORTED)].flatMap(([, , specifier = '']) => sourceAt(workspace, file, specifier) ?? []);
-    const named = file.endsWith('.sql') ? [] : [...text.matchAll(SQL_FILE)].flatMap(([, , name = '']) => workspace.files().filter((each) => each.endsWith(`/${name}`) || each === name));
-    for (const each of [...imported, ...named.map((each) => ({ file: each, text: workspace.read(each) ?? '' }))]) if (!found.has(each.file)) found.set(each.file, each);
+    const imported = file.endsWith('.sql')
+      ? []
+      : [...text.matchAll(IMPORTED)].flatMap(([, , specifier = '']) => sourceAt(workspace, file, specifier) ?? []);
+    const named = file.endsWith('.sql')
+      ? []
+      : [...text.matchAll(SQL_FILE)].flatMap(([, , name = '']) =>
+          workspace.files().filter((each) => each.endsWith(`/${name}`) || each === name),
+        );
+    for (const each of [...imported, ...named.map((each) => ({ file: each, text: workspace.read(each) ?? '' }))])
+      if (!found.has(each.file)) found.set(each.file, each);
   }
   return [...found.values()];
 }
@@ -74,6 +92,7 @@ export function filesFor(workspace: Workspace, read: Set<string>): ProjectFiles 
       if (name !== undefined) read.add(name);
       return name === undefined ? null : workspace.read(name);
     },
-    list: (folder) => workspace.files().flatMap((file) => (path.posix.dirname(file) === folder ? [path.posix.basename(file)] : [])),
+    list: (folder) =>
+      workspace.files().flatMap((file) => (path.posix.dirname(file) === folder ? [path.posix.basename(file)] : [])),
   };
 }

@@ -23,6 +23,10 @@ export interface Wanted {
 
 /** Plays the migrations of one database as text, and answers what the table is like after them. */
 export function playedTable(workspace: Workspace, { tables, role, dialect, services, maker }: Wanted): PlayedTable {
-  const history = historiesOf(workspace, tables, services).find(({ files }) => files.some(({ file }) => file === maker));
-  return history === undefined ? { kind: 'unknown', why: 'it is not read' } : playHistory(workspace, { ...history, dialect }, tables).left[role];
+  const history = historiesOf(workspace, tables, services).find(({ files }) =>
+    files.some(({ file }) => file === maker),
+  );
+  return history === undefined
+    ? { kind: 'unknown', why: 'it is not read' }
+    : playHistory(workspace, { ...history, dialect }, tables).left[role];
 }

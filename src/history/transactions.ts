@@ -29,13 +29,15 @@ const habits: readonly Habit[] = [
 ];
 
 /** Switches of a whole project, in the configuration of its tool or in its scripts. */
-export const TRANSACTIONS_OFF = /\bdisableTransactions\b|\bmigrationsTransactionMode\s*:\s*['"]none|\btransactional\s*:\s*false|\bno-?transaction\b|\bsingleTransaction\s*:\s*false/i;
+export const TRANSACTIONS_OFF =
+  /\bdisableTransactions\b|\bmigrationsTransactionMode\s*:\s*['"]none|\btransactional\s*:\s*false|\bno-?transaction\b|\bsingleTransaction\s*:\s*false/i;
 
 /** Whether the migration tool opens a transaction around the migration, as far as is known. */
 export function isInTransaction(file: string, text: string): boolean {
   const whole = `${file}\n${text}`;
   const habit = habits.find(({ isOne }) => isOne.test(whole));
-  if (habit === undefined || habit.off?.test(text) === true) return /^\s*(?:begin|start\s+transaction)\b[^;]*;/im.test(text) && habit === undefined;
+  if (habit === undefined || habit.off?.test(text) === true)
+    return /^\s*(?:begin|start\s+transaction)\b[^;]*;/im.test(text) && habit === undefined;
   if (habit.by === 'none') return /^\s*(?:begin|start\s+transaction)(?:\s+(?:work|transaction))?\s*;/im.test(text);
   return habit.by === 'own' || statementsOf(text, 'postgresql').length > 1;
 }

@@ -19,9 +19,19 @@ export interface ChosenTool {
 }
 
 /** What the tools look at. */
-export function toolProject(workspace: Workspace, { root, outbox }: Pick<ServiceConfig, 'root' | 'outbox'>): ToolProject {
+export function toolProject(
+  workspace: Workspace,
+  { root, outbox }: Pick<ServiceConfig, 'root' | 'outbox'>,
+): ToolProject {
   const own = workspace.files().filter((file) => isInFolder(file, root) && /\.[cm]?[jt]sx?$/.test(file));
-  return { workspace, root, outbox, dependencies: packagesOf(workspace, root), isTypeScript: own.some((file) => /\.[cm]?tsx?$/.test(file)), isEsm: isNodeModule(workspace, root) };
+  return {
+    workspace,
+    root,
+    outbox,
+    dependencies: packagesOf(workspace, root),
+    isTypeScript: own.some((file) => /\.[cm]?tsx?$/.test(file)),
+    isEsm: isNodeModule(workspace, root),
+  };
 }
 
 /** What the manifests from a folder up ask for, also for development: migration tools are among it. The nearest counts. */
@@ -29,7 +39,9 @@ function packagesOf(workspace: Workspace, root: string): ReadonlyMap<string, str
   const packages = new Map<string, string>();
   for (let folder = root; ; folder = joinPath(folder, '..')) {
     const manifest = toObject(parseLooseJson(workspace.read(joinPath(folder, 'package.json')) ?? ''));
-    const asked = ['dependencies', 'devDependencies', 'optionalDependencies', 'peerDependencies'].flatMap((field) => Object.entries(toObject(manifest[field])));
+    const asked = ['dependencies', 'devDependencies', 'optionalDependencies', 'peerDependencies'].flatMap((field) =>
+      Object.entries(toObject(manifest[field])),
+    );
     for (const [name, version] of asked) packages.set(name, packages.get(name) ?? String(version));
     for (const name of composerPackages(workspace, folder)) packages.set(name, packages.get(name) ?? '');
     if (folder === '.' || folder.startsWith('..')) return packages;
@@ -37,12 +49,25 @@ function packagesOf(workspace: Workspace, root: string): ReadonlyMap<string, str
 }
 
 /** The one tool that the project uses; where there are several, the one that has migrations here; or why it can't be told. */
-export function chooseTool(project: ToolProject, { wanted, directory }: { readonly wanted: string | null; readonly directory: string | null }): ChosenTool | Reason {
+export function chooseTool(
+  project: ToolProject,
+  { wanted, directory }: { readonly wanted: string | null; readonly directory: string | null },
+): ChosenTool | Reason {
   if (wanted !== null) {
     const tool = migrationTools.find(({ id }) => id === wanted);
-    if (tool === undefined) return { code: 'unknown-tool', message: `There is no migration tool '${wanted}'. Known are: ${migrationToolIds.join(', ')}.` };
+    if (tool === undefined)
+      return {
+        code: 'unknown-tool',
+        message: `There is no migration tool '${wanted}'. Known are: ${migrationToolIds.join(', ')}.`,
+      };
     const found = tool.find(project) ?? { directory: tool.usual(project), files: [] };
-    return { tool, found: directory === null || directory === found.directory ? found : { directory, files: migrationsIn(project.workspace, directory) } };
+    return {
+      tool,
+      found:
+        directory === null || directory === found.directory
+          ? found
+          : { directory, files: migrationsIn(project.workspace, directory) },
+    };
   }
   const all = migrationTools.flatMap((tool): ChosenTool[] => {
     const found = tool.find(project);
@@ -52,13 +77,22 @@ export function chooseTool(project: ToolProject, { wanted, directory }: { readon
   const candidates = used.length > 0 ? used : all;
   const [only, second] = candidates;
   if (only !== undefined && second === undefined) return only;
-  if (only === undefined) return { code: 'no-migration-tool', message: `No migration tool was found in '${project.root}'.${elsewhere(project)} Name one with '--tool': ${migrationTools.map(({ id }) => id).join(', ')}.` };
-  return { code: 'several-migration-tools', message: `Several tools have a part in the migrations here: ${candidates.map(({ tool, found }) => `${tool.id} (${found.directory})`).join(', ')}. Name one with '--tool'.` };
+  if (only === undefined)
+    return {
+      code: 'no-migration-tool',
+      message: `No migration tool was found in '${project.root}'.${elsewhere(project)} Name one with '--tool': ${migrationTools.map(({ id }) => id).join(', ')}.`,
+    };
+  return {
+    code: 'several-migration-tools',
+    message: `Several tools have a part in the migrations here: ${candidates.map(({ tool, found }) => `${tool.id} (${found.directory})`).join(', ')}. Name one with '--tool'.`,
+  };
 }
 
 /** The packages inside the service that have migrations: a library that the services share. */
 function elsewhere({ workspace, root, outbox }: ToolProject): string {
-  const inside = findManifests(workspace).filter((manifest) => manifest.root !== root && isInFolder(manifest.root, root));
+  const inside = findManifests(workspace).filter(
+    (manifest) => manifest.root !== root && isInFolder(manifest.root, root),
+  );
   const others = inside.flatMap((manifest) => {
     const project = toolProject(workspace, { root: manifest.root, outbox });
     const used = migrationTools.filter((tool) => (tool.find(project)?.files.length ?? 0) > 0);
@@ -68,13 +102,25 @@ function elsewhere({ workspace, root, outbox }: ToolProject): string {
 }
 
 /** The database, told MariaDB from MySQL by the images of Compose, or by the driver that has its name; or why it can't be told. */
-export function chooseDatabase(project: ToolProject, given: { readonly wanted: Dialect | null; readonly detected: Dialect | null }): Dialect | Reason {
+export function chooseDatabase(
+  project: ToolProject,
+  given: { readonly wanted: Dialect | null; readonly detected: Dialect | null },
+): Dialect | Reason {
   if (given.wanted !== null) return given.wanted;
-  const hint = "Name it with '--database postgresql', 'mysql', 'mariadb' or 'sqlite', or for good as 'database' of the service in outboxify.json.";
+  const hint =
+    "Name it with '--database postgresql', 'mysql', 'mariadb' or 'sqlite', or for good as 'database' of the service in outboxify.json.";
   if (given.detected === 'mysql') {
     const composed = composedDatabase(project) ?? (project.dependencies.has('mariadb') ? 'mariadb' : null);
     if (composed !== null) return composed;
-    return { code: 'unknown-database', message: `The driver serves MySQL and MariaDB, and the two name the collation that the inbox needs differently. ${hint}` };
+    return {
+      code: 'unknown-database',
+      message: `The driver serves MySQL and MariaDB, and the two name the collation that the inbox needs differently. ${hint}`,
+    };
   }
-  return given.detected ?? { code: 'unknown-database', message: `Which database the migrations are for can't be told from the drivers of '${project.root}'. ${hint}` };
+  return (
+    given.detected ?? {
+      code: 'unknown-database',
+      message: `Which database the migrations are for can't be told from the drivers of '${project.root}'. ${hint}`,
+    }
+  );
 }

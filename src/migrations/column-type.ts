@@ -9,6 +9,12 @@ export interface ColumnType {
 
 /** Takes a type of our tables apart, for tools that have a model of them. */
 export function parseType(type: string): ColumnType {
-  const [, name = type, size, charset, collation] = /^([a-z ]+?)(?:\((\d+)\))?(?: CHARACTER SET (\w+) COLLATE (\w+))?$/.exec(type) ?? [];
-  return { name, size: size === undefined ? null : Number(size), charset: charset ?? null, collation: collation ?? null };
+  const [, name = type, size, charset, collation] =
+    /^([a-z ]+?)(?:\((\d+)\))?(?: CHARACTER SET (\w+) COLLATE (\w+))?$/.exec(type) ?? [];
+  return {
+    name,
+    size: size === undefined ? null : Number(size),
+    charset: charset ?? null,
+    collation: collation ?? null,
+  };
 }

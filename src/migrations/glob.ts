@@ -11,6 +11,12 @@ function toSource(glob: string): string {
     if (token === '**') return '.*';
     if (token === '*') return '[^/]*';
     if (token === '?') return '[^/]';
-    return token.length > 1 ? `(?:${token.slice(1, -1).split(',').map((part) => toSource(part.trim())).join('|')})` : `\\${token}`;
+    return token.length > 1
+      ? `(?:${token
+          .slice(1, -1)
+          .split(',')
+          .map((part) => toSource(part.trim()))
+          .join('|')})`
+      : `\\${token}`;
   });
 }

@@ -5,7 +5,10 @@ import { pathOf, settingOf, settingsIn, type Setting } from './settings.js';
 import { everyOption, type MigrationTool, type ToolProject } from './tool.js';
 
 /** Its migrations need not name it: `exports.up = (db) => db.schema…`. The same of Kysely ends with `execute`. */
-const isOwn = (text: string): boolean => /\bknex\b/i.test(text) || (/\.\s*(?:schema\s*\.|raw\s*\()/.test(text) && !/\.\s*execute\w*\s*\(|\b(?:kysely|queryInterface|queryRunner|pgm)\b/i.test(text));
+const isOwn = (text: string): boolean =>
+  /\bknex\b/i.test(text) ||
+  (/\.\s*(?:schema\s*\.|raw\s*\()/.test(text) &&
+    !/\.\s*execute\w*\s*\(|\b(?:kysely|queryInterface|queryRunner|pgm)\b/i.test(text));
 
 /** Knex: scripts that export `up` and `down`, run in a transaction each. */
 export const knexTool: MigrationTool = {
@@ -24,17 +27,34 @@ export const knexTool: MigrationTool = {
     const { end, indent, isTypeScript, isEsm, quote } = style;
     const method = (name: string, note: string, statements: readonly string[]): string[] => [
       ...(isTypeScript ? [] : ['/** @param {import("knex").Knex} knex */']),
-      isEsm ? `export async function ${name}(knex${isTypeScript ? ': Knex' : ''})${isTypeScript ? ': Promise<void>' : ''} {` : `exports.${name} = async function (knex) {`,
+      isEsm
+        ? `export async function ${name}(knex${isTypeScript ? ': Knex' : ''})${isTypeScript ? ': Promise<void>' : ''} {`
+        : `exports.${name} = async function (knex) {`,
       `${indent}// ${note}`,
       ...statements.map((statement) => `${indent}await knex.raw(${sqlLiteral(statement, style, 1)})${end}`),
       isEsm ? '}' : `}${end}`,
     ];
-    const config = isTransactional ? [] : [`${isEsm ? 'export const config' : 'exports.config'} = { transaction: false }${end}`, ''];
-    const name = nextName(found.files, { title, now }, { prefix: '', version: 'date', width: 0, separator: '_', words: 'snake' });
-    return [{
-      file: joinPath(found.directory, `${name}${style.extension}`),
-      content: [...(isTypeScript ? [`import type { Knex } from ${quote('knex')}${end}`, ''] : []), ...config, ...method('up', notes.up, up), '', ...method('down', notes.down, down), ''].join('\n'),
-    }];
+    const config = isTransactional
+      ? []
+      : [`${isEsm ? 'export const config' : 'exports.config'} = { transaction: false }${end}`, ''];
+    const name = nextName(
+      found.files,
+      { title, now },
+      { prefix: '', version: 'date', width: 0, separator: '_', words: 'snake' },
+    );
+    return [
+      {
+        file: joinPath(found.directory, `${name}${style.extension}`),
+        content: [
+          ...(isTypeScript ? [`import type { Knex } from ${quote('knex')}${end}`, ''] : []),
+          ...config,
+          ...method('up', notes.up, up),
+          '',
+          ...method('down', notes.down, down),
+          '',
+        ].join('\n'),
+      },
+    ];
   },
 };
 
@@ -43,14 +63,20 @@ function readKnexfile(project: ToolProject): { readonly directory: string | null
   const knexfile = firstFile(project, /^knexfile\.[cm]?[jt]s$/);
   if (knexfile === null) return { directory: null, extension: project.isTypeScript ? '.ts' : '.js' };
   const environments = settingsIn(knexfile, ['migrations']);
-  const read = (name: string): readonly Setting[] => environments.map((each) => settingOf(each, 'migrations', name)).flatMap((each) => (each.kind === 'list' ? [each.items] : each.kind === 'text' ? [[each]] : []))[0] ?? [];
-  const extensions = (name: string, dot: string): readonly string[] => read(name).flatMap((each) => (each.kind === 'text' && /^\.?[cm]?[jt]s$/.test(each.text) ? [`${dot}${each.text}`] : []));
+  const read = (name: string): readonly Setting[] =>
+    environments
+      .map((each) => settingOf(each, 'migrations', name))
+      .flatMap((each) => (each.kind === 'list' ? [each.items] : each.kind === 'text' ? [[each]] : []))[0] ?? [];
+  const extensions = (name: string, dot: string): readonly string[] =>
+    read(name).flatMap((each) =>
+      each.kind === 'text' && /^\.?[cm]?[jt]s$/.test(each.text) ? [`${dot}${each.text}`] : [],
+    );
   const usual = extensions('extension', '.')[0] ?? (knexfile.file.endsWith('ts') ? '.ts' : '.js');
   const loaded = extensions('loadExtensions', '');
   // Of several folders, Knex makes new ones in the last.
   const directory = read('directory').at(-1);
   return {
     directory: directory === undefined ? null : pathOf(directory, knexfile, joinPath(knexfile.file, '..')),
-    extension: loaded.includes(usual) ? usual : loaded[0] ?? usual,
+    extension: loaded.includes(usual) ? usual : (loaded[0] ?? usual),
   };
 }

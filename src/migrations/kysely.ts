@@ -3,14 +3,20 @@ import { nextName } from './names.js';
 import { foundIn, scriptStyle, sqlLiteral } from './script.js';
 import { everyOption, type MigrationSource, type MigrationTool } from './tool.js';
 
-const isOne = ({ file, text }: MigrationSource): boolean => /\.[cm]?[jt]s$/.test(file) && /\bup\b/.test(text) && (/\bkysely\b/i.test(text) || /\bdb\s*\.\s*schema\b[^]*\.\s*execute\b/.test(text));
+const isOne = ({ file, text }: MigrationSource): boolean =>
+  /\.[cm]?[jt]s$/.test(file) &&
+  /\bup\b/.test(text) &&
+  (/\bkysely\b/i.test(text) || /\bdb\s*\.\s*schema\b[^]*\.\s*execute\b/.test(text));
 
 /** Kysely's migrator: modules that export `up` and `down`, in the order of their names. */
 export const kyselyTool: MigrationTool = {
   id: 'kysely',
   title: 'Kysely',
   databases: ['postgresql', 'mysql', 'mariadb', 'sqlite'],
-  options: { ...everyOption, concurrently: 'Kysely runs all new migrations in one transaction, and a migration can\'t leave it' },
+  options: {
+    ...everyOption,
+    concurrently: "Kysely runs all new migrations in one transaction, and a migration can't leave it",
+  },
   command: 'kysely migrate latest, or your migrator script',
   usual: ({ root }) => joinPath(root, 'migrations'),
   find: (project) => (project.dependencies.has('kysely') ? foundIn(project, null, isOne, 'migrations') : null),
@@ -23,11 +29,27 @@ export const kyselyTool: MigrationTool = {
       ...statements.map((statement) => `${indent}await sql${sqlLiteral(statement, style, 1)}.execute(db)${end}`),
       '}',
     ];
-    const name = nextName(found.files, { title, now }, { prefix: '', version: 'milliseconds', width: 0, separator: '_', words: 'snake' });
-    const head = isEsm ? `import { ${isTypeScript ? 'type Kysely, ' : ''}sql } from ${quote('kysely')}${end}` : `const { sql } = require(${quote('kysely')})${end}`;
-    return [{
-      file: joinPath(found.directory, `${name}${style.extension}`),
-      content: [head, '', ...method('up', notes.up, up), '', ...method('down', notes.down, down), ...(isEsm ? [] : ['', `module.exports = { up, down }${end}`]), ''].join('\n'),
-    }];
+    const name = nextName(
+      found.files,
+      { title, now },
+      { prefix: '', version: 'milliseconds', width: 0, separator: '_', words: 'snake' },
+    );
+    const head = isEsm
+      ? `import { ${isTypeScript ? 'type Kysely, ' : ''}sql } from ${quote('kysely')}${end}`
+      : `const { sql } = require(${quote('kysely')})${end}`;
+    return [
+      {
+        file: joinPath(found.directory, `${name}${style.extension}`),
+        content: [
+          head,
+          '',
+          ...method('up', notes.up, up),
+          '',
+          ...method('down', notes.down, down),
+          ...(isEsm ? [] : ['', `module.exports = { up, down }${end}`]),
+          '',
+        ].join('\n'),
+      },
+    ];
   },
 };

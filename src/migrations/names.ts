@@ -19,14 +19,25 @@ const DATE = String.raw`(?:19|20)\d\d[-_.]?(?:0[1-9]|1[0-2])[-_.]?(?:0[1-9]|[12]
 const PARTS = new RegExp(String.raw`^([A-Za-z]?)(\d+(?:[._]\d+)*(?=__)|${DATE}(?!\d)|\d+(?:\.\d+)*)(__|[-_.])(.*)$`);
 
 /** The name of a migration that comes after all others, without its extension. In a folder without any, `usual` decides. */
-export function nextName(files: readonly MigrationSource[], migration: { readonly title: string; readonly now: number }, usual: Naming): string {
+export function nextName(
+  files: readonly MigrationSource[],
+  migration: { readonly title: string; readonly now: number },
+  usual: Naming,
+): string {
   const known = files.flatMap(({ file }) => {
     const [, prefix = '', version = '', separator = '', rest = ''] = PARTS.exec(path.posix.basename(file)) ?? [];
     return version === '' ? [] : [{ prefix, version, separator, words: rest.split('.')[0] ?? '' }];
   });
   const last = known.toSorted((a, b) => compareVersions(a.version, b.version)).at(-1);
-  if (last === undefined) return `${usual.prefix}${stamp(usual.version, migration.now, usual.version === 'date' ? '0'.repeat(14) : '0'.padStart(usual.width, '0'))}${usual.separator}${toWords(migration.title, usual.words)}`;
-  return `${last.prefix}${stamp(kindOf(last.version), migration.now, last.version)}${last.separator}${toWords(migration.title, wordsOf(known.map(({ words }) => words), usual.words))}`;
+  if (last === undefined)
+    return `${usual.prefix}${stamp(usual.version, migration.now, usual.version === 'date' ? '0'.repeat(14) : '0'.padStart(usual.width, '0'))}${usual.separator}${toWords(migration.title, usual.words)}`;
+  return `${last.prefix}${stamp(kindOf(last.version), migration.now, last.version)}${last.separator}${toWords(
+    migration.title,
+    wordsOf(
+      known.map(({ words }) => words),
+      usual.words,
+    ),
+  )}`;
 }
 
 function kindOf(version: string): Naming['version'] {
@@ -42,15 +53,20 @@ function stamp(kind: Naming['version'], now: number, last: string): string {
       const digits = [...new Date(Math.max(now, dateAfter(last.replace(/\D/g, '')))).toISOString().replace(/\D/g, '')];
       return last.replace(/\d/g, () => digits.shift() ?? '');
     }
-    case 'milliseconds': return String(Math.max(now, Number(last) + 1));
-    case 'seconds': return String(Math.max(Math.floor(now / 1000), Number(last) + 1));
-    case 'number': return last.replace(/\d+$/, (part) => String(Number(part) + 1).padStart(part.length, '0'));
+    case 'milliseconds':
+      return String(Math.max(now, Number(last) + 1));
+    case 'seconds':
+      return String(Math.max(Math.floor(now / 1000), Number(last) + 1));
+    case 'number':
+      return last.replace(/\d+$/, (part) => String(Number(part) + 1).padStart(part.length, '0'));
   }
 }
 
 /** The next day, minute or second, whichever the digits end with. */
 function dateAfter(digits: string): number {
-  const time = Date.parse(digits.padEnd(14, '0').replace(/^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)$/, '$1-$2-$3T$4:$5:$6Z'));
+  const time = Date.parse(
+    digits.padEnd(14, '0').replace(/^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)$/, '$1-$2-$3T$4:$5:$6Z'),
+  );
   return Number.isNaN(time) ? 0 : time + (digits.length === 8 ? 86_400_000 : digits.length === 12 ? 60_000 : 1000);
 }
 
@@ -73,12 +89,20 @@ function wordsOf(names: readonly string[], usual: Naming['words']): Naming['word
 
 /** `create outbox` in the given style. */
 export function toWords(name: string, style: Naming['words']): string {
-  const words = name.replace(/([a-z\d])([A-Z])/g, '$1 $2').split(/[^A-Za-z\d]+/).filter(Boolean).map((word) => word.toLowerCase());
+  const words = name
+    .replace(/([a-z\d])([A-Z])/g, '$1 $2')
+    .split(/[^A-Za-z\d]+/)
+    .filter(Boolean)
+    .map((word) => word.toLowerCase());
   const capital = (word: string): string => `${word.charAt(0).toUpperCase()}${word.slice(1)}`;
   switch (style) {
-    case 'pascal': return words.map(capital).join('');
-    case 'camel': return words.map((word, index) => (index === 0 ? word : capital(word))).join('');
-    case 'kebab': return words.join('-');
-    case 'snake': return words.join('_');
+    case 'pascal':
+      return words.map(capital).join('');
+    case 'camel':
+      return words.map((word, index) => (index === 0 ? word : capital(word))).join('');
+    case 'kebab':
+      return words.join('-');
+    case 'snake':
+      return words.join('_');
   }
 }

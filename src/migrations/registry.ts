@@ -11,7 +11,22 @@ import type { MigrationTool } from './tool.js';
 import { typeormTool } from './typeorm/index.js';
 
 /** Every migration tool that is written for. */
-export const migrationTools: readonly MigrationTool[] = [typeormTool, prismaTool, doctrineTool, knexTool, sequelizeTool, kyselyTool, mikroOrmTool, drizzleTool, nodePgMigrateTool, dbmateTool, gooseTool, flywayTool, pairsTool, numberedTool].map(withLineEnds);
+export const migrationTools: readonly MigrationTool[] = [
+  typeormTool,
+  prismaTool,
+  doctrineTool,
+  knexTool,
+  sequelizeTool,
+  kyselyTool,
+  mikroOrmTool,
+  drizzleTool,
+  nodePgMigrateTool,
+  dbmateTool,
+  gooseTool,
+  flywayTool,
+  pairsTool,
+  numberedTool,
+].map(withLineEnds);
 
 /** The tool, with the line ends of the newest migration in what it writes. */
 function withLineEnds(tool: MigrationTool): MigrationTool {
@@ -19,7 +34,9 @@ function withLineEnds(tool: MigrationTool): MigrationTool {
     ...tool,
     write(migration, found, project) {
       const files = tool.write(migration, found, project);
-      return found.files.at(-1)?.text.includes('\r\n') === true ? files.map(({ file, content }) => ({ file, content: content.replace(/\r?\n/g, '\r\n') })) : files;
+      return found.files.at(-1)?.text.includes('\r\n') === true
+        ? files.map(({ file, content }) => ({ file, content: content.replace(/\r?\n/g, '\r\n') }))
+        : files;
     },
   };
 }

@@ -57,7 +57,12 @@ export type MigrationOption = 'partial-index' | 'partitions' | 'concurrently' | 
 export type OptionAnswers = Readonly<Partial<Record<MigrationOption, true | string>>>;
 
 /** For a tool that has no model of the database and runs each migration as it is written. */
-export const everyOption: OptionAnswers = { 'partial-index': true, partitions: true, concurrently: true, upgrade: true };
+export const everyOption: OptionAnswers = {
+  'partial-index': true,
+  partitions: true,
+  concurrently: true,
+  upgrade: true,
+};
 
 /** What a tool has to know of a new table beside its migration: entities, schema files, snapshots, journals. */
 export interface ModelPlan {

@@ -1,13 +1,29 @@
 import type { Expression } from '../analysis/facts.js';
 
 const SECOND = 1000;
-const UNITS: Readonly<Record<string, number>> = { ms: 1, millisecond: 1, s: SECOND, second: SECOND, m: 60 * SECOND, min: 60 * SECOND, minute: 60 * SECOND, h: 3600 * SECOND, hour: 3600 * SECOND, d: 86_400 * SECOND, day: 86_400 * SECOND, w: 604_800 * SECOND, week: 604_800 * SECOND, month: 30 * 86_400 * SECOND };
+const UNITS: Readonly<Record<string, number>> = {
+  ms: 1,
+  millisecond: 1,
+  s: SECOND,
+  second: SECOND,
+  m: 60 * SECOND,
+  min: 60 * SECOND,
+  minute: 60 * SECOND,
+  h: 3600 * SECOND,
+  hour: 3600 * SECOND,
+  d: 86_400 * SECOND,
+  day: 86_400 * SECOND,
+  w: 604_800 * SECOND,
+  week: 604_800 * SECOND,
+  month: 30 * 86_400 * SECOND,
+};
 export const DAY = 86_400 * SECOND;
 
 /** `interval '1 hour'`, `INTERVAL 1 HOUR`, `datetime('now', '-1 hour')`: in milliseconds. */
 export function ageInSql(sql: string): number | null {
   // `$1 * interval '1 day'` is as many days as somebody says.
-  const [, number = '', unit = ''] = /(?<!\*\s*)(?:\binterval\s+'?|'-\s*)(\d+)\s*([a-z]+?)s?\b(?!'?\s*\*)/i.exec(sql) ?? [];
+  const [, number = '', unit = ''] =
+    /(?<!\*\s*)(?:\binterval\s+'?|'-\s*)(\d+)\s*([a-z]+?)s?\b(?!'?\s*\*)/i.exec(sql) ?? [];
   const length = UNITS[unit.toLowerCase()];
   return length === undefined ? null : Number(number) * length;
 }
@@ -23,7 +39,9 @@ export function ageIn(e: Expression, valueOf: (name: string) => Expression | nul
   const [, unit = ''] = /^sub(Day|Hour|Minute|Week|Month)s$/.exec(name) ?? [];
   if (unit !== '' && e.args[1] !== undefined) return times(numberOf(e.args[1], valueOf), unit);
   const [number, word] = e.args;
-  return /^(?:subtract|minus)$/.test(name) && number !== undefined && word?.kind === 'string' ? times(numberOf(number, valueOf), word.value.replace(/s$/, '')) : null;
+  return /^(?:subtract|minus)$/.test(name) && number !== undefined && word?.kind === 'string'
+    ? times(numberOf(number, valueOf), word.value.replace(/s$/, ''))
+    : null;
 }
 
 function times(number: number | null, unit: string): number | null {

@@ -28,7 +28,20 @@ const VERBS: Readonly<Record<Statement['verb'], RegExp>> = {
 const WHERE = /^(?:and|or)?where(?:In|NotIn|Null|NotNull|Not|Between|Raw|Exists|Ref)?$|^match$/i;
 const ORDER = /^(?:add)?order(?:By)?(?:Raw)?$|^sort$/i;
 const LIMIT = /^(?:limit|take|top|fetch|first)$/i;
-const COMPARES = new Set(['eq', 'ne', 'lt', 'lte', 'gt', 'gte', 'isNull', 'isNotNull', 'inArray', 'notInArray', 'between', 'like']);
+const COMPARES = new Set([
+  'eq',
+  'ne',
+  'lt',
+  'lte',
+  'gt',
+  'gte',
+  'isNull',
+  'isNotNull',
+  'inArray',
+  'notInArray',
+  'between',
+  'like',
+]);
 const JOINS = new Set(['and', 'or', 'not', '$and', '$or', '$nor', 'op.and', 'op.or']);
 
 /** Reads a call and all that it is chained to. */
@@ -56,27 +69,51 @@ export function isStatement({ links }: Chain): boolean {
 }
 
 /** What a chain does to the rows of its table; null: nothing that is known. `isEntity`: an argument that only names the entity. */
-export function readChain({ links }: Chain, given: Pick<Reading, 'isEntity' | 'lookup' | 'textOf'>): CallStatement | null {
+export function readChain(
+  { links }: Chain,
+  given: Pick<Reading, 'isEntity' | 'lookup' | 'textOf'>,
+): CallStatement | null {
   const verb = verbOf(links);
   if (verb === null) return null;
   const state = emptyReading(given);
   for (const link of links) readLink(state, verb, link);
   return {
-    verb, where: state.isUntold ? null : [...state.where.keys()], compared: state.where, order: state.order ?? (state.isOpen === true ? null : []),
-    isLimited: state.isLimited || (state.isOpen === true ? null : false), isClaim: state.isClaim || (state.isOpen === true ? null : false), set: state.set, payload: state.payload,
-    isIdempotent: links.some(({ name }) => /^(?:on_?conflict\w*|or_?ignore|ignore|on_?duplicate\w*|upsert\w*)$/i.test(name)) || hasFlag(links, 'skipDuplicates') || hasFlag(links, 'ignoreDuplicates'),
+    verb,
+    where: state.isUntold ? null : [...state.where.keys()],
+    compared: state.where,
+    order: state.order ?? (state.isOpen === true ? null : []),
+    isLimited: state.isLimited || (state.isOpen === true ? null : false),
+    isClaim: state.isClaim || (state.isOpen === true ? null : false),
+    set: state.set,
+    payload: state.payload,
+    isIdempotent:
+      links.some(({ name }) => /^(?:on_?conflict\w*|or_?ignore|ignore|on_?duplicate\w*|upsert\w*)$/i.test(name)) ||
+      hasFlag(links, 'skipDuplicates') ||
+      hasFlag(links, 'ignoreDuplicates'),
   };
 }
 
 /** What an object gives to a row that is made from it. */
-export function readValues(values: Expression, given: Pick<Reading, 'isEntity' | 'lookup' | 'textOf'>): Pick<CallStatement, 'set' | 'payload'> {
+export function readValues(
+  values: Expression,
+  given: Pick<Reading, 'isEntity' | 'lookup' | 'textOf'>,
+): Pick<CallStatement, 'set' | 'payload'> {
   const state = emptyReading(given);
   readSet(state, given.lookup(values));
   return state;
 }
 
 function emptyReading(given: Pick<Reading, 'isEntity' | 'lookup' | 'textOf'>): Reading {
-  return { where: new Map(), isUntold: false, order: null, isLimited: false, isClaim: false, set: new Map(), payload: null, ...given };
+  return {
+    where: new Map(),
+    isUntold: false,
+    order: null,
+    isLimited: false,
+    isClaim: false,
+    set: new Map(),
+    payload: null,
+    ...given,
+  };
 }
 
 interface Reading {
@@ -97,10 +134,15 @@ interface Reading {
 
 /** The last word counts: `select(…).from(…)`, but `getRepository(X).delete(…)`. */
 function verbOf(links: readonly Link[]): Statement['verb'] | null {
-  const verbs = (Object.keys(VERBS) as Statement['verb'][]).flatMap((verb) => links.flatMap(({ name }, index) => (VERBS[verb].test(name) ? [{ verb, index }] : [])));
-  const said = verbs.find(({ verb }) => verb === 'update' || verb === 'delete')?.verb ?? verbs.toSorted((a, b) => b.index - a.index)[0]?.verb;
+  const verbs = (Object.keys(VERBS) as Statement['verb'][]).flatMap((verb) =>
+    links.flatMap(({ name }, index) => (VERBS[verb].test(name) ? [{ verb, index }] : [])),
+  );
+  const said =
+    verbs.find(({ verb }) => verb === 'update' || verb === 'delete')?.verb ??
+    verbs.toSorted((a, b) => b.index - a.index)[0]?.verb;
   // A builder of Knex that says nothing else reads: `knex('outbox').where(…)`.
-  const isBuilder = links[0]?.args[0]?.kind === 'string' && links.slice(1).some(({ name }) => WHERE.test(name) || LIMIT.test(name));
+  const isBuilder =
+    links[0]?.args[0]?.kind === 'string' && links.slice(1).some(({ name }) => WHERE.test(name) || LIMIT.test(name));
   return said ?? (isBuilder ? 'select' : null);
 }
 
@@ -130,7 +172,32 @@ function readVerb(state: Reading, verb: Statement['verb'], name: string, args: r
   } else if (!/^(?:select|get|fetch)/.test(name)) readWhere(state, others.slice(0, 1), name);
 }
 
-const OPTIONS = new Set(['where', 'order', 'orderBy', 'take', 'limit', 'lock', 'lockMode', 'skipLocked', 'data', 'select', 'include', 'transaction', 'sort', 'relations', 'attributes', 'raw', 'skip', 'session', 'new', 'returnDocument', 'returnOriginal', 'upsert', 'lean', 'projection']);
+const OPTIONS = new Set([
+  'where',
+  'order',
+  'orderBy',
+  'take',
+  'limit',
+  'lock',
+  'lockMode',
+  'skipLocked',
+  'data',
+  'select',
+  'include',
+  'transaction',
+  'sort',
+  'relations',
+  'attributes',
+  'raw',
+  'skip',
+  'session',
+  'new',
+  'returnDocument',
+  'returnOriginal',
+  'upsert',
+  'lean',
+  'projection',
+]);
 
 function isOptions(properties: readonly PropertyFact[]): boolean {
   return properties.length > 0 && properties.every(({ name }) => name !== null && OPTIONS.has(name));
@@ -160,7 +227,15 @@ function readWhere(state: Reading, args: readonly Expression[], method: string):
 /** `where('status', 'pending')`, `whereNull('sent_at')`, `where('o.status = :status', …)`. */
 function readText(state: Reading, text: string, rest: readonly Expression[], method: string): void {
   if (/[\s=<>(]/.test(text)) for (const [column, value] of comparedIn(text)) state.where.set(column, value);
-  else state.where.set(snake(text), /null/i.test(method) ? 'null' : rest[0]?.kind === 'string' && rest[0].value.startsWith('>') && rest.length > 1 ? '>' : literal(state, rest.at(-1)));
+  else
+    state.where.set(
+      snake(text),
+      /null/i.test(method)
+        ? 'null'
+        : rest[0]?.kind === 'string' && rest[0].value.startsWith('>') && rest.length > 1
+          ? '>'
+          : literal(state, rest.at(-1)),
+    );
 }
 
 function readCondition(state: Reading, properties: readonly PropertyFact[]): void {
@@ -176,7 +251,11 @@ function readCondition(state: Reading, properties: readonly PropertyFact[]): voi
 function readComparison(state: Reading, call: CallFact): void {
   const name = call.callee.kind === 'name' ? call.callee.name : call.callee.kind === 'member' ? call.callee.name : '';
   if (JOINS.has(name.toLowerCase())) call.args.forEach((arg) => readWhere(state, [arg], 'where'));
-  else if (COMPARES.has(name) && call.args[0]?.kind === 'member') state.where.set(snake(call.args[0].name), /^gte?$/.test(name) ? '>' : /Null$/.test(name) ? 'null' : literal(state, call.args[1]));
+  else if (COMPARES.has(name) && call.args[0]?.kind === 'member')
+    state.where.set(
+      snake(call.args[0].name),
+      /^gte?$/.test(name) ? '>' : /Null$/.test(name) ? 'null' : literal(state, call.args[1]),
+    );
   else state.isUntold = true;
 }
 
@@ -227,9 +306,13 @@ export function literalOf(e: Expression): string | null {
   if (e.kind === 'number') return String(e.value);
   if (e.kind === 'cast') return literalOf(e.of);
   if (e.kind === 'member' && /^[A-Z]/.test(e.name)) return e.name.toLowerCase();
-  return e.kind === 'name' && /^[A-Z][A-Z\d_]+$/.test(e.name) ? e.name.toLowerCase().replace(/^(?:outbox_|event_)?(?:status|state)_/, '') : null;
+  return e.kind === 'name' && /^[A-Z][A-Z\d_]+$/.test(e.name)
+    ? e.name.toLowerCase().replace(/^(?:outbox_|event_)?(?:status|state)_/, '')
+    : null;
 }
 
 function hasFlag(links: readonly Link[], flag: string): boolean {
-  return links.some(({ args }) => args.some((arg) => arg.kind === 'object' && arg.properties.some(({ name }) => name === flag)));
+  return links.some(({ args }) =>
+    args.some((arg) => arg.kind === 'object' && arg.properties.some(({ name }) => name === flag)),
+  );
 }

@@ -8,23 +8,46 @@ import { outboxRules } from './rules.js';
 import { outboxesSeen } from './seen.js';
 
 /** What is wrong with the outboxes and inboxes that a project has already, each place once for each rule. */
-export function outboxProblems(analysis: Pick<Analysis, 'facts' | 'calls' | 'result'>, workspace: Workspace): readonly Problem[] {
+export function outboxProblems(
+  analysis: Pick<Analysis, 'facts' | 'calls' | 'result'>,
+  workspace: Workspace,
+): readonly Problem[] {
   const model = modelOf(analysis, workspace);
   if (model === null) return [];
-  const problems = outboxRules.flatMap(({ id, severity, find }) => find(model).map(({ file, line, subject, message, fix, severity: own }): Problem => ({ rule: id, severity: own ?? severity, subject, object: file, file, line, message, fix })));
+  const problems = outboxRules.flatMap(({ id, severity, find }) =>
+    find(model).map(({ file, line, subject, message, fix, severity: own }): Problem => ({
+      rule: id,
+      severity: own ?? severity,
+      subject,
+      object: file,
+      file,
+      line,
+      message,
+      fix,
+    })),
+  );
   const seen = new Set<string>();
-  return problems.filter((problem) => !isIgnored(problem, workspace)).filter(({ rule, file, line }) => !seen.has(`${rule}\0${file}\0${line}`) && seen.add(`${rule}\0${file}\0${line}`));
+  return problems
+    .filter((problem) => !isIgnored(problem, workspace))
+    .filter(({ rule, file, line }) => !seen.has(`${rule}\0${file}\0${line}`) && seen.add(`${rule}\0${file}\0${line}`));
 }
 
 /** The outboxes and inboxes that a project has already. */
-export function findOutboxes(analysis: Pick<Analysis, 'facts' | 'calls' | 'result'>, workspace: Workspace): readonly OutboxSeen[] {
+export function findOutboxes(
+  analysis: Pick<Analysis, 'facts' | 'calls' | 'result'>,
+  workspace: Workspace,
+): readonly OutboxSeen[] {
   const model = modelOf(analysis, workspace);
   return model === null ? [] : outboxesSeen(model);
 }
 
 function modelOf(analysis: Pick<Analysis, 'facts' | 'calls' | 'result'>, workspace: Workspace): OutboxModel | null {
   const dependencies = findManifests(workspace).flatMap((manifest) => [...manifest.dependencies]);
-  return outboxModel(analysis, { files: workspace.files(), textOf: (file) => workspace.read(file) ?? '', dependencies });
+  return outboxModel(analysis, {
+    files: workspace.files(),
+    textOf: (file) => workspace.read(file) ?? '',
+    dependencies,
+  });
 }
 
 /** Whether a comment in the line, or in the one above, says that it is meant, and why: `// outboxify-ignore <rule>: <reason>`. */

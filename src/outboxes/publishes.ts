@@ -20,16 +20,40 @@ export function calledName({ callee }: ResolvedCall): string {
 
 /** Answers of HTTP, events of the process, metrics and logs. */
 function isOfProcess({ callee }: ResolvedCall): boolean {
-  const text = callee.kind === 'external' ? `${callee.module}.${callee.type ?? ''}` : callee.kind === 'unknown' ? callee.text : '';
-  return (callee.kind === 'unknown' && callee.isOfLanguage === true) || /\b(?:res|response|reply|process|log(?:ger)?|metrics?|span|socket)\b/i.test(text) || /^(?:express|fastify|node:events|events)\b/.test(text);
+  const text =
+    callee.kind === 'external' ? `${callee.module}.${callee.type ?? ''}` : callee.kind === 'unknown' ? callee.text : '';
+  return (
+    (callee.kind === 'unknown' && callee.isOfLanguage === true) ||
+    /\b(?:res|response|reply|process|log(?:ger)?|metrics?|span|socket)\b/i.test(text) ||
+    /^(?:express|fastify|node:events|events)\b/.test(text)
+  );
 }
 
 /** The nearest function that runs the statement and gives away what it reads. */
 export function relayOf(statement: Statement, units: Units): Unit | null {
-  return units.around(statement).slice(0, 12).find((unit) => publishesIn(unit, (call) => units.runs(call, statement) && !isContinuation(call, unit, statement)).length > 0) ?? null;
+  return (
+    units
+      .around(statement)
+      .slice(0, 12)
+      .find(
+        (unit) =>
+          publishesIn(unit, (call) => units.runs(call, statement) && !isContinuation(call, unit, statement)).length > 0,
+      ) ?? null
+  );
 }
 
 /** `findPending().then(publishAll)`: the read is in what the call continues, and that publishes nothing. */
 function isContinuation(call: ResolvedCall, { calls }: Unit, { at }: Statement): boolean {
-  return call.effects.publish && calls.some(({ span, effects }) => !effects.publish && span !== call.span && span.start === call.span.start && span.end < call.span.end && span.start <= at.start && span.end >= at.start);
+  return (
+    call.effects.publish &&
+    calls.some(
+      ({ span, effects }) =>
+        !effects.publish &&
+        span !== call.span &&
+        span.start === call.span.start &&
+        span.end < call.span.end &&
+        span.start <= at.start &&
+        span.end >= at.start,
+    )
+  );
 }

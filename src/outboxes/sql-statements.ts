@@ -6,7 +6,10 @@ export type SqlStatement = Omit<Statement, 'file' | 'line' | 'at'>;
 
 const NAME = String.raw`((?:"[^"]+"|\`[^\`]+\`|\[[^\]]+\]|[\w$]+)(?:\.(?:"[^"]+"|\`[^\`]+\`|\[[^\]]+\]|[\w$]+))*)`;
 const HEAD = {
-  insert: new RegExp(String.raw`^\s*(?:insert|replace)\s+(?:ignore\s+|or\s+\w+\s+)*(?:into\s+)?${NAME}(?:\s+as\s+\w+)?\s*(?:\(([^)]*)\))?`, 'i'),
+  insert: new RegExp(
+    String.raw`^\s*(?:insert|replace)\s+(?:ignore\s+|or\s+\w+\s+)*(?:into\s+)?${NAME}(?:\s+as\s+\w+)?\s*(?:\(([^)]*)\))?`,
+    'i',
+  ),
   update: new RegExp(String.raw`^\s*update\s+(?:only\s+)?${NAME}`, 'i'),
   delete: new RegExp(String.raw`^\s*delete\s+from\s+(?:only\s+)?${NAME}`, 'i'),
   select: new RegExp(String.raw`^\s*select\b[^]*?\bfrom\s+(?:only\s+)?${NAME}`, 'i'),
@@ -16,13 +19,33 @@ const WHERE = new RegExp(String.raw`\bwhere\b([^]*?)${TAIL}`, 'i');
 const ORDER = new RegExp(String.raw`\border\s+by\b([^]*?)${TAIL}`, 'i');
 const LIMIT = /\blimit\b|\bfetch\s+(?:first|next)\b|\bselect\s+top\b/i;
 /** A column and what it is compared with. */
-const COMPARED = /((?:["`\w]+\.)*["`]?[a-z_]\w*["`]?)\s*(=|<>|!=|<=?|>=?|\bis\b|\bnot\s+in\b|\bin\b|\bbetween\b|\bnot\s+like\b|\blike\b)\s*(\(?\s*'[^']*'|[\w.]+)?/gi;
+const COMPARED =
+  /((?:["`\w]+\.)*["`]?[a-z_]\w*["`]?)\s*(=|<>|!=|<=?|>=?|\bis\b|\bnot\s+in\b|\bin\b|\bbetween\b|\bnot\s+like\b|\blike\b)\s*(\(?\s*'[^']*'|[\w.]+)?/gi;
 const NEGATED = /\bnot\s+((?:\w+\.)?[a-z_]\w*)\s*(?:\)|$|\band\b|\bor\b)/gi;
 const BARE = /(?:^|\band\b|\()\s*((?:\w+\.)?[a-z_]\w*)\s*(?=\)|$|\band\b)/gi;
 /** Where a part that is not known is a value. */
-const VALUES = /\bbetween\s+\S+\s+and\s+\$\w+|(?:[=<>,+-]|\b(?:like|interval|between|offset|limit)|\b(?:in|any|all|\w+)\s*\()\s*\$\w+/gi;
+const VALUES =
+  /\bbetween\s+\S+\s+and\s+\$\w+|(?:[=<>,+-]|\b(?:like|interval|between|offset|limit)|\b(?:in|any|all|\w+)\s*\()\s*\$\w+/gi;
 const SETS = /((?:["`\w]+\.)?["`]?[a-z_]\w*["`]?)\s*=\s*('[^']*'|[\w$.:]+)/gi;
-const WORDS = new Set(['and', 'or', 'not', 'where', 'null', 'true', 'false', 'select', 'interval', 'exists', 'any', 'all', 'case', 'when', 'then', 'else', 'end']);
+const WORDS = new Set([
+  'and',
+  'or',
+  'not',
+  'where',
+  'null',
+  'true',
+  'false',
+  'select',
+  'interval',
+  'exists',
+  'any',
+  'all',
+  'case',
+  'when',
+  'then',
+  'else',
+  'end',
+]);
 
 /** The statements about tables in a text of SQL, those in brackets and behind each other included. */
 export function readSql(text: string): readonly SqlStatement[] {
@@ -30,14 +53,24 @@ export function readSql(text: string): readonly SqlStatement[] {
   const pieces = piecesOf(text.replace(/--[^\n]*|\/\*[^]*?\*\//g, ' '));
   const written = new Set(pieces.flatMap((piece) => (/^\s*(?:update|delete)\b/i.test(piece) ? [tableOf(piece)] : [])));
   const statements = pieces.flatMap((piece) => readPiece(piece, written));
-  const isPurge = (table: string): boolean => statements.some(({ verb, table: of, sql }) => verb === 'delete' && of === table && !/\breturning\b/i.test(sql ?? ''));
-  return statements.map((statement) => chosenBy(statement, statements)).filter(({ verb, table }) => verb !== 'select' || !isPurge(table));
+  const isPurge = (table: string): boolean =>
+    statements.some(
+      ({ verb, table: of, sql }) => verb === 'delete' && of === table && !/\breturning\b/i.test(sql ?? ''),
+    );
+  return statements
+    .map((statement) => chosenBy(statement, statements))
+    .filter(({ verb, table }) => verb !== 'select' || !isPurge(table));
 }
 
 /** `DELETE … WHERE id IN (SELECT id … WHERE … LIMIT …)`: the inner one says which rows. */
 function chosenBy(statement: SqlStatement, all: readonly SqlStatement[]): SqlStatement {
   const inner = all.find(({ verb, table }) => verb === 'select' && table === statement.table);
-  if ((statement.verb !== 'delete' && statement.verb !== 'update') || inner === undefined || !/\bin\s*\(…\)|\bany\s*\(…\)|=\s*\w+\.\w+/i.test(statement.sql ?? '')) return statement;
+  if (
+    (statement.verb !== 'delete' && statement.verb !== 'update') ||
+    inner === undefined ||
+    !/\bin\s*\(…\)|\bany\s*\(…\)|=\s*\w+\.\w+/i.test(statement.sql ?? '')
+  )
+    return statement;
   const { where, compared, order, isLimited } = inner;
   return { ...statement, where, compared, order, isLimited, choosing: inner.sql };
 }
@@ -84,15 +117,37 @@ function readPiece(piece: string, written: ReadonlySet<string | null>): readonly
   const endsOpen = /\$[a-z_]\w*\s*$/i.test(piece.replace(VALUES, ''));
   const compared = comparedIn(condition ?? '');
   const table = tableName(name);
-  return [{
-    verb, table, written: snake(name), sql: piece.trim(), compared, payload: null,
-    where: hasUntold(condition) || endsOpen ? null : [...compared.keys()],
-    order: order === undefined ? (endsOpen ? null : []) : order.split(',').map((part) => snake(part.trim().split(/\s+/)[0] ?? '')),
-    isLimited: LIMIT.test(piece) ? true : endsOpen ? null : false,
-    isClaim: /\bskip\s+locked\b|\bfor\s+(?:no\s+key\s+)?update\b/i.test(piece) || (verb === 'select' && written.has(table)) || (verb === 'update' && /\breturning\b|\boutput\b/i.test(piece)) ? true : endsOpen ? null : false,
-    set: verb === 'insert' ? inserted(piece, columns) : verb === 'update' ? setIn(piece) : new Map(),
-    isIdempotent: /\bon\s+conflict\b|\bon\s+duplicate\b|\binsert\s+(?:or\s+)?ignore\b|\bor\s+(?:ignore|replace)\b|\bwhere\s+not\s+exists\b/i.test(piece),
-  }];
+  return [
+    {
+      verb,
+      table,
+      written: snake(name),
+      sql: piece.trim(),
+      compared,
+      payload: null,
+      where: hasUntold(condition) || endsOpen ? null : [...compared.keys()],
+      order:
+        order === undefined
+          ? endsOpen
+            ? null
+            : []
+          : order.split(',').map((part) => snake(part.trim().split(/\s+/)[0] ?? '')),
+      isLimited: LIMIT.test(piece) ? true : endsOpen ? null : false,
+      isClaim:
+        /\bskip\s+locked\b|\bfor\s+(?:no\s+key\s+)?update\b/i.test(piece) ||
+        (verb === 'select' && written.has(table)) ||
+        (verb === 'update' && /\breturning\b|\boutput\b/i.test(piece))
+          ? true
+          : endsOpen
+            ? null
+            : false,
+      set: verb === 'insert' ? inserted(piece, columns) : verb === 'update' ? setIn(piece) : new Map(),
+      isIdempotent:
+        /\bon\s+conflict\b|\bon\s+duplicate\b|\binsert\s+(?:or\s+)?ignore\b|\bor\s+(?:ignore|replace)\b|\bwhere\s+not\s+exists\b/i.test(
+          piece,
+        ),
+    },
+  ];
 }
 
 /** Whether a part of the condition is not known, other than a value. */
@@ -107,7 +162,8 @@ export function comparedIn(condition: string): Map<string, string | null> {
     const column = snake(name);
     if (!WORDS.has(column) && !found.has(column)) found.set(column, value);
   };
-  for (const [, name = '', operator = '', value = ''] of condition.matchAll(COMPARED)) note(name, literal(value) ?? (operator.startsWith('>') ? '>' : null));
+  for (const [, name = '', operator = '', value = ''] of condition.matchAll(COMPARED))
+    note(name, literal(value) ?? (operator.startsWith('>') ? '>' : null));
   for (const [, name = ''] of condition.matchAll(NEGATED)) note(name, 'false');
   for (const [, name = ''] of condition.matchAll(BARE)) note(name, 'true');
   return found;
@@ -125,7 +181,10 @@ function setIn(piece: string): Map<string, string | null> {
 
 /** Columns of an INSERT, with the literals of its one row. */
 function inserted(piece: string, columns: string): Map<string, string | null> {
-  const names = columns.split(',').map((name) => snake(name.trim())).filter((name) => name !== '');
+  const names = columns
+    .split(',')
+    .map((name) => snake(name.trim()))
+    .filter((name) => name !== '');
   const [, row = ''] = /\bvalues\s*\(([^]*)\)/i.exec(piece) ?? [];
   const values = row.split(/,(?![^(]*\))/).map((value) => literal(value.trim().replace(/::\w+$/, '')));
   return new Map(names.map((name, index) => [name, values.length === names.length ? (values[index] ?? null) : null]));

@@ -42,12 +42,16 @@ export interface Statement {
 }
 
 /** The states of an outbox row, by the names that such columns have. */
-const STATE = /^(?:is_|has_been_)?(?:status|state|published|processed|sent|dispatched|delivered|handled|relayed|done|completed)(?:_(?:at|on|date|time|state|status))?$/;
+const STATE =
+  /^(?:is_|has_been_)?(?:status|state|published|processed|sent|dispatched|delivered|handled|relayed|done|completed)(?:_(?:at|on|date|time|state|status))?$/;
 /** When a row may be tried again, or until when it is somebody's. */
-const DELAY = /^(?:available|visible|(?:next_|ready_to_)?(?:retry|attempt|try)(?:_after)?|not_before|scheduled(?:_for)?|locked|lock_expires|leased?|claimed)_?(?:at|after|on|until|date|time)?$/;
-const ATTEMPTS = /^(?:attempts?|retries|tries|(?:attempt|retry|try|failure|delivery|error)_?(?:count|s|number|attempts)|(?:(?:started|finished|failed|delivery|publish|number_of)_)(?:attempts?|retries))$/;
+const DELAY =
+  /^(?:available|visible|(?:next_|ready_to_)?(?:retry|attempt|try)(?:_after)?|not_before|scheduled(?:_for)?|locked|lock_expires|leased?|claimed)_?(?:at|after|on|until|date|time)?$/;
+const ATTEMPTS =
+  /^(?:attempts?|retries|tries|(?:attempt|retry|try|failure|delivery|error)_?(?:count|s|number|attempts)|(?:(?:started|finished|failed|delivery|publish|number_of)_)(?:attempts?|retries))$/;
 const PAYLOAD = /^(?:event_|message_)?(?:payload|data|body|content)(?:_json)?$/;
-const TYPE = /^(?:(?:event|message|aggregate)_)?(?:type|name|topic)$|^(?:topic|routing_key|exchange|destination|queue|channel|subject)$/;
+const TYPE =
+  /^(?:(?:event|message|aggregate)_)?(?:type|name|topic)$|^(?:topic|routing_key|exchange|destination|queue|channel|subject)$/;
 
 /** When something happened. */
 const TIME = /(?:^|_)(?:at|on|date|time|timestamp)$|^(?:created|updated|inserted|occurred|expires?|timestamp)(?:_|$)/;
@@ -63,17 +67,30 @@ export const isType = (column: string): boolean => TYPE.test(column);
 export function isDone(column: string, value: string | null): boolean {
   if (!isState(column)) return false;
   if (value === null) return !/^(?:status|state)$/.test(column);
-  if (/^(?:status|state)$/.test(column)) return /^(?:\w*[_-])?(?:sent|published|processed|done|complete[d]?|delivered|dispatched|finished|success(?:ful)?)$/i.test(value);
+  if (/^(?:status|state)$/.test(column))
+    return /^(?:\w*[_-])?(?:sent|published|processed|done|complete[d]?|delivered|dispatched|finished|success(?:ful)?)$/i.test(
+      value,
+    );
   return !/^(?:false|0|null|pending|new)$/i.test(value);
 }
 
 /** `availableAt`, `"available_at"`, `o.available_at` → `available_at`. */
 export function snake(name: string): string {
-  return name.replace(/["`[\]]/g, '').split('.').at(-1)!.replace(/([a-z\d])([A-Z])/g, '$1_$2').replace(/([A-Z]+)([A-Z][a-z])/g, '$1_$2').replaceAll('-', '_').toLowerCase();
+  return name
+    .replace(/["`[\]]/g, '')
+    .split('.')
+    .at(-1)!
+    .replace(/([a-z\d])([A-Z])/g, '$1_$2')
+    .replace(/([A-Z]+)([A-Z][a-z])/g, '$1_$2')
+    .replaceAll('-', '_')
+    .toLowerCase();
 }
 
 /** The table that a name stands for: of a table, an entity, a repository, or a model. */
 export function tableName(name: string): string {
-  const plain = snake(name).replace(/_?(?:repository|repo|model|entity|entities|table|collection|schema|dao|orm)$/g, '');
+  const plain = snake(name).replace(
+    /_?(?:repository|repo|model|entity|entities|table|collection|schema|dao|orm)$/g,
+    '',
+  );
   return plain === '' ? snake(name) : plain.replace(/(?<=[a-z]{3})s$/, '');
 }

@@ -23,7 +23,10 @@ export class Units {
   private readonly callers = new Map<string, Set<string>>();
   private readonly callees = new Map<string, Set<string>>();
 
-  constructor(private readonly facts: ReadonlyMap<string, FileFacts>, calls: ReturnType<Analysis['calls']>) {
+  constructor(
+    private readonly facts: ReadonlyMap<string, FileFacts>,
+    calls: ReturnType<Analysis['calls']>,
+  ) {
     const callsOf = new Map<string, ResolvedCall[]>();
     for (const call of calls) {
       const key = this.keyAt(call.span.file, call.span.start, call.span.end);
@@ -31,10 +34,19 @@ export class Units {
     }
     for (const { file, functions } of facts.values()) {
       for (const fact of functions) {
-        if (fact.parent === null) this.units.set(`${file}#${fact.id}`, { key: `${file}#${fact.id}`, file, fact, calls: (callsOf.get(`${file}#${fact.id}`) ?? []).sort((a, b) => a.span.start - b.span.start || b.span.end - a.span.end) });
+        if (fact.parent === null)
+          this.units.set(`${file}#${fact.id}`, {
+            key: `${file}#${fact.id}`,
+            file,
+            fact,
+            calls: (callsOf.get(`${file}#${fact.id}`) ?? []).sort(
+              (a, b) => a.span.start - b.span.start || b.span.end - a.span.end,
+            ),
+          });
       }
     }
-    for (const unit of this.units.values()) for (const call of unit.calls) for (const key of this.calledBy(call)) this.link(unit.key, key);
+    for (const unit of this.units.values())
+      for (const call of unit.calls) for (const key of this.calledBy(call)) this.link(unit.key, key);
   }
 
   private link(from: string, to: string): void {
@@ -45,12 +57,16 @@ export class Units {
 
   /** The outermost function around a place; null: the top of the module. */
   private keyAt(file: string, start: number, end: number): string | null {
-    const fact = this.facts.get(file)?.functions.find((each) => each.parent === null && each.start <= start && each.end >= end);
+    const fact = this.facts
+      .get(file)
+      ?.functions.find((each) => each.parent === null && each.start <= start && each.end >= end);
     return fact === undefined ? null : `${file}#${fact.id}`;
   }
 
   private calledBy({ callee }: ResolvedCall): readonly string[] {
-    return callee.kind !== 'project' ? [] : callee.functions.flatMap(({ span }) => this.keyAt(span.file, span.start, span.end) ?? []);
+    return callee.kind !== 'project'
+      ? []
+      : callee.functions.flatMap(({ span }) => this.keyAt(span.file, span.start, span.end) ?? []);
   }
 
   /** The function that a statement is in. */
@@ -92,12 +108,18 @@ export class Units {
 
   /** The steps of a function, and of each closure in it. */
   bodiesOf({ file, fact }: Unit): readonly FunctionFact['body'][] {
-    return (this.facts.get(file)?.functions ?? []).flatMap(({ start, end, body }) => (start >= fact.start && end <= fact.end ? [body] : []));
+    return (this.facts.get(file)?.functions ?? []).flatMap(({ start, end, body }) =>
+      start >= fact.start && end <= fact.end ? [body] : [],
+    );
   }
 
   /** Names of the parameters of a function. */
   parametersOf(file: string, id: number): readonly string[] {
-    return this.facts.get(file)?.functions[id]?.parameters.flatMap(({ binding }) => (binding.kind === 'name' ? [binding.name] : [])) ?? [];
+    return (
+      this.facts
+        .get(file)
+        ?.functions[id]?.parameters.flatMap(({ binding }) => (binding.kind === 'name' ? [binding.name] : [])) ?? []
+    );
   }
 
   /** Functions that call this one. */

@@ -34,7 +34,9 @@ export function checklist(input: ChecklistInput): readonly Block[] {
     section('services', 'Services'),
     ...services.map((service) => serviceBlock(service, facts)),
     section('handlers', 'Handlers, most painful first'),
-    ...facts.handlers.map((handler, index) => handlerBlock(handler, handlerKey(handler, facts.handlers.slice(0, index), facts.handlers), input)),
+    ...facts.handlers.map((handler, index) =>
+      handlerBlock(handler, handlerKey(handler, facts.handlers.slice(0, index), facts.handlers), input),
+    ),
     section('events', 'Events'),
     ...events.map((event) => eventBlock(event, input)),
     guard(input.hasBaseline),
@@ -82,8 +84,14 @@ function tableItems(role: 'outbox' | 'inbox', service: ServiceFacts): readonly I
   const { name } = service.config;
   const { hasCode, migration } = service[role];
   return [
-    { text: `${role} table: ${command(`migration ${role} --service ${argument(name)} --write`)}`, done: hasCode && migration !== null },
-    { text: `${role} migration has run in production, and ${command(`check --service ${argument(name)} --db <url>`)} is content ${byHand}`, done: null },
+    {
+      text: `${role} table: ${command(`migration ${role} --service ${argument(name)} --write`)}`,
+      done: hasCode && migration !== null,
+    },
+    {
+      text: `${role} migration has run in production, and ${command(`check --service ${argument(name)} --db <url>`)} is content ${byHand}`,
+      done: null,
+    },
   ];
 }
 
@@ -93,19 +101,29 @@ function relayItems(service: ServiceFacts, facts: ProjectFacts): readonly Line[]
   const stored = storedGate(service);
   const name = argument(config.name);
   return [
-    { text: `cut-over: ${command(`ops cut-over --service ${name} --write`)}`, done: cutOverOf(facts, config.name) !== null },
+    {
+      text: `cut-over: ${command(`ops cut-over --service ${name} --write`)}`,
+      done: cutOverOf(facts, config.name) !== null,
+    },
     ...gateLine(cutOverOf(facts, config.name) === null ? [stored, inboxes(whole, facts)] : []),
     { text: `relay: ${command(`relay --service ${name} --write`)}`, done: hasRelay },
     ...gateLine(hasRelay ? [] : [stored, inboxes(whole, facts), cutOver(config.name, facts)]),
     { text: `relay runs in production, with its alerts ${byHand}`, done: null },
-    { text: `relay stable: ${command(`status --service ${name} --db <url> --record`)}`, done: relayStable(whole, facts).reasons.length === 0 },
+    {
+      text: `relay stable: ${command(`status --service ${name} --db <url> --record`)}`,
+      done: relayStable(whole, facts).reasons.length === 0,
+    },
   ];
 }
 
 /** A relay has something to deliver once an event is stored. */
 function storedGate({ handlers }: ServiceFacts): Gate {
   const isMet = handlers.some(({ stage }) => stage !== 'legacy');
-  return { id: 'stored-events', title: 'a handler at dual-publish', reasons: isMet ? [] : [gateReason('no-stored-events', 'No handler of the service stores its event yet.')] };
+  return {
+    id: 'stored-events',
+    title: 'a handler at dual-publish',
+    reasons: isMet ? [] : [gateReason('no-stored-events', 'No handler of the service stores its event yet.')],
+  };
 }
 
 /** Unique in the document: handlers that are called alike in one file are told apart by their events, then by their order. */
@@ -120,8 +138,12 @@ function handlerKey(handler: HandlerState, before: readonly HandlerState[], all:
 
 function handlerBlock(handler: HandlerState, key: string, { facts, rewriteOf }: ChecklistInput): Block {
   const about = [
-    ...(handler.kind === null ? [] : [handler.kind]), handler.entry, count(handler.subscribers.length, 'subscriber'), ...(handler.awaited ? [] : ['not awaited']),
-    ...handler.events.map(code), code(handler.file),
+    ...(handler.kind === null ? [] : [handler.kind]),
+    handler.entry,
+    count(handler.subscribers.length, 'subscriber'),
+    ...(handler.awaited ? [] : ['not awaited']),
+    ...handler.events.map(code),
+    code(handler.file),
   ];
   const first = handler.stage === 'legacy' ? verdictOf(handler, rewriteOf) : null;
   return {
@@ -132,7 +154,11 @@ function handlerBlock(handler: HandlerState, key: string, { facts, rewriteOf }: 
       about.join(' · '),
       '',
       ...rewriteLines(handler, 'dual-publish', { verdict: first, gates: gatesFor('dual-publish', handler, facts) }),
-      ...rewriteLines(handler, 'outbox-only', { verdict: handler.stage === 'dual-publish' ? verdictOf(handler, rewriteOf) : null, gates: gatesFor('outbox-only', handler, facts), isLater: first !== null }),
+      ...rewriteLines(handler, 'outbox-only', {
+        verdict: handler.stage === 'dual-publish' ? verdictOf(handler, rewriteOf) : null,
+        gates: gatesFor('outbox-only', handler, facts),
+        isLater: first !== null,
+      }),
     ],
   };
 }
@@ -140,14 +166,28 @@ function handlerBlock(handler: HandlerState, key: string, { facts, rewriteOf }: 
 /** The first thing that stands against a rewrite besides the missing table, which has a line of its own. */
 function verdictOf({ findings }: HandlerState, rewriteOf: (finding: Finding) => RewriteVerdict): Reason | null {
   const verdicts = findings.map(rewriteOf).filter(({ possible }) => !possible);
-  return verdicts.flatMap(({ reasons }) => reasons).find(({ code: id }) => id !== 'gate-not-met' && id !== 'no-outbox') ?? null;
+  return (
+    verdicts.flatMap(({ reasons }) => reasons).find(({ code: id }) => id !== 'gate-not-met' && id !== 'no-outbox') ??
+    null
+  );
 }
 
-function rewriteLines(handler: HandlerState, stage: 'dual-publish' | 'outbox-only', { verdict, gates, isLater = false }: { readonly verdict: Reason | null; readonly gates: readonly Gate[]; readonly isLater?: boolean }): readonly Line[] {
+function rewriteLines(
+  handler: HandlerState,
+  stage: 'dual-publish' | 'outbox-only',
+  {
+    verdict,
+    gates,
+    isLater = false,
+  }: { readonly verdict: Reason | null; readonly gates: readonly Gate[]; readonly isLater?: boolean },
+): readonly Line[] {
   const order = ['legacy', 'dual-publish', 'outbox-only'];
   const done = order.indexOf(handler.stage) >= order.indexOf(stage);
   if (isLater) return [{ text: `${stage}: once dual-publish is done by hand, this plan says how`, done }];
-  const how = verdict === null || done ? command(`rewrite ${argument(handler.subject)} --to ${stage} --commit`) : 'by hand, since no rewrite of it can be proved';
+  const how =
+    verdict === null || done
+      ? command(`rewrite ${argument(handler.subject)} --to ${stage} --commit`)
+      : 'by hand, since no rewrite of it can be proved';
   return [
     { text: `${stage}: ${how}`, done },
     ...(verdict === null || done ? [] : [`  ${text(verdict.message)} (${verdict.code})`]),
@@ -172,19 +212,30 @@ function eventBlock(event: string, { facts, inboxOf }: ChecklistInput): Block {
       '',
       `Published by ${publishers.map(({ label }) => code(label)).join(', ')}.`,
       '',
-      ...subscribers.flatMap((subscriber) => inboxLines(subscriber, facts.subscribers, { ...inboxOf(subscriber), isNamed: isNamed(names, subscriber) })),
+      ...subscribers.flatMap((subscriber) =>
+        inboxLines(subscriber, facts.subscribers, { ...inboxOf(subscriber), isNamed: isNamed(names, subscriber) }),
+      ),
       { text: `subscribers outside this repository ignore duplicates ${byHand}`, done: null },
     ],
   };
 }
 
-function inboxLines(subscriber: Subscriber, all: readonly Subscriber[], { possible, reasons, isNamed }: RewriteVerdict & { readonly isNamed: boolean }): readonly Line[] {
+function inboxLines(
+  subscriber: Subscriber,
+  all: readonly Subscriber[],
+  { possible, reasons, isNamed }: RewriteVerdict & { readonly isNamed: boolean },
+): readonly Line[] {
   // The callback of one of several queues has the name of the function around it: its queue tells which it is.
-  const unsure = isNamed ? '' : `, if ${subscriber.destination === null ? 'what it listens to' : code(subscriber.destination)} gets this event, which the code does not tell`;
+  const unsure = isNamed
+    ? ''
+    : `, if ${subscriber.destination === null ? 'what it listens to' : code(subscriber.destination)} gets this event, which the code does not tell`;
   const verdict = subscriber.inbox || possible ? undefined : reasons.find(({ code: id }) => id !== 'no-inbox');
   // It waits for another rewrite, and can be done behind that.
   const isLater = verdict?.code === 'publish-on';
-  const how = verdict === undefined || isLater ? command(`inbox ${argument(subscriberSubject(subscriber, all))} --commit`) : 'by hand, since no rewrite of it can be proved';
+  const how =
+    verdict === undefined || isLater
+      ? command(`inbox ${argument(subscriberSubject(subscriber, all))} --commit`)
+      : 'by hand, since no rewrite of it can be proved';
   return [
     { text: `inbox of ${code(subscriber.name)}${unsure}: ${how}`, done: subscriber.inbox },
     ...(verdict === undefined ? [] : [`  ${isLater ? 'Not yet: ' : ''}${text(verdict.message)} (${verdict.code})`]),

@@ -13,23 +13,28 @@ export const newDualWrite: CodeRule = {
   id: 'new-dual-write',
   title: 'A dual write that the baseline does not know',
   severity: 'error',
-  problem: 'A handler writes and publishes without one transaction over both, and it is not one of those that were accepted.',
-  solution: 'Store the event in the outbox: `outboxify rewrite <handler> --to dual-publish`. Or accept it with `outboxify check --update-baseline`.',
+  problem:
+    'A handler writes and publishes without one transaction over both, and it is not one of those that were accepted.',
+  solution:
+    'Store the event in the outbox: `outboxify rewrite <handler> --to dual-publish`. Or accept it with `outboxify check --update-baseline`.',
 };
 
 export const stageRegression: CodeRule = {
   id: 'stage-regression',
   title: 'A handler that stored its event does not store it any more',
   severity: 'error',
-  problem: 'The baseline knows the handler as dual-publish or outbox-only, and the code is legacy again: its event can be lost.',
-  solution: 'Bring the call of `store` back. Where the step back is meant, accept it with `outboxify check --update-baseline`.',
+  problem:
+    'The baseline knows the handler as dual-publish or outbox-only, and the code is legacy again: its event can be lost.',
+  solution:
+    'Bring the call of `store` back. Where the step back is meant, accept it with `outboxify check --update-baseline`.',
 };
 
 export const staleBaseline: CodeRule = {
   id: 'stale-baseline',
   title: 'The baseline accepts a dual write that is gone or has moved',
   severity: 'warning',
-  problem: 'A dual write of the baseline is fixed, has gone, or is in another file now. As long as the baseline accepts it, it could come back unseen.',
+  problem:
+    'A dual write of the baseline is fixed, has gone, or is in another file now. As long as the baseline accepts it, it could come back unseen.',
   solution: 'Run `outboxify check --update-baseline` and commit the file.',
 };
 
@@ -37,7 +42,8 @@ export const fileNotRead: CodeRule = {
   id: 'file-not-read',
   title: 'A file that could not be read',
   severity: 'error',
-  problem: 'The file does not parse, as with the marks of a merge conflict, or can\'t be opened. What it writes and publishes is unknown, so the check says nothing about it.',
+  problem:
+    "The file does not parse, as with the marks of a merge conflict, or can't be opened. What it writes and publishes is unknown, so the check says nothing about it.",
   solution: 'Mend the file. One that is no code of the project is named under `exclude` in `outboxify.json`.',
 };
 
@@ -45,7 +51,8 @@ export const importNotRead: CodeRule = {
   id: 'import-not-read',
   title: 'An import of code that is out of reach',
   severity: 'warning',
-  problem: 'The import leads out of the project, or to a package of the workspace whose sources are not there. What that code writes and publishes is missing from the check.',
+  problem:
+    'The import leads out of the project, or to a package of the workspace whose sources are not there. What that code writes and publishes is missing from the check.',
   solution: 'Run the check in a folder that holds both. If a script makes or links the code, run that first.',
 };
 
@@ -53,15 +60,18 @@ export const ormNotSupported: CodeRule = {
   id: 'orm-not-supported',
   title: 'Writes through an ORM that is not read',
   severity: 'warning',
-  problem: 'The project writes through an ORM or driver that outboxify does not read. A handler that saves through it and publishes is a dual write that no check sees.',
-  solution: 'Name the functions that write under `writers` in `outboxify.json`: what they write counts then, and this warning goes.',
+  problem:
+    'The project writes through an ORM or driver that outboxify does not read. A handler that saves through it and publishes is a dual write that no check sees.',
+  solution:
+    'Name the functions that write under `writers` in `outboxify.json`: what they write counts then, and this warning goes.',
 };
 
 export const migrationNotRead: CodeRule = {
   id: 'migration-not-read',
   title: 'A migration of the tables that could not be read',
   severity: 'warning',
-  problem: 'A migration changes the outbox or inbox by a builder of its tool, by SQL that is put together at run time, or by a statement whose result is not followed (CREATE TABLE … AS, LIKE, a rename). What the table is like after it is not known, so the check of the migrations says nothing about it.',
+  problem:
+    'A migration changes the outbox or inbox by a builder of its tool, by SQL that is put together at run time, or by a statement whose result is not followed (CREATE TABLE … AS, LIKE, a rename). What the table is like after it is not known, so the check of the migrations says nothing about it.',
   solution: 'Check the database that the migrations build: `outboxify check --db <url>`.',
 };
 
@@ -69,7 +79,8 @@ export const indexNotSure: CodeRule = {
   id: 'index-if-not-exists',
   title: 'An index is taken for made where a broken one has its name',
   severity: 'warning',
-  problem: 'A CREATE INDEX CONCURRENTLY that is broken off leaves an INVALID index. The next attempt with IF NOT EXISTS finds its name taken, does nothing and succeeds, and the table is read without an index.',
+  problem:
+    'A CREATE INDEX CONCURRENTLY that is broken off leaves an INVALID index. The next attempt with IF NOT EXISTS finds its name taken, does nothing and succeeds, and the table is read without an index.',
   solution: 'Drop it first, in the same migration: `DROP INDEX CONCURRENTLY IF EXISTS <name>`.',
 };
 
@@ -77,7 +88,8 @@ export const indexInTransaction: CodeRule = {
   id: 'index-in-transaction',
   title: 'An index is to be made CONCURRENTLY in a transaction',
   severity: 'error',
-  problem: 'PostgreSQL refuses CREATE INDEX CONCURRENTLY and DROP INDEX CONCURRENTLY in a transaction, and the migration tool opens one around this migration: it fails, and the index is not made.',
+  problem:
+    'PostgreSQL refuses CREATE INDEX CONCURRENTLY and DROP INDEX CONCURRENTLY in a transaction, and the migration tool opens one around this migration: it fails, and the index is not made.',
   solution: 'Turn the transaction of this migration off by the switch of its tool, and leave nothing else in it.',
 };
 
@@ -85,16 +97,31 @@ export const modelIndex: CodeRule = {
   id: 'model-index',
   title: 'The schema of the ORM lacks the index of the outbox',
   severity: 'error',
-  problem: 'An ORM takes what its entities and schema files declare for the truth: an index of the database that they do not declare is dropped by the next migration that it generates, and one with other columns is made in its place. The relay then reads and sorts the whole table.',
-  solution: 'Declare the index: `@Index(name, [status, occurredAt, availableAt])`, `@@index([status, occurredAt, availableAt])`, `index(name).on(t.status, t.occurredAt, t.availableAt)`.',
+  problem:
+    'An ORM takes what its entities and schema files declare for the truth: an index of the database that they do not declare is dropped by the next migration that it generates, and one with other columns is made in its place. The relay then reads and sorts the whole table.',
+  solution:
+    'Declare the index: `@Index(name, [status, occurredAt, availableAt])`, `@@index([status, occurredAt, availableAt])`, `index(name).on(t.status, t.occurredAt, t.availableAt)`.',
 };
 
 export const modelUnique: CodeRule = {
   id: 'model-unique',
   title: 'The schema of the ORM lacks the key of the inbox',
   severity: 'error',
-  problem: 'An ORM takes what its entities and schema files declare for the truth. Where they do not declare the key on event and consumer, the next migration that it generates takes it away, and every duplicate is processed.',
+  problem:
+    'An ORM takes what its entities and schema files declare for the truth. Where they do not declare the key on event and consumer, the next migration that it generates takes it away, and every duplicate is processed.',
   solution: 'Declare the two as the primary key, or as unique.',
 };
 
-export const codeRules: readonly CodeRule[] = [newDualWrite, stageRegression, staleBaseline, fileNotRead, importNotRead, ormNotSupported, migrationNotRead, indexNotSure, indexInTransaction, modelIndex, modelUnique];
+export const codeRules: readonly CodeRule[] = [
+  newDualWrite,
+  stageRegression,
+  staleBaseline,
+  fileNotRead,
+  importNotRead,
+  ormNotSupported,
+  migrationNotRead,
+  indexNotSure,
+  indexInTransaction,
+  modelIndex,
+  modelUnique,
+];

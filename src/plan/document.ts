@@ -16,20 +16,33 @@ export interface Block {
   readonly lines: readonly Line[];
 }
 
-type Segment = { readonly kind: 'text'; readonly lines: readonly string[] } | { readonly kind: 'block'; readonly key: string; readonly lines: readonly string[] };
+type Segment =
+  | { readonly kind: 'text'; readonly lines: readonly string[] }
+  | { readonly kind: 'block'; readonly key: string; readonly lines: readonly string[] };
 
 const begin = (key: string): string => `<!-- outboxify:begin ${key} -->`;
 const end = '<!-- outboxify:end -->';
 const beginPattern = /^<!-- outboxify:begin (.+) -->$/;
 
 /** The document with these blocks. What people wrote stays: text outside blocks, lines that begin with `>`, ticks on lines without a known state. */
-export function mergeDocument(existing: string | null, blocks: readonly Block[], { title, file }: { readonly title: string; readonly file: string }): string {
+export function mergeDocument(
+  existing: string | null,
+  blocks: readonly Block[],
+  { title, file }: { readonly title: string; readonly file: string },
+): string {
   if (existing === null) return `# ${title}\n\n${blocks.map((block) => toText(renderBlock(block, []))).join('\n')}`;
   const lineEnd = existing.includes('\r\n') ? '\r\n' : '\n';
   const segments = parse(existing.replaceAll('\r\n', '\n'), file);
   const kept = keepAll(segments, blocks);
-  const merged = withNew(kept, blocks, new Set(segments.flatMap((segment) => (segment.kind === 'block' ? [segment.key] : []))));
-  return merged.flatMap(({ lines }) => lines).join('\n').replaceAll('\n', lineEnd);
+  const merged = withNew(
+    kept,
+    blocks,
+    new Set(segments.flatMap((segment) => (segment.kind === 'block' ? [segment.key] : []))),
+  );
+  return merged
+    .flatMap(({ lines }) => lines)
+    .join('\n')
+    .replaceAll('\n', lineEnd);
 }
 
 function toText(lines: readonly string[]): string {
@@ -45,7 +58,8 @@ function parse(text: string, file: string): readonly Segment[] {
     const key = beginPattern.exec(line.trimEnd())?.[1];
     if (key !== undefined) {
       if (open !== null) throw markerError(file, open.line, `'${begin(open.key)}' has no '${end}'`);
-      if (segments.some((segment) => segment.kind === 'block' && segment.key === key)) throw markerError(file, index + 1, `'${begin(key)}' stands there twice`);
+      if (segments.some((segment) => segment.kind === 'block' && segment.key === key))
+        throw markerError(file, index + 1, `'${begin(key)}' stands there twice`);
       segments.push({ kind: 'text', lines });
       [open, lines] = [{ key, line: index + 1 }, []];
     } else if (line.trimEnd() === end) {
@@ -59,13 +73,22 @@ function parse(text: string, file: string): readonly Segment[] {
   if (open !== null) throw markerError(file, open.line, `'${begin(open.key)}' has no '${end}'`);
   segments.push({ kind: 'text', lines });
   if (segments.length === 1) {
-    throw new ToolError(`'${file}' is not a plan of outboxify: it has no line '${begin('…')}'.`, { code: 'file-exists', hint: "Move it away, or name another file with '--output <file>'.", file });
+    throw new ToolError(`'${file}' is not a plan of outboxify: it has no line '${begin('…')}'.`, {
+      code: 'file-exists',
+      hint: "Move it away, or name another file with '--output <file>'.",
+      file,
+    });
   }
   return segments.filter((segment) => segment.kind === 'block' || segment.lines.length > 0);
 }
 
 function markerError(file: string, line: number, what: string): ToolError {
-  return new ToolError(`'${file}' can't be kept current: ${what} (line ${line}).`, { code: 'bad-markers', hint: 'Mend the markers, or move the file away to have it written afresh.', file, line });
+  return new ToolError(`'${file}' can't be kept current: ${what} (line ${line}).`, {
+    code: 'bad-markers',
+    hint: 'Mend the markers, or move the file away to have it written afresh.',
+    file,
+    line,
+  });
 }
 
 function keepAll(segments: readonly Segment[], blocks: readonly Block[]): readonly Segment[] {
@@ -74,8 +97,20 @@ function keepAll(segments: readonly Segment[], blocks: readonly Block[]): readon
   for (const segment of segments) {
     const kept = keep(segment, blocks);
     // The blank line behind a block that is gone goes with it.
-    for (const one of kept) result.push(isAfterGap && one.kind === 'text' && one.lines[0] === '' && one.lines.length > 1 ? { ...one, lines: one.lines.slice(1) } : one);
-    if (isAfterGap && segment.kind === 'text' && segment.lines.length === 1 && segment.lines[0] === '' && segments.at(-1) !== segment) result.pop();
+    for (const one of kept)
+      result.push(
+        isAfterGap && one.kind === 'text' && one.lines[0] === '' && one.lines.length > 1
+          ? { ...one, lines: one.lines.slice(1) }
+          : one,
+      );
+    if (
+      isAfterGap &&
+      segment.kind === 'text' &&
+      segment.lines.length === 1 &&
+      segment.lines[0] === '' &&
+      segments.at(-1) !== segment
+    )
+      result.pop();
     isAfterGap = kept.length === 0;
   }
   return result;
@@ -91,12 +126,18 @@ function keep(segment: Segment, blocks: readonly Block[]): readonly Segment[] {
 }
 
 /** New blocks go before the next one in order that is there, else to the end. */
-function withNew(segments: readonly Segment[], blocks: readonly Block[], known: ReadonlySet<string>): readonly Segment[] {
+function withNew(
+  segments: readonly Segment[],
+  blocks: readonly Block[],
+  known: ReadonlySet<string>,
+): readonly Segment[] {
   const result = [...segments];
   for (const [index, block] of blocks.entries()) {
     if (known.has(block.key)) continue;
     const later = new Set(blocks.slice(index + 1).map(({ key }) => key));
-    const position = result.findIndex((segment) => segment.kind === 'block' && known.has(segment.key) && later.has(segment.key));
+    const position = result.findIndex(
+      (segment) => segment.kind === 'block' && known.has(segment.key) && later.has(segment.key),
+    );
     const added: Segment = { kind: 'block', key: block.key, lines: renderBlock(block, []) };
     const blank: Segment = { kind: 'text', lines: [''] };
     if (position >= 0) result.splice(position, 0, added, blank);
@@ -107,7 +148,9 @@ function withNew(segments: readonly Segment[], blocks: readonly Block[], known: 
 
 function renderBlock({ key, lines }: Block, before: readonly string[]): string[] {
   const ticked = new Set(before.filter((line) => /^- \[x\] /i.test(line)).map(identity));
-  const rendered = lines.map((line) => (typeof line === 'string' ? line : `- [${(line.done ?? ticked.has(line.text)) ? 'x' : ' '}] ${line.text}`));
+  const rendered = lines.map((line) =>
+    typeof line === 'string' ? line : `- [${(line.done ?? ticked.has(line.text)) ? 'x' : ' '}] ${line.text}`,
+  );
   return [begin(key), ...withNotes(rendered, before), end];
 }
 

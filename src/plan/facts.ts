@@ -64,8 +64,17 @@ export function factsOf({ workspace, config, result, evidence, figures = new Map
       handlers: handlers.filter((handler) => handler.service === service.name),
       subscribers: result.subscribers.filter(({ file }) => serviceOf(services, file)?.name === service.name),
     })),
-    handlers, subscribers: result.subscribers, evidence, figures, now,
-    consumers: new Map(result.subscribers.map((subscriber) => [subscriber, consumerIn(workspace, subscriber) ?? `${serviceOf(services, subscriber.file)?.name ?? ''}.${subscriber.name}`])),
+    handlers,
+    subscribers: result.subscribers,
+    evidence,
+    figures,
+    now,
+    consumers: new Map(
+      result.subscribers.map((subscriber) => [
+        subscriber,
+        consumerIn(workspace, subscriber) ?? `${serviceOf(services, subscriber.file)?.name ?? ''}.${subscriber.name}`,
+      ]),
+    ),
   };
 }
 
@@ -75,9 +84,16 @@ function consumerIn(workspace: Workspace, { file, span }: Subscriber): string | 
   return /\bisFirstDelivery\([^'"`;]*,\s*(['"`])([^'"`$]+)\1\s*,?\s*\)/.exec(code)?.[2] ?? null;
 }
 
-function tableFacts(workspace: Workspace, { tables }: Config, { service, role, file }: { readonly service: ServiceConfig; readonly role: TableRole; readonly file: string }): TableFacts {
+function tableFacts(
+  workspace: Workspace,
+  { tables }: Config,
+  { service, role, file }: { readonly service: ServiceConfig; readonly role: TableRole; readonly file: string },
+): TableFacts {
   const directory = service.migrations?.directory;
-  const migration = directory === undefined ? undefined : migrationsIn(workspace, directory).find((source) => createsTable(source, tables[role]));
+  const migration =
+    directory === undefined
+      ? undefined
+      : migrationsIn(workspace, directory).find((source) => createsTable(source, tables[role]));
   return { migration: migration?.file ?? null, hasCode: workspace.read(joinPath(service.outbox, file)) !== null };
 }
 
@@ -88,7 +104,8 @@ export function serviceFacts(facts: ProjectFacts, name: string): ServiceFacts | 
 /** Types of events that a service stores and does not publish anywhere itself: nothing but a relay delivers them. */
 export function typesForRelay(facts: ProjectFacts, service: string): readonly string[] {
   const handlers = serviceFacts(facts, service)?.handlers ?? [];
-  const eventsOf = (isStored: boolean): ReadonlySet<string> => new Set(handlers.filter(({ stage }) => (stage === 'outbox-only') === isStored).flatMap(({ events }) => events));
+  const eventsOf = (isStored: boolean): ReadonlySet<string> =>
+    new Set(handlers.filter(({ stage }) => (stage === 'outbox-only') === isStored).flatMap(({ events }) => events));
   const published = eventsOf(false);
   return [...eventsOf(true)].filter((type) => !published.has(type));
 }
@@ -99,22 +116,34 @@ export function cutOverOf({ evidence }: ProjectFacts, service: string): Evidence
 }
 
 /** What is known of a service's outbox: now, or as it was recorded within the last week. Undefined: nothing; null: the table is missing. */
-export function outboxFigures(facts: ProjectFacts, service: string): Pick<OutboxFigures, 'oldestPendingSeconds' | 'lastSentAt'> & { readonly failed: number } | null | undefined {
+export function outboxFigures(
+  facts: ProjectFacts,
+  service: string,
+): (Pick<OutboxFigures, 'oldestPendingSeconds' | 'lastSentAt'> & { readonly failed: number }) | null | undefined {
   const live = facts.figures.get(service);
   if (live !== undefined) return live.outbox === null ? null : { ...live.outbox, failed: live.outbox.failed.count };
   const record = facts.evidence.findLast(({ kind, service: of }) => kind === 'outbox-figures' && of === service);
   if (record === undefined || !isRecent(facts, record)) return undefined;
   const { failed, oldestPendingSeconds, lastSentAt } = record.details;
-  return { failed: Number(failed ?? 0), oldestPendingSeconds: oldestPendingSeconds === undefined ? null : Number(oldestPendingSeconds), lastSentAt: lastSentAt === undefined ? null : String(lastSentAt) };
+  return {
+    failed: Number(failed ?? 0),
+    oldestPendingSeconds: oldestPendingSeconds === undefined ? null : Number(oldestPendingSeconds),
+    lastSentAt: lastSentAt === undefined ? null : String(lastSentAt),
+  };
 }
 
 /** What is known of the copies that a consumer's inbox turned away. Undefined: nothing. */
-export function consumerFigures(facts: ProjectFacts, consumer: string): Pick<ConsumerFigures, 'messages' | 'duplicates'> | undefined {
+export function consumerFigures(
+  facts: ProjectFacts,
+  consumer: string,
+): Pick<ConsumerFigures, 'messages' | 'duplicates'> | undefined {
   const seen = [...facts.figures.values()].flatMap(({ inbox }) => inbox?.consumers ?? []);
   const live = seen.find((figures) => figures.consumer === consumer);
   if (live !== undefined) return live;
   const record = facts.evidence.findLast(({ kind, subject }) => kind === 'inbox-figures' && subject === consumer);
-  return record === undefined || !isRecent(facts, record) ? undefined : { messages: Number(record.details['messages'] ?? 0), duplicates: Number(record.details['duplicates'] ?? 0) };
+  return record === undefined || !isRecent(facts, record)
+    ? undefined
+    : { messages: Number(record.details['messages'] ?? 0), duplicates: Number(record.details['duplicates'] ?? 0) };
 }
 
 const week = 7 * 24 * 60 * 60 * 1000;

@@ -41,7 +41,11 @@ export function nextGates(handler: HandlerState, facts: ProjectFacts): readonly 
 }
 
 /** Why a handler may not go to a stage yet; empty when it may. */
-export function gateFor(stage: Exclude<Stage, 'legacy'>, handler: HandlerState, facts: ProjectFacts): readonly Reason[] {
+export function gateFor(
+  stage: Exclude<Stage, 'legacy'>,
+  handler: HandlerState,
+  facts: ProjectFacts,
+): readonly Reason[] {
   return gatesFor(stage, handler, facts).flatMap(({ reasons }) => reasons);
 }
 
@@ -54,10 +58,19 @@ function outboxTableReasons(service: string, facts: ProjectFacts): readonly Reas
   const known = serviceFacts(facts, service);
   const command = `npx outboxify migration outbox --service ${service} --write`;
   if (known === null) return [gateReason('no-service', 'The handler belongs to no service of outboxify.json.')];
-  if (!known.outbox.hasCode) return [gateReason('no-outbox', `'${known.config.outbox}/store.ts' is missing: run '${command}'.`)];
-  if (outboxFigures(facts, service) === null) return [gateReason('outbox-not-migrated', `The database of '${service}' has no outbox table: run the migration '${known.outbox.migration ?? ''}'.`)];
+  if (!known.outbox.hasCode)
+    return [gateReason('no-outbox', `'${known.config.outbox}/store.ts' is missing: run '${command}'.`)];
+  if (outboxFigures(facts, service) === null)
+    return [
+      gateReason(
+        'outbox-not-migrated',
+        `The database of '${service}' has no outbox table: run the migration '${known.outbox.migration ?? ''}'.`,
+      ),
+    ];
   if (known.outbox.migration === null && facts.figures.get(service) === undefined) {
-    return [gateReason('no-outbox-migration', `No migration of '${service}' creates the outbox table: run '${command}'.`)];
+    return [
+      gateReason('no-outbox-migration', `No migration of '${service}' creates the outbox table: run '${command}'.`),
+    ];
   }
   return [];
 }
@@ -68,53 +81,102 @@ export function inboxes({ subscribers }: Pick<HandlerState, 'subscribers'>, fact
   return {
     id: 'inboxes',
     title: 'inbox of every subscriber',
-    reasons: open.map((subscriber) => gateReason(
-      'subscriber-without-inbox',
-      `'${subscriber.name}' (${subscriber.file}:${subscriber.line}) ${subscriber.destination === null ? 'may subscribe to the event' : `subscribes to '${subscriber.destination}'`} and has no inbox: ${inboxRemedy(subscriber, facts.subscribers)}.`,
-    )),
+    reasons: open.map((subscriber) =>
+      gateReason(
+        'subscriber-without-inbox',
+        `'${subscriber.name}' (${subscriber.file}:${subscriber.line}) ${subscriber.destination === null ? 'may subscribe to the event' : `subscribes to '${subscriber.destination}'`} and has no inbox: ${inboxRemedy(subscriber, facts.subscribers)}.`,
+      ),
+    ),
   };
 }
 
 /** How a subscriber gets its inbox: by a command, or by hand where no codemod is for its bus. `beside`: the folder of its service, where that is another. */
 export function inboxRemedy(subscriber: Subscriber, all: readonly Subscriber[], beside?: string): string {
-  if (hasInboxCodemod(subscriber)) return `run 'npx outboxify inbox ${subscriberSubject(subscriber, all)} --write${beside === undefined ? '' : ` --cwd ${beside}`}'`;
+  if (hasInboxCodemod(subscriber))
+    return `run 'npx outboxify inbox ${subscriberSubject(subscriber, all)} --write${beside === undefined ? '' : ` --cwd ${beside}`}'`;
   return "await 'isFirstDelivery' of the inbox at the beginning of the transaction that does its work, by hand";
 }
 
 export function cutOver(service: string, facts: ProjectFacts): Gate {
-  const reasons = cutOverOf(facts, service) !== null ? [] : [gateReason('no-cut-over', `No cut-over of '${service}' is recorded: run 'npx outboxify ops cut-over --service ${service} --write'.`)];
+  const reasons =
+    cutOverOf(facts, service) !== null
+      ? []
+      : [
+          gateReason(
+            'no-cut-over',
+            `No cut-over of '${service}' is recorded: run 'npx outboxify ops cut-over --service ${service} --write'.`,
+          ),
+        ];
   return { id: 'cut-over', title: 'cut-over', reasons };
 }
 
 export function relayStable(handler: Pick<HandlerState, 'service' | 'subscribers'>, facts: ProjectFacts): Gate {
-  return { id: 'relay-stable', title: 'relay stable', reasons: [...relayReasons(handler.service, facts), ...duplicateReasons(handler, facts)] };
+  return {
+    id: 'relay-stable',
+    title: 'relay stable',
+    reasons: [...relayReasons(handler.service, facts), ...duplicateReasons(handler, facts)],
+  };
 }
 
 function relayReasons(service: string, facts: ProjectFacts): readonly Reason[] {
   const known = serviceFacts(facts, service);
-  if (known !== null && !known.hasRelay) return [gateReason('no-relay', `'${known.config.outbox}/relay' is missing: run 'npx outboxify relay --service ${service} --write'.`)];
+  if (known !== null && !known.hasRelay)
+    return [
+      gateReason(
+        'no-relay',
+        `'${known.config.outbox}/relay' is missing: run 'npx outboxify relay --service ${service} --write'.`,
+      ),
+    ];
   const figures = outboxFigures(facts, service);
   if (figures === undefined) return [unknownFigures(service, `the relay of '${service}'`)];
   if (figures === null) return [gateReason('outbox-not-migrated', `The database of '${service}' has no outbox table.`)];
   const { failed, oldestPendingSeconds: lag, lastSentAt } = figures;
   return [
-    ...(lastSentAt === null ? [gateReason('relay-silent', `The relay of '${service}' has published nothing yet.`)] : []),
-    ...(failed > 0 ? [gateReason('failed-rows', `${failed} rows of '${service}' have failed: 'npx outboxify ops failed --service ${service}' says why. An event that no queue takes, which the legacy publish dropped, needs 'options: { mandatory: false }' in its route.`)] : []),
-    ...(lag !== null && lag > largestLagSeconds ? [gateReason('relay-lag', `The oldest pending row of '${service}' waits for ${Math.round(lag)} s; at most ${largestLagSeconds} s are allowed.`)] : []),
+    ...(lastSentAt === null
+      ? [gateReason('relay-silent', `The relay of '${service}' has published nothing yet.`)]
+      : []),
+    ...(failed > 0
+      ? [
+          gateReason(
+            'failed-rows',
+            `${failed} rows of '${service}' have failed: 'npx outboxify ops failed --service ${service}' says why. An event that no queue takes, which the legacy publish dropped, needs 'options: { mandatory: false }' in its route.`,
+          ),
+        ]
+      : []),
+    ...(lag !== null && lag > largestLagSeconds
+      ? [
+          gateReason(
+            'relay-lag',
+            `The oldest pending row of '${service}' waits for ${Math.round(lag)} s; at most ${largestLagSeconds} s are allowed.`,
+          ),
+        ]
+      : []),
   ];
 }
 
 /** Both paths deliver while a handler is at dual-publish: an inbox that has turned no copy away has not seen the relay's. */
 function duplicateReasons({ subscribers }: Pick<HandlerState, 'subscribers'>, facts: ProjectFacts): readonly Reason[] {
-  return subscribers.filter(({ inbox }) => inbox).flatMap((subscriber): Reason[] => {
-    const consumer = facts.consumers.get(subscriber) ?? subscriber.name;
-    const figures = consumerFigures(facts, consumer);
-    const service = facts.services.find(({ subscribers: own }) => own.includes(subscriber))?.config.name ?? '';
-    if (figures === undefined) return [unknownFigures(service, `the inbox of '${consumer}'`)];
-    return figures.duplicates > 0 ? [] : [gateReason('no-duplicates', `The inbox of '${consumer}' has turned no copy away: the relay's messages do not reach it.`)];
-  });
+  return subscribers
+    .filter(({ inbox }) => inbox)
+    .flatMap((subscriber): Reason[] => {
+      const consumer = facts.consumers.get(subscriber) ?? subscriber.name;
+      const figures = consumerFigures(facts, consumer);
+      const service = facts.services.find(({ subscribers: own }) => own.includes(subscriber))?.config.name ?? '';
+      if (figures === undefined) return [unknownFigures(service, `the inbox of '${consumer}'`)];
+      return figures.duplicates > 0
+        ? []
+        : [
+            gateReason(
+              'no-duplicates',
+              `The inbox of '${consumer}' has turned no copy away: the relay's messages do not reach it.`,
+            ),
+          ];
+    });
 }
 
 function unknownFigures(service: string, what: string): Reason {
-  return gateReason('no-figures', `Nothing is known of ${what}: run 'npx outboxify status --service ${service} --db <url> --record'.`);
+  return gateReason(
+    'no-figures',
+    `Nothing is known of ${what}: run 'npx outboxify status --service ${service} --db <url> --record'.`,
+  );
 }

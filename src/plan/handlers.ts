@@ -1,5 +1,14 @@
 import type { ServiceConfig } from '../core/config.js';
-import { isForOutbox, type Entry, type Finding, type FindingKind, type Handler, type SafePublish, type Stage, type Subscriber } from '../core/finding.js';
+import {
+  isForOutbox,
+  type Entry,
+  type Finding,
+  type FindingKind,
+  type Handler,
+  type SafePublish,
+  type Stage,
+  type Subscriber,
+} from '../core/finding.js';
 import type { ScanResult } from '../core/report.js';
 import { handlerSubject, labelOf } from '../core/subject.js';
 import { serviceOf } from '../workspace/services.js';
@@ -34,7 +43,8 @@ export function handlersOf(result: ScanResult, services: readonly ServiceConfig[
   const groups = new Map<string, Group>();
   for (const finding of result.findings.filter(isForOutbox)) groupOf(groups, finding.handler).findings.push(finding);
   for (const publish of result.safe) {
-    if (publish.reason === 'outbox-store' && publish.handler !== null) groupOf(groups, publish.handler).stores.push(publish);
+    if (publish.reason === 'outbox-store' && publish.handler !== null)
+      groupOf(groups, publish.handler).stores.push(publish);
   }
   const all = [...groups.values()];
   const named = all.map(({ handler }) => handler);
@@ -45,7 +55,10 @@ export function handlersOf(result: ScanResult, services: readonly ServiceConfig[
 export function eventOf({ publish }: Finding): string {
   const { route } = publish;
   // A fanout exchange is published to with an empty routing key: that names nothing.
-  return [route.pattern, route.routingKey, route.queue, publish.destination].find((name) => name !== null && name !== '') ?? 'an event without a name';
+  return (
+    [route.pattern, route.routingKey, route.queue, publish.destination].find((name) => name !== null && name !== '') ??
+    'an event without a name'
+  );
 }
 
 /** Whether bindings of the broker decide who gets the event. */
@@ -81,11 +94,19 @@ function toState({ handler, findings, stores }: Group, { result, services, named
   const events = [...new Set([...findings.map(eventOf), ...stored])];
   const destinations = [...events, ...findings.map(({ publish }) => publish.destination)];
   return {
-    file, line, name, entry, events, findings,
+    file,
+    line,
+    name,
+    entry,
+    events,
+    findings,
     service: serviceOf(services, file)?.name ?? '',
     stage: stageOf(findings),
     kind: kindOf(findings),
-    subscribers: subscribersOf({ names: destinations, goesToExchange: findings.some(goesToExchange) }, result.subscribers),
+    subscribers: subscribersOf(
+      { names: destinations, goesToExchange: findings.some(goesToExchange) },
+      result.subscribers,
+    ),
     awaited: findings.every(({ publish }) => publish.awaited),
     subject: handlerSubject(handler, findings[0]?.id ?? null, named),
     label: labelOf(handler, named),
@@ -104,8 +125,14 @@ function kindOf(findings: readonly Finding[]): FindingKind | null {
 
 /** A lost event is noticed by nobody; people and other services wait for http and subscribers; more subscribers, more harm. */
 function byPain(a: HandlerState, b: HandlerState): number {
-  return kindRank(a) - kindRank(b) || entryRank(a) - entryRank(b) || b.subscribers.length - a.subscribers.length
-    || Number(a.awaited) - Number(b.awaited) || compare(a.file, b.file) || compare(a.name, b.name);
+  return (
+    kindRank(a) - kindRank(b) ||
+    entryRank(a) - entryRank(b) ||
+    b.subscribers.length - a.subscribers.length ||
+    Number(a.awaited) - Number(b.awaited) ||
+    compare(a.file, b.file) ||
+    compare(a.name, b.name)
+  );
 }
 
 function kindRank({ kind }: HandlerState): number {

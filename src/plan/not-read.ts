@@ -7,7 +7,11 @@ type NotRead = Pick<ScanResult, 'skipped' | 'unread' | 'stacks'>;
 
 /** What the check can say nothing about: a result without it would be called clean and be none. */
 export function notReadProblems({ skipped, unread, stacks }: NotRead): readonly KeyedProblem[] {
-  return [...skipped.map(fileProblem), ...unread.map(importProblem), ...stacks.unsupported.map((stack) => stackProblem(stack, stacks))];
+  return [
+    ...skipped.map(fileProblem),
+    ...unread.map(importProblem),
+    ...stacks.unsupported.map((stack) => stackProblem(stack, stacks)),
+  ];
 }
 
 /** Files whose dual writes are unknown. */
@@ -24,17 +28,46 @@ function fileProblem(skipped: SkippedFile): KeyedProblem {
   const { file, message } = skipped;
   const line = Number(/\bline (\d+)/.exec(message)?.[1] ?? 1);
   return {
-    rule: fileNotRead.id, severity: isMeant(skipped) ? 'warning' : fileNotRead.severity, subject: 'code', object: file, file, line, key: file, handler: file,
+    rule: fileNotRead.id,
+    severity: isMeant(skipped) ? 'warning' : fileNotRead.severity,
+    subject: 'code',
+    object: file,
+    file,
+    line,
+    key: file,
+    handler: file,
     message: `${passedOver(skipped)} Its dual writes are not in this result.`,
     fix: "Mend the file, or name it under 'exclude' in outboxify.json.",
   };
 }
 
 function importProblem({ file, line, specifier, hint }: UnreadImport): KeyedProblem {
-  return { rule: importNotRead.id, severity: importNotRead.severity, subject: 'code', object: file, file, line, key: `${file}#${specifier}`, handler: specifier, message: hint, fix: 'Run the check in a folder that holds both, with --cwd.' };
+  return {
+    rule: importNotRead.id,
+    severity: importNotRead.severity,
+    subject: 'code',
+    object: file,
+    file,
+    line,
+    key: `${file}#${specifier}`,
+    handler: specifier,
+    message: hint,
+    fix: 'Run the check in a folder that holds both, with --cwd.',
+  };
 }
 
 function stackProblem(stack: UnsupportedStack, { supported }: StacksSeen): KeyedProblem {
   const { title, file } = stack;
-  return { rule: ormNotSupported.id, severity: ormNotSupported.severity, subject: 'code', object: file, file, line: 1, key: title, handler: title, message: stackSentence(stack, supported), fix: "Name the functions that write under 'writers' in outboxify.json." };
+  return {
+    rule: ormNotSupported.id,
+    severity: ormNotSupported.severity,
+    subject: 'code',
+    object: file,
+    file,
+    line: 1,
+    key: title,
+    handler: title,
+    message: stackSentence(stack, supported),
+    fix: "Name the functions that write under 'writers' in outboxify.json.",
+  };
 }

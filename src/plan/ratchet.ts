@@ -14,31 +14,53 @@ export interface KeyedProblem extends Problem {
 /** What the baseline records of the handlers as they are. */
 export function toBaseline(handlers: readonly HandlerState[]): readonly BaselineEntry[] {
   return handlers.flatMap(({ file, name, findings, events }) => {
-    const published = findings.map((finding): BaselineEntry => ({ id: finding.id, stage: finding.stage, file, handler: name, event: eventOf(finding) }));
+    const published = findings.map((finding): BaselineEntry => ({
+      id: finding.id,
+      stage: finding.stage,
+      file,
+      handler: name,
+      event: eventOf(finding),
+    }));
     const stored = events.filter((event) => !published.some((entry) => entry.event === event));
-    return [...published, ...stored.map((event): BaselineEntry => ({ id: null, stage: 'outbox-only', file, handler: name, event }))];
+    return [
+      ...published,
+      ...stored.map((event): BaselineEntry => ({ id: null, stage: 'outbox-only', file, handler: name, event })),
+    ];
   });
 }
 
 /** Compares the handlers with the baseline. Null: there is none, and every dual write is new. What files hold that were not read is not known to be gone. */
-export function compareWithBaseline(handlers: readonly HandlerState[], baseline: readonly BaselineEntry[] | null, notRead: ReadonlySet<string> = new Set()): readonly KeyedProblem[] {
+export function compareWithBaseline(
+  handlers: readonly HandlerState[],
+  baseline: readonly BaselineEntry[] | null,
+  notRead: ReadonlySet<string> = new Set(),
+): readonly KeyedProblem[] {
   const today = toBaseline(handlers);
   const abouts = new Map(handlers.flatMap(aboutFindings));
-  const aboutOf = ({ id, handler }: BaselineEntry): About => abouts.get(id ?? '') ?? { fix: `npx outboxify explain ${handler}`, line: 1 };
+  const aboutOf = ({ id, handler }: BaselineEntry): About =>
+    abouts.get(id ?? '') ?? { fix: `npx outboxify explain ${handler}`, line: 1 };
   const legacy = today.filter(({ stage }) => stage === 'legacy');
-  const gone = (baseline ?? []).filter((known) => known.stage === 'legacy' && !notRead.has(known.file) && !legacy.some((entry) => isSame(known, entry)));
+  const gone = (baseline ?? []).filter(
+    (known) => known.stage === 'legacy' && !notRead.has(known.file) && !legacy.some((entry) => isSame(known, entry)),
+  );
   const moved = new Map<BaselineEntry, BaselineEntry>();
   const problems = legacy.flatMap((entry): KeyedProblem[] => {
     const about = aboutOf(entry);
     const before = baseline?.find((known) => known.stage !== 'legacy' && isSame(known, entry));
     if (before !== undefined) return [regression(entry, before, about)];
     if (baseline?.some((known) => known.stage === 'legacy' && isSame(known, entry)) === true) return [];
-    const origin = gone.find((known) => known.handler === entry.handler && known.event === entry.event && ![...moved.values()].includes(known));
+    const origin = gone.find(
+      (known) => known.handler === entry.handler && known.event === entry.event && ![...moved.values()].includes(known),
+    );
     if (origin !== undefined) moved.set(entry, origin);
     return origin === undefined ? [newProblem(entry, about, baseline === null)] : [];
   });
   const stillGone = gone.filter((known) => ![...moved.values()].includes(known));
-  return [...problems, ...[...moved].map(([entry, origin]) => move(entry, origin, aboutOf(entry))), ...stillGone.map(stale)];
+  return [
+    ...problems,
+    ...[...moved].map(([entry, origin]) => move(entry, origin, aboutOf(entry))),
+    ...stillGone.map(stale),
+  ];
 }
 
 /** By id; an event that only the outbox publishes has none. */
@@ -57,12 +79,20 @@ function aboutFindings({ findings, subject }: HandlerState): readonly (readonly 
   const canRewrite = findings.every(hasCodemod);
   return findings.map(({ id, publish, handler }) => {
     const line = publish.path[0]?.line ?? (publish.file === handler.file ? publish.line : handler.line);
-    return [id, { line, fix: canRewrite ? `npx outboxify rewrite ${subject} --to dual-publish --write` : `npx outboxify explain ${id}` }];
+    return [
+      id,
+      {
+        line,
+        fix: canRewrite ? `npx outboxify rewrite ${subject} --to dual-publish --write` : `npx outboxify explain ${id}`,
+      },
+    ];
   });
 }
 
 function newProblem(entry: BaselineEntry, { line, fix }: About, isFirst: boolean): KeyedProblem {
-  const accept = isFirst ? "There is no baseline yet: 'outboxify check --update-baseline' accepts the dual writes of today." : "'outboxify check --update-baseline' accepts it.";
+  const accept = isFirst
+    ? "There is no baseline yet: 'outboxify check --update-baseline' accepts the dual writes of today."
+    : "'outboxify check --update-baseline' accepts it.";
   const message = `'${entry.handler}' writes and publishes '${entry.event}' without one transaction over both: a crash or a rollback between them is not noticed. ${accept}`;
   return problem(newDualWrite, entry, { line, message, fix });
 }
@@ -83,27 +113,53 @@ function stale(entry: BaselineEntry): KeyedProblem {
   return problem(staleBaseline, entry, { line: 1, message, fix: 'npx outboxify check --update-baseline' });
 }
 
-function problem(rule: CodeRule, { id, file, handler, event }: BaselineEntry, about: { readonly line: number; readonly message: string; readonly fix: string }): KeyedProblem {
+function problem(
+  rule: CodeRule,
+  { id, file, handler, event }: BaselineEntry,
+  about: { readonly line: number; readonly message: string; readonly fix: string },
+): KeyedProblem {
   const { line, message, fix } = about;
-  return { rule: rule.id, severity: rule.severity, subject: 'code', object: file, file, line, message, fix, key: id ?? `${file}#${handler}#${event}`, handler };
+  return {
+    rule: rule.id,
+    severity: rule.severity,
+    subject: 'code',
+    object: file,
+    file,
+    line,
+    message,
+    fix,
+    key: id ?? `${file}#${handler}#${event}`,
+    handler,
+  };
 }
 
 /** The faults of hand-made outboxes, as a baseline keeps them: by rule and file, since lines move. */
 export function toAccepted(faults: readonly Problem[]): readonly AcceptedFaults[] {
   const counts = new Map<string, AcceptedFaults>();
-  for (const { rule, file } of faults) counts.set(`${rule}\0${file}`, { rule, file, count: (counts.get(`${rule}\0${file}`)?.count ?? 0) + 1 });
+  for (const { rule, file } of faults)
+    counts.set(`${rule}\0${file}`, { rule, file, count: (counts.get(`${rule}\0${file}`)?.count ?? 0) + 1 });
   return [...counts.values()];
 }
 
 /** The handlers without the findings that a fault of an outbox tells of: it says better what to do. */
 export function withoutFaults(handlers: readonly HandlerState[], faults: readonly Problem[]): readonly HandlerState[] {
   const told = new Set(faults.map(({ file, line }) => `${file}:${line}`));
-  const isTold = ({ publish }: Finding): boolean => publish.bus === OUTBOX && told.has(`${publish.file}:${publish.line}`);
-  return handlers.map((handler) => ({ ...handler, findings: handler.findings.filter((finding) => !isTold(finding)), events: handler.events.filter((event) => !handler.findings.some((finding) => isTold(finding) && eventOf(finding) === event)) }));
+  const isTold = ({ publish }: Finding): boolean =>
+    publish.bus === OUTBOX && told.has(`${publish.file}:${publish.line}`);
+  return handlers.map((handler) => ({
+    ...handler,
+    findings: handler.findings.filter((finding) => !isTold(finding)),
+    events: handler.events.filter(
+      (event) => !handler.findings.some((finding) => isTold(finding) && eventOf(finding) === event),
+    ),
+  }));
 }
 
 /** What the baseline does not accept. Where a file has more of a kind than it had, all of them are named: which one is new can't be told. */
 export function newFaults(faults: readonly Problem[], accepted: readonly AcceptedFaults[]): readonly Problem[] {
-  const more = toAccepted(faults).filter(({ rule, file, count }) => count > (accepted.find((known) => known.rule === rule && known.file === file)?.count ?? 0));
+  const more = toAccepted(faults).filter(
+    ({ rule, file, count }) =>
+      count > (accepted.find((known) => known.rule === rule && known.file === file)?.count ?? 0),
+  );
   return faults.filter(({ rule, file }) => more.some((each) => each.rule === rule && each.file === file));
 }

@@ -11,8 +11,16 @@ export interface EventNames {
 }
 
 /** The subscribers of an event, and those of which the code does not tell: they may be. */
-export function subscribersOf({ names, goesToExchange }: EventNames, subscribers: readonly Subscriber[]): readonly Subscriber[] {
-  return subscribers.filter((subscriber) => subscriber.destination === null || (goesToExchange && queueBuses.includes(subscriber.bus)) || isNamed(names, subscriber));
+export function subscribersOf(
+  { names, goesToExchange }: EventNames,
+  subscribers: readonly Subscriber[],
+): readonly Subscriber[] {
+  return subscribers.filter(
+    (subscriber) =>
+      subscriber.destination === null ||
+      (goesToExchange && queueBuses.includes(subscriber.bus)) ||
+      isNamed(names, subscriber),
+  );
 }
 
 /** Whether the code says that a subscriber gets an event. */

@@ -43,9 +43,15 @@ export function publishPlace({ publish }: Finding): Place {
 export function findingSentence({ kind, handler, publish, writes, stage }: Finding): string {
   const event = publish.destination === null ? 'an event' : `'${publish.destination}'`;
   const targets = [...new Set(writes.flatMap(({ target }) => (target === null ? [] : [target])))];
-  const state = targets.length === 0 ? 'a write' : `${targets.slice(0, 3).join(', ')}${targets.length > 3 ? ` and ${targets.length - 3} more` : ''}`;
-  if (stage === 'dual-publish') return `${handler.name} stores ${event} in the outbox and still publishes it itself (${publish.bus}).`;
-  if (publish.bus === OUTBOX) return `${handler.name} stores an event in ${event} outside of the transaction that writes ${state}: ${kind === 'lost-event' ? 'a crash between the two loses the event' : 'a rollback leaves an event without its state'}.`;
-  if (kind === 'lost-event') return `${handler.name} commits ${state} and then publishes ${event} (${publish.bus}): a crash between the two loses the event.`;
+  const state =
+    targets.length === 0
+      ? 'a write'
+      : `${targets.slice(0, 3).join(', ')}${targets.length > 3 ? ` and ${targets.length - 3} more` : ''}`;
+  if (stage === 'dual-publish')
+    return `${handler.name} stores ${event} in the outbox and still publishes it itself (${publish.bus}).`;
+  if (publish.bus === OUTBOX)
+    return `${handler.name} stores an event in ${event} outside of the transaction that writes ${state}: ${kind === 'lost-event' ? 'a crash between the two loses the event' : 'a rollback leaves an event without its state'}.`;
+  if (kind === 'lost-event')
+    return `${handler.name} commits ${state} and then publishes ${event} (${publish.bus}): a crash between the two loses the event.`;
   return `${handler.name} publishes ${event} (${publish.bus}) before ${state} is committed: a rollback leaves an event without its state.`;
 }

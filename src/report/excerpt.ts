@@ -6,7 +6,10 @@ export function codeLine(source: string, span: Span, width = 48): string {
   const isAwaited = /\bawait\s+$/.test(source.slice(Math.max(0, span.start - 12), span.start));
   const call = oneLine(source.slice(span.start, span.end));
   const text = `${isAwaited ? 'await ' : ''}${call}`;
-  const shorter = [(line: string) => line, withoutTypeArguments, fold].reduce((line, shorten) => ([...line].length <= width ? line : shorten(line)), text);
+  const shorter = [(line: string) => line, withoutTypeArguments, fold].reduce(
+    (line, shorten) => ([...line].length <= width ? line : shorten(line)),
+    text,
+  );
   return printable(shorter);
 }
 

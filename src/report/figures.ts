@@ -25,7 +25,10 @@ export function countFigures({ findings, safe, skipped, unread, unresolved, stac
     lost: countHandlers(findings, (finding) => isOpen(finding, 'lost-event')),
     phantom: countHandlers(findings, (finding) => isOpen(finding, 'phantom-event')),
     inProcess: countHandlers(findings, (finding) => isLegacy(finding) && finding.publish.transport === 'in-process'),
-    guessed: countHandlers(findings, (finding) => isLegacy(finding) && finding.publish.transport !== 'in-process' && !isForOutbox(finding)),
+    guessed: countHandlers(
+      findings,
+      (finding) => isLegacy(finding) && finding.publish.transport !== 'in-process' && !isForOutbox(finding),
+    ),
     dual: countHandlers(findings, ({ stage }) => stage === 'dual-publish'),
     safe: safe.length,
   };
@@ -41,20 +44,44 @@ function isLegacy({ stage }: Finding): boolean {
 }
 
 function countHandlers(findings: readonly Finding[], isCounted: (finding: Finding) => boolean): number {
-  return new Set(findings.filter(isCounted).map(({ handler }) => `${handler.file}\0${handler.line}\0${handler.name}`)).size;
+  return new Set(findings.filter(isCounted).map(({ handler }) => `${handler.file}\0${handler.line}\0${handler.name}`))
+    .size;
 }
 
 /** `14 handlers can lose an event, 3 can announce one that never happened, 22 publishes are safe.` */
-export function figuresSentence({ lost, phantom, inProcess, guessed, dual, safe, isComplete, knowsWrites }: Figures): string {
+export function figuresSentence({
+  lost,
+  phantom,
+  inProcess,
+  guessed,
+  dual,
+  safe,
+  isComplete,
+  knowsWrites,
+}: Figures): string {
   const parts: string[] = [];
   if (lost > 0) parts.push(`${count(lost, 'handler')} can lose an event`);
-  if (phantom > 0) parts.push(`${parts.length === 0 ? count(phantom, 'handler') : formatCount(phantom)} can announce one that never happened`);
-  if (inProcess > 0) parts.push(`${parts.length === 0 ? count(inProcess, 'handler') : formatCount(inProcess)} can lose or announce one that stays in the process`);
-  if (guessed > 0) parts.push(`${parts.length === 0 ? count(guessed, 'handler') : formatCount(guessed)} may write and publish, by the names of the packages they call`);
-  if (dual > 0) parts.push(`${parts.length === 0 ? count(dual, 'handler') : formatCount(dual)} ${dual === 1 ? 'stores' : 'store'} the event and still ${dual === 1 ? 'publishes' : 'publish'} it`);
-  if (parts.length === 0 && !isComplete) parts.push('in what could be read, no handler can lose an event or announce one that never happened');
+  if (phantom > 0)
+    parts.push(
+      `${parts.length === 0 ? count(phantom, 'handler') : formatCount(phantom)} can announce one that never happened`,
+    );
+  if (inProcess > 0)
+    parts.push(
+      `${parts.length === 0 ? count(inProcess, 'handler') : formatCount(inProcess)} can lose or announce one that stays in the process`,
+    );
+  if (guessed > 0)
+    parts.push(
+      `${parts.length === 0 ? count(guessed, 'handler') : formatCount(guessed)} may write and publish, by the names of the packages they call`,
+    );
+  if (dual > 0)
+    parts.push(
+      `${parts.length === 0 ? count(dual, 'handler') : formatCount(dual)} ${dual === 1 ? 'stores' : 'store'} the event and still ${dual === 1 ? 'publishes' : 'publish'} it`,
+    );
+  if (parts.length === 0 && !isComplete)
+    parts.push('in what could be read, no handler can lose an event or announce one that never happened');
   else if (parts.length === 0) parts.push('no handler can lose an event or announce one that never happened');
-  if (safe > 0 && !knowsWrites) parts.push(`${count(safe, 'publish', 'publishes')} ${safe === 1 ? 'has' : 'have'} no write that could be seen`);
+  if (safe > 0 && !knowsWrites)
+    parts.push(`${count(safe, 'publish', 'publishes')} ${safe === 1 ? 'has' : 'have'} no write that could be seen`);
   else if (safe > 0) parts.push(`${count(safe, 'publish', 'publishes')} ${safe === 1 ? 'is' : 'are'} safe`);
   const sentence = `${parts.join(', ')}.`;
   return sentence.charAt(0).toUpperCase() + sentence.slice(1);

@@ -9,7 +9,10 @@ export function renderGithub(annotations: readonly Annotation[]): string {
 }
 
 function toCommand({ rule, level, place, subject, message }: Annotation): string {
-  const properties = [...(place === null ? [] : [`file=${escapeProperty(place.file)}`, `line=${Math.max(1, place.line)}`]), `title=${escapeProperty(`${rule}: ${subject}`)}`];
+  const properties = [
+    ...(place === null ? [] : [`file=${escapeProperty(place.file)}`, `line=${Math.max(1, place.line)}`]),
+    `title=${escapeProperty(`${rule}: ${subject}`)}`,
+  ];
   return `::${level} ${properties.join(',')}::${escapeText(message)}\n`;
 }
 

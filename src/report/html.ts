@@ -20,7 +20,9 @@ table { border-collapse: collapse; width: 100%; } td, th { text-align: left; pad
 
 /** One self-contained file: no script, nothing fetched. */
 export function renderHtml(result: ScanResult, tool: ToolName): string {
-  const groups = [...byFile(result.findings)].map(([file, findings]) => `<h2>${escape(file)}</h2>\n${findings.map(findingHtml).join('\n')}`);
+  const groups = [...byFile(result.findings)].map(
+    ([file, findings]) => `<h2>${escape(file)}</h2>\n${findings.map(findingHtml).join('\n')}`,
+  );
   return `<!doctype html>
 <html lang="en">
 <head>
@@ -41,7 +43,10 @@ ${[...remarksOf(result).map((remark) => `<p>${escape(remark)}</p>`), ...groups, 
 
 function findingHtml(finding: Finding): string {
   const { handler, kind, severity, confidence, publish, witness, id } = finding;
-  const steps = witness.map(({ step, file, line, text }) => `<li value="${step}">${escape(text)} <code class="meta">${escape(`${file}:${line}`)}</code></li>`);
+  const steps = witness.map(
+    ({ step, file, line, text }) =>
+      `<li value="${step}">${escape(text)} <code class="meta">${escape(`${file}:${line}`)}</code></li>`,
+  );
   return `<article class="${severity}" id="${escape(id)}">
 <h3><code>${escape(handler.name)}</code></h3>
 <p class="meta">${escape([kind, publish.bus, publish.destination ?? 'destination unknown', `${confidence} confidence`, id].join(' · '))}</p>
@@ -53,25 +58,62 @@ function findingHtml(finding: Finding): string {
 
 function listings(result: ScanResult): readonly string[] {
   return [
-    tableHtml('Safe publishes', ['where', 'bus', 'reason'], result.safe.map(({ file, line, bus, reason }) => [`${file}:${line}`, bus, `${reason}: ${safeReasons[reason]}`])),
+    tableHtml(
+      'Safe publishes',
+      ['where', 'bus', 'reason'],
+      result.safe.map(({ file, line, bus, reason }) => [`${file}:${line}`, bus, `${reason}: ${safeReasons[reason]}`]),
+    ),
     tableHtml(
       'Subscribers',
       ['subscriber', 'event', 'where', 'inbox', 'writes'],
-      result.subscribers.map(({ name, destination, file, line, inbox, writes }) => [name, destination ?? '?', `${file}:${line}`, inbox ? 'yes' : 'no', writes ? 'yes' : 'no']),
+      result.subscribers.map(({ name, destination, file, line, inbox, writes }) => [
+        name,
+        destination ?? '?',
+        `${file}:${line}`,
+        inbox ? 'yes' : 'no',
+        writes ? 'yes' : 'no',
+      ]),
     ),
-    tableHtml('Outboxes and inboxes that are there', ['what', 'name', 'declared', 'stored', 'published', 'asked'], (result.outboxes ?? []).map(({ role, name, declared, inserts, relays, guards }) => [role, name, placesOf(declared === null ? [] : [declared]), placesOf(inserts), placesOf(relays), placesOf(guards)])),
-    tableHtml('Not resolved', ['where', 'call', 'what would resolve it'], result.unresolved.map(({ file, line, text, hint }) => [`${file}:${line}`, text, hint])),
-    tableHtml('Passed over', ['file', 'why'], result.skipped.map(({ file, message }) => [file, message])),
+    tableHtml(
+      'Outboxes and inboxes that are there',
+      ['what', 'name', 'declared', 'stored', 'published', 'asked'],
+      (result.outboxes ?? []).map(({ role, name, declared, inserts, relays, guards }) => [
+        role,
+        name,
+        placesOf(declared === null ? [] : [declared]),
+        placesOf(inserts),
+        placesOf(relays),
+        placesOf(guards),
+      ]),
+    ),
+    tableHtml(
+      'Not resolved',
+      ['where', 'call', 'what would resolve it'],
+      result.unresolved.map(({ file, line, text, hint }) => [`${file}:${line}`, text, hint]),
+    ),
+    tableHtml(
+      'Passed over',
+      ['file', 'why'],
+      result.skipped.map(({ file, message }) => [file, message]),
+    ),
   ].filter((table) => table !== '');
 }
 
-function tableHtml(...[title, head, rows]: readonly [title: string, head: readonly string[], rows: readonly (readonly string[])[]]): string {
+function tableHtml(
+  ...[title, head, rows]: readonly [title: string, head: readonly string[], rows: readonly (readonly string[])[]]
+): string {
   if (rows.length === 0) return '';
   const body = rows.map((row) => `<tr>${row.map((cell) => `<td>${escape(cell)}</td>`).join('')}</tr>`).join('\n');
   return `<h2>${title}</h2>\n<table>\n<tr>${head.map((cell) => `<th>${cell}</th>`).join('')}</tr>\n${body}\n</table>`;
 }
 
-const entities: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;', "'": '&#39;' };
+const entities: Readonly<Record<string, string>> = {
+  '&': '&amp;',
+  '<': '&lt;',
+  '>': '&gt;',
+  '"': '&quot;',
+  "'": '&#39;',
+};
 
 function escape(text: string): string {
   return text.replace(/[&<>"']/g, (character) => entities[character] ?? character);

@@ -25,7 +25,10 @@ export interface JsonOptions {
 }
 
 /** The verdict where nobody asked the rewrite. */
-export const notLookedAt: RewriteVerdict = { possible: false, reasons: [{ code: 'not-looked-at', message: 'Whether a rewrite is possible was not looked at.' }] };
+export const notLookedAt: RewriteVerdict = {
+  possible: false,
+  reasons: [{ code: 'not-looked-at', message: 'Whether a rewrite is possible was not looked at.' }],
+};
 
 /** The published shape of a scan (schemas/scan.schema.json): no offsets, nothing that is internal. */
 export function toJsonReport(result: ScanResult, { tool, rewriteOf = () => notLookedAt }: JsonOptions): object {
@@ -33,7 +36,11 @@ export function toJsonReport(result: ScanResult, { tool, rewriteOf = () => notLo
     schemaVersion: 1,
     tool: { name: tool.name, version: tool.version },
     root: result.root,
-    stats: { files: result.stats.files, parsed: result.stats.parsed, milliseconds: Math.round(result.stats.milliseconds) },
+    stats: {
+      files: result.stats.files,
+      parsed: result.stats.parsed,
+      milliseconds: Math.round(result.stats.milliseconds),
+    },
     findings: result.findings.map((finding) => toJsonFinding(finding, rewriteOf(finding))),
     safe: result.safe.map(toJsonSafe),
     subscribers: result.subscribers.map(toJsonSubscriber),
@@ -41,8 +48,18 @@ export function toJsonReport(result: ScanResult, { tool, rewriteOf = () => notLo
     unresolved: [
       ...result.unresolved.map(({ file, line, text, hint }) => ({ file, line, text, hint })),
       ...result.unread.map(({ file, line, specifier, hint }) => ({ file, line, text: `import '${specifier}'`, hint })),
-      ...result.stacks.unsupported.map((stack) => ({ file: stack.file, line: 1, text: stack.title, hint: stackSentence(stack, result.stacks.supported) })),
-      ...result.skipped.map((skipped) => ({ file: skipped.file, line: 1, text: skipped.reason, hint: passedOver(skipped) })),
+      ...result.stacks.unsupported.map((stack) => ({
+        file: stack.file,
+        line: 1,
+        text: stack.title,
+        hint: stackSentence(stack, result.stacks.supported),
+      })),
+      ...result.skipped.map((skipped) => ({
+        file: skipped.file,
+        line: 1,
+        text: skipped.reason,
+        hint: passedOver(skipped),
+      })),
     ],
   };
 }
@@ -69,7 +86,14 @@ export function toJsonFinding(finding: Finding, rewrite: RewriteVerdict): object
       awaited: publish.awaited,
       path: toJsonPath(publish.path),
     },
-    writes: writes.map(({ file, line, orm, operation, target, path }) => ({ file, line, orm, operation, target, path: toJsonPath(path) })),
+    writes: writes.map(({ file, line, orm, operation, target, path }) => ({
+      file,
+      line,
+      orm,
+      operation,
+      target,
+      path: toJsonPath(path),
+    })),
     witness: witness.map(({ step, file, line, text }) => ({ step, file, line, text })),
     stage,
     rewrite: { possible: rewrite.possible, reasons: rewrite.reasons.map(({ code, message }) => ({ code, message })) },
@@ -85,7 +109,15 @@ export function toJsonSubscriber({ file, line, name, bus, destination, inbox, wr
 }
 
 function toJsonOutbox({ role, name, declared, inserts, relays, guards }: OutboxSeen): object {
-  return { role, name, file: declared?.file ?? null, line: declared?.line ?? null, inserts: inserts.map(toJsonPlace), relays: relays.map(toJsonPlace), guards: guards.map(toJsonPlace) };
+  return {
+    role,
+    name,
+    file: declared?.file ?? null,
+    line: declared?.line ?? null,
+    inserts: inserts.map(toJsonPlace),
+    relays: relays.map(toJsonPlace),
+    guards: guards.map(toJsonPlace),
+  };
 }
 
 function toJsonPlace({ file, line, function: name }: OutboxPlace): object {

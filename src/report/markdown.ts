@@ -12,33 +12,61 @@ export function renderMarkdown(result: ScanResult): string {
   parts.push(...remarksOf(result).map(escapeText));
   for (const [file, findings] of byFile(result.findings)) parts.push(`## ${code(file)}`, ...findings.map(findingText));
   if (result.safe.length > 0) {
-    const rows = result.safe.map(({ file, line, bus, reason }) => [code(`${file}:${line}`), code(bus), `${code(reason)} ${safeReasons[reason]}`]);
+    const rows = result.safe.map(({ file, line, bus, reason }) => [
+      code(`${file}:${line}`),
+      code(bus),
+      `${code(reason)} ${safeReasons[reason]}`,
+    ]);
     parts.push('## Safe publishes', table(['where', 'bus', 'reason'], rows));
   }
   if (result.subscribers.length > 0) {
-    const rows = result.subscribers.map(({ file, line, name, destination, inbox, writes }) => [code(name), code(destination ?? '?'), code(`${file}:${line}`), yesNo(inbox), yesNo(writes)]);
+    const rows = result.subscribers.map(({ file, line, name, destination, inbox, writes }) => [
+      code(name),
+      code(destination ?? '?'),
+      code(`${file}:${line}`),
+      yesNo(inbox),
+      yesNo(writes),
+    ]);
     parts.push('## Subscribers', table(['subscriber', 'event', 'where', 'inbox', 'writes'], rows));
   }
-  if ((result.outboxes ?? []).length > 0) parts.push('## Outboxes and inboxes that are there', (result.outboxes ?? []).map((outbox) => `- ${escapeText(outboxSentence(outbox))}`).join('\n'));
+  if ((result.outboxes ?? []).length > 0)
+    parts.push(
+      '## Outboxes and inboxes that are there',
+      (result.outboxes ?? []).map((outbox) => `- ${escapeText(outboxSentence(outbox))}`).join('\n'),
+    );
   if (result.unresolved.length > 0) {
-    const rows = result.unresolved.map(({ file, line, text, hint }) => [code(`${file}:${line}`), code(text), cell(hint)]);
+    const rows = result.unresolved.map(({ file, line, text, hint }) => [
+      code(`${file}:${line}`),
+      code(text),
+      cell(hint),
+    ]);
     parts.push('## Not resolved', table(['where', 'call', 'what would resolve it'], rows));
   }
   if (result.skipped.length > 0) {
-    parts.push(`## ${count(result.skipped.length, 'file')} passed over`, table(['file', 'why'], result.skipped.map(({ file, message }) => [code(file), cell(message)])));
+    parts.push(
+      `## ${count(result.skipped.length, 'file')} passed over`,
+      table(
+        ['file', 'why'],
+        result.skipped.map(({ file, message }) => [code(file), cell(message)]),
+      ),
+    );
   }
   return `${parts.join('\n\n')}\n`;
 }
 
 function findingText(finding: Finding): string {
   const { handler, kind, publish, witness, id, confidence } = finding;
-  const steps = witness.map(({ step, file, line, text }) => `${step}. ${escapeText(text)} (${code(`${file}:${line}`)})`);
+  const steps = witness.map(
+    ({ step, file, line, text }) => `${step}. ${escapeText(text)} (${code(`${file}:${line}`)})`,
+  );
   return [
     `### ${code(handler.name)}`,
     `${code(kind)}, ${code(publish.bus)}, ${publish.destination === null ? 'destination unknown' : code(publish.destination)}, ${confidence} confidence, id ${code(id)}`,
     escapeText(findingSentence(finding)),
     steps.join('\n'),
-  ].filter((part) => part !== '').join('\n\n');
+  ]
+    .filter((part) => part !== '')
+    .join('\n\n');
 }
 
 function table(head: readonly string[], rows: readonly (readonly string[])[]): string {

@@ -5,7 +5,8 @@ import { count } from './figures.js';
 /** `Outbox 'OutboxEvent': stored at 3 places, published by src/relay.ts:12.` */
 export function outboxSentence({ role, name, declared, inserts, relays, guards }: OutboxSeen): string {
   const where = declared === null ? '' : ` (${declared.file}:${declared.line})`;
-  if (role === 'inbox') return `Inbox '${name}'${where}: ${guards.length === 0 ? 'nothing seen that asks it' : `asked at ${placesOf(guards)}`}.`;
+  if (role === 'inbox')
+    return `Inbox '${name}'${where}: ${guards.length === 0 ? 'nothing seen that asks it' : `asked at ${placesOf(guards)}`}.`;
   return `Outbox '${name}'${where}: ${inserts.length === 0 ? 'nothing seen that stores' : `stored at ${placesOf(inserts)}`}, ${relays.length === 0 ? 'no relay seen' : `published by ${placesOf(relays)}`}.`;
 }
 

@@ -54,7 +54,12 @@ function fileBlock(file: string, findings: readonly Finding[], layout: Layout): 
   const [first] = findings;
   const title = layout.style.underline(printable(file));
   const linked = layout.urlOf && first ? link(title, layout.urlOf({ file, line: first.handler.line })) : title;
-  return [linked, behindOneCall(findings).map((group) => findingBlock(group, layout)).join('\n\n')].join('\n');
+  return [
+    linked,
+    behindOneCall(findings)
+      .map((group) => findingBlock(group, layout))
+      .join('\n\n'),
+  ].join('\n');
 }
 
 type Group = readonly [Finding, ...Finding[]];
@@ -63,7 +68,15 @@ type Group = readonly [Finding, ...Finding[]];
 function behindOneCall(findings: readonly Finding[]): readonly Group[] {
   const groups = new Map<string, [Finding, ...Finding[]]>();
   for (const finding of findings) {
-    const { handler, publish: { path: [call] }, kind, stage, id } = finding;
+    const {
+      handler,
+      publish: {
+        path: [call],
+      },
+      kind,
+      stage,
+      id,
+    } = finding;
     const key = call === undefined ? id : [handler.span.start, call.span.start, call.span.end, kind, stage].join();
     const known = groups.get(key);
     if (known === undefined) groups.set(key, [finding]);
@@ -78,7 +91,14 @@ function findingBlock([finding, ...others]: Group, layout: Layout): string {
     const remark = role === 'crash' ? style.red(`✗  ${text}`) : role === 'kept' ? style.green(`✓  ${text}`) : text;
     return `   ${style.dim(lineNumber(place, layout))} ${style.dim('│')} ${pad(cut(code, codeWidth), codeWidth)}  ${remark}`;
   });
-  const more = others.length === 0 ? [] : [style.dim(`    and ${count(others.length, 'more publish', 'more publishes')} behind the same call, by ${[...new Set(others.map(({ publish }) => printable(publish.bus)))].join(', ')}`)];
+  const more =
+    others.length === 0
+      ? []
+      : [
+          style.dim(
+            `    and ${count(others.length, 'more publish', 'more publishes')} behind the same call, by ${[...new Set(others.map(({ publish }) => printable(publish.bus)))].join(', ')}`,
+          ),
+        ];
   return [headLine(finding, layout), ...body, ...more, nextLine(finding, layout)].join('\n');
 }
 
@@ -87,11 +107,18 @@ function lineNumber(place: Place | null, { lineWidth, urlOf }: Layout): string {
   return pad('', lineWidth - digits.length) + (place && urlOf ? link(digits, urlOf(place)) : digits);
 }
 
-function headLine({ handler, kind, severity, confidence, publish, stage }: Finding, { style, codeWidth, lineWidth }: Layout): string {
+function headLine(
+  { handler, kind, severity, confidence, publish, stage }: Finding,
+  { style, codeWidth, lineWidth }: Layout,
+): string {
   const column = codeWidth + lineWidth + 8;
   const color = severity === 'error' ? style.red : style.yellow;
   const label = stage === 'legacy' ? color(kind) : style.green(stage);
-  const facts = [printable(publish.bus), printable(publish.destination ?? 'destination unknown'), ...(confidence === 'high' ? [] : [`${confidence} confidence`])];
+  const facts = [
+    printable(publish.bus),
+    printable(publish.destination ?? 'destination unknown'),
+    ...(confidence === 'high' ? [] : [`${confidence} confidence`]),
+  ];
   const name = printable(handler.name);
   return `  ${style.bold(name)}${' '.repeat(Math.max(2, column - 2 - [...name].length))}${label} · ${facts.join(' · ')}`;
 }
@@ -109,19 +136,36 @@ function toRows(finding: Finding, read: (file: string) => string | null): readon
   const event = printable(publish.destination ?? 'the event');
   const shown = writes.slice(0, 3);
   const home = finding.handler.file;
-  const toRow = (write: Write): Row => effectRow(write, { read, home, text: `${writeText(write, kind)}${route(write)}` });
+  const toRow = (write: Write): Row =>
+    effectRow(write, { read, home, text: `${writeText(write, kind)}${route(write)}` });
   // A lost event's own writes are told first; one that comes later stands where it is.
   const isLater = (write: Write): boolean => kind === 'lost-event' && write.order === 'after';
   const writeRows = shown.filter((write) => !isLater(write)).map(toRow);
   const rest = writes.length - shown.length;
   if (rest > 0) writeRows.push({ place: null, code: '', role: 'done', text: `and ${count(rest, 'more write')}` });
-  const publishRow = effectRow(publish, { read, home, text: `published${publish.awaited ? '' : ', not awaited'}${publish.path.length === 0 ? '' : ` (${chain(publish)})`}` });
-  const crash: Row = { place: null, code: '', role: finding.stage === 'legacy' ? 'crash' : 'kept', text: crashText(finding, event) };
+  const publishRow = effectRow(publish, {
+    read,
+    home,
+    text: `published${publish.awaited ? '' : ', not awaited'}${publish.path.length === 0 ? '' : ` (${chain(publish)})`}`,
+  });
+  const crash: Row = {
+    place: null,
+    code: '',
+    role: finding.stage === 'legacy' ? 'crash' : 'kept',
+    text: crashText(finding, event),
+  };
   if (kind === 'lost-event') return numbered([...writeRows, crash, publishRow, ...shown.filter(isLater).map(toRow)]);
   const commit = witness.find(({ role }) => role === 'commit');
-  const commitRow: readonly Row[] = commit ? [{ place: commit, code: lineOf(commit, read), role: 'done', text: 'committed' }] : [];
-  const isWrittenFirst = shown.every((write) => (write.transaction !== null || write.order === 'started') && lineInHandler(write) <= lineInHandler(publish));
-  return numbered(isWrittenFirst ? [...writeRows, publishRow, crash, ...commitRow] : [publishRow, crash, ...writeRows, ...commitRow]);
+  const commitRow: readonly Row[] = commit
+    ? [{ place: commit, code: lineOf(commit, read), role: 'done', text: 'committed' }]
+    : [];
+  const isWrittenFirst = shown.every(
+    (write) =>
+      (write.transaction !== null || write.order === 'started') && lineInHandler(write) <= lineInHandler(publish),
+  );
+  return numbered(
+    isWrittenFirst ? [...writeRows, publishRow, crash, ...commitRow] : [publishRow, crash, ...writeRows, ...commitRow],
+  );
 }
 
 function writeText({ order, transaction }: Write, kind: Finding['kind']): string {
@@ -132,12 +176,16 @@ function writeText({ order, transaction }: Write, kind: Finding['kind']): string
 
 function crashText({ kind, stage }: Finding, event: string): string {
   if (stage !== 'legacy') return `a crash here loses nothing: ${event} is in the outbox`;
-  return kind === 'lost-event' ? `a crash here loses ${event}, and no log says so` : `a failure here leaves ${event} announced, and nothing saved`;
+  return kind === 'lost-event'
+    ? `a crash here loses ${event}, and no log says so`
+    : `a failure here leaves ${event} announced, and nothing saved`;
 }
 
 function numbered(rows: readonly Row[]): readonly Row[] {
   let step = 0;
-  return rows.map((row) => (row.role !== 'done' || row.place === null ? row : { ...row, text: `${++step}  ${row.text}` }));
+  return rows.map((row) =>
+    row.role !== 'done' || row.place === null ? row : { ...row, text: `${++step}  ${row.text}` },
+  );
 }
 
 interface PlacedEffect extends Place {
@@ -146,11 +194,23 @@ interface PlacedEffect extends Place {
 }
 
 /** `home`: the file of the handler; code around it, such as an interceptor, may lie in another one. */
-function effectRow(effect: PlacedEffect, { read, home, text }: { readonly read: (file: string) => string | null; readonly home: string; readonly text: string }): Row {
+function effectRow(
+  effect: PlacedEffect,
+  {
+    read,
+    home,
+    text,
+  }: { readonly read: (file: string) => string | null; readonly home: string; readonly text: string },
+): Row {
   const site = effect.path[0] ?? effect;
   const source = read(site.file);
   const where = site.file === home ? '' : `${nameOf(site.file)}: `;
-  return { place: { file: site.file, line: site.line }, code: source === null ? '' : `${where}${codeLine(source, site.span)}`, role: 'done', text };
+  return {
+    place: { file: site.file, line: site.line },
+    code: source === null ? '' : `${where}${codeLine(source, site.span)}`,
+    role: 'done',
+    text,
+  };
 }
 
 /** A file without its folders. */
@@ -183,14 +243,23 @@ function summary(result: ScanResult, { style }: PrettyOptions): string {
   const figures = countFigures(result);
   const lines = [`${style.bold(figuresSentence(figures))} ${statsSentence(result)}`];
   if (result.unresolved.length > 0) {
-    lines.push(style.yellow(`${count(result.unresolved.length, 'call')} could be a publish or a write and can't be resolved: see 'unresolved' in --format json or markdown.`));
+    lines.push(
+      style.yellow(
+        `${count(result.unresolved.length, 'call')} could be a publish or a write and can't be resolved: see 'unresolved' in --format json or markdown.`,
+      ),
+    );
   }
   for (const remark of remarksOf(result)) lines.push(style.yellow(printable(remark)));
-  for (const { file, message } of result.skipped.slice(0, 5)) lines.push(style.yellow(`Passed over: ${printable(file)} (${printable(message)}).`));
-  if (result.skipped.length > 5) lines.push(style.yellow(`Passed over: ${count(result.skipped.length - 5, 'more file')}.`));
+  for (const { file, message } of result.skipped.slice(0, 5))
+    lines.push(style.yellow(`Passed over: ${printable(file)} (${printable(message)}).`));
+  if (result.skipped.length > 5)
+    lines.push(style.yellow(`Passed over: ${count(result.skipped.length - 5, 'more file')}.`));
   for (const outbox of (result.outboxes ?? []).slice(0, 5)) lines.push(style.dim(printable(outboxSentence(outbox))));
-  if ((result.outboxes ?? []).length > 0) lines.push(style.dim("What is known to go wrong with them: outboxify check"));
-  if (result.beside !== null && result.beside.files > 0) lines.push(style.dim(`Read with it: ${count(result.beside.files, 'file')} beside this folder, in '${result.beside.root}'.`));
+  if ((result.outboxes ?? []).length > 0) lines.push(style.dim('What is known to go wrong with them: outboxify check'));
+  if (result.beside !== null && result.beside.files > 0)
+    lines.push(
+      style.dim(`Read with it: ${count(result.beside.files, 'file')} beside this folder, in '${result.beside.root}'.`),
+    );
   if (result.findings.length > 0) lines.push('Next: outboxify plan');
   return lines.join('\n');
 }

@@ -22,7 +22,12 @@ export function renderSarif({ tool, annotations, rules, skipped = [], unread = [
       {
         tool: { driver: { name: tool.name, semanticVersion: tool.version, rules: rules.map(toRule) } },
         columnKind: 'utf16CodeUnits',
-        invocations: [{ executionSuccessful: true, toolExecutionNotifications: [...skipped.map(toNotification), ...unread.map(toImportNotification)] }],
+        invocations: [
+          {
+            executionSuccessful: true,
+            toolExecutionNotifications: [...skipped.map(toNotification), ...unread.map(toImportNotification)],
+          },
+        ],
         results: annotations.map((annotation) => toResult(annotation, order)),
       },
     ],
@@ -42,9 +47,17 @@ function toRule(rule: RuleText): object {
   };
 }
 
-function toResult({ rule, level, place, subject, message, fingerprint, steps }: Annotation, order: readonly string[]): object {
-  const locations = place === null ? [] : [{ physicalLocation: toLocation(place), logicalLocations: [{ fullyQualifiedName: subject }] }];
-  const threadLocations = steps.map((step) => ({ location: { physicalLocation: toLocation(step), message: { text: step.text } } }));
+function toResult(
+  { rule, level, place, subject, message, fingerprint, steps }: Annotation,
+  order: readonly string[],
+): object {
+  const locations =
+    place === null
+      ? []
+      : [{ physicalLocation: toLocation(place), logicalLocations: [{ fullyQualifiedName: subject }] }];
+  const threadLocations = steps.map((step) => ({
+    location: { physicalLocation: toLocation(step), message: { text: step.text } },
+  }));
   return {
     ruleId: rule,
     ...(order.includes(rule) ? { ruleIndex: order.indexOf(rule) } : {}),
@@ -57,7 +70,11 @@ function toResult({ rule, level, place, subject, message, fingerprint, steps }: 
 }
 
 function toNotification(skipped: SkippedFile): object {
-  return { level: 'warning', message: { text: passedOver(skipped) }, locations: [{ physicalLocation: { artifactLocation: toArtifact(skipped.file) } }] };
+  return {
+    level: 'warning',
+    message: { text: passedOver(skipped) },
+    locations: [{ physicalLocation: { artifactLocation: toArtifact(skipped.file) } }],
+  };
 }
 
 function toImportNotification({ file, line, hint }: UnreadImport): object {

@@ -18,7 +18,8 @@ export function standalone(codemod: HandlerCodemod | SubscriberCodemod): Transfo
     const { openWorkspace } = await import('../workspace/disk.js');
     const { overlay } = await import('../workspace/workspace.js');
     const absolute = path.resolve(file.path);
-    const root = typeof options['project'] === 'string' ? path.resolve(options['project']) : await projectRoot(absolute);
+    const root =
+      typeof options['project'] === 'string' ? path.resolve(options['project']) : await projectRoot(absolute);
     const draft = readConfig(root, undefined);
     const disk = openWorkspace(root, draft);
     const relative = path.relative(disk.root, absolute).split(path.sep).join('/');
@@ -28,13 +29,17 @@ export function standalone(codemod: HandlerCodemod | SubscriberCodemod): Transfo
     for (;;) {
       const workspace = overlay(disk, new Map([[relative, text]]));
       const config = completeConfig(draft, workspace);
-      const next = await prepareNext({ workspace, config, analysis: analyse(workspace, config) }, { codemod: codemod.id, file: relative, refused, options });
+      const next = await prepareNext(
+        { workspace, config, analysis: analyse(workspace, config) },
+        { codemod: codemod.id, file: relative, refused, options },
+      );
       if (next === null) return text === file.source ? undefined : text;
       const other = next.prepared.changes.find((change) => change.file !== relative);
       const [reason] = next.prepared.reasons;
       const after = next.prepared.changes.find((change) => change.file === relative)?.after;
       if (reason !== undefined) api.report(`${next.name}: ${reason.message} (${reason.code})`);
-      else if (other !== undefined) api.report(`${next.name}: '${other.file}' would change, too. Run 'outboxify ${next.command}'.`);
+      else if (other !== undefined)
+        api.report(`${next.name}: '${other.file}' would change, too. Run 'outboxify ${next.command}'.`);
       else if (after != null) text = after;
       if (reason !== undefined || other !== undefined || after == null) refused.add(next.name);
     }
@@ -70,7 +75,13 @@ async function prepareNext(input: RewriteInput, scope: Scope): Promise<Next | nu
   }
   for (const subscriber of input.analysis.result.subscribers) {
     const { name, file, inbox } = subscriber;
-    if (file !== scope.file || inbox || scope.refused.has(name) || planInbox(subscriber, context).codemod !== scope.codemod) continue;
+    if (
+      file !== scope.file ||
+      inbox ||
+      scope.refused.has(name) ||
+      planInbox(subscriber, context).codemod !== scope.codemod
+    )
+      continue;
     return { name, command: `inbox ${name}`, prepared: await prepareInbox(input, subscriber, force) };
   }
   return null;

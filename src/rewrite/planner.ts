@@ -8,7 +8,14 @@ import { joinAmbient } from '../../codemods/join-ambient/index.js';
 import { outboxOnly } from '../../codemods/outbox-only/index.js';
 import { adapters } from '../adapters/registry.js';
 import type { Analysis } from '../analysis/analysis.js';
-import { isForOutbox, OUTBOX, type Finding, type Subscriber, type TransactionSite, type Write } from '../core/finding.js';
+import {
+  isForOutbox,
+  OUTBOX,
+  type Finding,
+  type Subscriber,
+  type TransactionSite,
+  type Write,
+} from '../core/finding.js';
 import type { CodemodResult } from '../core/outcome.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings, SubscriberCodemod } from './codemod.js';
 import { guarded, refuse } from './refusal.js';
@@ -24,7 +31,9 @@ export interface Planned {
 
 /** All findings of the handler that a finding is about; beside events that leave the process, those that don't are no matter of the outbox. */
 export function findingsOfHandler(analysis: Analysis, { handler }: Finding): HandlerFindings | null {
-  const all = analysis.result.findings.filter((other) => other.handler.file === handler.file && other.handler.span.start === handler.span.start);
+  const all = analysis.result.findings.filter(
+    (other) => other.handler.file === handler.file && other.handler.span.start === handler.span.start,
+  );
   const leaving = all.filter(isForOutbox);
   const [first, ...rest] = leaving.length > 0 ? leaving : all;
   return first === undefined ? null : [first, ...rest];
@@ -48,13 +57,22 @@ function choose(findings: HandlerFindings, to: RewriteStage): HandlerCodemod {
   const [{ handler }] = findings;
   findings.forEach(guardBus);
   const stages = new Set(findings.map(({ stage }) => stage));
-  if (stages.size > 1) refuse('several-publishes', `Publishes of '${handler.name}' (${handler.file}:${handler.line}) are at different stages. Bring them together by hand first.`);
+  if (stages.size > 1)
+    refuse(
+      'several-publishes',
+      `Publishes of '${handler.name}' (${handler.file}:${handler.line}) are at different stages. Bring them together by hand first.`,
+    );
   const [stage] = stages;
   if (to === 'outbox-only') {
-    if (stage !== 'dual-publish') refuse('nothing-to-rewrite', `'${handler.name}' (${handler.file}:${handler.line}) is at '${stage ?? 'legacy'}'; run 'outboxify rewrite ${handler.name} --to dual-publish' first.`);
+    if (stage !== 'dual-publish')
+      refuse(
+        'nothing-to-rewrite',
+        `'${handler.name}' (${handler.file}:${handler.line}) is at '${stage ?? 'legacy'}'; run 'outboxify rewrite ${handler.name} --to dual-publish' first.`,
+      );
     return outboxOnly;
   }
-  if (stage !== 'legacy') refuse('already-there', `'${handler.name}' (${handler.file}:${handler.line}) stores its event already.`);
+  if (stage !== 'legacy')
+    refuse('already-there', `'${handler.name}' (${handler.file}:${handler.line}) stores its event already.`);
   return byTransaction(findings);
 }
 
@@ -62,27 +80,58 @@ function choose(findings: HandlerFindings, to: RewriteStage): HandlerCodemod {
 function guardBus({ handler, publish, writes, confidence, stage }: Finding): void {
   const at = `(${publish.file}:${publish.line})`;
   const bridge = publish.path.find(({ bus }) => bus !== undefined);
-  if (bridge !== undefined) refuse('bridge', `Between '${handler.name}' and the publish ${at} stands '${bridge.bus ?? ''}' (${bridge.file}:${bridge.line}), an in-process bus. Publish in '${handler.name}' itself, or store the event there by hand.`);
-  if (publish.transport === 'in-process') refuse('in-process', `'${publish.bus}' ${at} is an in-process bus: nobody outside of this process hears of it, so a relay has nobody to publish to.`);
-  if (confidence === 'low') refuse('by-name', `Only names say that '${publish.bus}' ${at} publishes, or that its handler writes: no adapter knows the package. Name what publishes under 'publishers', and what writes under 'writers', in outboxify.json.`);
-  if (publish.bus === OUTBOX) refuse('own-outbox', `The event goes into an outbox of your own, '${publish.destination ?? ''}' ${at}, outside of the transaction that writes ${writes[0]?.target ?? 'the state'}. Hand that transaction to where the event is stored; where the table is in another database, move it.`);
-  const hooked = writes.find(({ orm, operation, receiver }) => receiver === null && hookNames.has(`${orm}.${operation}`));
-  if (hooked !== undefined) refuse('hook', `'${handler.name}' is called by the ORM around each write (${hooked.operation}): whoever writes has to store the event. Publish where the write is, and run this again for that handler.`);
-  const byHand = stage === 'dual-publish'
-    ? "Take this publish away by hand, once 'outboxify plan' shows the gates of outbox-only as met."
-    : "Store the event by hand, with 'store' beside the write; 'outboxify relay --transport <name>' writes what publishes it.";
-  if (isUnroutable(publish)) refuse('no-codemod', `'${publish.bus}' ${at} is a bus whose publishes no codemod rewrites yet. ${byHand}`);
+  if (bridge !== undefined)
+    refuse(
+      'bridge',
+      `Between '${handler.name}' and the publish ${at} stands '${bridge.bus ?? ''}' (${bridge.file}:${bridge.line}), an in-process bus. Publish in '${handler.name}' itself, or store the event there by hand.`,
+    );
+  if (publish.transport === 'in-process')
+    refuse(
+      'in-process',
+      `'${publish.bus}' ${at} is an in-process bus: nobody outside of this process hears of it, so a relay has nobody to publish to.`,
+    );
+  if (confidence === 'low')
+    refuse(
+      'by-name',
+      `Only names say that '${publish.bus}' ${at} publishes, or that its handler writes: no adapter knows the package. Name what publishes under 'publishers', and what writes under 'writers', in outboxify.json.`,
+    );
+  if (publish.bus === OUTBOX)
+    refuse(
+      'own-outbox',
+      `The event goes into an outbox of your own, '${publish.destination ?? ''}' ${at}, outside of the transaction that writes ${writes[0]?.target ?? 'the state'}. Hand that transaction to where the event is stored; where the table is in another database, move it.`,
+    );
+  const hooked = writes.find(
+    ({ orm, operation, receiver }) => receiver === null && hookNames.has(`${orm}.${operation}`),
+  );
+  if (hooked !== undefined)
+    refuse(
+      'hook',
+      `'${handler.name}' is called by the ORM around each write (${hooked.operation}): whoever writes has to store the event. Publish where the write is, and run this again for that handler.`,
+    );
+  const byHand =
+    stage === 'dual-publish'
+      ? "Take this publish away by hand, once 'outboxify plan' shows the gates of outbox-only as met."
+      : "Store the event by hand, with 'store' beside the write; 'outboxify relay --transport <name>' writes what publishes it.";
+  if (isUnroutable(publish))
+    refuse('no-codemod', `'${publish.bus}' ${at} is a bus whose publishes no codemod rewrites yet. ${byHand}`);
 }
 
 /** What stands for the write in a finding at a hook: nothing is called there, whatever the name. */
-const hookNames: ReadonlySet<string> = new Set(adapters.flatMap(({ name: orm, hooks = [], hookCalls = [] }) => [...hooks, ...hookCalls.flatMap(({ events }) => Object.values(events))].map(({ name }) => `${orm}.${name}`)));
+const hookNames: ReadonlySet<string> = new Set(
+  adapters.flatMap(({ name: orm, hooks = [], hookCalls = [] }) =>
+    [...hooks, ...hookCalls.flatMap(({ events }) => Object.values(events))].map(({ name }) => `${orm}.${name}`),
+  ),
+);
 
 function byTransaction(findings: HandlerFindings): HandlerCodemod {
   const [{ handler }] = findings;
   const writes = findings.flatMap(({ writes: all }) => all);
   const sites = new Map(writes.map((write) => [siteKey(write), write.transaction]));
   if (sites.size > 1) {
-    refuse('mixed-transactions', `Not all writes of '${handler.name}' (${handler.file}:${handler.line}) are in the same transaction: ${places(writes)}. Put them into one first.`);
+    refuse(
+      'mixed-transactions',
+      `Not all writes of '${handler.name}' (${handler.file}:${handler.line}) are in the same transaction: ${places(writes)}. Put them into one first.`,
+    );
   }
   const [site] = sites.values();
   if (site === undefined || site === null) return dualPublishDirect;
@@ -102,14 +151,29 @@ function siteKey({ transaction }: Write): string {
 }
 
 function places(writes: readonly Write[]): string {
-  return [...new Set(writes.map(({ file, line, transaction }) => `${file}:${line} (${transaction === null ? 'no transaction' : transaction.style})`))].join(', ');
+  return [
+    ...new Set(
+      writes.map(
+        ({ file, line, transaction }) =>
+          `${file}:${line} (${transaction === null ? 'no transaction' : transaction.style})`,
+      ),
+    ),
+  ].join(', ');
 }
 
 /** Chooses the codemod for a subscriber, and plans with it. */
 export function planInbox(subscriber: Subscriber, context: CodemodContext): Planned {
   const codemod = subscriberCodemods.find(({ id }) => id === inboxCodemods[subscriber.bus]);
   if (codemod !== undefined) return { codemod: codemod.id, result: codemod.plan(subscriber, context) };
-  return { codemod: null, result: guarded(() => refuse('no-codemod', `'${subscriber.name}' (${subscriber.file}:${subscriber.line}) gets its messages from '${subscriber.bus}', whose subscribers no codemod knows. Await 'isFirstDelivery' of the inbox by hand, at the beginning of the transaction that does its work.`)) };
+  return {
+    codemod: null,
+    result: guarded(() =>
+      refuse(
+        'no-codemod',
+        `'${subscriber.name}' (${subscriber.file}:${subscriber.line}) gets its messages from '${subscriber.bus}', whose subscribers no codemod knows. Await 'isFirstDelivery' of the inbox by hand, at the beginning of the transaction that does its work.`,
+      ),
+    ),
+  };
 }
 
 const subscriberCodemods: readonly SubscriberCodemod[] = [inboxEventPattern, inboxRabbitSubscribe, inboxAmqpConsume];

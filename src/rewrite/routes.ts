@@ -16,23 +16,40 @@ export interface NewRoute {
 /** Adds routes to the object literal `routes`. An equal one is left alone, a different one refuses. */
 export function addRoutes(edits: EditSet, file: string, routes: readonly NewRoute[]): void {
   const literal = routesLiteral(edits.open(file).source);
-  if (literal === null) refuse('routes-unreadable', `'${file}' has no 'export const routes = { … }' to add the route of '${routes[0]?.type ?? ''}' to.`);
+  if (literal === null)
+    refuse(
+      'routes-unreadable',
+      `'${file}' has no 'export const routes = { … }' to add the route of '${routes[0]?.type ?? ''}' to.`,
+    );
   const { style } = edits.open(file);
   const added: NewRoute[] = [];
   for (const route of routes) {
-    const existing = literal.properties.find((property) => property.name !== undefined && keyText(property.name) === route.type);
+    const existing = literal.properties.find(
+      (property) => property.name !== undefined && keyText(property.name) === route.type,
+    );
     const twin = added.find(({ type }) => type === route.type);
     if (existing !== undefined) guardSame(file, route.type, existing, route.fields);
     else if (twin === undefined) added.push(route);
-    else if (JSON.stringify(twin.fields) !== JSON.stringify(route.fields)) refuse('route-conflict', `'${route.type}' goes to two destinations in the same handler. Rewrite it by hand, with a name for each.`);
+    else if (JSON.stringify(twin.fields) !== JSON.stringify(route.fields))
+      refuse(
+        'route-conflict',
+        `'${route.type}' goes to two destinations in the same handler. Rewrite it by hand, with a name for each.`,
+      );
   }
   if (added.length === 0) return;
-  const entry = added.map(({ type, fields }) => `${quoted(style, type)}: ${render(style, fields)}`).join(`,${style.eol}${style.indent}`);
+  const entry = added
+    .map(({ type, fields }) => `${quoted(style, type)}: ${render(style, fields)}`)
+    .join(`,${style.eol}${style.indent}`);
   const last = literal.properties[literal.properties.length - 1];
   const text = edits.open(file).text.slice(literal.getStart(), literal.getEnd());
   if (last === undefined) {
     if (/\/\/|\/\*/.test(text)) edits.insert(file, literal.getEnd() - 1, `${style.indent}${entry},${style.eol}`);
-    else edits.replace(file, { start: literal.getStart(), end: literal.getEnd() }, `{${style.eol}${style.indent}${entry},${style.eol}}`);
+    else
+      edits.replace(
+        file,
+        { start: literal.getStart(), end: literal.getEnd() },
+        `{${style.eol}${style.indent}${entry},${style.eol}}`,
+      );
   } else if (literal.properties.hasTrailingComma) {
     edits.insert(file, literal.properties.end, `${style.eol}${style.indent}${entry},`);
   } else {
@@ -60,7 +77,11 @@ function keyText(name: ts.PropertyName): string {
 function guardSame(file: string, type: string, existing: ts.ObjectLiteralElementLike, fields: RouteFields): void {
   const value = ts.isPropertyAssignment(existing) ? unwrap(existing.initializer) : null;
   if (fields[0]?.[1] === 'unresolved' || value === null || !ts.isObjectLiteralExpression(value)) return;
-  const read = new Map(value.properties.flatMap((property) => (ts.isPropertyAssignment(property) ? [[keyText(property.name), unwrap(property.initializer)] as const] : [])));
+  const read = new Map(
+    value.properties.flatMap((property) =>
+      ts.isPropertyAssignment(property) ? [[keyText(property.name), unwrap(property.initializer)] as const] : [],
+    ),
+  );
   const text = (key: string): string | null => {
     const node = read.get(key);
     return node !== undefined && ts.isStringLiteralLike(node) ? node.text : null;
@@ -69,14 +90,21 @@ function guardSame(file: string, type: string, existing: ts.ObjectLiteralElement
   const wished: RouteFields = fields.some(([key]) => key === 'body') ? fields : [...fields, ['body', '']];
   const different = wished.find(([key, wanted]) => typeof wanted === 'string' && (text(key) ?? '') !== wanted);
   if (different !== undefined) {
-    refuse('route-conflict', `'${type}' has another route in ${file} already: '${different[0]}' is '${text(different[0]) ?? ''}' there and '${String(different[1])}' here. Give this event a name of its own with '--event <name>'.`);
+    refuse(
+      'route-conflict',
+      `'${type}' has another route in ${file} already: '${different[0]}' is '${text(different[0]) ?? ''}' there and '${String(different[1])}' here. Give this event a name of its own with '--event <name>'.`,
+    );
   }
 }
 
 function render(style: TextStyle, fields: RouteFields): string {
-  const parts = fields.map(([key, value]) => (typeof value === 'string'
-    ? `${key}: ${quoted(style, value)}`
-    : `${key}: { ${Object.entries(value).map(([name, text]) => `${name}: ${text}`).join(', ')} }`));
+  const parts = fields.map(([key, value]) =>
+    typeof value === 'string'
+      ? `${key}: ${quoted(style, value)}`
+      : `${key}: { ${Object.entries(value)
+          .map(([name, text]) => `${name}: ${text}`)
+          .join(', ')} }`,
+  );
   return `{ ${parts.join(', ')} }`;
 }
 

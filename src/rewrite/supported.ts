@@ -2,7 +2,13 @@ import { adapters } from '../adapters/registry.js';
 import { OUTBOX, type Finding, type Publish, type Subscriber, type Write } from '../core/finding.js';
 
 /** Buses that adapters know, and codemods don't. */
-const unroutable: ReadonlySet<string> = new Set(adapters.flatMap(({ effects }) => (effects ?? []).flatMap((effect) => (effect.effect === 'publish' && effect.route === undefined ? [effect.bus] : []))));
+const unroutable: ReadonlySet<string> = new Set(
+  adapters.flatMap(({ effects }) =>
+    (effects ?? []).flatMap((effect) =>
+      effect.effect === 'publish' && effect.route === undefined ? [effect.bus] : [],
+    ),
+  ),
+);
 
 /** Whether codemods exist for the language and the libraries of a finding. Whether one can prove its rewrite, only a preview tells. */
 export function hasCodemod({ handler, publish, writes }: Finding): boolean {

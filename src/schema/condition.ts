@@ -132,7 +132,14 @@ function anyOf(value: SqlValue, values: readonly SqlValue[]): SqlValue {
 
 function compare(left: SqlValue, sign: string, right: SqlValue): SqlValue {
   if (left === null || right === null) return null;
-  if (left === undefined || left instanceof Date || right === undefined || right instanceof Date || typeof left !== typeof right) return undefined;
+  if (
+    left === undefined ||
+    left instanceof Date ||
+    right === undefined ||
+    right instanceof Date ||
+    typeof left !== typeof right
+  )
+    return undefined;
   if (sign === '=') return left === right;
   if (sign === '<>' || sign === '!=') return left !== right;
   // How texts are sorted is the collation's business.

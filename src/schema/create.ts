@@ -1,11 +1,25 @@
 import type { StorageParameters, TablesConfig } from '../core/config.js';
 import { qualifiedFor, quoteFor } from './identifiers.js';
 import { dropRotation, partitionClause, partitionStatements } from './partitions.js';
-import { indexName, isMysql, keyName, specOf, type ColumnSpec, type Dialect, type TableRole, type TableSpec } from './tables.js';
+import {
+  indexName,
+  isMysql,
+  keyName,
+  specOf,
+  type ColumnSpec,
+  type Dialect,
+  type TableRole,
+  type TableSpec,
+} from './tables.js';
 
 /** Kept by vacuum in time: a queue's rows die young, and the default waits for a fifth of a large table. */
 const usualStorage: Readonly<Record<TableRole, StorageParameters>> = {
-  outbox: { fillfactor: 70, autovacuum_vacuum_scale_factor: 0.01, autovacuum_vacuum_threshold: 1000, autovacuum_vacuum_cost_delay: 0 },
+  outbox: {
+    fillfactor: 70,
+    autovacuum_vacuum_scale_factor: 0.01,
+    autovacuum_vacuum_threshold: 1000,
+    autovacuum_vacuum_cost_delay: 0,
+  },
   inbox: { autovacuum_vacuum_scale_factor: 0.02, autovacuum_vacuum_threshold: 1000 },
 };
 
@@ -34,7 +48,18 @@ export interface NewTable {
 /** What the configuration says of a table. */
 export function newTable(tables: TablesConfig, role: TableRole, dialect: Dialect = 'postgresql'): NewTable {
   const { schema, twoColumns = false, partialIndex = false, partitions = null, storage } = tables;
-  return { spec: specOf(tables, role), options: { schema, name: tables[role], dialect, twoColumns, partialIndex, storage: storage?.[role] ?? {}, partitions: role === 'outbox' ? partitions : null } };
+  return {
+    spec: specOf(tables, role),
+    options: {
+      schema,
+      name: tables[role],
+      dialect,
+      twoColumns,
+      partialIndex,
+      storage: storage?.[role] ?? {},
+      partitions: role === 'outbox' ? partitions : null,
+    },
+  };
 }
 
 /** Statements that create a table with its keys and index, in order; each may have several lines. */
@@ -51,15 +76,25 @@ export function createStatements(spec: TableSpec, options: CreateOptions): strin
   const isPartitioned = options.partitions != null;
   // PostgreSQL keeps the parameters of storage with each partition.
   const ending = `${isMysql(dialect) ? ' ENGINE=InnoDB' : isPartitioned ? '' : storage}${isPartitioned ? partitionClause(options) : ''}`;
-  return [`CREATE TABLE ${qualifiedFor(dialect, options.schema, options.name)} (\n${lines}\n)${ending}`, ...(index === null ? [] : [index]), ...(isPartitioned ? partitionStatements(options, storage) : [])];
+  return [
+    `CREATE TABLE ${qualifiedFor(dialect, options.schema, options.name)} (\n${lines}\n)${ending}`,
+    ...(index === null ? [] : [index]),
+    ...(isPartitioned ? partitionStatements(options, storage) : []),
+  ];
 }
 
 /** The statement that makes the index; null: the table has none besides its key. */
-export function indexStatement(spec: TableSpec, options: CreateOptions, { concurrently = false }: { readonly concurrently?: boolean } = {}): string | null {
+export function indexStatement(
+  spec: TableSpec,
+  options: CreateOptions,
+  { concurrently = false }: { readonly concurrently?: boolean } = {},
+): string | null {
   const { dialect = 'postgresql', schema, name } = options;
   const index = indexName(spec, name);
   if (index === null) return null;
-  const columns = indexColumns(spec, options).map((column) => quoteFor(dialect, column)).join(', ');
+  const columns = indexColumns(spec, options)
+    .map((column) => quoteFor(dialect, column))
+    .join(', ');
   const predicate = indexPredicate(spec, options);
   return `CREATE INDEX ${concurrently ? 'CONCURRENTLY ' : ''}${quoteFor(dialect, index)} ON ${qualifiedFor(dialect, schema, name)} (${columns})${predicate === null ? '' : ` WHERE ${predicate}`}`;
 }
@@ -72,10 +107,15 @@ export function columnText(column: ColumnSpec, dialect: Dialect): string {
 
 /** Parameters of storage as CREATE TABLE of PostgreSQL has them. */
 export function storageText({ role }: TableSpec, { storage = {} }: CreateOptions): string {
-  return ` WITH (${Object.entries({ ...usualStorage[role], ...storage }).map(([name, value]) => `${name} = ${value}`).join(', ')})`;
+  return ` WITH (${Object.entries({ ...usualStorage[role], ...storage })
+    .map(([name, value]) => `${name} = ${value}`)
+    .join(', ')})`;
 }
 
-export function indexColumns(spec: TableSpec, { twoColumns = false }: Pick<CreateOptions, 'twoColumns'>): readonly string[] {
+export function indexColumns(
+  spec: TableSpec,
+  { twoColumns = false }: Pick<CreateOptions, 'twoColumns'>,
+): readonly string[] {
   if (spec.index === null) return [];
   return twoColumns ? spec.index.shortColumns : spec.index.columns;
 }
@@ -84,7 +124,10 @@ export function indexColumns(spec: TableSpec, { twoColumns = false }: Pick<Creat
  * The condition of a partial index; null: it has every row. Failed rows stay in it: the relay counts them, too, and would read the whole table
  * for that. PostgreSQL derives it from the relay's `status = 'pending'`, as that is a literal.
  */
-export function indexPredicate({ index }: TableSpec, { partialIndex = false }: Pick<CreateOptions, 'partialIndex'>): string | null {
+export function indexPredicate(
+  { index }: TableSpec,
+  { partialIndex = false }: Pick<CreateOptions, 'partialIndex'>,
+): string | null {
   return index !== null && partialIndex ? "status <> 'sent'" : null;
 }
 

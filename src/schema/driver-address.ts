@@ -1,5 +1,17 @@
 /** Options of other libraries, which mysql2 warns of on the terminal. Prisma and Doctrine put them into the same address. */
-const foreign = ['connection_limit', 'pool_timeout', 'connect_timeout', 'socket_timeout', 'schema', 'serverVersion', 'sslaccept', 'ssl-mode', 'ssl_mode', 'sslmode', 'tls'];
+const foreign = [
+  'connection_limit',
+  'pool_timeout',
+  'connect_timeout',
+  'socket_timeout',
+  'schema',
+  'serverVersion',
+  'sslaccept',
+  'ssl-mode',
+  'ssl_mode',
+  'sslmode',
+  'tls',
+];
 
 /**
  * The address as mysql2 takes it. TLS is its own option `ssl`, with JSON; what `ssl-mode` of MySQL's clients and `sslaccept` of Prisma say is
@@ -7,7 +19,10 @@ const foreign = ['connection_limit', 'pool_timeout', 'connect_timeout', 'socket_
  */
 export function mysqlAddress(text: string): string {
   const url = new URL(text.replace(/^mariadb:/, 'mysql:'));
-  const mode = ['ssl-mode', 'ssl_mode', 'sslmode', 'sslaccept', 'tls'].map((name) => url.searchParams.get(name)).find((value) => value !== null) ?? 'disabled';
+  const mode =
+    ['ssl-mode', 'ssl_mode', 'sslmode', 'sslaccept', 'tls']
+      .map((name) => url.searchParams.get(name))
+      .find((value) => value !== null) ?? 'disabled';
   for (const name of foreign) url.searchParams.delete(name);
   if (!url.searchParams.has('ssl') && !/^(?:disabled?|false)$/i.test(mode)) {
     url.searchParams.set('ssl', JSON.stringify({ rejectUnauthorized: /^(?:verify|strict|true)/i.test(mode) }));

@@ -8,10 +8,13 @@ const maximumLength = 63;
 /** Refuses a configured name that is not a plain identifier. `what` says what it names. */
 export function assertIdentifier(name: string, what: string): void {
   if (name.length <= maximumLength && /^[A-Za-z_][A-Za-z0-9_$]*$/.test(name)) return;
-  throw new ConfigError(`'${name}' can't be the name of ${what}: letters, digits, '_' and '$' are allowed, at most ${maximumLength}.`, {
-    code: 'bad-table-name',
-    hint: "Change 'tables' in outboxify.json.",
-  });
+  throw new ConfigError(
+    `'${name}' can't be the name of ${what}: letters, digits, '_' and '$' are allowed, at most ${maximumLength}.`,
+    {
+      code: 'bad-table-name',
+      hint: "Change 'tables' in outboxify.json.",
+    },
+  );
 }
 
 /** Quotes any name for PostgreSQL, also one that was read from the database. */
@@ -20,7 +23,8 @@ export function quote(name: string): string {
 }
 
 /** Words of the tables of ours: with one of them, a name is no keyword of MySQL. */
-const NO_KEYWORD = /^[a-z_]*(?:outbox|inbox|event|aggregate|message|occurred|available|sent|processed|duplicate|consumer|payload|attempts|last_error)[a-z_]*$|^(?:id|status|type)$/;
+const NO_KEYWORD =
+  /^[a-z_]*(?:outbox|inbox|event|aggregate|message|occurred|available|sent|processed|duplicate|consumer|payload|attempts|last_error)[a-z_]*$|^(?:id|status|type)$/;
 
 /** A name as a careful hand writes it for a database: MySQL's backticks are left out where no name needs them. */
 export function quoteFor(dialect: Dialect, name: string): string {
@@ -30,12 +34,16 @@ export function quoteFor(dialect: Dialect, name: string): string {
 
 /** A table as that database names it. An empty schema is none. */
 export function qualifiedFor(dialect: Dialect, schema: string | null, name: string): string {
-  return schema === null || schema === '' ? quoteFor(dialect, name) : `${quoteFor(dialect, schema)}.${quoteFor(dialect, name)}`;
+  return schema === null || schema === ''
+    ? quoteFor(dialect, name)
+    : `${quoteFor(dialect, schema)}.${quoteFor(dialect, name)}`;
 }
 
 /** Quotes a text literal for PostgreSQL. */
 export function literal(text: string): string {
-  return text.includes('\\') ? `E'${text.replaceAll('\\', '\\\\').replaceAll("'", "''")}'` : `'${text.replaceAll("'", "''")}'`;
+  return text.includes('\\')
+    ? `E'${text.replaceAll('\\', '\\\\').replaceAll("'", "''")}'`
+    : `'${text.replaceAll("'", "''")}'`;
 }
 
 /** `"schema"."name"`, or just the name where no schema is given. */

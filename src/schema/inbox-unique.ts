@@ -57,8 +57,16 @@ export function tooStrict(table: LiveTable): readonly LiveIndex[] {
     if (!refusesSecond(index) || !index.isLive) return false;
     const names = index.keys.map(({ column }) => column);
     const hasBoth = names.includes('event_id') && names.includes('consumer');
-    if (!hasBoth) return names.every((name) => (name === null ? index.keys.some(({ text }) => /event_id|consumer/.test(text)) : known.includes(name)));
-    return decides?.fault === null && decides.index !== index && hasExactKeys(index) && index.keys.some(({ prefix, isDeterministic }) => prefix !== null || !isDeterministic);
+    if (!hasBoth)
+      return names.every((name) =>
+        name === null ? index.keys.some(({ text }) => /event_id|consumer/.test(text)) : known.includes(name),
+      );
+    return (
+      decides?.fault === null &&
+      decides.index !== index &&
+      hasExactKeys(index) &&
+      index.keys.some(({ prefix, isDeterministic }) => prefix !== null || !isDeterministic)
+    );
   });
 }
 
@@ -85,7 +93,10 @@ function constraintName(table: LiveTable, faulty: LiveIndex | null): string {
 }
 
 /** The two columns, as far as they may be NULL, and whether the unique key lets NULLs count as equal. */
-export function nullableKeys(table: LiveTable): { readonly columns: readonly string[]; readonly nullsNotDistinct: boolean } {
+export function nullableKeys(table: LiveTable): {
+  readonly columns: readonly string[];
+  readonly nullsNotDistinct: boolean;
+} {
   const names = inboxTable.primaryKey.columns;
   return {
     columns: names.filter((name) => table.columns.some((column) => column.name === name && !column.notNull)),

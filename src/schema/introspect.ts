@@ -7,10 +7,18 @@ import type { LiveTable, MissingTable } from './live.js';
 import type { TableRole } from './tables.js';
 
 /** Reads a table as the database has it. Names resolve as they do for the relay. */
-export async function introspect(connection: DatabaseConnection, tables: TablesConfig, role: TableRole): Promise<LiveTable | MissingTable> {
+export async function introspect(
+  connection: DatabaseConnection,
+  tables: TablesConfig,
+  role: TableRole,
+): Promise<LiveTable | MissingTable> {
   switch (connection.dialect) {
-    case 'postgresql': return readPostgresql(connection, tables, role);
-    case 'mysql': case 'mariadb': return readMysql(connection, tables, role);
-    case 'sqlite': return readSqlite(connection, tables, role);
+    case 'postgresql':
+      return readPostgresql(connection, tables, role);
+    case 'mysql':
+    case 'mariadb':
+      return readMysql(connection, tables, role);
+    case 'sqlite':
+      return readSqlite(connection, tables, role);
   }
 }

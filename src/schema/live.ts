@@ -30,7 +30,12 @@ export interface Surroundings {
   readonly triggers: readonly LiveTrigger[];
   /** Rules of PostgreSQL, which rewrite statements. */
   readonly rewrites: readonly { readonly name: string; readonly event: string; readonly isInstead: boolean }[];
-  readonly foreignKeys: readonly { readonly name: string; readonly columns: readonly string[]; readonly references: string; readonly onDelete: string }[];
+  readonly foreignKeys: readonly {
+    readonly name: string;
+    readonly columns: readonly string[];
+    readonly references: string;
+    readonly onDelete: string;
+  }[];
   /** `domain`: the type of a column that has the condition, and not the table. */
   readonly checks: readonly { readonly name: string; readonly expression: string; readonly domain?: string | null }[];
   /** Tables that inherit from it, other than its partitions. */

@@ -16,7 +16,9 @@ export interface JudgedIndex {
 
 /** The index that serves the relay, or else the one that comes nearest; null when there is none with a key that matters. */
 export function nearestIndex(table: LiveTable): JudgedIndex | null {
-  const judged = table.indexes.filter((index) => isRelated(index, table.name)).map((index) => ({ index, fault: judge(index, table.dialect) }));
+  const judged = table.indexes
+    .filter((index) => isRelated(index, table.name))
+    .map((index) => ({ index, fault: judge(index, table.dialect) }));
   const rank = ({ fault }: JudgedIndex): number => (fault === null ? -1 : indexFaults.indexOf(fault));
   return judged.sort((a, b) => rank(a) - rank(b))[0] ?? null;
 }
@@ -62,10 +64,13 @@ export function replaceIndex(table: LiveTable, faulty: LiveIndex | null): string
   const own = table.indexes.find((index) => index.name === name);
   // CONCURRENTLY is not to be had for a partitioned table.
   const concurrently = table.kind === 'partitioned table' ? '' : ' CONCURRENTLY';
-  const drop = own !== undefined ? own : faulty !== null && !isUsable(faulty) && faulty.constraint === null ? faulty : null;
+  const drop =
+    own !== undefined ? own : faulty !== null && !isUsable(faulty) && faulty.constraint === null ? faulty : null;
   return [
     ...(drop === null ? [] : [`DROP INDEX${concurrently} ${qualified(drop.schema, drop.name)}`]),
-    ...(own === undefined && holder !== undefined ? [`ALTER INDEX ${qualified(table.schema, name)} RENAME TO ${quote(freeName(table, `${name}_old`))}`] : []),
+    ...(own === undefined && holder !== undefined
+      ? [`ALTER INDEX ${qualified(table.schema, name)} RENAME TO ${quote(freeName(table, `${name}_old`))}`]
+      : []),
     `CREATE INDEX${concurrently} ${quote(name)} ON ${sqlName(table)} (${columns.map(quote).join(', ')})`,
   ];
 }

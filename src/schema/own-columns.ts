@@ -4,8 +4,16 @@ import { specFor } from './tables.js';
 /** Columns of the project's own that refuse every row of ours: they must be filled, and neither a default nor a trigger does it. */
 export function unfilledColumns({ role, columns, surroundings }: LiveTable): readonly LiveColumn[] {
   const known = specFor(role, columns).columns.map(({ name }) => name);
-  const fillers = (surroundings?.triggers ?? []).filter(({ timing, events }) => timing === 'before' && events.includes('insert'));
-  return columns.filter(({ name, notNull, default: fallback }) => notNull && isNull(fallback) && !known.includes(name) && !fillers.some(({ body }) => body.toLowerCase().includes(name.toLowerCase())));
+  const fillers = (surroundings?.triggers ?? []).filter(
+    ({ timing, events }) => timing === 'before' && events.includes('insert'),
+  );
+  return columns.filter(
+    ({ name, notNull, default: fallback }) =>
+      notNull &&
+      isNull(fallback) &&
+      !known.includes(name) &&
+      !fillers.some(({ body }) => body.toLowerCase().includes(name.toLowerCase())),
+  );
 }
 
 /**
@@ -15,9 +23,15 @@ export function unfilledColumns({ role, columns, surroundings }: LiveTable): rea
 export function ownState({ role, columns }: LiveTable): string | null {
   if (role !== 'outbox' || columns.some(({ name }) => /^status$/i.test(name))) return null;
   const known = specFor(role, columns).columns.map(({ name }) => name);
-  const own = columns.find(({ name, type }) => !known.includes(name) && /^(?:timestamp|datetime|date|bool|tinyint|bit)/i.test(type) && /process|publish|sent|dispatch|deliver|done|handled|complet|consum|relayed/i.test(name));
+  const own = columns.find(
+    ({ name, type }) =>
+      !known.includes(name) &&
+      /^(?:timestamp|datetime|date|bool|tinyint|bit)/i.test(type) &&
+      /process|publish|sent|dispatch|deliver|done|handled|complet|consum|relayed/i.test(name),
+  );
   return own?.name ?? null;
 }
 
 /** Where the default is not known, nothing is said. */
-const isNull = (fallback: string | null | undefined): boolean => fallback === null || (fallback !== undefined && /^\(*null\b/i.test(fallback));
+const isNull = (fallback: string | null | undefined): boolean =>
+  fallback === null || (fallback !== undefined && /^\(*null\b/i.test(fallback));

@@ -12,13 +12,16 @@ export const rotationOf = (table: string): string => `rotate_${table}`;
 
 /** What CREATE TABLE ends with. */
 export function partitionClause({ dialect = 'postgresql' }: CreateOptions): string {
-  return dialect === 'postgresql' ? ' PARTITION BY RANGE ("occurred_at")' : ' PARTITION BY RANGE COLUMNS (occurred_at) (PARTITION p_later VALUES LESS THAN (MAXVALUE))';
+  return dialect === 'postgresql'
+    ? ' PARTITION BY RANGE ("occurred_at")'
+    : ' PARTITION BY RANGE COLUMNS (occurred_at) (PARTITION p_later VALUES LESS THAN (MAXVALUE))';
 }
 
 /** Statements that make the first partitions, after the table and its index. `storage`: as WITH has it. */
 export function partitionStatements(options: CreateOptions, storage: string): string[] {
   const { schema, name, dialect = 'postgresql', partitions } = options;
-  if (dialect !== 'postgresql') return [mysqlRotation(options), `CALL ${qualifiedFor(dialect, schema, rotationOf(name))}(14)`];
+  if (dialect !== 'postgresql')
+    return [mysqlRotation(options), `CALL ${qualifiedFor(dialect, schema, rotationOf(name))}(14)`];
   const table = qualified(schema, name);
   if (partitions === 'pg_partman') {
     // It copies the storage parameters of the template to each partition.
@@ -27,12 +30,20 @@ export function partitionStatements(options: CreateOptions, storage: string): st
       `SELECT partman.create_parent(p_parent_table => ${textOf(schema, name)}, p_control => 'occurred_at', p_interval => '1 day', p_template_table => ${textOf(schema, `${name}_template`)})`,
     ];
   }
-  return [`CREATE TABLE ${qualified(schema, `${name}_default`)} PARTITION OF ${table} DEFAULT${storage}`, postgresqlRotation(options, storage), `CALL ${qualified(schema, rotationOf(name))}()`];
+  return [
+    `CREATE TABLE ${qualified(schema, `${name}_default`)} PARTITION OF ${table} DEFAULT${storage}`,
+    postgresqlRotation(options, storage),
+    `CALL ${qualified(schema, rotationOf(name))}()`,
+  ];
 }
 
 /** Statements that take away what DROP TABLE leaves. */
 export function dropRotation({ schema, name, dialect = 'postgresql', partitions }: CreateOptions): string[] {
-  if (partitions === 'pg_partman') return [`DROP TABLE ${qualified(schema, `${name}_template`)}`, `DELETE FROM partman.part_config WHERE parent_table = ${textOf(schema, name)}`];
+  if (partitions === 'pg_partman')
+    return [
+      `DROP TABLE ${qualified(schema, `${name}_template`)}`,
+      `DELETE FROM partman.part_config WHERE parent_table = ${textOf(schema, name)}`,
+    ];
   return partitions == null ? [] : [`DROP PROCEDURE ${qualifiedFor(dialect, schema, rotationOf(name))}`];
 }
 
@@ -101,9 +112,16 @@ function mysqlRotation({ schema, name, dialect = 'mysql' }: CreateOptions): stri
 }
 
 /** Of partitions by hash, the remainders that none takes, where all have one modulus. */
-export function remainders(bounds: readonly string[]): { readonly modulus: number; readonly missing: readonly number[] } {
+export function remainders(bounds: readonly string[]): {
+  readonly modulus: number;
+  readonly missing: readonly number[];
+} {
   const parts = bounds.map((bound) => /modulus (\d+), remainder (\d+)/.exec(bound)?.slice(1).map(Number) ?? []);
   const modulus = parts[0]?.[0] ?? 0;
-  const missing = parts.every(([each]) => each === modulus) ? Array.from({ length: modulus }, (_, index) => index).filter((index) => !parts.some(([, remainder]) => remainder === index)) : [];
+  const missing = parts.every(([each]) => each === modulus)
+    ? Array.from({ length: modulus }, (_, index) => index).filter(
+        (index) => !parts.some(([, remainder]) => remainder === index),
+      )
+    : [];
   return { modulus, missing };
 }

@@ -6,7 +6,9 @@ const type = String.raw`(?:::[\w ".]+(?:\(\d+\))?(?:\[\])?)?`;
 const column = String.raw`\(?status\)?${type}`;
 const pending = String.raw`'pending\s*'${type}`;
 const equality = new RegExp(`^${column} = ${pending}$`);
-const list = new RegExp(String.raw`^${column} = ANY \((?:\(?ARRAY\[(?:[^\]]*, )?\(?${pending}|'\{(?:[^}]*,)?pending[,}])`);
+const list = new RegExp(
+  String.raw`^${column} = ANY \((?:\(?ARRAY\[(?:[^\]]*, )?\(?${pending}|'\{(?:[^}]*,)?pending[,}])`,
+);
 const different = new RegExp(String.raw`^${column} <> '(?!pending\s*')[^']*'${type}$`);
 const noneOf = new RegExp(String.raw`^${column} <> ALL \((?!.*'\{?(?:[^'}]*,)?pending\s*[,}']).*\)$`);
 /** The relay compares each of them, and a comparison with NULL is never true. */
@@ -20,7 +22,10 @@ const beyond = new RegExp(String.raw`^${column} ([<>]=?) '([a-z]*)'${type}$`);
 
 function isBeyond(part: string): boolean {
   const [, sign = '', bound = ''] = beyond.exec(part) ?? [];
-  return sign !== '' && (sign.endsWith('=') && bound === 'pending' ? true : sign.startsWith('<') ? 'pending' < bound : 'pending' > bound);
+  return (
+    sign !== '' &&
+    (sign.endsWith('=') && bound === 'pending' ? true : sign.startsWith('<') ? 'pending' < bound : 'pending' > bound)
+  );
 }
 
 /** Whether it lets through pending rows only. */

@@ -10,6 +10,7 @@ export interface RulePage {
 export function readRulePage(id: string, room = 'schema'): RulePage {
   const text = readPackageFile(`src/${room}/rules/${id}.md`).replaceAll('\r\n', '\n');
   const [, problem, solution] = /\n## Problem\n\n([\s\S]*?)\n\n## Solution\n\n([\s\S]*?)\s*$/.exec(text) ?? [];
-  if (problem === undefined || solution === undefined) throw new Error(`the page of rule '${id}' has no problem and solution`);
+  if (problem === undefined || solution === undefined)
+    throw new Error(`the page of rule '${id}' has no problem and solution`);
   return { problem, solution };
 }

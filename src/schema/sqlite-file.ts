@@ -4,7 +4,10 @@ import type { ConnectionOptions, DatabaseConnection } from './connection.js';
 
 /** What the drivers of SQLite have in common. */
 interface SqliteDatabase {
-  prepare(sql: string): { all(...bindings: unknown[]): unknown[]; run(...bindings: unknown[]): { changes: number | bigint } };
+  prepare(sql: string): {
+    all(...bindings: unknown[]): unknown[];
+    run(...bindings: unknown[]): { changes: number | bigint };
+  };
   close(): void;
 }
 
@@ -19,13 +22,18 @@ type Opener = new (file: string, options: object) => SqliteDatabase;
 
 /** Those that a project may have installed. They take an array: a single buffer would be an object with names. */
 const others: Omit<Driver, 'name'> = {
-  open: (module, file, readOnly) => new (module['default'] as Opener)(file, { readonly: readOnly, fileMustExist: true }),
+  open: (module, file, readOnly) =>
+    new (module['default'] as Opener)(file, { readonly: readOnly, fileMustExist: true }),
   bind: (values) => [values],
 };
 
 /** Node's own driver first. */
 const drivers: readonly Driver[] = [
-  { name: 'node:sqlite', open: (module, file, readOnly) => new (module['DatabaseSync'] as Opener)(file, { readOnly }), bind: (values) => values },
+  {
+    name: 'node:sqlite',
+    open: (module, file, readOnly) => new (module['DatabaseSync'] as Opener)(file, { readOnly }),
+    bind: (values) => values,
+  },
   { name: 'better-sqlite3', ...others },
   { name: 'libsql', ...others },
 ];
@@ -34,7 +42,11 @@ const drivers: readonly Driver[] = [
 const busyTimeout = 10_000;
 
 /** Opens a file of SQLite. Throws a ToolError when it is none, or when no driver is there. */
-export async function withSqlite<T>(file: string, use: (connection: DatabaseConnection) => Promise<T>, { isWriting = false }: ConnectionOptions = {}): Promise<T> {
+export async function withSqlite<T>(
+  file: string,
+  use: (connection: DatabaseConnection) => Promise<T>,
+  { isWriting = false }: ConnectionOptions = {},
+): Promise<T> {
   const fail = (error: unknown): ToolError => toToolError(error, file, isWriting);
   const { database, bind } = await open(file, { fail, readOnly: !isWriting });
   const guard = <Result>(run: () => Result): Result => {
@@ -47,8 +59,16 @@ export async function withSqlite<T>(file: string, use: (connection: DatabaseConn
   try {
     guard(() => database.prepare(`PRAGMA busy_timeout = ${busyTimeout}`).all());
     return await use({
-      address: file, dialect: 'sqlite',
-      query: async <Row>(sql: string, bindings: readonly unknown[] = []) => guard(() => database.prepare(sql).all(...bind(bindings)).map(withBuffers) as readonly Row[]),
+      address: file,
+      dialect: 'sqlite',
+      query: async <Row>(sql: string, bindings: readonly unknown[] = []) =>
+        guard(
+          () =>
+            database
+              .prepare(sql)
+              .all(...bind(bindings))
+              .map(withBuffers) as readonly Row[],
+        ),
       execute: async (sql, bindings = []) => guard(() => Number(database.prepare(sql).run(...bind(bindings)).changes)),
     });
   } finally {
@@ -58,21 +78,38 @@ export async function withSqlite<T>(file: string, use: (connection: DatabaseConn
 
 /** libsql answers a blob as an ArrayBuffer, which it does not take back. */
 function withBuffers(row: unknown): unknown {
-  return Object.fromEntries(Object.entries(row as object).map(([name, value]: [string, unknown]) => [name, value instanceof ArrayBuffer ? Buffer.from(value) : value]));
+  return Object.fromEntries(
+    Object.entries(row as object).map(([name, value]: [string, unknown]) => [
+      name,
+      value instanceof ArrayBuffer ? Buffer.from(value) : value,
+    ]),
+  );
 }
 
 function toToolError(error: unknown, file: string, isWriting: boolean): ToolError {
   const text = error instanceof Error ? error.message : String(error);
   if (/database (?:table )?is locked/i.test(text)) {
-    return new ToolError(`The SQLite file '${file}' is locked by another process (${text}).`, { code: 'database-locked', hint: 'Try again when its transaction is over.' });
+    return new ToolError(`The SQLite file '${file}' is locked by another process (${text}).`, {
+      code: 'database-locked',
+      hint: 'Try again when its transaction is over.',
+    });
   }
   if (/readonly database/i.test(text)) {
-    return new ToolError(`The SQLite file '${file}' can't be written (${text}).`, { code: 'database-read-only', hint: 'Run the command as a user that may write the file and its folder.' });
+    return new ToolError(`The SQLite file '${file}' can't be written (${text}).`, {
+      code: 'database-read-only',
+      hint: 'Run the command as a user that may write the file and its folder.',
+    });
   }
-  return new ToolError(`The SQLite file '${file}' can't be ${isWriting ? 'used' : 'read'}: ${text}.`, { code: 'database-unreachable', hint: "Correct the path after 'sqlite:'; it starts from where the command runs." });
+  return new ToolError(`The SQLite file '${file}' can't be ${isWriting ? 'used' : 'read'}: ${text}.`, {
+    code: 'database-unreachable',
+    hint: "Correct the path after 'sqlite:'; it starts from where the command runs.",
+  });
 }
 
-async function open(file: string, { fail, readOnly }: { readonly fail: (error: unknown) => ToolError; readonly readOnly: boolean }): Promise<{ readonly database: SqliteDatabase; readonly bind: Driver['bind'] }> {
+async function open(
+  file: string,
+  { fail, readOnly }: { readonly fail: (error: unknown) => ToolError; readonly readOnly: boolean },
+): Promise<{ readonly database: SqliteDatabase; readonly bind: Driver['bind'] }> {
   // A driver may make the file that is not there.
   const head = readHead(file, 16);
   if (head === null) throw fail('there is no such file');
@@ -86,7 +123,10 @@ async function open(file: string, { fail, readOnly }: { readonly fail: (error: u
       throw fail(error);
     }
   }
-  throw new ToolError('No driver for SQLite is here.', { code: 'driver-missing', hint: 'Use Node 22.13 or later, which has one, or install better-sqlite3 beside outboxify.' });
+  throw new ToolError('No driver for SQLite is here.', {
+    code: 'driver-missing',
+    hint: 'Use Node 22.13 or later, which has one, or install better-sqlite3 beside outboxify.',
+  });
 }
 
 async function load(name: string): Promise<Record<string, unknown> | null> {

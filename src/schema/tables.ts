@@ -7,7 +7,8 @@ export type TableRole = 'outbox' | 'inbox';
 export type Dialect = 'postgresql' | 'mysql' | 'mariadb' | 'sqlite';
 
 /** MySQL or MariaDB: most of their SQL is the same. */
-export const isMysql = (dialect: Dialect): dialect is 'mysql' | 'mariadb' => dialect === 'mysql' || dialect === 'mariadb';
+export const isMysql = (dialect: Dialect): dialect is 'mysql' | 'mariadb' =>
+  dialect === 'mysql' || dialect === 'mariadb';
 
 /** Text that differs per database. */
 export type PerDatabase = Readonly<Record<Dialect, string>>;
@@ -27,15 +28,28 @@ export interface TableSpec {
   readonly columns: readonly ColumnSpec[];
   /** In the names of key and index, `{table}` stands for that of the table. */
   readonly primaryKey: { readonly name: string; readonly columns: readonly string[] };
-  readonly index: { readonly name: string; readonly columns: readonly string[]; readonly shortColumns: readonly string[] } | null;
+  readonly index: {
+    readonly name: string;
+    readonly columns: readonly string[];
+    readonly shortColumns: readonly string[];
+  } | null;
 }
 
 const everywhere = (text: string): PerDatabase => ({ postgresql: text, mysql: text, mariadb: text, sqlite: text });
 /** MySQL's and MariaDB's texts are alike, but for the collation of the consumer. */
-const perFamily = (postgresql: string, mysql: string, sqlite: string): PerDatabase => ({ postgresql, mysql, mariadb: mysql, sqlite });
+const perFamily = (postgresql: string, mysql: string, sqlite: string): PerDatabase => ({
+  postgresql,
+  mysql,
+  mariadb: mysql,
+  sqlite,
+});
 
 /** The clock of the database, as the tables' times are written. */
-export const databaseTime = perFamily('clock_timestamp()', 'CURRENT_TIMESTAMP(6)', "(strftime('%Y-%m-%d %H:%M:%f', 'now'))");
+export const databaseTime = perFamily(
+  'clock_timestamp()',
+  'CURRENT_TIMESTAMP(6)',
+  "(strftime('%Y-%m-%d %H:%M:%f', 'now'))",
+);
 const time = perFamily('timestamp with time zone', 'datetime(6)', 'text');
 const uuid = perFamily('uuid', 'binary(16)', 'blob');
 const integer = perFamily('integer', 'int', 'integer');
@@ -60,18 +74,34 @@ export const outboxTable: TableSpec = {
     { name: 'payload', property: 'payload', type: perFamily('jsonb', 'json', 'text'), nullable: false, default: null },
     { name: 'occurred_at', property: 'occurredAt', type: time, nullable: false, default: databaseTime },
     { name: 'available_at', property: 'availableAt', type: time, nullable: false, default: databaseTime },
-    { name: 'status', property: 'status', type: perFamily('character varying(16)', 'varchar(16) CHARACTER SET ascii COLLATE ascii_bin', 'text'), nullable: false, default: everywhere("'pending'") },
+    {
+      name: 'status',
+      property: 'status',
+      type: perFamily('character varying(16)', 'varchar(16) CHARACTER SET ascii COLLATE ascii_bin', 'text'),
+      nullable: false,
+      default: everywhere("'pending'"),
+    },
     { name: 'attempts', property: 'attempts', type: integer, nullable: false, default: everywhere('0') },
     { name: 'last_error', property: 'lastError', type: everywhere('text'), nullable: true, default: null },
     { name: 'sent_at', property: 'sentAt', type: time, nullable: true, default: null },
   ],
   primaryKey: { name: 'pk_{table}', columns: ['id'] },
   // available_at behind the two: a broker outage leaves delayed rows at the head of the queue, and the index passes over them.
-  index: { name: 'idx_{table}_status_time', columns: ['status', 'occurred_at', 'available_at'], shortColumns: ['status', 'occurred_at'] },
+  index: {
+    name: 'idx_{table}_status_time',
+    columns: ['status', 'occurred_at', 'available_at'],
+    shortColumns: ['status', 'occurred_at'],
+  },
 };
 
 /** W3C Trace Context of what stored the event, for projects that ask for it. */
-const traceColumn: ColumnSpec = { name: 'traceparent', property: 'traceparent', type: name255, nullable: true, default: null };
+const traceColumn: ColumnSpec = {
+  name: 'traceparent',
+  property: 'traceparent',
+  type: name255,
+  nullable: true,
+  default: null,
+};
 
 /** Columns that only some projects ask for. */
 export function askedColumns({ traceparent }: TablesConfig, role: TableRole): readonly ColumnSpec[] {
@@ -99,15 +129,25 @@ export const inboxTable: TableSpec = {
 export const tableSpecs: Readonly<Record<TableRole, TableSpec>> = { outbox: outboxTable, inbox: inboxTable };
 
 /** What Debezium's outbox event router calls the columns that it reads. `id` and `payload` have the same name in both. */
-const debeziumNames: Readonly<Record<string, string>> = { aggregate_type: 'aggregatetype', aggregate_id: 'aggregateid', message_type: 'type' };
+const debeziumNames: Readonly<Record<string, string>> = {
+  aggregate_type: 'aggregatetype',
+  aggregate_id: 'aggregateid',
+  message_type: 'type',
+};
 
 /** The outbox with the columns of Debezium's outbox event router. */
-export const debeziumOutbox: TableSpec = { ...outboxTable, columns: outboxTable.columns.map((column) => ({ ...column, name: debeziumNames[column.name] ?? column.name })) };
+export const debeziumOutbox: TableSpec = {
+  ...outboxTable,
+  columns: outboxTable.columns.map((column) => ({ ...column, name: debeziumNames[column.name] ?? column.name })),
+};
 
 /** SQL on the outbox, with the names that the project has for the columns. */
 export function withOwnColumns(sql: string, { columns }: Pick<TablesConfig, 'columns'>): string {
   if (columns !== 'debezium') return sql;
-  return Object.entries(debeziumNames).reduce((text, [usual, own]) => text.replace(new RegExp(String.raw`\b${usual}\b(?: AS ${own}\b)?`, 'g'), own), sql);
+  return Object.entries(debeziumNames).reduce(
+    (text, [usual, own]) => text.replace(new RegExp(String.raw`\b${usual}\b(?: AS ${own}\b)?`, 'g'), own),
+    sql,
+  );
 }
 
 /** What a table with these columns is measured by: both ways of naming them are ours. */
@@ -117,13 +157,22 @@ export function specFor(role: TableRole, columns: readonly { readonly name: stri
 
 /** A table as a project wants it. */
 export function specOf(tables: TablesConfig, role: TableRole): TableSpec {
-  if (role === 'inbox') return { ...inboxTable, primaryKey: { ...inboxTable.primaryKey, name: tables.inboxKey ?? inboxTable.primaryKey.name } };
+  if (role === 'inbox')
+    return {
+      ...inboxTable,
+      primaryKey: { ...inboxTable.primaryKey, name: tables.inboxKey ?? inboxTable.primaryKey.name },
+    };
   const spec = tables.columns === 'debezium' ? debeziumOutbox : outboxTable;
   const { primaryKey, index } = spec;
   // Every unique key of a partitioned table has to have the column that tells the partition.
   const keys = tables.partitions == null ? primaryKey.columns : [...primaryKey.columns, 'occurred_at'];
   const columns = [...spec.columns, ...askedColumns(tables, role)];
-  return { ...spec, columns, primaryKey: { name: tables.outboxKey ?? primaryKey.name, columns: keys }, index: index === null ? null : { ...index, name: tables.outboxIndex ?? index.name } };
+  return {
+    ...spec,
+    columns,
+    primaryKey: { name: tables.outboxKey ?? primaryKey.name, columns: keys },
+    index: index === null ? null : { ...index, name: tables.outboxIndex ?? index.name },
+  };
 }
 
 /** Names that are used when nothing else is configured. */
@@ -143,10 +192,21 @@ export function indexName(spec: TableSpec, table: string): string | null {
 
 /** Statements that mend the tables, with the project's names for the index and the keys that they make. What they only change or drop is called as it is. */
 export function withOwnNames(sql: string, tables: TablesConfig): string {
-  const makes = (text: string, name: string): boolean => new RegExp(String.raw`\b(?:CREATE|ADD)\b[^;]*\b${name}\b`).test(text) && !new RegExp(String.raw`\bDROP\b[^;]*\b${name}\b`).test(text);
+  const makes = (text: string, name: string): boolean =>
+    new RegExp(String.raw`\b(?:CREATE|ADD)\b[^;]*\b${name}\b`).test(text) &&
+    !new RegExp(String.raw`\bDROP\b[^;]*\b${name}\b`).test(text);
   return (['outbox', 'inbox'] as const).reduce((text, role) => {
     const [own, usual] = [specOf(tables, role), tableSpecs[role]];
-    const names = [[keyName(usual, tables[role]), keyName(own, tables[role])], [indexName(usual, tables[role]), indexName(own, tables[role])]] as const;
-    return names.reduce((named, [from, to]) => (from !== null && to !== null && makes(named, from) ? named.replace(new RegExp(String.raw`\b${from}\b`, 'g'), to) : named), text);
+    const names = [
+      [keyName(usual, tables[role]), keyName(own, tables[role])],
+      [indexName(usual, tables[role]), indexName(own, tables[role])],
+    ] as const;
+    return names.reduce(
+      (named, [from, to]) =>
+        from !== null && to !== null && makes(named, from)
+          ? named.replace(new RegExp(String.raw`\b${from}\b`, 'g'), to)
+          : named,
+      text,
+    );
   }, sql);
 }

@@ -12,7 +12,12 @@ export interface AppModule {
 
 /** The module that the service hands to `NestFactory`; else an exported `AppModule`. Null when neither is there. */
 export function findAppModule(workspace: Workspace, service: Pick<ServiceConfig, 'root'>): AppModule | null {
-  const files = workspace.files().filter((file) => isInFolder(file, service.root) && /\.[cm]?ts$/.test(file) && !/\.(?:spec|test|e2e-spec)\.ts$/.test(file));
+  const files = workspace
+    .files()
+    .filter(
+      (file) =>
+        isInFolder(file, service.root) && /\.[cm]?ts$/.test(file) && !/\.(?:spec|test|e2e-spec)\.ts$/.test(file),
+    );
   for (const file of files) {
     if (file.includes('/outbox/relay/')) continue;
     const text = workspace.read(file) ?? '';
@@ -25,7 +30,11 @@ export function findAppModule(workspace: Workspace, service: Pick<ServiceConfig,
 }
 
 /** Where the name comes from that a file uses: its own export, or one of its relative imports. */
-function moduleOf(workspace: Workspace, { file, text }: { readonly file: string; readonly text: string }, name: string): AppModule | null {
+function moduleOf(
+  workspace: Workspace,
+  { file, text }: { readonly file: string; readonly text: string },
+  name: string,
+): AppModule | null {
   if (new RegExp(`\\bexport\\s+class\\s+${escape(name)}\\b`).test(text)) return { file, name };
   const source = ts.createSourceFile(file, text, ts.ScriptTarget.Latest);
   for (const statement of source.statements) {

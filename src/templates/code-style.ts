@@ -20,11 +20,15 @@ const sampleSize = 60;
 /** The style of a service, by majority of what its own sources do; its configuration decides where there are none. */
 export function codeStyleOf(workspace: Workspace, service: Pick<ServiceConfig, 'root'>): CodeStyle {
   const prefix = service.root === '.' ? '' : `${service.root}/`;
-  const sources = workspace.files().filter((file) => file.startsWith(prefix) && /\.[cm]?tsx?$/.test(file)).slice(0, sampleSize);
+  const sources = workspace
+    .files()
+    .filter((file) => file.startsWith(prefix) && /\.[cm]?tsx?$/.test(file))
+    .slice(0, sampleSize);
   const count = { js: 0, none: 0, single: 0, double: 0 };
   for (const file of sources) countImports(workspace.read(file) ?? '', count);
   return {
-    importExtension: count.js + count.none > 0 ? extension(count.js > count.none) : extension(isNodeEsm(workspace, prefix)),
+    importExtension:
+      count.js + count.none > 0 ? extension(count.js > count.none) : extension(isNodeEsm(workspace, prefix)),
     quotes: count.double > count.single ? 'double' : 'single',
     ...librariesOf(workspace, prefix),
   };
@@ -32,17 +36,25 @@ export function codeStyleOf(workspace: Workspace, service: Pick<ServiceConfig, '
 
 /** The template of a file, or its variant for what the service keeps metrics with, or traces with. */
 export function forLibraries(template: string, { metrics, tracing }: CodeStyle): string {
-  const library = /\bmetrics\.ts$/.test(template) ? metrics : template.endsWith('/trace-context.ts') ? tracing : undefined;
+  const library = /\bmetrics\.ts$/.test(template)
+    ? metrics
+    : template.endsWith('/trace-context.ts')
+      ? tracing
+      : undefined;
   return library === undefined ? template : template.replace(/\.ts$/, `.${library}.ts`);
 }
 
 /** OpenTelemetry's API alone says nothing about metrics: most services have it for traces. */
 function librariesOf(workspace: Workspace, prefix: string): Pick<CodeStyle, 'metrics' | 'tracing'> {
-  const manifest = toObject(parseLooseJson(workspace.read(`${prefix}package.json`) ?? workspace.read('package.json') ?? ''));
+  const manifest = toObject(
+    parseLooseJson(workspace.read(`${prefix}package.json`) ?? workspace.read('package.json') ?? ''),
+  );
   const dependencies = toObject(manifest['dependencies']);
   const tracing = dependencies['@opentelemetry/api'] === undefined ? {} : { tracing: 'opentelemetry' as const };
   if (dependencies['prom-client'] !== undefined) return { metrics: 'prom-client', ...tracing };
-  return dependencies['@opentelemetry/sdk-metrics'] !== undefined && tracing.tracing !== undefined ? { metrics: 'opentelemetry', ...tracing } : tracing;
+  return dependencies['@opentelemetry/sdk-metrics'] !== undefined && tracing.tracing !== undefined
+    ? { metrics: 'opentelemetry', ...tracing }
+    : tracing;
 }
 
 function extension(isJs: boolean): '' | '.js' {

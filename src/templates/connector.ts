@@ -18,7 +18,11 @@ export interface ConnectorPlan {
 type Settings = Readonly<Record<string, string>>;
 
 /** How a service's connector, slot, publication, user and environment variables are called. */
-export function connectorNames({ name }: Pick<ServiceConfig, 'name'>): { readonly connector: string; readonly slot: string; readonly variables: string } {
+export function connectorNames({ name }: Pick<ServiceConfig, 'name'>): {
+  readonly connector: string;
+  readonly slot: string;
+  readonly variables: string;
+} {
   const slot = `${unitName(name).replaceAll('-', '_')}_outbox`;
   return { connector: `${unitName(name)}-outbox`, slot, variables: `${slot.toUpperCase()}_DB` };
 }
@@ -28,7 +32,10 @@ export function renderConnectorFiles(service: ServiceConfig, plan: ConnectorPlan
   const config = connectorConfig(service, plan);
   const { connector } = connectorNames(service);
   const isPostgres = (service.database ?? 'postgresql') === 'postgresql';
-  const place = (name: string, content: string): NewFile => ({ file: joinPath(service.root, 'deploy', `outbox-connector.${name}`), content });
+  const place = (name: string, content: string): NewFile => ({
+    file: joinPath(service.root, 'deploy', `outbox-connector.${name}`),
+    content,
+  });
   return [
     place('json', `${JSON.stringify({ name: connector, config }, null, 2)}\n`),
     place('strimzi.yaml', strimziResource(service, config)),
@@ -41,7 +48,9 @@ function connectorConfig(service: ServiceConfig, { tables, topics }: ConnectorPl
   const { connector, variables } = connectorNames(service);
   const setting = (name: string): string => `\${env:${variables}_${name}}`;
   return {
-    ...(service.database === 'mysql' || service.database === 'mariadb' ? binlog(service, tables) : slot(service, tables)),
+    ...(service.database === 'mysql' || service.database === 'mariadb'
+      ? binlog(service, tables)
+      : slot(service, tables)),
     'tasks.max': '1',
     'topic.prefix': connector,
     'database.hostname': setting('HOST'),
@@ -79,7 +88,10 @@ function binlog(service: ServiceConfig, tables: TablesConfig): Settings {
   const { connector, variables } = connectorNames(service);
   const database = tables.schema ?? `\${env:${variables}_NAME}`;
   return {
-    'connector.class': service.database === 'mariadb' ? 'io.debezium.connector.mariadb.MariaDbConnector' : 'io.debezium.connector.mysql.MySqlConnector',
+    'connector.class':
+      service.database === 'mariadb'
+        ? 'io.debezium.connector.mariadb.MariaDbConnector'
+        : 'io.debezium.connector.mysql.MySqlConnector',
     'database.server.id': `\${env:${variables}_SERVER_ID}`,
     'database.include.list': database,
     'table.include.list': `${database}.${tables.outbox}`,
@@ -98,13 +110,24 @@ const renaming = 'org.apache.kafka.connect.transforms.RegexRouter';
 
 /** Puts the columns where the relay puts them: aggregate id in the key, payload in the body, event id in a header; and each type into its topic. */
 function eventRouter(tables: TablesConfig, topics: ReadonlyMap<string, string>): Settings {
-  const column = (property: string): string => specOf(tables, 'outbox').columns.find((each) => each.property === property)?.name ?? property;
-  const headers = [['id', 'eventId'], ['messageType', 'eventType'], ...askedColumns(tables, 'outbox').map(({ property }) => [property, property] as const)] as const;
+  const column = (property: string): string =>
+    specOf(tables, 'outbox').columns.find((each) => each.property === property)?.name ?? property;
+  const headers = [
+    ['id', 'eventId'],
+    ['messageType', 'eventType'],
+    ...askedColumns(tables, 'outbox').map(({ property }) => [property, property] as const),
+  ] as const;
   const renamed = [...new Set([...topics].filter(([type, topic]) => type !== topic).map(([, topic]) => topic))];
   // Types that are to be renamed get a prefix first: the topic of one may be called as another type.
   const prefix = renamed.length === 0 ? '' : 'outbox.event.';
   const steps = [
-    ...renamed.map((topic) => ({ regex: `${pattern(prefix)}(?:${[...topics].filter(([, each]) => each === topic).map(([type]) => pattern(type)).join('|')})`, replacement: topic.replaceAll(/[\\$]/g, String.raw`\$&`) })),
+    ...renamed.map((topic) => ({
+      regex: `${pattern(prefix)}(?:${[...topics]
+        .filter(([, each]) => each === topic)
+        .map(([type]) => pattern(type))
+        .join('|')})`,
+      replacement: topic.replaceAll(/[\\$]/g, String.raw`\$&`),
+    })),
     ...(renamed.length === 0 ? [] : [{ regex: `${pattern(prefix)}(.*)`, replacement: '$1' }]),
   ];
   return {
@@ -113,14 +136,18 @@ function eventRouter(tables: TablesConfig, topics: ReadonlyMap<string, string>):
     'transforms.outbox.table.field.event.id': column('id'),
     'transforms.outbox.table.field.event.key': column('aggregateId'),
     'transforms.outbox.table.field.event.payload': column('payload'),
-    'transforms.outbox.table.fields.additional.placement': headers.map(([property, header]) => `${column(property)}:header:${header}`).join(','),
+    'transforms.outbox.table.fields.additional.placement': headers
+      .map(([property, header]) => `${column(property)}:header:${header}`)
+      .join(','),
     'transforms.outbox.route.by.field': column('messageType'),
     'transforms.outbox.route.topic.replacement': `${prefix}\${routedByValue}`,
-    ...Object.fromEntries(steps.flatMap(({ regex, replacement }, index) => [
-      [`transforms.topic${index + 1}.type`, renaming],
-      [`transforms.topic${index + 1}.regex`, regex],
-      [`transforms.topic${index + 1}.replacement`, replacement],
-    ])),
+    ...Object.fromEntries(
+      steps.flatMap(({ regex, replacement }, index) => [
+        [`transforms.topic${index + 1}.type`, renaming],
+        [`transforms.topic${index + 1}.regex`, regex],
+        [`transforms.topic${index + 1}.replacement`, replacement],
+      ]),
+    ),
   };
 }
 
@@ -129,7 +156,10 @@ function pattern(text: string): string {
   return text.replaceAll(/[.*+?^${}()|[\]\\]/g, String.raw`\$&`);
 }
 
-function strimziResource(service: ServiceConfig, { 'connector.class': type = '', 'tasks.max': tasks = '1', ...config }: Settings): string {
+function strimziResource(
+  service: ServiceConfig,
+  { 'connector.class': type = '', 'tasks.max': tasks = '1', ...config }: Settings,
+): string {
   const { connector, variables } = connectorNames(service);
   return `# The connector of ${service.name} for Strimzi, before version 0.49 with apiVersion kafka.strimzi.io/v1beta2.
 # Its KafkaConnect has the annotation strimzi.io/use-connector-resources: "true", Debezium's plugin, in its config
@@ -147,18 +177,30 @@ spec:
   class: ${type}
   tasksMax: ${tasks}
   config:
-${Object.entries(config).map(([name, value]) => `    ${name}: ${JSON.stringify(value)}\n`).join('')}`;
+${Object.entries(config)
+  .map(([name, value]) => `    ${name}: ${JSON.stringify(value)}\n`)
+  .join('')}`;
 }
 
 function statements(service: ServiceConfig, { tables, rows }: ConnectorPlan): string {
   const isPostgres = (service.database ?? 'postgresql') === 'postgresql';
   const texts = isPostgres ? ['postgresql', rows] : ['mysql'];
   const table = isPostgres ? tableName(tables, 'outbox') : tableName(tables, 'outbox').replaceAll('"', '`');
-  const sql = fill(service, texts.map((name) => readTemplate(`deploy/outbox-connector.${name}.sql`)).join('')).replaceAll('"outbox"', () => table);
+  const sql = fill(
+    service,
+    texts.map((name) => readTemplate(`deploy/outbox-connector.${name}.sql`)).join(''),
+  ).replaceAll('"outbox"', () => table);
   // The inserts of a partition are published as those of the table.
-  return withOwnColumns(tables.partitions == null ? sql : sql.replace("publish = 'insert'", "publish = 'insert', publish_via_partition_root = true"), tables);
+  return withOwnColumns(
+    tables.partitions == null
+      ? sql
+      : sql.replace("publish = 'insert'", "publish = 'insert', publish_via_partition_root = true"),
+    tables,
+  );
 }
 
 function fill(service: ServiceConfig, text: string): string {
-  return text.replaceAll('example_service_outbox', connectorNames(service).slot).replaceAll('example-service', unitName(service.name));
+  return text
+    .replaceAll('example_service_outbox', connectorNames(service).slot)
+    .replaceAll('example-service', unitName(service.name));
 }

@@ -6,23 +6,38 @@ import { joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { readTemplate, withDatabaseVariable } from './files.js';
 
-const units = ['outbox-relay.service', 'outbox-relay.supervisord.conf', 'outbox-relay.yaml', 'outbox-relay.alerts.yaml', 'outbox-relay.dashboard.json'] as const;
+const units = [
+  'outbox-relay.service',
+  'outbox-relay.supervisord.conf',
+  'outbox-relay.yaml',
+  'outbox-relay.alerts.yaml',
+  'outbox-relay.dashboard.json',
+] as const;
 /** Kubernetes allows 63 characters, and `-outbox-relay` is added. */
 const longestName = 50;
 
 /** Units for systemd, supervisord and Kubernetes, alert rules and a dashboard for Grafana in the service's `deploy` directory, and the README beside the code. */
 export function renderDeploymentFiles(workspace: Workspace, service: ServiceConfig): NewFile[] {
   const entry = compiledEntry(workspace, service);
-  const fill = (text: string): string => withDatabaseVariable(text, service).replaceAll('example-service', unitName(service.name)).replaceAll('dist/outbox/relay/main.js', () => entry);
+  const fill = (text: string): string =>
+    withDatabaseVariable(text, service)
+      .replaceAll('example-service', unitName(service.name))
+      .replaceAll('dist/outbox/relay/main.js', () => entry);
   return [
-    ...units.map((unit) => ({ file: joinPath(service.root, 'deploy', unit), content: fill(readTemplate(`deploy/${unit}`)) })),
+    ...units.map((unit) => ({
+      file: joinPath(service.root, 'deploy', unit),
+      content: fill(readTemplate(`deploy/${unit}`)),
+    })),
     { file: joinPath(service.outbox, 'README.md'), content: fill(readTemplate('outbox/README.md')) },
   ];
 }
 
 /** The name of a service as units and labels may have it. */
 export function unitName(name: string): string {
-  const kebab = name.toLowerCase().replaceAll(/[^a-z0-9]+/g, '-').replaceAll(/^[^a-z]+|-+$/g, '');
+  const kebab = name
+    .toLowerCase()
+    .replaceAll(/[^a-z0-9]+/g, '-')
+    .replaceAll(/^[^a-z]+|-+$/g, '');
   return kebab.slice(0, longestName).replace(/-+$/, '') || 'service';
 }
 
@@ -37,5 +52,9 @@ function compiledEntry(workspace: Workspace, service: ServiceConfig): string {
   const [own = '.', ...below] = inService.split('/');
   const source = typeof rootDir === 'string' ? joinPath(rootDir) : folders.size > 1 || below.length === 0 ? '.' : own;
   const inside = path.posix.relative(source, inService);
-  return joinPath(typeof outDir === 'string' ? outDir : 'dist', inside.startsWith('..') ? inService : inside, 'relay/main.js');
+  return joinPath(
+    typeof outDir === 'string' ? outDir : 'dist',
+    inside.startsWith('..') ? inService : inside,
+    'relay/main.js',
+  );
 }

@@ -16,7 +16,9 @@ export function withImports(names: readonly string[], shared: ReadonlySet<string
   // A set goes on over what is added while it is gone through.
   const files = new Set(names);
   for (const file of files) {
-    const imported = [...readTemplate(`outbox/relay/${file}`).matchAll(/from '\.\/([\w-]+)\.js'/g)].map(([, name = '']) => `${name}.ts`);
+    const imported = [...readTemplate(`outbox/relay/${file}`).matchAll(/from '\.\/([\w-]+)\.js'/g)].map(
+      ([, name = '']) => `${name}.ts`,
+    );
     for (const name of imported) if (!shared.has(name)) files.add(name);
   }
   return [...files];

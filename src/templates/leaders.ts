@@ -11,7 +11,12 @@ export type LeaderServer = (typeof leaderServers)[number];
 
 export type RelayLeader = keyof typeof table;
 
-export const leaders: Readonly<Record<RelayLeader, { readonly server: LeaderServer; readonly client: string; readonly className: string; readonly file: string }>> = table;
+export const leaders: Readonly<
+  Record<
+    RelayLeader,
+    { readonly server: LeaderServer; readonly client: string; readonly className: string; readonly file: string }
+  >
+> = table;
 
 const all = Object.keys(table) as readonly RelayLeader[];
 
@@ -21,7 +26,11 @@ export function leadersIn(text: string): readonly RelayLeader[] {
 }
 
 /** Those that are there, and one for the server that is asked for, through the client that the service has. */
-export function chooseLeaders(present: readonly RelayLeader[], asked: LeaderServer | undefined, packages: ReadonlySet<string>): readonly RelayLeader[] {
+export function chooseLeaders(
+  present: readonly RelayLeader[],
+  asked: LeaderServer | undefined,
+  packages: ReadonlySet<string>,
+): readonly RelayLeader[] {
   if (asked === undefined || present.some((leader) => leaders[leader].server === asked)) return present;
   const able = all.filter((leader) => leaders[leader].server === asked);
   const chosen = able.find((leader) => packages.has(leaders[leader].client)) ?? able[0];
@@ -30,7 +39,13 @@ export function chooseLeaders(present: readonly RelayLeader[], asked: LeaderServ
 
 /** The text of `leader.ts` with these alone. The template has each of them in lines of its own. */
 export function onlyLeaders(text: string, chosen: readonly RelayLeader[]): string {
-  const dropped = [...all.filter((leader) => !chosen.includes(leader)).map((leader) => leaders[leader].className), ...(chosen.length === 0 ? ['KeptLead'] : [])];
-  const kept = text.split('\n').filter((line) => !dropped.some((name) => new RegExp(`\\b${name}\\b`).test(line))).join('\n');
+  const dropped = [
+    ...all.filter((leader) => !chosen.includes(leader)).map((leader) => leaders[leader].className),
+    ...(chosen.length === 0 ? ['KeptLead'] : []),
+  ];
+  const kept = text
+    .split('\n')
+    .filter((line) => !dropped.some((name) => new RegExp(`\\b${name}\\b`).test(line)))
+    .join('\n');
   return kept.replace('[\n];', '[];').trimStart();
 }

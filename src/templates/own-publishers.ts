@@ -9,10 +9,17 @@ export interface PublisherLines {
 
 /** The lines of the publishers that a text lacks. `fresh` is the file as it would be written with these publishers alone. */
 export function linesOfPublishers(text: string, transports: readonly RelayTransport[], fresh: string): PublisherLines {
-  const missing = transports.filter((transport) => !publishersIn(text).includes(transport)).map((transport) => publishers[transport].className);
+  const missing = transports
+    .filter((transport) => !publishersIn(text).includes(transport))
+    .map((transport) => publishers[transport].className);
   const lines = fresh.split('\n');
-  const entries = missing.flatMap((name) => lines.filter((line) => line.includes(`new ${name}(`))).map((line) => line.replace(/,$/, ''));
-  const names = [...missing, ...(entries.some((line) => line.includes('setting(')) && !/\bsetting\b/.test(text) ? ['setting'] : [])];
+  const entries = missing
+    .flatMap((name) => lines.filter((line) => line.includes(`new ${name}(`)))
+    .map((line) => line.replace(/,$/, ''));
+  const names = [
+    ...missing,
+    ...(entries.some((line) => line.includes('setting(')) && !/\bsetting\b/.test(text) ? ['setting'] : []),
+  ];
   return {
     imports: names.flatMap((name) => lines.filter((line) => line.startsWith(`import { ${name} }`))),
     entries,
@@ -32,8 +39,16 @@ export function withPublishers(text: string, transports: readonly RelayTransport
   if (list === null || lastImport === undefined) return null;
 
   const last = list.elements.at(-1);
-  const [place, added] = last === undefined ? [list.getStart(source) + 1, `\n${entries.join(',\n')},\n`] : [last.end, `,\n${entries.join(',\n')}`];
-  const result = text.slice(0, lastImport.end) + imports.map((line) => `\n${line}`).join('') + text.slice(lastImport.end, place) + added + text.slice(place);
+  const [place, added] =
+    last === undefined
+      ? [list.getStart(source) + 1, `\n${entries.join(',\n')},\n`]
+      : [last.end, `,\n${entries.join(',\n')}`];
+  const result =
+    text.slice(0, lastImport.end) +
+    imports.map((line) => `\n${line}`).join('') +
+    text.slice(lastImport.end, place) +
+    added +
+    text.slice(place);
   return added.includes('(find)') ? result.replace('= () => [', '= (find) => [') : result;
 }
 
@@ -41,11 +56,15 @@ export function withPublishers(text: string, transports: readonly RelayTransport
 function findList(source: ts.SourceFile): ts.ArrayLiteralExpression | null {
   let list: ts.ArrayLiteralExpression | null = null;
   const visit = (node: ts.Node): void => {
-    if (ts.isArrayLiteralExpression(node) && (ts.isArrowFunction(node.parent) || ts.isReturnStatement(node.parent))) list ??= node;
+    if (ts.isArrayLiteralExpression(node) && (ts.isArrowFunction(node.parent) || ts.isReturnStatement(node.parent)))
+      list ??= node;
     else ts.forEachChild(node, visit);
   };
   for (const statement of source.statements) {
-    const isIt = ts.isFunctionDeclaration(statement) ? statement.name?.text === 'createPublishers' : ts.isVariableStatement(statement) && statement.declarationList.declarations.some(({ name }) => name.getText(source) === 'createPublishers');
+    const isIt = ts.isFunctionDeclaration(statement)
+      ? statement.name?.text === 'createPublishers'
+      : ts.isVariableStatement(statement) &&
+        statement.declarationList.declarations.some(({ name }) => name.getText(source) === 'createPublishers');
     if (isIt) visit(statement);
   }
   return list;

@@ -34,12 +34,38 @@ const sharedFiles = ['types.ts', 'database.ts', 'rows.ts'] as const;
 const outboxFiles = [...sharedFiles, 'integration-event.ts', 'store.ts', 'routes.ts'] as const;
 const inboxFiles = [...sharedFiles, 'inbox.ts', 'inbox-metrics.ts'] as const;
 const relayFiles = [
-  'batch.ts', 'breaker.ts', 'claimed-row.ts', 'destinations.ts', 'fault.ts', 'frontier.ts', 'in-order.ts', 'leader.ts', 'listen.ts', 'log.ts', 'metrics.ts', 'monitoring.ts', 'options.ts', 'process.ts', 'publisher.ts', 'relay.ts', 'rows.ts', 'turns.ts',
+  'batch.ts',
+  'breaker.ts',
+  'claimed-row.ts',
+  'destinations.ts',
+  'fault.ts',
+  'frontier.ts',
+  'in-order.ts',
+  'leader.ts',
+  'listen.ts',
+  'log.ts',
+  'metrics.ts',
+  'monitoring.ts',
+  'options.ts',
+  'process.ts',
+  'publisher.ts',
+  'relay.ts',
+  'rows.ts',
+  'turns.ts',
 ] as const;
 /** Around them: the relay in an application of Nest, with its database and its clients, or by itself. */
 const frames = {
-  nest: [['create-relay.ts', 'create-relay.ts'], ['find-database.ts', 'find-database.ts'], ['main.ts', 'main.ts'], ['relay.module.ts', 'relay.module.ts'], ['wake-on-commit.ts', 'wake-on-commit.ts']],
-  standalone: [['open-database.ts', 'open-database.ts'], ['main.standalone.ts', 'main.ts']],
+  nest: [
+    ['create-relay.ts', 'create-relay.ts'],
+    ['find-database.ts', 'find-database.ts'],
+    ['main.ts', 'main.ts'],
+    ['relay.module.ts', 'relay.module.ts'],
+    ['wake-on-commit.ts', 'wake-on-commit.ts'],
+  ],
+  standalone: [
+    ['open-database.ts', 'open-database.ts'],
+    ['main.standalone.ts', 'main.ts'],
+  ],
 } as const;
 
 /** What the relay's files need to know besides the service. */
@@ -56,8 +82,13 @@ export interface RelayPlan {
 /** The code of the publishing side: events, store, routes. */
 export function renderOutboxFiles(service: ServiceConfig, tables: TablesConfig, style: CodeStyle): NewFile[] {
   const names = [...outboxFiles, ...(tables.traceparent === true ? ['trace-context.ts'] : [])];
-  const files = names.map((name) => placeTemplate({ service, tables, style }, { template: `outbox/${variantOf(name, service)}`, target: name }));
-  return files.map(({ file, content }) => ({ file, content: file.endsWith('/routes.ts') ? renderRoutes(style, []) : content }));
+  const files = names.map((name) =>
+    placeTemplate({ service, tables, style }, { template: `outbox/${variantOf(name, service)}`, target: name }),
+  );
+  return files.map(({ file, content }) => ({
+    file,
+    content: file.endsWith('/routes.ts') ? renderRoutes(style, []) : content,
+  }));
 }
 
 /** `routes.ts` as it begins: no route yet, and the types of those that go by these transports. */
@@ -72,7 +103,9 @@ export function isShared(file: string): boolean {
 
 /** The code of the subscribing side: the inbox guard. */
 export function renderInboxFiles(service: ServiceConfig, tables: TablesConfig, style: CodeStyle): NewFile[] {
-  return inboxFiles.map((name) => placeTemplate({ service, tables, style }, { template: `outbox/${variantOf(name, service)}`, target: name }));
+  return inboxFiles.map((name) =>
+    placeTemplate({ service, tables, style }, { template: `outbox/${variantOf(name, service)}`, target: name }),
+  );
 }
 
 /** The relay, in the `relay` directory of the outbox. */
@@ -80,7 +113,11 @@ export function renderRelayFiles(service: ServiceConfig, tables: TablesConfig, p
   const { style, transports, leaders: led = [] } = plan;
   const driver = plan.appModule === null ? relayDriver(service) : null;
   const stack = driver === null ? service : { ...service, orm: driver };
-  const place = (name: string, target = name): NewFile => placeTemplate({ service, tables, style }, { template: `outbox/relay/${variantOf(name, stack)}`, target: `relay/${target}` });
+  const place = (name: string, target = name): NewFile =>
+    placeTemplate(
+      { service, tables, style },
+      { template: `outbox/relay/${variantOf(name, stack)}`, target: `relay/${target}` },
+    );
   const template = place('publishers.ts');
   const createPublishers = { ...template, content: onlyPublishers(template.content, transports) };
   const hasSettings = plan.appModule === null || settingsIn(createPublishers.content).length > 0;
@@ -88,14 +125,29 @@ export function renderRelayFiles(service: ServiceConfig, tables: TablesConfig, p
   const files = [
     ...[...relayFiles, ...(tables.traceparent === true ? ['traced-route.ts'] : [])].map((name) => place(name)),
     ...frames[plan.appModule === null ? 'standalone' : 'nest'].map(([name, target]) => place(name, target)),
-    ...withImports([...publisherFiles(transports), ...led.map((name) => leaders[name].file)], shared).map((name) => place(name)),
+    ...withImports([...publisherFiles(transports), ...led.map((name) => leaders[name].file)], shared).map((name) =>
+      place(name),
+    ),
     createPublishers,
     ...(hasSettings ? [place('setting.ts')] : []),
-    ...(driver === null ? [] : [placeTemplate({ service, tables, style }, { template: `outbox/${variantOf('database.ts', stack)}`, target: 'relay/database.ts' })]),
+    ...(driver === null
+      ? []
+      : [
+          placeTemplate(
+            { service, tables, style },
+            { template: `outbox/${variantOf('database.ts', stack)}`, target: 'relay/database.ts' },
+          ),
+        ]),
   ];
   const { appModule } = plan;
-  const placed = (driver === null ? files : files.map(withOwnDatabase)).map((file) => (file.file.endsWith('/relay/leader.ts') ? withLeaders(file, led, service) : file));
-  return placed.map((file) => (file.file.endsWith('/relay/main.ts') && appModule !== null ? withAppModule(file, appModule, style) : file)).sort((a, b) => (a.file < b.file ? -1 : 1));
+  const placed = (driver === null ? files : files.map(withOwnDatabase)).map((file) =>
+    file.file.endsWith('/relay/leader.ts') ? withLeaders(file, led, service) : file,
+  );
+  return placed
+    .map((file) =>
+      file.file.endsWith('/relay/main.ts') && appModule !== null ? withAppModule(file, appModule, style) : file,
+    )
+    .sort((a, b) => (a.file < b.file ? -1 : 1));
 }
 
 function withLeaders({ file, content }: NewFile, chosen: readonly RelayLeader[], { name }: ServiceConfig): NewFile {
@@ -120,8 +172,14 @@ function withAppModule({ file, content }: NewFile, appModule: AppModule, style: 
 /** One shipped TypeScript file, filled in for a service. Every replaced text is in the template as it stands, so it compiles there, too. */
 export function placeTemplate({ service, tables, style }: Surroundings, { template, target }: TemplateFile): NewFile {
   // A variant names the one that it is for; in the service there is one only.
-  const text = withTraceContext(readTemplate(forLibraries(template, style)), template, tables).replaceAll(/'(\.{1,2}\/(?:(?:open-)?database|rows))\.\w+\.js'/g, "'$1.js'");
-  return { file: path.posix.join(service.outbox, target), content: adapt(withDatabaseVariable(fillTables(text, tables), service), style) };
+  const text = withTraceContext(readTemplate(forLibraries(template, style)), template, tables).replaceAll(
+    /'(\.{1,2}\/(?:(?:open-)?database|rows))\.\w+\.js'/g,
+    "'$1.js'",
+  );
+  return {
+    file: path.posix.join(service.outbox, target),
+    content: adapt(withDatabaseVariable(fillTables(text, tables), service), style),
+  };
 }
 
 /** Table names are validated and quoted, and hold no single quote: they fit into a single-quoted TypeScript string. */
@@ -129,8 +187,17 @@ function fillTables(text: string, tables: TablesConfig): string {
   const names = (['outbox', 'inbox'] as const).map((role) => [role, tableName(tables, role)] as const);
   const isOutbox = /'["`]outbox["`]'/.test(text);
   // MongoDB's names have no quotes of their own.
-  const collections = text.replaceAll(/^(const (outbox|inbox) = )'\2';$/gm, (_, head: string, role: 'outbox' | 'inbox') => `${head}'${tables[role]}';`);
-  const named = names.reduce((filled, [role, name]) => filled.replaceAll(`'"${role}"'`, () => `'${name}'`).replaceAll(`'\`${role}\`'`, () => `'${name.replaceAll('"', '`')}'`), collections);
+  const collections = text.replaceAll(
+    /^(const (outbox|inbox) = )'\2';$/gm,
+    (_, head: string, role: 'outbox' | 'inbox') => `${head}'${tables[role]}';`,
+  );
+  const named = names.reduce(
+    (filled, [role, name]) =>
+      filled
+        .replaceAll(`'"${role}"'`, () => `'${name}'`)
+        .replaceAll(`'\`${role}\`'`, () => `'${name.replaceAll('"', '`')}'`),
+    collections,
+  );
   return isOutbox ? withOwnColumns(named, tables) : named;
 }
 
@@ -145,7 +212,8 @@ function withDoubleQuotes(text: string): string {
   const source = ts.createSourceFile('template.ts', text, ts.ScriptTarget.Latest, true, ts.ScriptKind.TS);
   const starts: { readonly start: number; readonly end: number }[] = [];
   const visit = (node: ts.Node): void => {
-    if (ts.isStringLiteral(node) && text[node.getStart(source)] === "'") starts.push({ start: node.getStart(source), end: node.getEnd() });
+    if (ts.isStringLiteral(node) && text[node.getStart(source)] === "'")
+      starts.push({ start: node.getStart(source), end: node.getEnd() });
     ts.forEachChild(node, visit);
   };
   visit(source);

@@ -11,21 +11,56 @@ interface PublisherTemplate {
 
 /** Where two serve one transport, the service has the client of one of them; the first is for those that have none. */
 const table = {
-  nest: { transport: 'nest', packages: ['@nestjs/microservices'], className: 'NestPublisher', file: 'nest-publisher.ts' },
+  nest: {
+    transport: 'nest',
+    packages: ['@nestjs/microservices'],
+    className: 'NestPublisher',
+    file: 'nest-publisher.ts',
+  },
   amqp: { transport: 'amqp', packages: ['amqplib'], className: 'AmqpPublisher', file: 'amqp-publisher.ts' },
   kafkajs: { transport: 'kafka', packages: ['kafkajs'], className: 'KafkajsPublisher', file: 'kafkajs-publisher.ts' },
-  confluent: { transport: 'kafka', packages: ['@confluentinc/kafka-javascript'], className: 'ConfluentPublisher', file: 'confluent-publisher.ts' },
-  ioredis: { transport: 'redis-stream', packages: ['ioredis'], className: 'IoredisPublisher', file: 'ioredis-publisher.ts' },
+  confluent: {
+    transport: 'kafka',
+    packages: ['@confluentinc/kafka-javascript'],
+    className: 'ConfluentPublisher',
+    file: 'confluent-publisher.ts',
+  },
+  ioredis: {
+    transport: 'redis-stream',
+    packages: ['ioredis'],
+    className: 'IoredisPublisher',
+    file: 'ioredis-publisher.ts',
+  },
   redis: { transport: 'redis-stream', packages: ['redis'], className: 'RedisPublisher', file: 'redis-publisher.ts' },
   bullmq: { transport: 'bullmq', packages: ['bullmq'], className: 'BullmqPublisher', file: 'bullmq-publisher.ts' },
   http: { transport: 'http', packages: [], className: 'HttpPublisher', file: 'http-publisher.ts' },
   nats: { transport: 'nats', packages: ['nats'], className: 'NatsPublisher', file: 'nats-publisher.ts' },
-  'nats-io': { transport: 'nats', packages: ['@nats-io/jetstream', '@nats-io/transport-node'], className: 'NatsIoPublisher', file: 'nats-io-publisher.ts' },
+  'nats-io': {
+    transport: 'nats',
+    packages: ['@nats-io/jetstream', '@nats-io/transport-node'],
+    className: 'NatsIoPublisher',
+    file: 'nats-io-publisher.ts',
+  },
   sns: { transport: 'sns', packages: ['@aws-sdk/client-sns'], className: 'SnsPublisher', file: 'sns-publisher.ts' },
   sqs: { transport: 'sqs', packages: ['@aws-sdk/client-sqs'], className: 'SqsPublisher', file: 'sqs-publisher.ts' },
-  eventbridge: { transport: 'eventbridge', packages: ['@aws-sdk/client-eventbridge'], className: 'EventBridgePublisher', file: 'eventbridge-publisher.ts' },
-  pubsub: { transport: 'pubsub', packages: ['@google-cloud/pubsub'], className: 'PubsubPublisher', file: 'pubsub-publisher.ts' },
-  'service-bus': { transport: 'service-bus', packages: ['@azure/service-bus'], className: 'ServiceBusPublisher', file: 'service-bus-publisher.ts' },
+  eventbridge: {
+    transport: 'eventbridge',
+    packages: ['@aws-sdk/client-eventbridge'],
+    className: 'EventBridgePublisher',
+    file: 'eventbridge-publisher.ts',
+  },
+  pubsub: {
+    transport: 'pubsub',
+    packages: ['@google-cloud/pubsub'],
+    className: 'PubsubPublisher',
+    file: 'pubsub-publisher.ts',
+  },
+  'service-bus': {
+    transport: 'service-bus',
+    packages: ['@azure/service-bus'],
+    className: 'ServiceBusPublisher',
+    file: 'service-bus-publisher.ts',
+  },
 } as const satisfies Readonly<Record<string, PublisherTemplate>>;
 
 /** How a relay reaches a broker: `--transport` takes these names. */
@@ -43,8 +78,13 @@ export function publisherFiles(transports: readonly RelayTransport[]): readonly 
 
 /** The text of `publishers.ts` with these alone. The template has each of them in lines of its own. */
 export function onlyPublishers(text: string, transports: readonly RelayTransport[]): string {
-  const dropped = relayTransports.filter((transport) => !transports.includes(transport)).map((transport) => publishers[transport].className);
-  const kept = text.split('\n').filter((line) => !dropped.some((name) => new RegExp(`\\b${name}\\b`).test(line))).join('\n');
+  const dropped = relayTransports
+    .filter((transport) => !transports.includes(transport))
+    .map((transport) => publishers[transport].className);
+  const kept = text
+    .split('\n')
+    .filter((line) => !dropped.some((name) => new RegExp(`\\b${name}\\b`).test(line)))
+    .join('\n');
   const used = kept.includes('(find),') ? kept : kept.replace('= (find) => [', '= () => [');
   return settingsIn(used).length > 0 ? used : used.replace(/^import \{ setting \}.*\n/m, '');
 }

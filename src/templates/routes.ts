@@ -16,7 +16,16 @@ export interface RouteEntry {
 
 /** The fields of a route that say where it leads. */
 const addresses: Readonly<Record<string, RouteEntry['address']>> = {
-  pattern: 'pattern', routingKey: 'routing-key', queue: 'queue', topic: 'topic', stream: 'topic', subject: 'topic', topicArn: 'topic', queueUrl: 'queue', detailType: 'topic', entity: 'queue',
+  pattern: 'pattern',
+  routingKey: 'routing-key',
+  queue: 'queue',
+  topic: 'topic',
+  stream: 'topic',
+  subject: 'topic',
+  topicArn: 'topic',
+  queueUrl: 'queue',
+  detailType: 'topic',
+  entity: 'queue',
 };
 
 /** The whitelist of a `routes.ts`; null when the file has no `routes` object. */
@@ -40,16 +49,20 @@ function toEntry(property: ts.ObjectLiteralElementLike): RouteEntry[] {
   const value = unwrap(property.initializer);
   if (type === null || value === undefined || !ts.isObjectLiteralExpression(value)) return [];
   const transport = literalOf(value, 'transport');
-  const fields = value.properties.flatMap(({ name: each }) => (each !== undefined && ts.isIdentifier(each) ? [each.text] : []));
+  const fields = value.properties.flatMap(({ name: each }) =>
+    each !== undefined && ts.isIdentifier(each) ? [each.text] : [],
+  );
   const field = Object.keys(addresses).find((each) => fields.includes(each));
   const settings = fields.filter((each) => ['key', 'partition', 'headers'].includes(each));
-  return [{
-    type,
-    transport,
-    destination: field === undefined ? null : literalOf(value, field),
-    address: field === undefined ? null : (addresses[field] ?? null),
-    ...(settings.length === 0 ? {} : { settings }),
-  }];
+  return [
+    {
+      type,
+      transport,
+      destination: field === undefined ? null : literalOf(value, field),
+      address: field === undefined ? null : (addresses[field] ?? null),
+      ...(settings.length === 0 ? {} : { settings }),
+    },
+  ];
 }
 
 function literalOf(object: ts.ObjectLiteralExpression, name: string): string | null {
@@ -63,6 +76,10 @@ function literalOf(object: ts.ObjectLiteralExpression, name: string): string | n
 
 /** The expression without `as const`, `satisfies …` and brackets. */
 function unwrap(node: ts.Expression | undefined): ts.Expression | undefined {
-  if (node !== undefined && (ts.isSatisfiesExpression(node) || ts.isAsExpression(node) || ts.isParenthesizedExpression(node))) return unwrap(node.expression);
+  if (
+    node !== undefined &&
+    (ts.isSatisfiesExpression(node) || ts.isAsExpression(node) || ts.isParenthesizedExpression(node))
+  )
+    return unwrap(node.expression);
   return node;
 }

@@ -20,19 +20,40 @@ interface Wanted {
 const templates: Readonly<Record<TableRole, string>> = { outbox: 'store', inbox: 'inbox' };
 
 /** Tests of outbox or inbox on a database of the service; none where it has neither Vitest nor Jest, or its ORM needs the application to be opened. */
-export function renderTests(workspace: Workspace, service: ServiceConfig, { role, tables, style, at }: Wanted): readonly NewFile[] {
+export function renderTests(
+  workspace: Workspace,
+  service: ServiceConfig,
+  { role, tables, style, at }: Wanted,
+): readonly NewFile[] {
   const runner = runnerOf(workspace, service);
-  if (runner === null || service.database === 'sqlite' || service.database === 'mongodb' || relayDriver(service) !== null) return [];
+  if (
+    runner === null ||
+    service.database === 'sqlite' ||
+    service.database === 'mongodb' ||
+    relayDriver(service) !== null
+  )
+    return [];
   const file = at === undefined ? newPlace(workspace, service, templates[role]) : joinPath(service.outbox, at);
   const folder = path.posix.dirname(file);
   const place = (template: string, name: string): NewFile => {
     const { content } = placeTemplate({ service, tables, style }, { template: `outbox/${template}`, target: name });
-    const quoted = service.database === 'mysql' || service.database === 'mariadb' ? content.replaceAll(/'"[^'\n]+"'/g, (text) => text.replaceAll('"', '`')) : content;
-    const written = template.startsWith('relay/') ? forTests(quoted) : runner.adapt(quoted).replace('./relay/open-database', './test-database');
+    const quoted =
+      service.database === 'mysql' || service.database === 'mariadb'
+        ? content.replaceAll(/'"[^'\n]+"'/g, (text) => text.replaceAll('"', '`'))
+        : content;
+    const written = template.startsWith('relay/')
+      ? forTests(quoted)
+      : runner.adapt(quoted).replace('./relay/open-database', './test-database');
     const up = path.posix.relative(folder, service.outbox);
-    return { file: joinPath(folder, name), content: up === '' ? written : written.replaceAll(/(from ['"])\.\/(?!test-database)/g, `$1${up}/`) };
+    return {
+      file: joinPath(folder, name),
+      content: up === '' ? written : written.replaceAll(/(from ['"])\.\/(?!test-database)/g, `$1${up}/`),
+    };
   };
-  return [place(`relay/${variantOf('open-database.ts', service)}`, 'test-database.ts'), place(`${templates[role]}-test.ts`, path.posix.basename(file))];
+  return [
+    place(`relay/${variantOf('open-database.ts', service)}`, 'test-database.ts'),
+    place(`${templates[role]}-test.ts`, path.posix.basename(file)),
+  ];
 }
 
 /** How a relay by itself opens the database, with a second connection: with just one, a test would wait for itself where the code leaves the transaction. */
@@ -48,11 +69,19 @@ function forTests(text: string): string {
 /** What the service, or the project around it, runs its tests with, and how a test for it begins. */
 function runnerOf(workspace: Workspace, { root }: ServiceConfig): { readonly adapt: (text: string) => string } | null {
   for (const folder of [root, '.']) {
-    const { dependencies, devDependencies } = toObject(parseLooseJson(workspace.read(joinPath(folder, 'package.json')) ?? ''));
+    const { dependencies, devDependencies } = toObject(
+      parseLooseJson(workspace.read(joinPath(folder, 'package.json')) ?? ''),
+    );
     const packages = { ...toObject(dependencies), ...toObject(devDependencies) };
     if (packages['vitest'] !== undefined) return { adapt: (text) => text };
     // Its functions are global, where their types are there.
-    if (packages['jest'] !== undefined) return { adapt: (text) => (packages['@types/jest'] === undefined ? text.replace(/(['"])vitest\1/, '$1@jest/globals$1') : text.replace(/import .*['"]vitest['"];\n/, '')) };
+    if (packages['jest'] !== undefined)
+      return {
+        adapt: (text) =>
+          packages['@types/jest'] === undefined
+            ? text.replace(/(['"])vitest\1/, '$1@jest/globals$1')
+            : text.replace(/import .*['"]vitest['"];\n/, ''),
+      };
   }
   return null;
 }
@@ -61,13 +90,19 @@ function runnerOf(workspace: Workspace, { root }: ServiceConfig): { readonly ada
 function newPlace(workspace: Workspace, { root, outbox }: ServiceConfig, name: string): string {
   const tests = workspace.files().filter((file) => isInFolder(file, root) && /\.(?:test|spec)\.ts$/.test(file));
   const [first] = tests;
-  const isSpec = first === undefined ? /\bspec\b/.test(workspace.read(joinPath(root, 'package.json')) ?? '') : tests.filter((file) => file.endsWith('.spec.ts')).length * 2 > tests.length;
+  const isSpec =
+    first === undefined
+      ? /\bspec\b/.test(workspace.read(joinPath(root, 'package.json')) ?? '')
+      : tests.filter((file) => file.endsWith('.spec.ts')).length * 2 > tests.length;
   const [own = ''] = first === undefined ? [] : path.posix.relative(root, first).split('/');
-  const isBeside = own === '' || own.endsWith('.ts') || tests.some((file) => isInFolder(file, path.posix.dirname(outbox)));
+  const isBeside =
+    own === '' || own.endsWith('.ts') || tests.some((file) => isInFolder(file, path.posix.dirname(outbox)));
   return joinPath(isBeside ? outbox : joinPath(root, own, 'outbox'), `${name}.${isSpec ? 'spec' : 'test'}.ts`);
 }
 
 /** The test of outbox or inbox among the names of files. */
 export function testAmong(names: Iterable<string>, role: TableRole): string | undefined {
-  return [...names].find((name) => new RegExp(`^${templates[role]}\\.(?:test|spec)\\.ts$`).test(path.posix.basename(name)));
+  return [...names].find((name) =>
+    new RegExp(`^${templates[role]}\\.(?:test|spec)\\.ts$`).test(path.posix.basename(name)),
+  );
 }

@@ -1,6 +1,6 @@
 import type { TablesConfig } from '../core/config.js';
 
-const inHeaders = "eventId: message.id, ...(message.traceparent ? { traceparent: message.traceparent } : {}) }";
+const inHeaders = 'eventId: message.id, ...(message.traceparent ? { traceparent: message.traceparent } : {}) }';
 
 /**
  * What is stored outside a trace has an empty text: of null, Debezium makes a header without a value, and then KafkaJS refuses to send
@@ -11,23 +11,55 @@ const stored = "traceparent: currentTraceparent() ?? ''";
 /** How the templates change where the outbox keeps the trace context; `$&` is the text itself. */
 const changes: Readonly<Record<string, readonly (readonly [text: string, changed: string])[]>> = {
   'outbox/types.ts': [['  readonly payload: string;\n', '$&  readonly traceparent: string | null;\n']],
-  'outbox/store.ts': [["import { insertRows } from './rows.js';\n", "$&import { currentTraceparent } from './trace-context.js';\n"], ['payload: serialise(event, type)', `$&, ${stored}`]],
-  'outbox/rows.ts': [['available_at, status)', 'available_at, status, traceparent)'], ["'pending')", "'pending', $$6)"], ["'pending'\n", "'pending', traceparent\n"], ['payload text)', 'payload text, traceparent text)'], [', type, payload }', ', type, payload, traceparent }'], [', type, payload]', ', type, payload, traceparent]']],
-  'outbox/rows.mysql.ts': [['available_at, status)', 'available_at, status, traceparent)'], ["'pending'", '$&, ?'], [' id, aggregateType, aggregateId, type, payload', '$&, traceparent'], ['[id, aggregateType, aggregateId, type, payload', '$&, traceparent']],
-  'outbox/rows.sqlite.ts': [['available_at, status)', 'available_at, status, traceparent)'], ["'pending'", '$&, ?'], [' id, aggregateType, aggregateId, type, payload', '$&, traceparent'], ['[toBytes(id), aggregateType, aggregateId, type, payload', '$&, traceparent']],
-  'outbox/relay/publisher.ts': [['  readonly payload: string;\n', '$&  /** The trace context in which the event was stored. */\n  readonly traceparent: string | null;\n']],
+  'outbox/store.ts': [
+    ["import { insertRows } from './rows.js';\n", "$&import { currentTraceparent } from './trace-context.js';\n"],
+    ['payload: serialise(event, type)', `$&, ${stored}`],
+  ],
+  'outbox/rows.ts': [
+    ['available_at, status)', 'available_at, status, traceparent)'],
+    ["'pending')", "'pending', $$6)"],
+    ["'pending'\n", "'pending', traceparent\n"],
+    ['payload text)', 'payload text, traceparent text)'],
+    [', type, payload }', ', type, payload, traceparent }'],
+    [', type, payload]', ', type, payload, traceparent]'],
+  ],
+  'outbox/rows.mysql.ts': [
+    ['available_at, status)', 'available_at, status, traceparent)'],
+    ["'pending'", '$&, ?'],
+    [' id, aggregateType, aggregateId, type, payload', '$&, traceparent'],
+    ['[id, aggregateType, aggregateId, type, payload', '$&, traceparent'],
+  ],
+  'outbox/rows.sqlite.ts': [
+    ['available_at, status)', 'available_at, status, traceparent)'],
+    ["'pending'", '$&, ?'],
+    [' id, aggregateType, aggregateId, type, payload', '$&, traceparent'],
+    ['[toBytes(id), aggregateType, aggregateId, type, payload', '$&, traceparent'],
+  ],
+  'outbox/relay/publisher.ts': [
+    [
+      '  readonly payload: string;\n',
+      '$&  /** The trace context in which the event was stored. */\n  readonly traceparent: string | null;\n',
+    ],
+  ],
   'outbox/relay/rows.ts': [['payload::text AS payload', '$&, traceparent']],
   'outbox/relay/rows.mysql.ts': [['CAST(payload AS CHAR) AS payload', '$&, traceparent']],
   'outbox/relay/destinations.ts': [
     ["import type { Route } from '../routes.js';\n", "$&import { untraced } from '../trace-context.js';\n"],
     ["from './publisher.js';\n", "$&import { withTrace } from './traced-route.js';\n"],
-    ['publisher.publish(route, message)', 'untraced(() => publisher.publish(withTrace(route, message.traceparent), message))'],
+    [
+      'publisher.publish(route, message)',
+      'untraced(() => publisher.publish(withTrace(route, message.traceparent), message))',
+    ],
   ],
   'outbox/relay/nest-publisher.ts': [['eventId: message.id }', inHeaders]],
 };
 
 /** A template for an outbox with or without the trace context. */
-export function withTraceContext(text: string, template: string, { traceparent }: Pick<TablesConfig, 'traceparent'>): string {
+export function withTraceContext(
+  text: string,
+  template: string,
+  { traceparent }: Pick<TablesConfig, 'traceparent'>,
+): string {
   if (traceparent !== true) return text;
   return (changes[template] ?? []).reduce((changed, [from, to]) => changed.replaceAll(from, to), text);
 }

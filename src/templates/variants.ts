@@ -4,13 +4,18 @@ type Database = NonNullable<ServiceConfig['database']>;
 type Stack = Pick<ServiceConfig, 'orm' | 'database'>;
 
 /** Per ORM or driver, how `database.ts` hands its transaction on, and how a relay that stands by itself opens the database, where there is one. One that is missing has no code yet. */
-const byOrm: Readonly<Partial<Record<OrmId, { readonly database: string; readonly open?: (database: Database) => string }>>> = {
+const byOrm: Readonly<
+  Partial<Record<OrmId, { readonly database: string; readonly open?: (database: Database) => string }>>
+> = {
   typeorm: { database: 'database.ts', open: () => 'open-database.ts' },
   'mikro-orm': { database: 'database.mikro-orm.ts' },
   drizzle: { database: 'database.drizzle.ts' },
   prisma: { database: 'database.prisma.ts' },
   sequelize: { database: 'database.sequelize.ts', open: () => 'open-database.sequelize.ts' },
-  kysely: { database: 'database.kysely.ts', open: (database) => (database === 'postgresql' ? 'open-database.kysely.ts' : 'open-database.kysely-mysql.ts') },
+  kysely: {
+    database: 'database.kysely.ts',
+    open: (database) => (database === 'postgresql' ? 'open-database.kysely.ts' : 'open-database.kysely-mysql.ts'),
+  },
   knex: { database: 'database.knex.ts', open: () => 'open-database.knex.ts' },
   pg: { database: 'database.pg.ts', open: () => 'open-database.pg.ts' },
   mysql2: { database: 'database.mysql2.ts', open: () => 'open-database.mysql2.ts' },
@@ -19,7 +24,13 @@ const byOrm: Readonly<Partial<Record<OrmId, { readonly database: string; readonl
 };
 
 /** The variant of `rows.ts`, that of the outbox and that of the relay. */
-const byDatabase: Readonly<Record<Database, string>> = { postgresql: 'rows.ts', mysql: 'rows.mysql.ts', mariadb: 'rows.mysql.ts', sqlite: 'rows.sqlite.ts', mongodb: 'rows.mongodb.ts' };
+const byDatabase: Readonly<Record<Database, string>> = {
+  postgresql: 'rows.ts',
+  mysql: 'rows.mysql.ts',
+  mariadb: 'rows.mysql.ts',
+  sqlite: 'rows.sqlite.ts',
+  mongodb: 'rows.mongodb.ts',
+};
 
 /** Whether there is code for what the service reaches its database through. */
 export function hasCodeFor({ orm }: Pick<ServiceConfig, 'orm'>): boolean {
@@ -36,10 +47,15 @@ export function relayDriver({ orm, database }: Stack): 'pg' | 'mysql2' | null {
 export function variantOf(name: string, { orm, database }: Stack): string {
   const variants = byOrm[orm ?? 'typeorm'];
   switch (name) {
-    case 'rows.ts': return byDatabase[database ?? 'postgresql'];
-    case 'listen.ts': return database === 'mongodb' ? 'listen.mongodb.ts' : name;
-    case 'database.ts': return variants?.database ?? name;
-    case 'open-database.ts': return variants?.open?.(database ?? 'postgresql') ?? name;
-    default: return name;
+    case 'rows.ts':
+      return byDatabase[database ?? 'postgresql'];
+    case 'listen.ts':
+      return database === 'mongodb' ? 'listen.mongodb.ts' : name;
+    case 'database.ts':
+      return variants?.database ?? name;
+    case 'open-database.ts':
+      return variants?.open?.(database ?? 'postgresql') ?? name;
+    default:
+      return name;
   }
 }

@@ -49,7 +49,8 @@ async function take(work: Lead, step: Step): Promise<void> {
     const answer = step.id === 'scan' ? 'run' : await work.asker.choose(runQuestion({ ...target, ...shown }));
     if (answer === back) return;
     const isDry = answer === 'dry-run';
-    const without = (args: readonly string[]): readonly string[] => (isDry ? args.filter((argument) => argument !== '--write') : args);
+    const without = (args: readonly string[]): readonly string[] =>
+      isDry ? args.filter((argument) => argument !== '--write') : args;
     work.print(`$ ${commandLine({ args: without(shown.args) })}`);
     await work.run([...without(target.args), ...work.flags, ...secret]);
     if (!isDry) return;
@@ -67,6 +68,8 @@ async function chooseTarget(work: Lead, step: Step): Promise<Target | null> {
 async function connectionFlags(work: Lead, { database }: Target): Promise<readonly string[] | null> {
   const variable = database === null ? null : work.missingUrl(database);
   if (variable === null) return [];
-  const url = await work.asker.secret(`Connection string of the database of '${database ?? ''}' ($${variable} is not set; empty: back)`);
+  const url = await work.asker.secret(
+    `Connection string of the database of '${database ?? ''}' ($${variable} is not set; empty: back)`,
+  );
   return url === '' ? null : ['--db', url];
 }

@@ -26,14 +26,28 @@ export const back = 'back';
 
 /** Which step; the one that comes next is the first. On the command line: the command itself. */
 export function stepQuestion(steps: readonly Step[]): Question {
-  const [first, ...rest] = [...steps.map(({ id, title, why, targets }): Choice => ({ value: id, label: targets.length > 1 ? `${title} (${targets.length})` : title, about: why })), { value: stop, label: 'Stop here' }];
+  const [first, ...rest] = [
+    ...steps.map(({ id, title, why, targets }): Choice => ({
+      value: id,
+      label: targets.length > 1 ? `${title} (${targets.length})` : title,
+      about: why,
+    })),
+    { value: stop, label: 'Stop here' },
+  ];
   return { message: 'What next?', choices: [first, ...rest] };
 }
 
 /** For which service, handler or subscriber. On the command line: `--service` or the argument. */
 export function targetQuestion(step: Step): Question {
-  const [first, ...rest] = step.targets.map((target): Choice => ({ value: target.name, label: target.label, about: commandLine(target) }));
-  return { message: step.title, choices: [first ?? { value: back, label: 'Back' }, ...rest, { value: back, label: 'Back' }] };
+  const [first, ...rest] = step.targets.map((target): Choice => ({
+    value: target.name,
+    label: target.label,
+    about: commandLine(target),
+  }));
+  return {
+    message: step.title,
+    choices: [first ?? { value: back, label: 'Back' }, ...rest, { value: back, label: 'Back' }],
+  };
 }
 
 /** Whether to run it. On the command line: `--write`, or leaving it out. */
@@ -51,5 +65,10 @@ export function runQuestion(target: Target): Question {
 
 /** The command as a person would type it. */
 export function commandLine({ args }: Pick<Target, 'args'>): string {
-  return ['npx outboxify', ...args.map((argument) => (/^[\w./#@:=-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", String.raw`'\''`)}'`))].join(' ');
+  return [
+    'npx outboxify',
+    ...args.map((argument) =>
+      /^[\w./#@:=-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", String.raw`'\''`)}'`,
+    ),
+  ].join(' ');
 }

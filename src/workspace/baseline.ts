@@ -51,16 +51,36 @@ function parse(text: string): unknown {
 
 function toEntry(value: unknown): BaselineEntry {
   const { id, stage, file, handler, event } = toObject(value);
-  if ((id !== null && typeof id !== 'string') || typeof file !== 'string' || typeof handler !== 'string' || typeof event !== 'string') throw unreadable();
+  if (
+    (id !== null && typeof id !== 'string') ||
+    typeof file !== 'string' ||
+    typeof handler !== 'string' ||
+    typeof event !== 'string'
+  )
+    throw unreadable();
   if (stage !== 'legacy' && stage !== 'dual-publish' && stage !== 'outbox-only') throw unreadable();
   return { id, stage, file, handler, event };
 }
 
 /** The change that records a baseline; a sink writes it. Sorted and without times, so that two branches merge. */
-export function writeBaseline(workspace: Pick<Workspace, 'read'>, entries: readonly BaselineEntry[], faults: readonly AcceptedFaults[] = []): Change {
-  const listOf = (values: readonly object[]): string => (values.length === 0 ? '[]' : `[\n    ${values.map((value) => JSON.stringify(value)).sort().join(',\n    ')}\n  ]`);
+export function writeBaseline(
+  workspace: Pick<Workspace, 'read'>,
+  entries: readonly BaselineEntry[],
+  faults: readonly AcceptedFaults[] = [],
+): Change {
+  const listOf = (values: readonly object[]): string =>
+    values.length === 0
+      ? '[]'
+      : `[\n    ${values
+          .map((value) => JSON.stringify(value))
+          .sort()
+          .join(',\n    ')}\n  ]`;
   const outboxes = faults.length === 0 ? '' : `,\n  "outboxes": ${listOf(faults)}`;
-  return { file: baselineFile, before: workspace.read(baselineFile), after: `{\n  "schemaVersion": 1,\n  "handlers": ${listOf(entries)}${outboxes}\n}\n` };
+  return {
+    file: baselineFile,
+    before: workspace.read(baselineFile),
+    after: `{\n  "schemaVersion": 1,\n  "handlers": ${listOf(entries)}${outboxes}\n}\n`,
+  };
 }
 
 function unreadable(cause?: unknown): ToolError {

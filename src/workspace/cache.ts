@@ -1,5 +1,16 @@
 import { createHash } from 'node:crypto';
-import { closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 
@@ -53,7 +64,8 @@ function readEntries(file: string): ReadonlyMap<string, Buffer> {
     const rest = bytes.subarray(DIGEST);
     if (!digest([rest]).equals(bytes.subarray(0, DIGEST))) return entries;
     let at = 4 + rest.readUInt32LE(0);
-    for (const [key, length] of JSON.parse(rest.toString('latin1', 4, at)) as [string, number][]) entries.set(key, rest.subarray(at, (at += length)));
+    for (const [key, length] of JSON.parse(rest.toString('latin1', 4, at)) as [string, number][])
+      entries.set(key, rest.subarray(at, (at += length)));
   } catch {
     // There is none.
   }
@@ -90,7 +102,8 @@ function writeParts(file: string, parts: readonly Buffer[]): void {
 
 function forgetOld(folder: string): void {
   const oldest = Date.now() - DAYS * 24 * 60 * 60 * 1000;
-  for (const name of readdirSync(folder)) if (statSync(path.join(folder, name)).mtimeMs < oldest) rmSync(path.join(folder, name), { force: true });
+  for (const name of readdirSync(folder))
+    if (statSync(path.join(folder, name)).mtimeMs < oldest) rmSync(path.join(folder, name), { force: true });
 }
 
 function digest(parts: readonly (string | Buffer)[]): Buffer {

@@ -6,49 +6,84 @@ import type { Workspace } from './workspace.js';
 
 /** Every readable composer.json, the root's first: PHP's counterpart of package.json. */
 export function findComposerManifests(workspace: Workspace): readonly Manifest[] {
-  return workspace.files()
+  return workspace
+    .files()
     .filter((file) => /(?:^|\/)composer\.json$/.test(file) && !/(?:^|\/)vendor\//.test(file))
     .map((file) => {
       const { name } = readJson(workspace, file);
       const root = joinPath(file, '..');
-      return { root, name: typeof name === 'string' ? name : null, dependencies: composerPackages(workspace, root, ['require']) };
+      return {
+        root,
+        name: typeof name === 'string' ? name : null,
+        dependencies: composerPackages(workspace, root, ['require']),
+      };
     })
     .sort((a, b) => Number(b.root === '.') - Number(a.root === '.'));
 }
 
 /** Names of the packages that the composer.json of a folder asks for. */
-export function composerPackages(workspace: Workspace, root: string, fields: readonly ('require' | 'require-dev')[] = ['require', 'require-dev']): ReadonlySet<string> {
+export function composerPackages(
+  workspace: Workspace,
+  root: string,
+  fields: readonly ('require' | 'require-dev')[] = ['require', 'require-dev'],
+): ReadonlySet<string> {
   const manifest = readJson(workspace, joinPath(root, 'composer.json'));
   return new Set(fields.flatMap((field) => Object.keys(toObject(manifest[field]))));
 }
 
 /** Major and minor version of a package: the installed one by composer.lock, else the last of the newest major that composer.json allows. Null: neither tells. */
-export function composerVersion(workspace: Workspace, root: string, name: string): readonly [major: number, minor: number] | null {
+export function composerVersion(
+  workspace: Workspace,
+  root: string,
+  name: string,
+): readonly [major: number, minor: number] | null {
   const { packages } = readJson(workspace, joinPath(root, 'composer.lock'));
-  const locked = Array.isArray(packages) ? packages.map(toObject).find((entry) => entry['name'] === name)?.['version'] : undefined;
+  const locked = Array.isArray(packages)
+    ? packages.map(toObject).find((entry) => entry['name'] === name)?.['version']
+    : undefined;
   const [, major, minor] = /^v?(\d+)\.(\d+)/.exec(String(locked)) ?? [];
   if (major !== undefined) return [Number(major), Number(minor)];
-  const majors = [...String(toObject(readJson(workspace, joinPath(root, 'composer.json'))['require'])[name] ?? '').matchAll(/(?<![\d.])\d+/g)].map(Number);
+  const majors = [
+    ...String(toObject(readJson(workspace, joinPath(root, 'composer.json'))['require'])[name] ?? '').matchAll(
+      /(?<![\d.])\d+/g,
+    ),
+  ].map(Number);
   return majors.length === 0 ? null : [Math.max(...majors), Infinity];
 }
 
 /** Folder of a namespace by `autoload.psr-4`, relative to the project; null: no prefix covers it. */
 export function namespaceFolder(workspace: Workspace, root: string, namespace: string): string | null {
-  const [nearest] = autoloaded(workspace, root).filter(({ prefix }) => `${namespace}\\`.startsWith(prefix)).sort((a, b) => b.prefix.length - a.prefix.length);
-  return nearest === undefined ? null : joinPath(nearest.folder, ...`${namespace}\\`.slice(nearest.prefix.length).split('\\'));
+  const [nearest] = autoloaded(workspace, root)
+    .filter(({ prefix }) => `${namespace}\\`.startsWith(prefix))
+    .sort((a, b) => b.prefix.length - a.prefix.length);
+  return nearest === undefined
+    ? null
+    : joinPath(nearest.folder, ...`${namespace}\\`.slice(nearest.prefix.length).split('\\'));
 }
 
 /** Namespace of the classes in a folder by `autoload.psr-4`; null: nothing is loaded from there. */
 export function folderNamespace(workspace: Workspace, root: string, folder: string): string | null {
-  const [nearest] = autoloaded(workspace, root).filter((entry) => isInFolder(folder, entry.folder)).sort((a, b) => b.folder.length - a.folder.length);
+  const [nearest] = autoloaded(workspace, root)
+    .filter((entry) => isInFolder(folder, entry.folder))
+    .sort((a, b) => b.folder.length - a.folder.length);
   if (nearest === undefined) return null;
   const below = nearest.folder === '.' ? folder : folder.slice(nearest.folder.length + 1);
-  return [nearest.prefix.replace(/\\$/, ''), ...below.split('/')].filter((part) => part !== '' && part !== '.').join('\\');
+  return [nearest.prefix.replace(/\\$/, ''), ...below.split('/')]
+    .filter((part) => part !== '' && part !== '.')
+    .join('\\');
 }
 
-function autoloaded(workspace: Workspace, root: string): readonly { readonly prefix: string; readonly folder: string }[] {
+function autoloaded(
+  workspace: Workspace,
+  root: string,
+): readonly { readonly prefix: string; readonly folder: string }[] {
   const prefixes = toObject(toObject(readJson(workspace, joinPath(root, 'composer.json'))['autoload'])['psr-4']);
-  return Object.entries(prefixes).flatMap(([prefix, folders]) => [folders].flat().filter((folder) => typeof folder === 'string').map((folder) => ({ prefix, folder: joinPath(root, folder) })));
+  return Object.entries(prefixes).flatMap(([prefix, folders]) =>
+    [folders]
+      .flat()
+      .filter((folder) => typeof folder === 'string')
+      .map((folder) => ({ prefix, folder: joinPath(root, folder) })),
+  );
 }
 
 /** The database of a PHP project, and whether MySQL is told from MariaDB. */
@@ -62,13 +97,25 @@ const telling = /^\s*(?:export\s+)?(?:\w*(?:DATABASE|DB)\w*URL\s*=|['"]?(?:url|d
 
 /** By the address in `.env`, or the driver in Doctrine's settings: Symfony keeps defaults in both. */
 export function composerDatabase(workspace: Workspace, root: string): ComposerDatabase | null {
-  const lines = ['.env', '.env.dist', 'config/packages/doctrine.yaml', 'config/packages/doctrine.php', 'app/config/config.yml']
-    .flatMap((file) => (workspace.read(joinPath(root, file)) ?? '').split('\n')).filter((line) => telling.test(line));
-  const [, scheme] = lines.map((line) => /['"=\s](?:pdo[-_])?(postgres|pgsql|mysql|mariadb|sqlite)\w*(?::\/\/|['",\s]*$)/.exec(line)).find((match) => match !== null) ?? [];
+  const lines = [
+    '.env',
+    '.env.dist',
+    'config/packages/doctrine.yaml',
+    'config/packages/doctrine.php',
+    'app/config/config.yml',
+  ]
+    .flatMap((file) => (workspace.read(joinPath(root, file)) ?? '').split('\n'))
+    .filter((line) => telling.test(line));
+  const [, scheme] =
+    lines
+      .map((line) => /['"=\s](?:pdo[-_])?(postgres|pgsql|mysql|mariadb|sqlite)\w*(?::\/\/|['",\s]*$)/.exec(line))
+      .find((match) => match !== null) ?? [];
   if (scheme === undefined) return null;
   if (scheme === 'sqlite') return { database: 'sqlite', isExact: true };
   if (scheme !== 'mysql' && scheme !== 'mariadb') return { database: 'postgresql', isExact: true };
-  const version = lines.map((line) => /\b(?:serverVersion=|server_version['"]?\s*(?::|=>)\s*['"]?)([\w.-]+)/.exec(line)?.[1]).find((each) => each !== undefined);
+  const version = lines
+    .map((line) => /\b(?:serverVersion=|server_version['"]?\s*(?::|=>)\s*['"]?)([\w.-]+)/.exec(line)?.[1])
+    .find((each) => each !== undefined);
   // MySQL has no version 10; MariaDB has had no other since 2012.
   const isMariadb = scheme === 'mariadb' || /mariadb|^1\d\./i.test(version ?? '');
   return { database: isMariadb ? 'mariadb' : 'mysql', isExact: isMariadb || version !== undefined };
@@ -77,7 +124,9 @@ export function composerDatabase(workspace: Workspace, root: string): ComposerDa
 /** Whether Symfony's Messenger keeps its messages in the database: by the transport's address, in `.env` or in the settings. */
 export function hasDoctrineTransport(workspace: Workspace, root: string): boolean {
   if (!composerPackages(workspace, root, ['require']).has('symfony/doctrine-messenger')) return false;
-  const lines = ['.env', 'config/packages/messenger.yaml'].flatMap((file) => (workspace.read(joinPath(root, file)) ?? '').split('\n'));
+  const lines = ['.env', 'config/packages/messenger.yaml'].flatMap((file) =>
+    (workspace.read(joinPath(root, file)) ?? '').split('\n'),
+  );
   return lines.some((line) => /^[^#]*\bdoctrine:\/\//.test(line));
 }
 

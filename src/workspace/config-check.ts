@@ -1,4 +1,13 @@
-import { isStorageParameter, migrationToolIds, ormIds, storageRanges, type MigrationToolId, type StorageParameters, type TablesConfig, type WrapperConfig } from '../core/config.js';
+import {
+  isStorageParameter,
+  migrationToolIds,
+  ormIds,
+  storageRanges,
+  type MigrationToolId,
+  type StorageParameters,
+  type TablesConfig,
+  type WrapperConfig,
+} from '../core/config.js';
 import { ConfigError } from '../core/errors.js';
 import { nearestNames } from '../core/nearest.js';
 import type { ConfigDraft, PartialServiceConfig } from './config.js';
@@ -13,15 +22,21 @@ interface Position {
   readonly path: string;
 }
 
-const text: Reader<string> = (value, at) => (typeof value === 'string' && value !== '' ? value : fail(at, 'a text that is not empty', value));
+const text: Reader<string> = (value, at) =>
+  typeof value === 'string' && value !== '' ? value : fail(at, 'a text that is not empty', value);
 
 /** Identifiers end up in SQL; only plain ones are taken, so that quoting can't be escaped. */
 const identifier: Reader<string> = (value, at) =>
-  typeof value === 'string' && /^[A-Za-z_][A-Za-z0-9_]{0,62}$/.test(value) ? value : fail(at, 'a name of letters, digits and _', value);
+  typeof value === 'string' && /^[A-Za-z_][A-Za-z0-9_]{0,62}$/.test(value)
+    ? value
+    : fail(at, 'a name of letters, digits and _', value);
 
 /** A folder in the project. */
 const folder: Reader<string> = (value, at) => {
-  const clean = text(value, at).replaceAll('\\', '/').replace(/^\.\/(?=.)/, '').replace(/(?<=.)\/$/, '');
+  const clean = text(value, at)
+    .replaceAll('\\', '/')
+    .replace(/^\.\/(?=.)/, '')
+    .replace(/(?<=.)\/$/, '');
   const leavesRoot = clean.startsWith('/') || /^[A-Za-z]:/.test(clean) || clean.split('/').includes('..');
   return leavesRoot ? fail(at, "a folder in the project, relative to its root, with '/'", value) : clean;
 };
@@ -34,7 +49,10 @@ function oneOf<const T extends string | null>(...accepted: readonly T[]): Reader
 }
 
 function list<T>(item: Reader<T>): Reader<readonly T[]> {
-  return (value, at) => (Array.isArray(value) ? value.map((entry, index) => item(entry, { ...at, path: `${at.path}[${index}]` })) : fail(at, 'a list', value));
+  return (value, at) =>
+    Array.isArray(value)
+      ? value.map((entry, index) => item(entry, { ...at, path: `${at.path}[${index}]` }))
+      : fail(at, 'a list', value);
 }
 
 type Fields<T> = { readonly [K in keyof T]-?: Reader<NonNullable<T[K]> | Extract<T[K], null>> };
@@ -49,7 +67,8 @@ function object<T extends object>(fields: Fields<T>, required: readonly (keyof T
       if (!reader) throw unknownField(at, key, Object.keys(fields));
       result[key] = reader(entry, { ...at, path: at.path === '' ? key : `${at.path}.${key}` });
     }
-    for (const key of required) if (!(key in result)) fail({ ...at, path: at.path === '' ? key : `${at.path}.${key}` }, 'to be there', undefined);
+    for (const key of required)
+      if (!(key in result)) fail({ ...at, path: at.path === '' ? key : `${at.path}.${key}` }, 'to be there', undefined);
     return result as T;
   };
 }
@@ -67,10 +86,21 @@ const service = object<PartialServiceConfig>(
     buses: list(text),
     database: oneOf('postgresql', 'mysql', 'mariadb', 'sqlite', 'mongodb', null),
     migrations: (value, at) =>
-      value === null ? null : object<{ tool: MigrationToolId | null; directory: string }>({ tool: oneOf(...migrationToolIds, null), directory: folder }, ['tool', 'directory'])(value, at),
+      value === null
+        ? null
+        : object<{ tool: MigrationToolId | null; directory: string }>(
+            { tool: oneOf(...migrationToolIds, null), directory: folder },
+            ['tool', 'directory'],
+          )(value, at),
     outbox: folder,
     databaseUrlEnv: (value, at) =>
-      typeof value === 'string' && /^[A-Za-z_][A-Za-z0-9_]*$/.test(value) ? value : fail(at, 'the name of an environment variable, never a connection string', typeof value === 'string' ? '…' : value),
+      typeof value === 'string' && /^[A-Za-z_][A-Za-z0-9_]*$/.test(value)
+        ? value
+        : fail(
+            at,
+            'the name of an environment variable, never a connection string',
+            typeof value === 'string' ? '…' : value,
+          ),
   },
   ['name', 'root'],
 );
@@ -93,11 +123,18 @@ const flag: Reader<boolean> = (value, at) => (typeof value === 'boolean' ? value
 
 const storage: Reader<StorageParameters> = (value, at) => {
   if (!isObject(value)) return fail(at, 'an object', value);
-  return Object.fromEntries(Object.entries(value).map(([name, number]) => {
-    const range = Object.hasOwn(storageRanges, name) ? storageRanges[name] : undefined;
-    if (range === undefined) throw unknownField(at, name, Object.keys(storageRanges));
-    return [name, isStorageParameter(name, number) ? number : fail({ ...at, path: `${at.path}.${name}` }, `a number from ${range.join(' to ')}`, number)];
-  }));
+  return Object.fromEntries(
+    Object.entries(value).map(([name, number]) => {
+      const range = Object.hasOwn(storageRanges, name) ? storageRanges[name] : undefined;
+      if (range === undefined) throw unknownField(at, name, Object.keys(storageRanges));
+      return [
+        name,
+        isStorageParameter(name, number)
+          ? number
+          : fail({ ...at, path: `${at.path}.${name}` }, `a number from ${range.join(' to ')}`, number),
+      ];
+    }),
+  );
 };
 
 const tables = object<Partial<TablesConfig>>({
@@ -135,11 +172,17 @@ function fail(at: Position, expected: string, value: unknown): never {
 
 function unknownField(at: Position, key: string, known: readonly string[]): ConfigError {
   const [near] = nearestNames(key, known);
-  return new ConfigError(`'${at.path === '' ? key : `${at.path}.${key}`}' in '${at.file}' is no field of the configuration${near ? `; '${near}' is meant` : ''}.`, {
-    code: 'config-unknown-field',
-    hint: `Known here: ${known.filter((name) => name !== '$schema').map((name) => `'${name}'`).join(', ')}.`,
-    file: at.file,
-  });
+  return new ConfigError(
+    `'${at.path === '' ? key : `${at.path}.${key}`}' in '${at.file}' is no field of the configuration${near ? `; '${near}' is meant` : ''}.`,
+    {
+      code: 'config-unknown-field',
+      hint: `Known here: ${known
+        .filter((name) => name !== '$schema')
+        .map((name) => `'${name}'`)
+        .join(', ')}.`,
+      file: at.file,
+    },
+  );
 }
 
 function show(value: unknown): string {

@@ -13,7 +13,8 @@ const likelyFile = /(?:data-?source|orm|database|db|connection|postgres|mysql|co
 /** Where TypeORM looks by itself up to version 0.3. */
 const ormconfig = /(?:^|\/)ormconfig\.(?:[cm]?[jt]s|json)$/;
 const makesDataSource = /\bnew\s+DataSource\s*\(/;
-const opensConnection = /new\s+DataSource\s*\(|TypeOrmModule\s*\.\s*forRoot|DataSourceOptions|TypeOrmOptionsFactory|TypeOrmModuleOptions|createConnection\s*\(/;
+const opensConnection =
+  /new\s+DataSource\s*\(|TypeOrmModule\s*\.\s*forRoot|DataSourceOptions|TypeOrmOptionsFactory|TypeOrmModuleOptions|createConnection\s*\(/;
 
 /** Files of a service that open a database connection, by a textual look; none of the project's code is run. */
 export function readDataSourceTexts(workspace: Workspace, root: string): readonly DataSourceText[] {
@@ -22,7 +23,8 @@ export function readDataSourceTexts(workspace: Workspace, root: string): readonl
   const others = scripts.filter((file) => !isLikely(file) && !isOfTests(file));
   return [...scripts.filter(isLikely), ...others].flatMap((file) => {
     const text = workspace.read(file);
-    if (text === null || !(ormconfig.test(file) || (isLikely(file) ? opensConnection : makesDataSource).test(text))) return [];
+    if (text === null || !(ormconfig.test(file) || (isLikely(file) ? opensConnection : makesDataSource).test(text)))
+      return [];
     // Names in quotes, as JSON has them, are read like those of a script.
     return [{ file, text: file.endsWith('.json') ? text.replace(/"(\w+)"(?=\s*:)/g, '$1') : text }];
   });
@@ -66,8 +68,13 @@ export function detectDatabase(texts: readonly DataSourceText[], dependencies: R
 }
 
 /** Folder of the migrations: where some are, else where the connection looks for them. Null when neither tells. */
-export function detectMigrationDirectory(workspace: Workspace, service: { readonly root: string; readonly texts: readonly DataSourceText[] }): string | null {
-  const existing = filesIn(workspace, service.root).filter((file) => /(?:^|\/)migrations?\/[^/]*\d{10,}[^/]*\.[cm]?[jt]s$/i.test(file));
+export function detectMigrationDirectory(
+  workspace: Workspace,
+  service: { readonly root: string; readonly texts: readonly DataSourceText[] },
+): string | null {
+  const existing = filesIn(workspace, service.root).filter((file) =>
+    /(?:^|\/)migrations?\/[^/]*\d{10,}[^/]*\.[cm]?[jt]s$/i.test(file),
+  );
   const last = existing.at(-1);
   if (last !== undefined) return joinPath(last, '..');
   for (const { file, text } of service.texts) {
@@ -82,7 +89,10 @@ export function detectMigrationDirectory(workspace: Workspace, service: { readon
 function folderOf(list: string, { file, root }: { readonly file: string; readonly root: string }): string | null {
   const literal = /['"`](?:\$\{[^}]*\})?([^'"`]*)['"`]/.exec(list)?.[1];
   if (literal === undefined) return null;
-  const path = literal.replace(/\/?[^/]*[*{][\s\S]*$/, '').replace(/\/[^/]*\.[cm]?[jt]s$/, '').replace(/^dist\//, 'src/');
+  const path = literal
+    .replace(/\/?[^/]*[*{][\s\S]*$/, '')
+    .replace(/\/[^/]*\.[cm]?[jt]s$/, '')
+    .replace(/^dist\//, 'src/');
   if (path === '' || !/^[\w./-]+$/.test(path)) return null;
   const isBesideFile = /__dirname|import\.meta/.test(list);
   const folder = isBesideFile ? joinPath(file, '..', path) : joinPath(root, path);

@@ -11,15 +11,22 @@ export interface DatabaseSettings {
 type Variables = Readonly<Record<string, string | undefined>>;
 
 /** Where ORMs and migration tools have their connection, the ones that a person edits first. */
-const settingsFile = /(?:^|\/)(?:ormconfig|knexfile|data-?source|typeorm(?:[.-]config)?|mikro-orm\.config|drizzle\.config|config\/(?:config|database)|database|db|app\.module)\.(?:json|[cm]?[jt]s)$/;
+const settingsFile =
+  /(?:^|\/)(?:ormconfig|knexfile|data-?source|typeorm(?:[.-]config)?|mikro-orm\.config|drizzle\.config|config\/(?:config|database)|database|db|app\.module)\.(?:json|[cm]?[jt]s)$/;
 
 /**
  * The database of a service as the project's own settings name it. They are read as text, and none of it runs: a value is a literal, or a
  * variable of the environment or of a `.env` file, with its default. Null: it is not written down, or put together in another way.
  */
-export function findDatabaseSettings(workspace: Workspace, service: Pick<ServiceConfig, 'root' | 'databaseUrlEnv'>, env: Variables): DatabaseSettings | null {
+export function findDatabaseSettings(
+  workspace: Workspace,
+  service: Pick<ServiceConfig, 'root' | 'databaseUrlEnv'>,
+  env: Variables,
+): DatabaseSettings | null {
   const folders = [...new Set(['.', service.root])];
-  const files = folders.flatMap((folder) => ['.env', '.env.development', '.env.local'].map((name) => joinPath(folder, name)));
+  const files = folders.flatMap((folder) =>
+    ['.env', '.env.development', '.env.local'].map((name) => joinPath(folder, name)),
+  );
   const variables: Record<string, string | undefined> = {};
   let source = service.databaseUrlEnv;
   for (const file of files) {
@@ -29,7 +36,8 @@ export function findDatabaseSettings(workspace: Workspace, service: Pick<Service
   }
   Object.assign(variables, env);
   const url = variables[service.databaseUrlEnv];
-  if (url !== undefined && url !== '') return { url, file: env[service.databaseUrlEnv] === undefined ? source : `$${service.databaseUrlEnv}` };
+  if (url !== undefined && url !== '')
+    return { url, file: env[service.databaseUrlEnv] === undefined ? source : `$${service.databaseUrlEnv}` };
   for (const file of workspace.files().filter((each) => isInFolder(each, service.root) && settingsFile.test(each))) {
     const address = addressIn(workspace.read(file) ?? '', variables);
     if (address !== null) return { url: address, file };
@@ -40,13 +48,19 @@ export function findDatabaseSettings(workspace: Workspace, service: Pick<Service
 /** `KEY=value`, in quotes or not; `${KEY}` stands for another one. */
 function parseEnv(text: string): Record<string, string> {
   const found: Record<string, string> = {};
-  for (const [, name = '', quoted, single, plain = ''] of text.matchAll(/^\s*(?:export\s+)?([A-Za-z_]\w*)\s*=[ \t]*(?:"([^"\n]*)"|'([^'\n]*)'|([^\n#]*))/gm)) {
-    found[name] = single ?? (quoted ?? plain.trim()).replace(/\$\{(\w+)\}/g, (whole, other: string) => found[other] ?? whole);
+  for (const [, name = '', quoted, single, plain = ''] of text.matchAll(
+    /^\s*(?:export\s+)?([A-Za-z_]\w*)\s*=[ \t]*(?:"([^"\n]*)"|'([^'\n]*)'|([^\n#]*))/gm,
+  )) {
+    found[name] =
+      single ?? (quoted ?? plain.trim()).replace(/\$\{(\w+)\}/g, (whole, other: string) => found[other] ?? whole);
   }
   return found;
 }
 
-const protocols: readonly (readonly [string, RegExp])[] = [['postgres', /^(?:postgres(?:ql)?|pg)$/], ['mysql', /^(?:mysql2?|mariadb)$/]];
+const protocols: readonly (readonly [string, RegExp])[] = [
+  ['postgres', /^(?:postgres(?:ql)?|pg)$/],
+  ['mysql', /^(?:mysql2?|mariadb)$/],
+];
 
 /** The first connection that a file describes: as one address, or by its parts. */
 function addressIn(text: string, variables: Variables): string | null {
@@ -59,7 +73,9 @@ function addressIn(text: string, variables: Variables): string | null {
     return null;
   };
   // Sequelize's own word for the variable that has the address.
-  const url = variables[valueOf('use_env_variable') ?? ''] ?? valueOf('url', 'connectionString', 'uri', 'clientUrl', 'connection');
+  const url =
+    variables[valueOf('use_env_variable') ?? ''] ??
+    valueOf('url', 'connectionString', 'uri', 'clientUrl', 'connection');
   if (url !== null && /^(?:postgres(?:ql)?|mysql|mariadb|sqlite):/.test(url)) return url;
   const kind = valueOf('type', 'dialect', 'client', 'provider', 'driver') ?? '';
   const protocol = protocols.find(([, names]) => names.test(kind))?.[0];

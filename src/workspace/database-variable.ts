@@ -8,9 +8,14 @@ import { filesIn, type Workspace } from './workspace.js';
  * Null: they read none, or several.
  */
 export function findDatabaseVariable(workspace: Workspace, root: string): string | null {
-  const packages = filesIn(workspace, root).filter((file) => file.endsWith('/package.json')).map((file) => joinPath(file, '..'));
+  const packages = filesIn(workspace, root)
+    .filter((file) => file.endsWith('/package.json'))
+    .map((file) => joinPath(file, '..'));
   const inner = packages.filter((folder) => folder !== root);
-  const own = filesIn(workspace, root).filter((file) => /\.(?:[cm]?[jt]s|prisma)$/.test(file) && !isOfTests(file) && !inner.some((folder) => isInFolder(file, folder)));
+  const own = filesIn(workspace, root).filter(
+    (file) =>
+      /\.(?:[cm]?[jt]s|prisma)$/.test(file) && !isOfTests(file) && !inner.some((folder) => isInFolder(file, folder)),
+  );
   const [name, other] = new Set(own.flatMap((file) => variablesIn(file, workspace.read(file) ?? '')));
   return other === undefined ? (name ?? null) : null;
 }
@@ -20,9 +25,12 @@ const clients = String.raw`\b(?:new\s+(?:\w+\.)?(?:DataSource|Sequelize|Pool|Cli
 const asArgument = new RegExp(String.raw`${clients}\s*$`);
 const amongOptions = new RegExp(clients);
 /** Options by themselves name the kind of database. */
-const databaseOption = new RegExp(String.raw`\b(?:type|dialect|client|provider)['"]?\s*:\s*['"](?:${[...Object.keys(databaseTypes), 'pg', 'mysql2', 'mongodb'].join('|')})['"]`);
+const databaseOption = new RegExp(
+  String.raw`\b(?:type|dialect|client|provider)['"]?\s*:\s*['"](?:${[...Object.keys(databaseTypes), 'pg', 'mysql2', 'mongodb'].join('|')})['"]`,
+);
 /** An argument or an option that begins with a variable, and does not just compare it. */
-const fromVariable = /(\(|\b(?:url|connectionString|uri|clientUrl|connection)['"]?\s*:)\s*process\.env(?:\.|\[['"])(\w+)(?!\w|(?:['"]\])?\s*(?:[=!]==?|\?(?![?.])))(?:['"]\])?/g;
+const fromVariable =
+  /(\(|\b(?:url|connectionString|uri|clientUrl|connection)['"]?\s*:)\s*process\.env(?:\.|\[['"])(\w+)(?!\w|(?:['"]\])?\s*(?:[=!]==?|\?(?![?.])))(?:['"]\])?/g;
 /** So many characters before and behind it tell what an option belongs to: bundles are long. */
 const reach = 4_000;
 
@@ -32,7 +40,10 @@ function variablesIn(file: string, text: string): readonly string[] {
   return [...code.matchAll(fromVariable)].flatMap(({ 0: whole, 1: place = '', 2: name = '', index }) => {
     const before = withoutClosed(code.slice(Math.max(0, index - reach), index));
     const [behind = ''] = withoutClosed(code.slice(index + whole.length).slice(0, reach)).split(/[)}\]]/);
-    const isAddress = place === '(' ? asArgument.test(`${before}(`) : [before, behind].some((options) => databaseOption.test(options)) || amongOptions.test(before);
+    const isAddress =
+      place === '('
+        ? asArgument.test(`${before}(`)
+        : [before, behind].some((options) => databaseOption.test(options)) || amongOptions.test(before);
     return isAddress && !/(?:^|_)TEST(?:_|$)/.test(name) ? [name] : [];
   });
 }

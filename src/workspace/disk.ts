@@ -52,7 +52,11 @@ function surroundingsOf(root: string, monorepo: string, exclude: readonly string
     project,
     files() {
       const patterns = exclude.filter(isBeside).map((pattern) => joinPath(project, pattern));
-      listing ??= listFiles({ root: monorepo, limit: monorepo, exclude: [`${escapePath(project)}/**`, ...patterns] }).files.map((file) => joinPath(up, file));
+      listing ??= listFiles({
+        root: monorepo,
+        limit: monorepo,
+        exclude: [`${escapePath(project)}/**`, ...patterns],
+      }).files.map((file) => joinPath(up, file));
       return listing;
     },
   };
@@ -82,7 +86,13 @@ export function toProjectPath(root: string, given: string): string {
 }
 
 /** Reads texts of files. `limit` is the folder that none is read outside of, by whatever links. */
-function textReader({ root, limit }: { readonly root: string; readonly limit: string }): (file: string) => string | SkippedFile | null {
+function textReader({
+  root,
+  limit,
+}: {
+  readonly root: string;
+  readonly limit: string;
+}): (file: string) => string | SkippedFile | null {
   /** Whether folders lie within it: asked once for all their files. */
   const folders = new Map<string, boolean>();
   const isAllowed = (absolute: string, isLink: boolean): boolean => {
@@ -101,7 +111,11 @@ function textReader({ root, limit }: { readonly root: string; readonly limit: st
       const stats = isLink ? statSync(absolute, { throwIfNoEntry: false }) : own;
       if (!stats?.isFile() || !isAllowed(absolute, isLink)) return null;
       if (stats.size > maximumFileSize) {
-        return { file, reason: 'too-large', message: `${(stats.size / 1024 / 1024).toFixed(1)} MB; files over 2 MB are passed over` };
+        return {
+          file,
+          reason: 'too-large',
+          message: `${(stats.size / 1024 / 1024).toFixed(1)} MB; files over 2 MB are passed over`,
+        };
       }
       return decode(file, readFileSync(absolute));
     } catch (error) {

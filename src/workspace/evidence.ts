@@ -40,8 +40,17 @@ function toRecord(value: unknown): EvidenceRecord {
   const { kind, service, subject, recordedAt, by, details } = toObject(value);
   const texts = [kind, service, subject, recordedAt, by];
   if (!texts.every((text) => typeof text === 'string') || !isObject(details)) throw unreadable();
-  const plain = Object.entries(details).filter((entry): entry is [string, string | number | boolean] => ['string', 'number', 'boolean'].includes(typeof entry[1]));
-  return { kind: String(kind), service: String(service), subject: String(subject), recordedAt: String(recordedAt), by: String(by), details: Object.fromEntries(plain) };
+  const plain = Object.entries(details).filter((entry): entry is [string, string | number | boolean] =>
+    ['string', 'number', 'boolean'].includes(typeof entry[1]),
+  );
+  return {
+    kind: String(kind),
+    service: String(service),
+    subject: String(subject),
+    recordedAt: String(recordedAt),
+    by: String(by),
+    details: Object.fromEntries(plain),
+  };
 }
 
 /** The change that adds a record; a sink writes it. Who and when are filled in. */
@@ -52,7 +61,11 @@ export function addEvidence(
 ): Change {
   const complete: EvidenceRecord = { ...record, recordedAt: clock().toISOString(), by: userName() };
   const records = [...readEvidence(workspace), complete];
-  return { file: evidenceFile, before: workspace.read(evidenceFile), after: `${JSON.stringify({ schemaVersion: 1, records }, null, 2)}\n` };
+  return {
+    file: evidenceFile,
+    before: workspace.read(evidenceFile),
+    after: `${JSON.stringify({ schemaVersion: 1, records }, null, 2)}\n`,
+  };
 }
 
 function userName(): string {

@@ -43,27 +43,61 @@ export function readGenerated(workspace: Pick<Workspace, 'read'>, service: Place
   try {
     return parse(text, service);
   } catch (cause) {
-    throw new ToolError(`'${file}' is not a record of generated code that this version can read.`, { code: 'bad-generated', hint: 'Bring back the version that git has of it.', file, cause });
+    throw new ToolError(`'${file}' is not a record of generated code that this version can read.`, {
+      code: 'bad-generated',
+      hint: 'Bring back the version that git has of it.',
+      file,
+      cause,
+    });
   }
 }
 
 function parse(text: string, { root, outbox }: Placed): GeneratedCode {
   const { schemaVersion, orm, database, tables, module, files } = toObject(JSON.parse(text));
-  const known = { orm: ormIds.find((id) => id === orm) ?? null, database: (['postgresql', 'mysql', 'mariadb', 'sqlite', 'mongodb'] as const).find((id) => id === database) ?? null };
-  if (schemaVersion !== 1 || !isObject(files) || (module !== null && typeof module !== 'string')) throw new Error('not of this form');
-  return { stack: known, tables: checkConfig({ tables }, generatedFile({ outbox })).tables ?? defaultConfig.tables, module: module === null ? null : joinPath(root, module), files: new Map(Object.entries(files).map(([name, packed]) => [name, unpack(packed)])) };
+  const known = {
+    orm: ormIds.find((id) => id === orm) ?? null,
+    database: (['postgresql', 'mysql', 'mariadb', 'sqlite', 'mongodb'] as const).find((id) => id === database) ?? null,
+  };
+  if (schemaVersion !== 1 || !isObject(files) || (module !== null && typeof module !== 'string'))
+    throw new Error('not of this form');
+  return {
+    stack: known,
+    tables: checkConfig({ tables }, generatedFile({ outbox })).tables ?? defaultConfig.tables,
+    module: module === null ? null : joinPath(root, module),
+    files: new Map(Object.entries(files).map(([name, packed]) => [name, unpack(packed)])),
+  };
 }
 
 /** The change that keeps a record; a sink writes it, after the files that it is about. One line for each file, sorted, so that two branches merge. */
-export function writeGenerated(workspace: Pick<Workspace, 'read'>, service: Placed, { stack, tables, module, files }: GeneratedCode): Change {
+export function writeGenerated(
+  workspace: Pick<Workspace, 'read'>,
+  service: Placed,
+  { stack, tables, module, files }: GeneratedCode,
+): Change {
   const file = generatedFile(service);
   const before = workspace.read(file);
   const present = toObject(before === null ? null : JSON.parse(before));
   // Another version of zlib packs the same text otherwise: what is the same stays.
   const packed = toObject(present['files']);
-  const texts = [...files].sort(([a], [b]) => (a < b ? -1 : 1)).map(([name, text]) => [name, packed[name] !== undefined && unpack(packed[name]) === text ? packed[name] : pack(text)]);
-  const record = { schemaVersion: 1, orm: stack.orm, database: stack.database, tables, module: module === null ? null : path.posix.relative(service.root, module), files: Object.fromEntries(texts) as unknown };
-  return { file, before, after: JSON.stringify(record) === JSON.stringify(present) ? before : `${JSON.stringify(record, null, 2)}\n` };
+  const texts = [...files]
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([name, text]) => [
+      name,
+      packed[name] !== undefined && unpack(packed[name]) === text ? packed[name] : pack(text),
+    ]);
+  const record = {
+    schemaVersion: 1,
+    orm: stack.orm,
+    database: stack.database,
+    tables,
+    module: module === null ? null : path.posix.relative(service.root, module),
+    files: Object.fromEntries(texts) as unknown,
+  };
+  return {
+    file,
+    before,
+    after: JSON.stringify(record) === JSON.stringify(present) ? before : `${JSON.stringify(record, null, 2)}\n`,
+  };
 }
 
 /** Packed, so that no search and replace over the whole project changes it: an edit of the user would then look like none. */

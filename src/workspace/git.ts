@@ -17,7 +17,11 @@ async function git(cwd: string, args: readonly string[]): Promise<string> {
 function gitError(args: readonly string[], error: unknown): ToolError {
   const isMissing = error instanceof Error && 'code' in error && error.code === 'ENOENT';
   if (isMissing) {
-    return new ToolError('git could not be started.', { code: 'git-missing', hint: 'Install git, or leave the commit to yourself.', cause: error });
+    return new ToolError('git could not be started.', {
+      code: 'git-missing',
+      hint: 'Install git, or leave the commit to yourself.',
+      cause: error,
+    });
   }
   const said = error instanceof Error && 'stderr' in error ? String(error.stderr).trim() : String(error);
   return new ToolError(`'git ${args[0] ?? ''}' failed: ${said.split('\n').slice(0, 3).join(' ')}`, {
@@ -38,7 +42,14 @@ export async function isRepository(cwd: string): Promise<boolean> {
 
 /** Whether one of the files has changes that are not committed; without files, whether anything in the work tree has. */
 export async function isDirty(cwd: string, files: readonly string[] = []): Promise<boolean> {
-  const status = await git(cwd, ['--literal-pathspecs', 'status', '--porcelain', '--untracked-files=all', '--', ...files]);
+  const status = await git(cwd, [
+    '--literal-pathspecs',
+    'status',
+    '--porcelain',
+    '--untracked-files=all',
+    '--',
+    ...files,
+  ]);
   return status !== '';
 }
 
@@ -59,7 +70,10 @@ export async function currentBranch(cwd: string): Promise<string | null> {
 /** Creates a branch at HEAD and switches to it. */
 export async function createBranch(cwd: string, name: string): Promise<void> {
   if (name.startsWith('-')) {
-    throw new UsageError(`The branch name '${name}' begins with a dash.`, { code: 'bad-branch-name', hint: "Give another name with '--branch <name>'." });
+    throw new UsageError(`The branch name '${name}' begins with a dash.`, {
+      code: 'bad-branch-name',
+      hint: "Give another name with '--branch <name>'.",
+    });
   }
   await git(cwd, ['check-ref-format', '--branch', name]);
   await git(cwd, ['switch', '--create', name]);
@@ -88,7 +102,11 @@ export async function hasRevision(cwd: string, revision: string): Promise<boolea
 export async function fileAt(cwd: string, revision: string, file: string): Promise<string | null> {
   if (revision.startsWith('-')) return null;
   try {
-    const { stdout } = await run('git', ['cat-file', 'blob', `${revision}:./${file}`], { cwd, encoding: 'utf8', maxBuffer: 64 * 1024 * 1024 });
+    const { stdout } = await run('git', ['cat-file', 'blob', `${revision}:./${file}`], {
+      cwd,
+      encoding: 'utf8',
+      maxBuffer: 64 * 1024 * 1024,
+    });
     return stdout;
   } catch {
     return null;
@@ -98,7 +116,10 @@ export async function fileAt(cwd: string, revision: string, file: string): Promi
 /** Files below `cwd` that differ from where this branch left a revision, with their text there; null: they were not there. */
 export async function changedSince(cwd: string, revision: string): Promise<ReadonlyMap<string, string | null>> {
   const start = await git(cwd, ['merge-base', revision, 'HEAD']).catch(() => revision);
-  const lists = await Promise.all([git(cwd, ['diff', '--name-only', '--no-renames', '--relative', '-z', start]), git(cwd, ['ls-files', '--others', '--exclude-standard', '-z'])]);
+  const lists = await Promise.all([
+    git(cwd, ['diff', '--name-only', '--no-renames', '--relative', '-z', start]),
+    git(cwd, ['ls-files', '--others', '--exclude-standard', '-z']),
+  ]);
   const files = new Set(lists.flatMap((list) => list.split('\0')).filter((file) => file !== ''));
   return new Map(await Promise.all([...files].map(async (file) => [file, await fileAt(cwd, start, file)] as const)));
 }

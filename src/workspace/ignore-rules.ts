@@ -19,7 +19,10 @@ export function readIgnoreRules(root: string, ignoreFiles: readonly string[]): (
   const above = rulesAbove(root);
   for (const file of ignoreFiles) {
     const folder = file.slice(0, file.lastIndexOf('/') + 1);
-    byDirectory.set(folder.slice(0, -1), { toOwn: (below) => below.slice(folder.length), matcher: readRules(path.join(root, file)) });
+    byDirectory.set(folder.slice(0, -1), {
+      toOwn: (below) => below.slice(folder.length),
+      matcher: readRules(path.join(root, file)),
+    });
   }
   if (byDirectory.size === 0 && above.length === 0) return () => false;
   const folders = new Map<string, boolean>();

@@ -18,7 +18,10 @@ export function lineOfError(text: string): number {
 /** The text with a value at this path, or with one more item before the one that is there; all else stays as it is written. */
 export function editJson(text: string, path: JSONPath, value: unknown, { isInsertion = false } = {}): string {
   const json = withoutMark(text);
-  const edits = modify(json, path, value, { isArrayInsertion: isInsertion }).map((edit) => ({ ...edit, content: json.includes('\n') ? inStyle(json, edit) : edit.content }));
+  const edits = modify(json, path, value, { isArrayInsertion: isInsertion }).map((edit) => ({
+    ...edit,
+    content: json.includes('\n') ? inStyle(json, edit) : edit.content,
+  }));
   return text.slice(0, text.length - json.length) + applyEdits(json, edits);
 }
 
@@ -31,9 +34,17 @@ function inStyle(json: string, { offset, length, content }: Edit): string {
   const isOnly = length === 0 && !isLast && !isBefore;
   const line = eol + outer + (isOnly ? step : '');
   const bare = content.replace(/^,|,$/g, '');
-  const spaced = applyEdits(bare, format(bare, undefined, { insertSpaces: !step.includes('\t'), tabSize: step.length, eol })).replaceAll(eol, line);
+  const spaced = applyEdits(
+    bare,
+    format(bare, undefined, { insertSpaces: !step.includes('\t'), tabSize: step.length, eol }),
+  ).replaceAll(eol, line);
   const hasShortLists = /\["[^"\n]*"[,\]]/.test(json);
-  const item = hasShortLists ? spaced.replaceAll(/\[\s*("[^"\n]*"(?:,\s*"[^"\n]*")*)\s*\]/g, (_, items: string) => `[${items.replaceAll(/,\s+/g, ', ')}]`) : spaced;
+  const item = hasShortLists
+    ? spaced.replaceAll(
+        /\[\s*("[^"\n]*"(?:,\s*"[^"\n]*")*)\s*\]/g,
+        (_, items: string) => `[${items.replaceAll(/,\s+/g, ', ')}]`,
+      )
+    : spaced;
   if (isLast) return `,${line}${item}`;
   if (isBefore) return `${item},${line}`;
   return isOnly ? `${line}${item}${eol}${outer}` : item;

@@ -33,7 +33,8 @@ const madeByTools: ReadonlySet<string> = new Set(['dist', 'build', 'coverage', '
 const manifests: ReadonlySet<string> = new Set(['package.json', 'project.json', 'tsconfig.app.json']);
 const compilerFiles: readonly string[] = ['tsconfig.json', 'tsconfig.build.json', 'tsconfig.app.json'];
 /** Hidden folders of tools, wherever they are. */
-const toolFolders = /^\.(?:git|svn|hg|next|nuxt|output|yarn|pnpm-store|turbo|nx|cache|parcel-cache|svelte-kit|angular|serverless|webpack|aws-sam|vercel|netlify|husky|storybook|github|vscode|idea|outboxify)$/;
+const toolFolders =
+  /^\.(?:git|svn|hg|next|nuxt|output|yarn|pnpm-store|turbo|nx|cache|parcel-cache|svelte-kit|angular|serverless|webpack|aws-sam|vercel|netlify|husky|storybook|github|vscode|idea|outboxify)$/;
 /** The hidden files that say something: what git ignores, where generated code is, and the tables that MikroORM knows of. */
 const hiddenFiles = /^\.(?:gitignore|generated\.json|snapshot-.*\.json)$/;
 const script = /(?<!\.d)\.[cm]?[jt]sx?$/;
@@ -42,27 +43,48 @@ const script = /(?<!\.d)\.[cm]?[jt]sx?$/;
 export function listFiles({ root, limit, exclude }: ListingOptions): Listing {
   const reader = folderReader(root);
   const found = globSync(['**/*', '**/.gitignore'], {
-    cwd: root, ignore: [...leftOut, ...exclude], followSymbolicLinks: false, expandDirectories: false, onlyFiles: true, dot: true, fs: { readdirSync: reader.read },
+    cwd: root,
+    ignore: [...leftOut, ...exclude],
+    followSymbolicLinks: false,
+    expandDirectories: false,
+    onlyFiles: true,
+    dot: true,
+    fs: { readdirSync: reader.read },
   });
-  const isIgnored = readIgnoreRules(root, found.filter((file) => file === '.gitignore' || file.endsWith('/.gitignore')));
+  const isIgnored = readIgnoreRules(
+    root,
+    found.filter((file) => file === '.gitignore' || file.endsWith('/.gitignore')),
+  );
   const wanted = found.filter((file) => !file.endsWith('.gitignore') && !isIgnored(file)).sort();
   const isLink = (file: string): boolean => reader.links.size > 0 && reader.links.has(path.join(root, file));
   // A link that git ignores is made by a script of the project: imports go through it all the same.
-  const targets = found.filter(isLink).sort().map((file) => ({ file, target: targetOf(path.join(root, file)) }));
-  const inside = targets.flatMap(({ file, target }) => (target !== null && isInside(limit, target) ? [[file, toPosix(path.relative(root, target)) || '.'] as const] : []));
-  const unreadable = [...reader.unreadable].map(([folder, code]): SkippedFile => ({ file: toPosix(path.relative(root, folder)) || '.', reason: 'unreadable', message: `the folder can't be read: ${code}` }));
+  const targets = found
+    .filter(isLink)
+    .sort()
+    .map((file) => ({ file, target: targetOf(path.join(root, file)) }));
+  const inside = targets.flatMap(({ file, target }) =>
+    target !== null && isInside(limit, target) ? [[file, toPosix(path.relative(root, target)) || '.'] as const] : [],
+  );
+  const unreadable = [...reader.unreadable].map(([folder, code]): SkippedFile => ({
+    file: toPosix(path.relative(root, folder)) || '.',
+    reason: 'unreadable',
+    message: `the folder can't be read: ${code}`,
+  }));
   const present = wanted.filter((file) => !isLink(file));
   return {
     files: present.filter((file) => !isDeclaration(file)),
     declarations: present.filter((file) => isDeclaration(file)),
     links: new Map(inside),
-    skipped: [...unreadable, ...targets.flatMap(({ file, target }) => lostLink(file, target, limit))].filter(({ file }) => !isIgnored(file)),
+    skipped: [...unreadable, ...targets.flatMap(({ file, target }) => lostLink(file, target, limit))].filter(
+      ({ file }) => !isIgnored(file),
+    ),
   };
 }
 
 /** A link that can't be followed, as far as there may be code behind it. */
 function lostLink(file: string, target: string | null, limit: string): readonly SkippedFile[] {
-  if (target === null) return script.test(file) ? [{ file, reason: 'unreadable', message: 'a symbolic link to nothing' }] : [];
+  if (target === null)
+    return script.test(file) ? [{ file, reason: 'unreadable', message: 'a symbolic link to nothing' }] : [];
   if (isInside(limit, target) || (!script.test(file) && !isFolder(target))) return [];
   return [{ file, reason: 'link', message: 'a symbolic link out of the project; it is not followed' }];
 }
@@ -101,13 +123,21 @@ function folderReader(root: string): FolderReader {
       unreadable.set(directory, error instanceof Error && 'code' in error ? String(error.code) : String(error));
       return [];
     }
-    const isPackage = (directory === root && path.basename(root) !== 'src') || entries.some(({ name }) => manifests.has(name));
+    const isPackage =
+      (directory === root && path.basename(root) !== 'src') || entries.some(({ name }) => manifests.has(name));
     for (const output of compilerOutputs(directory, entries)) outputs.add(output);
-    return entries.filter((entry) => isWanted(entry, isPackage) && (entry.isFile() || !outputs.has(path.join(directory, entry.name)))).map((entry) => {
-      if (!entry.isSymbolicLink()) return entry;
-      links.add(path.join(directory, entry.name));
-      return Object.create(entry, { isFile: { value: () => true }, isSymbolicLink: { value: () => false } }) as Dirent;
-    });
+    return entries
+      .filter(
+        (entry) => isWanted(entry, isPackage) && (entry.isFile() || !outputs.has(path.join(directory, entry.name))),
+      )
+      .map((entry) => {
+        if (!entry.isSymbolicLink()) return entry;
+        links.add(path.join(directory, entry.name));
+        return Object.create(entry, {
+          isFile: { value: () => true },
+          isSymbolicLink: { value: () => false },
+        }) as Dirent;
+      });
   };
   return { read: read as unknown as typeof fs.readdirSync, links, unreadable };
 }

@@ -92,6 +92,15 @@ const projectsAmong = oncePerObject((files: readonly string[]): readonly NestPro
 
 /** Folders of the parts of a project: of its packages, of Nest's applications, and those that Nx knows by a `project.json`. */
 export function findParts(workspace: Workspace): readonly string[] {
-  const ofNx = workspace.files().filter((file) => file.endsWith('/project.json')).map((file) => joinPath(file, '..'));
-  return [...new Set([...findManifests(workspace).map(({ root }) => root), ...findNestProjects(workspace).map(({ root }) => root), ...ofNx])];
+  const ofNx = workspace
+    .files()
+    .filter((file) => file.endsWith('/project.json'))
+    .map((file) => joinPath(file, '..'));
+  return [
+    ...new Set([
+      ...findManifests(workspace).map(({ root }) => root),
+      ...findNestProjects(workspace).map(({ root }) => root),
+      ...ofNx,
+    ]),
+  ];
 }

@@ -24,7 +24,7 @@ export function findMonorepo(root: string): string | null {
 /** The folder and those above it, up to the top of its repository; a home folder is nobody's workspace. */
 function foldersUp(root: string): readonly string[] {
   const folders = [root];
-  for (let folder = root; !existsSync(path.join(folder, '.git')); ) {
+  for (let folder = root; !existsSync(path.join(folder, '.git'));) {
     const parent = path.dirname(folder);
     if (parent === folder || parent === os.homedir()) break;
     folders.push(parent);
@@ -38,7 +38,13 @@ function isWorkspaceOf(folder: string, member: string): boolean {
   const patterns = memberPatterns(folder);
   if (patterns.length === 0 || folder === member) return patterns.length > 0;
   const wanted = toPosix(path.relative(folder, member));
-  const members = globSync([...patterns], { cwd: folder, onlyDirectories: true, expandDirectories: false, followSymbolicLinks: false, ignore: ['**/node_modules/**'] });
+  const members = globSync([...patterns], {
+    cwd: folder,
+    onlyDirectories: true,
+    expandDirectories: false,
+    followSymbolicLinks: false,
+    ignore: ['**/node_modules/**'],
+  });
   return members.some((found) => found.replace(/\/$/, '') === wanted);
 }
 
@@ -46,7 +52,11 @@ function isWorkspaceOf(folder: string, member: string): boolean {
 function memberPatterns(folder: string): readonly string[] {
   const workspaces = readJson(path.join(folder, 'package.json'))['workspaces'];
   const lerna = readJson(path.join(folder, 'lerna.json'))['packages'];
-  const patterns = [...toStrings(isObject(workspaces) ? workspaces['packages'] : workspaces), ...toStrings(lerna), ...pnpmPackages(folder)];
+  const patterns = [
+    ...toStrings(isObject(workspaces) ? workspaces['packages'] : workspaces),
+    ...toStrings(lerna),
+    ...pnpmPackages(folder),
+  ];
   return patterns.map((pattern) => pattern.replace(/^(!?)\.\//, '$1').replace(/\/$/, ''));
 }
 
@@ -54,7 +64,9 @@ function memberPatterns(folder: string): readonly string[] {
 function pnpmPackages(folder: string): readonly string[] {
   const text = readText(path.join(folder, 'pnpm-workspace.yaml')).replace(/(^|\s)#.*$/gm, '');
   const list = /^packages:[ \t]*(\[[^\]]*\]|(?:\r?\n[ \t]*-[^\n]*|\r?\n[ \t]*(?=\r?\n))*)/m.exec(text)?.[1] ?? '';
-  const items = list.startsWith('[') ? list.slice(1, -1).split(',') : list.split('\n').map((line) => line.replace(/^\s*-/, ''));
+  const items = list.startsWith('[')
+    ? list.slice(1, -1).split(',')
+    : list.split('\n').map((line) => line.replace(/^\s*-/, ''));
   return items.map((item) => item.trim().replace(/^(['"])(.*)\1$/, '$2')).filter((item) => item !== '');
 }
 

@@ -31,9 +31,14 @@ export function version(): string {
 /** Differs between any two states of a folder of outboxify's own code: a checkout has the same version all along. */
 export function buildOf(folder: string): string {
   const directory = fileURLToPath(new URL(`../${folder}`, import.meta.url));
-  const files = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((file) => /(?<!\.d)\.[jt]s$/.test(file)).sort();
-  return [version(), ...files.map((file) => {
-    const { size, mtimeMs } = statSync(path.join(directory, file));
-    return `${file} ${size} ${mtimeMs}`;
-  })].join('\n');
+  const files = readdirSync(directory, { recursive: true, encoding: 'utf8' })
+    .filter((file) => /(?<!\.d)\.[jt]s$/.test(file))
+    .sort();
+  return [
+    version(),
+    ...files.map((file) => {
+      const { size, mtimeMs } = statSync(path.join(directory, file));
+      return `${file} ${size} ${mtimeMs}`;
+    }),
+  ].join('\n');
 }

@@ -15,7 +15,10 @@ interface Hunk {
  * `isExecutable` is asked for files that exist.
  */
 export function toPatch(changes: readonly Change[], isExecutable: (file: string) => boolean = () => false): string {
-  return changes.filter(({ before, after }) => before !== after).map((change) => filePatch(change, isExecutable)).join('');
+  return changes
+    .filter(({ before, after }) => before !== after)
+    .map((change) => filePatch(change, isExecutable))
+    .join('');
 }
 
 function filePatch({ file, before, after }: Change, isExecutable: (file: string) => boolean): string {

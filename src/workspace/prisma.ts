@@ -13,7 +13,9 @@ export function providerIn(datasource: string): string | null {
 
 /** The database of a service's schema: Prisma brings its own driver, so that the packages don't tell. Null: there is none, or several differ. */
 export function prismaDatabase(workspace: Workspace, root: string): Database | null {
-  const datasources = filesIn(workspace, root).filter((file) => file.endsWith('.prisma')).flatMap((file) => datasourceIn(workspace.read(file) ?? '') ?? []);
+  const datasources = filesIn(workspace, root)
+    .filter((file) => file.endsWith('.prisma'))
+    .flatMap((file) => datasourceIn(workspace.read(file) ?? '') ?? []);
   const [provider, other] = new Set(datasources.map(providerIn));
   return other === undefined ? (databaseTypes[provider ?? ''] ?? null) : null;
 }

@@ -30,10 +30,16 @@ export function serviceOf(services: readonly ServiceConfig[], file: string): Ser
 }
 
 /** Fills up what the configuration leaves out. */
-export function completeServices(workspace: Workspace, partial: readonly PartialServiceConfig[]): readonly ServiceConfig[] {
+export function completeServices(
+  workspace: Workspace,
+  partial: readonly PartialServiceConfig[],
+): readonly ServiceConfig[] {
   if (partial.length === 0) return [];
   const manifests = manifestsOf(workspace);
-  return partial.map((service) => ({ ...describe(workspace, { root: service.root, name: service.name, manifest: manifestOf(manifests, service.root) }), ...service }));
+  return partial.map((service) => ({
+    ...describe(workspace, { root: service.root, name: service.name, manifest: manifestOf(manifests, service.root) }),
+    ...service,
+  }));
 }
 
 /**
@@ -41,12 +47,16 @@ export function completeServices(workspace: Workspace, partial: readonly Partial
  * applications as nest-cli.json or folders with their own tsconfig name them; else the root itself.
  */
 export function detectServices(workspace: Workspace): readonly ServiceConfig[] {
-  return findCandidates(workspace).map((service) => describe(workspace, service)).sort((a, b) => (a.root < b.root ? -1 : 1));
+  return findCandidates(workspace)
+    .map((service) => describe(workspace, service))
+    .sort((a, b) => (a.root < b.root ? -1 : 1));
 }
 
 /** The `outbox` of each service. Unlike `resolveServices`, it reads none of their code. */
 export function outboxFolders(workspace: Workspace, { services }: Config): readonly string[] {
-  return services.length > 0 ? services.map(({ outbox }) => outbox) : findCandidates(workspace).map(({ root }) => outboxIn(sourceFolder(workspace, root)));
+  return services.length > 0
+    ? services.map(({ outbox }) => outbox)
+    : findCandidates(workspace).map(({ root }) => outboxIn(sourceFolder(workspace, root)));
 }
 
 function outboxIn(source: string): string {
@@ -55,13 +65,19 @@ function outboxIn(source: string): string {
 
 function findCandidates(workspace: Workspace): readonly Candidate[] {
   const declared = manifestsOf(workspace);
-  const byName = new Map([...declared, ...findManifestsBeside(workspace)].reverse().map((manifest) => [manifest.name, manifest]));
+  const byName = new Map(
+    [...declared, ...findManifestsBeside(workspace)].reverse().map((manifest) => [manifest.name, manifest]),
+  );
   const manifests = declared.map((manifest) => withLibraries(manifest, byName));
-  const own = manifests.filter((manifest) => manifest.root !== '.' && isService(manifest) && !isLibrary(manifest, manifests));
+  const own = manifests.filter(
+    (manifest) => manifest.root !== '.' && isService(manifest) && !isLibrary(manifest, manifests),
+  );
   const root = manifestOf(manifests, '.');
   const found = own.map((manifest) => candidate(manifest.root, manifest, manifest.name));
   if (isService(root)) {
-    const projects = findNestProjects(workspace).filter((project) => !own.some((manifest) => manifest.root === project.root));
+    const projects = findNestProjects(workspace).filter(
+      (project) => !own.some((manifest) => manifest.root === project.root),
+    );
     if (projects.length > 0) found.push(...projects.map((project) => candidate(project.root, root, project.name)));
     else if (found.length === 0 || hasSource(workspace, '.')) found.push(candidate('.', root, root.name));
   }
@@ -71,7 +87,9 @@ function findCandidates(workspace: Workspace): readonly Candidate[] {
 
 /** A package that is named although nothing tells that it is a service: one that just writes. Null: there is none of this name or in this folder. */
 export function serviceIn(workspace: Workspace, named: string): ServiceConfig | null {
-  const manifest = manifestsOf(workspace).find(({ name, root }) => root !== '.' && (root === named || name === named || name?.replace(/^[^/]+\//, '') === named));
+  const manifest = manifestsOf(workspace).find(
+    ({ name, root }) => root !== '.' && (root === named || name === named || name?.replace(/^[^/]+\//, '') === named),
+  );
   return manifest === undefined ? null : describe(workspace, candidate(manifest.root, manifest, manifest.name));
 }
 
@@ -80,7 +98,13 @@ function manifestsOf(workspace: Workspace): readonly Manifest[] {
   const [packages, composer] = [findManifests(workspace), findComposerManifests(workspace)];
   const withComposer = packages.map((manifest) => {
     const beside = composer.find(({ root }) => root === manifest.root);
-    return beside === undefined ? manifest : { ...manifest, name: manifest.name ?? beside.name, dependencies: new Set([...manifest.dependencies, ...beside.dependencies]) };
+    return beside === undefined
+      ? manifest
+      : {
+          ...manifest,
+          name: manifest.name ?? beside.name,
+          dependencies: new Set([...manifest.dependencies, ...beside.dependencies]),
+        };
   });
   return [...withComposer, ...composer.filter(({ root }) => packages.every((manifest) => manifest.root !== root))];
 }
@@ -98,19 +122,24 @@ function candidate(root: string, manifest: Manifest, name: string | null): Candi
 
 function distinctNames(candidates: readonly Candidate[]): Candidate[] {
   return candidates.map((service) =>
-    candidates.filter(({ name }) => name === service.name).length > 1 && service.root !== '.' ? { ...service, name: service.root } : service,
+    candidates.filter(({ name }) => name === service.name).length > 1 && service.root !== '.'
+      ? { ...service, name: service.root }
+      : service,
   );
 }
 
 function isService({ dependencies }: Manifest): boolean {
-  return [...ormPackages.typeorm, ...ormPackages.doctrine, ...Object.values(busPackages).flat()].some((name) => dependencies.has(name));
+  return [...ormPackages.typeorm, ...ormPackages.doctrine, ...Object.values(busPackages).flat()].some((name) =>
+    dependencies.has(name),
+  );
 }
 
 /** What a package gets through the other packages of the project is its own as well: a bus is often in a shared one. */
 function withLibraries(manifest: Manifest, byName: ReadonlyMap<Manifest['name'], Manifest>): Manifest {
   const dependencies = new Set(manifest.dependencies);
   // A set goes on over what is added while it is gone through: the libraries of libraries are met, each once.
-  for (const name of dependencies) for (const inherited of byName.get(name)?.dependencies ?? []) dependencies.add(inherited);
+  for (const name of dependencies)
+    for (const inherited of byName.get(name)?.dependencies ?? []) dependencies.add(inherited);
   return { ...manifest, dependencies };
 }
 
@@ -121,7 +150,9 @@ function isLibrary({ name, root }: Manifest, manifests: readonly Manifest[]): bo
 }
 
 function manifestOf(manifests: readonly Manifest[], root: string): Manifest {
-  const around = manifests.filter((manifest) => isInFolder(root, manifest.root)).sort((a, b) => depth(b.root) - depth(a.root));
+  const around = manifests
+    .filter((manifest) => isInFolder(root, manifest.root))
+    .sort((a, b) => depth(b.root) - depth(a.root));
   return around[0] ?? { root: '.', name: null, dependencies: new Set() };
 }
 
@@ -134,9 +165,22 @@ function describe(workspace: Workspace, { root, name, manifest }: Candidate): Se
     name,
     root,
     orm,
-    buses: Object.entries(busPackages).filter(([, packages]) => packages.some((dependency) => dependencies.has(dependency))).map(([bus]) => bus),
-    database: orm === 'mongoose' || orm === 'mongodb' ? 'mongodb' : orm === 'doctrine' ? (composerDatabase(workspace, root)?.database ?? null) : (orm === 'prisma' ? prismaDatabase(workspace, root) : null) ?? detectDatabase(texts, dependencies),
-    migrations: orm !== 'typeorm' ? null : { tool: orm, directory: detectMigrationDirectory(workspace, { root, texts }) ?? joinPath(source, 'migrations') },
+    buses: Object.entries(busPackages)
+      .filter(([, packages]) => packages.some((dependency) => dependencies.has(dependency)))
+      .map(([bus]) => bus),
+    database:
+      orm === 'mongoose' || orm === 'mongodb'
+        ? 'mongodb'
+        : orm === 'doctrine'
+          ? (composerDatabase(workspace, root)?.database ?? null)
+          : ((orm === 'prisma' ? prismaDatabase(workspace, root) : null) ?? detectDatabase(texts, dependencies)),
+    migrations:
+      orm !== 'typeorm'
+        ? null
+        : {
+            tool: orm,
+            directory: detectMigrationDirectory(workspace, { root, texts }) ?? joinPath(source, 'migrations'),
+          },
     outbox: outboxIn(source),
     databaseUrlEnv: findDatabaseVariable(workspace, root) ?? 'DATABASE_URL',
   };
@@ -151,13 +195,18 @@ function sourceFolder(workspace: Workspace, root: string): string {
     nest['sourceRoot'],
     toObject(compiler['compilerOptions'])['rootDir'],
     ...toStrings(compiler['include']).map((glob) => glob.split('/')[0]),
-    'src', 'server', 'backend', 'api',
+    'src',
+    'server',
+    'backend',
+    'api',
   ];
   const inside = named
     .filter((folder): folder is string => typeof folder === 'string' && /^[\w./-]+$/.test(folder))
     .map((folder) => joinPath(root, folder))
     .filter((folder) => folder !== root && folder !== '.' && !folder.startsWith('..'));
-  const found = [...(project?.source ? [project.source] : []), ...inside].find((folder) => filesIn(workspace, folder).length > 0);
+  const found = [...(project?.source ? [project.source] : []), ...inside].find(
+    (folder) => filesIn(workspace, folder).length > 0,
+  );
   return found ?? root;
 }
 

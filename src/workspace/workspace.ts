@@ -62,7 +62,10 @@ export function overlay(workspace: Workspace, changes: ReadonlyMap<string, strin
     surroundings: workspace.surroundings,
     skipped: () => workspace.skipped(),
     // What is tried out is not what the next run will find.
-    caches: workspace.caches && { facts: readOnly(workspace.caches.facts), analysis: readOnly(workspace.caches.analysis) },
+    caches: workspace.caches && {
+      facts: readOnly(workspace.caches.facts),
+      analysis: readOnly(workspace.caches.analysis),
+    },
   };
 }
 
@@ -85,7 +88,10 @@ export function readingOnce(workspace: Workspace): RereadWorkspace {
 export function memoryWorkspace(files: Readonly<Record<string, string>>, root = '/project'): Workspace {
   return {
     root,
-    files: () => Object.keys(files).filter((file) => !isDeclaration(file)).sort(),
+    files: () =>
+      Object.keys(files)
+        .filter((file) => !isDeclaration(file))
+        .sort(),
     declarations: () => Object.keys(files).filter(isDeclaration).sort(),
     read: (file) => files[file] ?? null,
     links: () => new Map(),

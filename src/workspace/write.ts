@@ -1,4 +1,18 @@
-import { chmodSync, closeSync, fsyncSync, mkdirSync, openSync, readFileSync, realpathSync, renameSync, rmSync, rmdirSync, statSync, writeFileSync, type Stats } from 'node:fs';
+import {
+  chmodSync,
+  closeSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  rmdirSync,
+  statSync,
+  writeFileSync,
+  type Stats,
+} from 'node:fs';
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
 import { ToolError } from '../core/errors.js';
@@ -47,7 +61,10 @@ export function writeAll(changes: readonly PlacedChange[]): void {
 function prepare({ absolute, after }: PlacedChange, folders: string[]): string | null {
   if (after === null) return null;
   makeFolders(path.dirname(absolute), folders);
-  const temporary = path.join(path.dirname(absolute), `.${path.basename(absolute)}.${randomBytes(6).toString('hex')}.tmp`);
+  const temporary = path.join(
+    path.dirname(absolute),
+    `.${path.basename(absolute)}.${randomBytes(6).toString('hex')}.tmp`,
+  );
   try {
     writeFlushed(temporary, after);
     const stats = statOf(absolute);
@@ -122,7 +139,18 @@ export function writeReportFile(absolute: string, text: string): void {
   const file = path.basename(absolute);
   const stats = statOf(absolute);
   if (stats && !stats.isFile()) {
-    throw new ToolError(`'${file}' is there and is no file.`, { code: 'file-exists', hint: 'Name another place for the report.', file });
+    throw new ToolError(`'${file}' is there and is no file.`, {
+      code: 'file-exists',
+      hint: 'Name another place for the report.',
+      file,
+    });
   }
-  writeAll([{ file, before: stats ? readFileSync(absolute, 'utf8') : null, after: text, absolute: stats ? realpathSync(absolute) : absolute }]);
+  writeAll([
+    {
+      file,
+      before: stats ? readFileSync(absolute, 'utf8') : null,
+      after: text,
+      absolute: stats ? realpathSync(absolute) : absolute,
+    },
+  ]);
 }

@@ -10,7 +10,10 @@ import { eventually } from '../services/relay-kit.js';
 /** A project of one service whose events go to Kafka: one to the topic of its name, and one to another. */
 export function kafkaProject(name: string, driver: string, tables = {}): string {
   return temporaryProject({
-    'package.json': JSON.stringify({ name: `@acme/${name}`, dependencies: { typeorm: '^0.3.27', [driver]: '*', '@nestjs/microservices': '^11', kafkajs: '^2' } }),
+    'package.json': JSON.stringify({
+      name: `@acme/${name}`,
+      dependencies: { typeorm: '^0.3.27', [driver]: '*', '@nestjs/microservices': '^11', kafkajs: '^2' },
+    }),
     'outboxify.json': JSON.stringify({ schemaVersion: 1, tables }),
     'src/outbox/routes.ts': `export const routes = {
   '${name}.placed': { transport: 'nest', client: 'KAFKA', pattern: '${name}.placed' },
@@ -21,10 +24,14 @@ export function kafkaProject(name: string, driver: string, tables = {}): string 
 }
 
 /** Runs `outboxify relay --cdc debezium --write`; answers how to read what it wrote. */
-export async function writeConnector(cwd: string, options: Partial<RelayOptions> = {}): Promise<(name: string) => string> {
+export async function writeConnector(
+  cwd: string,
+  options: Partial<RelayOptions> = {},
+): Promise<(name: string) => string> {
   const output = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
   try {
-    if ((await runRelay({ cwd, color: false, quiet: true, cdc: 'debezium', write: true, ...options })) !== 0) throw new Error(`it is refused: ${output.mock.calls.join('')}`);
+    if ((await runRelay({ cwd, color: false, quiet: true, cdc: 'debezium', write: true, ...options })) !== 0)
+      throw new Error(`it is refused: ${output.mock.calls.join('')}`);
   } finally {
     output.mockRestore();
   }
@@ -32,11 +39,24 @@ export async function writeConnector(cwd: string, options: Partial<RelayOptions>
 }
 
 /** Runs `outboxify relay --switch … --write`, and answers what it says. */
-export async function change(to: 'cdc' | 'polling', options: Partial<RelayOptions>): Promise<{ readonly outcome: string; readonly instant: string; readonly marked: number; readonly codes: readonly string[] }> {
+export async function change(
+  to: 'cdc' | 'polling',
+  options: Partial<RelayOptions>,
+): Promise<{
+  readonly outcome: string;
+  readonly instant: string;
+  readonly marked: number;
+  readonly codes: readonly string[];
+}> {
   const output = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
   try {
     await runRelay({ switch: to, write: true, format: 'json', quiet: true, ...options });
-    const answer = JSON.parse(output.mock.calls.join('')) as { outcome: string; instant: string; marked: number; reasons: readonly { code: string }[] };
+    const answer = JSON.parse(output.mock.calls.join('')) as {
+      outcome: string;
+      instant: string;
+      marked: number;
+      reasons: readonly { code: string }[];
+    };
     return { ...answer, codes: answer.reasons.map(({ code }) => code) };
   } finally {
     output.mockRestore();
@@ -45,12 +65,20 @@ export async function change(to: 'cdc' | 'polling', options: Partial<RelayOption
 
 /** The statements of a file, one by one: some of them refuse to be part of a transaction. */
 export function statementsOf(sql: string): readonly string[] {
-  return sql.replaceAll(/^--.*\n/gm, '').split(/;\n(?!\s+RETURN|END)/).map((statement) => statement.trim()).filter((statement) => statement !== '');
+  return sql
+    .replaceAll(/^--.*\n/gm, '')
+    .split(/;\n(?!\s+RETURN|END)/)
+    .map((statement) => statement.trim())
+    .filter((statement) => statement !== '');
 }
 
 /** Creates the connector as the file says, and waits until its task runs. */
 export async function createConnector(connect: string, json: string): Promise<void> {
-  const response = await fetch(`${connect}/connectors`, { method: 'POST', headers: { 'content-type': 'application/json' }, body: json });
+  const response = await fetch(`${connect}/connectors`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: json,
+  });
   if (!response.ok) throw new Error(await response.text());
   const { name } = (await response.json()) as { readonly name: string };
   const status = async (): Promise<string> => (await fetch(`${connect}/connectors/${name}/status`)).text();
@@ -67,7 +95,10 @@ export interface Received {
 }
 
 /** Subscribes to topics; what arrives is added to the list that is answered. */
-export async function subscribe(broker: string, topics: readonly string[]): Promise<{ readonly received: readonly Received[]; close(): Promise<void> }> {
+export async function subscribe(
+  broker: string,
+  topics: readonly string[],
+): Promise<{ readonly received: readonly Received[]; close(): Promise<void> }> {
   const kafka = new Kafka({ brokers: [broker], logLevel: logLevel.NOTHING });
   const admin = kafka.admin();
   await admin.connect();
@@ -79,7 +110,12 @@ export async function subscribe(broker: string, topics: readonly string[]): Prom
   await consumer.subscribe({ topics: [...topics], fromBeginning: true });
   await consumer.run({
     eachMessage: ({ topic, message: { key, value, headers } }) => {
-      received.push({ topic, key: String(key), value: String(value), headers: Object.fromEntries(Object.entries(headers ?? {}).map(([name, text]) => [name, String(text)])) });
+      received.push({
+        topic,
+        key: String(key),
+        value: String(value),
+        headers: Object.fromEntries(Object.entries(headers ?? {}).map(([name, text]) => [name, String(text)])),
+      });
       return Promise.resolve();
     },
   });

@@ -6,7 +6,9 @@ import { validateSarif } from '../report/sarif-schema.js';
 import { orderProject, safeProject } from './project.js';
 import { outboxify } from './run.js';
 
-const validate = new Ajv2020({ allErrors: true }).compile(JSON.parse(readFileSync('schemas/check.schema.json', 'utf8')));
+const validate = new Ajv2020({ allErrors: true }).compile(
+  JSON.parse(readFileSync('schemas/check.schema.json', 'utf8')),
+);
 
 test.each([
   { name: 'a new dual write', files: orderProject, code: 1 },
@@ -16,7 +18,11 @@ test.each([
   const json = await outboxify(['check', '--format', 'json'], { cwd: root });
   const answer = JSON.parse(json.stdout);
   validate(answer);
-  expect({ errors: validate.errors, code: json.code, isEmpty: answer.problems.length === 0 }).toEqual({ errors: null, code, isEmpty: code === 0 });
+  expect({ errors: validate.errors, code: json.code, isEmpty: answer.problems.length === 0 }).toEqual({
+    errors: null,
+    code,
+    isEmpty: code === 0,
+  });
   expect(answer.checked).toContain('new-dual-write');
   const sarif = await outboxify(['check', '--format', 'sarif'], { cwd: root });
   validateSarif(JSON.parse(sarif.stdout));

@@ -16,10 +16,17 @@ const template = '.gitlab/outboxify.gitlab-ci.yml';
 const printed = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
 afterEach(() => printed.mockClear());
 
-async function ci(files: Readonly<Record<string, string>>, options: Partial<CiOptions> = {}): Promise<{ code: number; read(file: string): string | null; root: string }> {
+async function ci(
+  files: Readonly<Record<string, string>>,
+  options: Partial<CiOptions> = {},
+): Promise<{ code: number; read(file: string): string | null; root: string }> {
   const root = temporaryProject({ 'package.json': '{"name":"shop"}', ...files });
   const code = await runCi({ cwd: root, quiet: true, write: true, ...options });
-  return { code, root, read: (file) => (existsSync(path.join(root, file)) ? readFileSync(path.join(root, file), 'utf8') : null) };
+  return {
+    code,
+    root,
+    read: (file) => (existsSync(path.join(root, file)) ? readFileSync(path.join(root, file), 'utf8') : null),
+  };
 }
 
 const theirs = `name: CI
@@ -39,10 +46,20 @@ describe('the workflow for GitHub', () => {
     const { read } = await ci({}, { provider: 'github' });
     const text = read(workflow) ?? '';
     expect(validateWorkflow(text).errors).toEqual([]);
-    expect([...text.matchAll(/uses: (\S+)/g)].map(([, use = '']) => use)).toEqual([expect.stringMatching(/^actions\/checkout@[\da-f]{40}$/), expect.stringMatching(/^actions\/setup-node@[\da-f]{40}$/), expect.stringMatching(/upload-sarif@[\da-f]{40}$/)]);
-    expect(text).toContain(`npx --yes outboxify@${version()} check --base "origin/$BASE" --format sarif > outboxify.sarif`);
+    expect([...text.matchAll(/uses: (\S+)/g)].map(([, use = '']) => use)).toEqual([
+      expect.stringMatching(/^actions\/checkout@[\da-f]{40}$/),
+      expect.stringMatching(/^actions\/setup-node@[\da-f]{40}$/),
+      expect.stringMatching(/upload-sarif@[\da-f]{40}$/),
+    ]);
+    expect(text).toContain(
+      `npx --yes outboxify@${version()} check --base "origin/$BASE" --format sarif > outboxify.sarif`,
+    );
     // What comes from a pull request is a variable of the shell, never part of the script.
-    expect((parse(text) as { jobs: { check: { steps: { run?: string }[] } } }).jobs.check.steps.map(({ run = '' }) => run).join('\n')).not.toContain('${{');
+    expect(
+      (parse(text) as { jobs: { check: { steps: { run?: string }[] } } }).jobs.check.steps
+        .map(({ run = '' }) => run)
+        .join('\n'),
+    ).not.toContain('${{');
   });
 
   it('takes over runner, actions and version of Node from those that are there', async () => {
@@ -64,7 +81,10 @@ describe('the workflow for GitHub', () => {
     const { read } = await ci({}, { provider: 'github', secret: 'ORDERS_URL' });
     expect(read(workflow)).toContain('DATABASE_URL: ${{ secrets.ORDERS_URL }}');
     expect(validateWorkflow(read(workflow) ?? '').errors).toEqual([]);
-    await expect(ci({}, { provider: 'github', secret: 'postgres://me:sesame@host/db' })).rejects.toMatchObject({ code: 'bad-secret-name', message: expect.not.stringContaining('sesame') });
+    await expect(ci({}, { provider: 'github', secret: 'postgres://me:sesame@host/db' })).rejects.toMatchObject({
+      code: 'bad-secret-name',
+      message: expect.not.stringContaining('sesame'),
+    });
   });
 
   it('is written over by a second run, and nothing else is', async () => {
@@ -86,11 +106,22 @@ describe('the workflow for GitHub', () => {
 
 describe('the job for GitLab', () => {
   it('has image and stage of the others, and is told how to include', async () => {
-    const { read } = await ci({ '.gitlab-ci.yml': 'stages:\n  - build\n  - test\n\nunit:\n  image: registry.acme.test/node:20.19\n  script: npm test\n' });
+    const { read } = await ci({
+      '.gitlab-ci.yml':
+        'stages:\n  - build\n  - test\n\nunit:\n  image: registry.acme.test/node:20.19\n  script: npm test\n',
+    });
     expect(parse(read(template) ?? '')).toEqual({
       outboxify: {
-        stage: 'test', image: 'registry.acme.test/node:20.19', rules: [{ if: "$CI_PIPELINE_SOURCE == 'merge_request_event'" }], variables: { GIT_DEPTH: 0 },
-        script: [expect.stringContaining('git fetch'), expect.stringContaining(`npx --yes outboxify@${version()} check --base "origin/$CI_MERGE_REQUEST_TARGET_BRANCH_NAME" --format gitlab > outboxify.json`)],
+        stage: 'test',
+        image: 'registry.acme.test/node:20.19',
+        rules: [{ if: "$CI_PIPELINE_SOURCE == 'merge_request_event'" }],
+        variables: { GIT_DEPTH: 0 },
+        script: [
+          expect.stringContaining('git fetch'),
+          expect.stringContaining(
+            `npx --yes outboxify@${version()} check --base "origin/$CI_MERGE_REQUEST_TARGET_BRANCH_NAME" --format gitlab > outboxify.json`,
+          ),
+        ],
         artifacts: { when: 'always', reports: { codequality: 'outboxify.json' } },
       },
     });
@@ -99,13 +130,17 @@ describe('the job for GitLab', () => {
 });
 
 test.each([
-  ['node:16-alpine', 'node:22'], ['node:20.11-bookworm', 'node:20-bookworm'], ['node:lts-slim', 'node:lts'], ['node:22.4', 'node:22.4'],
+  ['node:16-alpine', 'node:22'],
+  ['node:20.11-bookworm', 'node:20-bookworm'],
+  ['node:lts-slim', 'node:lts'],
+  ['node:22.4', 'node:22.4'],
 ])('the job for GitLab has a Node that runs outboxify, and git: %s', (theirImage, image) => {
   expect(templateStyle(`unit:\n  image: ${theirImage}\n`).image).toBe(image);
 });
 
 test('where a secret is not given to a run, no database is checked', () => {
-  const flags = (env: NodeJS.ProcessEnv): string => execFileSync('sh', ['-c', `printf '[%s]' check${databaseFlag('DATABASE_URL')}`], { env, encoding: 'utf8' });
+  const flags = (env: NodeJS.ProcessEnv): string =>
+    execFileSync('sh', ['-c', `printf '[%s]' check${databaseFlag('DATABASE_URL')}`], { env, encoding: 'utf8' });
   expect(flags({ DATABASE_URL: '' })).toBe('[check]');
   expect(flags({ DATABASE_URL: 'postgres://a b' })).toBe('[check][--db][postgres://a b]');
 });
@@ -113,7 +148,9 @@ test('where a secret is not given to a run, no database is checked', () => {
 describe('where the repository is', () => {
   it('is asked for when nothing tells, or both do', async () => {
     await expect(ci({})).rejects.toMatchObject({ code: 'provider-needed' });
-    await expect(ci({ '.gitlab-ci.yml': '', '.github/workflows/ci.yml': theirs })).rejects.toMatchObject({ code: 'provider-needed' });
+    await expect(ci({ '.gitlab-ci.yml': '', '.github/workflows/ci.yml': theirs })).rejects.toMatchObject({
+      code: 'provider-needed',
+    });
   });
 });
 

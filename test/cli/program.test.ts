@@ -15,10 +15,27 @@ async function parse(...args: readonly string[]): Promise<Call> {
     calls.push({ command, options });
     return exitCode.findings;
   };
-  const names = ['scan', 'explain', 'init', 'plan', 'migration', 'rewrite', 'inbox', 'relay', 'update', 'status', 'check', 'ci', 'ops', 'wizard'] as const;
+  const names = [
+    'scan',
+    'explain',
+    'init',
+    'plan',
+    'migration',
+    'rewrite',
+    'inbox',
+    'relay',
+    'update',
+    'status',
+    'check',
+    'ci',
+    'ops',
+    'wizard',
+  ] as const;
   const commands = Object.fromEntries(names.map((name) => [name, record(name)])) as unknown as Commands;
   let code: number | null = null;
-  await createProgram((answer) => { code = answer; }, commands).parseAsync(['node', 'outboxify', ...args]);
+  await createProgram((answer) => {
+    code = answer;
+  }, commands).parseAsync(['node', 'outboxify', ...args]);
   expect(code).toBe(exitCode.findings);
   const [call, second] = calls;
   if (!call || second) throw new Error(`${calls.length} commands ran`);
@@ -33,7 +50,11 @@ describe('a command line and the options it becomes', () => {
     ['--cwd shop --quiet', 'wizard', { ...usual, cwd: 'shop', quiet: true }],
     ['scan', 'scan', { ...usual, paths: [] }],
     ['scan src lib/a.ts', 'scan', { ...usual, paths: ['src', 'lib/a.ts'] }],
-    ['scan --format sarif --output x.sarif --no-color --no-cache', 'scan', { format: 'sarif', output: 'x.sarif', color: false, cache: false, paths: [] }],
+    [
+      'scan --format sarif --output x.sarif --no-color --no-cache',
+      'scan',
+      { format: 'sarif', output: 'x.sarif', color: false, cache: false, paths: [] },
+    ],
     ['scan --cwd shop --config conf/o.json', 'scan', { ...usual, cwd: 'shop', config: 'conf/o.json', paths: [] }],
     ['--cwd shop scan', 'scan', { ...usual, cwd: 'shop', paths: [] }],
     ['--cwd shop --format json scan --cwd other', 'scan', { ...usual, format: 'json', cwd: 'other', paths: [] }],
@@ -43,45 +64,138 @@ describe('a command line and the options it becomes', () => {
     ['plan', 'plan', usual],
     ['plan --dry-run --output PLAN.md', 'plan', { ...usual, dryRun: true, output: 'PLAN.md' }],
     ['migration outbox', 'migration', { ...usual, table: 'outbox' }],
-    ['migration outbox --tool knex --database mariadb', 'migration', { ...usual, table: 'outbox', tool: 'knex', database: 'mariadb' }],
-    ['migration outbox --table events --schema app --key events_pk --index events_waiting', 'migration', { ...usual, table: 'outbox', tableName: 'events', schema: 'app', key: 'events_pk', index: 'events_waiting' }],
-    ['migration outbox --columns debezium --partial-index --partitions procedure --traceparent --storage fillfactor=80,autovacuum_vacuum_scale_factor=0.1', 'migration', { ...usual, table: 'outbox', columns: 'debezium', partialIndex: true, partitions: 'procedure', traceparent: true, storage: { fillfactor: 80, autovacuum_vacuum_scale_factor: 0.1 } }],
+    [
+      'migration outbox --tool knex --database mariadb',
+      'migration',
+      { ...usual, table: 'outbox', tool: 'knex', database: 'mariadb' },
+    ],
+    [
+      'migration outbox --table events --schema app --key events_pk --index events_waiting',
+      'migration',
+      { ...usual, table: 'outbox', tableName: 'events', schema: 'app', key: 'events_pk', index: 'events_waiting' },
+    ],
+    [
+      'migration outbox --columns debezium --partial-index --partitions procedure --traceparent --storage fillfactor=80,autovacuum_vacuum_scale_factor=0.1',
+      'migration',
+      {
+        ...usual,
+        table: 'outbox',
+        columns: 'debezium',
+        partialIndex: true,
+        partitions: 'procedure',
+        traceparent: true,
+        storage: { fillfactor: 80, autovacuum_vacuum_scale_factor: 0.1 },
+      },
+    ],
     ['migration outbox --no-tests', 'migration', { ...usual, table: 'outbox', tests: false }],
-    ['migration outbox --concurrently --db postgres://localhost/shop', 'migration', { ...usual, table: 'outbox', concurrently: true, db: 'postgres://localhost/shop' }],
-    ['migration inbox --write --name AddInbox --two-columns --service mail', 'migration', { ...usual, table: 'inbox', write: true, name: 'AddInbox', twoColumns: true, service: 'mail' }],
-    ['rewrite OrderService.place --to dual-publish', 'rewrite', { ...usual, handler: 'OrderService.place', to: 'dual-publish' }],
-    ['rewrite a --to outbox-only --write --commit --branch b --pr --force because --allow-dirty', 'rewrite',
-      { ...usual, handler: 'a', to: 'outbox-only', write: true, commit: true, branch: 'b', pr: true, force: 'because', allowDirty: true }],
-    ['rewrite a --to outbox-only --db postgres://x --aggregate-id order.id', 'rewrite', { ...usual, handler: 'a', to: 'outbox-only', db: 'postgres://x', aggregateId: 'order.id' }],
+    [
+      'migration outbox --concurrently --db postgres://localhost/shop',
+      'migration',
+      { ...usual, table: 'outbox', concurrently: true, db: 'postgres://localhost/shop' },
+    ],
+    [
+      'migration inbox --write --name AddInbox --two-columns --service mail',
+      'migration',
+      { ...usual, table: 'inbox', write: true, name: 'AddInbox', twoColumns: true, service: 'mail' },
+    ],
+    [
+      'rewrite OrderService.place --to dual-publish',
+      'rewrite',
+      { ...usual, handler: 'OrderService.place', to: 'dual-publish' },
+    ],
+    [
+      'rewrite a --to outbox-only --write --commit --branch b --pr --force because --allow-dirty',
+      'rewrite',
+      {
+        ...usual,
+        handler: 'a',
+        to: 'outbox-only',
+        write: true,
+        commit: true,
+        branch: 'b',
+        pr: true,
+        force: 'because',
+        allowDirty: true,
+      },
+    ],
+    [
+      'rewrite a --to outbox-only --db postgres://x --aggregate-id order.id',
+      'rewrite',
+      { ...usual, handler: 'a', to: 'outbox-only', db: 'postgres://x', aggregateId: 'order.id' },
+    ],
     ['rewrite a --undo', 'rewrite', { ...usual, handler: 'a', undo: true }],
-    ['rewrite a --to dual-publish --event order.placed --aggregate-type Order', 'rewrite', { ...usual, handler: 'a', to: 'dual-publish', event: 'order.placed', aggregateType: 'Order' }],
-    ['inbox Mail.onPlaced --write --commit', 'inbox', { ...usual, subscriber: 'Mail.onPlaced', write: true, commit: true }],
-    ['inbox Mail.onPlaced --branch b --pr --allow-dirty', 'inbox', { ...usual, subscriber: 'Mail.onPlaced', branch: 'b', pr: true, allowDirty: true }],
+    [
+      'rewrite a --to dual-publish --event order.placed --aggregate-type Order',
+      'rewrite',
+      { ...usual, handler: 'a', to: 'dual-publish', event: 'order.placed', aggregateType: 'Order' },
+    ],
+    [
+      'inbox Mail.onPlaced --write --commit',
+      'inbox',
+      { ...usual, subscriber: 'Mail.onPlaced', write: true, commit: true },
+    ],
+    [
+      'inbox Mail.onPlaced --branch b --pr --allow-dirty',
+      'inbox',
+      { ...usual, subscriber: 'Mail.onPlaced', branch: 'b', pr: true, allowDirty: true },
+    ],
     ['inbox Mail.onPlaced --undo', 'inbox', { ...usual, subscriber: 'Mail.onPlaced', undo: true }],
     ['relay --service orders --write', 'relay', { ...usual, service: 'orders', write: true }],
     ['relay --transport kafkajs sqs', 'relay', { ...usual, transport: ['kafkajs', 'sqs'] }],
     ['relay --leader etcd', 'relay', { ...usual, leader: 'etcd' }],
-    ['relay --module src/app.module.ts#AppModule --force tested', 'relay', { ...usual, module: 'src/app.module.ts#AppModule', force: 'tested' }],
+    [
+      'relay --module src/app.module.ts#AppModule --force tested',
+      'relay',
+      { ...usual, module: 'src/app.module.ts#AppModule', force: 'tested' },
+    ],
     ['relay --cdc debezium --rows delete', 'relay', { ...usual, cdc: 'debezium', rows: 'delete' }],
     ['relay --switch polling --db postgres://h/d', 'relay', { ...usual, switch: 'polling', db: 'postgres://h/d' }],
     ['relay --switch cdc --connect http://h:8083', 'relay', { ...usual, switch: 'cdc', connect: 'http://h:8083' }],
     ['update --service orders --write', 'update', { ...usual, write: true, service: 'orders' }],
-    ['ci --write --provider gitlab --secret DATABASE_URL', 'ci', { ...usual, write: true, provider: 'gitlab', secret: 'DATABASE_URL' }],
+    [
+      'ci --write --provider gitlab --secret DATABASE_URL',
+      'ci',
+      { ...usual, write: true, provider: 'gitlab', secret: 'DATABASE_URL' },
+    ],
     ['status --db postgres://x', 'status', { ...usual, db: 'postgres://x' }],
     ['status --record --service mail', 'status', { ...usual, record: true, service: 'mail' }],
-    ['check --db postgres://x --service a --base main --format github', 'check', { ...usual, db: 'postgres://x', service: 'a', base: 'main', format: 'github' }],
+    [
+      'check --db postgres://x --service a --base main --format github',
+      'check',
+      { ...usual, db: 'postgres://x', service: 'a', base: 'main', format: 'github' },
+    ],
     ['check --db mysql://x --probe --scratch', 'check', { ...usual, db: 'mysql://x', probe: true, scratch: true }],
     ['check --db --service a', 'check', { ...usual, db: true, service: 'a' }],
     ['check --update-baseline', 'check', { ...usual, updateBaseline: true }],
     ['ops lag --service orders', 'ops', { ...usual, action: 'lag', ids: [], service: 'orders' }],
-    ['ops failed --limit 5 --type order.placed', 'ops', { ...usual, action: 'failed', ids: [], limit: 5, type: 'order.placed' }],
+    [
+      'ops failed --limit 5 --type order.placed',
+      'ops',
+      { ...usual, action: 'failed', ids: [], limit: 5, type: 'order.placed' },
+    ],
     ['ops show a --format json', 'ops', { ...usual, action: 'show', ids: ['a'], format: 'json' }],
     ['ops retry a b --write', 'ops', { ...usual, action: 'retry', ids: ['a', 'b'], write: true }],
     ['ops retry --all', 'ops', { ...usual, action: 'retry', ids: [], all: true }],
-    ['ops parity --inbox-db mysql://a sqlite:b --days 3', 'ops', { ...usual, action: 'parity', ids: [], inboxDb: ['mysql://a', 'sqlite:b'], days: 3 }],
-    ['ops purge --days 7 --batch 100 --table inbox', 'ops', { ...usual, action: 'purge', ids: [], days: 7, batch: 100, table: 'inbox' }],
-    ['ops purge --message-days 3 --retry-days 2', 'ops', { ...usual, action: 'purge', ids: [], messageDays: 3, retryDays: 2 }],
-    ['ops cut-over --before 2026-03-01T12:00:00Z --db x', 'ops', { ...usual, action: 'cut-over', ids: [], before: '2026-03-01T12:00:00Z', db: 'x' }],
+    [
+      'ops parity --inbox-db mysql://a sqlite:b --days 3',
+      'ops',
+      { ...usual, action: 'parity', ids: [], inboxDb: ['mysql://a', 'sqlite:b'], days: 3 },
+    ],
+    [
+      'ops purge --days 7 --batch 100 --table inbox',
+      'ops',
+      { ...usual, action: 'purge', ids: [], days: 7, batch: 100, table: 'inbox' },
+    ],
+    [
+      'ops purge --message-days 3 --retry-days 2',
+      'ops',
+      { ...usual, action: 'purge', ids: [], messageDays: 3, retryDays: 2 },
+    ],
+    [
+      'ops cut-over --before 2026-03-01T12:00:00Z --db x',
+      'ops',
+      { ...usual, action: 'cut-over', ids: [], before: '2026-03-01T12:00:00Z', db: 'x' },
+    ],
   ];
 
   test.each(table)('outboxify %s', async (line, command, options) => {
@@ -92,8 +206,12 @@ describe('a command line and the options it becomes', () => {
     const lines = table.map(([line]) => line);
     const untested = createProgram(() => undefined).commands.flatMap((command) =>
       command.options
-        .filter(({ long }) => !['--cwd', '--config', '--format', '--quiet', '--no-color', '--no-cache'].includes(long ?? ''))
-        .filter(({ long }) => !lines.some((line) => line.includes(command.name()) && line.split(' ').includes(long ?? '')))
+        .filter(
+          ({ long }) => !['--cwd', '--config', '--format', '--quiet', '--no-color', '--no-cache'].includes(long ?? ''),
+        )
+        .filter(
+          ({ long }) => !lines.some((line) => line.includes(command.name()) && line.split(' ').includes(long ?? '')),
+        )
         .map(({ long }) => `${command.name()} ${long}`),
     );
     expect(untested).toEqual([]);

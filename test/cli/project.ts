@@ -1,6 +1,9 @@
 /** A small project with one handler of each kind; its dependencies are not installed. */
 export const orderProject: Readonly<Record<string, string>> = {
-  'package.json': JSON.stringify({ name: 'orders', dependencies: { typeorm: '^0.3.27', '@nestjs/common': '^11.0.0', '@nestjs/microservices': '^11.0.0', pg: '^8.0.0' } }),
+  'package.json': JSON.stringify({
+    name: 'orders',
+    dependencies: { typeorm: '^0.3.27', '@nestjs/common': '^11.0.0', '@nestjs/microservices': '^11.0.0', pg: '^8.0.0' },
+  }),
   'src/order.service.ts': `import { Inject, Injectable } from '@nestjs/common';
 import { ClientProxy } from '@nestjs/microservices';
 import { Repository } from 'typeorm';
@@ -20,13 +23,17 @@ export class OrderService {
   }
 }
 `,
-  'src/order.ts': "import { Entity, PrimaryColumn } from 'typeorm';\n\n@Entity()\nexport class Order {\n  @PrimaryColumn() id!: string;\n}\n",
+  'src/order.ts':
+    "import { Entity, PrimaryColumn } from 'typeorm';\n\n@Entity()\nexport class Order {\n  @PrimaryColumn() id!: string;\n}\n",
 };
 
 /** A project without a finding. */
 export const safeProject: Readonly<Record<string, string>> = {
   ...orderProject,
-  'src/order.service.ts': (orderProject['src/order.service.ts'] ?? '').replace('    await this.orders.save(order);\n', ''),
+  'src/order.service.ts': (orderProject['src/order.service.ts'] ?? '').replace(
+    '    await this.orders.save(order);\n',
+    '',
+  ),
 };
 
 /** A subscriber that writes and has no inbox. */

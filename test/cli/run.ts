@@ -19,13 +19,26 @@ export interface RunOptions {
 const bin = path.resolve('bin/outboxify.js');
 
 /** Runs the built command line, standard input closed. */
-export function outboxify(args: readonly string[], { cwd, env = {}, uid, output }: RunOptions = {}): Promise<RunResult> {
+export function outboxify(
+  args: readonly string[],
+  { cwd, env = {}, uid, output }: RunOptions = {},
+): Promise<RunResult> {
   return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, [bin, ...args], { cwd, uid, stdio: ['ignore', typeof output === 'number' ? output : 'pipe', 'pipe'], env: { PATH: process.env['PATH'], ...env } });
+    const child = spawn(process.execPath, [bin, ...args], {
+      cwd,
+      uid,
+      stdio: ['ignore', typeof output === 'number' ? output : 'pipe', 'pipe'],
+      env: { PATH: process.env['PATH'], ...env },
+    });
     let [stdout, stderr] = ['', ''];
     if (output === 'closed') child.stdout?.destroy();
-    else child.stdout?.setEncoding('utf8').on('data', (text: string) => { stdout += text; });
-    child.stderr?.setEncoding('utf8').on('data', (text: string) => { stderr += text; });
+    else
+      child.stdout?.setEncoding('utf8').on('data', (text: string) => {
+        stdout += text;
+      });
+    child.stderr?.setEncoding('utf8').on('data', (text: string) => {
+      stderr += text;
+    });
     child.on('error', reject).on('close', (code) => resolve({ code, stdout, stderr }));
   });
 }

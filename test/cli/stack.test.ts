@@ -13,16 +13,27 @@ export class OrderService {
   }
 }
 `;
-const manifest = (dependencies: object): string => JSON.stringify({ name: 'orders', dependencies: { '@nestjs/microservices': '^11.0.0', ...dependencies } });
+const manifest = (dependencies: object): string =>
+  JSON.stringify({ name: 'orders', dependencies: { '@nestjs/microservices': '^11.0.0', ...dependencies } });
 
 test('an ORM that is not supported is named, and no publish beside it is called safe', async () => {
-  const root = temporaryProject({ 'package.json': manifest({ waterline: '^0.15.2', tedious: '^19.2.0' }), 'src/order.service.ts': service('await this.rows.orders.book({ data: order });') });
+  const root = temporaryProject({
+    'package.json': manifest({ waterline: '^0.15.2', tedious: '^19.2.0' }),
+    'src/order.service.ts': service('await this.rows.orders.book({ data: order });'),
+  });
   const said = "Waterline is not supported ('waterline' in package.json);";
   const scan = await outboxify(['scan'], { cwd: root });
   expect(scan).toMatchObject({ code: 0, stdout: expect.stringContaining(`No supported ORM was found. ${said}`) });
-  expect(scan.stdout).toMatch(/^In what could be read, no handler can lose an event.*, 1 publish has no write that could be seen\./);
+  expect(scan.stdout).toMatch(
+    /^In what could be read, no handler can lose an event.*, 1 publish has no write that could be seen\./,
+  );
   const { unresolved } = JSON.parse((await outboxify(['scan', '--format', 'json'], { cwd: root })).stdout);
-  expect(unresolved).toContainEqual({ file: 'package.json', line: 1, text: 'Waterline', hint: expect.stringContaining(said) });
+  expect(unresolved).toContainEqual({
+    file: 'package.json',
+    line: 1,
+    text: 'Waterline',
+    hint: expect.stringContaining(said),
+  });
   expect((await outboxify(['scan', '--format', 'html'], { cwd: root })).stdout).toContain('Waterline is not supported');
   const check = await outboxify(['check'], { cwd: root });
   expect(check).toMatchObject({ code: 0, stdout: expect.stringContaining('0 errors, 1 warning') });
@@ -31,7 +42,10 @@ test('an ORM that is not supported is named, and no publish beside it is called 
 });
 
 test('a project without any ORM is told that its writes are not seen', async () => {
-  const root = temporaryProject({ 'package.json': manifest({}), 'src/order.service.ts': service('await this.rows.put(order);') });
+  const root = temporaryProject({
+    'package.json': manifest({}),
+    'src/order.service.ts': service('await this.rows.put(order);'),
+  });
   const { stdout } = await outboxify(['scan'], { cwd: root });
   expect(stdout).toContain('No ORM was found. Supported: TypeORM, ');
   expect(stdout).not.toContain('is safe');

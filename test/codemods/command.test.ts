@@ -30,11 +30,22 @@ afterEach(() => {
 
 async function run(options: Partial<RewriteOptions>): Promise<{ readonly code: number; readonly out: string }> {
   printed = [];
-  const code = await runRewrite({ cwd: project.folder, color: false, handler: 'ParcelsService.pack', to: 'dual-publish', ...options });
+  const code = await runRewrite({
+    cwd: project.folder,
+    color: false,
+    handler: 'ParcelsService.pack',
+    to: 'dual-publish',
+    ...options,
+  });
   return { code, out: printed.join('') };
 }
 
-const git = (...args: string[]): string => execFileSync('git', ['-c', 'user.name=Test', '-c', 'user.email=test@example.org', '-c', 'commit.gpgsign=false', ...args], { cwd: project.folder, encoding: 'utf8' });
+const git = (...args: string[]): string =>
+  execFileSync(
+    'git',
+    ['-c', 'user.name=Test', '-c', 'user.email=test@example.org', '-c', 'commit.gpgsign=false', ...args],
+    { cwd: project.folder, encoding: 'utf8' },
+  );
 
 function initRepository(): void {
   git('init', '--quiet');
@@ -56,12 +67,22 @@ describe('outboxify rewrite', () => {
     expect(git('status', '--porcelain')).toBe('');
     writeFileSync(path.join(project.folder, 'change.patch'), out);
     git('apply', 'change.patch');
-    expect(git('status', '--porcelain').split('\n').map((line) => line.slice(3)).filter(Boolean).sort()).toEqual(['change.patch', 'src/outbox/routes.ts', source]);
+    expect(
+      git('status', '--porcelain')
+        .split('\n')
+        .map((line) => line.slice(3))
+        .filter(Boolean)
+        .sort(),
+    ).toEqual(['change.patch', 'src/outbox/routes.ts', source]);
   });
 
   it('answers in JSON', async () => {
     const dry = JSON.parse((await run({ format: 'json' })).out) as Record<string, unknown>;
-    expect(dry).toMatchObject({ outcome: 'dry-run', reasons: [], files: [{ change: 'modified' }, { change: 'modified' }] });
+    expect(dry).toMatchObject({
+      outcome: 'dry-run',
+      reasons: [],
+      files: [{ change: 'modified' }, { change: 'modified' }],
+    });
     expect(dry['patch']).toContain('integrationEvent');
   });
 
@@ -86,7 +107,10 @@ describe('outboxify rewrite', () => {
     const file = path.join(project.folder, source);
     writeFileSync(file, readFileSync(file, 'utf8').replace("aggregateType: 'Parcel'", "aggregateType: 'Box'"));
     const before = tree();
-    await expect(run({ undo: true, write: true, to: undefined })).rejects.toMatchObject({ code: 'changed-since', file: source });
+    await expect(run({ undo: true, write: true, to: undefined })).rejects.toMatchObject({
+      code: 'changed-since',
+      file: source,
+    });
     expect(tree()).toEqual(before);
   });
 
@@ -94,7 +118,11 @@ describe('outboxify rewrite', () => {
     initRepository();
     await run({ commit: true });
     expect(git('log', '-1', '--format=%s').trim()).toBe('outbox: dual-publish ParcelsService.pack (parcel.packed)');
-    expect(git('show', '--name-only', '--format=').trim().split('\n').sort()).toEqual([expect.stringMatching(/^\.outboxify\/undo\/ParcelsService\.pack-[0-9a-f]{8}\.dual-publish\.json$/), 'src/outbox/routes.ts', source]);
+    expect(git('show', '--name-only', '--format=').trim().split('\n').sort()).toEqual([
+      expect.stringMatching(/^\.outboxify\/undo\/ParcelsService\.pack-[0-9a-f]{8}\.dual-publish\.json$/),
+      'src/outbox/routes.ts',
+      source,
+    ]);
     expect(git('status', '--porcelain')).toBe('');
   });
 
@@ -120,11 +148,19 @@ describe('outboxify rewrite', () => {
     try {
       git('init', '--quiet', '--bare', path.join(outside, 'remote.git'));
       git('remote', 'add', 'origin', path.join(outside, 'remote.git'));
-      writeFileSync(path.join(outside, 'gh'), `#!/bin/sh\necho "$@" >> '${outside}/calls'\necho https://example.org/pull/1\n`, { mode: 0o755 });
+      writeFileSync(
+        path.join(outside, 'gh'),
+        `#!/bin/sh\necho "$@" >> '${outside}/calls'\necho https://example.org/pull/1\n`,
+        { mode: 0o755 },
+      );
       vi.stubEnv('PATH', `${outside}${path.delimiter}${process.env['PATH'] ?? ''}`);
       expect((await run({ branch: 'outbox/parcels', pr: true })).code).toBe(0);
-      expect(readFileSync(path.join(outside, 'calls'), 'utf8')).toBe('--version\npr create --fill --head outbox/parcels\n');
-      expect(git('--git-dir', path.join(outside, 'remote.git'), 'log', '-1', '--format=%s', 'outbox/parcels').trim()).toBe('outbox: dual-publish ParcelsService.pack (parcel.packed)');
+      expect(readFileSync(path.join(outside, 'calls'), 'utf8')).toBe(
+        '--version\npr create --fill --head outbox/parcels\n',
+      );
+      expect(
+        git('--git-dir', path.join(outside, 'remote.git'), 'log', '-1', '--format=%s', 'outbox/parcels').trim(),
+      ).toBe('outbox: dual-publish ParcelsService.pack (parcel.packed)');
       expect(noted.join('')).toContain('Pull request: https://example.org/pull/1');
     } finally {
       rmSync(outside, { recursive: true, force: true });
@@ -134,24 +170,36 @@ describe('outboxify rewrite', () => {
   it('says how to open the pull request where there is no remote', async () => {
     initRepository();
     await run({ branch: 'outbox/parcels', pr: true });
-    expect(noted.join('')).toContain('No pull request was opened: no remote can be told. Open it with: git push --set-upstream origin outbox/parcels && gh pr create --fill');
+    expect(noted.join('')).toContain(
+      'No pull request was opened: no remote can be told. Open it with: git push --set-upstream origin outbox/parcels && gh pr create --fill',
+    );
   });
 
   it('says why it refuses, and exits with 1', async () => {
     const { code, out } = await run({ to: 'outbox-only', format: 'json' });
     expect(code).toBe(1);
-    expect(JSON.parse(out)).toMatchObject({ outcome: 'refused', reasons: [{ code: 'nothing-to-rewrite' }], files: [], patch: '' });
+    expect(JSON.parse(out)).toMatchObject({
+      outcome: 'refused',
+      reasons: [{ code: 'nothing-to-rewrite' }],
+      files: [],
+      patch: '',
+    });
     expect(tree()).toEqual(start());
   });
 
   it('suggests names for a handler that is not there', async () => {
-    await expect(run({ handler: 'ParcelService.pack' })).rejects.toMatchObject({ code: 'unknown-handler', hint: expect.stringContaining("'ParcelsService.pack'") as string });
+    await expect(run({ handler: 'ParcelService.pack' })).rejects.toMatchObject({
+      code: 'unknown-handler',
+      hint: expect.stringContaining("'ParcelsService.pack'") as string,
+    });
   });
 
   it('takes the names that the user gives', async () => {
     await run({ write: true, event: 'parcel.ready', aggregateType: 'Box', aggregateId: 'orderNumber' });
     const text = readFileSync(path.join(project.folder, source), 'utf8');
     expect(text).toContain("type: 'parcel.ready',\n        aggregateType: 'Box',\n        aggregateId: orderNumber,");
-    expect(readFileSync(path.join(project.folder, 'src/outbox/routes.ts'), 'utf8')).toContain("'parcel.ready': { transport: 'nest', client: 'LOGISTICS', pattern: 'parcel.packed' },");
+    expect(readFileSync(path.join(project.folder, 'src/outbox/routes.ts'), 'utf8')).toContain(
+      "'parcel.ready': { transport: 'nest', client: 'LOGISTICS', pattern: 'parcel.packed' },",
+    );
   });
 });

@@ -1,10 +1,26 @@
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { analyse } from '../../src/analysis/analyse.js';
 import type { Finding, Subscriber } from '../../src/core/finding.js';
-import { contextFor, prepareInbox, prepareRewrite, type Prepared, type RewriteInput } from '../../src/rewrite/execute.js';
+import {
+  contextFor,
+  prepareInbox,
+  prepareRewrite,
+  type Prepared,
+  type RewriteInput,
+} from '../../src/rewrite/execute.js';
 import { findingsOfHandler, planInbox, planRewrite, type Planned } from '../../src/rewrite/planner.js';
 import { findRecord, planUndo, recordUndo } from '../../src/rewrite/undo/undo.js';
 import { completeConfig, readConfig } from '../../src/workspace/config.js';
@@ -40,10 +56,19 @@ export interface Case extends CaseFile {
 }
 
 export function readCases(): readonly Case[] {
-  return readdirSync(fixtures).filter((codemod) => !codemod.startsWith('_')).flatMap((codemod) => readdirSync(path.join(fixtures, codemod)).map((name) => {
-    const folder = path.join(fixtures, codemod, name);
-    return { codemod, name, folder, ...(JSON.parse(readFileSync(path.join(folder, 'case.json'), 'utf8')) as CaseFile) };
-  }));
+  return readdirSync(fixtures)
+    .filter((codemod) => !codemod.startsWith('_'))
+    .flatMap((codemod) =>
+      readdirSync(path.join(fixtures, codemod)).map((name) => {
+        const folder = path.join(fixtures, codemod, name);
+        return {
+          codemod,
+          name,
+          folder,
+          ...(JSON.parse(readFileSync(path.join(folder, 'case.json'), 'utf8')) as CaseFile),
+        };
+      }),
+    );
 }
 
 /** How the files of a case are written: as they stand, with CRLF, with tabs. */
@@ -63,17 +88,24 @@ export function readTree(folder: string, prefix = ''): Map<string, string> {
   for (const name of readdirSync(folder)) {
     const file = path.join(folder, name);
     if (name === 'node_modules') continue;
-    if (statSync(file).isDirectory()) for (const [key, value] of readTree(file, `${prefix}${name}/`)) tree.set(key, value);
+    if (statSync(file).isDirectory())
+      for (const [key, value] of readTree(file, `${prefix}${name}/`)) tree.set(key, value);
     else tree.set(`${prefix}${name}`, readFileSync(file, 'utf8'));
   }
   return tree;
 }
 
 /** A copy of a case's project in a folder of its own. Types can be had only where `withTypes` says so: they take seconds. */
-export function createProject(fixture: Case, variant: Variant, withTypes: boolean): { readonly folder: string; readonly input: Tree; remove(): void } {
+export function createProject(
+  fixture: Case,
+  variant: Variant,
+  withTypes: boolean,
+): { readonly folder: string; readonly input: Tree; remove(): void } {
   const folder = mkdtempSync(path.join(os.tmpdir(), 'outboxify-codemod-'));
   const input = new Map([...readTree(path.join(fixtures, '_base')), ...readTree(path.join(fixture.folder, 'input'))]);
-  const written = new Map([...input].map(([file, text]) => [file, file.endsWith('.ts') ? variants[variant](text) : text]));
+  const written = new Map(
+    [...input].map(([file, text]) => [file, file.endsWith('.ts') ? variants[variant](text) : text]),
+  );
   for (const [file, text] of written) {
     mkdirSync(path.dirname(path.join(folder, file)), { recursive: true });
     writeFileSync(path.join(folder, file), text);
@@ -98,15 +130,24 @@ export function findSubscriber(input: RewriteInput, fixture: Case): Subscriber |
 }
 
 export async function prepareCase(input: RewriteInput, fixture: Case): Promise<Prepared> {
-  const wishes = { ...(fixture.event === undefined ? {} : { event: fixture.event }), ...(fixture.force === undefined ? {} : { force: fixture.force }) };
+  const wishes = {
+    ...(fixture.event === undefined ? {} : { event: fixture.event }),
+    ...(fixture.force === undefined ? {} : { force: fixture.force }),
+  };
   if (fixture.subscriber !== undefined) {
     const subscriber = findSubscriber(input, fixture);
-    if (subscriber === undefined) throw new Error(`no subscriber '${fixture.subscriber}'; there are: ${input.analysis.result.subscribers.map(({ name }) => name).join(', ')}`);
+    if (subscriber === undefined)
+      throw new Error(
+        `no subscriber '${fixture.subscriber}'; there are: ${input.analysis.result.subscribers.map(({ name }) => name).join(', ')}`,
+      );
     return prepareInbox(input, subscriber, wishes);
   }
   const finding = findHandler(input, fixture);
   const findings = finding === undefined ? null : findingsOfHandler(input.analysis, finding);
-  if (findings === null) throw new Error(`no finding of '${fixture.handler ?? ''}'; there are: ${input.analysis.result.findings.map(({ handler }) => handler.name).join(', ')}`);
+  if (findings === null)
+    throw new Error(
+      `no finding of '${fixture.handler ?? ''}'; there are: ${input.analysis.result.findings.map(({ handler }) => handler.name).join(', ')}`,
+    );
   return prepareRewrite(input, findings, fixture.to ?? 'dual-publish', wishes);
 }
 
@@ -118,12 +159,28 @@ export function planCase(input: RewriteInput, fixture: Case): Planned | null {
   }
   const finding = findHandler(input, fixture);
   const findings = finding === undefined ? null : findingsOfHandler(input.analysis, finding);
-  return finding === undefined || findings === null ? null : planRewrite(findings, fixture.to ?? 'dual-publish', contextFor(input, finding.handler.file, { ...(fixture.event === undefined ? {} : { event: fixture.event }), ...(fixture.force === undefined ? {} : { force: fixture.force }) }));
+  return finding === undefined || findings === null
+    ? null
+    : planRewrite(
+        findings,
+        fixture.to ?? 'dual-publish',
+        contextFor(input, finding.handler.file, {
+          ...(fixture.event === undefined ? {} : { event: fixture.event }),
+          ...(fixture.force === undefined ? {} : { force: fixture.force }),
+        }),
+      );
 }
 
 /** Writes what was prepared, with its undo record. */
 export function write(folder: string, input: RewriteInput, prepared: Prepared): void {
-  diskSink(folder).apply([...prepared.changes, recordUndo(input.workspace, { name: 'case', file: 'case.ts', destination: null, stage: 'test', id: null }, prepared.changes)]);
+  diskSink(folder).apply([
+    ...prepared.changes,
+    recordUndo(
+      input.workspace,
+      { name: 'case', file: 'case.ts', destination: null, stage: 'test', id: null },
+      prepared.changes,
+    ),
+  ]);
 }
 
 export function undo(folder: string): void {
@@ -146,4 +203,3 @@ export function updateExpected(fixture: Case, changed: Tree): void {
     writeFileSync(path.join(folder, file), text);
   }
 }
-

@@ -11,7 +11,10 @@ it('a subscriber that publishes on gets its inbox when its event is stored, and 
   const project = createProject(inbox, 'plain', true);
   try {
     const legacy = openProject(project.folder);
-    expect((await prepareCase(legacy, inbox)).reasons.map(({ code }) => code), 'a redelivery would no longer repeat the publish').toEqual(['publish-on']);
+    expect(
+      (await prepareCase(legacy, inbox)).reasons.map(({ code }) => code),
+      'a redelivery would no longer repeat the publish',
+    ).toEqual(['publish-on']);
 
     write(project.folder, legacy, await prepareCase(legacy, rewrite));
     const dualPublish = openProject(project.folder);
@@ -25,7 +28,9 @@ it('a subscriber that publishes on gets its inbox when its event is stored, and 
     expect(planCase(result, inbox)?.result).toMatchObject({ kind: 'skip', reason: { code: 'already-there' } });
     expect(planCase(result, rewrite)?.result).toMatchObject({ kind: 'skip', reason: { code: 'already-there' } });
     const text = result.workspace.read('src/order-events.controller.ts') ?? '';
-    expect(text.indexOf('isFirstDelivery(manager'), 'the check is the first statement of the transaction').toBeLessThan(text.indexOf('manager.withRepository'));
+    expect(text.indexOf('isFirstDelivery(manager'), 'the check is the first statement of the transaction').toBeLessThan(
+      text.indexOf('manager.withRepository'),
+    );
     expect(text).toMatch(/if \(parcelPaid !== null\) \{\s+this\.client\.emit\('parcel\.paid', parcelPaid\);\s+\}/);
   } finally {
     project.remove();

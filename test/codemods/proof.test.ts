@@ -8,8 +8,17 @@ it('a rewrite that has dropped one of two writes is not proved', async () => {
   try {
     const input = openProject(project.folder);
     const { changes } = await prepareCase(input, fixture);
-    const faulty = changes.map((change) => ({ ...change, after: change.after?.replace('await manager.save(parcel);', '') ?? null }));
-    const { problems } = prove({ ...input, before: input.analysis, changes: faulty, serviceRoot: '.', promised: { kind: 'handler', findings: input.analysis.result.findings, stage: 'dual-publish' } });
+    const faulty = changes.map((change) => ({
+      ...change,
+      after: change.after?.replace('await manager.save(parcel);', '') ?? null,
+    }));
+    const { problems } = prove({
+      ...input,
+      before: input.analysis,
+      changes: faulty,
+      serviceRoot: '.',
+      promised: { kind: 'handler', findings: input.analysis.result.findings, stage: 'dual-publish' },
+    });
     expect(problems).toEqual([{ code: 'call-lost', message: expect.stringContaining("'save'") as string }]);
   } finally {
     project.remove();

@@ -12,11 +12,18 @@ it('keeps a record for each of two handlers without a name in one file, and take
     const workspace = open();
     const before = workspace.read('routes.ts') ?? '';
     const change = { file: 'routes.ts', before, after: before.replace(from, to) };
-    diskSink(root).apply([change, recordUndo(workspace, { name: '(anonymous)', file: 'routes.ts', destination: null, stage: 'dual-publish', id }, [change])]);
+    diskSink(root).apply([
+      change,
+      recordUndo(workspace, { name: '(anonymous)', file: 'routes.ts', destination: null, stage: 'dual-publish', id }, [
+        change,
+      ]),
+    ]);
   };
   rewrite('aaaa00000001', 'one', '1');
   rewrite('bbbb00000002', 'two', '2');
-  expect(() => findRecord(open(), '(anonymous)', ['dual-publish'])).toThrow(/aaaa00000001 and bbbb00000002|bbbb00000002 and aaaa00000001/);
+  expect(() => findRecord(open(), '(anonymous)', ['dual-publish'])).toThrow(
+    /aaaa00000001 and bbbb00000002|bbbb00000002 and aaaa00000001/,
+  );
   diskSink(root).apply(planUndo(open(), findRecord(open(), 'bbbb0000', ['dual-publish'])).changes);
   expect(open().read('routes.ts')).toBe('1\ntwo\n');
   diskSink(root).apply(planUndo(open(), findRecord(open(), '(anonymous)', ['dual-publish'])).changes);

@@ -1,7 +1,13 @@
 import { expect, test } from 'vitest';
 import { nearestNames } from '../../src/core/nearest.js';
 
-const names = ['OrderService.place', 'OrderService.replace', 'OrderService.cancel', 'PaymentsController.onOrderPlaced', 'pay'];
+const names = [
+  'OrderService.place',
+  'OrderService.replace',
+  'OrderService.cancel',
+  'PaymentsController.onOrderPlaced',
+  'pay',
+];
 
 test.each([
   ['OrderService.plce', ['OrderService.place', 'OrderService.replace']],

@@ -22,42 +22,62 @@ describe('the demo', () => {
   });
   afterEach(() => rmSync(temporary, { recursive: true, force: true }));
 
-  test('shows that every event arrives and has every effect once, and leaves nothing behind', async () => {
-    const { code, output } = await demo();
-    expect(output).toContain('order.placed is gone');
-    expect(output).toContain('Every event arrived, and had every effect once');
-    expect(code).toBe(0);
-    expectNothingLeft();
-  }, limitMs);
+  test(
+    'shows that every event arrives and has every effect once, and leaves nothing behind',
+    async () => {
+      const { code, output } = await demo();
+      expect(output).toContain('order.placed is gone');
+      expect(output).toContain('Every event arrived, and had every effect once');
+      expect(code).toBe(0);
+      expectNothingLeft();
+    },
+    limitMs,
+  );
 
-  test('fails when the relay publishes nothing', async () => {
-    const { code, output } = await demo('--break', 'relay-never-publishes');
-    expect(output).toContain('emil: payment lost');
-    expect(output).not.toContain('Every event arrived');
-    expect(code).toBe(1);
-    expectNothingLeft();
-  }, limitMs);
+  test(
+    'fails when the relay publishes nothing',
+    async () => {
+      const { code, output } = await demo('--break', 'relay-never-publishes');
+      expect(output).toContain('emil: payment lost');
+      expect(output).not.toContain('Every event arrived');
+      expect(code).toBe(1);
+      expectNothingLeft();
+    },
+    limitMs,
+  );
 
-  test('fails when the inbox refuses no copy', async () => {
-    const { code, output } = await demo('--break', 'inbox-never-refuses');
-    expect(output).toContain('dora: payment 2 times');
-    expect(code).toBe(1);
-    expectNothingLeft();
-  }, limitMs);
+  test(
+    'fails when the inbox refuses no copy',
+    async () => {
+      const { code, output } = await demo('--break', 'inbox-never-refuses');
+      expect(output).toContain('dora: payment 2 times');
+      expect(code).toBe(1);
+      expectNothingLeft();
+    },
+    limitMs,
+  );
 
-  test('fails when the relay starts without a cut-over', async () => {
-    const { code, output } = await demo('--break', 'no-cut-over');
-    expect(output).toContain('cleo: payment 2 times');
-    expect(code).toBe(1);
-    expectNothingLeft();
-  }, limitMs);
+  test(
+    'fails when the relay starts without a cut-over',
+    async () => {
+      const { code, output } = await demo('--break', 'no-cut-over');
+      expect(output).toContain('cleo: payment 2 times');
+      expect(code).toBe(1);
+      expectNothingLeft();
+    },
+    limitMs,
+  );
 
-  test('leaves nothing behind when it is interrupted', async () => {
-    const { code, output } = await demoUntil('Ada orders', 'SIGINT');
-    expect(code).toBe(130);
-    expect(output).not.toContain('The demo failed');
-    expectNothingLeft();
-  }, limitMs);
+  test(
+    'leaves nothing behind when it is interrupted',
+    async () => {
+      const { code, output } = await demoUntil('Ada orders', 'SIGINT');
+      expect(code).toBe(130);
+      expect(output).not.toContain('The demo failed');
+      expectNothingLeft();
+    },
+    limitMs,
+  );
 
   function demo(...args: string[]): Promise<Run> {
     return start(args, () => undefined);
@@ -67,8 +87,13 @@ describe('the demo', () => {
     return start([], (output, kill) => output.includes(text) && kill(signal));
   }
 
-  function start(args: readonly string[], watch: (output: string, kill: (signal: NodeJS.Signals) => void) => unknown): Promise<Run> {
-    const child = spawn(process.execPath, [main, ...args], { env: { ...process.env, TMPDIR: temporary, TEMP: temporary, TMP: temporary } });
+  function start(
+    args: readonly string[],
+    watch: (output: string, kill: (signal: NodeJS.Signals) => void) => unknown,
+  ): Promise<Run> {
+    const child = spawn(process.execPath, [main, ...args], {
+      env: { ...process.env, TMPDIR: temporary, TEMP: temporary, TMP: temporary },
+    });
     let output = '';
     for (const stream of [child.stdout, child.stderr]) {
       stream.on('data', (chunk: Buffer) => {
@@ -98,5 +123,8 @@ function processesOf(directory: string): string[] {
       return ''; // ended meanwhile
     }
   };
-  return readdirSync('/proc').filter((name) => /^\d+$/.test(name)).map(commandLine).filter((line) => line.includes(directory));
+  return readdirSync('/proc')
+    .filter((name) => /^\d+$/.test(name))
+    .map(commandLine)
+    .filter((line) => line.includes(directory));
 }

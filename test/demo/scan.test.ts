@@ -18,7 +18,11 @@ const config = { ...defaultConfig, exclude: ['demo/**'] };
 const { result } = analyse(openWorkspace(shop, config), config);
 
 test('every handler of the shop with a dual write is found, and nothing else', () => {
-  const found = result.findings.map(({ handler, kind, publish }) => ({ handler: handler.name, kind, destination: publish.destination ?? '' }));
+  const found = result.findings.map(({ handler, kind, publish }) => ({
+    handler: handler.name,
+    kind,
+    destination: publish.destination ?? '',
+  }));
   expect(sorted(found)).toEqual(sorted(expected.findings));
   expect(result.unresolved).toEqual([]);
 });
@@ -29,7 +33,11 @@ test('the safe publishes of the shop are told with their reason', () => {
 });
 
 test('the subscribers of the shop are found, with whether they write', () => {
-  const found = result.subscribers.map(({ name, destination, writes }) => ({ name, destination: destination ?? '', writes }));
+  const found = result.subscribers.map(({ name, destination, writes }) => ({
+    name,
+    destination: destination ?? '',
+    writes,
+  }));
   expect(sorted(found)).toEqual(sorted(expected.subscribers));
 });
 

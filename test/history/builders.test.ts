@@ -10,7 +10,15 @@ describe.each(historyFixtures)('calls on the builder of $tool', ({ end, setup, c
   });
 
   it.each(cases)('$name', ({ text }) => {
-    const problems = historyProblems(memoryWorkspace({ [`migrations/1_setup${end}`]: setup, [`migrations/2_change${end}`]: text }), defaultTables) ?? [];
-    expect(problems.map(({ rule, file, line }) => `${file}:${line} ${rule}`).sort()).toEqual(expectedIn(text).map(({ line, rule }) => `migrations/2_change${end}:${line} ${rule}`).sort());
+    const problems =
+      historyProblems(
+        memoryWorkspace({ [`migrations/1_setup${end}`]: setup, [`migrations/2_change${end}`]: text }),
+        defaultTables,
+      ) ?? [];
+    expect(problems.map(({ rule, file, line }) => `${file}:${line} ${rule}`).sort()).toEqual(
+      expectedIn(text)
+        .map(({ line, rule }) => `migrations/2_change${end}:${line} ${rule}`)
+        .sort(),
+    );
   });
 });

@@ -14,7 +14,16 @@ import { temporaryProject } from '../project.js';
 import { service } from '../services/service.js';
 
 const promtool = await service('promtool');
-const orders: ServiceConfig = { name: 'orders', root: '.', orm: 'typeorm', buses: [], database: 'postgresql', migrations: null, outbox: 'src/outbox', databaseUrlEnv: 'DATABASE_URL' };
+const orders: ServiceConfig = {
+  name: 'orders',
+  root: '.',
+  orm: 'typeorm',
+  buses: [],
+  database: 'postgresql',
+  migrations: null,
+  outbox: 'src/outbox',
+  databaseUrlEnv: 'DATABASE_URL',
+};
 
 /** Values of series, one a minute, as promtool writes them: `10x60` is sixty times the same, `0+5x60` grows by five. */
 type Series = Readonly<Record<string, string>>;
@@ -50,24 +59,43 @@ const reasons: Readonly<Record<string, Series>> = {
 
 /** Runs promtool; answers what it printed, also when it finds faults. */
 async function run(...args: readonly string[]): Promise<string> {
-  const { stdout, stderr } = await promisify(execFile)(promtool.url, [...args]).catch((error: unknown) => error as { readonly stdout: string; readonly stderr: string });
+  const { stdout, stderr } = await promisify(execFile)(promtool.url, [...args]).catch(
+    (error: unknown) => error as { readonly stdout: string; readonly stderr: string },
+  );
   return stdout + stderr;
 }
 
 describe.skipIf(!promtool.available)('the alert rules', () => {
   const cwd = temporaryProject({ 'package.json': '{}' });
   const isRules = ({ file }: NewFile): boolean => file.endsWith('.alerts.yaml');
-  const files = [...renderDeploymentFiles(memoryWorkspace({}), orders), ...renderConnectorFiles(orders, { tables: defaultTables, topics: new Map(), rows: 'keep' })].filter(isRules);
+  const files = [
+    ...renderDeploymentFiles(memoryWorkspace({}), orders),
+    ...renderConnectorFiles(orders, { tables: defaultTables, topics: new Map(), rows: 'keep' }),
+  ].filter(isRules);
   const rules = files.map(({ file, content }) => {
     writeFileSync(path.join(cwd, path.basename(file)), content);
     return path.join(cwd, path.basename(file));
   });
-  const names = files.flatMap(({ content }) => (parse(content) as { groups: readonly { rules: readonly { alert: string }[] }[] }).groups.flatMap((group) => group.rules.map(({ alert }) => alert)));
+  const names = files.flatMap(({ content }) =>
+    (parse(content) as { groups: readonly { rules: readonly { alert: string }[] }[] }).groups.flatMap((group) =>
+      group.rules.map(({ alert }) => alert),
+    ),
+  );
 
   /** Those that fire after 40 minutes. */
   async function firing(series: Series): Promise<readonly string[]> {
     const expected = names.map((alertname) => ({ eval_time: '40m', alertname, exp_alerts: [] }));
-    const test = { rule_files: rules, evaluation_interval: '1m', tests: [{ interval: '1m', input_series: Object.entries(series).map(([name, values]) => ({ series: name, values })), alert_rule_test: expected }] };
+    const test = {
+      rule_files: rules,
+      evaluation_interval: '1m',
+      tests: [
+        {
+          interval: '1m',
+          input_series: Object.entries(series).map(([name, values]) => ({ series: name, values })),
+          alert_rule_test: expected,
+        },
+      ],
+    };
     const file = path.join(cwd, 'rules.test.yaml');
     writeFileSync(file, JSON.stringify(test));
     const output = await run('test', 'rules', file);

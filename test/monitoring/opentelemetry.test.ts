@@ -21,7 +21,10 @@ describe('metrics of a service that has OpenTelemetry', () => {
   /** What Prometheus gets of them, without the labels of the scope. */
   const lines = async (): Promise<readonly string[]> => {
     const text = new PrometheusSerializer().serialize((await reader.collect()).resourceMetrics);
-    return text.replaceAll(/,?otel_scope_\w+="[^"]*"/g, '').replaceAll('{}', '').split('\n');
+    return text
+      .replaceAll(/,?otel_scope_\w+="[^"]*"/g, '')
+      .replaceAll('{}', '')
+      .split('\n');
   };
 
   it('have the names, labels and values of the others', async () => {
@@ -31,7 +34,12 @@ describe('metrics of a service that has OpenTelemetry', () => {
       each.add('outbox_published_total', 2, { type: 'order.placed' });
     }
     const found = await lines();
-    for (const line of text.text().trim().split('\n').filter((each) => !each.startsWith('#'))) expect(found).toContain(line);
+    for (const line of text
+      .text()
+      .trim()
+      .split('\n')
+      .filter((each) => !each.startsWith('#')))
+      expect(found).toContain(line);
   });
 
   it('count the copies that an inbox turned away, from the first message on', async () => {
@@ -50,7 +58,10 @@ describe('the metrics of generated code', () => {
   ])('stand on %s where the service does', (expected, dependencies) => {
     const style = codeStyleOf(memoryWorkspace({ 'package.json': JSON.stringify({ dependencies }) }), { root: '.' });
     const files = renderAll(style, ['amqp']).filter(({ file }) => /metrics\.ts$/.test(file));
-    expect(files.map(({ file }) => file).sort()).toEqual(['source/outbox/inbox-metrics.ts', 'source/outbox/relay/metrics.ts']);
+    expect(files.map(({ file }) => file).sort()).toEqual([
+      'source/outbox/inbox-metrics.ts',
+      'source/outbox/relay/metrics.ts',
+    ]);
     for (const { content } of files) expect(/from '([^'.]+)'/.exec(content)?.[1] ?? null).toBe(expected);
   });
 });

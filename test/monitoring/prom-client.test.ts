@@ -27,7 +27,13 @@ describe('metrics of a service that has prom-client', () => {
     const server = serveMonitoring(await freePort(), { isAlive: () => true } as never, new RelayMetrics() as never);
     const ask = (): Promise<Response> => fetch(`http://127.0.0.1:${(server?.address() as AddressInfo).port}/metrics`);
     expect(await (await ask()).text()).toContain('outbox_pending_count 0');
-    new Counter({ name: 'broken_total', help: 'Broken.', collect: () => { throw new Error('no figures'); } });
+    new Counter({
+      name: 'broken_total',
+      help: 'Broken.',
+      collect: () => {
+        throw new Error('no figures');
+      },
+    });
     expect((await ask()).status).toBe(500);
     await new Promise((resolve) => server?.close(resolve));
   });

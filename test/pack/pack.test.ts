@@ -20,17 +20,29 @@ interface Manifest {
 const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as Manifest;
 
 async function npm(args: readonly string[], cwd: string): Promise<string> {
-  return (await execute('npm', [...args], { cwd, encoding: 'utf8', maxBuffer: 64 * 1024 * 1024, shell: isWindows })).stdout;
+  return (await execute('npm', [...args], { cwd, encoding: 'utf8', maxBuffer: 64 * 1024 * 1024, shell: isWindows }))
+    .stdout;
 }
 
 /** Runs a package's binary as a user would; exit codes of the tool are answers. */
-async function npx(args: readonly string[], cwd: string): Promise<{ readonly code: number; readonly stdout: string; readonly stderr: string }> {
+async function npx(
+  args: readonly string[],
+  cwd: string,
+): Promise<{ readonly code: number; readonly stdout: string; readonly stderr: string }> {
   try {
-    const { stdout, stderr } = await execute('npx', ['--no-install', ...args], { cwd, encoding: 'utf8', shell: isWindows });
+    const { stdout, stderr } = await execute('npx', ['--no-install', ...args], {
+      cwd,
+      encoding: 'utf8',
+      shell: isWindows,
+    });
     return { code: 0, stdout, stderr };
   } catch (error) {
     if (!(error instanceof Error && 'code' in error && typeof error.code === 'number')) throw error;
-    return { code: error.code, stdout: String(Reflect.get(error, 'stdout')), stderr: String(Reflect.get(error, 'stderr')) };
+    return {
+      code: error.code,
+      stdout: String(Reflect.get(error, 'stdout')),
+      stderr: String(Reflect.get(error, 'stderr')),
+    };
   }
 }
 
@@ -41,7 +53,9 @@ describe('the packed package', () => {
   beforeAll(async () => {
     folder = temporaryProject({ 'package.json': '{"name": "somewhere-else", "private": true}\n' });
     // Without scripts: the build would take dist/ away from the tests that run beside this one.
-    const [answer] = JSON.parse(await npm(['pack', '--json', '--ignore-scripts', '--pack-destination', folder], process.cwd())) as [{ filename: string; files: readonly { path: string }[] }];
+    const [answer] = JSON.parse(
+      await npm(['pack', '--json', '--ignore-scripts', '--pack-destination', folder], process.cwd()),
+    ) as [{ filename: string; files: readonly { path: string }[] }];
     packed = answer.files.map((file) => file.path);
     await npm(['install', `./${answer.filename}`, '--prefer-offline', '--no-audit', '--no-fund'], folder);
   }, 300_000);
@@ -50,16 +64,34 @@ describe('the packed package', () => {
 
   test('has every template, schema, page of a rule and codemod with its README', () => {
     const expected = [
-      ...filesBelow('templates'), ...filesBelow('schemas'), ...['src/outboxes/rules', 'src/schema/rules'].flatMap((room) => readdirSync(room).filter((name) => name.endsWith('.md')).map((name) => `${room}/${name}`)),
-      ...codemods().flatMap((id) => [`codemods/${id}/README.md`, `dist/codemods/${id}/index.js`]), 'README.md', 'CHANGELOG.md', 'LICENSE',
+      ...filesBelow('templates'),
+      ...filesBelow('schemas'),
+      ...['src/outboxes/rules', 'src/schema/rules'].flatMap((room) =>
+        readdirSync(room)
+          .filter((name) => name.endsWith('.md'))
+          .map((name) => `${room}/${name}`),
+      ),
+      ...codemods().flatMap((id) => [`codemods/${id}/README.md`, `dist/codemods/${id}/index.js`]),
+      'README.md',
+      'CHANGELOG.md',
+      'LICENSE',
     ];
     expect(expected.filter((file) => !packed.includes(file))).toEqual([]);
   });
 
   test('has what package.json points to, and nothing of the repository that a user has no use for', () => {
-    const named = [manifest.main, manifest.types, ...Object.values(manifest.bin), ...Object.values(manifest.exports).flatMap((value) => (typeof value === 'string' ? [value] : Object.values(value)))];
+    const named = [
+      manifest.main,
+      manifest.types,
+      ...Object.values(manifest.bin),
+      ...Object.values(manifest.exports).flatMap((value) =>
+        typeof value === 'string' ? [value] : Object.values(value),
+      ),
+    ];
     expect(named.filter((file) => !file.includes('*') && !existsSync(installed(file)))).toEqual([]);
-    expect(packed.filter((file) => /^(test|fixtures|scripts|\.)|\.test\.|tsconfig\.build|vitest/.test(file))).toEqual([]);
+    expect(packed.filter((file) => /^(test|fixtures|scripts|\.)|\.test\.|tsconfig\.build|vitest/.test(file))).toEqual(
+      [],
+    );
   });
 
   test('npx outboxify --version, in an empty folder', async () => {
@@ -80,13 +112,20 @@ describe('the packed package', () => {
   });
 
   test('its interface for programs can be imported', async () => {
-    const script = "const { analyse, openWorkspace } = await import('outboxify'); process.stdout.write(`${typeof analyse} ${typeof openWorkspace}`);";
-    expect((await execute(process.execPath, ['--input-type=module', '--eval', script], { cwd: folder })).stdout).toBe('function function');
+    const script =
+      "const { analyse, openWorkspace } = await import('outboxify'); process.stdout.write(`${typeof analyse} ${typeof openWorkspace}`);";
+    expect((await execute(process.execPath, ['--input-type=module', '--eval', script], { cwd: folder })).stdout).toBe(
+      'function function',
+    );
   });
 
   test('every codemod can be loaded on its own', async () => {
     const script = `for (const id of ${JSON.stringify(codemods())}) process.stdout.write(typeof (await import('./node_modules/outboxify/dist/codemods/' + id + '/index.js')).default + ' ');`;
-    expect((await execute(process.execPath, ['--input-type=module', '--eval', script], { cwd: folder })).stdout.trim().split(' ')).toEqual(codemods().map(() => 'function'));
+    expect(
+      (await execute(process.execPath, ['--input-type=module', '--eval', script], { cwd: folder })).stdout
+        .trim()
+        .split(' '),
+    ).toEqual(codemods().map(() => 'function'));
   });
 
   test('jscodeshift runs a codemod from the package, and leaves a foreign file alone', async () => {
@@ -97,7 +136,18 @@ describe('the packed package', () => {
     }
     await npx(['outboxify', 'migration', 'outbox', '--cwd', 'by-jscodeshift', '--write'], folder);
     // The event's route goes into routes.ts, a second file, which jscodeshift can't write: it is told to use the command.
-    const { code, stdout, stderr } = await npx(['jscodeshift', '--no-babel', '--run-in-band', '--extensions=ts', '-t', installed('dist/codemods/dual-publish-direct/index.js'), path.join(project, 'src')], folder);
+    const { code, stdout, stderr } = await npx(
+      [
+        'jscodeshift',
+        '--no-babel',
+        '--run-in-band',
+        '--extensions=ts',
+        '-t',
+        installed('dist/codemods/dual-publish-direct/index.js'),
+        path.join(project, 'src'),
+      ],
+      folder,
+    );
     expect({ code, stdout, stderr }).toEqual({ code: 0, stdout: expect.stringMatching(/0 errors/), stderr: '' });
     expect(stdout).toContain("Run 'outboxify rewrite OrderService.place --to dual-publish'");
     expect(readFileSync(path.join(project, 'src/order.service.ts'), 'utf8')).toBe(orderProject['src/order.service.ts']);
@@ -106,9 +156,13 @@ describe('the packed package', () => {
 });
 
 function codemods(): readonly string[] {
-  return readdirSync('codemods', { withFileTypes: true }).filter((entry) => entry.isDirectory() && !entry.name.startsWith('_')).map(({ name }) => name);
+  return readdirSync('codemods', { withFileTypes: true })
+    .filter((entry) => entry.isDirectory() && !entry.name.startsWith('_'))
+    .map(({ name }) => name);
 }
 
 function filesBelow(directory: string): readonly string[] {
-  return readdirSync(directory, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile()).map((entry) => path.posix.join(entry.parentPath.replaceAll('\\', '/'), entry.name));
+  return readdirSync(directory, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => path.posix.join(entry.parentPath.replaceAll('\\', '/'), entry.name));
 }

@@ -6,7 +6,16 @@ const item = (text: string, done: boolean | null): Block['lines'][number] => ({ 
 
 const blocks: readonly Block[] = [
   { key: 'summary', lines: ['Handlers: 2.'] },
-  { key: 'handler a.ts#A.place', lines: ['### `A.place`', '', item('dual-publish', false), '  Gate, not met: outbox table.', item('deployed *(by hand)*', null)] },
+  {
+    key: 'handler a.ts#A.place',
+    lines: [
+      '### `A.place`',
+      '',
+      item('dual-publish', false),
+      '  Gate, not met: outbox table.',
+      item('deployed *(by hand)*', null),
+    ],
+  },
   { key: 'handler b.ts#B.place', lines: ['### `B.place`', '', item('dual-publish', true)] },
 ];
 
@@ -38,7 +47,9 @@ Handlers: 2.
   });
 
   test('ticks what is done now, takes a tick back that is not, and keeps ticks by hand', () => {
-    const edited = fresh.replace('- [ ] deployed', '- [x] deployed').replace('`A.place`\n\n- [ ] dual-publish', '`A.place`\n\n- [x] dual-publish');
+    const edited = fresh
+      .replace('- [ ] deployed', '- [x] deployed')
+      .replace('`A.place`\n\n- [ ] dual-publish', '`A.place`\n\n- [x] dual-publish');
     const merged = mergeDocument(edited, blocks, about);
     expect(merged).toBe(fresh.replace('- [ ] deployed', '- [x] deployed'));
   });
@@ -47,11 +58,16 @@ Handlers: 2.
     const edited = fresh
       .replace('# Outbox migration', '# Our way, owner: Kim')
       .replace('Handlers: 2.', '> ask Kim first\nHandlers: 2.')
-      .replace('  Gate, not met: outbox table.', '  > waits for the DBA\n  > since Monday\n  Gate, not met: outbox table.')
+      .replace(
+        '  Gate, not met: outbox table.',
+        '  > waits for the DBA\n  > since Monday\n  Gate, not met: outbox table.',
+      )
       .replace('<!-- outboxify:begin handler b', 'B is owned by payments.\n\n<!-- outboxify:begin handler b')
       .replace('### `B.place`\n\n', '### `B.place`\n\n> after the summer\n');
     expect(mergeDocument(edited, blocks, about)).toBe(edited);
-    const later = blocks.map((block) => (block.key.includes('A.place') ? { ...block, lines: ['### `A.place`', '', item('dual-publish', true)] } : block));
+    const later = blocks.map((block) =>
+      block.key.includes('A.place') ? { ...block, lines: ['### `A.place`', '', item('dual-publish', true)] } : block,
+    );
     const merged = mergeDocument(edited, later, about);
     expect(merged).toContain('- [x] dual-publish\n  > waits for the DBA\n  > since Monday\n<!-- outboxify:end -->');
     expect(merged).not.toContain('Gate');
@@ -80,7 +96,7 @@ Handlers: 2.
     { name: 'the last end missing', text: fresh.replace(/<!-- outboxify:end -->\n$/, ''), code: 'bad-markers' },
     { name: 'an end too many', text: `${fresh}<!-- outboxify:end -->\n`, code: 'bad-markers' },
     { name: 'a block that stands there twice', text: `${fresh}${fresh}`, code: 'bad-markers' },
-  ])('$name: an error, since people\'s text could be lost', ({ text, code }) => {
+  ])("$name: an error, since people's text could be lost", ({ text, code }) => {
     expect(() => mergeDocument(text, blocks, about)).toThrow(expect.objectContaining({ code }));
   });
 });

@@ -16,36 +16,73 @@ const tool = { name: 'outboxify', version: '1.2.3' };
 const results = [emptyResult, sampleResult, ...hostileTexts.map(hostileResult)];
 
 describe('json', () => {
-  const validate = new Ajv2020({ allErrors: true }).compile(JSON.parse(readFileSync('schemas/scan.schema.json', 'utf8')));
+  const validate = new Ajv2020({ allErrors: true }).compile(
+    JSON.parse(readFileSync('schemas/scan.schema.json', 'utf8')),
+  );
 
-  test.each(results.map((result, index) => ({ index, result })))('result $index fits the published schema', ({ result }) => {
-    validate(JSON.parse(renderJson(result, { tool })));
-    expect(validate.errors).toBeNull();
-  });
+  test.each(results.map((result, index) => ({ index, result })))(
+    'result $index fits the published schema',
+    ({ result }) => {
+      validate(JSON.parse(renderJson(result, { tool })));
+      expect(validate.errors).toBeNull();
+    },
+  );
 
   test('is the shape of the design, and shows nothing internal', () => {
     const report = JSON.parse(renderJson(sampleResult, { tool, rewriteOf: () => ({ possible: true, reasons: [] }) }));
-    expect(Object.keys(report)).toEqual(['schemaVersion', 'tool', 'root', 'stats', 'findings', 'safe', 'subscribers', 'unresolved']);
+    expect(Object.keys(report)).toEqual([
+      'schemaVersion',
+      'tool',
+      'root',
+      'stats',
+      'findings',
+      'safe',
+      'subscribers',
+      'unresolved',
+    ]);
     expect(report.findings[0]).toEqual({
-      id: '7f3a2c0011aa', kind: 'lost-event', severity: 'error', confidence: 'high',
+      id: '7f3a2c0011aa',
+      kind: 'lost-event',
+      severity: 'error',
+      confidence: 'high',
       handler: { file: 'src/orders/order.service.ts', line: 6, name: 'OrderService.place', entry: 'http' },
-      publish: { file: 'src/orders/order.service.ts', line: 8, bus: 'nestjs-microservices', transport: 'broker', destination: 'order.placed', awaited: false, path: [] },
-      writes: [{
-        file: 'src/orders/orders.repository.ts', line: 19, orm: 'typeorm', operation: 'save', target: 'Order',
-        path: [
-          { file: 'src/orders/order.service.ts', line: 7, function: 'OrderService.place' },
-          { file: 'src/orders/orders.repository.ts', line: 12, function: 'OrdersRepository.add' },
-        ],
-      }],
+      publish: {
+        file: 'src/orders/order.service.ts',
+        line: 8,
+        bus: 'nestjs-microservices',
+        transport: 'broker',
+        destination: 'order.placed',
+        awaited: false,
+        path: [],
+      },
+      writes: [
+        {
+          file: 'src/orders/orders.repository.ts',
+          line: 19,
+          orm: 'typeorm',
+          operation: 'save',
+          target: 'Order',
+          path: [
+            { file: 'src/orders/order.service.ts', line: 7, function: 'OrderService.place' },
+            { file: 'src/orders/orders.repository.ts', line: 12, function: 'OrdersRepository.add' },
+          ],
+        },
+      ],
       witness: lostEvent.witness.map(({ step, file, line, text }) => ({ step, file, line, text })),
-      stage: 'legacy', rewrite: { possible: true, reasons: [] },
+      stage: 'legacy',
+      rewrite: { possible: true, reasons: [] },
     });
     expect(report.stats).toEqual({ files: 1204, parsed: 37, milliseconds: 913 });
   });
 
   test('says which files were passed over', () => {
     const { unresolved } = JSON.parse(renderJson(sampleResult, { tool }));
-    expect(unresolved).toContainEqual({ file: 'src/generated.ts', line: 1, text: 'too-large', hint: 'The file was passed over: 5.0 MB; files over 2 MB are passed over.' });
+    expect(unresolved).toContainEqual({
+      file: 'src/generated.ts',
+      line: 1,
+      text: 'too-large',
+      hint: 'The file was passed over: 5.0 MB; files over 2 MB are passed over.',
+    });
   });
 
   test.each([
@@ -66,15 +103,21 @@ test('the schema knows exactly the reasons that the tool can give', () => {
 });
 
 describe('sarif', () => {
-  const render = (result: typeof sampleResult) => renderSarif({ tool, annotations: toAnnotations(result), rules: scanRules, skipped: result.skipped });
+  const render = (result: typeof sampleResult) =>
+    renderSarif({ tool, annotations: toAnnotations(result), rules: scanRules, skipped: result.skipped });
 
-  test.each(results.map((result, index) => ({ index, result })))('result $index fits the official schema of SARIF 2.1.0', ({ result }) => {
-    validateSarif(JSON.parse(render(result)));
-    expect(validateSarif.errors).toBeNull();
-  });
+  test.each(results.map((result, index) => ({ index, result })))(
+    'result $index fits the official schema of SARIF 2.1.0',
+    ({ result }) => {
+      validateSarif(JSON.parse(render(result)));
+      expect(validateSarif.errors).toBeNull();
+    },
+  );
 
   test('the official schema is really applied', () => {
-    expect(validateSarif(JSON.parse(render(sampleResult).replaceAll('"level": "error"', '"level": "bad"')))).toBe(false);
+    expect(validateSarif(JSON.parse(render(sampleResult).replaceAll('"level": "error"', '"level": "bad"')))).toBe(
+      false,
+    );
   });
 
   test('carries a stable fingerprint, the rule and the path', () => {
@@ -84,14 +127,19 @@ describe('sarif', () => {
     expect(run.tool.driver.rules[0].help.markdown).toContain('outbox');
     expect(result.partialFingerprints).toEqual({ 'outboxify/v1': '7f3a2c0011aa' });
     expect(run.tool.driver.rules[result.ruleIndex].id).toBe(result.ruleId);
-    expect(result.locations[0].physicalLocation).toEqual({ artifactLocation: { uri: 'src/orders/order.service.ts', uriBaseId: '%SRCROOT%' }, region: { startLine: 8 } });
+    expect(result.locations[0].physicalLocation).toEqual({
+      artifactLocation: { uri: 'src/orders/order.service.ts', uriBaseId: '%SRCROOT%' },
+      region: { startLine: 8 },
+    });
     expect(result.codeFlows[0].threadFlows[0].locations).toHaveLength(4);
     expect(run.invocations[0].toolExecutionNotifications).toHaveLength(1);
   });
 
   test('names of files are percent-encoded', () => {
     const text = render(hostileResult('a b%c#d?'));
-    expect(JSON.parse(text).runs[0].results[0].locations[0].physicalLocation.artifactLocation.uri).toBe('src/a%20b%25c%23d%3F.ts');
+    expect(JSON.parse(text).runs[0].results[0].locations[0].physicalLocation.artifactLocation.uri).toBe(
+      'src/a%20b%25c%23d%3F.ts',
+    );
   });
 });
 
@@ -111,31 +159,42 @@ describe('github', () => {
     ]);
   });
 
-  test.each(hostileTexts.map((text) => ({ text })))('$text stays within its command and comes out as it was', ({ text }) => {
-    const commands = parseCommands(renderGithub(toAnnotations(hostileResult(text))));
-    expect(commands).toHaveLength(1);
-    expect(commands[0]?.properties['title']).toBe(`lost-event: ${text}`);
-    expect(commands[0]?.text.startsWith(text)).toBe(true);
-  });
+  test.each(hostileTexts.map((text) => ({ text })))(
+    '$text stays within its command and comes out as it was',
+    ({ text }) => {
+      const commands = parseCommands(renderGithub(toAnnotations(hostileResult(text))));
+      expect(commands).toHaveLength(1);
+      expect(commands[0]?.properties['title']).toBe(`lost-event: ${text}`);
+      expect(commands[0]?.text.startsWith(text)).toBe(true);
+    },
+  );
 
   test('a remark about no file has none', () => {
     const [annotation] = toAnnotations(sampleResult);
     if (!annotation) throw new Error('no annotation');
-    expect(parseCommands(renderGithub([{ ...annotation, place: null }]))[0]?.properties).toEqual({ title: 'lost-event: OrderService.place' });
+    expect(parseCommands(renderGithub([{ ...annotation, place: null }]))[0]?.properties).toEqual({
+      title: 'lost-event: OrderService.place',
+    });
   });
 });
 
 describe('gitlab', () => {
-  test.each(results.map((result, index) => ({ index, result })))('result $index has what the format demands', ({ result }) => {
-    const issues = JSON.parse(renderGitlab(toAnnotations(result)));
-    expect(issues).toHaveLength(result.findings.length);
-    for (const issue of issues) {
-      expect(issue).toEqual({
-        description: expect.any(String), check_name: expect.stringMatching(/^[a-z-]+$/), fingerprint: expect.stringMatching(/^[0-9a-f]{12}$/),
-        severity: expect.stringMatching(/^(?:info|minor|major|critical|blocker)$/), location: { path: expect.any(String), lines: { begin: expect.any(Number) } },
-      });
-    }
-  });
+  test.each(results.map((result, index) => ({ index, result })))(
+    'result $index has what the format demands',
+    ({ result }) => {
+      const issues = JSON.parse(renderGitlab(toAnnotations(result)));
+      expect(issues).toHaveLength(result.findings.length);
+      for (const issue of issues) {
+        expect(issue).toEqual({
+          description: expect.any(String),
+          check_name: expect.stringMatching(/^[a-z-]+$/),
+          fingerprint: expect.stringMatching(/^[0-9a-f]{12}$/),
+          severity: expect.stringMatching(/^(?:info|minor|major|critical|blocker)$/),
+          location: { path: expect.any(String), lines: { begin: expect.any(Number) } },
+        });
+      }
+    },
+  );
 });
 
 describe('html', () => {
@@ -152,7 +211,14 @@ describe('html', () => {
 
 describe('markdown', () => {
   test.each(hostileTexts.map((text) => ({ text })))('$text changes neither the lines nor the cells', ({ text }) => {
-    const shape = (markdown: string): string[] => markdown.split('\n').map((line) => (line.startsWith('|') ? String(cells(line)) : (/^(?:#+ |\d+\. |[-+=>:*]|```|~~~| {4}|$)/.exec(line)?.[0] ?? 'text')));
+    const shape = (markdown: string): string[] =>
+      markdown
+        .split('\n')
+        .map((line) =>
+          line.startsWith('|')
+            ? String(cells(line))
+            : (/^(?:#+ |\d+\. |[-+=>:*]|```|~~~| {4}|$)/.exec(line)?.[0] ?? 'text'),
+        );
     const markdown = renderMarkdown(hostileResult(text));
     expect(shape(markdown)).toEqual(shape(renderMarkdown(hostileResult('plain'))));
     expect(markdown.replace(/(`+)[\s\S]*?\1/g, '')).not.toMatch(/<(?!\/?details|\/?summary)[a-z/]/i);
@@ -160,7 +226,14 @@ describe('markdown', () => {
 
   test('lists findings, safe publishes, subscribers and what is not resolved', () => {
     const markdown = renderMarkdown(sampleResult);
-    for (const part of ['### `OrderService.place`', '## Safe publishes', '## Subscribers', '## Not resolved', '## 1 file passed over']) expect(markdown).toContain(part);
+    for (const part of [
+      '### `OrderService.place`',
+      '## Safe publishes',
+      '## Subscribers',
+      '## Not resolved',
+      '## 1 file passed over',
+    ])
+      expect(markdown).toContain(part);
   });
 });
 
@@ -173,16 +246,21 @@ interface WorkflowCommand {
 /** The documented grammar, strictly: `::name key=value,key=value::text`, one per line, values escaped. */
 function parseCommands(output: string): WorkflowCommand[] {
   if (output !== '' && !output.endsWith('\n')) throw new Error('the last line has no end');
-  return output.split('\n').slice(0, -1).map((line) => {
-    const match = /^::(error|warning|notice) ((?:[a-zA-Z]+=[^,:\r\n]*)(?:,[a-zA-Z]+=[^,:\r\n]*)*)::([^\r\n]*)$/.exec(line);
-    if (!match) throw new Error(`no workflow command: ${line}`);
-    const [, command = '', properties = '', text = ''] = match;
-    const entries = properties.split(',').map((property): [string, string] => {
-      const [key = '', value = ''] = property.split(/=(.*)/s);
-      return [key, unescape(value, { '%3A': ':', '%2C': ',' })];
+  return output
+    .split('\n')
+    .slice(0, -1)
+    .map((line) => {
+      const match = /^::(error|warning|notice) ((?:[a-zA-Z]+=[^,:\r\n]*)(?:,[a-zA-Z]+=[^,:\r\n]*)*)::([^\r\n]*)$/.exec(
+        line,
+      );
+      if (!match) throw new Error(`no workflow command: ${line}`);
+      const [, command = '', properties = '', text = ''] = match;
+      const entries = properties.split(',').map((property): [string, string] => {
+        const [key = '', value = ''] = property.split(/=(.*)/s);
+        return [key, unescape(value, { '%3A': ':', '%2C': ',' })];
+      });
+      return { command, properties: Object.fromEntries(entries), text: unescape(text, {}) };
     });
-    return { command, properties: Object.fromEntries(entries), text: unescape(text, {}) };
-  });
 }
 
 function unescape(text: string, more: Readonly<Record<string, string>>): string {

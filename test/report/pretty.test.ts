@@ -4,7 +4,17 @@ import { countFigures, figuresSentence } from '../../src/report/figures.js';
 import { renderPretty } from '../../src/report/pretty.js';
 import { createStyle } from '../../src/report/text.js';
 import type { Finding } from '../../src/core/finding.js';
-import { emptyResult, hostileResult, hostileTexts, lostEvent, orderService, phantomEvent, placed, sampleResult, spanOf } from './sample.js';
+import {
+  emptyResult,
+  hostileResult,
+  hostileTexts,
+  lostEvent,
+  orderService,
+  phantomEvent,
+  placed,
+  sampleResult,
+  spanOf,
+} from './sample.js';
 
 const style = createStyle(false);
 const hasCodemod = (): boolean => true;
@@ -37,22 +47,36 @@ test('says of each write what had become of it when the event left', () => {
   if (write === undefined) throw new Error('no write');
   const orders = ['committed', 'pending', 'after'] as const;
   const finding = { ...lostEvent, writes: orders.map((order) => ({ ...write, path: [], order })) };
-  const steps = renderPretty({ ...sampleResult, findings: [finding] }, { style, read, hasCodemod }).split('\n').flatMap((line) => /\d {2}(\S.*)$/.exec(line)?.[1] ?? []);
+  const steps = renderPretty({ ...sampleResult, findings: [finding] }, { style, read, hasCodemod })
+    .split('\n')
+    .flatMap((line) => /\d {2}(\S.*)$/.exec(line)?.[1] ?? []);
   expect(steps).toEqual(['committed', 'written, not committed yet', 'published, not awaited', 'written afterwards']);
 });
 
 test('a write that nobody waits for stands before the event, and is not called committed', () => {
   const [write] = lostEvent.writes;
   if (write === undefined) throw new Error('no write');
-  const text = renderPretty({ ...emptyResult, findings: [{ ...lostEvent, kind: 'phantom-event', writes: [{ ...write, order: 'started' }] }] }, { style, read, hasCodemod });
+  const text = renderPretty(
+    { ...emptyResult, findings: [{ ...lostEvent, kind: 'phantom-event', writes: [{ ...write, order: 'started' }] }] },
+    { style, read, hasCodemod },
+  );
   expect(text).toMatch(/1 {2}started, not awaited[^]*2 {2}published/);
 });
 
 test('names the file of code around the handler, such as an interceptor', () => {
   const code = 'return next.handle();';
   const span = { file: 'src/tell.interceptor.ts', start: 7, end: 20 };
-  const finding = { ...lostEvent, writes: lostEvent.writes.map((write) => ({ ...write, path: [{ file: span.file, line: 1, function: 'Tell.intercept', span }] })) };
-  const text = renderPretty({ ...emptyResult, findings: [finding] }, { style, read: (file) => (file === span.file ? code : read(file)), hasCodemod });
+  const finding = {
+    ...lostEvent,
+    writes: lostEvent.writes.map((write) => ({
+      ...write,
+      path: [{ file: span.file, line: 1, function: 'Tell.intercept', span }],
+    })),
+  };
+  const text = renderPretty(
+    { ...emptyResult, findings: [finding] },
+    { style, read: (file) => (file === span.file ? code : read(file)), hasCodemod },
+  );
   expect(text).toMatch(/ 1 │ tell\.interceptor\.ts: next\.handle\(\) +1 {2}committed/);
 });
 
@@ -66,17 +90,27 @@ test('the excerpt of a file with CRLF is the same', () => {
 
 test('a multi-line call chain is joined', () => {
   const source = 'await manager\n  .createQueryBuilder()\n  .insert()\n  .execute()';
-  expect(codeLine(source, { file: 'a.ts', start: 6, end: source.length })).toBe('await manager.createQueryBuilder().insert().execute()');
+  expect(codeLine(source, { file: 'a.ts', start: 6, end: source.length })).toBe(
+    'await manager.createQueryBuilder().insert().execute()',
+  );
 });
 
 test.each(hostileTexts.map((text) => ({ text })))('$text can not steer the terminal or break the lines', ({ text }) => {
-  const lines = (value: string): number => renderPretty(hostileResult(value), { style, hasCodemod, read: () => null }).split('\n').length;
+  const lines = (value: string): number =>
+    renderPretty(hostileResult(value), { style, hasCodemod, read: () => null }).split('\n').length;
   expect(lines(text)).toBe(lines('plain'));
-  expect(renderPretty(hostileResult(text), { style, hasCodemod, read: () => text.repeat(3) })).not.toMatch(/[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u202a-\u202e]/);
+  expect(renderPretty(hostileResult(text), { style, hasCodemod, read: () => text.repeat(3) })).not.toMatch(
+    /[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u202a-\u202e]/,
+  );
 });
 
 test('links only where asked for, colour only where wanted', () => {
-  const linked = renderPretty(sampleResult, { style: createStyle(true), read, hasCodemod, urlOf: ({ file, line }) => `file:///project/${file}#L${line}` });
+  const linked = renderPretty(sampleResult, {
+    style: createStyle(true),
+    read,
+    hasCodemod,
+    urlOf: ({ file, line }) => `file:///project/${file}#L${line}`,
+  });
   expect(linked).toContain('\u001b]8;;file:///project/src/orders/order.service.ts#L8\u001b\\');
   expect(linked).toContain('\u001b[31m');
   expect(renderPretty(sampleResult, { style, read, hasCodemod })).not.toContain('\u001b');
@@ -84,8 +118,15 @@ test('links only where asked for, colour only where wanted', () => {
 
 test('an event that one call sends by several brokers is told once', () => {
   const call = { file: placed.file, line: placed.line, function: 'OrderService.place', span: placed.span };
-  const by = (id: string, bus: string): Finding => ({ ...lostEvent, id, publish: { ...placed, file: 'src/buses.ts', bus, path: [call] } });
-  const text = renderPretty({ ...emptyResult, findings: [by('a', 'nats'), by('b', 'amqplib'), by('c', 'kafkajs'), by('d', 'amqplib')] }, { style, read, hasCodemod });
+  const by = (id: string, bus: string): Finding => ({
+    ...lostEvent,
+    id,
+    publish: { ...placed, file: 'src/buses.ts', bus, path: [call] },
+  });
+  const text = renderPretty(
+    { ...emptyResult, findings: [by('a', 'nats'), by('b', 'amqplib'), by('c', 'kafkajs'), by('d', 'amqplib')] },
+    { style, read, hasCodemod },
+  );
   expect(text.match(/lost-event/g)).toHaveLength(1);
   expect(text).toContain('and 3 more publishes behind the same call, by amqplib, kafkajs');
 });
@@ -93,17 +134,36 @@ test('an event that one call sends by several brokers is told once', () => {
 test('many writes are cut short and counted', () => {
   const [write] = lostEvent.writes;
   if (!write) throw new Error('no write');
-  const text = renderPretty({ ...emptyResult, findings: [{ ...lostEvent, writes: [write, write, write, write, write] }] }, { style, read, hasCodemod });
+  const text = renderPretty(
+    { ...emptyResult, findings: [{ ...lostEvent, writes: [write, write, write, write, write] }] },
+    { style, read, hasCodemod },
+  );
   expect(text).toContain('and 2 more writes');
   expect(text).toContain('4  published');
 });
 
 describe('the sentence with the numbers', () => {
   test.each([
-    { name: 'nothing', result: emptyResult, sentence: 'No handler can lose an event or announce one that never happened.' },
-    { name: 'nothing but calls that may be more', result: { ...emptyResult, unresolved: sampleResult.unresolved }, sentence: 'In what could be read, no handler can lose an event or announce one that never happened.' },
-    { name: 'two publishes of one handler', result: { ...emptyResult, findings: [lostEvent, { ...lostEvent, id: '000000000000' }] }, sentence: '1 handler can lose an event.' },
-    { name: 'phantoms only', result: { ...emptyResult, findings: [phantomEvent] }, sentence: '1 handler can announce one that never happened.' },
+    {
+      name: 'nothing',
+      result: emptyResult,
+      sentence: 'No handler can lose an event or announce one that never happened.',
+    },
+    {
+      name: 'nothing but calls that may be more',
+      result: { ...emptyResult, unresolved: sampleResult.unresolved },
+      sentence: 'In what could be read, no handler can lose an event or announce one that never happened.',
+    },
+    {
+      name: 'two publishes of one handler',
+      result: { ...emptyResult, findings: [lostEvent, { ...lostEvent, id: '000000000000' }] },
+      sentence: '1 handler can lose an event.',
+    },
+    {
+      name: 'phantoms only',
+      result: { ...emptyResult, findings: [phantomEvent] },
+      sentence: '1 handler can announce one that never happened.',
+    },
     {
       name: 'a handler that is at dual-publish',
       result: { ...emptyResult, findings: [phantomEvent, { ...lostEvent, stage: 'dual-publish' as const }] },
@@ -121,7 +181,10 @@ test('names no rewrite where there is no codemod', () => {
 });
 
 test('a handler that stores its event is not shown as losing it', () => {
-  const text = renderPretty({ ...emptyResult, findings: [{ ...lostEvent, severity: 'warning', stage: 'dual-publish' }] }, { style, read, hasCodemod });
+  const text = renderPretty(
+    { ...emptyResult, findings: [{ ...lostEvent, severity: 'warning', stage: 'dual-publish' }] },
+    { style, read, hasCodemod },
+  );
   expect(text).toContain('dual-publish · nestjs-microservices · order.placed');
   expect(text).toContain('✓  a crash here loses nothing: order.placed is in the outbox');
   expect(text).toContain('rewrite OrderService.place --to outbox-only');

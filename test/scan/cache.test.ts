@@ -17,7 +17,12 @@ vi.mock(import('../../src/analysis/typescript/facts.js'), async (original) => {
 });
 
 const folder = path.resolve('fixtures/apps/shop');
-const files = Object.fromEntries(globSync(['package.json', 'services/**/*.{ts,json}'], { cwd: folder, ignore: ['**/node_modules/**'] }).map((file) => [file, readFileSync(path.join(folder, file), 'utf8')]));
+const files = Object.fromEntries(
+  globSync(['package.json', 'services/**/*.{ts,json}'], { cwd: folder, ignore: ['**/node_modules/**'] }).map((file) => [
+    file,
+    readFileSync(path.join(folder, file), 'utf8'),
+  ]),
+);
 const changed = 'services/orders/src/orders/orders.service.ts';
 
 vi.mock(import('../../src/analysis/judge.js'), async (original) => {
@@ -28,7 +33,12 @@ vi.mock(import('../../src/analysis/judge.js'), async (original) => {
 /** A cache in memory, as a project on disk has one. */
 function memoryCache(): Cache {
   let known: ReadonlyMap<string, Buffer> = new Map();
-  return { get: (key) => known.get(key) ?? null, replace: (entries) => { known = new Map(entries); } };
+  return {
+    get: (key) => known.get(key) ?? null,
+    replace: (entries) => {
+      known = new Map(entries);
+    },
+  };
 }
 
 interface Scan {
@@ -44,8 +54,16 @@ interface Scan {
 function scan(texts: Readonly<Record<string, string>>, caches?: Workspace['caches'], config = defaultConfig): Scan {
   vi.mocked(readFacts).mockClear();
   vi.mocked(judge).mockClear();
-  const { result, facts, calls } = analyse({ ...memoryWorkspace(texts), ...(caches === undefined ? {} : { caches }) }, config);
-  return { said: { ...result, stats: null, calls: [...calls()] }, parsed: vi.mocked(readFacts).mock.calls.length, isRun: vi.mocked(judge).mock.calls.length > 0, facts };
+  const { result, facts, calls } = analyse(
+    { ...memoryWorkspace(texts), ...(caches === undefined ? {} : { caches }) },
+    config,
+  );
+  return {
+    said: { ...result, stats: null, calls: [...calls()] },
+    parsed: vi.mocked(readFacts).mock.calls.length,
+    isRun: vi.mocked(judge).mock.calls.length > 0,
+    facts,
+  };
 }
 
 const cache = { facts: memoryCache(), analysis: memoryCache() };
@@ -72,10 +90,17 @@ test('a file that has changed is the only one that is parsed, and what it says n
 });
 
 test('a page of a front end may change', () => {
-  const at = (page: string): Readonly<Record<string, string>> => ({ ...files, 'web/package.json': '{ "name": "web", "dependencies": { "react-dom": "19.0.0" } }', 'web/src/page.ts': page });
+  const at = (page: string): Readonly<Record<string, string>> => ({
+    ...files,
+    'web/package.json': '{ "name": "web", "dependencies": { "react-dom": "19.0.0" } }',
+    'web/src/page.ts': page,
+  });
   const caches = { facts: memoryCache(), analysis: memoryCache() };
   scan(at('export const pages = 1;'), caches);
-  expect(scan(at('export const pages = 2;'), caches)).toMatchObject({ isRun: false, said: scan(at('export const pages = 2;')).said });
+  expect(scan(at('export const pages = 2;'), caches)).toMatchObject({
+    isRun: false,
+    said: scan(at('export const pages = 2;')).said,
+  });
   const telling = `import { ClientProxy } from '@nestjs/microservices';\nexport const tell = (client: ClientProxy) => client.emit('page.turned', {});\n`;
   expect(scan(at(telling), caches)).toMatchObject({ isRun: true, said: scan(at(telling)).said });
 });
@@ -89,7 +114,15 @@ test('a file with the text of another is read for itself', () => {
 test.each<[string, Readonly<Record<string, string>>, Partial<Config>]>([
   ['a manifest has changed', { 'services/orders/package.json': '{ "name": "orders" }' }, {}],
   ['there is a new file', { 'services/orders/src/notes.ts': 'export const note = 1;' }, {}],
-  ['another wrapper is configured', {}, { publishers: [{ module: 'services/orders/src/catalogue/prices.service', export: 'PricesService', method: 'change' }] }],
+  [
+    'another wrapper is configured',
+    {},
+    {
+      publishers: [
+        { module: 'services/orders/src/catalogue/prices.service', export: 'PricesService', method: 'change' },
+      ],
+    },
+  ],
 ])('the project is run again when %s', (_, changes, config) => {
   const texts = { ...files, ...changes };
   const given = { ...defaultConfig, ...config };
@@ -101,8 +134,19 @@ test.each<[string, Readonly<Record<string, string>>, Partial<Config>]>([
 
 test('files that nest deeper than their facts can be kept are read all the same', () => {
   const depths = [1_000, 1_500, 2_000, 2_500, 3_000, 4_000, 6_000];
-  const texts = { ...files, ...Object.fromEntries(depths.map((depth) => [`services/orders/src/chain-${depth}.ts`, `export const last = first${'.next'.repeat(depth)};`])) };
-  const { result } = analyse({ ...memoryWorkspace(texts), caches: { facts: memoryCache(), analysis: memoryCache() } }, defaultConfig);
+  const texts = {
+    ...files,
+    ...Object.fromEntries(
+      depths.map((depth) => [
+        `services/orders/src/chain-${depth}.ts`,
+        `export const last = first${'.next'.repeat(depth)};`,
+      ]),
+    ),
+  };
+  const { result } = analyse(
+    { ...memoryWorkspace(texts), caches: { facts: memoryCache(), analysis: memoryCache() } },
+    defaultConfig,
+  );
   expect(first.said).toMatchObject({ findings: result.findings });
 });
 

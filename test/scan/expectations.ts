@@ -23,8 +23,17 @@ export function expectationsOf(files: Readonly<Record<string, string>>): Expecta
       if (words === undefined) return [];
       const target = lines.findIndex((other, at) => at > index && !/^\s*\/\//.test(other));
       const [kind = '', ...rest] = words;
-      const details = rest.filter((word) => word.includes('=')).map((word) => [word.slice(0, word.indexOf('=')), word.slice(word.indexOf('=') + 1)] as const);
-      return [{ place: `${file}:${target + 1}`, kind, reason: rest.find((word) => !word.includes('=')) ?? '', details: new Map(details) }];
+      const details = rest
+        .filter((word) => word.includes('='))
+        .map((word) => [word.slice(0, word.indexOf('=')), word.slice(word.indexOf('=') + 1)] as const);
+      return [
+        {
+          place: `${file}:${target + 1}`,
+          kind,
+          reason: rest.find((word) => !word.includes('=')) ?? '',
+          details: new Map(details),
+        },
+      ];
     });
   });
 }
@@ -47,11 +56,19 @@ export function differences(files: Readonly<Record<string, string>>, result: Sca
     else problems.push(`${place}: ${kind} ${here.length === 0 ? 'has no comment' : here.map(holds).join('; ')}`);
   };
   for (const finding of result.findings) claim(finding.kind, placeOf(finding), (e) => mismatch(e, finding));
-  for (const safe of result.safe) claim('safe', `${safe.file}:${safe.line}`, (e) => (e.reason === safe.reason ? null : `is ${safe.reason}, not ${e.reason}`));
+  for (const safe of result.safe)
+    claim('safe', `${safe.file}:${safe.line}`, (e) =>
+      e.reason === safe.reason ? null : `is ${safe.reason}, not ${e.reason}`,
+    );
   for (const each of result.unresolved) claim('unresolved', `${each.file}:${each.line}`, () => null);
   // Not every subscriber needs a comment.
   for (const wanted of [...open].filter(({ kind }) => kind === 'subscriber')) {
-    const isMeant = ({ file, line, destination, bus, name }: ScanResult['subscribers'][number]): boolean => `${file}:${line}` === wanted.place && [...wanted.details].every(([key, value]) => (({ to: destination, bus, name } as Record<string, string | null>)[key] ?? 'null') === value);
+    const isMeant = ({ file, line, destination, bus, name }: ScanResult['subscribers'][number]): boolean =>
+      `${file}:${line}` === wanted.place &&
+      [...wanted.details].every(
+        ([key, value]) =>
+          ((({ to: destination, bus, name }) as Record<string, string | null>)[key] ?? 'null') === value,
+      );
     if (result.subscribers.some(isMeant)) open.delete(wanted);
   }
   return [...problems, ...[...open].map((e) => `${e.place}: '${e.kind} ${e.reason}' is expected and not there`)];
@@ -63,7 +80,8 @@ function mismatch(expectation: Expectation, finding: Finding): string | null {
   const place = (text: string): string => (/^L\d+$/.test(text) ? `${here}:${text.slice(1)}` : text);
   for (const [key, wanted] of expectation.details) {
     const found = detailOf(finding, key);
-    if (!found.includes(key === 'write' || key === 'shown' || key === 'publish' ? place(wanted) : wanted)) return `${key} is '${found.join(', ')}', not '${wanted}'`;
+    if (!found.includes(key === 'write' || key === 'shown' || key === 'publish' ? place(wanted) : wanted))
+      return `${key} is '${found.join(', ')}', not '${wanted}'`;
   }
   return null;
 }
@@ -71,22 +89,39 @@ function mismatch(expectation: Expectation, finding: Finding): string | null {
 function detailOf(finding: Finding, key: string): string[] {
   const { publish } = finding;
   switch (key) {
-    case 'handler': return [finding.handler.name.replace(' ', ':')]; // `POST /jars` is one word in a comment: POST:/jars
-    case 'write': return finding.writes.map((write) => `${write.file}:${write.line}`);
-    case 'shown': return finding.witness.filter(({ role }) => role === 'write').map(({ file, line }) => `${file}:${line}`);
-    case 'writes': return [String(finding.writes.length)];
-    case 'table': return finding.writes.map((write) => write.target ?? '');
-    case 'publish': return [`${publish.file}:${publish.line}`];
-    case 'to': return [publish.destination ?? ''];
-    case 'bus': return [publish.bus];
-    case 'transport': return [publish.transport];
-    case 'client': return [publish.route.client ?? ''];
-    case 'awaited': return [String(publish.awaited)];
-    case 'severity': return [finding.severity];
-    case 'stage': return [finding.stage];
-    case 'confidence': return [finding.confidence];
-    case 'entry': return [finding.handler.entry];
-    case 'joins': return finding.writes.map((write) => write.transaction?.style ?? 'none');
-    default: throw new Error(`'${key}' is no detail of a finding: correct the comment`);
+    case 'handler':
+      return [finding.handler.name.replace(' ', ':')]; // `POST /jars` is one word in a comment: POST:/jars
+    case 'write':
+      return finding.writes.map((write) => `${write.file}:${write.line}`);
+    case 'shown':
+      return finding.witness.filter(({ role }) => role === 'write').map(({ file, line }) => `${file}:${line}`);
+    case 'writes':
+      return [String(finding.writes.length)];
+    case 'table':
+      return finding.writes.map((write) => write.target ?? '');
+    case 'publish':
+      return [`${publish.file}:${publish.line}`];
+    case 'to':
+      return [publish.destination ?? ''];
+    case 'bus':
+      return [publish.bus];
+    case 'transport':
+      return [publish.transport];
+    case 'client':
+      return [publish.route.client ?? ''];
+    case 'awaited':
+      return [String(publish.awaited)];
+    case 'severity':
+      return [finding.severity];
+    case 'stage':
+      return [finding.stage];
+    case 'confidence':
+      return [finding.confidence];
+    case 'entry':
+      return [finding.handler.entry];
+    case 'joins':
+      return finding.writes.map((write) => write.transaction?.style ?? 'none');
+    default:
+      throw new Error(`'${key}' is no detail of a finding: correct the comment`);
   }
 }

@@ -24,8 +24,16 @@ export class Larder {
   }
 }
 `;
-  const { result } = analyse(memoryWorkspace({ 'package.json': '{ "name": "larder" }', 'src/larder.ts': source }), defaultConfig);
-  expect(result.findings.map(({ handler, writes }) => [handler.name, writes.map(({ path }) => path.map((step) => step.line))])).toEqual([['Larder.fill', [[6, 11]]]]);
+  const { result } = analyse(
+    memoryWorkspace({ 'package.json': '{ "name": "larder" }', 'src/larder.ts': source }),
+    defaultConfig,
+  );
+  expect(
+    result.findings.map(({ handler, writes }) => [
+      handler.name,
+      writes.map(({ path }) => path.map((step) => step.line)),
+    ]),
+  ).toEqual([['Larder.fill', [[6, 11]]]]);
 });
 
 it('loses in the witness what the class publishes whose write it follows', () => {
@@ -49,7 +57,10 @@ export class Lower extends Shelf {
   protected async keep(): Promise<void> { await this.jars.update(1, {}); }
 }
 `;
-  const { result } = analyse(memoryWorkspace({ 'package.json': '{ "name": "larder" }', 'src/larder.ts': source }), defaultConfig);
+  const { result } = analyse(
+    memoryWorkspace({ 'package.json': '{ "name": "larder" }', 'src/larder.ts': source }),
+    defaultConfig,
+  );
   const [witness = []] = result.findings.map((finding) => finding.witness.map(({ text }) => text));
   const [called, lost] = [witness[1], witness.find((text) => text.startsWith('a crash'))];
   expect(lost).toContain(called?.includes('Upper') === true ? 'upper.filled' : 'lower.filled');

@@ -13,13 +13,19 @@ import { differences, placeOf } from './expectations.js';
 import { unfollowable } from './witness.js';
 
 const root = path.resolve(import.meta.dirname, '../../fixtures/scan');
-const foldersIn = (folder: string): string[] => readdirSync(folder, { withFileTypes: true }).filter((entry) => entry.isDirectory()).map((entry) => entry.name).sort();
+const foldersIn = (folder: string): string[] =>
+  readdirSync(folder, { withFileTypes: true })
+    .filter((entry) => entry.isDirectory())
+    .map((entry) => entry.name)
+    .sort();
 
 type Files = Readonly<Record<string, string>>;
 
 function filesOf(directory: string): Files {
   const workspace = openWorkspace(directory, defaultConfig);
-  const declarations = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.d.ts'));
+  const declarations = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((file) =>
+    file.endsWith('.d.ts'),
+  );
   return Object.fromEntries([...workspace.files(), ...declarations].map((file) => [file, workspace.read(file) ?? '']));
 }
 
@@ -28,10 +34,13 @@ function scan(files: Files, change: Partial<Workspace> = {}): ScanResult {
 }
 
 function mapSources(files: Files, change: (text: string) => string): Files {
-  return Object.fromEntries(Object.entries(files).map(([file, text]) => [file, /\.[cm]?[jt]sx?$/.test(file) ? change(text) : text]));
+  return Object.fromEntries(
+    Object.entries(files).map(([file, text]) => [file, /\.[cm]?[jt]sx?$/.test(file) ? change(text) : text]),
+  );
 }
 
-const identity = (finding: Finding): string => `${finding.id} ${finding.kind} ${placeOf(finding)} ${finding.handler.name}`;
+const identity = (finding: Finding): string =>
+  `${finding.id} ${finding.kind} ${placeOf(finding)} ${finding.handler.name}`;
 const none = (problems: readonly string[]): void => expect(problems, problems.join('\n')).toEqual([]);
 const ids = (result: ScanResult): string[] => result.findings.map((finding) => finding.id).sort();
 
@@ -66,11 +75,15 @@ for (const adapter of foldersIn(root)) {
 }
 
 it('covers every adapter that has effects or transactions', () => {
-  const wanted = adapters.filter((adapter) => 'effects' in adapter || 'transactions' in adapter).map((adapter) => adapter.name);
+  const wanted = adapters
+    .filter((adapter) => 'effects' in adapter || 'transactions' in adapter)
+    .map((adapter) => adapter.name);
   expect(foldersIn(root).filter((name) => wanted.includes(name))).toEqual([...wanted].sort());
 });
 
 it('shows for every adapter that has effects what it must leave alone', () => {
   const withEffects = adapters.filter((adapter) => 'effects' in adapter).map((adapter) => adapter.name);
-  expect(withEffects.filter((name) => !foldersIn(path.join(root, name)).some((folder) => folder.startsWith('skip-')))).toEqual([]);
+  expect(
+    withEffects.filter((name) => !foldersIn(path.join(root, name)).some((folder) => folder.startsWith('skip-'))),
+  ).toEqual([]);
 });

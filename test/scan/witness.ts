@@ -10,20 +10,31 @@ export function unfollowable(finding: Finding, files: Readonly<Record<string, st
     if (line === undefined) return [`${at}: there is no such line`];
     const name = nameIn(step, finding);
     const isClosure = step.role === 'entry' && /=>|\bfunction\b/.test(line);
-    return name === null || isClosure || line.includes(name) ? [] : [`${at}: '${line.trim()}' does not hold '${name}' of '${step.text}'`];
+    return name === null || isClosure || line.includes(name)
+      ? []
+      : [`${at}: '${line.trim()}' does not hold '${name}' of '${step.text}'`];
   });
 }
 
 /** Whether the code itself calls the function so: others are called by the request that they answer, or by their file. */
 function isSpelledOut({ name, file }: Finding['handler']): boolean {
-  return !/^\(|^[A-Z]+ \//.test(name) && !file.replace(/\.\w+$/, '').split('/').includes(name);
+  return (
+    !/^\(|^[A-Z]+ \//.test(name) &&
+    !file
+      .replace(/\.\w+$/, '')
+      .split('/')
+      .includes(name)
+  );
 }
 
 /** What must be readable on the line of a step. */
 function nameIn(step: WitnessStep, finding: Finding): string | null {
-  if (step.role === 'entry') return isSpelledOut(finding.handler) ? (finding.handler.name.split('.').at(-1) ?? null) : null;
+  if (step.role === 'entry')
+    return isSpelledOut(finding.handler) ? (finding.handler.name.split('.').at(-1) ?? null) : null;
   if (step.role === 'crash') return null;
-  const end = step.text.startsWith('committed at the end of ') ? step.text.slice('committed at the end of '.length) : null;
+  const end = step.text.startsWith('committed at the end of ')
+    ? step.text.slice('committed at the end of '.length)
+    : null;
   if (end === null && !step.text.includes(': ')) return null;
   const code = end ?? step.text.slice(step.text.indexOf(': ') + 2);
   return code.startsWith('no transaction') ? null : calledName(code);

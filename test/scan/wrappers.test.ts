@@ -32,16 +32,76 @@ const classOf = (rest: string): string => `export class Bus { ${rest} }`;
 
 describe('an entry of the configuration finds', () => {
   it.each<[string, string, string, string, WrapperConfig]>([
-    ['a function', `export function tell(text: string) { ${sent} }`, "{ tell } from './bus'", 'tell(id)', { module: 'src/bus', export: 'tell' }],
-    ['one that is named with a dot and an ending', `export function tell(text: string) { ${sent} }`, "{ tell } from './bus'", 'tell(id)', { module: './src/bus.ts', export: 'tell' }],
-    ['one that its folder passes on', `export function tell(text: string) { ${sent} }`, "{ tell } from './bus'", 'tell(id)', { module: 'src', export: 'tell' }],
-    ['one that is made by a call', `const patient = (run: (text: string) => void) => run;\nexport const tell = patient((text: string) => { ${sent} });`, "{ tell } from './bus'", 'tell(id)', { module: 'src/bus', export: 'tell' }],
-    ['a method', classOf(`tell(text: string) { ${sent} }`), "{ Bus } from './bus'", 'new Bus().tell(id)', { module: 'src/bus', export: 'Bus', method: 'tell' }],
-    ['a method that is a field', classOf(`tell = (text: string) => { ${sent} };`), "{ Bus } from './bus'", 'new Bus().tell(id)', { module: 'src/bus', export: 'Bus', method: 'tell' }],
-    ['an inherited method', `class Wire { tell(text: string) { ${sent} } }\nexport class Bus extends Wire {}`, "{ Bus } from './bus'", 'new Bus().tell(id)', { module: 'src/bus', export: 'Bus', method: 'tell' }],
-    ['what implements an interface', `import type { Teller } from './port';\nexport class Bus implements Teller { tell(text: string) { ${sent} } }`, "{ Bus } from './bus'", 'new Bus().tell(id)', { module: 'src/port', export: 'Teller', method: 'tell' }],
-    ['a method of an object', `export const bus = { tell(text: string) { ${sent} } };`, "{ bus } from './bus'", 'bus.tell(id)', { module: 'src/bus', export: 'bus', method: 'tell' }],
-    ['a function of a package', '', "{ tell } from '@orchard/wire'", 'tell(id)', { module: '@orchard/wire', export: 'tell' }],
+    [
+      'a function',
+      `export function tell(text: string) { ${sent} }`,
+      "{ tell } from './bus'",
+      'tell(id)',
+      { module: 'src/bus', export: 'tell' },
+    ],
+    [
+      'one that is named with a dot and an ending',
+      `export function tell(text: string) { ${sent} }`,
+      "{ tell } from './bus'",
+      'tell(id)',
+      { module: './src/bus.ts', export: 'tell' },
+    ],
+    [
+      'one that its folder passes on',
+      `export function tell(text: string) { ${sent} }`,
+      "{ tell } from './bus'",
+      'tell(id)',
+      { module: 'src', export: 'tell' },
+    ],
+    [
+      'one that is made by a call',
+      `const patient = (run: (text: string) => void) => run;\nexport const tell = patient((text: string) => { ${sent} });`,
+      "{ tell } from './bus'",
+      'tell(id)',
+      { module: 'src/bus', export: 'tell' },
+    ],
+    [
+      'a method',
+      classOf(`tell(text: string) { ${sent} }`),
+      "{ Bus } from './bus'",
+      'new Bus().tell(id)',
+      { module: 'src/bus', export: 'Bus', method: 'tell' },
+    ],
+    [
+      'a method that is a field',
+      classOf(`tell = (text: string) => { ${sent} };`),
+      "{ Bus } from './bus'",
+      'new Bus().tell(id)',
+      { module: 'src/bus', export: 'Bus', method: 'tell' },
+    ],
+    [
+      'an inherited method',
+      `class Wire { tell(text: string) { ${sent} } }\nexport class Bus extends Wire {}`,
+      "{ Bus } from './bus'",
+      'new Bus().tell(id)',
+      { module: 'src/bus', export: 'Bus', method: 'tell' },
+    ],
+    [
+      'what implements an interface',
+      `import type { Teller } from './port';\nexport class Bus implements Teller { tell(text: string) { ${sent} } }`,
+      "{ Bus } from './bus'",
+      'new Bus().tell(id)',
+      { module: 'src/port', export: 'Teller', method: 'tell' },
+    ],
+    [
+      'a method of an object',
+      `export const bus = { tell(text: string) { ${sent} } };`,
+      "{ bus } from './bus'",
+      'bus.tell(id)',
+      { module: 'src/bus', export: 'bus', method: 'tell' },
+    ],
+    [
+      'a function of a package',
+      '',
+      "{ tell } from '@orchard/wire'",
+      'tell(id)',
+      { module: '@orchard/wire', export: 'tell' },
+    ],
   ])('%s', (_, bus, imported, call, wrapper) => {
     const texts = files(bus, imported, call);
     expect(scan(texts, wrapper)).toEqual(['lost-event pickPlum']);
@@ -61,15 +121,39 @@ describe('an entry of the configuration finds', () => {
 });
 
 describe('an entry that names nothing is refused', () => {
-  const texts = files(`${classOf(`tell(text: string) { ${sent} }`)}\nexport const limit = 3;`, "{ Bus } from './bus'", 'new Bus().tell(id)');
+  const texts = files(
+    `${classOf(`tell(text: string) { ${sent} }`)}\nexport const limit = 3;`,
+    "{ Bus } from './bus'",
+    'new Bus().tell(id)',
+  );
   test.each<[WrapperConfig, string]>([
-    [{ module: 'src/buss', export: 'Bus' }, "'publishers[0].module' in 'outboxify.json': expected a file of the project, or a package that it uses, found 'src/buss'; 'src/bus' may be meant."],
-    [{ module: '@orchard/wires', export: 'Bus' }, "'publishers[0].module' in 'outboxify.json': expected a file of the project, or a package that it uses, found '@orchard/wires'."],
-    [{ module: 'src/bus', export: 'Buss', method: 'tell' }, "'publishers[0].export' in 'outboxify.json': expected a function or class that 'src/bus.ts' exports, found 'Buss'; 'Bus' may be meant."],
-    [{ module: 'src/bus', export: 'limit' }, "'publishers[0].export' in 'outboxify.json': expected a function or class that 'src/bus.ts' exports, found 'limit'."],
-    [{ module: 'src/bus', export: 'Bus', method: 'tel' }, "'publishers[0].method' in 'outboxify.json': expected a method of 'Bus', found 'tel'; 'tell' may be meant."],
-    [{ module: 'src/bus', export: 'Bus' }, "'publishers[0].method' in 'outboxify.json': expected a method of 'Bus', it is missing; 'tell' may be meant."],
+    [
+      { module: 'src/buss', export: 'Bus' },
+      "'publishers[0].module' in 'outboxify.json': expected a file of the project, or a package that it uses, found 'src/buss'; 'src/bus' may be meant.",
+    ],
+    [
+      { module: '@orchard/wires', export: 'Bus' },
+      "'publishers[0].module' in 'outboxify.json': expected a file of the project, or a package that it uses, found '@orchard/wires'.",
+    ],
+    [
+      { module: 'src/bus', export: 'Buss', method: 'tell' },
+      "'publishers[0].export' in 'outboxify.json': expected a function or class that 'src/bus.ts' exports, found 'Buss'; 'Bus' may be meant.",
+    ],
+    [
+      { module: 'src/bus', export: 'limit' },
+      "'publishers[0].export' in 'outboxify.json': expected a function or class that 'src/bus.ts' exports, found 'limit'.",
+    ],
+    [
+      { module: 'src/bus', export: 'Bus', method: 'tel' },
+      "'publishers[0].method' in 'outboxify.json': expected a method of 'Bus', found 'tel'; 'tell' may be meant.",
+    ],
+    [
+      { module: 'src/bus', export: 'Bus' },
+      "'publishers[0].method' in 'outboxify.json': expected a method of 'Bus', it is missing; 'tell' may be meant.",
+    ],
   ])('%j', (wrapper, message) => {
-    expect(() => scan(texts, wrapper)).toThrow(expect.objectContaining({ name: 'ToolError', message, code: 'config-names-nothing' }));
+    expect(() => scan(texts, wrapper)).toThrow(
+      expect.objectContaining({ name: 'ToolError', message, code: 'config-names-nothing' }),
+    );
   });
 });

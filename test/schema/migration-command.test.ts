@@ -18,7 +18,10 @@ beforeEach(() => {
 });
 afterEach(() => vi.restoreAllMocks());
 
-async function migration(root: string, options: Partial<MigrationOptions> = {}): Promise<{ code: number; outcome: ChangeOutcome }> {
+async function migration(
+  root: string,
+  options: Partial<MigrationOptions> = {},
+): Promise<{ code: number; outcome: ChangeOutcome }> {
   printed.length = 0;
   const code = await runMigration({ cwd: root, table: 'outbox', format: 'json', quiet: true, ...options }, clock);
   return { code, outcome: JSON.parse(printed.join('')) as ChangeOutcome };
@@ -37,16 +40,27 @@ describe('outboxify migration', () => {
     const other = temporaryProject(single);
     const written = await migration(other, { write: true });
     const record = { path: 'src/outbox/.generated.json', change: 'created' };
-    expect(written.outcome).toEqual({ ...outcome, outcome: 'written', files: [...outcome.files, record], patch: expect.stringContaining(outcome.patch) as string });
+    expect(written.outcome).toEqual({
+      ...outcome,
+      outcome: 'written',
+      files: [...outcome.files, record],
+      patch: expect.stringContaining(outcome.patch) as string,
+    });
     expect(outcome.files.map((file) => readFileSync(path.join(other, file.path), 'utf8'))).toEqual(applied);
-    expect(await migration(other, { write: true })).toEqual({ code: 0, outcome: { outcome: 'nothing-to-do', reasons: [], files: [], patch: '' } });
+    expect(await migration(other, { write: true })).toEqual({
+      code: 0,
+      outcome: { outcome: 'nothing-to-do', reasons: [], files: [], patch: '' },
+    });
   });
 
   it('moves no table to another schema, and keeps the one that the other commands look into', async () => {
     const root = temporaryProject(single);
     await migration(root, { write: true });
     for (const table of ['outbox', 'inbox'] as const) {
-      expect(await migration(root, { table, schema: 'messaging', write: true })).toMatchObject({ code: 1, outcome: { outcome: 'refused', reasons: [{ code: 'other-schema' }] } });
+      expect(await migration(root, { table, schema: 'messaging', write: true })).toMatchObject({
+        code: 1,
+        outcome: { outcome: 'refused', reasons: [{ code: 'other-schema' }] },
+      });
     }
     expect(existsSync(path.join(root, 'outboxify.json'))).toBe(false);
     expect((await migration(temporaryProject(single), { schema: 'messaging', write: true })).code).toBe(0);
@@ -64,7 +78,10 @@ describe('outboxify migration', () => {
     const files = outcome.files.map(({ path: file }) => ({ file, text: readFileSync(path.join(root, file), 'utf8') }));
     expect(files.length).toBeGreaterThan(4);
     for (const { file, text } of files) {
-      expect([file, await check(text, { semi: false, singleQuote: true, tabWidth: 4, endOfLine: 'crlf', filepath: file })]).toEqual([file, true]);
+      expect([
+        file,
+        await check(text, { semi: false, singleQuote: true, tabWidth: 4, endOfLine: 'crlf', filepath: file }),
+      ]).toEqual([file, true]);
     }
     expect((await migration(root, { write: true })).outcome.outcome).toBe('nothing-to-do');
   });
@@ -72,7 +89,11 @@ describe('outboxify migration', () => {
   it('refuses with exit code 1 where a file is in the way, and writes none of the others', async () => {
     const root = temporaryProject({ ...single, 'src/outbox/routes.ts': 'export const routes = [];\n' });
     const { code, outcome } = await migration(root, { write: true });
-    expect([code, outcome.outcome, outcome.reasons.map((reason) => reason.code)]).toEqual([1, 'refused', ['file-exists']]);
+    expect([code, outcome.outcome, outcome.reasons.map((reason) => reason.code)]).toEqual([
+      1,
+      'refused',
+      ['file-exists'],
+    ]);
     expect(existsSync(path.join(root, 'src/migrations'))).toBe(false);
     expect(readdirSync(path.join(root, 'src/outbox'))).toEqual(['routes.ts']);
   });
@@ -85,7 +106,10 @@ describe('outboxify migration', () => {
       'services/payments/package.json': service('payments'),
       'services/payments/src/main.ts': 'export {};\n',
     });
-    await expect(migration(root)).rejects.toMatchObject({ code: 'service-needed', hint: expect.stringContaining("'orders', 'payments'") });
+    await expect(migration(root)).rejects.toMatchObject({
+      code: 'service-needed',
+      hint: expect.stringContaining("'orders', 'payments'"),
+    });
     await expect(migration(root, { service: 'shipping' })).rejects.toMatchObject({ code: 'unknown-service' });
     const { outcome } = await migration(root, { service: 'payments' });
     expect(outcome.files.every((file) => file.path.startsWith('services/payments/src/'))).toBe(true);
@@ -93,8 +117,11 @@ describe('outboxify migration', () => {
 
   it('takes the name of the migration', async () => {
     const root = temporaryProject(single);
-    expect((await migration(root, { name: 'AddMessageOutbox' })).outcome.files[0]?.path).toBe('src/migrations/1750000000000-add-message-outbox.ts');
-    for (const name of ['', '../outside', '1st', 'a;b']) await expect(migration(root, { name })).rejects.toMatchObject({ code: 'bad-migration-name' });
+    expect((await migration(root, { name: 'AddMessageOutbox' })).outcome.files[0]?.path).toBe(
+      'src/migrations/1750000000000-add-message-outbox.ts',
+    );
+    for (const name of ['', '../outside', '1st', 'a;b'])
+      await expect(migration(root, { name })).rejects.toMatchObject({ code: 'bad-migration-name' });
   });
 
   it('puts nothing half-written where a directory can not be made', async () => {

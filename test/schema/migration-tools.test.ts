@@ -8,23 +8,53 @@ import { resolveServices } from '../../src/workspace/services.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 
 const now = 1_750_000_000_000;
-const config: Config = { schemaVersion: 1, exclude: [], publishers: [], writers: [], tables: { outbox: 'outbox', inbox: 'inbox', schema: null }, services: [] };
+const config: Config = {
+  schemaVersion: 1,
+  exclude: [],
+  publishers: [],
+  writers: [],
+  tables: { outbox: 'outbox', inbox: 'inbox', schema: null },
+  services: [],
+};
 
-function plan(files: Record<string, string>, changed: { tool?: string; database?: Dialect; role?: 'outbox' | 'inbox'; name?: string } = {}): MigrationPlan {
+function plan(
+  files: Record<string, string>,
+  changed: { tool?: string; database?: Dialect; role?: 'outbox' | 'inbox'; name?: string } = {},
+): MigrationPlan {
   const workspace = memoryWorkspace(files);
   const [service] = resolveServices(workspace, config);
   if (service === undefined) throw new Error('no service');
-  return planMigration({ workspace, config, service, role: changed.role ?? 'outbox', name: changed.name ?? null, now, tool: changed.tool ?? null, database: changed.database ?? null, live: null, isConcurrent: false });
+  return planMigration({
+    workspace,
+    config,
+    service,
+    role: changed.role ?? 'outbox',
+    name: changed.name ?? null,
+    now,
+    tool: changed.tool ?? null,
+    database: changed.database ?? null,
+    live: null,
+    isConcurrent: false,
+  });
 }
 
 /** The migration, without the code beside it. */
-const written = ({ changes }: MigrationPlan): Record<string, string> => Object.fromEntries(changes.filter(({ file }) => !/(?:^|\/)outbox\//.test(file)).map(({ file, after }) => [file, after ?? '']));
+const written = ({ changes }: MigrationPlan): Record<string, string> =>
+  Object.fromEntries(
+    changes.filter(({ file }) => !/(?:^|\/)outbox\//.test(file)).map(({ file, after }) => [file, after ?? '']),
+  );
 const refused = ({ refusals }: MigrationPlan): readonly string[] => refusals.map(({ code }) => code);
-const manifest = (dependencies: readonly string[], more: object = {}): string => JSON.stringify({ name: 'app', dependencies: Object.fromEntries(dependencies.map((name) => [name, '*'])), ...more });
+const manifest = (dependencies: readonly string[], more: object = {}): string =>
+  JSON.stringify({ name: 'app', dependencies: Object.fromEntries(dependencies.map((name) => [name, '*'])), ...more });
 
 describe('the name of the next migration', () => {
   const usual: Naming = { prefix: '', version: 'date', width: 0, separator: '_', words: 'snake' };
-  const next = (...names: string[]): string => nextName(names.map((file) => ({ file: `m/${file}`, text: '' })), { title: 'create outbox', now }, usual);
+  const next = (...names: string[]): string =>
+    nextName(
+      names.map((file) => ({ file: `m/${file}`, text: '' })),
+      { title: 'create outbox', now },
+      usual,
+    );
 
   it.each([
     [[], '20250615150640_create_outbox'],
@@ -55,7 +85,10 @@ describe('the name of the next migration', () => {
 
 describe('the tool of a project', () => {
   it('is the one that has migrations, where others are only installed', () => {
-    const files = { 'package.json': manifest(['knex', 'kysely', 'pg']), 'db/migrations/20240101000000_first.js': 'exports.up = (knex) => knex.raw("SELECT 1");\n' };
+    const files = {
+      'package.json': manifest(['knex', 'kysely', 'pg']),
+      'db/migrations/20240101000000_first.js': 'exports.up = (knex) => knex.raw("SELECT 1");\n',
+    };
     expect(Object.keys(written(plan(files)))).toEqual(['db/migrations/20250615150640_create_outbox.js']);
   });
 
@@ -64,55 +97,124 @@ describe('the tool of a project', () => {
     expect(refused(two)).toEqual(['several-migration-tools']);
     expect(two.refusals[0]?.message).toContain('knex (migrations), kysely (migrations)');
     expect(refused(plan({ 'package.json': manifest(['pg']), 'index.js': '' }))).toEqual(['no-migration-tool']);
-    const shared = { 'packages/db/package.json': manifest(['knex', 'pg']), 'packages/db/migrations/20240101000000_first.js': 'exports.up = (knex) => knex.raw("SELECT 1");' };
-    expect(plan({ 'package.json': manifest(['pg']), ...shared }).refusals[0]?.message).toContain("those of Knex are in 'packages/db' ('--cwd packages/db')");
-    expect(Object.keys(written(plan({ 'package.json': manifest(['pg']), 'index.js': '' }, { tool: 'flyway' })))).toEqual(['src/main/resources/db/migration/V1__create_outbox.sql']);
+    const shared = {
+      'packages/db/package.json': manifest(['knex', 'pg']),
+      'packages/db/migrations/20240101000000_first.js': 'exports.up = (knex) => knex.raw("SELECT 1");',
+    };
+    expect(plan({ 'package.json': manifest(['pg']), ...shared }).refusals[0]?.message).toContain(
+      "those of Knex are in 'packages/db' ('--cwd packages/db')",
+    );
+    expect(
+      Object.keys(written(plan({ 'package.json': manifest(['pg']), 'index.js': '' }, { tool: 'flyway' }))),
+    ).toEqual(['src/main/resources/db/migration/V1__create_outbox.sql']);
     expect(refused(plan({ 'package.json': manifest(['pg']) }, { tool: 'liquibase' }))).toEqual(['unknown-tool']);
   });
 
   it('is found among the packages for development', () => {
-    expect(Object.keys(written(plan({ 'package.json': manifest(['pg'], { devDependencies: { dbmate: '*' } }) })))).toEqual(['db/migrations/20250615150640_create_outbox.sql']);
+    expect(
+      Object.keys(written(plan({ 'package.json': manifest(['pg'], { devDependencies: { dbmate: '*' } }) }))),
+    ).toEqual(['db/migrations/20250615150640_create_outbox.sql']);
   });
 
   it('is Flyway whose versions have underscores, too', () => {
-    const after = (...names: string[]): readonly string[] => Object.keys(written(plan({ 'package.json': manifest(['pg']), ...Object.fromEntries(names.map((name) => [`db/sql/${name}`, 'SELECT 1;\n'])) })));
+    const after = (...names: string[]): readonly string[] =>
+      Object.keys(
+        written(
+          plan({
+            'package.json': manifest(['pg']),
+            ...Object.fromEntries(names.map((name) => [`db/sql/${name}`, 'SELECT 1;\n'])),
+          }),
+        ),
+      );
     expect(after('V2024_02_01__b.sql')).toEqual(['db/sql/V2025_06_15__create_outbox.sql']);
-    expect(after('V1_1__x.sql', 'U1_1__x.sql')).toEqual(['db/sql/V1_2__create_outbox.sql', 'db/sql/U1_2__create_outbox.sql']);
+    expect(after('V1_1__x.sql', 'U1_1__x.sql')).toEqual([
+      'db/sql/V1_2__create_outbox.sql',
+      'db/sql/U1_2__create_outbox.sql',
+    ]);
     expect(after('V20240101_1200__y.sql')).toEqual(['db/sql/V20250615_1506__create_outbox.sql']);
   });
 
   it('is Umzug with the names that it gives', () => {
-    const first = "exports.up = async ({ context: queryInterface }) => { await queryInterface.sequelize.query('SELECT 1'); };\n";
-    expect(Object.keys(written(plan({ 'package.json': manifest(['sequelize', 'umzug', 'pg']), 'migrations/2024.12.01T10.00.00.a.ts': first })))).toEqual(['migrations/2025.06.15T15.06.40.create-outbox.ts']);
+    const first =
+      "exports.up = async ({ context: queryInterface }) => { await queryInterface.sequelize.query('SELECT 1'); };\n";
+    expect(
+      Object.keys(
+        written(
+          plan({
+            'package.json': manifest(['sequelize', 'umzug', 'pg']),
+            'migrations/2024.12.01T10.00.00.a.ts': first,
+          }),
+        ),
+      ),
+    ).toEqual(['migrations/2025.06.15T15.06.40.create-outbox.ts']);
   });
 
-  it('is Knex also where its migrations don\'t name it', () => {
+  it("is Knex also where its migrations don't name it", () => {
     const files = {
       'database/migrations/001_users.js': "exports.up = k => k.schema.createTable('users', t => t.increments());\n",
       'database/migrations/002_orders.js': "exports.up = (k) => k.schema.createTable('orders', t => t.increments());\n",
       'database/migrations/003_rows.js': "exports.up = (k) => k('users').insert({ id: 1 });\n",
     };
-    expect(Object.keys(written(plan({ 'package.json': manifest(['knex', 'pg']), ...files })))).toEqual(['database/migrations/004_create_outbox.js']);
-    expect(Object.keys(written(plan({ 'package.json': manifest(['knex', 'kysely', 'pg']), ...files })))).toEqual(['database/migrations/004_create_outbox.js']);
-    const both = plan({ 'package.json': manifest(['knex', 'sequelize', 'pg']), ...files, 'migrations/20240101000000-first.js': "module.exports = { up: (queryInterface) => queryInterface.dropTable('old') };\n" });
+    expect(Object.keys(written(plan({ 'package.json': manifest(['knex', 'pg']), ...files })))).toEqual([
+      'database/migrations/004_create_outbox.js',
+    ]);
+    expect(Object.keys(written(plan({ 'package.json': manifest(['knex', 'kysely', 'pg']), ...files })))).toEqual([
+      'database/migrations/004_create_outbox.js',
+    ]);
+    const both = plan({
+      'package.json': manifest(['knex', 'sequelize', 'pg']),
+      ...files,
+      'migrations/20240101000000-first.js':
+        "module.exports = { up: (queryInterface) => queryInterface.dropTable('old') };\n",
+    });
     expect(refused(both)).toEqual(['several-migration-tools']);
     expect(both.refusals[0]?.message).toContain('knex (database/migrations), sequelize (migrations)');
   });
 
   it('is Kysely or Sequelize, not Knex, where the builders are theirs', () => {
-    const of = (text: string): readonly string[] => Object.keys(written(plan({ 'package.json': manifest(['knex', 'kysely', 'sequelize', 'pg']), 'migrations/003_first.js': text })));
-    expect(of("exports.up = async (db) => { await db.schema.dropTable('old').execute(); };\n")).toEqual(['migrations/004_create_outbox.js']);
-    expect(of("exports.up = async (q, Sequelize) => { await q.addColumn('users', 'age', Sequelize.INTEGER); };\n")).toEqual(['migrations/004_create-outbox.js']);
+    const of = (text: string): readonly string[] =>
+      Object.keys(
+        written(
+          plan({ 'package.json': manifest(['knex', 'kysely', 'sequelize', 'pg']), 'migrations/003_first.js': text }),
+        ),
+      );
+    expect(of("exports.up = async (db) => { await db.schema.dropTable('old').execute(); };\n")).toEqual([
+      'migrations/004_create_outbox.js',
+    ]);
+    expect(
+      of("exports.up = async (q, Sequelize) => { await q.addColumn('users', 'age', Sequelize.INTEGER); };\n"),
+    ).toEqual(['migrations/004_create-outbox.js']);
   });
 
   it('is not numbered SQL where Prisma or Drizzle keep a record of the folder', () => {
-    expect(refused(plan({ 'package.json': manifest(['pg']), 'drizzle/migrations/0000_first.sql': 'SELECT 1;', 'drizzle/migrations/meta/_journal.json': '{}' }))).toEqual(['no-migration-tool']);
-    expect(refused(plan({ 'package.json': manifest(['pg', 'prisma']), 'prisma/migrations/20240101000000_first/migration.sql': 'SELECT 1;', 'prisma/migrations/migration_lock.toml': '' }))).toEqual(['no-migration-tool']);
+    expect(
+      refused(
+        plan({
+          'package.json': manifest(['pg']),
+          'drizzle/migrations/0000_first.sql': 'SELECT 1;',
+          'drizzle/migrations/meta/_journal.json': '{}',
+        }),
+      ),
+    ).toEqual(['no-migration-tool']);
+    expect(
+      refused(
+        plan({
+          'package.json': manifest(['pg', 'prisma']),
+          'prisma/migrations/20240101000000_first/migration.sql': 'SELECT 1;',
+          'prisma/migrations/migration_lock.toml': '',
+        }),
+      ),
+    ).toEqual(['no-migration-tool']);
   });
 });
 
 describe('the folder of the first migration', () => {
-  const first = (dependencies: readonly string[], files: Record<string, string>, more: object = {}): readonly string[] => Object.keys(written(plan({ 'package.json': manifest([...dependencies, 'pg'], more), 'index.js': '', ...files })));
+  const first = (
+    dependencies: readonly string[],
+    files: Record<string, string>,
+    more: object = {},
+  ): readonly string[] =>
+    Object.keys(written(plan({ 'package.json': manifest([...dependencies, 'pg'], more), 'index.js': '', ...files })));
 
   it.each([
     ["path.join(__dirname, 'database', 'migrations')", 'server/database/migrations'],
@@ -121,10 +223,17 @@ describe('the folder of the first migration', () => {
     ["['./old', './new']", 'server/new'],
   ])('is that of the knexfile, given as %s', (directory, expected) => {
     const knexfile = `const path = require('path');\nmodule.exports = { development: { client: 'pg', migrations: { tableName: 'steps', directory: ${directory} } } };\n`;
-    expect(first(['knex'], { 'server/knexfile.js': knexfile })).toEqual([`${expected}/20250615150640_create_outbox.js`]);
+    expect(first(['knex'], { 'server/knexfile.js': knexfile })).toEqual([
+      `${expected}/20250615150640_create_outbox.js`,
+    ]);
   });
 
-  it.each([["extension: 'cjs'", 'cjs'], ["loadExtensions: ['.cjs']", 'cjs'], ["loadExtensions: ['.mjs', '.js']", 'js'], ["extension: 'ts'", 'ts']])('has the extension that the knexfile asks for with %s', (setting, extension) => {
+  it.each([
+    ["extension: 'cjs'", 'cjs'],
+    ["loadExtensions: ['.cjs']", 'cjs'],
+    ["loadExtensions: ['.mjs', '.js']", 'js'],
+    ["extension: 'ts'", 'ts'],
+  ])('has the extension that the knexfile asks for with %s', (setting, extension) => {
     const files = { 'knexfile.js': `export default { client: 'pg', migrations: { ${setting} } };\n` };
     const changes = written(plan({ 'package.json': manifest(['knex', 'pg'], { type: 'module' }), ...files }));
     expect(Object.keys(changes)).toEqual([`migrations/20250615150640_create_outbox.${extension}`]);
@@ -136,17 +245,25 @@ describe('the folder of the first migration', () => {
     "const { join } = require('path');\nmodule.exports = {\n  'migrations-path': join(__dirname, 'server/db/migrate'),\n  'models-path': 'server/models',\n};",
     '{ "migrations-path": "server/db/migrate", "models-path": "server/models" }',
   ])('is that of .sequelizerc: %s', (settings) => {
-    expect(first(['sequelize', 'sequelize-cli'], { '.sequelizerc': settings })).toEqual(['server/db/migrate/20250615150640-create-outbox.js']);
+    expect(first(['sequelize', 'sequelize-cli'], { '.sequelizerc': settings })).toEqual([
+      'server/db/migrate/20250615150640-create-outbox.js',
+    ]);
   });
 
   it('is that of a data source of TypeORM, whatever its file is called, but not of a test', () => {
-    const source = (folder: string): string => `const { DataSource } = require('typeorm');\nmodule.exports = new DataSource({ type: 'postgres', migrations: ['${folder}/*.js'] });\n`;
-    expect(first(['typeorm'], { 'src/ds.js': source('src/migration'), 'src/a.spec.js': source('src/other') })).toEqual(['src/migration/1750000000000-create-outbox.js']);
+    const source = (folder: string): string =>
+      `const { DataSource } = require('typeorm');\nmodule.exports = new DataSource({ type: 'postgres', migrations: ['${folder}/*.js'] });\n`;
+    expect(first(['typeorm'], { 'src/ds.js': source('src/migration'), 'src/a.spec.js': source('src/other') })).toEqual([
+      'src/migration/1750000000000-create-outbox.js',
+    ]);
   });
 });
 
 describe('the database', () => {
-  const knexOn = (driver: string, more: Record<string, string> = {}): Record<string, string> => ({ 'package.json': manifest(['knex', driver]), ...more });
+  const knexOn = (driver: string, more: Record<string, string> = {}): Record<string, string> => ({
+    'package.json': manifest(['knex', driver]),
+    ...more,
+  });
 
   it('is that of the driver', () => {
     expect(Object.values(written(plan(knexOn('pg'))))[0]).toContain('"payload" jsonb NOT NULL');
@@ -157,26 +274,46 @@ describe('the database', () => {
     const asked = plan(knexOn('mysql2'), { role: 'inbox' });
     expect(refused(asked)).toEqual(['unknown-database']);
     expect(asked.refusals[0]?.message).toContain("'--database");
-    const compose = (image: string): Record<string, string> => knexOn('mysql2', { 'docker-compose.yml': `services:\n  db:\n    image: ${image}\n` });
-    expect(Object.values(written(plan(compose('mariadb:11'), { role: 'inbox' })))[0]).toContain('COLLATE utf8mb4_nopad_bin');
-    expect(Object.values(written(plan(compose('mysql:8.4'), { role: 'inbox' })))[0]).toContain('COLLATE utf8mb4_0900_bin');
-    expect(Object.values(written(plan(knexOn('mysql2'), { role: 'inbox', database: 'mariadb' })))[0]).toContain('COLLATE utf8mb4_nopad_bin');
-    expect(Object.values(written(plan({ 'package.json': manifest(['knex', 'mysql2', 'mariadb']) }, { role: 'inbox' })))[0]).toContain('COLLATE utf8mb4_nopad_bin');
+    const compose = (image: string): Record<string, string> =>
+      knexOn('mysql2', { 'docker-compose.yml': `services:\n  db:\n    image: ${image}\n` });
+    expect(Object.values(written(plan(compose('mariadb:11'), { role: 'inbox' })))[0]).toContain(
+      'COLLATE utf8mb4_nopad_bin',
+    );
+    expect(Object.values(written(plan(compose('mysql:8.4'), { role: 'inbox' })))[0]).toContain(
+      'COLLATE utf8mb4_0900_bin',
+    );
+    expect(Object.values(written(plan(knexOn('mysql2'), { role: 'inbox', database: 'mariadb' })))[0]).toContain(
+      'COLLATE utf8mb4_nopad_bin',
+    );
+    expect(
+      Object.values(written(plan({ 'package.json': manifest(['knex', 'mysql2', 'mariadb']) }, { role: 'inbox' })))[0],
+    ).toContain('COLLATE utf8mb4_nopad_bin');
   });
 
   it('has to be one that the tool has', () => {
-    expect(refused(plan({ 'package.json': manifest(['node-pg-migrate', 'mysql2']) }, { database: 'mysql' }))).toEqual(['unsupported-database']);
+    expect(refused(plan({ 'package.json': manifest(['node-pg-migrate', 'mysql2']) }, { database: 'mysql' }))).toEqual([
+      'unsupported-database',
+    ]);
   });
 });
 
 describe('a table that is there', () => {
-  const made = (up: string): MigrationPlan => plan({ 'package.json': manifest(['knex', 'pg']), 'migrations/20240101000000_outbox.js': `exports.up = (knex) => ${up};\n` });
-  const builder = (more: string): string => `knex.schema.createTable('outbox', (t) => { t.uuid('id').primary(); t.string('aggregate_type').notNullable(); t.string('aggregate_id').notNullable(); t.string('message_type').notNullable();
+  const made = (up: string): MigrationPlan =>
+    plan({
+      'package.json': manifest(['knex', 'pg']),
+      'migrations/20240101000000_outbox.js': `exports.up = (knex) => ${up};\n`,
+    });
+  const builder = (
+    more: string,
+  ): string => `knex.schema.createTable('outbox', (t) => { t.uuid('id').primary(); t.string('aggregate_type').notNullable(); t.string('aggregate_id').notNullable(); t.string('message_type').notNullable();
     t.jsonb('payload').notNullable(); t.timestamp('occurred_at').notNullable(); t.timestamp('available_at').notNullable(); t.string('status', 16).notNullable(); t.timestamp('sent_at'); ${more} })`;
 
   it.each([
     ['SQL', `knex.raw(\`${createStatements(outboxTable, { schema: null, name: 'outbox' }).join('; ')}\`)`],
-    ['a builder', builder("t.integer('attempts').notNullable(); t.text('last_error'); t.index(['status', 'occurred_at']);")],
+    [
+      'a builder',
+      builder("t.integer('attempts').notNullable(); t.text('last_error'); t.index(['status', 'occurred_at']);"),
+    ],
   ])('by %s is left alone', (_, up) => {
     expect(made(up)).toMatchObject({ refusals: [], changes: [] });
   });
@@ -191,23 +328,44 @@ describe('a table that is there', () => {
   });
 
   it('is made again where a later migration drops it', () => {
-    const files = { 'migrations/20240101000000_outbox.js': `exports.up = (knex) => ${builder('')};\n`, 'migrations/20240102000000_gone.js': "exports.up = (knex) => knex.schema.dropTable('outbox');\n" };
-    expect(plan({ 'package.json': manifest(['knex', 'pg']), ...files }).changes.map(({ file }) => file)).toEqual(['migrations/20250615150640_create_outbox.js']);
+    const files = {
+      'migrations/20240101000000_outbox.js': `exports.up = (knex) => ${builder('')};\n`,
+      'migrations/20240102000000_gone.js': "exports.up = (knex) => knex.schema.dropTable('outbox');\n",
+    };
+    expect(plan({ 'package.json': manifest(['knex', 'pg']), ...files }).changes.map(({ file }) => file)).toEqual([
+      'migrations/20250615150640_create_outbox.js',
+    ]);
   });
 
-  it('is refused where it is somebody else\'s, and only mentioned where nothing tells what it is like', () => {
-    expect(made("knex.raw('CREATE TABLE outbox (id uuid, recipient text)')").refusals).toMatchObject([{ code: 'other-table', message: expect.stringContaining("it has no column 'payload'") }]);
-    expect(made("knex.schema.createTable('outbox', require('./columns').outbox)")).toMatchObject({ refusals: [], changes: [], followUps: [{ code: 'table-not-compared' }] });
+  it("is refused where it is somebody else's, and only mentioned where nothing tells what it is like", () => {
+    expect(made("knex.raw('CREATE TABLE outbox (id uuid, recipient text)')").refusals).toMatchObject([
+      { code: 'other-table', message: expect.stringContaining("it has no column 'payload'") },
+    ]);
+    expect(made("knex.schema.createTable('outbox', require('./columns').outbox)")).toMatchObject({
+      refusals: [],
+      changes: [],
+      followUps: [{ code: 'table-not-compared' }],
+    });
   });
 
   it('of a longer name is another one', () => {
-    expect(plan({ 'package.json': manifest(['knex', 'pg']), 'migrations/20240101000000_old.js': "exports.up = (knex) => knex.raw('CREATE TABLE outbox_old (id uuid)');\n" }).changes).toHaveLength(1);
+    expect(
+      plan({
+        'package.json': manifest(['knex', 'pg']),
+        'migrations/20240101000000_old.js': "exports.up = (knex) => knex.raw('CREATE TABLE outbox_old (id uuid)');\n",
+      }).changes,
+    ).toHaveLength(1);
   });
 });
 
 describe('the text', () => {
   it('of Knex in TypeScript is typed, and takes over semicolons and indentation', () => {
-    const files = { 'package.json': manifest(['knex', 'pg']), 'knexfile.ts': "export default { migrations: { directory: './src/db' } };\n", 'src/db/20240101000000_first.ts': "import type { Knex } from 'knex'\n\nexport async function up(knex: Knex) {\n    await knex.raw('SELECT 1')\n}\n" };
+    const files = {
+      'package.json': manifest(['knex', 'pg']),
+      'knexfile.ts': "export default { migrations: { directory: './src/db' } };\n",
+      'src/db/20240101000000_first.ts':
+        "import type { Knex } from 'knex'\n\nexport async function up(knex: Knex) {\n    await knex.raw('SELECT 1')\n}\n",
+    };
     expect(written(plan(files, { role: 'inbox' }))).toMatchInlineSnapshot(`
       {
         "src/db/20250615150640_create_inbox.ts": "import type { Knex } from 'knex'
@@ -237,7 +395,8 @@ describe('the text', () => {
   });
 
   it('of Knex in CommonJS on MariaDB has its backticks escaped', () => {
-    expect(written(plan({ 'package.json': manifest(['knex', 'mysql2']) }, { database: 'mariadb' }))).toMatchInlineSnapshot(`
+    expect(written(plan({ 'package.json': manifest(['knex', 'mysql2']) }, { database: 'mariadb' })))
+      .toMatchInlineSnapshot(`
       {
         "migrations/20250615150640_create_outbox.js": "/** @param {import("knex").Knex} knex */
       exports.up = async function (knex) {
@@ -272,7 +431,8 @@ describe('the text', () => {
   });
 
   it('of Sequelize is an object for its own command, and exports for Umzug', () => {
-    expect(written(plan({ 'package.json': manifest(['sequelize', 'sequelize-cli', 'pg']) }, { role: 'inbox' }))).toMatchInlineSnapshot(`
+    expect(written(plan({ 'package.json': manifest(['sequelize', 'sequelize-cli', 'pg']) }, { role: 'inbox' })))
+      .toMatchInlineSnapshot(`
       {
         "migrations/20250615150640-create-inbox.js": "module.exports = {
         async up(queryInterface) {
@@ -298,11 +458,16 @@ describe('the text', () => {
       ",
       }
     `);
-    expect(Object.values(written(plan({ 'package.json': manifest(['sequelize', 'umzug', 'pg']) }, { role: 'inbox' })))[0]).toContain('exports.up = async ({ context: queryInterface }) => {');
+    expect(
+      Object.values(written(plan({ 'package.json': manifest(['sequelize', 'umzug', 'pg']) }, { role: 'inbox' })))[0],
+    ).toContain('exports.up = async ({ context: queryInterface }) => {');
   });
 
   it('of node-pg-migrate is SQL where the others are', () => {
-    const files = { 'package.json': manifest(['node-pg-migrate', 'pg']), 'migrations/1700000000000_first.sql': '-- Up Migration\nSELECT 1;\n-- Down Migration\n' };
+    const files = {
+      'package.json': manifest(['node-pg-migrate', 'pg']),
+      'migrations/1700000000000_first.sql': '-- Up Migration\nSELECT 1;\n-- Down Migration\n',
+    };
     expect(written(plan(files, { role: 'inbox' }))).toMatchInlineSnapshot(`
       {
         "migrations/1750000000000_create-inbox.sql": "-- Up Migration
@@ -326,11 +491,19 @@ describe('the text', () => {
   });
 
   it('of dbmate, goose, Flyway, pairs and numbered files has the way back as each of them has it', () => {
-    const of = (file: string, text = 'SELECT 1;\n'): Record<string, string> => written(plan({ 'package.json': manifest(['pg']), [file]: text }, { role: 'inbox', name: 'add inbox' }));
-    expect(Object.values(of('db/migrations/20240101000000_first.sql', '-- migrate:up\n-- migrate:down\n'))[0]).toMatch(/^-- migrate:up\n[^]*CREATE TABLE "inbox"[^]*\n-- migrate:down\n[^]*DROP TABLE "inbox";\n$/);
-    expect(Object.values(of('db/migrations/20240101000000_first.sql', '-- +goose Up\n-- +goose Down\n'))[0]).toMatch(/^-- \+goose Up\n[^]*\n-- \+goose Down\n[^]*DROP TABLE "inbox";\n$/);
+    const of = (file: string, text = 'SELECT 1;\n'): Record<string, string> =>
+      written(plan({ 'package.json': manifest(['pg']), [file]: text }, { role: 'inbox', name: 'add inbox' }));
+    expect(Object.values(of('db/migrations/20240101000000_first.sql', '-- migrate:up\n-- migrate:down\n'))[0]).toMatch(
+      /^-- migrate:up\n[^]*CREATE TABLE "inbox"[^]*\n-- migrate:down\n[^]*DROP TABLE "inbox";\n$/,
+    );
+    expect(Object.values(of('db/migrations/20240101000000_first.sql', '-- +goose Up\n-- +goose Down\n'))[0]).toMatch(
+      /^-- \+goose Up\n[^]*\n-- \+goose Down\n[^]*DROP TABLE "inbox";\n$/,
+    );
     expect(Object.keys(of('sql/V3__first.sql'))).toEqual(['sql/V4__add_inbox.sql']);
-    expect(Object.keys(of('migrations/000003_first.up.sql'))).toEqual(['migrations/000004_add_inbox.up.sql', 'migrations/000004_add_inbox.down.sql']);
+    expect(Object.keys(of('migrations/000003_first.up.sql'))).toEqual([
+      'migrations/000004_add_inbox.up.sql',
+      'migrations/000004_add_inbox.down.sql',
+    ]);
     expect(Object.values(of('migrations/003-first.sql'))[0]).toContain('-- To undo it: DROP TABLE "inbox";');
   });
 
@@ -338,7 +511,8 @@ describe('the text', () => {
     [[], 'migrations/20240101000000_first.sql', '-- migrate:up\r\n-- migrate:down\r\n'],
     [['knex'], 'migrations/20240101000000_first.js', 'exports.up = async (knex) => {};\r\n'],
   ])('has the line ends of the newest migration (%j)', (dependencies, file, text) => {
-    const of = (before: string): string => Object.values(written(plan({ 'package.json': manifest([...dependencies, 'pg']), [file]: before })))[0] ?? '';
+    const of = (before: string): string =>
+      Object.values(written(plan({ 'package.json': manifest([...dependencies, 'pg']), [file]: before })))[0] ?? '';
     expect(of(text)).toMatch(/^(?:[^\r\n]*\r\n)+$/);
     expect(of(text.replaceAll('\r', ''))).not.toContain('\r');
   });

@@ -11,19 +11,37 @@ import { newTable } from '../../src/schema/create.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 
 const now = 1_750_000_000_000;
-const config: Config = { schemaVersion: 1, exclude: [], publishers: [], writers: [], tables: { outbox: 'outbox', inbox: 'inbox', schema: null }, services: [] };
+const config: Config = {
+  schemaVersion: 1,
+  exclude: [],
+  publishers: [],
+  writers: [],
+  tables: { outbox: 'outbox', inbox: 'inbox', schema: null },
+  services: [],
+};
 const manifest = JSON.stringify({ name: 'orders', dependencies: { typeorm: '^0.3.0', pg: '^8.0.0' } });
 const dataSource = [
   "import { DataSource } from 'typeorm';",
   "export default new DataSource({ type: 'postgres', entities: [__dirname + '/**/*.entity{.ts,.js}'], migrations: [__dirname + '/migrations/*{.ts,.js}'] });",
 ].join('\n');
 
-function plan(files: Record<string, string>, changed: { role?: 'outbox' | 'inbox'; name?: string; tables?: Partial<Config['tables']> } = {}): MigrationPlan {
+function plan(
+  files: Record<string, string>,
+  changed: { role?: 'outbox' | 'inbox'; name?: string; tables?: Partial<Config['tables']> } = {},
+): MigrationPlan {
   const workspace = memoryWorkspace({ 'package.json': manifest, 'src/data-source.ts': dataSource, ...files });
   const [service] = resolveServices(workspace, config);
   if (service === undefined) throw new Error('no service');
   return planMigration({
-    workspace, service, role: changed.role ?? 'outbox', name: changed.name ?? null, now, tool: null, database: null, live: null, isConcurrent: false,
+    workspace,
+    service,
+    role: changed.role ?? 'outbox',
+    name: changed.name ?? null,
+    now,
+    tool: null,
+    database: null,
+    live: null,
+    isConcurrent: false,
     config: { ...config, tables: { ...config.tables, ...changed.tables } },
   });
 }
@@ -95,7 +113,8 @@ describe('the migration of the outbox', () => {
   });
 
   it('takes over double quotes, four spaces, Pascal case and the import of the newest migration', () => {
-    const existing = 'import type { MigrationInterface, QueryRunner } from "typeorm";\n\nexport class AddOrders1740000000000 implements MigrationInterface {\n    async up(queryRunner: QueryRunner): Promise<void> {}\n    async down(queryRunner: QueryRunner): Promise<void> {}\n}\n';
+    const existing =
+      'import type { MigrationInterface, QueryRunner } from "typeorm";\n\nexport class AddOrders1740000000000 implements MigrationInterface {\n    async up(queryRunner: QueryRunner): Promise<void> {}\n    async down(queryRunner: QueryRunner): Promise<void> {}\n}\n';
     const { file, text } = migrationOf(plan({ 'src/migrations/1740000000000-AddOrders.ts': existing }));
     expect(file).toBe('src/migrations/1750000000000-CreateOutbox.ts');
     expect(text.split('\n').slice(0, 6)).toEqual([
@@ -109,7 +128,8 @@ describe('the migration of the outbox', () => {
   });
 
   it('is CommonJS where the migrations are', () => {
-    const existing = "module.exports = class AddOrders1740000000000 {\n\tname = 'AddOrders1740000000000'\n\n\tasync up(queryRunner) {}\n\tasync down(queryRunner) {}\n}\n";
+    const existing =
+      "module.exports = class AddOrders1740000000000 {\n\tname = 'AddOrders1740000000000'\n\n\tasync up(queryRunner) {}\n\tasync down(queryRunner) {}\n}\n";
     const { file, text } = migrationOf(plan({ 'src/migrations/1740000000000_add_orders.js': existing }));
     expect(file).toBe('src/migrations/1750000000000_create_outbox.js');
     expect(text).toMatch(/^module\.exports = class CreateOutbox1750000000000 \{\n\tname = 'CreateOutbox1750000000000'/);
@@ -117,18 +137,25 @@ describe('the migration of the outbox', () => {
   });
 
   it('comes after a migration from the future', () => {
-    const existing = "import { MigrationInterface, QueryRunner } from 'typeorm';\nexport class Later1900000000000 implements MigrationInterface {\n  public async up(queryRunner: QueryRunner): Promise<void> {}\n}\n";
-    expect(migrationOf(plan({ 'src/migrations/1900000000000-later.ts': existing })).file).toBe('src/migrations/1900000000001-create-outbox.ts');
+    const existing =
+      "import { MigrationInterface, QueryRunner } from 'typeorm';\nexport class Later1900000000000 implements MigrationInterface {\n  public async up(queryRunner: QueryRunner): Promise<void> {}\n}\n";
+    expect(migrationOf(plan({ 'src/migrations/1900000000000-later.ts': existing })).file).toBe(
+      'src/migrations/1900000000001-create-outbox.ts',
+    );
   });
 
   it('has the names of the configuration, and those of keys and index with them', () => {
     const { text } = migrationOf(plan({}, { tables: { outbox: 'order_events', schema: 'messaging' } }));
     expect(text).toContain('CREATE TABLE "messaging"."order_events" (');
-    expect(text).toContain('CREATE INDEX "idx_order_events_status_time" ON "messaging"."order_events" ("status", "occurred_at", "available_at")');
+    expect(text).toContain(
+      'CREATE INDEX "idx_order_events_status_time" ON "messaging"."order_events" ("status", "occurred_at", "available_at")',
+    );
   });
 
   it('refuses a name that is no identifier', () => {
-    expect(() => plan({}, { tables: { outbox: 'out"box' } })).toThrow(expect.objectContaining({ code: 'bad-table-name' }));
+    expect(() => plan({}, { tables: { outbox: 'out"box' } })).toThrow(
+      expect.objectContaining({ code: 'bad-table-name' }),
+    );
   });
 });
 
@@ -136,16 +163,34 @@ describe('what is there already', () => {
   const withAll = Object.fromEntries(plan({}).changes.map(({ file, after }) => [file, after ?? '']));
 
   it('is left alone, with the edits of later steps', () => {
-    const edited = { ...withAll, 'src/outbox/routes.ts': "export const routes = { 'order.placed': { transport: 'nest' } };\n" };
+    const edited = {
+      ...withAll,
+      'src/outbox/routes.ts': "export const routes = { 'order.placed': { transport: 'nest' } };\n",
+    };
     expect(plan(edited)).toMatchObject({ refusals: [], changes: [], followUps: [] });
   });
 
   it.each([
-    ['SQL', createStatements(outboxTable, { schema: 'public', name: 'outbox' }).map((sql) => `await queryRunner.query(\`${sql}\`);`).join(' ')],
-    ['SQL in a double-quoted string', createStatements(outboxTable, { schema: null, name: 'outbox' }).map((sql) => `await queryRunner.query(${JSON.stringify(sql)});`).join(' ')],
-    ['a Table of TypeORM that is made elsewhere', "await queryRunner.createTable(new Table({ name: 'outbox', columns: outboxColumns() }))"],
+    [
+      'SQL',
+      createStatements(outboxTable, { schema: 'public', name: 'outbox' })
+        .map((sql) => `await queryRunner.query(\`${sql}\`);`)
+        .join(' '),
+    ],
+    [
+      'SQL in a double-quoted string',
+      createStatements(outboxTable, { schema: null, name: 'outbox' })
+        .map((sql) => `await queryRunner.query(${JSON.stringify(sql)});`)
+        .join(' '),
+    ],
+    [
+      'a Table of TypeORM that is made elsewhere',
+      "await queryRunner.createTable(new Table({ name: 'outbox', columns: outboxColumns() }))",
+    ],
   ])('a migration by %s is found, and only the code is added', (_, body) => {
-    const files = { 'src/migrations/1740000000000-own.ts': `export class Own1740000000000 { async up(queryRunner) { ${body} } }` };
+    const files = {
+      'src/migrations/1740000000000-own.ts': `export class Own1740000000000 { async up(queryRunner) { ${body} } }`,
+    };
     expect(plan(files).changes.map(({ file }) => file)).not.toContainEqual(expect.stringContaining('migrations/'));
     expect(plan(files)).toMatchObject({ refusals: [], changes: { length: 6 } });
   });
@@ -156,24 +201,37 @@ describe('what is there already', () => {
     expect(refusals).toEqual([]);
     expect(rows?.before).toBe(withAll['src/outbox/rows.ts']);
     expect(rows?.after).toContain(`const outbox = '"outbox"';\nconst inbox = '"processed_messages"';`);
-    expect(plan({ ...withAll, 'src/outbox/rows.ts': rows?.after ?? '' }, { role: 'inbox', tables: { inbox: 'processed_messages' } }).changes.map(({ file }) => file)).not.toContain('src/outbox/rows.ts');
+    expect(
+      plan(
+        { ...withAll, 'src/outbox/rows.ts': rows?.after ?? '' },
+        { role: 'inbox', tables: { inbox: 'processed_messages' } },
+      ).changes.map(({ file }) => file),
+    ).not.toContain('src/outbox/rows.ts');
   });
 
   it('what outbox and inbox share may have changed in between, as long as it has the same exports', () => {
     const shared = withAll['src/outbox/database.ts'] ?? '';
     const files = (text: string): Record<string, string> => ({ ...withAll, 'src/outbox/database.ts': text });
     expect(plan(files(shared.replaceAll('  ', '\t')), { role: 'inbox' }).refusals).toEqual([]);
-    expect(plan(files('export const database = connect();\n'), { role: 'inbox' }).refusals).toMatchObject([{ code: 'file-exists' }]);
+    expect(plan(files('export const database = connect();\n'), { role: 'inbox' }).refusals).toMatchObject([
+      { code: 'file-exists' },
+    ]);
   });
 
   it('a table whose name only begins the same is another one', () => {
-    const files = { 'src/migrations/1740000000000-own.ts': 'export class Own1740000000000 { async up(q) { await q.query(`CREATE TABLE "outbox_archive" ()`) } }' };
+    const files = {
+      'src/migrations/1740000000000-own.ts':
+        'export class Own1740000000000 { async up(q) { await q.query(`CREATE TABLE "outbox_archive" ()`) } }',
+    };
     expect(migrationOf(plan(files)).file).toContain('create-outbox');
   });
 
   it('a file in the way is a refusal', () => {
     expect(plan({ 'src/outbox/store.ts': 'export const store = 1;\n' }).refusals).toEqual([
-      { code: 'file-exists', message: expect.stringContaining("'src/outbox/store.ts' exists and is not what would be written") },
+      {
+        code: 'file-exists',
+        message: expect.stringContaining("'src/outbox/store.ts' exists and is not what would be written"),
+      },
     ]);
   });
 
@@ -194,9 +252,17 @@ describe('the data source', () => {
     ['classes', 'entities: [Order, OrderLine]', ['register-entity']],
     ['a pattern of another folder', "entities: [__dirname + '/orders/*.entity.ts']", ['register-entity']],
     ['forFeature', 'autoLoadEntities: true', ['register-entity']],
-    ['a list that is computed', 'entities: [__dirname + settings.entities], migrations: [__dirname + settings.migrations]', ['register-entity']],
+    [
+      'a list that is computed',
+      'entities: [__dirname + settings.entities], migrations: [__dirname + settings.migrations]',
+      ['register-entity'],
+    ],
     ['synchronize', "entities: ['src/**/*.entity.ts'], synchronize: true", ['synchronize']],
-    ['listed migrations', "entities: ['src/**/*.entity.ts'], migrations: [AddOrders1740000000000]", ['register-migration']],
+    [
+      'listed migrations',
+      "entities: ['src/**/*.entity.ts'], migrations: [AddOrders1740000000000]",
+      ['register-migration'],
+    ],
   ])('with %s', (_, options, codes) => {
     const text = `import { DataSource } from 'typeorm';\nexport default new DataSource({ type: 'postgres', ${options} });\n`;
     expect(plan({ 'src/data-source.ts': text }).followUps.map(({ code }) => code)).toEqual(codes);
@@ -204,8 +270,10 @@ describe('the data source', () => {
 });
 
 describe('the entity', () => {
-  const entityOf = (files: Record<string, string>): string => plan(files, { role: 'inbox' }).changes.find(({ file }) => /\.entity\./.test(file))?.after ?? '';
-  const source = (type: string): string => `import { DataSource } from 'typeorm';\nexport default new DataSource({ type: '${type}', entities: ['src/**/*.entity.ts'] });\n`;
+  const entityOf = (files: Record<string, string>): string =>
+    plan(files, { role: 'inbox' }).changes.find(({ file }) => /\.entity\./.test(file))?.after ?? '';
+  const source = (type: string): string =>
+    `import { DataSource } from 'typeorm';\nexport default new DataSource({ type: '${type}', entities: ['src/**/*.entity.ts'] });\n`;
 
   it('says what MariaDB has', () => {
     expect(entityOf({ 'src/data-source.ts': source('mariadb') })).toMatchInlineSnapshot(`
@@ -240,7 +308,8 @@ describe('the entity', () => {
   });
 
   it('is a schema in JavaScript, which has no decorators', () => {
-    expect(entityText(newTable(config.tables, 'outbox', 'sqlite'), { language: 'cjs', namesKeys: true })).toMatchInlineSnapshot(`
+    expect(entityText(newTable(config.tables, 'outbox', 'sqlite'), { language: 'cjs', namesKeys: true }))
+      .toMatchInlineSnapshot(`
       "const { EntitySchema } = require('typeorm');
 
       /**
@@ -270,7 +339,12 @@ describe('the entity', () => {
   });
 
   it('has no names of keys before TypeORM 0.3, whose ormconfig.json is read', () => {
-    const old = { 'package.json': manifest.replace('^0.3.0', '^0.2.45'), 'src/data-source.ts': '', 'ormconfig.json': '{ "type": "postgres", "entities": ["dist/**/*.entity.js"], "migrations": ["dist/db/migrations/*.js"] }' };
+    const old = {
+      'package.json': manifest.replace('^0.3.0', '^0.2.45'),
+      'src/data-source.ts': '',
+      'ormconfig.json':
+        '{ "type": "postgres", "entities": ["dist/**/*.entity.js"], "migrations": ["dist/db/migrations/*.js"] }',
+    };
     expect(entityOf(old)).not.toContain('primaryKeyConstraintName');
     expect(migrationOf(plan(old)).file).toBe('src/db/migrations/1750000000000-create-outbox.ts');
     expect(plan(old).followUps.map(({ code }) => code)).toEqual(['table-only']);

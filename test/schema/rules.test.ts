@@ -9,21 +9,28 @@ const directory = 'src/schema/rules';
 
 describe('rules of the schema check', () => {
   it('are one file each, named after the rule', () => {
-    const files = readdirSync(directory).filter((file) => file.endsWith('.ts')).map((file) => file.replace(/\.ts$/, ''));
+    const files = readdirSync(directory)
+      .filter((file) => file.endsWith('.ts'))
+      .map((file) => file.replace(/\.ts$/, ''));
     expect(schemaRules.map(({ id }) => id).sort()).toEqual(files.sort());
   });
 
-  it.each(schemaRules.map(({ id, title }) => ({ id, title })))('$id has a page with problem and solution', ({ id, title }) => {
-    const { problem, solution } = readRulePage(id);
-    expect(problem).toMatch(/^\S.*\.$/m);
-    expect(solution).toMatch(/```$/);
-    const page = readFileSync(`${directory}/${id}.md`, 'utf8');
-    expect(page.startsWith(`# ${title}\n\nRule \`${id}\`.\n\n## Problem\n\n`)).toBe(true);
-    expect(page).toContain('\n## Solution\n\n');
-  });
+  it.each(schemaRules.map(({ id, title }) => ({ id, title })))(
+    '$id has a page with problem and solution',
+    ({ id, title }) => {
+      const { problem, solution } = readRulePage(id);
+      expect(problem).toMatch(/^\S.*\.$/m);
+      expect(solution).toMatch(/```$/);
+      const page = readFileSync(`${directory}/${id}.md`, 'utf8');
+      expect(page.startsWith(`# ${title}\n\nRule \`${id}\`.\n\n## Problem\n\n`)).toBe(true);
+      expect(page).toContain('\n## Solution\n\n');
+    },
+  );
 
   it('are each reported by a fixture, as far as a statement can make their fault', () => {
-    const texts = (['postgresql', 'mysql', 'mariadb', 'sqlite'] as const).flatMap((dialect) => fixtureTexts('schema', dialect));
+    const texts = (['postgresql', 'mysql', 'mariadb', 'sqlite'] as const).flatMap((dialect) =>
+      fixtureTexts('schema', dialect),
+    );
     const reported = new Set(texts.flatMap(([, text]) => (/^-- expect: (.+)\n/.exec(text)?.[1] ?? '').split(' ')));
     // What sessions do is tried in test/services/schema-server.test.ts, and probes in schema-probe.test.ts.
     const elsewhere = ['old-snapshot', 'sql-mode', ...probeRules.map(({ id }) => id)];
@@ -32,6 +39,8 @@ describe('rules of the schema check', () => {
 
   it('are in the README as the fixtures have them (node scripts/caught.mjs --write)', () => {
     const table = execFileSync(process.execPath, ['scripts/caught.mjs'], { encoding: 'utf8' });
-    expect(readFileSync('README.md', 'utf8').replaceAll('\r\n', '\n')).toContain(`<!-- caught -->\n${table}<!-- /caught -->`);
+    expect(readFileSync('README.md', 'utf8').replaceAll('\r\n', '\n')).toContain(
+      `<!-- caught -->\n${table}<!-- /caught -->`,
+    );
   });
 });

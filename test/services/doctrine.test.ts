@@ -17,23 +17,46 @@ const script = path.resolve('test/services/doctrine/console.php');
 type Kind = 'attribute' | 'annotation' | 'xml';
 
 /** Doctrine's console on a project and its database; its exit code and what it prints. */
-async function doctrine({ root, at, mapping }: { readonly root: string; readonly at: Target; readonly mapping: Kind }, ...args: readonly string[]): Promise<{ readonly code: number; readonly output: string }> {
+async function doctrine(
+  { root, at, mapping }: { readonly root: string; readonly at: Target; readonly mapping: Kind },
+  ...args: readonly string[]
+): Promise<{ readonly code: number; readonly output: string }> {
   const url = at.dialect === 'sqlite' ? null : new URL(at.url);
-  const connection = url === null
-    ? { driver: 'pdo_sqlite', path: at.url }
-    : { driver: at.dialect === 'postgresql' ? 'pdo_pgsql' : 'pdo_mysql', host: url.hostname, port: Number(url.port), user: url.username, password: url.password, dbname: url.pathname.slice(1) };
+  const connection =
+    url === null
+      ? { driver: 'pdo_sqlite', path: at.url }
+      : {
+          driver: at.dialect === 'postgresql' ? 'pdo_pgsql' : 'pdo_mysql',
+          host: url.hostname,
+          port: Number(url.port),
+          user: url.username,
+          password: url.password,
+          dbname: url.pathname.slice(1),
+        };
   const env = { ...process.env, OUTBOXIFY_TEST_DOCTRINE: JSON.stringify({ root, mapping, connection }) };
-  const output = ({ stdout, stderr }: { readonly stdout: string; readonly stderr: string }): string => `${stdout}${stderr}`.trim();
-  return run(php.url, [script, ...args], { env }).then((done) => ({ code: 0, output: output(done) }), (error: { code: number; stdout: string; stderr: string }) => ({ code: error.code, output: output(error) }));
+  const output = ({ stdout, stderr }: { readonly stdout: string; readonly stderr: string }): string =>
+    `${stdout}${stderr}`.trim();
+  return run(php.url, [script, ...args], { env }).then(
+    (done) => ({ code: 0, output: output(done) }),
+    (error: { code: number; stdout: string; stderr: string }) => ({ code: error.code, output: output(error) }),
+  );
 }
 
-const version = JSON.parse(php.available ? (await run(php.url, [script, 'version'])).stdout : '{}') as { readonly dbal?: string; readonly hasAnnotations?: boolean };
+const version = JSON.parse(php.available ? (await run(php.url, [script, 'version'])).stdout : '{}') as {
+  readonly dbal?: string;
+  readonly hasAnnotations?: boolean;
+};
 
 function symfonyProject(mapping: Kind): string {
   return temporaryProject({
-    'composer.json': JSON.stringify({ name: 'acme/shop', require: { 'doctrine/doctrine-bundle': '*', 'doctrine/doctrine-migrations-bundle': '*', 'symfony/uid': '*' }, autoload: { 'psr-4': { 'App\\': 'src/' } } }),
+    'composer.json': JSON.stringify({
+      name: 'acme/shop',
+      require: { 'doctrine/doctrine-bundle': '*', 'doctrine/doctrine-migrations-bundle': '*', 'symfony/uid': '*' },
+      autoload: { 'psr-4': { 'App\\': 'src/' } },
+    }),
     'composer.lock': JSON.stringify({ packages: [{ name: 'doctrine/dbal', version: version.dbal }] }),
-    'config/packages/doctrine_migrations.yaml': "doctrine_migrations:\n    migrations_paths:\n        'DoctrineMigrations': '%kernel.project_dir%/migrations'\n",
+    'config/packages/doctrine_migrations.yaml':
+      "doctrine_migrations:\n    migrations_paths:\n        'DoctrineMigrations': '%kernel.project_dir%/migrations'\n",
     'config/packages/doctrine.yaml': `doctrine:
     orm:
         naming_strategy: doctrine.orm.naming_strategy.underscore_number_aware
@@ -47,44 +70,100 @@ function symfonyProject(mapping: Kind): string {
   });
 }
 
-const clean = { code: 0, output: expect.stringContaining('[OK] The database schema is in sync with the mapping files.') };
+const clean = {
+  code: 0,
+  output: expect.stringContaining('[OK] The database schema is in sync with the mapping files.'),
+};
 
 describe.skipIf(!php.available)('Doctrine', () => {
   // MariaDB has the most to map: lengths, defaults and a collation.
-  describe.each([['postgresql', ['attribute']], ['mariadb', ['attribute', 'annotation', 'xml']], ['sqlite', ['attribute']]] as const)('on %s', (dialect, mappings) => {
-    it.skipIf(!databases[dialect]).each(mappings.filter((mapping) => mapping !== 'annotation' || version.hasAnnotations === true))('by %s: up, down, up again, and nothing is left for a diff', async (mapping) => {
-      const project = { root: symfonyProject(mapping), at: await target(dialect), mapping };
-      for (const table of ['outbox', 'inbox'] as const) {
-        expect(await runMigration({ cwd: project.root, table, write: true, quiet: true, format: 'json', database: dialect }, () => 1_750_000_000_000)).toBe(0);
-      }
-      for (const file of readdirSync(project.root, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.php'))) await run(php.url, ['-l', path.join(project.root, file)]);
-      expect(await doctrine(project, 'migrate', 'up')).toEqual({ code: 0, output: '' });
-      expect(await project.at.tables()).toEqual(['inbox', 'outbox']);
-      expect(await doctrine(project, 'migrate', 'down')).toEqual({ code: 0, output: '' });
-      expect(await project.at.tables()).toEqual([]);
-      expect(await doctrine(project, 'migrate', 'up')).toEqual({ code: 0, output: '' });
-      expect(await doctrine(project, 'orm:validate-schema')).toEqual(clean);
-      expect(await doctrine(project, 'orm:schema-tool:update', '--dump-sql', '--complete')).toEqual({ code: 0, output: expect.stringContaining('[OK] Nothing to update') });
-      expect(await project.at.problems()).toEqual([]);
-      expect(JSON.parse((await doctrine(project, 'round-trip')).output)).toEqual([true, true, 'pending', 0, null, true, 0]);
-    });
+  describe.each([
+    ['postgresql', ['attribute']],
+    ['mariadb', ['attribute', 'annotation', 'xml']],
+    ['sqlite', ['attribute']],
+  ] as const)('on %s', (dialect, mappings) => {
+    it
+      .skipIf(!databases[dialect])
+      .each(mappings.filter((mapping) => mapping !== 'annotation' || version.hasAnnotations === true))(
+      'by %s: up, down, up again, and nothing is left for a diff',
+      async (mapping) => {
+        const project = { root: symfonyProject(mapping), at: await target(dialect), mapping };
+        for (const table of ['outbox', 'inbox'] as const) {
+          expect(
+            await runMigration(
+              { cwd: project.root, table, write: true, quiet: true, format: 'json', database: dialect },
+              () => 1_750_000_000_000,
+            ),
+          ).toBe(0);
+        }
+        for (const file of readdirSync(project.root, { recursive: true, encoding: 'utf8' }).filter((name) =>
+          name.endsWith('.php'),
+        ))
+          await run(php.url, ['-l', path.join(project.root, file)]);
+        expect(await doctrine(project, 'migrate', 'up')).toEqual({ code: 0, output: '' });
+        expect(await project.at.tables()).toEqual(['inbox', 'outbox']);
+        expect(await doctrine(project, 'migrate', 'down')).toEqual({ code: 0, output: '' });
+        expect(await project.at.tables()).toEqual([]);
+        expect(await doctrine(project, 'migrate', 'up')).toEqual({ code: 0, output: '' });
+        expect(await doctrine(project, 'orm:validate-schema')).toEqual(clean);
+        expect(await doctrine(project, 'orm:schema-tool:update', '--dump-sql', '--complete')).toEqual({
+          code: 0,
+          output: expect.stringContaining('[OK] Nothing to update'),
+        });
+        expect(await project.at.problems()).toEqual([]);
+        expect(JSON.parse((await doctrine(project, 'round-trip')).output)).toEqual([
+          true,
+          true,
+          'pending',
+          0,
+          null,
+          true,
+          0,
+        ]);
+      },
+    );
   });
 
   it.skipIf(!databases.postgresql)('would say so if the entity did not have the index', async () => {
-    const project = { root: symfonyProject('attribute'), at: await target('postgresql'), mapping: 'attribute' as const };
-    expect(await runMigration({ cwd: project.root, table: 'outbox', write: true, quiet: true, format: 'json', database: 'postgresql' })).toBe(0);
+    const project = {
+      root: symfonyProject('attribute'),
+      at: await target('postgresql'),
+      mapping: 'attribute' as const,
+    };
+    expect(
+      await runMigration({
+        cwd: project.root,
+        table: 'outbox',
+        write: true,
+        quiet: true,
+        format: 'json',
+        database: 'postgresql',
+      }),
+    ).toBe(0);
     expect(await doctrine(project, 'migrate', 'up')).toEqual({ code: 0, output: '' });
     expect(await doctrine(project, 'orm:validate-schema')).toEqual(clean);
     const entity = path.join(project.root, 'src/Entity/OutboxMessage.php');
     writeFileSync(entity, readFileSync(entity, 'utf8').replace(/^#\[ORM\\Index.*\n/m, ''));
     expect((await doctrine(project, 'orm:validate-schema')).code).not.toBe(0);
-    expect((await doctrine(project, 'orm:schema-tool:update', '--dump-sql')).output).toContain('DROP INDEX idx_outbox_status_time');
+    expect((await doctrine(project, 'orm:schema-tool:update', '--dump-sql')).output).toContain(
+      'DROP INDEX idx_outbox_status_time',
+    );
   });
 
   it('stops on another database than the one that it is written for', async () => {
     const project = { root: symfonyProject('attribute'), at: await target('sqlite'), mapping: 'attribute' as const };
-    await runMigration({ cwd: project.root, table: 'inbox', write: true, quiet: true, format: 'json', database: 'postgresql' });
-    expect(await doctrine(project, 'migrate', 'up')).toEqual({ code: 255, output: expect.stringContaining('This migration is written for PostgreSQL.') });
+    await runMigration({
+      cwd: project.root,
+      table: 'inbox',
+      write: true,
+      quiet: true,
+      format: 'json',
+      database: 'postgresql',
+    });
+    expect(await doctrine(project, 'migrate', 'up')).toEqual({
+      code: 255,
+      output: expect.stringContaining('This migration is written for PostgreSQL.'),
+    });
     expect(await project.at.tables()).toEqual([]);
   });
 });

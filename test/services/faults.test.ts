@@ -5,13 +5,23 @@ import { service } from './service.js';
 
 const [postgres, mariadb, rabbitmq] = [await service('postgres'), await service('mariadb'), await service('rabbitmq')];
 
-describe.skipIf(!postgres.available || !mariadb.available || !rabbitmq.available)('producers, relays and consumers that are killed', () => {
-  it('lose nothing, do nothing twice and leave nothing behind; without the outbox or the inbox they do', () => {
-    const servers = { OUTBOXIFY_TEST_POSTGRES_URL: postgres.url, OUTBOXIFY_TEST_MARIADB_URL: mariadb.url, OUTBOXIFY_TEST_RABBITMQ_URL: rabbitmq.url };
-    const harness = fileURLToPath(new URL('../../bench/faults.mjs', import.meta.url));
-    const { stdout, stderr, status } = spawnSync(process.execPath, [harness, '--quick'], { env: { PATH: process.env['PATH'], ...servers }, encoding: 'utf8' });
-    expect(stdout, stderr).toContain('2 runs: nothing lost, nothing twice, nothing stuck.');
-    expect(stdout).toMatch(/without outbox and inbox.* [1-9]\d* lost, [1-9]\d* twice/);
-    expect(status).toBe(0);
-  }, 240_000);
-});
+describe.skipIf(!postgres.available || !mariadb.available || !rabbitmq.available)(
+  'producers, relays and consumers that are killed',
+  () => {
+    it('lose nothing, do nothing twice and leave nothing behind; without the outbox or the inbox they do', () => {
+      const servers = {
+        OUTBOXIFY_TEST_POSTGRES_URL: postgres.url,
+        OUTBOXIFY_TEST_MARIADB_URL: mariadb.url,
+        OUTBOXIFY_TEST_RABBITMQ_URL: rabbitmq.url,
+      };
+      const harness = fileURLToPath(new URL('../../bench/faults.mjs', import.meta.url));
+      const { stdout, stderr, status } = spawnSync(process.execPath, [harness, '--quick'], {
+        env: { PATH: process.env['PATH'], ...servers },
+        encoding: 'utf8',
+      });
+      expect(stdout, stderr).toContain('2 runs: nothing lost, nothing twice, nothing stuck.');
+      expect(stdout).toMatch(/without outbox and inbox.* [1-9]\d* lost, [1-9]\d* twice/);
+      expect(status).toBe(0);
+    }, 240_000);
+  },
+);

@@ -18,7 +18,8 @@ export interface OutboxRow {
 export async function connectWithTables(url: string): Promise<DataSource> {
   const dataSource = await connect(url);
   for (const spec of Object.values(tableSpecs)) {
-    for (const statement of createStatements(spec, { schema: null, name: spec.role })) await dataSource.query(statement);
+    for (const statement of createStatements(spec, { schema: null, name: spec.role }))
+      await dataSource.query(statement);
   }
   await dataSource.query('CREATE TABLE orders (id integer PRIMARY KEY)');
   return dataSource;

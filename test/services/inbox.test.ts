@@ -12,9 +12,13 @@ const consumer = 'payments.PaymentsController.onOrderPlaced';
 
 describe.skipIf(!database.available)('isFirstDelivery', () => {
   let dataSource: DataSource;
-  const deliver = (message: unknown, name = consumer): Promise<boolean> => dataSource.transaction((manager) => isFirstDelivery(manager, message, name));
+  const deliver = (message: unknown, name = consumer): Promise<boolean> =>
+    dataSource.transaction((manager) => isFirstDelivery(manager, message, name));
   const recordOf = async (eventId: string): Promise<unknown> => {
-    const rows = (await dataSource.query('SELECT consumer, duplicates, last_duplicate_at IS NOT NULL AS dated FROM inbox WHERE event_id = $1 ORDER BY consumer', [eventId])) as unknown;
+    const rows = (await dataSource.query(
+      'SELECT consumer, duplicates, last_duplicate_at IS NOT NULL AS dated FROM inbox WHERE event_id = $1 ORDER BY consumer',
+      [eventId],
+    )) as unknown;
     return rows;
   };
   /** A delivery whose transaction stays open until `end` is called. */
@@ -43,7 +47,11 @@ describe.skipIf(!database.available)('isFirstDelivery', () => {
 
   it('keeps a record for each consumer', async () => {
     const message = { eventId: randomUUID() };
-    expect([await deliver(message), await deliver(message, 'mails.onOrderPlaced'), await deliver(message, 'Mails.onOrderPlaced')]).toEqual([true, true, true]);
+    expect([
+      await deliver(message),
+      await deliver(message, 'mails.onOrderPlaced'),
+      await deliver(message, 'Mails.onOrderPlaced'),
+    ]).toEqual([true, true, true]);
   });
 
   it('makes the second of two at once wait, and turns it away when the first commits', async () => {
@@ -87,9 +95,12 @@ describe.skipIf(!database.available)('isFirstDelivery', () => {
     expect(await deliver(message)).toBe(true);
   });
 
-  it.each([[{ orderId: 1 }], [{ eventId: 'concert-42' }], [{ eventId: 42 }], ['text'], [null], [undefined], [[1]]])('always lets %j through: it has no identity', async (message) => {
-    expect([await deliver(message), await deliver(message)]).toEqual([true, true]);
-  });
+  it.each([[{ orderId: 1 }], [{ eventId: 'concert-42' }], [{ eventId: 42 }], ['text'], [null], [undefined], [[1]]])(
+    'always lets %j through: it has no identity',
+    async (message) => {
+      expect([await deliver(message), await deliver(message)]).toEqual([true, true]);
+    },
+  );
 
   it('takes an id in upper case for the same id', async () => {
     const eventId = randomUUID();
@@ -99,13 +110,22 @@ describe.skipIf(!database.available)('isFirstDelivery', () => {
   it('refuses a message that is not parsed: every copy would be the first', async () => {
     const text = JSON.stringify({ eventId: randomUUID() });
     const bytes = Buffer.from(text);
-    for (const message of [text, bytes, { content: bytes, fields: {} }, { topic: 'orders', message: { value: bytes } }, { MessageId: '1', Body: text }]) {
+    for (const message of [
+      text,
+      bytes,
+      { content: bytes, fields: {} },
+      { topic: 'orders', message: { value: bytes } },
+      { MessageId: '1', Body: text },
+    ]) {
       await expect(deliver(message)).rejects.toThrow('JSON.parse(body)');
     }
-    for (const message of ['order 1', Buffer.from('order 1'), { orderId: 1, note: text }]) expect(await deliver(message)).toBe(true);
+    for (const message of ['order 1', Buffer.from('order 1'), { orderId: 1, note: text }])
+      expect(await deliver(message)).toBe(true);
   });
 
   it('throws without an active transaction', async () => {
-    await expect(isFirstDelivery(dataSource.manager, { eventId: randomUUID() }, consumer)).rejects.toThrow(`The inbox of '${consumer}' needs the transaction`);
+    await expect(isFirstDelivery(dataSource.manager, { eventId: randomUUID() }, consumer)).rejects.toThrow(
+      `The inbox of '${consumer}' needs the transaction`,
+    );
   });
 });

@@ -11,35 +11,57 @@ import { isHere, keepsApart, target, type Dialect, type Target } from './target.
 const run = promisify(execFile);
 vi.spyOn(process.stdout, 'write').mockReturnValue(true);
 
-const mysqlTables = { name: 'mysql', users: "import { int, mysqlTable } from 'drizzle-orm/mysql-core';\n\nexport const users = mysqlTable('users', {\n  id: int('id').primaryKey(),\n});\n" };
+const mysqlTables = {
+  name: 'mysql',
+  users:
+    "import { int, mysqlTable } from 'drizzle-orm/mysql-core';\n\nexport const users = mysqlTable('users', {\n  id: int('id').primaryKey(),\n});\n",
+};
 const dialects: Readonly<Record<Dialect, { readonly name: string; readonly users: string }>> = {
-  postgresql: { name: 'postgresql', users: "import { pgTable, serial } from 'drizzle-orm/pg-core';\n\nexport const users = pgTable('users', {\n  id: serial('id').primaryKey(),\n});\n" },
+  postgresql: {
+    name: 'postgresql',
+    users:
+      "import { pgTable, serial } from 'drizzle-orm/pg-core';\n\nexport const users = pgTable('users', {\n  id: serial('id').primaryKey(),\n});\n",
+  },
   mysql: mysqlTables,
   mariadb: mysqlTables,
-  sqlite: { name: 'sqlite', users: "import { integer, sqliteTable } from 'drizzle-orm/sqlite-core';\n\nexport const users = sqliteTable('users', {\n  id: integer('id').primaryKey(),\n});\n" },
+  sqlite: {
+    name: 'sqlite',
+    users:
+      "import { integer, sqliteTable } from 'drizzle-orm/sqlite-core';\n\nexport const users = sqliteTable('users', {\n  id: integer('id').primaryKey(),\n});\n",
+  },
 };
 
 /** A project of one table on a database of its own, and drizzle-kit in it. */
-async function project(dialect: Dialect, more: Readonly<Record<string, string>> = {}): Promise<{ root: string; at: Target; kit: (command: string) => Promise<string> }> {
+async function project(
+  dialect: Dialect,
+  more: Readonly<Record<string, string>> = {},
+): Promise<{ root: string; at: Target; kit: (command: string) => Promise<string> }> {
   const at = await target(dialect);
   const { name, users } = dialects[dialect];
   const url = dialect === 'sqlite' ? `file:${at.url}` : at.url;
   const root = temporaryProject({
-    'package.json': JSON.stringify({ name: 'app', dependencies: { 'drizzle-orm': '^0.45.0' }, devDependencies: { 'drizzle-kit': '^0.31.0' } }),
+    'package.json': JSON.stringify({
+      name: 'app',
+      dependencies: { 'drizzle-orm': '^0.45.0' },
+      devDependencies: { 'drizzle-kit': '^0.31.0' },
+    }),
     'drizzle.config.ts': `import { defineConfig } from 'drizzle-kit';\n\nexport default defineConfig({ dialect: '${name}', schema: './src/db/tables.ts', out: './database', dbCredentials: { url: '${url}' } });\n`,
     'src/db/tables.ts': users,
     ...more,
   });
   const find = linkPackages(root, 'drizzle-0', ['pg', 'mysql2']);
   const kit = async (command: string): Promise<string> => {
-    const { stdout } = await run(process.execPath, [path.join(find('drizzle-kit'), 'bin.cjs'), ...command.split(' ')], { cwd: root });
+    const { stdout } = await run(process.execPath, [path.join(find('drizzle-kit'), 'bin.cjs'), ...command.split(' ')], {
+      cwd: root,
+    });
     return stdout;
   };
   return { root, at, kit };
 }
 
 async function migrate(root: string): Promise<void> {
-  for (const table of ['outbox', 'inbox'] as const) expect(await runMigration({ cwd: root, table, write: true, quiet: true, format: 'json' })).toBe(0);
+  for (const table of ['outbox', 'inbox'] as const)
+    expect(await runMigration({ cwd: root, table, write: true, quiet: true, format: 'json' })).toBe(0);
 }
 
 const nothing = /No schema changes, nothing to migrate/;
@@ -55,14 +77,27 @@ describe('Drizzle, by drizzle-kit itself', () => {
       expect(await at.tables()).toEqual(['inbox', 'outbox']);
       expect(await at.problems()).toEqual([]);
       // drizzle-kit can't read the columns of MariaDB back, whatever table they are in. On MySQL it makes keys of two columns and defaults of times anew at each push.
-      if (dialect !== 'mariadb') expect(await kit('push')).toContain(dialect === 'mysql' ? 'Changes applied' : 'No changes detected');
+      if (dialect !== 'mariadb')
+        expect(await kit('push')).toContain(dialect === 'mysql' ? 'Changes applied' : 'No changes detected');
       expect(await at.problems()).toEqual([]);
       await keepsApart(at);
 
       const schema = path.join(root, 'src/db/tables.ts');
       writeFileSync(schema, readFileSync(schema, 'utf8').replace(/^.*index\('idx_outbox_status_time'\).*\n/m, ''));
       expect(await kit('generate')).not.toMatch(nothing);
-      expect(readFileSync(path.join(root, 'database', readdirSync(path.join(root, 'database')).filter((file) => file.endsWith('.sql')).sort().at(-1) ?? ''), 'utf8')).toMatch(/DROP INDEX/);
+      expect(
+        readFileSync(
+          path.join(
+            root,
+            'database',
+            readdirSync(path.join(root, 'database'))
+              .filter((file) => file.endsWith('.sql'))
+              .sort()
+              .at(-1) ?? '',
+          ),
+          'utf8',
+        ),
+      ).toMatch(/DROP INDEX/);
     });
 
     it.skipIf(!isHere[dialect])(`on ${dialect}: a project that only pushes gets the tables in its schema`, async () => {
@@ -76,12 +111,17 @@ describe('Drizzle, by drizzle-kit itself', () => {
     });
   }
 
-  it.skipIf(!isHere.postgresql)('on postgresql: makes the schema that the tables are to be in, and a partial index', async () => {
-    const { root, at, kit } = await project('postgresql', { 'outboxify.json': '{ "schemaVersion": 1, "tables": { "schema": "messages", "partialIndex": true } }' });
-    await kit('generate');
-    await migrate(root);
-    expect(await kit('generate')).toMatch(nothing);
-    await kit('migrate');
-    await at.run('SELECT 1 FROM messages.outbox, messages.inbox');
-  });
+  it.skipIf(!isHere.postgresql)(
+    'on postgresql: makes the schema that the tables are to be in, and a partial index',
+    async () => {
+      const { root, at, kit } = await project('postgresql', {
+        'outboxify.json': '{ "schemaVersion": 1, "tables": { "schema": "messages", "partialIndex": true } }',
+      });
+      await kit('generate');
+      await migrate(root);
+      expect(await kit('generate')).toMatch(nothing);
+      await kit('migrate');
+      await at.run('SELECT 1 FROM messages.outbox, messages.inbox');
+    },
+  );
 });

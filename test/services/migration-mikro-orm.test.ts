@@ -16,14 +16,26 @@ vi.spyOn(process.stdout, 'write').mockReturnValue(true);
 
 /** The ways in which a project declares its entities: the new one is to be like the one that is there. */
 const users: Readonly<Record<string, string>> = {
-  decorators: "import { Entity, PrimaryKey } from '@mikro-orm/core';\n\n@Entity()\nexport class User {\n  @PrimaryKey({ type: 'integer' })\n  id!: number;\n}\n",
-  schema: "import { EntitySchema } from '@mikro-orm/core';\n\nexport const User = new EntitySchema({\n  name: 'User',\n  properties: { id: { type: 'integer', primary: true } },\n});\n",
-  define: "import { defineEntity } from '@mikro-orm/core';\n\nexport const User = defineEntity({\n  name: 'User',\n  properties: (p) => ({ id: p.integer().primary() }),\n});\n",
+  decorators:
+    "import { Entity, PrimaryKey } from '@mikro-orm/core';\n\n@Entity()\nexport class User {\n  @PrimaryKey({ type: 'integer' })\n  id!: number;\n}\n",
+  schema:
+    "import { EntitySchema } from '@mikro-orm/core';\n\nexport const User = new EntitySchema({\n  name: 'User',\n  properties: { id: { type: 'integer', primary: true } },\n});\n",
+  define:
+    "import { defineEntity } from '@mikro-orm/core';\n\nexport const User = defineEntity({\n  name: 'User',\n  properties: (p) => ({ id: p.integer().primary() }),\n});\n",
 };
 
 const options: ts.CompilerOptions = {
-  strict: true, noImplicitOverride: true, experimentalDecorators: true, emitDecoratorMetadata: true, skipLibCheck: true, types: ['node'], esModuleInterop: true,
-  target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.Node16, moduleResolution: ts.ModuleResolutionKind.Node16, noEmit: true,
+  strict: true,
+  noImplicitOverride: true,
+  experimentalDecorators: true,
+  emitDecoratorMetadata: true,
+  skipLibCheck: true,
+  types: ['node'],
+  esModuleInterop: true,
+  target: ts.ScriptTarget.ES2022,
+  module: ts.ModuleKind.Node16,
+  moduleResolution: ts.ModuleResolutionKind.Node16,
+  noEmit: true,
 };
 
 interface Case {
@@ -34,17 +46,43 @@ interface Case {
   readonly isListed?: true;
 }
 
-async function project({ major, dialect, form, isListed }: Case): Promise<{ root: string; at: Target; compile: () => void; orm: (commands: string) => Promise<readonly unknown[]> }> {
+async function project({
+  major,
+  dialect,
+  form,
+  isListed,
+}: Case): Promise<{
+  root: string;
+  at: Target;
+  compile: () => void;
+  orm: (commands: string) => Promise<readonly unknown[]>;
+}> {
   const at = await target(dialect);
   const driver = `@mikro-orm/${dialect === 'sqlite' ? 'libsql' : dialect}`;
   const { hostname, port, username, password, pathname } = new URL(dialect === 'sqlite' ? `file://${at.url}` : at.url);
-  const connection = dialect === 'sqlite' ? `dbName: '${at.url}'` : `dbName: '${pathname.slice(1)}', host: '${hostname}', port: ${port}, user: '${username}', password: '${password}'`;
+  const connection =
+    dialect === 'sqlite'
+      ? `dbName: '${at.url}'`
+      : `dbName: '${pathname.slice(1)}', host: '${hostname}', port: ${port}, user: '${username}', password: '${password}'`;
   const entities = isListed ? 'entities: [User]' : "entities: ['./dist/src/entities'], entitiesTs: ['./src/entities']";
   const root = temporaryProject({
-    'package.json': JSON.stringify({ name: 'app', type: major === 7 ? 'module' : 'commonjs', dependencies: { '@mikro-orm/core': `^${major}.0.0`, [driver]: `^${major}.0.0` } }),
-    'mikro-orm.config.ts': `import { Migrator } from '@mikro-orm/migrations';\nimport { defineConfig, MikroORM } from '${driver}';\n${isListed ? "import { User } from './src/entities/user.entity.js';\n" : ''}\nexport { MikroORM };\n\nexport default defineConfig({\n  ${connection},\n  ${entities},\n${major === 5 ? '' : '  extensions: [Migrator],\n'}  migrations: { path: './dist/migrations', pathTs: './migrations' },\n});\n`.replace(major === 5 ? "import { Migrator } from '@mikro-orm/migrations';\n" : '\0', ''),
+    'package.json': JSON.stringify({
+      name: 'app',
+      type: major === 7 ? 'module' : 'commonjs',
+      dependencies: { '@mikro-orm/core': `^${major}.0.0`, [driver]: `^${major}.0.0` },
+    }),
+    'mikro-orm.config.ts':
+      `import { Migrator } from '@mikro-orm/migrations';\nimport { defineConfig, MikroORM } from '${driver}';\n${isListed ? "import { User } from './src/entities/user.entity.js';\n" : ''}\nexport { MikroORM };\n\nexport default defineConfig({\n  ${connection},\n  ${entities},\n${major === 5 ? '' : '  extensions: [Migrator],\n'}  migrations: { path: './dist/migrations', pathTs: './migrations' },\n});\n`.replace(
+        major === 5 ? "import { Migrator } from '@mikro-orm/migrations';\n" : '\0',
+        '',
+      ),
     'migrations/.gitkeep': '',
-    'src/entities/user.entity.ts': (users[form] ?? '').replace("{ Entity, PrimaryKey } from '@mikro-orm/core'", major === 7 ? "{ Entity, PrimaryKey } from '@mikro-orm/decorators/legacy'" : "{ Entity, PrimaryKey } from '@mikro-orm/core'"),
+    'src/entities/user.entity.ts': (users[form] ?? '').replace(
+      "{ Entity, PrimaryKey } from '@mikro-orm/core'",
+      major === 7
+        ? "{ Entity, PrimaryKey } from '@mikro-orm/decorators/legacy'"
+        : "{ Entity, PrimaryKey } from '@mikro-orm/core'",
+    ),
   });
   linkPackages(root, `mikro-orm-${major}`);
   const orm = async (commands: string): Promise<readonly unknown[]> => {
@@ -59,14 +97,26 @@ async function project({ major, dialect, form, isListed }: Case): Promise<{ root
 /** What `tsc` makes of the project, without looking at its types. */
 function compile(root: string, isEsm: boolean): void {
   for (const file of ['mikro-orm.config.ts', ...scriptsIn(root)]) {
-    const { outputText } = ts.transpileModule(readFileSync(path.join(root, file), 'utf8'), { compilerOptions: { ...options, module: isEsm ? ts.ModuleKind.ESNext : ts.ModuleKind.CommonJS, moduleResolution: ts.ModuleResolutionKind.Node10 } });
+    const { outputText } = ts.transpileModule(readFileSync(path.join(root, file), 'utf8'), {
+      compilerOptions: {
+        ...options,
+        module: isEsm ? ts.ModuleKind.ESNext : ts.ModuleKind.CommonJS,
+        moduleResolution: ts.ModuleResolutionKind.Node10,
+      },
+    });
     mkdirSync(path.join(root, 'dist', path.dirname(file)), { recursive: true });
     writeFileSync(path.join(root, 'dist', file.replace(/ts$/, 'js')), outputText);
   }
 }
 
 function scriptsIn(root: string): readonly string[] {
-  return ['src/entities', 'migrations'].filter((folder) => existsSync(path.join(root, folder))).flatMap((folder) => readdirSync(path.join(root, folder)).filter((file) => file.endsWith('.ts')).map((file) => `${folder}/${file}`));
+  return ['src/entities', 'migrations']
+    .filter((folder) => existsSync(path.join(root, folder)))
+    .flatMap((folder) =>
+      readdirSync(path.join(root, folder))
+        .filter((file) => file.endsWith('.ts'))
+        .map((file) => `${folder}/${file}`),
+    );
 }
 
 const cases: readonly Case[] = [
@@ -81,40 +131,77 @@ const cases: readonly Case[] = [
   { major: 7, dialect: 'sqlite', form: 'schema' },
 ];
 
-const snapshotIn = (root: string): string => path.join(root, 'migrations', readdirSync(path.join(root, 'migrations')).find((file) => file.startsWith('.snapshot-')) ?? '');
+const snapshotIn = (root: string): string =>
+  path.join(
+    root,
+    'migrations',
+    readdirSync(path.join(root, 'migrations')).find((file) => file.startsWith('.snapshot-')) ?? '',
+  );
 
 describe('MikroORM, by its own migrator', () => {
   for (const each of cases) {
-    it.skipIf(!isHere[each.dialect])(`${each.major} on ${each.dialect}, ${each.form}: up, down, up again, and then nothing to do`, async () => {
-      const { root, at, compile, orm } = await project(each);
-      compile();
-      await orm('create');
-      for (const table of ['outbox', 'inbox'] as const) {
-        const clock = (): number => Date.now() + (table === 'inbox' ? 60_000 : 0);
-        expect(await runMigration({ cwd: root, table, write: true, quiet: true, format: 'json' }, clock)).toBe(0);
-      }
-      compile();
-      const written: unknown = JSON.parse(readFileSync(snapshotIn(root), 'utf8'));
-      expect(await orm('isNeeded,blank')).toEqual([false, expect.anything()]);
-      expect(written).toEqual(JSON.parse(readFileSync(snapshotIn(root), 'utf8')));
-      expect(await orm('up,diff,down,down,diff,up,diff')).toEqual([3, '', 1, 1, expect.stringMatching(/create table.*create table/is), 2, '']);
-      expect(await at.tables()).toEqual(['inbox', 'outbox']);
-      expect(await at.problems()).toEqual([]);
-      await keepsApart(at);
+    it.skipIf(!isHere[each.dialect])(
+      `${each.major} on ${each.dialect}, ${each.form}: up, down, up again, and then nothing to do`,
+      async () => {
+        const { root, at, compile, orm } = await project(each);
+        compile();
+        await orm('create');
+        for (const table of ['outbox', 'inbox'] as const) {
+          const clock = (): number => Date.now() + (table === 'inbox' ? 60_000 : 0);
+          expect(await runMigration({ cwd: root, table, write: true, quiet: true, format: 'json' }, clock)).toBe(0);
+        }
+        compile();
+        const written: unknown = JSON.parse(readFileSync(snapshotIn(root), 'utf8'));
+        expect(await orm('isNeeded,blank')).toEqual([false, expect.anything()]);
+        expect(written).toEqual(JSON.parse(readFileSync(snapshotIn(root), 'utf8')));
+        expect(await orm('up,diff,down,down,diff,up,diff')).toEqual([
+          3,
+          '',
+          1,
+          1,
+          expect.stringMatching(/create table.*create table/is),
+          2,
+          '',
+        ]);
+        expect(await at.tables()).toEqual(['inbox', 'outbox']);
+        expect(await at.problems()).toEqual([]);
+        await keepsApart(at);
 
-      const entity = path.join(root, 'src/entities/outbox-message.entity.ts');
-      writeFileSync(entity, readFileSync(entity, 'utf8').replace(/^(?:@Index\(| *indexes: ).*\n/m, '').replace('Index, ', ''));
-      compile();
-      expect(await orm('isNeeded,diff')).toEqual([true, expect.stringMatching(/drop index/i)]);
-    }, 180_000);
+        const entity = path.join(root, 'src/entities/outbox-message.entity.ts');
+        writeFileSync(
+          entity,
+          readFileSync(entity, 'utf8')
+            .replace(/^(?:@Index\(| *indexes: ).*\n/m, '')
+            .replace('Index, ', ''),
+        );
+        compile();
+        expect(await orm('isNeeded,diff')).toEqual([true, expect.stringMatching(/drop index/i)]);
+      },
+      180_000,
+    );
   }
 
-  it.each([5, 6, 7] as const)('%i: the compiler accepts what is written', async (major) => {
-    const forms = major === 5 ? ['decorators', 'schema'] : ['decorators', 'schema', 'define'];
-    const roots = await Promise.all(forms.map(async (form) => (await project({ major, dialect: 'sqlite', form })).root));
-    for (const root of roots) for (const table of ['outbox', 'inbox'] as const) expect(await runMigration({ cwd: root, table, write: true, quiet: true, format: 'json', database: 'postgresql' })).toBe(0);
-    const program = ts.createProgram(roots.flatMap((root) => scriptsIn(root).map((file) => path.join(root, file))), options);
-    const wrong = ts.getPreEmitDiagnostics(program).map(({ file, messageText }) => `${file?.fileName}: ${ts.flattenDiagnosticMessageText(messageText, ' ')}`);
-    expect(wrong).toEqual([]);
-  }, 180_000);
+  it.each([5, 6, 7] as const)(
+    '%i: the compiler accepts what is written',
+    async (major) => {
+      const forms = major === 5 ? ['decorators', 'schema'] : ['decorators', 'schema', 'define'];
+      const roots = await Promise.all(
+        forms.map(async (form) => (await project({ major, dialect: 'sqlite', form })).root),
+      );
+      for (const root of roots)
+        for (const table of ['outbox', 'inbox'] as const)
+          expect(
+            await runMigration({ cwd: root, table, write: true, quiet: true, format: 'json', database: 'postgresql' }),
+          ).toBe(0);
+      const program = ts.createProgram(
+        roots.flatMap((root) => scriptsIn(root).map((file) => path.join(root, file))),
+        options,
+      );
+      const wrong = ts
+        .getPreEmitDiagnostics(program)
+        .map(({ file, messageText }) => `${file?.fileName}: ${ts.flattenDiagnosticMessageText(messageText, ' ')}`);
+      expect(wrong).toEqual([]);
+    },
+    180_000,
+  );
 });

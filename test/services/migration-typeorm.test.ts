@@ -31,22 +31,36 @@ const variants: readonly Variant[] = [
 ];
 
 describe.each(variants)('migrations of $typeorm on $dialect, in $language', (variant) => {
-  it.skipIf(!isHere[variant.dialect])('go up, down and up again; TypeORM then finds nothing to do, and notices what is changed', async () => {
-    const at = await target(variant.dialect);
-    const root = temporaryProject(projectFiles(variant));
-    linkDependencies(root, variant);
-    for (const table of ['outbox', 'inbox'] as const) {
-      expect(await runMigration({ cwd: root, table, write: true, quiet: true, format: 'json', database: variant.dialect }, () => 1_750_000_000_000)).toBe(0);
-    }
-    if (variant.language === 'TypeScript') await compile(root);
-    const there = ['outbox', 'inbox'];
-    expect(await driveTypeorm(root, at, ['up', 'tables', 'down', 'down', 'tables', 'up', 'tables', 'diff'])).toEqual([there, [], there, []]);
-    expect(await at.problems()).toEqual([]);
-    await keepsApart(at);
-    if (variant.typeorm !== 'typeorm-0.2') expect(await generate(root, at)).toContain('No changes in database schema were found');
-    await at.run('DROP INDEX idx_outbox_status_time' + (isMysql(variant.dialect) ? ' ON outbox' : ''));
-    expect(await driveTypeorm(root, at, ['diff'])).toEqual([[expect.stringContaining('idx_outbox_status_time')]]);
-  });
+  it.skipIf(!isHere[variant.dialect])(
+    'go up, down and up again; TypeORM then finds nothing to do, and notices what is changed',
+    async () => {
+      const at = await target(variant.dialect);
+      const root = temporaryProject(projectFiles(variant));
+      linkDependencies(root, variant);
+      for (const table of ['outbox', 'inbox'] as const) {
+        expect(
+          await runMigration(
+            { cwd: root, table, write: true, quiet: true, format: 'json', database: variant.dialect },
+            () => 1_750_000_000_000,
+          ),
+        ).toBe(0);
+      }
+      if (variant.language === 'TypeScript') await compile(root);
+      const there = ['outbox', 'inbox'];
+      expect(await driveTypeorm(root, at, ['up', 'tables', 'down', 'down', 'tables', 'up', 'tables', 'diff'])).toEqual([
+        there,
+        [],
+        there,
+        [],
+      ]);
+      expect(await at.problems()).toEqual([]);
+      await keepsApart(at);
+      if (variant.typeorm !== 'typeorm-0.2')
+        expect(await generate(root, at)).toContain('No changes in database schema were found');
+      await at.run('DROP INDEX idx_outbox_status_time' + (isMysql(variant.dialect) ? ' ON outbox' : ''));
+      expect(await driveTypeorm(root, at, ['diff'])).toEqual([[expect.stringContaining('idx_outbox_status_time')]]);
+    },
+  );
 });
 
 function projectFiles({ typeorm, dialect, language }: Variant): Record<string, string> {
@@ -56,22 +70,49 @@ function projectFiles({ typeorm, dialect, language }: Variant): Record<string, s
   const options = [
     `  type: '${{ postgresql: 'postgres', mysql: 'mysql', mariadb: 'mariadb', sqlite: 'better-sqlite3' }[dialect]}',`,
     // libsql has the interface of better-sqlite3, and needs no compiler. Version 0.2 calls it without 'new'.
-    ...(dialect === 'sqlite' ? ['  database: process.env.DATABASE_URL,', "  driver: function (file, options) { return new (require('libsql'))(file, options); },"] : ['  url: process.env.DATABASE_URL,']),
-    `  entities: ['${folder}/**/*.entity.js'],`, `  migrations: ['${folder}/migrations/*.js'],`,
+    ...(dialect === 'sqlite'
+      ? [
+          '  database: process.env.DATABASE_URL,',
+          "  driver: function (file, options) { return new (require('libsql'))(file, options); },",
+        ]
+      : ['  url: process.env.DATABASE_URL,']),
+    `  entities: ['${folder}/**/*.entity.js'],`,
+    `  migrations: ['${folder}/migrations/*.js'],`,
   ];
   const dataSource = isEsm
     ? ["import { DataSource } from 'typeorm';", '', 'export default new DataSource({', ...options, '});', '']
     : ["const { DataSource } = require('typeorm');", '', 'module.exports = new DataSource({', ...options, '});', ''];
   return {
-    'package.json': JSON.stringify({ name: 'orders', type: isEsm ? 'module' : 'commonjs', dependencies: { typeorm: version } }),
-    ...(typeorm === 'typeorm-0.2' ? { 'ormconfig.js': ['module.exports = {', ...options, '};', ''].join('\n') } : { 'data-source.js': dataSource.join('\n') }),
-    ...(language === 'TypeScript' ? {
-      'src/main.ts': 'export {};\n',
-      'tsconfig.json': JSON.stringify({
-        compilerOptions: { target: 'ES2022', module: 'CommonJS', moduleResolution: 'Node', ignoreDeprecations: '5.0', outDir: 'dist', rootDir: 'src', strict: true, experimentalDecorators: true, emitDecoratorMetadata: true, esModuleInterop: true, skipLibCheck: true, types: ['node'] },
-        include: ['src'],
-      }),
-    } : { 'src/main.js': '' }),
+    'package.json': JSON.stringify({
+      name: 'orders',
+      type: isEsm ? 'module' : 'commonjs',
+      dependencies: { typeorm: version },
+    }),
+    ...(typeorm === 'typeorm-0.2'
+      ? { 'ormconfig.js': ['module.exports = {', ...options, '};', ''].join('\n') }
+      : { 'data-source.js': dataSource.join('\n') }),
+    ...(language === 'TypeScript'
+      ? {
+          'src/main.ts': 'export {};\n',
+          'tsconfig.json': JSON.stringify({
+            compilerOptions: {
+              target: 'ES2022',
+              module: 'CommonJS',
+              moduleResolution: 'Node',
+              ignoreDeprecations: '5.0',
+              outDir: 'dist',
+              rootDir: 'src',
+              strict: true,
+              experimentalDecorators: true,
+              emitDecoratorMetadata: true,
+              esModuleInterop: true,
+              skipLibCheck: true,
+              types: ['node'],
+            },
+            include: ['src'],
+          }),
+        }
+      : { 'src/main.js': '' }),
     // What the command line of TypeORM does, in one process.
     'drive.cjs': [
       "const typeorm = require('typeorm');",
@@ -97,24 +138,40 @@ function projectFiles({ typeorm, dialect, language }: Variant): Record<string, s
 
 function linkDependencies(root: string, { typeorm }: Variant): void {
   mkdirSync(path.join(root, 'node_modules'));
-  for (const [name, installed] of [['typeorm', typeorm], ...['pg', 'mysql2', 'libsql', '@types', 'reflect-metadata'].map((each) => [each, each])] as const) {
+  for (const [name, installed] of [
+    ['typeorm', typeorm],
+    ...['pg', 'mysql2', 'libsql', '@types', 'reflect-metadata'].map((each) => [each, each]),
+  ] as const) {
     symlinkSync(path.resolve('node_modules', installed ?? ''), path.join(root, 'node_modules', name ?? ''));
   }
 }
 
 async function compile(root: string): Promise<void> {
-  await run(process.execPath, [path.resolve('node_modules/typescript/bin/tsc'), '-p', '.'], { cwd: root }).catch((error: { stdout?: string }) => {
-    throw new Error(`the generated code does not compile: ${error.stdout ?? ''}`);
-  });
+  await run(process.execPath, [path.resolve('node_modules/typescript/bin/tsc'), '-p', '.'], { cwd: root }).catch(
+    (error: { stdout?: string }) => {
+      throw new Error(`the generated code does not compile: ${error.stdout ?? ''}`);
+    },
+  );
 }
 
-async function driveTypeorm(root: string, { url }: Target, steps: readonly string[]): Promise<readonly (readonly string[])[]> {
-  const { stdout } = await run(process.execPath, ['drive.cjs', ...steps], { cwd: root, env: { ...process.env, DATABASE_URL: url, APP_ROOT_PATH: root } });
+async function driveTypeorm(
+  root: string,
+  { url }: Target,
+  steps: readonly string[],
+): Promise<readonly (readonly string[])[]> {
+  const { stdout } = await run(process.execPath, ['drive.cjs', ...steps], {
+    cwd: root,
+    env: { ...process.env, DATABASE_URL: url, APP_ROOT_PATH: root },
+  });
   return JSON.parse(stdout.trim().split('\n').at(-1) ?? '') as readonly (readonly string[])[];
 }
 
 /** The command that projects run after every change of an entity: it ends with 1 and prints the statements when there is something to do. */
 async function generate(root: string, { url }: Target): Promise<string> {
-  const { stdout } = await run(process.execPath, ['node_modules/typeorm/cli.js', 'migration:generate', '--check', 'src/migrations/anything', '-d', 'data-source.js'], { cwd: root, env: { ...process.env, DATABASE_URL: url } });
+  const { stdout } = await run(
+    process.execPath,
+    ['node_modules/typeorm/cli.js', 'migration:generate', '--check', 'src/migrations/anything', '-d', 'data-source.js'],
+    { cwd: root, env: { ...process.env, DATABASE_URL: url } },
+  );
   return stdout;
 }

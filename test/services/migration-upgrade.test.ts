@@ -19,15 +19,34 @@ const tables = { outbox: 'outbox', inbox: 'inbox', schema: null };
 const manifest = JSON.stringify({ name: 'app', dependencies: { knex: '^3.1.0' } });
 
 /** What a fixture says in its first lines, and its statements. */
-function read(text: string): { readonly role: TableRole; readonly sql: string; readonly refused: string | undefined; readonly hint: string; readonly query: string; readonly rows: unknown; readonly says: string } {
+function read(text: string): {
+  readonly role: TableRole;
+  readonly sql: string;
+  readonly refused: string | undefined;
+  readonly hint: string;
+  readonly query: string;
+  readonly rows: unknown;
+  readonly says: string;
+} {
   const said = (word: string): string | undefined => new RegExp(`^-- ${word}: (.+)$`, 'm').exec(text)?.[1];
   const refused = said('refused');
-  return { role: /^CREATE \w+ inbox\b/m.test(text) ? 'inbox' : 'outbox', sql: text, refused, hint: said('hint') ?? "Give ours another name with '--table <name>'", query: said('keeps') ?? '', rows: refused === undefined ? JSON.parse(said('as') ?? '') : null, says: said('says') ?? '' };
+  return {
+    role: /^CREATE \w+ inbox\b/m.test(text) ? 'inbox' : 'outbox',
+    sql: text,
+    refused,
+    hint: said('hint') ?? "Give ours another name with '--table <name>'",
+    query: said('keeps') ?? '',
+    rows: refused === undefined ? JSON.parse(said('as') ?? '') : null,
+    says: said('says') ?? '',
+  };
 }
 
 async function migration(root: string, table: TableRole, options: Partial<MigrationOptions>): Promise<ChangeOutcome> {
   printed.length = 0;
-  await runMigration({ cwd: root, table, write: true, quiet: true, format: 'json', ...options }, () => 1_750_000_000_000);
+  await runMigration(
+    { cwd: root, table, write: true, quiet: true, format: 'json', ...options },
+    () => 1_750_000_000_000,
+  );
   return JSON.parse(printed.join('')) as ChangeOutcome;
 }
 
@@ -46,7 +65,10 @@ describe.each(['postgresql', 'mysql', 'mariadb', 'sqlite'] as const)('a table th
     }
     expect(outcome.files.map((file) => file.path)).toEqual([`migrations/20250615150640_upgrade_${role}.js`]);
     // Written, and not run yet: another one would do the same again.
-    expect(await migration(root, role, { db })).toMatchObject({ outcome: 'nothing-to-do', reasons: expect.arrayContaining([expect.objectContaining({ code: 'migration-waits' })]) });
+    expect(await migration(root, role, { db })).toMatchObject({
+      outcome: 'nothing-to-do',
+      reasons: expect.arrayContaining([expect.objectContaining({ code: 'migration-waits' })]),
+    });
 
     const kept = (): Promise<unknown> => withConnection(db, (connection) => connection.query(query));
     await withKnex(path.join(root, 'migrations'), at, async (knex) => {
@@ -66,20 +88,38 @@ describe.each(['postgresql', 'mysql', 'mariadb', 'sqlite'] as const)('a table th
     const db = dialect === 'sqlite' ? `sqlite:${at.url}` : at.url;
     const drop = `DROP INDEX idx_outbox_status_time${isMysql(dialect) ? ' ON outbox' : ''}`;
     const root = temporaryProject({ 'package.json': manifest, 'src/app.js': '' });
-    const migrate = (): Promise<void> => withKnex(path.join(root, 'migrations'), at, async (knex) => { await knex.migrate.latest(); });
+    const migrate = (): Promise<void> =>
+      withKnex(path.join(root, 'migrations'), at, async (knex) => {
+        await knex.migrate.latest();
+      });
     await migration(root, 'outbox', { database: dialect });
     await migrate();
 
     await at.run(drop);
-    expect(await migration(root, 'outbox', { db })).toMatchObject({ outcome: 'written', files: [{ path: 'migrations/20250615150641_upgrade_outbox.js' }] });
-    expect(await migration(root, 'outbox', { db })).toMatchObject({ outcome: 'nothing-to-do', reasons: expect.arrayContaining([expect.objectContaining({ code: 'migration-waits' })]) });
+    expect(await migration(root, 'outbox', { db })).toMatchObject({
+      outcome: 'written',
+      files: [{ path: 'migrations/20250615150641_upgrade_outbox.js' }],
+    });
+    expect(await migration(root, 'outbox', { db })).toMatchObject({
+      outcome: 'nothing-to-do',
+      reasons: expect.arrayContaining([expect.objectContaining({ code: 'migration-waits' })]),
+    });
     await migrate();
     expect((await checkUrl(db, tables, ['outbox'])).problems).toEqual([]);
 
-    writeFileSync(path.join(root, 'migrations/20250615150642_tidy.js'), `exports.up = (knex) => knex.raw('${drop}');\nexports.down = () => {};\n`);
+    writeFileSync(
+      path.join(root, 'migrations/20250615150642_tidy.js'),
+      `exports.up = (knex) => knex.raw('${drop}');\nexports.down = () => {};\n`,
+    );
     await migrate();
-    expect(await migration(root, 'outbox', { db, write: false })).toMatchObject({ outcome: 'dry-run', files: [{ path: 'migrations/20250615150643_upgrade_outbox.js' }] });
-    expect(await migration(root, 'outbox', { database: dialect })).toMatchObject({ outcome: 'written', files: [{ path: 'migrations/20250615150643_upgrade_outbox.js' }] });
+    expect(await migration(root, 'outbox', { db, write: false })).toMatchObject({
+      outcome: 'dry-run',
+      files: [{ path: 'migrations/20250615150643_upgrade_outbox.js' }],
+    });
+    expect(await migration(root, 'outbox', { database: dialect })).toMatchObject({
+      outcome: 'written',
+      files: [{ path: 'migrations/20250615150643_upgrade_outbox.js' }],
+    });
     await migrate();
     expect((await checkUrl(db, tables, ['outbox'])).problems).toEqual([]);
   });
@@ -88,8 +128,14 @@ describe.each(['postgresql', 'mysql', 'mariadb', 'sqlite'] as const)('a table th
     const at = await target(dialect);
     const root = temporaryProject({ 'package.json': manifest, 'src/app.js': '' });
     for (const role of ['outbox', 'inbox'] as const) await migration(root, role, { database: dialect });
-    await withKnex(path.join(root, 'migrations'), at, async (knex) => { await knex.migrate.latest(); });
+    await withKnex(path.join(root, 'migrations'), at, async (knex) => {
+      await knex.migrate.latest();
+    });
     const other = temporaryProject({ 'package.json': manifest, 'src/app.js': '' });
-    for (const role of ['outbox', 'inbox'] as const) expect(await migration(other, role, { db: dialect === 'sqlite' ? `sqlite:${at.url}` : at.url })).toMatchObject({ outcome: 'nothing-to-do', files: [] });
+    for (const role of ['outbox', 'inbox'] as const)
+      expect(await migration(other, role, { db: dialect === 'sqlite' ? `sqlite:${at.url}` : at.url })).toMatchObject({
+        outcome: 'nothing-to-do',
+        files: [],
+      });
   });
 });

@@ -36,7 +36,10 @@ async function postgresql(): Promise<Operated> {
   const rows = async <Row>(sql: string): Promise<readonly Row[]> => {
     const client = new pg.Client({ connectionString: url });
     await client.connect();
-    return client.query(sql).then((result) => result.rows as Row[]).finally(() => client.end());
+    return client
+      .query(sql)
+      .then((result) => result.rows as Row[])
+      .finally(() => client.end());
   };
   const hold: Operated['hold'] = async (sql) => {
     const client = new pg.Client({ connectionString: url });
@@ -45,7 +48,15 @@ async function postgresql(): Promise<Operated> {
     await client.query(sql);
     return { end: () => client.end() };
   };
-  return { dialect: 'postgresql', available, url, rows, hold, ago: (seconds) => `clock_timestamp() - interval '${seconds} seconds'`, id: (uuid) => `'${uuid}'` };
+  return {
+    dialect: 'postgresql',
+    available,
+    url,
+    rows,
+    hold,
+    ago: (seconds) => `clock_timestamp() - interval '${seconds} seconds'`,
+    id: (uuid) => `'${uuid}'`,
+  };
 }
 
 async function mysqlOr(dialect: 'mysql' | 'mariadb'): Promise<Operated> {
@@ -53,7 +64,10 @@ async function mysqlOr(dialect: 'mysql' | 'mariadb'): Promise<Operated> {
   const name = `ops_${randomBytes(5).toString('hex')}`;
   const on = async <Row>(url: string, sql: string): Promise<readonly Row[]> => {
     const connection = await mysql.createConnection(url);
-    return connection.query(sql).then(([result]) => (Array.isArray(result) ? (result as Row[]) : [])).finally(() => connection.end());
+    return connection
+      .query(sql)
+      .then(([result]) => (Array.isArray(result) ? (result as Row[]) : []))
+      .finally(() => connection.end());
   };
   const url = server.replace(/\/[^/]*$/, `/${name}`);
   if (available) await on(server, `CREATE DATABASE ${name}`);
@@ -64,7 +78,15 @@ async function mysqlOr(dialect: 'mysql' | 'mariadb'): Promise<Operated> {
     await connection.query(sql);
     return { end: () => connection.end() };
   };
-  return { dialect, available, url, rows: (sql) => on(url, sql), hold, ago: (seconds) => `CURRENT_TIMESTAMP(6) - INTERVAL ${seconds} SECOND`, id: binary };
+  return {
+    dialect,
+    available,
+    url,
+    rows: (sql) => on(url, sql),
+    hold,
+    ago: (seconds) => `CURRENT_TIMESTAMP(6) - INTERVAL ${seconds} SECOND`,
+    id: binary,
+  };
 }
 
 function sqlite(): Operated {
@@ -85,9 +107,21 @@ function sqlite(): Operated {
   const hold: Operated['hold'] = async (sql) => {
     const database = new Database(file);
     database.exec(`BEGIN IMMEDIATE; ${sql}`);
-    return { end: async () => { database.close(); } };
+    return {
+      end: async () => {
+        database.close();
+      },
+    };
   };
-  return { dialect: 'sqlite', available: true, url: `sqlite:${file}`, rows, hold, ago: (seconds) => `strftime('%Y-%m-%d %H:%M:%f', 'now', '-${seconds} seconds')`, id: binary };
+  return {
+    dialect: 'sqlite',
+    available: true,
+    url: `sqlite:${file}`,
+    rows,
+    hold,
+    ago: (seconds) => `strftime('%Y-%m-%d %H:%M:%f', 'now', '-${seconds} seconds')`,
+    id: binary,
+  };
 }
 
 const binary = (uuid: string): string => `x'${uuid.replaceAll('-', '')}'`;
@@ -112,11 +146,20 @@ export interface StoredRows {
 }
 
 /** Stores messages; answers their ids. */
-export async function store({ rows, ago, id }: Operated, { status, age, count = 1, type = 'order.placed', table = 'outbox', columns = 'usual' }: StoredRows): Promise<string[]> {
+export async function store(
+  { rows, ago, id }: Operated,
+  { status, age, count = 1, type = 'order.placed', table = 'outbox', columns = 'usual' }: StoredRows,
+): Promise<string[]> {
   const ids = Array.from({ length: count }, () => randomUUID());
   const error = status === 'failed' ? "5, 'broker said no'" : '0, NULL';
-  const values = ids.map((uuid) => `(${id(uuid)}, 'Order', '1', '${type}', '{"total": 12345678901234567890}', ${ago(age)}, '${status}', ${error}, ${status === 'sent' ? ago(age) : 'NULL'})`);
-  const names = withOwnColumns('id, aggregate_type, aggregate_id, message_type, payload, occurred_at, status, attempts, last_error, sent_at', { columns });
+  const values = ids.map(
+    (uuid) =>
+      `(${id(uuid)}, 'Order', '1', '${type}', '{"total": 12345678901234567890}', ${ago(age)}, '${status}', ${error}, ${status === 'sent' ? ago(age) : 'NULL'})`,
+  );
+  const names = withOwnColumns(
+    'id, aggregate_type, aggregate_id, message_type, payload, occurred_at, status, attempts, last_error, sent_at',
+    { columns },
+  );
   await rows(`INSERT INTO ${table} (${names}) VALUES ${values.join(', ')}`);
   return ids;
 }
@@ -131,21 +174,32 @@ export interface ReceivedRows {
 }
 
 /** Records messages in the inbox. */
-export async function receive({ rows, ago, id }: Operated, { ids, consumer, age, duplicates = 0, lastCopy }: ReceivedRows): Promise<void> {
-  const values = ids.map((uuid) => `(${id(uuid)}, '${consumer}', ${ago(age)}, ${duplicates}, ${lastCopy === undefined ? 'NULL' : ago(lastCopy)})`);
-  await rows(`INSERT INTO inbox (event_id, consumer, processed_at, duplicates, last_duplicate_at) VALUES ${values.join(', ')}`);
+export async function receive(
+  { rows, ago, id }: Operated,
+  { ids, consumer, age, duplicates = 0, lastCopy }: ReceivedRows,
+): Promise<void> {
+  const values = ids.map(
+    (uuid) =>
+      `(${id(uuid)}, '${consumer}', ${ago(age)}, ${duplicates}, ${lastCopy === undefined ? 'NULL' : ago(lastCopy)})`,
+  );
+  await rows(
+    `INSERT INTO inbox (event_id, consumer, processed_at, duplicates, last_duplicate_at) VALUES ${values.join(', ')}`,
+  );
 }
 
 /** How many rows of the outbox have which status. */
 export async function statuses({ rows }: Operated, table = 'outbox'): Promise<Record<string, number>> {
-  const counts = await rows<{ status: string; count: number | string }>(`SELECT status, COUNT(*) AS count FROM ${table} GROUP BY status`);
+  const counts = await rows<{ status: string; count: number | string }>(
+    `SELECT status, COUNT(*) AS count FROM ${table} GROUP BY status`,
+  );
   return Object.fromEntries(counts.map(({ status, count }) => [status, Number(count)]));
 }
 
 /** A service whose code stores `order.paid` in the outbox, and publishes it nowhere. */
 export const storesOrderPaid = {
   'package.json': JSON.stringify({ name: 'orders', dependencies: { typeorm: '^0.3.0' } }),
-  'src/outbox/store.ts': 'export async function store(transaction: unknown, event: unknown, entry: unknown): Promise<void> {}',
+  'src/outbox/store.ts':
+    'export async function store(transaction: unknown, event: unknown, entry: unknown): Promise<void> {}',
   'src/orders.ts': `import type { DataSource } from 'typeorm';
     import { store } from './outbox/store.js';
     export const pay = (database: DataSource, id: string) => database.transaction(async (manager) => {

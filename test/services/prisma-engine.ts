@@ -3,13 +3,26 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { bindMigrationAwareSqlAdapterFactory, ColumnTypeEnum, type ColumnType, type SqlDriverAdapter, type SqlMigrationAwareDriverAdapterFactory, type SqlQueryable, type SqlResultSet } from '@prisma/driver-adapter-utils';
+import {
+  bindMigrationAwareSqlAdapterFactory,
+  ColumnTypeEnum,
+  type ColumnType,
+  type SqlDriverAdapter,
+  type SqlMigrationAwareDriverAdapterFactory,
+  type SqlQueryable,
+  type SqlResultSet,
+} from '@prisma/driver-adapter-utils';
 import type { SchemaContainer, SchemaEngine } from '@prisma/schema-engine-wasm';
 import Database from 'libsql';
 import pg from 'pg';
 
 /** Node has it; its types come with those of browsers only. */
-declare const WebAssembly: { instantiate(code: Uint8Array, imports: object): Promise<{ readonly instance: { readonly exports: Readonly<Record<string, unknown>> } }> };
+declare const WebAssembly: {
+  instantiate(
+    code: Uint8Array,
+    imports: object,
+  ): Promise<{ readonly instance: { readonly exports: Readonly<Record<string, unknown>> } }>;
+};
 const require = createRequire(import.meta.url);
 
 /** The engine of Prisma 7, and that of Prisma 6. */
@@ -31,11 +44,21 @@ interface Link {
  * The engine behind `prisma migrate`, as Prisma publishes it for JavaScript, on PostgreSQL and SQLite: it has no other. The connection is
  * our own: Prisma's adapters for drivers are made for queries, and lack types that the catalogs have.
  */
-export async function withEngine<T>(name: EnginePackage, { url, schema }: { readonly url: string; readonly schema: readonly SchemaContainer[] }, work: (engine: SchemaEngine) => Promise<T>): Promise<T> {
+export async function withEngine<T>(
+  name: EnginePackage,
+  { url, schema }: { readonly url: string; readonly schema: readonly SchemaContainer[] },
+  work: (engine: SchemaEngine) => Promise<T>,
+): Promise<T> {
   const { SchemaEngine: Engine } = await load(name);
   const links: Link[] = [];
-  const factory = bindMigrationAwareSqlAdapterFactory(url.startsWith('postgres') ? postgresFactory(url, links) : sqliteFactory(url, links));
-  const engine = await Engine.new({ datamodels: schema.map(({ path: file, content }) => [file, content]) }, () => undefined, factory);
+  const factory = bindMigrationAwareSqlAdapterFactory(
+    url.startsWith('postgres') ? postgresFactory(url, links) : sqliteFactory(url, links),
+  );
+  const engine = await Engine.new(
+    { datamodels: schema.map(({ path: file, content }) => [file, content]) },
+    () => undefined,
+    factory,
+  );
   try {
     return await work(engine);
   } finally {
@@ -55,11 +78,19 @@ function load(name: EnginePackage): Promise<Bindings> {
 async function instantiate(name: EnginePackage): Promise<Bindings> {
   const folder = path.dirname(require.resolve(name));
   const bindings = (await import(pathToFileURL(path.join(folder, 'schema_engine_bg.js')).href)) as Bindings;
-  const { instance } = await WebAssembly.instantiate(readFileSync(path.join(folder, 'schema_engine_bg.wasm')), { './schema_engine_bg.js': bindings });
+  const { instance } = await WebAssembly.instantiate(readFileSync(path.join(folder, 'schema_engine_bg.wasm')), {
+    './schema_engine_bg.js': bindings,
+  });
   bindings.__wbg_set_wasm(instance.exports);
   (instance.exports['__wbindgen_start'] as () => void)();
   // Where the engine leaves its last words.
-  Object.assign(globalThis, { PRISMA_WASM_PANIC_REGISTRY: { set_message: (message: string) => { console.error(message); } } });
+  Object.assign(globalThis, {
+    PRISMA_WASM_PANIC_REGISTRY: {
+      set_message: (message: string) => {
+        console.error(message);
+      },
+    },
+  });
   return bindings;
 }
 
@@ -74,40 +105,75 @@ function postgresFactory(url: string, links: Link[]): SqlMigrationAwareDriverAda
       await main.script(`CREATE DATABASE ${name}`);
       const shadow = new URL(url);
       shadow.pathname = `/${name}`;
-      return adapter(about, await postgres(shadow.href, links), () => main.script(`DROP DATABASE ${name} WITH (FORCE)`));
+      return adapter(about, await postgres(shadow.href, links), () =>
+        main.script(`DROP DATABASE ${name} WITH (FORCE)`),
+      );
     },
   };
 }
 
 function sqliteFactory(file: string, links: Link[]): SqlMigrationAwareDriverAdapterFactory {
   const about = { provider: 'sqlite', adapterName: 'test' } as const;
-  return { ...about, connect: async () => adapter(about, sqlite(file, links)), connectToShadowDb: async () => adapter(about, sqlite(':memory:', links)) };
+  return {
+    ...about,
+    connect: async () => adapter(about, sqlite(file, links)),
+    connectToShadowDb: async () => adapter(about, sqlite(':memory:', links)),
+  };
 }
 
-function adapter(about: Pick<SqlDriverAdapter, 'provider' | 'adapterName'>, link: Link, after = async (): Promise<void> => undefined): SqlDriverAdapter {
+function adapter(
+  about: Pick<SqlDriverAdapter, 'provider' | 'adapterName'>,
+  link: Link,
+  after = async (): Promise<void> => undefined,
+): SqlDriverAdapter {
   const queries: SqlQueryable = {
     ...about,
     queryRaw: ({ sql, args }) => link.query(sql, args),
     // A whole migration comes as one query without arguments. How many rows it changed, nobody asks.
-    executeRaw: async ({ sql, args }) => { await (args.length === 0 ? link.script(sql) : link.query(sql, args)); return 0; },
+    executeRaw: async ({ sql, args }) => {
+      await (args.length === 0 ? link.script(sql) : link.query(sql, args));
+      return 0;
+    },
   };
   return {
     ...queries,
     executeScript: (sql) => link.script(sql),
     // The engine sends COMMIT and ROLLBACK itself.
-    startTransaction: async () => { await link.script('BEGIN'); return { ...queries, options: { usePhantomQuery: false }, commit: async () => undefined, rollback: async () => undefined }; },
-    dispose: async () => { await link.end(); await after(); },
+    startTransaction: async () => {
+      await link.script('BEGIN');
+      return {
+        ...queries,
+        options: { usePhantomQuery: false },
+        commit: async () => undefined,
+        rollback: async () => undefined,
+      };
+    },
+    dispose: async () => {
+      await link.end();
+      await after();
+    },
   };
 }
 
 /** Types of PostgreSQL's catalogs by their numbers; all others are read as text. */
 const postgresTypes: Readonly<Record<number, ColumnType>> = {
-  16: ColumnTypeEnum.Boolean, 18: ColumnTypeEnum.Character, 20: ColumnTypeEnum.Int64, 21: ColumnTypeEnum.Int32, 23: ColumnTypeEnum.Int32, 26: ColumnTypeEnum.Int64,
-  1003: ColumnTypeEnum.TextArray, 1005: ColumnTypeEnum.Int32Array, 1009: ColumnTypeEnum.TextArray, 1184: ColumnTypeEnum.DateTime,
+  16: ColumnTypeEnum.Boolean,
+  18: ColumnTypeEnum.Character,
+  20: ColumnTypeEnum.Int64,
+  21: ColumnTypeEnum.Int32,
+  23: ColumnTypeEnum.Int32,
+  26: ColumnTypeEnum.Int64,
+  1003: ColumnTypeEnum.TextArray,
+  1005: ColumnTypeEnum.Int32Array,
+  1009: ColumnTypeEnum.TextArray,
+  1184: ColumnTypeEnum.DateTime,
 };
 
 /** The engine takes times as texts. */
-const types = { getTypeParser: (oid: number) => (oid === 1184 ? (text: string) => new Date(text).toISOString() : pg.types.getTypeParser(oid)) } as pg.CustomTypesConfig;
+const types = {
+  getTypeParser: (oid: number) =>
+    oid === 1184 ? (text: string) => new Date(text).toISOString() : pg.types.getTypeParser(oid),
+} as pg.CustomTypesConfig;
 
 async function postgres(url: string, links: Link[]): Promise<Link> {
   const client = new pg.Client({ connectionString: url });
@@ -116,10 +182,19 @@ async function postgres(url: string, links: Link[]): Promise<Link> {
   const link: Link = {
     query: async (text, values) => {
       const { fields, rows } = await client.query<unknown[]>({ text, values: [...values], rowMode: 'array', types });
-      return { columnNames: fields.map(({ name }) => name), columnTypes: fields.map(({ dataTypeID }) => postgresTypes[dataTypeID] ?? ColumnTypeEnum.Text), rows };
+      return {
+        columnNames: fields.map(({ name }) => name),
+        columnTypes: fields.map(({ dataTypeID }) => postgresTypes[dataTypeID] ?? ColumnTypeEnum.Text),
+        rows,
+      };
     },
-    script: async (text) => { await client.query(text); },
-    end: async () => { if (isOpen) await client.end(); isOpen = false; },
+    script: async (text) => {
+      await client.query(text);
+    },
+    end: async () => {
+      if (isOpen) await client.end();
+      isOpen = false;
+    },
   };
   links.push(link);
   return link;
@@ -142,9 +217,17 @@ function sqlite(file: string, links: Link[]): Link {
       };
       const columnTypes = columns.map((_, at) => typeOf(at));
       const toTime = (value: unknown): unknown => (value === null ? null : new Date(String(value)).toISOString());
-      return { columnNames: columns.map(({ name }) => name), columnTypes, rows: rows.map((row) => row.map((value, at) => (columnTypes[at] === ColumnTypeEnum.DateTime ? toTime(value) : value))) };
+      return {
+        columnNames: columns.map(({ name }) => name),
+        columnTypes,
+        rows: rows.map((row) =>
+          row.map((value, at) => (columnTypes[at] === ColumnTypeEnum.DateTime ? toTime(value) : value)),
+        ),
+      };
     },
-    script: async (sql) => { db.exec(sql); },
+    script: async (sql) => {
+      db.exec(sql);
+    },
     end: async () => {
       if (!db.open) return;
       // The engine locks the file, and a read is what gives the lock back.

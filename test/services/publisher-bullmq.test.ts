@@ -8,15 +8,27 @@ import { eventually } from './relay-kit.js';
 import { ownBroker, type OwnBroker, service } from './service.js';
 
 const redis = await service('redis');
-const placed: Route = { transport: 'bullmq', queue: 'mails', name: 'order.placed', options: { attempts: 3, delay: 60_000 } };
+const placed: Route = {
+  transport: 'bullmq',
+  queue: 'mails',
+  name: 'order.placed',
+  options: { attempts: 3, delay: 60_000 },
+};
 
-it.each([['that is not there', () => nowhere], ['that does not answer', silentServer]])('BullmqPublisher takes a server %s for one that is down, each time', async (_, address) => {
-  const publisher = new BullmqPublisher(`redis://${await address()}`);
-  expect(await outcomeOf(publisher, placed)).toMatch(/^broker: /);
-  await publisher.reset();
-  expect(await outcomeOf(publisher, placed)).toMatch(/^broker: /);
-  await publisher.close();
-}, 30_000);
+it.each([
+  ['that is not there', () => nowhere],
+  ['that does not answer', silentServer],
+])(
+  'BullmqPublisher takes a server %s for one that is down, each time',
+  async (_, address) => {
+    const publisher = new BullmqPublisher(`redis://${await address()}`);
+    expect(await outcomeOf(publisher, placed)).toMatch(/^broker: /);
+    await publisher.reset();
+    expect(await outcomeOf(publisher, placed)).toMatch(/^broker: /);
+    await publisher.close();
+  },
+  30_000,
+);
 
 describe.skipIf(!redis.available)('BullmqPublisher', () => {
   let broker: OwnBroker;
@@ -40,20 +52,39 @@ describe.skipIf(!redis.available)('BullmqPublisher', () => {
     expect(await outcomeOf(publisher, placed, message)).toBe('sent');
     const jobs = await queue.getDelayed();
     expect(jobs).toHaveLength(1);
-    expect(jobs[0]).toMatchObject({ id: message.id, name: 'order.placed', data: JSON.parse(message.payload) as object, opts: { attempts: 3, delay: 60_000 } });
+    expect(jobs[0]).toMatchObject({
+      id: message.id,
+      name: 'order.placed',
+      data: JSON.parse(message.payload) as object,
+      opts: { attempts: 3, delay: 60_000 },
+    });
   });
 
   it('reaches a worker', async () => {
     const seen: unknown[] = [];
-    const worker = new Worker('mails', async (job) => { seen.push(job.id); }, { connection: { url: broker.url, maxRetriesPerRequest: null } });
+    const worker = new Worker(
+      'mails',
+      async (job) => {
+        seen.push(job.id);
+      },
+      { connection: { url: broker.url, maxRetriesPerRequest: null } },
+    );
     const message = messageOf();
-    expect(await outcomeOf(publisher, { transport: 'bullmq', queue: 'mails', name: 'order.placed' }, message)).toBe('sent');
-    await eventually(() => seen, (ids) => ids.includes(message.id));
+    expect(await outcomeOf(publisher, { transport: 'bullmq', queue: 'mails', name: 'order.placed' }, message)).toBe(
+      'sent',
+    );
+    await eventually(
+      () => seen,
+      (ids) => ids.includes(message.id),
+    );
     await worker.close();
   });
 
   it('blames the job for options that BullMQ refuses, and the server for being full', async () => {
-    const outcomes = await Promise.all([outcomeOf(publisher, { ...placed, options: { priority: 3_000_000 } }), outcomeOf(publisher, placed)]);
+    const outcomes = await Promise.all([
+      outcomeOf(publisher, { ...placed, options: { priority: 3_000_000 } }),
+      outcomeOf(publisher, placed),
+    ]);
     expect(outcomes).toEqual([expect.stringMatching(/^message: .*[Pp]riority/), 'sent']);
     const client = new Redis(broker.url);
     await client.config('SET', 'maxmemory', '1');
@@ -65,7 +96,10 @@ describe.skipIf(!redis.available)('BullmqPublisher', () => {
   it.each(['stop', 'kill'] as const)('waits for a server that went down, and then goes on (%s)', async (how) => {
     expect(await outcomeOf(publisher, placed)).toBe('sent');
     await broker[how]();
-    expect(await Promise.all([outcomeOf(publisher, placed), outcomeOf(publisher, placed)])).toEqual([expect.stringMatching(/^broker: /), expect.stringMatching(/^broker: /)]);
+    expect(await Promise.all([outcomeOf(publisher, placed), outcomeOf(publisher, placed)])).toEqual([
+      expect.stringMatching(/^broker: /),
+      expect.stringMatching(/^broker: /),
+    ]);
     await broker.start();
     await publishWhenBack(publisher, placed, messageOf());
   });

@@ -30,27 +30,41 @@ describe('HttpPublisher', () => {
 
   it('sends what the legacy request sent, with the id in the headers', async () => {
     const message = messageOf({ orderId: 1, name: 'Zoë' });
-    expect(await outcomeOf(publisher, { ...to(204), method: 'PUT', headers: { authorization: 'Bearer x' } } as Route, message)).toBe('sent');
+    expect(
+      await outcomeOf(
+        publisher,
+        { ...to(204), method: 'PUT', headers: { authorization: 'Bearer x' } } as Route,
+        message,
+      ),
+    ).toBe('sent');
     expect(seen.at(-1)?.body).toBe(message.payload);
-    expect(seen.at(-1)?.request).toMatchObject({ method: 'PUT', headers: { 'content-type': 'application/json', authorization: 'Bearer x', eventid: message.id } });
+    expect(seen.at(-1)?.request).toMatchObject({
+      method: 'PUT',
+      headers: { 'content-type': 'application/json', authorization: 'Bearer x', eventid: message.id },
+    });
   });
 
   it.each([200, 201, 202, 204])('takes %d for a confirmation', async (status) => {
     expect(await outcomeOf(publisher, to(status))).toBe('sent');
   });
 
-  it.each([302, 307, 400, 403, 404, 409, 410, 413, 415, 422])('takes %d for the message\'s fault', async (status) => {
+  it.each([302, 307, 400, 403, 404, 409, 410, 413, 415, 422])("takes %d for the message's fault", async (status) => {
     const before = seen.length;
     expect(await outcomeOf(publisher, to(status))).toBe(`message: ${new URL(origin).host} answered ${status} because`);
     expect(seen.length).toBe(before + 1);
   });
 
-  it.each([401, 408, 425, 429, 500, 502, 503, 504])('takes %d for the server\'s fault', async (status) => {
+  it.each([401, 408, 425, 429, 500, 502, 503, 504])("takes %d for the server's fault", async (status) => {
     expect(await outcomeOf(publisher, to(status))).toBe(`broker: ${new URL(origin).host} answered ${status} because`);
   });
 
-  it.each([['that is not there', () => nowhere], ['that does not answer', silentServer]])('takes a server %s for one that is down', async (_, address) => {
-    expect(await outcomeOf(publisher, { transport: 'http', url: `http://${await address()}/orders` })).toMatch(/^broker: /);
+  it.each([
+    ['that is not there', () => nowhere],
+    ['that does not answer', silentServer],
+  ])('takes a server %s for one that is down', async (_, address) => {
+    expect(await outcomeOf(publisher, { transport: 'http', url: `http://${await address()}/orders` })).toMatch(
+      /^broker: /,
+    );
   });
 
   it('waits for each server by itself, and goes on when one is back', async () => {

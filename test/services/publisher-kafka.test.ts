@@ -1,5 +1,15 @@
 import { connect } from 'node:net';
-import { AclOperationTypes, AclPermissionTypes, AclResourceTypes, Kafka, logLevel, ResourcePatternTypes, type Admin, type ISocketFactory, type KafkaMessage } from 'kafkajs';
+import {
+  AclOperationTypes,
+  AclPermissionTypes,
+  AclResourceTypes,
+  Kafka,
+  logLevel,
+  ResourcePatternTypes,
+  type Admin,
+  type ISocketFactory,
+  type KafkaMessage,
+} from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { KafkajsPublisher } from '../../templates/outbox/relay/kafkajs-publisher.js';
 import type { Publisher } from '../../templates/outbox/relay/publisher.js';
@@ -11,23 +21,39 @@ import { ownBroker, service, type OwnBroker } from './service.js';
 const [kafka, confluent] = [await service('kafka'), await service('kafka-javascript')];
 const placed: Route = { transport: 'kafka', topic: 'orders', headers: { tenant: 'north' } };
 
-interface Options { readonly allowAutoTopicCreation?: boolean }
+interface Options {
+  readonly allowAutoTopicCreation?: boolean;
+}
 
 /** By a name that the compiler does not follow: the package is there only when the service found it. */
 const confluentFile = '../../templates/outbox/relay/confluent-publisher.js';
 const clients = [
-  { client: 'kafkajs', available: true, create: async (broker: string, options: Options = {}): Promise<Publisher> => new KafkajsPublisher({ brokers: [broker] }, options) },
   {
-    client: '@confluentinc/kafka-javascript', available: confluent.available,
+    client: 'kafkajs',
+    available: true,
+    create: async (broker: string, options: Options = {}): Promise<Publisher> =>
+      new KafkajsPublisher({ brokers: [broker] }, options),
+  },
+  {
+    client: '@confluentinc/kafka-javascript',
+    available: confluent.available,
     create: async (broker: string, { allowAutoTopicCreation = true }: Options = {}): Promise<Publisher> => {
-      const { ConfluentPublisher } = (await import(confluentFile)) as { ConfluentPublisher: new (config: object) => Publisher };
-      return new ConfluentPublisher({ kafkaJS: { brokers: [broker] }, 'allow.auto.create.topics': allowAutoTopicCreation });
+      const { ConfluentPublisher } = (await import(confluentFile)) as {
+        ConfluentPublisher: new (config: object) => Publisher;
+      };
+      return new ConfluentPublisher({
+        kafkaJS: { brokers: [broker] },
+        'allow.auto.create.topics': allowAutoTopicCreation,
+      });
     },
   },
 ];
 
 describe.each(clients.filter(({ available }) => available))('the publisher to Kafka with $client', ({ create }) => {
-  it.each([['that is not there', () => nowhere], ['that does not answer', silentServer]])('takes a broker %s for a broker that is down, each time', async (_, address) => {
+  it.each([
+    ['that is not there', () => nowhere],
+    ['that does not answer', silentServer],
+  ])('takes a broker %s for a broker that is down, each time', async (_, address) => {
     const publisher = await create(await address());
     expect(await outcomeOf(publisher, placed)).toMatch(/^broker: /);
     await publisher.reset('kafka');
@@ -45,10 +71,21 @@ describe.each(clients.filter(({ available }) => available))('the publisher to Ka
     beforeAll(async () => {
       admin = client.admin();
       await admin.connect();
-      await admin.createTopics({ waitForLeaders: true, topics: [{ topic: 'orders', numPartitions: 3 }, { topic: 'refunds', numPartitions: 1 }, { topic: 'secret', numPartitions: 1 }] });
+      await admin.createTopics({
+        waitForLeaders: true,
+        topics: [
+          { topic: 'orders', numPartitions: 3 },
+          { topic: 'refunds', numPartitions: 1 },
+          { topic: 'secret', numPartitions: 1 },
+        ],
+      });
       await consumer.connect();
       await consumer.subscribe({ topics: ['orders', 'refunds'], fromBeginning: true });
-      await consumer.run({ eachMessage: async ({ topic, partition, message }) => { seen.push({ topic, partition, message }); } });
+      await consumer.run({
+        eachMessage: async ({ topic, partition, message }) => {
+          seen.push({ topic, partition, message });
+        },
+      });
       publisher = await create(kafka.url, { allowAutoTopicCreation: false });
     });
     afterAll(async () => {
@@ -56,7 +93,11 @@ describe.each(clients.filter(({ available }) => available))('the publisher to Ka
       await consumer.disconnect();
       await admin.disconnect();
     });
-    const arrived = (id: string) => eventually(() => seen.find(({ message }) => String(message.headers?.['eventId']) === id), (found) => found !== undefined);
+    const arrived = (id: string) =>
+      eventually(
+        () => seen.find(({ message }) => String(message.headers?.['eventId']) === id),
+        (found) => found !== undefined,
+      );
 
     it('sends what the legacy publish sent, with the aggregate as key and the id in the headers', async () => {
       const message = messageOf({ orderId: 1 });
@@ -76,29 +117,58 @@ describe.each(clients.filter(({ available }) => available))('the publisher to Ka
       expect((await arrived(byField.id))?.message.key?.toString()).toBe('42');
       expect((await arrived(without.id))?.message.key).toBeNull();
       expect((await arrived(fixed.id))?.partition).toBe(2);
-      expect(await outcomeOf(publisher, { ...placed, key: { field: 'nobody' } })).toBe("message: the message has no 'nobody' to be its key");
+      expect(await outcomeOf(publisher, { ...placed, key: { field: 'nobody' } })).toBe(
+        "message: the message has no 'nobody' to be its key",
+      );
     });
 
     it('keeps the order of a batch', async () => {
       const messages = Array.from({ length: 100 }, (_, index) => messageOf({ index }));
-      const outcomes = await Promise.all(messages.map((message, index) => outcomeOf(publisher, index % 4 === 0 ? { transport: 'kafka', topic: 'refunds' } : placed, message)));
+      const outcomes = await Promise.all(
+        messages.map((message, index) =>
+          outcomeOf(publisher, index % 4 === 0 ? { transport: 'kafka', topic: 'refunds' } : placed, message),
+        ),
+      );
       expect(new Set(outcomes)).toEqual(new Set(['sent']));
       await Promise.all(messages.map(({ id }) => arrived(id)));
-      const inOrder = seen.filter(({ topic }) => topic === 'orders').map(({ message }) => String(message.headers?.['eventId'])).filter((id) => messages.some((message) => message.id === id));
+      const inOrder = seen
+        .filter(({ topic }) => topic === 'orders')
+        .map(({ message }) => String(message.headers?.['eventId']))
+        .filter((id) => messages.some((message) => message.id === id));
       expect(inOrder).toEqual(messages.filter((_, index) => index % 4 !== 0).map(({ id }) => id));
     });
 
     it('blames the message that is too large, and no other; a batch that is larger than Kafka takes is none', async () => {
-      const [large, ...others] = [messageOf({ text: 'x'.repeat(1_100_000) }), ...Array.from({ length: 8 }, () => messageOf({ text: 'x'.repeat(300_000) }))];
+      const [large, ...others] = [
+        messageOf({ text: 'x'.repeat(1_100_000) }),
+        ...Array.from({ length: 8 }, () => messageOf({ text: 'x'.repeat(300_000) })),
+      ];
       const outcomes = await Promise.all([large, ...others].map((message) => outcomeOf(publisher, placed, message)));
       expect(outcomes[0]).toMatch(/^message: Kafka refused it: .*(?:larger than the max|too large)/i);
       expect(outcomes.slice(1)).toEqual(others.map(() => 'sent'));
     });
 
     it('blames the messages of a topic that is not there or not allowed, and no others', async () => {
-      await admin.createAcls({ acl: [{ resourceType: AclResourceTypes.TOPIC, resourceName: 'secret', resourcePatternType: ResourcePatternTypes.LITERAL, principal: 'User:ANONYMOUS', host: '*', operation: AclOperationTypes.WRITE, permissionType: AclPermissionTypes.DENY }] });
+      await admin.createAcls({
+        acl: [
+          {
+            resourceType: AclResourceTypes.TOPIC,
+            resourceName: 'secret',
+            resourcePatternType: ResourcePatternTypes.LITERAL,
+            principal: 'User:ANONYMOUS',
+            host: '*',
+            operation: AclOperationTypes.WRITE,
+            permissionType: AclPermissionTypes.DENY,
+          },
+        ],
+      });
       const missing = Array.from({ length: 30 }, () => outcomeOf(publisher, { transport: 'kafka', topic: 'missing' }));
-      const outcomes = await Promise.all([...['orders', 'not/a/topic', 'secret', 'refunds'].map((topic) => outcomeOf(publisher, { transport: 'kafka', topic })), ...missing]);
+      const outcomes = await Promise.all([
+        ...['orders', 'not/a/topic', 'secret', 'refunds'].map((topic) =>
+          outcomeOf(publisher, { transport: 'kafka', topic }),
+        ),
+        ...missing,
+      ]);
       const refused = expect.stringMatching(/^message: Kafka refused it: /) as string;
       expect(outcomes).toEqual(['sent', refused, refused, 'sent', ...missing.map(() => refused)]);
     });
@@ -111,12 +181,23 @@ it.skipIf(!kafka.available)('KafkajsPublisher sends a batch by one request for e
   const socketFactory: ISocketFactory = ({ host, port, onConnect }) => {
     const socket = connect(port, host, onConnect);
     const write = socket.write.bind(socket) as (data: Buffer) => boolean;
-    return Object.assign(socket, { write: (data: Buffer) => { if (data.readInt16BE(4) === 0) produceRequests += 1; return write(data); } });
+    return Object.assign(socket, {
+      write: (data: Buffer) => {
+        if (data.readInt16BE(4) === 0) produceRequests += 1;
+        return write(data);
+      },
+    });
   };
   const publisher = new KafkajsPublisher({ brokers: [kafka.url], socketFactory });
-  await Promise.all(['orders', 'refunds'].map((topic) => publishWhenBack(publisher, { transport: 'kafka', topic }, messageOf())));
+  await Promise.all(
+    ['orders', 'refunds'].map((topic) => publishWhenBack(publisher, { transport: 'kafka', topic }, messageOf())),
+  );
   produceRequests = 0;
-  const outcomes = await Promise.all(Array.from({ length: 100 }, (_, index) => outcomeOf(publisher, { transport: 'kafka', topic: index % 4 === 0 ? 'refunds' : 'orders' })));
+  const outcomes = await Promise.all(
+    Array.from({ length: 100 }, (_, index) =>
+      outcomeOf(publisher, { transport: 'kafka', topic: index % 4 === 0 ? 'refunds' : 'orders' }),
+    ),
+  );
   expect(new Set(outcomes)).toEqual(new Set(['sent']));
   expect(produceRequests).toBe(2);
   await publisher.close();
@@ -124,17 +205,30 @@ it.skipIf(!kafka.available)('KafkajsPublisher sends a batch by one request for e
 
 describe.skipIf(!kafka.available)('a Kafka that goes down', () => {
   let broker: OwnBroker;
-  beforeAll(async () => { broker = await ownBroker('kafka'); });
+  beforeAll(async () => {
+    broker = await ownBroker('kafka');
+  });
   afterAll(() => broker.remove());
 
-  it.each(clients.filter(({ available }) => available).flatMap((each) => [{ ...each, how: 'stop' as const }, { ...each, how: 'kill' as const }]))('is no message\'s fault, and gets what comes after ($client, $how)', async ({ create, how }) => {
-    const publisher = await create(broker.url);
-    await publishWhenBack(publisher, placed, messageOf());
-    await broker[how]();
-    const outcomes = await Promise.all([outcomeOf(publisher, placed), outcomeOf(publisher, placed)]);
-    expect(outcomes).toEqual([expect.stringMatching(/^broker: /), expect.stringMatching(/^broker: /)]);
-    await broker.start();
-    await publishWhenBack(publisher, placed, messageOf());
-    await publisher.close();
-  }, 90_000);
+  it.each(
+    clients
+      .filter(({ available }) => available)
+      .flatMap((each) => [
+        { ...each, how: 'stop' as const },
+        { ...each, how: 'kill' as const },
+      ]),
+  )(
+    "is no message's fault, and gets what comes after ($client, $how)",
+    async ({ create, how }) => {
+      const publisher = await create(broker.url);
+      await publishWhenBack(publisher, placed, messageOf());
+      await broker[how]();
+      const outcomes = await Promise.all([outcomeOf(publisher, placed), outcomeOf(publisher, placed)]);
+      expect(outcomes).toEqual([expect.stringMatching(/^broker: /), expect.stringMatching(/^broker: /)]);
+      await broker.start();
+      await publishWhenBack(publisher, placed, messageOf());
+      await publisher.close();
+    },
+    90_000,
+  );
 });

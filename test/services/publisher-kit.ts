@@ -16,7 +16,11 @@ export function messageOf(fields: object = {}): OutboxMessage {
 }
 
 /** Publishes as the relay does, which has asked for the broker first; tells whose fault it was, if any. */
-export async function outcomeOf(publisher: Publisher, route: Route, message: OutboxMessage = messageOf()): Promise<string> {
+export async function outcomeOf(
+  publisher: Publisher,
+  route: Route,
+  message: OutboxMessage = messageOf(),
+): Promise<string> {
   expect(publisher.brokerOf(route)).not.toBeNull();
   try {
     await publisher.publish(route, message);
@@ -44,13 +48,21 @@ export async function publishWhenBack(publisher: Publisher, route: Route, messag
 export async function silentServer(leftOpen = 0): Promise<string> {
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {
-    sockets.add(socket.on('error', () => undefined).once('close', () => sockets.delete(socket)).resume());
+    sockets.add(
+      socket
+        .on('error', () => undefined)
+        .once('close', () => sockets.delete(socket))
+        .resume(),
+    );
   });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   onTestFinished(async () => {
     server.close();
-    await eventually(() => sockets.size, (count) => count <= leftOpen);
+    await eventually(
+      () => sockets.size,
+      (count) => count <= leftOpen,
+    );
   });
   const address = server.address();
   if (address === null || typeof address === 'string') throw new Error('no port');

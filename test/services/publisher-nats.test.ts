@@ -9,20 +9,33 @@ import { ownBroker, type OwnBroker, service } from './service.js';
 
 const nats = await service('nats');
 const clients = [
-  { client: 'nats', create: (options: { servers: string; user?: string; pass?: string }): Publisher => new NatsPublisher(options) },
-  { client: '@nats-io', create: (options: { servers: string; user?: string; pass?: string }): Publisher => new NatsIoPublisher(options) },
+  {
+    client: 'nats',
+    create: (options: { servers: string; user?: string; pass?: string }): Publisher => new NatsPublisher(options),
+  },
+  {
+    client: '@nats-io',
+    create: (options: { servers: string; user?: string; pass?: string }): Publisher => new NatsIoPublisher(options),
+  },
 ];
 const placed: Route = { transport: 'nats', subject: 'orders.placed', headers: { tenant: 'north' } };
 
 describe.each(clients)('the publisher to NATS with $client', ({ create }) => {
   // Both clients leave a connection open on which nothing was ever said.
-  it.each([['that is not there', () => nowhere], ['that does not answer', () => silentServer(2)]])('takes a server %s for one that is down, each time', async (_, address) => {
-    const publisher = create({ servers: await address() });
-    expect(await outcomeOf(publisher, placed)).toMatch(/^broker: /);
-    await publisher.reset('nats');
-    expect(await outcomeOf(publisher, placed)).toMatch(/^broker: /);
-    await publisher.close();
-  }, 30_000);
+  it.each([
+    ['that is not there', () => nowhere],
+    ['that does not answer', () => silentServer(2)],
+  ])(
+    'takes a server %s for one that is down, each time',
+    async (_, address) => {
+      const publisher = create({ servers: await address() });
+      expect(await outcomeOf(publisher, placed)).toMatch(/^broker: /);
+      await publisher.reset('nats');
+      expect(await outcomeOf(publisher, placed)).toMatch(/^broker: /);
+      await publisher.close();
+    },
+    30_000,
+  );
 
   describe.skipIf(!nats.available)('on JetStream', () => {
     let broker: OwnBroker;
@@ -35,7 +48,13 @@ describe.each(clients)('the publisher to NATS with $client', ({ create }) => {
       connection = await connect({ servers: broker.url, maxReconnectAttempts: -1, reconnectTimeWait: 100 });
       manager = await connection.jetstreamManager();
       await manager.streams.add({ name: 'orders', subjects: ['orders.>'] });
-      await manager.streams.add({ name: 'small', subjects: ['small.>'], max_msg_size: 200, max_msgs: 2, discard: 'new' as never });
+      await manager.streams.add({
+        name: 'small',
+        subjects: ['small.>'],
+        max_msg_size: 200,
+        max_msgs: 2,
+        discard: 'new' as never,
+      });
     });
     afterAll(async () => {
       await publisher.close();
@@ -52,14 +71,24 @@ describe.each(clients)('the publisher to NATS with $client', ({ create }) => {
       const stored = await manager.streams.getMessage('orders', { seq: state.last_seq });
       expect(stored.subject).toBe('orders.placed');
       expect(stored.string()).toBe(message.payload);
-      expect(['tenant', 'eventId', 'Nats-Msg-Id'].map((name) => stored.header.get(name))).toEqual(['north', message.id, message.id]);
+      expect(['tenant', 'eventId', 'Nats-Msg-Id'].map((name) => stored.header.get(name))).toEqual([
+        'north',
+        message.id,
+        message.id,
+      ]);
     });
 
     it('keeps the order of a batch', async () => {
-      const { state: { last_seq: before } } = await manager.streams.info('orders');
+      const {
+        state: { last_seq: before },
+      } = await manager.streams.info('orders');
       const messages = Array.from({ length: 100 }, () => messageOf());
-      expect(new Set(await Promise.all(messages.map((message) => outcomeOf(publisher, placed, message))))).toEqual(new Set(['sent']));
-      const stored = await Promise.all(messages.map((_, index) => manager.streams.getMessage('orders', { seq: before + 1 + index })));
+      expect(new Set(await Promise.all(messages.map((message) => outcomeOf(publisher, placed, message))))).toEqual(
+        new Set(['sent']),
+      );
+      const stored = await Promise.all(
+        messages.map((_, index) => manager.streams.getMessage('orders', { seq: before + 1 + index })),
+      );
       expect(stored.map((message) => message.header.get('eventId'))).toEqual(messages.map(({ id }) => id));
     });
 
@@ -70,26 +99,41 @@ describe.each(clients)('the publisher to NATS with $client', ({ create }) => {
         outcomeOf(publisher, { transport: 'nats', subject: 'nobody' }),
         outcomeOf(publisher, placed),
       ]);
-      expect(outcomes).toEqual([expect.stringMatching(/^message: NATS refused it: /), expect.stringMatching(/^message: NATS refused it: message size exceeds/), "message: no stream takes it (subject 'nobody')", 'sent']);
+      expect(outcomes).toEqual([
+        expect.stringMatching(/^message: NATS refused it: /),
+        expect.stringMatching(/^message: NATS refused it: message size exceeds/),
+        "message: no stream takes it (subject 'nobody')",
+        'sent',
+      ]);
     });
 
     it('blames the message for a subject that is not allowed, and no other', async () => {
       await manager.streams.add({ name: 'secret', subjects: ['secret.>'] });
       const guest = create({ servers: broker.url, user: 'guest', pass: 'guest' });
-      const outcomes = await Promise.all([outcomeOf(guest, { transport: 'nats', subject: 'secret.one' }), outcomeOf(guest, placed)]);
+      const outcomes = await Promise.all([
+        outcomeOf(guest, { transport: 'nats', subject: 'secret.one' }),
+        outcomeOf(guest, placed),
+      ]);
       expect(outcomes).toEqual([expect.stringMatching(/^message: NATS refused it: .*Permissions Violation/), 'sent']);
       await guest.close();
     });
 
     it('blames no message when the stream is full', async () => {
       const small: Route = { transport: 'nats', subject: 'small.one' };
-      expect([await outcomeOf(publisher, small), await outcomeOf(publisher, small), await outcomeOf(publisher, small)]).toEqual(['sent', 'sent', expect.stringMatching(/^broker: maximum messages exceeded/)]);
+      expect([
+        await outcomeOf(publisher, small),
+        await outcomeOf(publisher, small),
+        await outcomeOf(publisher, small),
+      ]).toEqual(['sent', 'sent', expect.stringMatching(/^broker: maximum messages exceeded/)]);
     });
 
     it.each(['stop', 'kill'] as const)('waits for a server that went down, and then goes on (%s)', async (how) => {
       expect(await outcomeOf(publisher, placed)).toBe('sent');
       await broker[how]();
-      expect(await Promise.all([outcomeOf(publisher, placed), outcomeOf(publisher, placed)])).toEqual([expect.stringMatching(/^broker: /), expect.stringMatching(/^broker: /)]);
+      expect(await Promise.all([outcomeOf(publisher, placed), outcomeOf(publisher, placed)])).toEqual([
+        expect.stringMatching(/^broker: /),
+        expect.stringMatching(/^broker: /),
+      ]);
       await broker.start();
       await publishWhenBack(publisher, placed, messageOf());
     });

@@ -1,5 +1,12 @@
 import { createRequire } from 'node:module';
-import { Server, ServerCredentials, status, type ServiceDefinition, type sendUnaryData, type ServerUnaryCall } from '@grpc/grpc-js';
+import {
+  Server,
+  ServerCredentials,
+  status,
+  type ServiceDefinition,
+  type sendUnaryData,
+  type ServerUnaryCall,
+} from '@grpc/grpc-js';
 import { fromJSON } from '@grpc/proto-loader';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { PubsubPublisher } from '../../templates/outbox/relay/pubsub-publisher.js';
@@ -8,11 +15,18 @@ import { messageOf, nowhere, outcomeOf, publishWhenBack, silentServer } from './
 
 interface PublishRequest {
   readonly topic: string;
-  readonly messages: readonly { readonly data: Buffer; readonly attributes: Readonly<Record<string, string>>; readonly orderingKey: string }[];
+  readonly messages: readonly {
+    readonly data: Buffer;
+    readonly attributes: Readonly<Record<string, string>>;
+    readonly orderingKey: string;
+  }[];
 }
 
 /** The service as Google's own definition has it. Topics are there by name: 'orders'; 'secret' is not allowed, 'busy' has no quota left. */
-const definition = fromJSON(createRequire(import.meta.url)('@google-cloud/pubsub/build/protos/protos.json') as never, { defaults: true, longs: String });
+const definition = fromJSON(createRequire(import.meta.url)('@google-cloud/pubsub/build/protos/protos.json') as never, {
+  defaults: true,
+  longs: String,
+});
 const service = definition['google.pubsub.v1.Publisher'] as unknown as ServiceDefinition;
 const answers: Readonly<Record<string, { readonly code: status; readonly details: string }>> = {
   secret: { code: status.PERMISSION_DENIED, details: 'User not authorized to perform this action.' },
@@ -30,17 +44,24 @@ async function listen(port = 0): Promise<number> {
     publish(call: ServerUnaryCall<PublishRequest, object>, answer: sendUnaryData<object>) {
       const { topic, messages } = call.request;
       const name = topic.replace('projects/shop/topics/', '');
-      if (name !== 'orders') return answer(answers[name] ?? { code: status.NOT_FOUND, details: `Resource not found (resource=${name}).` });
-      if (messages.some(({ attributes }) => Object.values(attributes).some((value) => value.length > 1_024))) return answer({ code: status.INVALID_ARGUMENT, details: 'An attribute is too long.' });
+      if (name !== 'orders')
+        return answer(answers[name] ?? { code: status.NOT_FOUND, details: `Resource not found (resource=${name}).` });
+      if (messages.some(({ attributes }) => Object.values(attributes).some((value) => value.length > 1_024)))
+        return answer({ code: status.INVALID_ARGUMENT, details: 'An attribute is too long.' });
       requests.push(call.request);
       return answer(null, { messageIds: messages.map((_, index) => String(index)) });
     },
   });
-  return new Promise((resolve, reject) => server.bindAsync(`127.0.0.1:${port}`, ServerCredentials.createInsecure(), (error, bound) => (error === null ? resolve(bound) : reject(error))));
+  return new Promise((resolve, reject) =>
+    server.bindAsync(`127.0.0.1:${port}`, ServerCredentials.createInsecure(), (error, bound) =>
+      error === null ? resolve(bound) : reject(error),
+    ),
+  );
 }
 
 const orders: Route = { transport: 'pubsub', topic: 'orders', attributes: { tenant: 'north' } };
-const publisherAt = (address: string): PubsubPublisher => new PubsubPublisher({ apiEndpoint: `http://${address}`, emulatorMode: true, projectId: 'shop' });
+const publisherAt = (address: string): PubsubPublisher =>
+  new PubsubPublisher({ apiEndpoint: `http://${address}`, emulatorMode: true, projectId: 'shop' });
 
 describe('PubsubPublisher', () => {
   let port: number;
@@ -57,10 +78,14 @@ describe('PubsubPublisher', () => {
 
   it('sends what the legacy code sent, a batch by one request, with the ids in the attributes', async () => {
     const messages = Array.from({ length: 100 }, () => messageOf());
-    expect(new Set(await Promise.all(messages.map((message) => outcomeOf(publisher, orders, message))))).toEqual(new Set(['sent']));
+    expect(new Set(await Promise.all(messages.map((message) => outcomeOf(publisher, orders, message))))).toEqual(
+      new Set(['sent']),
+    );
     expect(requests).toHaveLength(1);
     expect(requests[0]?.topic).toBe('projects/shop/topics/orders');
-    expect(requests[0]?.messages.map(({ data, attributes, orderingKey }) => [data.toString(), attributes, orderingKey])).toEqual(messages.map(({ id, payload }) => [payload, { tenant: 'north', eventId: id }, '']));
+    expect(
+      requests[0]?.messages.map(({ data, attributes, orderingKey }) => [data.toString(), attributes, orderingKey]),
+    ).toEqual(messages.map(({ id, payload }) => [payload, { tenant: 'north', eventId: id }, '']));
   });
 
   it('has an ordering key where the route says so', async () => {
@@ -70,9 +95,19 @@ describe('PubsubPublisher', () => {
   });
 
   it('blames the messages that are refused, and no others', async () => {
-    const routes: readonly Route[] = [orders, { ...orders, attributes: { text: 'x'.repeat(2_000) } }, { transport: 'pubsub', topic: 'missing' }, { transport: 'pubsub', topic: 'secret' }, { transport: 'pubsub', topic: 'busy' }];
+    const routes: readonly Route[] = [
+      orders,
+      { ...orders, attributes: { text: 'x'.repeat(2_000) } },
+      { transport: 'pubsub', topic: 'missing' },
+      { transport: 'pubsub', topic: 'secret' },
+      { transport: 'pubsub', topic: 'busy' },
+    ];
     expect(await Promise.all(routes.map((route) => outcomeOf(publisher, route)))).toEqual([
-      'sent', expect.stringMatching(/^message: .*too long/), expect.stringMatching(/^message: .*NOT_FOUND/), expect.stringMatching(/^message: .*PERMISSION_DENIED/), expect.stringMatching(/^broker: .*RESOURCE_EXHAUSTED/),
+      'sent',
+      expect.stringMatching(/^message: .*too long/),
+      expect.stringMatching(/^message: .*NOT_FOUND/),
+      expect.stringMatching(/^message: .*PERMISSION_DENIED/),
+      expect.stringMatching(/^broker: .*RESOURCE_EXHAUSTED/),
     ]);
   });
 
@@ -85,7 +120,10 @@ describe('PubsubPublisher', () => {
   });
 
   // gRPC's own client does not close a connection on which nothing was ever said.
-  it.each([['that is not there', () => nowhere], ['that does not answer', () => silentServer(1)]])('takes a service %s for one that is down', async (_, address) => {
+  it.each([
+    ['that is not there', () => nowhere],
+    ['that does not answer', () => silentServer(1)],
+  ])('takes a service %s for one that is down', async (_, address) => {
     const other = publisherAt(await address());
     expect(await outcomeOf(other, orders)).toMatch(/^broker: /);
     await other.close();

@@ -8,16 +8,26 @@ import { ownBroker, type OwnBroker, service } from './service.js';
 
 const redis = await service('redis');
 const placed: Route = { transport: 'redis-stream', stream: 'orders', field: 'message' };
-const clients = [['ioredis', (url: string) => new IoredisPublisher(url)], ['node-redis', (url: string) => new RedisPublisher(url)]] as const;
+const clients = [
+  ['ioredis', (url: string) => new IoredisPublisher(url)],
+  ['node-redis', (url: string) => new RedisPublisher(url)],
+] as const;
 
 describe.each(clients)('the publisher to Redis Streams with %s', (_, create) => {
-  it.each([['that is not there', () => nowhere], ['that does not answer', silentServer]])('takes a server %s for one that is down, each time', async (_, address) => {
-    const publisher = create(`redis://${await address()}`);
-    expect(await outcomeOf(publisher, placed)).toMatch(/^broker: /);
-    await publisher.reset();
-    expect(await outcomeOf(publisher, placed)).toMatch(/^broker: /);
-    await publisher.close();
-  }, 30_000);
+  it.each([
+    ['that is not there', () => nowhere],
+    ['that does not answer', silentServer],
+  ])(
+    'takes a server %s for one that is down, each time',
+    async (_, address) => {
+      const publisher = create(`redis://${await address()}`);
+      expect(await outcomeOf(publisher, placed)).toMatch(/^broker: /);
+      await publisher.reset();
+      expect(await outcomeOf(publisher, placed)).toMatch(/^broker: /);
+      await publisher.close();
+    },
+    30_000,
+  );
 
   describe.skipIf(!redis.available)('on Redis', () => {
     let broker: OwnBroker;
@@ -38,12 +48,16 @@ describe.each(clients)('the publisher to Redis Streams with %s', (_, create) => 
     it('appends the message under its field, and the id beside it', async () => {
       const message = messageOf({ orderId: 1 });
       expect(await outcomeOf(publisher, placed, message)).toBe('sent');
-      expect(await client.xrange('orders', '-', '+')).toEqual([[expect.any(String), ['message', message.payload, 'eventId', message.id]]]);
+      expect(await client.xrange('orders', '-', '+')).toEqual([
+        [expect.any(String), ['message', message.payload, 'eventId', message.id]],
+      ]);
     });
 
     it('keeps the order of a batch, and about as many entries as the route says', async () => {
       const messages = Array.from({ length: 1_000 }, () => messageOf());
-      const outcomes = await Promise.all(messages.map((message) => outcomeOf(publisher, { ...placed, maxLength: 100 }, message)));
+      const outcomes = await Promise.all(
+        messages.map((message) => outcomeOf(publisher, { ...placed, maxLength: 100 }, message)),
+      );
       expect(new Set(outcomes)).toEqual(new Set(['sent']));
       const kept = (await client.xrange('orders', '-', '+')).map(([, fields]) => fields[3]);
       expect(kept.length).toBeLessThan(300);
@@ -54,8 +68,14 @@ describe.each(clients)('the publisher to Redis Streams with %s', (_, create) => 
       await client.set('text', 'x');
       await client.acl('SETUSER', 'relay', 'on', '>secret', '+@all', '~orders', '~text');
       const limited = create(broker.url.replace('//', '//relay:secret@'));
-      const outcomes = await Promise.all(['text', 'payments', 'orders'].map((stream) => outcomeOf(limited, { ...placed, stream })));
-      expect(outcomes).toEqual([expect.stringMatching(/^message: Redis refused it: WRONGTYPE/), expect.stringMatching(/^message: Redis refused it: NOPERM/), 'sent']);
+      const outcomes = await Promise.all(
+        ['text', 'payments', 'orders'].map((stream) => outcomeOf(limited, { ...placed, stream })),
+      );
+      expect(outcomes).toEqual([
+        expect.stringMatching(/^message: Redis refused it: WRONGTYPE/),
+        expect.stringMatching(/^message: Redis refused it: NOPERM/),
+        'sent',
+      ]);
       await limited.close();
     });
 
@@ -75,7 +95,10 @@ describe.each(clients)('the publisher to Redis Streams with %s', (_, create) => 
     it.each(['stop', 'kill'] as const)('waits for a server that went down, and then goes on (%s)', async (how) => {
       expect(await outcomeOf(publisher, placed)).toBe('sent');
       await broker[how]();
-      expect(await Promise.all([outcomeOf(publisher, placed), outcomeOf(publisher, placed)])).toEqual([expect.stringMatching(/^broker: /), expect.stringMatching(/^broker: /)]);
+      expect(await Promise.all([outcomeOf(publisher, placed), outcomeOf(publisher, placed)])).toEqual([
+        expect.stringMatching(/^broker: /),
+        expect.stringMatching(/^broker: /),
+      ]);
       await broker.start();
       await publishWhenBack(publisher, placed, messageOf());
     });

@@ -9,11 +9,20 @@ import { messageOf, nowhere, outcomeOf, publishWhenBack, silentServer } from './
 /** How the service turns down links and messages, by entity. */
 const refusedLinks: Readonly<Record<string, { readonly condition: string; readonly description: string }>> = {
   missing: { condition: 'amqp:not-found', description: "The messaging entity 'sb://shop/missing' could not be found." },
-  secret: { condition: 'amqp:unauthorized-access', description: "Unauthorized access. 'Send' claim(s) are required to perform this operation." },
+  secret: {
+    condition: 'amqp:unauthorized-access',
+    description: "Unauthorized access. 'Send' claim(s) are required to perform this operation.",
+  },
 };
 const refusedMessages: Readonly<Record<string, { readonly condition: string; readonly description: string }>> = {
-  sessions: { condition: 'amqp:not-allowed', description: 'The SessionId was not set on a message, and it cannot be sent to the entity.' },
-  full: { condition: 'amqp:resource-limit-exceeded', description: 'The maximum entity size has been reached or exceeded.' },
+  sessions: {
+    condition: 'amqp:not-allowed',
+    description: 'The SessionId was not set on a message, and it cannot be sent to the entity.',
+  },
+  full: {
+    condition: 'amqp:resource-limit-exceeded',
+    description: 'The maximum entity size has been reached or exceeded.',
+  },
 };
 
 /** An AMQP 1.0 server with what the client of Azure asks for: tokens at '$cbs', and batches that are messages of messages. */
@@ -23,12 +32,19 @@ class FakeServiceBus {
   private server: Server | null = null;
 
   async listen(port = 0): Promise<number> {
-    const container = rhea.create_container({ receiver_options: { max_message_size: 262_144, autoaccept: false } } as never);
+    const container = rhea.create_container({
+      receiver_options: { max_message_size: 262_144, autoaccept: false },
+    } as never);
     const replies = new Map<Connection, Sender>();
-    Object.assign((container as unknown as { sasl_server_mechanisms: object }).sasl_server_mechanisms, { MSSBCBS: () => ({ outcome: true, start: () => undefined }), ANONYMOUS: () => ({ outcome: true, start: () => undefined }) });
+    Object.assign((container as unknown as { sasl_server_mechanisms: object }).sasl_server_mechanisms, {
+      MSSBCBS: () => ({ outcome: true, start: () => undefined }),
+      ANONYMOUS: () => ({ outcome: true, start: () => undefined }),
+    });
     container.on('connection_open', ({ connection }: EventContext) => this.connections.add(connection));
     container.on('disconnected', ({ connection }: EventContext) => this.connections.delete(connection));
-    container.on('sender_open', ({ sender, connection }: EventContext) => { if (sender !== undefined) replies.set(connection, sender); });
+    container.on('sender_open', ({ sender, connection }: EventContext) => {
+      if (sender !== undefined) replies.set(connection, sender);
+    });
     container.on('receiver_open', ({ receiver }: EventContext) => {
       const refusal = refusedLinks[addressOf(receiver)];
       if (refusal !== undefined) receiver?.close(refusal);
@@ -38,7 +54,14 @@ class FakeServiceBus {
       if (message === undefined) return;
       if (entity === '$cbs') {
         delivery?.accept();
-        replies.get(connection)?.send({ correlation_id: String(message.message_id), to: String(message.reply_to), application_properties: { 'status-code': 202, 'status-description': 'Accepted' }, body: undefined });
+        replies
+          .get(connection)
+          ?.send({
+            correlation_id: String(message.message_id),
+            to: String(message.reply_to),
+            application_properties: { 'status-code': 202, 'status-description': 'Accepted' },
+            body: undefined,
+          });
       } else if (refusedMessages[entity] !== undefined) {
         delivery?.reject(refusedMessages[entity]);
       } else {
@@ -53,13 +76,16 @@ class FakeServiceBus {
 
   async stop(): Promise<void> {
     const closed = new Promise((resolve) => this.server?.close(resolve));
-    for (const connection of this.connections) (connection as unknown as { socket: { destroy(): void } }).socket.destroy();
+    for (const connection of this.connections)
+      (connection as unknown as { socket: { destroy(): void } }).socket.destroy();
     await closed;
   }
 }
 
 function addressOf(receiver: EventContext['receiver']): string {
-  return String((receiver as unknown as { remote: { attach: { target: { address: string } } } }).remote.attach.target.address);
+  return String(
+    (receiver as unknown as { remote: { attach: { target: { address: string } } } }).remote.attach.target.address,
+  );
 }
 
 /** A batch has a format of its own, so it comes as it is: its data sections are messages, each encoded by itself. */
@@ -74,7 +100,10 @@ describe('ServiceBusPublisher', () => {
   let bus: FakeServiceBus;
   let port: number;
   let publisher: ServiceBusPublisher;
-  const at = (address: string): ServiceBusPublisher => new ServiceBusPublisher(`Endpoint=sb://${address};SharedAccessKeyName=relay;SharedAccessKey=c2VjcmV0;UseDevelopmentEmulator=true;`);
+  const at = (address: string): ServiceBusPublisher =>
+    new ServiceBusPublisher(
+      `Endpoint=sb://${address};SharedAccessKeyName=relay;SharedAccessKey=c2VjcmV0;UseDevelopmentEmulator=true;`,
+    );
   const to = (entity: string): Route => ({ transport: 'service-bus', entity });
   beforeEach(async () => {
     bus = new FakeServiceBus();
@@ -88,29 +117,47 @@ describe('ServiceBusPublisher', () => {
 
   it('sends what the legacy code sent, a batch by one request, with the ids', async () => {
     const messages = Array.from({ length: 100 }, () => messageOf());
-    const route: Route = { transport: 'service-bus', entity: 'orders', subject: 'placed', properties: { tenant: 'north' } };
-    expect(new Set(await Promise.all(messages.map((message) => outcomeOf(publisher, route, message))))).toEqual(new Set(['sent']));
+    const route: Route = {
+      transport: 'service-bus',
+      entity: 'orders',
+      subject: 'placed',
+      properties: { tenant: 'north' },
+    };
+    expect(new Set(await Promise.all(messages.map((message) => outcomeOf(publisher, route, message))))).toEqual(
+      new Set(['sent']),
+    );
     expect(bus.requests).toHaveLength(1);
     expect(bus.requests[0]?.messages.map((message) => message.message_id)).toEqual(messages.map(({ id }) => id));
     const [first] = bus.requests[0]?.messages ?? [];
-    expect(first).toMatchObject({ subject: 'placed', content_type: 'application/json', application_properties: { tenant: 'north', eventId: messages[0]?.id } });
+    expect(first).toMatchObject({
+      subject: 'placed',
+      content_type: 'application/json',
+      application_properties: { tenant: 'north', eventId: messages[0]?.id },
+    });
     expect(String((first?.body as { content: Buffer }).content)).toBe(messages[0]?.payload);
   });
 
   it('has a session where the route says so, and a batch for each', async () => {
     const route: Route = { transport: 'service-bus', entity: 'orders', isOrdered: true, key: { field: 'customer' } };
     await Promise.all([1, 2, 1].map((customer) => outcomeOf(publisher, route, messageOf({ customer }))));
-    expect(bus.requests.map(({ messages }) => messages.map((message) => message.group_id))).toEqual(expect.arrayContaining([['1', '1'], ['2']]));
+    expect(bus.requests.map(({ messages }) => messages.map((message) => message.group_id))).toEqual(
+      expect.arrayContaining([['1', '1'], ['2']]),
+    );
   });
 
   it('blames the messages that are refused, and no others', async () => {
     const outcomes = await Promise.all([
-      outcomeOf(publisher, to('orders'), messageOf({ text: 'x'.repeat(300_000) })), outcomeOf(publisher, to('orders')),
+      outcomeOf(publisher, to('orders'), messageOf({ text: 'x'.repeat(300_000) })),
+      outcomeOf(publisher, to('orders')),
       ...['missing', 'sessions', 'secret', 'full'].map((entity) => outcomeOf(publisher, to(entity))),
     ]);
     expect(outcomes).toEqual([
-      expect.stringMatching(/^message: Service Bus refused it: .*(?:too big|size|exceed)/i), 'sent', expect.stringMatching(/^message: .*could not be found/), expect.stringMatching(/^message: .*SessionId/),
-      expect.stringMatching(/^broker: Unauthorized/), expect.stringMatching(/^broker: .*maximum entity size/),
+      expect.stringMatching(/^message: Service Bus refused it: .*(?:too big|size|exceed)/i),
+      'sent',
+      expect.stringMatching(/^message: .*could not be found/),
+      expect.stringMatching(/^message: .*SessionId/),
+      expect.stringMatching(/^broker: Unauthorized/),
+      expect.stringMatching(/^broker: .*maximum entity size/),
     ]);
   });
 
@@ -123,7 +170,10 @@ describe('ServiceBusPublisher', () => {
   });
 
   // Azure's client leaves a connection open on which nothing was ever said.
-  it.each([['that is not there', () => nowhere], ['that does not answer', () => silentServer(1)]])('takes a service %s for one that is down', async (_, address) => {
+  it.each([
+    ['that is not there', () => nowhere],
+    ['that does not answer', () => silentServer(1)],
+  ])('takes a service %s for one that is down', async (_, address) => {
     const other = at(await address());
     expect(await outcomeOf(other, to('orders'))).toMatch(/^broker: /);
     await other.close();

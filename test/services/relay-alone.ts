@@ -16,23 +16,39 @@ import { freePort } from './relay-kit.js';
 type Stack = Pick<ServiceConfig, 'orm'> & { readonly database: 'postgresql' | 'mariadb' };
 
 const ends: (() => unknown)[] = [];
-afterAll(async () => { for (const end of ends.splice(0).reverse()) await end(); });
+afterAll(async () => {
+  for (const end of ends.splice(0).reverse()) await end();
+});
 
 /** Every way by which a relay that stands by itself opens its database. */
 export const stacks = [
-  { orm: 'typeorm', database: 'postgresql' }, { orm: 'pg', database: 'postgresql' }, { orm: 'kysely', database: 'postgresql' },
-  { orm: 'knex', database: 'mariadb' }, { orm: 'sequelize', database: 'mariadb' }, { orm: 'kysely', database: 'mariadb' }, { orm: 'mysql2', database: 'mariadb' },
-  { orm: 'prisma', database: 'postgresql' }, { orm: 'drizzle', database: 'mariadb' }, { orm: 'mikro-orm', database: 'postgresql' },
+  { orm: 'typeorm', database: 'postgresql' },
+  { orm: 'pg', database: 'postgresql' },
+  { orm: 'kysely', database: 'postgresql' },
+  { orm: 'knex', database: 'mariadb' },
+  { orm: 'sequelize', database: 'mariadb' },
+  { orm: 'kysely', database: 'mariadb' },
+  { orm: 'mysql2', database: 'mariadb' },
+  { orm: 'prisma', database: 'postgresql' },
+  { orm: 'drizzle', database: 'mariadb' },
+  { orm: 'mikro-orm', database: 'postgresql' },
 ] as const satisfies readonly Stack[];
 
 /** A database with the outbox, or without it, dropped when the tests of the file are done; answers its address. */
-export async function createOutbox(server: string, { database, hasTable = true }: Pick<Stack, 'database'> & { readonly hasTable?: boolean }): Promise<string> {
+export async function createOutbox(
+  server: string,
+  { database, hasTable = true }: Pick<Stack, 'database'> & { readonly hasTable?: boolean },
+): Promise<string> {
   const name = `alone_${randomBytes(5).toString('hex')}`;
   const url = new URL(server);
   await execute(server, `CREATE DATABASE ${name}`);
   ends.push(() => execute(server, `DROP DATABASE ${name}${database === 'postgresql' ? ' WITH (FORCE)' : ''}`));
   url.pathname = `/${name}`;
-  if (hasTable) await execute(url.href, ...createStatements(tableSpecs.outbox, { schema: null, name: 'outbox', dialect: database }));
+  if (hasTable)
+    await execute(
+      url.href,
+      ...createStatements(tableSpecs.outbox, { schema: null, name: 'outbox', dialect: database }),
+    );
   return url.href;
 }
 
@@ -40,7 +56,10 @@ export async function createOutbox(server: string, { database, hasTable = true }
 export async function storeEvent(url: string): Promise<string> {
   const id = `018f2b6a-0000-7000-8000-${randomBytes(6).toString('hex')}`;
   const value = url.startsWith('postgres') ? `'${id}'` : `x'${id.replaceAll('-', '')}'`;
-  await execute(url, `INSERT INTO outbox (id, aggregate_type, aggregate_id, message_type, payload, available_at) VALUES (${value}, 'order', '1', 'order.placed', '{"eventId": "${id}"}', CURRENT_TIMESTAMP)`);
+  await execute(
+    url,
+    `INSERT INTO outbox (id, aggregate_type, aggregate_id, message_type, payload, available_at) VALUES (${value}, 'order', '1', 'order.placed', '{"eventId": "${id}"}', CURRENT_TIMESTAMP)`,
+  );
   return id;
 }
 
@@ -51,10 +70,17 @@ export function buildAlone(stack: Stack, queue: string): string {
   const folder = mkdtempSync(path.join(cache, 'outboxify-alone-'));
   ends.push(() => rmSync(folder, { recursive: true, force: true }));
   for (const { file, content } of renderStandalone(stack, { importExtension: '', quotes: 'single' })) {
-    const text = file.endsWith('/routes.ts') ? `export const routes = { 'order.placed': { transport: 'amqp', queue: '${queue}' } };\n` : content;
+    const text = file.endsWith('/routes.ts')
+      ? `export const routes = { 'order.placed': { transport: 'amqp', queue: '${queue}' } };\n`
+      : content;
     const target = path.join(folder, file.replace(/\.ts$/, '.js'));
     mkdirSync(path.dirname(target), { recursive: true });
-    writeFileSync(target, ts.transpileModule(text, { compilerOptions: { module: ts.ModuleKind.CommonJS, target: ts.ScriptTarget.ES2022, esModuleInterop: true } }).outputText);
+    writeFileSync(
+      target,
+      ts.transpileModule(text, {
+        compilerOptions: { module: ts.ModuleKind.CommonJS, target: ts.ScriptTarget.ES2022, esModuleInterop: true },
+      }).outputText,
+    );
   }
   return folder;
 }
@@ -69,31 +95,63 @@ export interface AloneRelay {
 
 export function startAlone(folder: string, env: Readonly<Record<string, string>>): AloneRelay {
   const child = spawn(process.execPath, [path.join(folder, 'source/outbox/relay/main.js')], {
-    env: { PATH: process.env['PATH'] ?? '', OUTBOX_MONITORING_PORT: '0', OUTBOX_CUT_OVER_AT: '2020-01-01T00:00:00Z', ...env }, stdio: ['ignore', 'pipe', 'pipe'],
+    env: {
+      PATH: process.env['PATH'] ?? '',
+      OUTBOX_MONITORING_PORT: '0',
+      OUTBOX_CUT_OVER_AT: '2020-01-01T00:00:00Z',
+      ...env,
+    },
+    stdio: ['ignore', 'pipe', 'pipe'],
   });
   let output = '';
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk: Buffer) => { output += chunk.toString(); });
+  for (const stream of [child.stdout, child.stderr])
+    stream.on('data', (chunk: Buffer) => {
+      output += chunk.toString();
+    });
   ends.push(() => child.kill('SIGKILL'));
-  return { child, output: () => output, ended: once(child, 'close').then(([code]: unknown[]) => code as number | null) };
+  return {
+    child,
+    output: () => output,
+    ended: once(child, 'close').then(([code]: unknown[]) => code as number | null),
+  };
 }
 
 function execute(url: string, ...statements: string[]): Promise<void> {
-  return withConnection(url, async (connection) => { for (const statement of statements) await connection.execute(statement); }, { isWriting: true });
+  return withConnection(
+    url,
+    async (connection) => {
+      for (const statement of statements) await connection.execute(statement);
+    },
+    { isWriting: true },
+  );
 }
 
 /** A way to a server that can be shut: to its clients, it has died then. */
-export async function openDoor(url: string): Promise<{ readonly url: string; open(): Promise<void>; shut(): Promise<void> }> {
+export async function openDoor(
+  url: string,
+): Promise<{ readonly url: string; open(): Promise<void>; shut(): Promise<void> }> {
   const target = new URL(url);
   const sockets = new Set<Socket>();
   const server = createServer((client) => {
     const far = connect(Number(target.port), target.hostname);
-    for (const [socket, other] of [[client, far], [far, client]] as const) {
+    for (const [socket, other] of [
+      [client, far],
+      [far, client],
+    ] as const) {
       sockets.add(socket);
-      socket.on('error', () => undefined).on('close', () => { sockets.delete(socket); other.destroy(); }).pipe(other);
+      socket
+        .on('error', () => undefined)
+        .on('close', () => {
+          sockets.delete(socket);
+          other.destroy();
+        })
+        .pipe(other);
     }
   });
   const port = await freePort();
-  const open = async (): Promise<void> => { await once(server.listen(port, '127.0.0.1'), 'listening'); };
+  const open = async (): Promise<void> => {
+    await once(server.listen(port, '127.0.0.1'), 'listening');
+  };
   const shut = async (): Promise<void> => {
     const closed = once(server, 'close');
     server.close();

@@ -10,7 +10,14 @@ import { defaultTables } from '../../src/schema/tables.js';
 import { renderInboxFiles, renderOutboxFiles, renderRelayFiles } from '../../src/templates/place.js';
 
 const service: ServiceConfig = {
-  name: 'orders', root: '.', orm: 'typeorm', buses: [], database: 'postgresql', migrations: null, outbox: 'src/outbox', databaseUrlEnv: 'DATABASE_URL',
+  name: 'orders',
+  root: '.',
+  orm: 'typeorm',
+  buses: [],
+  database: 'postgresql',
+  migrations: null,
+  outbox: 'src/outbox',
+  databaseUrlEnv: 'DATABASE_URL',
 };
 
 const routes = `import type { Route } from './types';
@@ -103,8 +110,17 @@ export function buildRelayApp() {
   mkdirSync(cache, { recursive: true });
   const directory = mkdtempSync(path.join(cache, 'outboxify-relay-'));
   const style = { importExtension: '', quotes: 'single' } as const;
-  const plan = { style, transports: ['nest', 'amqp'], leaders: ['ioredis'], appModule: { file: 'src/app.module.ts', name: 'AppModule' } } as const;
-  const rendered = [...renderOutboxFiles(service, defaultTables, style), ...renderInboxFiles(service, defaultTables, style), ...renderRelayFiles(service, defaultTables, plan)];
+  const plan = {
+    style,
+    transports: ['nest', 'amqp'],
+    leaders: ['ioredis'],
+    appModule: { file: 'src/app.module.ts', name: 'AppModule' },
+  } as const;
+  const rendered = [
+    ...renderOutboxFiles(service, defaultTables, style),
+    ...renderInboxFiles(service, defaultTables, style),
+    ...renderRelayFiles(service, defaultTables, plan),
+  ];
   const files = new Map(rendered.map(({ file, content }) => [file, content]));
   files.set('src/outbox/routes.ts', routes.replace("import type { Route } from './types';\n", ''));
   files.set('src/app.module.ts', appModule);
@@ -118,9 +134,18 @@ export function buildRelayApp() {
     rmSync(directory, { recursive: true, force: true });
   });
   return {
-    start(env: Readonly<Record<string, string>>, entry: 'outbox/relay/main' | 'service' = 'outbox/relay/main'): RelayProcess {
+    start(
+      env: Readonly<Record<string, string>>,
+      entry: 'outbox/relay/main' | 'service' = 'outbox/relay/main',
+    ): RelayProcess {
       const child = spawn(process.execPath, [path.join(directory, 'src', `${entry}.js`)], {
-        env: { PATH: process.env['PATH'] ?? '', OUTBOX_MONITORING_PORT: '0', OUTBOX_IDLE_MAX_MS: '100', OUTBOX_CUT_OVER_AT: '2020-01-01T00:00:00Z', ...env },
+        env: {
+          PATH: process.env['PATH'] ?? '',
+          OUTBOX_MONITORING_PORT: '0',
+          OUTBOX_IDLE_MAX_MS: '100',
+          OUTBOX_CUT_OVER_AT: '2020-01-01T00:00:00Z',
+          ...env,
+        },
         stdio: ['ignore', 'pipe', 'pipe'],
       });
       running.add(child);
@@ -135,7 +160,13 @@ export function buildRelayApp() {
 
 function compile(directory: string, file: string, text: string): void {
   const { outputText } = ts.transpileModule(text, {
-    compilerOptions: { module: ts.ModuleKind.CommonJS, target: ts.ScriptTarget.ES2022, experimentalDecorators: true, emitDecoratorMetadata: true, esModuleInterop: true },
+    compilerOptions: {
+      module: ts.ModuleKind.CommonJS,
+      target: ts.ScriptTarget.ES2022,
+      experimentalDecorators: true,
+      emitDecoratorMetadata: true,
+      esModuleInterop: true,
+    },
     fileName: file,
   });
   const target = path.join(directory, file.replace(/\.ts$/, '.js'));

@@ -25,7 +25,13 @@ describe.skipIf(!database.available || !rabbitmq.available)('the generated relay
     connection = await amqp.connect(broker.url);
     channel = await connection.createChannel();
     for (const queue of ['placed', 'paid']) await channel.assertQueue(queue, { durable: true });
-    env = { DATABASE_URL: database.url, AMQP_URL: broker.url, OUTBOX_BATCH_SIZE: String(batchSize), OUTBOX_PUBLISH_TIMEOUT_MS: '500', NODE_ENV: 'production' };
+    env = {
+      DATABASE_URL: database.url,
+      AMQP_URL: broker.url,
+      OUTBOX_BATCH_SIZE: String(batchSize),
+      OUTBOX_PUBLISH_TIMEOUT_MS: '500',
+      NODE_ENV: 'production',
+    };
   });
   beforeEach(async () => {
     await dataSource.query('TRUNCATE outbox');
@@ -50,13 +56,24 @@ describe.skipIf(!database.available || !rabbitmq.available)('the generated relay
     }
     return times;
   };
-  const duplicatesIn = (times: ReadonlyMap<string, number>): number => [...times.values()].reduce((sum, count) => sum + count - 1, 0);
-  const storeBoth = async (count: number): Promise<string[]> => [...(await storeEvents(dataSource, count)), ...(await storeEvents(dataSource, count, 'order.paid'))];
+  const duplicatesIn = (times: ReadonlyMap<string, number>): number =>
+    [...times.values()].reduce((sum, count) => sum + count - 1, 0);
+  const storeBoth = async (count: number): Promise<string[]> => [
+    ...(await storeEvents(dataSource, count)),
+    ...(await storeEvents(dataSource, count, 'order.paid')),
+  ];
   const drain = async (count: number): Promise<void> => {
-    await eventually(() => statusCounts(dataSource), (counts) => counts['sent'] === count, 30_000);
+    await eventually(
+      () => statusCounts(dataSource),
+      (counts) => counts['sent'] === count,
+      30_000,
+    );
   };
   const started = async ({ log }: RelayProcess): Promise<void> => {
-    await eventually(() => log, (lines) => lines.some(({ event }) => event === 'outbox-relay.started'));
+    await eventually(
+      () => log,
+      (lines) => lines.some(({ event }) => event === 'outbox-relay.started'),
+    );
   };
   const terminate = async (relay: RelayProcess): Promise<string | number> => {
     // A process that has not started yet is ended by the signal itself.
@@ -77,7 +94,12 @@ describe.skipIf(!database.available || !rabbitmq.available)('the generated relay
   ])('loses nothing when it is killed %s', async (fault, marked, copies) => {
     const ids = await storeBoth(20);
     expect(await app.start({ ...env, FAULT: fault }).ended).toBe('SIGKILL');
-    expect(await eventually(() => statusCounts(dataSource), (counts) => (counts['sent'] ?? 0) === marked)).toEqual(marked === 0 ? { pending: 40 } : { sent: marked, pending: 40 - marked });
+    expect(
+      await eventually(
+        () => statusCounts(dataSource),
+        (counts) => (counts['sent'] ?? 0) === marked,
+      ),
+    ).toEqual(marked === 0 ? { pending: 40 } : { sent: marked, pending: 40 - marked });
     const startedAt = Date.now();
     const next = app.start(env);
     await drain(40);
@@ -119,30 +141,46 @@ describe.skipIf(!database.available || !rabbitmq.available)('the generated relay
     expect([times.size, duplicatesIn(times)]).toEqual([300, 0]);
   });
 
-  it.each(['outbox/relay/main', 'service'] as const)('finishes what is in flight on SIGTERM and repeats nothing afterwards (%s)', async (entry) => {
-    const ids = await storeBoth(200);
-    const first = app.start(env, entry);
-    await eventually(() => statusCounts(dataSource), (counts) => (counts['sent'] ?? 0) > 0);
-    // Nest ends a service by the signal itself once its hooks have run.
-    expect(await terminate(first)).toBe(entry === 'service' ? 'SIGTERM' : 0);
-    expect(first.log.at(-1)).toMatchObject({ event: 'outbox-relay.stopped' });
-    const next = app.start(env, entry);
-    await drain(400);
-    await terminate(next);
-    const times = await arrivals();
-    expect([times.size, duplicatesIn(times)]).toEqual([ids.length, 0]);
-  });
+  it.each(['outbox/relay/main', 'service'] as const)(
+    'finishes what is in flight on SIGTERM and repeats nothing afterwards (%s)',
+    async (entry) => {
+      const ids = await storeBoth(200);
+      const first = app.start(env, entry);
+      await eventually(
+        () => statusCounts(dataSource),
+        (counts) => (counts['sent'] ?? 0) > 0,
+      );
+      // Nest ends a service by the signal itself once its hooks have run.
+      expect(await terminate(first)).toBe(entry === 'service' ? 'SIGTERM' : 0);
+      expect(first.log.at(-1)).toMatchObject({ event: 'outbox-relay.stopped' });
+      const next = app.start(env, entry);
+      await drain(400);
+      await terminate(next);
+      const times = await arrivals();
+      expect([times.size, duplicatesIn(times)]).toEqual([ids.length, 0]);
+    },
+  );
 
   it('does not start without the cut-over', async () => {
     const relay = app.start({ ...env, OUTBOX_CUT_OVER_AT: '' });
     expect(await relay.ended).toBe(1);
-    expect(relay.log).toMatchObject([{ level: 'error', event: 'outbox-relay.ended', reason: expect.stringContaining('OUTBOX_CUT_OVER_AT is not set') as string }]);
+    expect(relay.log).toMatchObject([
+      {
+        level: 'error',
+        event: 'outbox-relay.ended',
+        reason: expect.stringContaining('OUTBOX_CUT_OVER_AT is not set') as string,
+      },
+    ]);
   });
 
   it('says in its log why the application does not start', async () => {
     const relay = app.start({ ...env, DATABASE_URL: database.url.replace(/:[^:@/]+@/, ':wrong@') });
     expect(await relay.ended).toBe(1);
-    expect(relay.log.at(-1)).toMatchObject({ level: 'error', event: 'outbox-relay.ended', remedy: expect.stringContaining('correct user and password in DATABASE_URL') as string });
+    expect(relay.log.at(-1)).toMatchObject({
+      level: 'error',
+      event: 'outbox-relay.ended',
+      remedy: expect.stringContaining('correct user and password in DATABASE_URL') as string,
+    });
     expect(relay.text).toEqual([]);
   });
 
@@ -155,12 +193,20 @@ describe.skipIf(!database.available || !rabbitmq.available)('the generated relay
     expect(metrics.headers.get('content-type')).toContain('version=0.0.4');
     const text = await metrics.text();
     expect(text).toContain('outbox_published_total{type="order.placed"} 3');
-    for (const name of ['outbox_pending_seconds', 'outbox_pending_count', 'outbox_failed_total', 'outbox_publish_errors_total']) expect(text).toMatch(new RegExp(`^# TYPE ${name} `, 'm'));
+    for (const name of [
+      'outbox_pending_seconds',
+      'outbox_pending_count',
+      'outbox_failed_total',
+      'outbox_publish_errors_total',
+    ])
+      expect(text).toMatch(new RegExp(`^# TYPE ${name} `, 'm'));
     expect((await fetch(`http://127.0.0.1:${port}/healthz`)).status).toBe(200);
     expect((await fetch(`http://127.0.0.1:${port}/else`)).status).toBe(404);
     const second = app.start({ ...env, OUTBOX_MONITORING_PORT: String(port) });
     expect(await second.ended).toBe(1);
-    expect(second.log).toMatchObject([{ event: 'outbox-relay.ended', reason: expect.stringMatching(/EADDRINUSE.*OUTBOX_MONITORING_PORT/) as string }]);
+    expect(second.log).toMatchObject([
+      { event: 'outbox-relay.ended', reason: expect.stringMatching(/EADDRINUSE.*OUTBOX_MONITORING_PORT/) as string },
+    ]);
     expect(await terminate(relay)).toBe(0);
   });
 });

@@ -14,7 +14,13 @@ import { store } from '../../templates/outbox/store.js';
 export function quickOptions(changed: Partial<RelayOptions> = {}): RelayOptions {
   return {
     ...readRelayOptions({ OUTBOX_CUT_OVER_AT: '2020-01-01T00:00:00Z' }),
-    idleMinMs: 10, idleMaxMs: 20, retryDelayMs: 10, brokerWaitMs: 50, brokerWaitMaxMs: 400, publishTimeoutMs: 1_000, ...changed,
+    idleMinMs: 10,
+    idleMaxMs: 20,
+    retryDelayMs: 10,
+    brokerWaitMs: 50,
+    brokerWaitMaxMs: 400,
+    publishTimeoutMs: 1_000,
+    ...changed,
   };
 }
 
@@ -32,13 +38,21 @@ export function createTestRelay(
 ): StartedRelay {
   const metrics = new RelayMetrics();
   const log: ({ readonly event: string } & LogFields)[] = [];
-  const relay = new Relay({ database: dataSource, publishers, routes, metrics, options: quickOptions(options), log: (level, event, fields = {}) => log.push({ level, event, ...fields }) });
+  const relay = new Relay({
+    database: dataSource,
+    publishers,
+    routes,
+    metrics,
+    options: quickOptions(options),
+    log: (level, event, fields = {}) => log.push({ level, event, ...fields }),
+  });
   return { relay, metrics, log };
 }
 
 /** A publisher of the test: every route of `nest` is its own, one broker per client. */
 export function fakePublisher(publish: (message: OutboxMessage, broker: string) => Promise<void>): Publisher {
-  const brokerOf = (route: Route): string | null => (route.transport === 'nest' ? `nest:${String(route.client)}` : null);
+  const brokerOf = (route: Route): string | null =>
+    route.transport === 'nest' ? `nest:${String(route.client)}` : null;
   return {
     brokerOf,
     publish: (route, message) => publish(message, brokerOf(route) ?? ''),
@@ -48,23 +62,35 @@ export function fakePublisher(publish: (message: OutboxMessage, broker: string) 
 }
 
 /** Stores events of one type, each in its own transaction; answers their ids, in order. */
-export async function storeEvents(dataSource: DataSource, count: number, type = 'order.placed', fields: object = {}): Promise<string[]> {
+export async function storeEvents(
+  dataSource: DataSource,
+  count: number,
+  type = 'order.placed',
+  fields: object = {},
+): Promise<string[]> {
   const ids: string[] = [];
   for (let index = 0; index < count; index += 1) {
     const event = integrationEvent({ index, ...fields });
-    await dataSource.transaction((manager) => store(manager, event, { type, aggregateType: 'Order', aggregateId: index + 1 }));
+    await dataSource.transaction((manager) =>
+      store(manager, event, { type, aggregateType: 'Order', aggregateId: index + 1 }),
+    );
     ids.push(event.eventId);
   }
   return ids;
 }
 
 /** Waits until the condition holds; fails with what it last saw. */
-export async function eventually<T>(look: () => Promise<T> | T, holds: (value: T) => boolean, milliseconds = 20_000): Promise<T> {
+export async function eventually<T>(
+  look: () => Promise<T> | T,
+  holds: (value: T) => boolean,
+  milliseconds = 20_000,
+): Promise<T> {
   const endsAt = Date.now() + milliseconds;
   for (;;) {
     const value = await look();
     if (holds(value)) return value;
-    if (Date.now() > endsAt) throw new Error(`still not after ${milliseconds} ms: ${JSON.stringify(value)?.slice(0, 2_000)}`);
+    if (Date.now() > endsAt)
+      throw new Error(`still not after ${milliseconds} ms: ${JSON.stringify(value)?.slice(0, 2_000)}`);
     await new Promise((resolve) => setTimeout(resolve, 25));
   }
 }
@@ -80,6 +106,8 @@ export async function freePort(): Promise<number> {
 
 /** Rows by status. */
 export async function statusCounts(dataSource: DataSource): Promise<Readonly<Record<string, number>>> {
-  const rows = (await dataSource.query('SELECT status, count(*)::int AS count FROM outbox GROUP BY status')) as readonly { status: string; count: number }[];
+  const rows = (await dataSource.query(
+    'SELECT status, count(*)::int AS count FROM outbox GROUP BY status',
+  )) as readonly { status: string; count: number }[];
   return Object.fromEntries(rows.map(({ status, count }) => [status, count]));
 }

@@ -25,7 +25,9 @@ const available = { redis: (await service('redis')).available, etcd: (await serv
 const rabbitmq = await service('rabbitmq');
 const database = await freshDatabase();
 let dataSource: DataSource;
-beforeAll(async () => { if (database.available) dataSource = await connectWithTables(database.url); });
+beforeAll(async () => {
+  if (database.available) dataSource = await connectWithTables(database.url);
+});
 afterAll(() => dataSource?.destroy());
 
 describe.each(leads)('the lead by $client', ({ server, create }) => {
@@ -37,17 +39,29 @@ describe.each(leads)('the lead by $client', ({ server, create }) => {
       return leaders.at(-1) as KeptLead;
     };
     /** A first connection may take longer than a relay waits for an answer. */
-    const takes = (one: KeptLead): Promise<boolean> => eventually(() => one.isMine(), (isMine) => isMine);
-    beforeAll(async () => { broker = await ownBroker(server); });
+    const takes = (one: KeptLead): Promise<boolean> =>
+      eventually(
+        () => one.isMine(),
+        (isMine) => isMine,
+      );
+    beforeAll(async () => {
+      broker = await ownBroker(server);
+    });
     afterEach(() => Promise.allSettled(leaders.splice(0).map((each) => each.end())));
     afterAll(() => broker.remove());
 
-    it('is one relay\'s for as long as a batch may take, and then another one\'s', async () => {
+    it("is one relay's for as long as a batch may take, and then another one's", async () => {
       const [one, other] = [leader(2 * leaseMs), leader(2 * leaseMs)];
       await takes(one);
       await sleep(1.5 * leaseMs);
       expect(await other.isMine()).toBe(false);
-      expect(await eventually(() => other.isMine(), (isMine) => isMine, 3 * leaseMs)).toBe(true);
+      expect(
+        await eventually(
+          () => other.isMine(),
+          (isMine) => isMine,
+          3 * leaseMs,
+        ),
+      ).toBe(true);
       expect(await one.isMine()).toBe(false);
     });
 
@@ -59,7 +73,7 @@ describe.each(leads)('the lead by $client', ({ server, create }) => {
       await takes(other);
     });
 
-    it('is nobody\'s while the server is down, and somebody\'s when it is back', async () => {
+    it("is nobody's while the server is down, and somebody's when it is back", async () => {
       const one = leader(0);
       await takes(one);
       await broker.kill();
@@ -69,7 +83,7 @@ describe.each(leads)('the lead by $client', ({ server, create }) => {
     });
   });
 
-  it('is nobody\'s where there is no server, and says why', async () => {
+  it("is nobody's where there is no server, and says why", async () => {
     const lead = create(`${server === 'redis' ? 'redis' : 'http'}://${nowhere}`);
     await expect(lead.take(leaseMs)).rejects.toThrow('ECONNREFUSED');
     const one = new KeptLead(lead, { leaseMs, batchMs: 0 });
@@ -81,10 +95,15 @@ describe.each(leads)('the lead by $client', ({ server, create }) => {
 describe.each(['redis', 'etcd'] as const)('relays of which one leads, by %s', (server) => {
   describe.skipIf(!database.available || !available[server])('on PostgreSQL', () => {
     let broker: OwnBroker;
-    beforeAll(async () => { broker = await ownBroker(server); });
+    beforeAll(async () => {
+      broker = await ownBroker(server);
+    });
     afterAll(() => broker.remove());
 
-    testOneWorks(() => dataSource, () => ({ leader: server, leaderUrl: broker.url }));
+    testOneWorks(
+      () => dataSource,
+      () => ({ leader: server, leaderUrl: broker.url }),
+    );
   });
 });
 
@@ -97,15 +116,33 @@ describe.skipIf(!database.available || !available.redis || !rabbitmq.available)(
 
   it('is the leader no more when it stood still for longer than its lease', async () => {
     const [server, broker] = await Promise.all([ownBroker('redis'), ownBroker()]);
-    onTestFinished(async () => { await Promise.all([server.remove(), broker.remove()]); });
+    onTestFinished(async () => {
+      await Promise.all([server.remove(), broker.remove()]);
+    });
     const connection = await amqp.connect(broker.url);
     await (await connection.createChannel()).assertQueue('placed', { durable: true });
     await connection.close();
-    const env = { DATABASE_URL: database.url, AMQP_URL: broker.url, OUTBOX_PUBLISH_TIMEOUT_MS: '500', OUTBOX_LEADER: 'redis', OUTBOX_LEADER_URL: server.url };
-    const relays = [await freePort(), await freePort()].map((port) => ({ port, ...app.start({ ...env, OUTBOX_MONITORING_PORT: String(port) }) }));
+    const env = {
+      DATABASE_URL: database.url,
+      AMQP_URL: broker.url,
+      OUTBOX_PUBLISH_TIMEOUT_MS: '500',
+      OUTBOX_LEADER: 'redis',
+      OUTBOX_LEADER_URL: server.url,
+    };
+    const relays = [await freePort(), await freePort()].map((port) => ({
+      port,
+      ...app.start({ ...env, OUTBOX_MONITORING_PORT: String(port) }),
+    }));
     const published = (of = relays): Promise<readonly number[]> => Promise.all(of.map(({ port }) => publishedBy(port)));
-    const isSum = (wanted: number) => (counts: readonly number[]): boolean => counts.reduce((sum, count) => sum + count, 0) === wanted;
-    for (const { log } of relays) await eventually(() => log, (lines) => lines.some(({ event }) => event === 'outbox-relay.started'));
+    const isSum =
+      (wanted: number) =>
+      (counts: readonly number[]): boolean =>
+        counts.reduce((sum, count) => sum + count, 0) === wanted;
+    for (const { log } of relays)
+      await eventually(
+        () => log,
+        (lines) => lines.some(({ event }) => event === 'outbox-relay.started'),
+      );
     await storeEvents(dataSource, 20);
     const first = await eventually(() => published(), isSum(20));
     expect([...first].sort()).toEqual([0, 20]);

@@ -16,12 +16,26 @@ export function testOneWorks(database: () => DataSource, settings: () => Partial
     published = [];
   });
   const start = (relay: number): StartedRelay => {
-    const made = createTestRelay(database(), [fakePublisher(async ({ id }) => { published.push({ relay, id }); })], routes, { batchSize: 5, ...settings() });
+    const made = createTestRelay(
+      database(),
+      [
+        fakePublisher(async ({ id }) => {
+          published.push({ relay, id });
+        }),
+      ],
+      routes,
+      { batchSize: 5, ...settings() },
+    );
     started.push(made);
     void made.relay.start();
     return made;
   };
-  const arrived = (count: number): Promise<unknown> => eventually(() => published.length, (length) => length >= count, 10_000);
+  const arrived = (count: number): Promise<unknown> =>
+    eventually(
+      () => published.length,
+      (length) => length >= count,
+      10_000,
+    );
 
   it('lets one relay work, and another one as soon as that has stopped', async () => {
     const relays = [0, 1, 2].map(start);
@@ -50,7 +64,10 @@ export function testLeader(database: () => DataSource): void {
     await storeEvents(database(), 1);
     await arrived(1);
     await started[0]?.relay.stop();
-    const [leads, soon] = database().options.type === 'postgres' ? ["id = '00000000-0000-0000-0000-000000000000'", "now() + interval '1 second'"] : ["id = UNHEX(REPEAT('00', 16))", 'NOW(6) + INTERVAL 1 SECOND'];
+    const [leads, soon] =
+      database().options.type === 'postgres'
+        ? ["id = '00000000-0000-0000-0000-000000000000'", "now() + interval '1 second'"]
+        : ["id = UNHEX(REPEAT('00', 16))", 'NOW(6) + INTERVAL 1 SECOND'];
     await database().query(`UPDATE outbox SET aggregate_id = 'one that died', available_at = ${soon} WHERE ${leads}`);
     start(1);
     await storeEvents(database(), 1);

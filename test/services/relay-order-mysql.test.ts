@@ -9,14 +9,18 @@ import { isHere, target } from './target.js';
 vi.mock('../../templates/outbox/rows.js', () => import('../../templates/outbox/rows.mysql.js'));
 vi.mock('../../templates/outbox/relay/rows.js', () => import('../../templates/outbox/relay/rows.mysql.js'));
 
-describe.each((['mysql', 'mariadb'] as const).filter((dialect) => isHere[dialect]))('the order of an aggregate, on %s', (dialect) => {
-  let dataSource: DataSource;
-  beforeAll(async () => {
-    const at = await target(dialect);
-    for (const statement of createStatements(outboxTable, { schema: null, name: 'outbox', dialect })) await at.run(statement);
-    dataSource = await new DataSource({ type: dialect, url: at.url, poolSize: 20 }).initialize();
-  });
-  afterAll(() => dataSource.destroy());
+describe.each((['mysql', 'mariadb'] as const).filter((dialect) => isHere[dialect]))(
+  'the order of an aggregate, on %s',
+  (dialect) => {
+    let dataSource: DataSource;
+    beforeAll(async () => {
+      const at = await target(dialect);
+      for (const statement of createStatements(outboxTable, { schema: null, name: 'outbox', dialect }))
+        await at.run(statement);
+      dataSource = await new DataSource({ type: dialect, url: at.url, poolSize: 20 }).initialize();
+    });
+    afterAll(() => dataSource.destroy());
 
-  testOrder(() => dataSource);
-});
+    testOrder(() => dataSource);
+  },
+);

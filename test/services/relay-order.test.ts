@@ -8,7 +8,9 @@ const database = await freshDatabase();
 
 describe.skipIf(!database.available)('the order of an aggregate, on PostgreSQL', () => {
   let dataSource: DataSource;
-  beforeAll(async () => { dataSource = await connectWithTables(database.url); });
+  beforeAll(async () => {
+    dataSource = await connectWithTables(database.url);
+  });
   afterAll(() => dataSource.destroy());
 
   testOrder(() => dataSource);

@@ -30,62 +30,92 @@ export function testOrder(database: () => DataSource): void {
   /** Stores so many versions of so many orders, one transaction for all orders of a version. */
   const change = async (orders: number, versions: number): Promise<void> => {
     for (let version = 1; version <= versions; version += 1) {
-      const events = Array.from({ length: orders }, (_, order) => ({ event: integrationEvent({ order, version }), type: 'order.changed', aggregateType: 'Order', aggregateId: order }));
+      const events = Array.from({ length: orders }, (_, order) => ({
+        event: integrationEvent({ order, version }),
+        type: 'order.changed',
+        aggregateType: 'Order',
+        aggregateId: order,
+      }));
       await database().transaction((manager) => storeAll(manager, events));
     }
   };
   const counts = async (): Promise<Readonly<Record<string, number>>> => {
-    const rows = (await database().query('SELECT status, count(*) AS count FROM outbox GROUP BY status')) as readonly { status: string; count: unknown }[];
+    const rows = (await database().query('SELECT status, count(*) AS count FROM outbox GROUP BY status')) as readonly {
+      status: string;
+      count: unknown;
+    }[];
     return Object.fromEntries(rows.map(({ status, count }) => [status, Number(count)]));
   };
 
-  it.each(['lock', 'lease'] as const)('publishes no message before the earlier ones of its aggregate, with three relays and faults (%s)', async (hold) => {
-    const [orders, versions] = [25, 20];
-    const confirmed = new Map<number, number>();
-    const early: string[] = [];
-    const by = new Set<number>();
-    let calls = 0;
-    for (const relay of [1, 2, 3]) {
-      start(async ({ payload }) => {
-        const { order, version } = JSON.parse(payload) as Content;
-        if (version > (confirmed.get(order) ?? 0) + 1) early.push(`${order}: ${version} after ${confirmed.get(order) ?? 0}`);
-        await sleep(1);
-        calls += 1;
-        by.add(relay);
-        if (calls % 23 === 0) throw new Error('refused');
-        confirmed.set(order, Math.max(version, confirmed.get(order) ?? 0));
-      }, { hold, batchSize: 40, maxAttempts: 100, retryDelayMs: 5 });
-    }
-    await change(orders, versions);
-    await eventually(counts, (now) => now['sent'] === orders * versions, 50_000);
-    expect(early).toEqual([]);
-    expect(by.size).toBeGreaterThan(1);
-  });
+  it.each(['lock', 'lease'] as const)(
+    'publishes no message before the earlier ones of its aggregate, with three relays and faults (%s)',
+    async (hold) => {
+      const [orders, versions] = [25, 20];
+      const confirmed = new Map<number, number>();
+      const early: string[] = [];
+      const by = new Set<number>();
+      let calls = 0;
+      for (const relay of [1, 2, 3]) {
+        start(
+          async ({ payload }) => {
+            const { order, version } = JSON.parse(payload) as Content;
+            if (version > (confirmed.get(order) ?? 0) + 1)
+              early.push(`${order}: ${version} after ${confirmed.get(order) ?? 0}`);
+            await sleep(1);
+            calls += 1;
+            by.add(relay);
+            if (calls % 23 === 0) throw new Error('refused');
+            confirmed.set(order, Math.max(version, confirmed.get(order) ?? 0));
+          },
+          { hold, batchSize: 40, maxAttempts: 100, retryDelayMs: 5 },
+        );
+      }
+      await change(orders, versions);
+      await eventually(counts, (now) => now['sent'] === orders * versions, 50_000);
+      expect(early).toEqual([]);
+      expect(by.size).toBeGreaterThan(1);
+    },
+  );
 
-  it.each([['block', { failed: 1, pending: 4, sent: 20 }], ['skip', { failed: 1, sent: 24 }]] as const)('after a failed message, lets the later ones of its aggregate wait or go on, as it is told (%s)', async (afterFailed, expected) => {
-    await change(5, 5);
-    const published: string[] = [];
-    start(async ({ payload }) => {
-      const { order, version } = JSON.parse(payload) as Content;
-      if (order === 2 && version === 1) throw new Error('refused');
-      published.push(`${order}.${version}`);
-    }, { afterFailed, maxAttempts: 2, retryDelayMs: 5, batchSize: 3 });
-    await eventually(counts, (now) => now['failed'] === 1 && now['sent'] === expected.sent);
-    await sleep(500);
-    expect(await counts()).toEqual(expected);
-    // What somebody retries goes first, and the others follow.
-    if (afterFailed === 'skip') return;
-    started.splice(0).map(({ relay }) => void relay.stop());
-    await database().query("UPDATE outbox SET status = 'pending', attempts = 0 WHERE status = 'failed'");
-    published.splice(0);
-    start(async ({ payload }) => void published.push(`${(JSON.parse(payload) as Content).order}.${(JSON.parse(payload) as Content).version}`), {});
-    await eventually(counts, (now) => now['sent'] === 25);
-    expect(published).toEqual(['2.1', '2.2', '2.3', '2.4', '2.5']);
-  });
+  it.each([
+    ['block', { failed: 1, pending: 4, sent: 20 }],
+    ['skip', { failed: 1, sent: 24 }],
+  ] as const)(
+    'after a failed message, lets the later ones of its aggregate wait or go on, as it is told (%s)',
+    async (afterFailed, expected) => {
+      await change(5, 5);
+      const published: string[] = [];
+      start(
+        async ({ payload }) => {
+          const { order, version } = JSON.parse(payload) as Content;
+          if (order === 2 && version === 1) throw new Error('refused');
+          published.push(`${order}.${version}`);
+        },
+        { afterFailed, maxAttempts: 2, retryDelayMs: 5, batchSize: 3 },
+      );
+      await eventually(counts, (now) => now['failed'] === 1 && now['sent'] === expected.sent);
+      await sleep(500);
+      expect(await counts()).toEqual(expected);
+      // What somebody retries goes first, and the others follow.
+      if (afterFailed === 'skip') return;
+      started.splice(0).map(({ relay }) => void relay.stop());
+      await database().query("UPDATE outbox SET status = 'pending', attempts = 0 WHERE status = 'failed'");
+      published.splice(0);
+      start(
+        async ({ payload }) =>
+          void published.push(`${(JSON.parse(payload) as Content).order}.${(JSON.parse(payload) as Content).version}`),
+        {},
+      );
+      await eventually(counts, (now) => now['sent'] === 25);
+      expect(published).toEqual(['2.1', '2.2', '2.3', '2.4', '2.5']);
+    },
+  );
 
   it('lets the later messages of an aggregate wait for one that has no route, and no others', async () => {
     await change(3, 1);
-    await database().transaction((manager) => storeAll(manager, [{ event: integrationEvent({}), type: 'order.split', aggregateType: 'Order', aggregateId: 1 }]));
+    await database().transaction((manager) =>
+      storeAll(manager, [{ event: integrationEvent({}), type: 'order.split', aggregateType: 'Order', aggregateId: 1 }]),
+    );
     await change(3, 2);
     start(() => Promise.resolve(), { batchSize: 2 });
     await eventually(counts, (now) => now['sent'] === 7);

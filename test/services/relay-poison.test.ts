@@ -9,37 +9,51 @@ import { freshDatabase, ownBroker, service, type OwnBroker } from './service.js'
 const database = await freshDatabase();
 const rabbitmq = await service('rabbitmq');
 
-describe.skipIf(!database.available || !rabbitmq.available)('a message that ends the process which publishes it', () => {
-  const app = buildRelayApp();
-  let dataSource: DataSource;
-  let broker: OwnBroker;
+describe.skipIf(!database.available || !rabbitmq.available)(
+  'a message that ends the process which publishes it',
+  () => {
+    const app = buildRelayApp();
+    let dataSource: DataSource;
+    let broker: OwnBroker;
 
-  beforeAll(async () => {
-    broker = await ownBroker();
-    dataSource = await connectWithTables(database.url);
-    const connection = await amqp.connect(broker.url);
-    const channel = await connection.createChannel();
-    for (const queue of ['placed', 'paid']) await channel.assertQueue(queue, { durable: true });
-    await connection.close();
-  });
-  afterAll(async () => {
-    await broker.remove();
-    await dataSource.destroy();
-  });
+    beforeAll(async () => {
+      broker = await ownBroker();
+      dataSource = await connectWithTables(database.url);
+      const connection = await amqp.connect(broker.url);
+      const channel = await connection.createChannel();
+      for (const queue of ['placed', 'paid']) await channel.assertQueue(queue, { durable: true });
+      await connection.close();
+    });
+    afterAll(async () => {
+      await broker.remove();
+      await dataSource.destroy();
+    });
 
-  it('is failed after its attempts, and the others are sent', async () => {
-    const before = await storeEvents(dataSource, 20);
-    const [poison] = await storeEvents(dataSource, 1);
-    const after = await storeEvents(dataSource, 20);
-    const env = { DATABASE_URL: database.url, AMQP_URL: broker.url, NODE_ENV: 'production', OUTBOX_PUBLISH_TIMEOUT_MS: '300', OUTBOX_MAX_ATTEMPTS: '3', FAULT: `poison:${poison ?? ''}` };
-    let crashes = 0;
-    let rows = await outboxRows(dataSource);
-    for (; rows.some(({ status }) => status === 'pending') && crashes < 10; rows = await outboxRows(dataSource)) {
-      const relay = app.start({ ...env, OUTBOX_TIME_LIMIT_MS: '6000' });
-      if ((await relay.ended) === 'SIGKILL') crashes += 1;
-    }
-    expect(crashes).toBe(3);
-    expect(rows.filter(({ status }) => status === 'sent').map(({ id }) => id)).toEqual([...before, ...after]);
-    expect(rows.find(({ id }) => id === poison)).toMatchObject({ status: 'failed', attempts: 3, last_error: expect.stringContaining('may have ended the relay') as string });
-  }, 120_000);
-});
+    it('is failed after its attempts, and the others are sent', async () => {
+      const before = await storeEvents(dataSource, 20);
+      const [poison] = await storeEvents(dataSource, 1);
+      const after = await storeEvents(dataSource, 20);
+      const env = {
+        DATABASE_URL: database.url,
+        AMQP_URL: broker.url,
+        NODE_ENV: 'production',
+        OUTBOX_PUBLISH_TIMEOUT_MS: '300',
+        OUTBOX_MAX_ATTEMPTS: '3',
+        FAULT: `poison:${poison ?? ''}`,
+      };
+      let crashes = 0;
+      let rows = await outboxRows(dataSource);
+      for (; rows.some(({ status }) => status === 'pending') && crashes < 10; rows = await outboxRows(dataSource)) {
+        const relay = app.start({ ...env, OUTBOX_TIME_LIMIT_MS: '6000' });
+        if ((await relay.ended) === 'SIGKILL') crashes += 1;
+      }
+      expect(crashes).toBe(3);
+      expect(rows.filter(({ status }) => status === 'sent').map(({ id }) => id)).toEqual([...before, ...after]);
+      expect(rows.find(({ id }) => id === poison)).toMatchObject({
+        status: 'failed',
+        attempts: 3,
+        last_error: expect.stringContaining('may have ended the relay') as string,
+      });
+    }, 120_000);
+  },
+);

@@ -27,8 +27,15 @@ async function publish(publisher: Publisher, route: Route, message: OutboxMessag
 }
 
 async function nestPublisher(transport: Transport.RMQ | Transport.MQTT, options: object) {
-  const module = await Test.createTestingModule({ imports: [ClientsModule.register([{ name: 'EVENTS', transport, options }])] }).setLogger({ log: () => undefined, warn: () => undefined, error: () => undefined }).compile();
-  return { publisher: new NestPublisher((token) => module.get<ClientProxy>(token, { strict: false })), close: () => module.close() };
+  const module = await Test.createTestingModule({
+    imports: [ClientsModule.register([{ name: 'EVENTS', transport, options }])],
+  })
+    .setLogger({ log: () => undefined, warn: () => undefined, error: () => undefined })
+    .compile();
+  return {
+    publisher: new NestPublisher((token) => module.get<ClientProxy>(token, { strict: false })),
+    close: () => module.close(),
+  };
 }
 
 describe.skipIf(!rabbitmq.available)('on RabbitMQ', () => {
@@ -51,7 +58,12 @@ describe.skipIf(!rabbitmq.available)('on RabbitMQ', () => {
 
   describe('AmqpPublisher', () => {
     const publisher = new AmqpPublisher(rabbitmq.url);
-    const placed: Route = { transport: 'amqp', exchange: 'orders', routingKey: 'order.placed', options: { contentType: 'application/json', headers: { tenant: 'north' } } };
+    const placed: Route = {
+      transport: 'amqp',
+      exchange: 'orders',
+      routingKey: 'order.placed',
+      options: { contentType: 'application/json', headers: { tenant: 'north' } },
+    };
     afterAll(() => publisher.close());
 
     it('sends what the legacy publish sent, persistent, with the id in message id and headers', async () => {
@@ -60,7 +72,12 @@ describe.skipIf(!rabbitmq.available)('on RabbitMQ', () => {
       const { content, fields, properties } = await take('placed');
       expect(JSON.parse(content.toString())).toEqual(JSON.parse(message.payload));
       expect(fields).toMatchObject({ exchange: 'orders', routingKey: 'order.placed' });
-      expect(properties).toMatchObject({ messageId: message.id, deliveryMode: 2, contentType: 'application/json', headers: { tenant: 'north', eventId: message.id } });
+      expect(properties).toMatchObject({
+        messageId: message.id,
+        deliveryMode: 2,
+        contentType: 'application/json',
+        headers: { tenant: 'north', eventId: message.id },
+      });
     });
 
     it('sends to a queue', async () => {
@@ -71,26 +88,40 @@ describe.skipIf(!rabbitmq.available)('on RabbitMQ', () => {
 
     it('takes a message that no queue takes for one that fails, and the next one passes', async () => {
       const lost: Route = { transport: 'amqp', exchange: 'orders', routingKey: 'order.nobody' };
-      const answers = await Promise.allSettled([publish(publisher, lost, messageOf({})), publish(publisher, placed, messageOf({})), publish(publisher, lost, messageOf({}))]);
+      const answers = await Promise.allSettled([
+        publish(publisher, lost, messageOf({})),
+        publish(publisher, placed, messageOf({})),
+        publish(publisher, lost, messageOf({})),
+      ]);
       expect(answers.map(({ status }) => status)).toEqual(['rejected', 'fulfilled', 'rejected']);
       const error: unknown = await publish(publisher, lost, messageOf({})).catch((reason: unknown) => reason);
       expect(error).not.toBeInstanceOf(BrokerFault);
-      expect(error).toMatchObject({ message: expect.stringMatching(/^no queue takes it \(exchange 'orders', routing key 'order.nobody'\): .*'options: \{ mandatory: false \}' in its route$/) as string });
+      expect(error).toMatchObject({
+        message: expect.stringMatching(
+          /^no queue takes it \(exchange 'orders', routing key 'order.nobody'\): .*'options: \{ mandatory: false \}' in its route$/,
+        ) as string,
+      });
       await publish(publisher, { ...lost, options: { mandatory: false } }, messageOf({}));
       await channel.purgeQueue('placed');
     });
 
-    it('takes a missing exchange for the message\'s fault, and goes on with the others', async () => {
+    it("takes a missing exchange for the message's fault, and goes on with the others", async () => {
       const missing: Route = { transport: 'amqp', exchange: 'missing', routingKey: 'x' };
-      const answers = await Promise.allSettled([publish(publisher, missing, messageOf({})), publish(publisher, placed, messageOf({}))]);
-      expect(answers[0]).toMatchObject({ status: 'rejected', reason: { message: expect.stringContaining("no exchange 'missing'") as string } });
+      const answers = await Promise.allSettled([
+        publish(publisher, missing, messageOf({})),
+        publish(publisher, placed, messageOf({})),
+      ]);
+      expect(answers[0]).toMatchObject({
+        status: 'rejected',
+        reason: { message: expect.stringContaining("no exchange 'missing'") as string },
+      });
       expect(answers[0]?.status === 'rejected' && answers[0].reason instanceof BrokerFault).toBe(false);
       expect(answers[1]?.status).toBe('fulfilled');
       await expect(publish(publisher, missing, messageOf({}))).rejects.toThrow("no exchange 'missing'");
       await channel.purgeQueue('placed');
     });
 
-    it('takes options that can not be encoded for the message\'s fault', async () => {
+    it("takes options that can not be encoded for the message's fault", async () => {
       const bad: Route = { transport: 'amqp', exchange: 'orders', routingKey: 'x'.repeat(300) };
       const error: unknown = await publish(publisher, bad, messageOf({})).catch((reason: unknown) => reason);
       expect(error).toBeInstanceOf(Error);
@@ -110,12 +141,21 @@ describe.skipIf(!rabbitmq.available)('on RabbitMQ', () => {
     const route: Route = { transport: 'nest', client: 'EVENTS', pattern: 'order.placed' };
 
     it('sends what ClientProxy.emit sends, with the id in message id and headers', async () => {
-      const { publisher, close } = await nestPublisher(Transport.RMQ, { urls: [rabbitmq.url], queue: 'nest-placed', queueOptions: { durable: true }, headers: { tenant: 'north' } });
+      const { publisher, close } = await nestPublisher(Transport.RMQ, {
+        urls: [rabbitmq.url],
+        queue: 'nest-placed',
+        queueOptions: { durable: true },
+        headers: { tenant: 'north' },
+      });
       const message = messageOf({ orderId: 3, options: { gift: true } });
       await publish(publisher, route, message);
       const { content, properties } = await take('nest-placed');
       expect(JSON.parse(content.toString())).toEqual({ pattern: 'order.placed', data: JSON.parse(message.payload) });
-      expect(properties).toMatchObject({ messageId: message.id, deliveryMode: 2, headers: { tenant: 'north', eventId: message.id } });
+      expect(properties).toMatchObject({
+        messageId: message.id,
+        deliveryMode: 2,
+        headers: { tenant: 'north', eventId: message.id },
+      });
       await close();
     });
 
@@ -123,28 +163,46 @@ describe.skipIf(!rabbitmq.available)('on RabbitMQ', () => {
       const { publisher, close } = await nestPublisher(Transport.RMQ, { urls: [rabbitmq.url], queue: 'nest-text' });
       const message = messageOf({ orderId: 5 });
       await publish(publisher, { ...route, body: 'text' }, message);
-      expect(JSON.parse((await take('nest-text')).content.toString())).toEqual({ pattern: 'order.placed', data: message.payload });
+      expect(JSON.parse((await take('nest-text')).content.toString())).toEqual({
+        pattern: 'order.placed',
+        data: message.payload,
+      });
       await close();
     });
 
     it('leaves the body alone when the client has a serializer of its own', async () => {
-      const serializer = { serialize: (packet: { pattern: string; data: unknown }) => ({ kind: packet.pattern, body: packet.data }) };
-      const { publisher, close } = await nestPublisher(Transport.RMQ, { urls: [rabbitmq.url], queue: 'nest-own', serializer });
+      const serializer = {
+        serialize: (packet: { pattern: string; data: unknown }) => ({ kind: packet.pattern, body: packet.data }),
+      };
+      const { publisher, close } = await nestPublisher(Transport.RMQ, {
+        urls: [rabbitmq.url],
+        queue: 'nest-own',
+        serializer,
+      });
       const message = messageOf({ orderId: 4 });
       await publish(publisher, route, message);
-      expect(JSON.parse((await take('nest-own')).content.toString())).toEqual({ kind: 'order.placed', body: JSON.parse(message.payload) });
+      expect(JSON.parse((await take('nest-own')).content.toString())).toEqual({
+        kind: 'order.placed',
+        body: JSON.parse(message.payload),
+      });
       await close();
     });
 
     it('takes a broker that is not there for a broker that is down, each time', async () => {
-      const { publisher, close } = await nestPublisher(Transport.RMQ, { urls: [`amqp://${nowhere}`], queue: 'nest-placed' });
+      const { publisher, close } = await nestPublisher(Transport.RMQ, {
+        urls: [`amqp://${nowhere}`],
+        queue: 'nest-placed',
+      });
       await expect(publish(publisher, route, messageOf({}))).rejects.toBeInstanceOf(BrokerFault);
       await expect(publish(publisher, route, messageOf({}))).rejects.toBeInstanceOf(BrokerFault);
       await close();
     });
 
     it('says why the broker lets nobody in, and no password', async () => {
-      const { publisher, close } = await nestPublisher(Transport.RMQ, { urls: [rabbitmq.url.replace(/:[^:/@]+@/, ':not-it@')], queue: 'nest-placed' });
+      const { publisher, close } = await nestPublisher(Transport.RMQ, {
+        urls: [rabbitmq.url.replace(/:[^:/@]+@/, ':not-it@')],
+        queue: 'nest-placed',
+      });
       const reason: unknown = await publish(publisher, route, messageOf({})).catch((error: unknown) => error);
       expect(reason).toBeInstanceOf(BrokerFault);
       expect(String(reason)).toMatch(/^Error: (?!.*not-it).*ACCESS[-_]REFUSED/);
@@ -186,7 +244,10 @@ describe('NestPublisher on MQTT', () => {
       });
     };
     listenFor();
-    const { publisher, close } = await nestPublisher(Transport.MQTT, { url: `mqtt://127.0.0.1:${port}`, reconnectPeriod: 50 });
+    const { publisher, close } = await nestPublisher(Transport.MQTT, {
+      url: `mqtt://127.0.0.1:${port}`,
+      reconnectPeriod: 50,
+    });
     const first = messageOf({ orderId: 1, options: { gift: true } });
     await publish(publisher, route, first);
     expect(seen).toHaveLength(1);
@@ -201,7 +262,10 @@ describe('NestPublisher on MQTT', () => {
     listenFor();
     const last = messageOf({ orderId: 3 });
     for (let tries = 0; tries < 100; tries += 1) {
-      const error: unknown = await publish(publisher, route, last).then(() => null, (reason: unknown) => reason);
+      const error: unknown = await publish(publisher, route, last).then(
+        () => null,
+        (reason: unknown) => reason,
+      );
       if (error === null) break;
       expect(error).toBeInstanceOf(BrokerFault);
       await new Promise((resolve) => setTimeout(resolve, 50));

@@ -11,7 +11,9 @@ import { fixtureTexts } from '../../scripts/fixture-texts.mjs';
 import { isHere, mariadb, target } from './target.js';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'outboxify-check-'));
-afterAll(() => { rmSync(folder, { recursive: true, force: true }); });
+afterAll(() => {
+  rmSync(folder, { recursive: true, force: true });
+});
 
 async function onServer(url: string, ...statements: string[]): Promise<void> {
   const connection = await mysql.createConnection(url);
@@ -23,24 +25,41 @@ async function onServer(url: string, ...statements: string[]): Promise<void> {
 }
 
 /** A database with both tables as generated: its URL, and how statements run on it. */
-async function fresh(dialect: Dialect): Promise<{ readonly url: string; run(statements: readonly string[]): Promise<void> }> {
+async function fresh(
+  dialect: Dialect,
+): Promise<{ readonly url: string; run(statements: readonly string[]): Promise<void> }> {
   const at = await target(dialect);
-  const run = async (statements: readonly string[]): Promise<void> => { for (const statement of statements) await at.run(statement); };
-  await run(Object.values(tableSpecs).flatMap((spec) => createStatements(spec, { schema: null, name: spec.role, dialect })));
+  const run = async (statements: readonly string[]): Promise<void> => {
+    for (const statement of statements) await at.run(statement);
+  };
+  await run(
+    Object.values(tableSpecs).flatMap((spec) => createStatements(spec, { schema: null, name: spec.role, dialect })),
+  );
   return { url: dialect === 'sqlite' ? `sqlite:${at.url}` : at.url, run };
 }
 
-const statementsIn = (text: string): string[] => text.split(/;\n/).map((part) => part.replace(/^--.*\n?/gm, '').trim()).filter((part) => part !== '');
+const statementsIn = (text: string): string[] =>
+  text
+    .split(/;\n/)
+    .map((part) => part.replace(/^--.*\n?/gm, '').trim())
+    .filter((part) => part !== '');
 
 /** Runs what the first problem says, and looks again, until the check is clean: one statement may mend several. */
-async function mend(problems: readonly Problem[], target: Awaited<ReturnType<typeof fresh>>, rounds = 4): Promise<void> {
+async function mend(
+  problems: readonly Problem[],
+  target: Awaited<ReturnType<typeof fresh>>,
+  rounds = 4,
+): Promise<void> {
   const [first] = problems;
   if (first === undefined || first.fix.startsWith('outboxify ')) return;
   expect(first.message, first.rule).toMatch(/\.$/);
   expect(first.object, first.rule).not.toMatch(/^$|^\./);
   await target.run(statementsIn(first.fix));
   const left = (await checkUrl(target.url)).problems;
-  expect(left.map(({ rule }) => rule), first.rule).not.toContain(first.rule);
+  expect(
+    left.map(({ rule }) => rule),
+    first.rule,
+  ).not.toContain(first.rule);
   expect(rounds).toBeGreaterThan(0);
   await mend(left, target, rounds - 1);
 }
@@ -65,12 +84,39 @@ describe.skipIf(!mariadb.available)('a connection to MariaDB', () => {
   };
 
   it.each([
-    ['a wrong password', changed((url) => { url.password = 'sesame-open'; }), 'database-login-failed'],
-    ['no such database', changed((url) => { url.pathname = '/nowhere'; }), 'database-missing'],
-    ['nobody there', changed((url) => { url.port = '1'; }), 'database-unreachable'],
-    ['TLS that the server has not', changed((url) => { url.search = 'ssl={"rejectUnauthorized":true}'; }), 'database-tls'],
+    [
+      'a wrong password',
+      changed((url) => {
+        url.password = 'sesame-open';
+      }),
+      'database-login-failed',
+    ],
+    [
+      'no such database',
+      changed((url) => {
+        url.pathname = '/nowhere';
+      }),
+      'database-missing',
+    ],
+    [
+      'nobody there',
+      changed((url) => {
+        url.port = '1';
+      }),
+      'database-unreachable',
+    ],
+    [
+      'TLS that the server has not',
+      changed((url) => {
+        url.search = 'ssl={"rejectUnauthorized":true}';
+      }),
+      'database-tls',
+    ],
   ])('explains %s, and shows no password', async (_, url, code) => {
-    const error: unknown = await checkUrl(url).then(() => null, (reason: unknown) => reason);
+    const error: unknown = await checkUrl(url).then(
+      () => null,
+      (reason: unknown) => reason,
+    );
     expect(error).toMatchObject({ code });
     expect(String(error)).not.toMatch(/sesame-open|test-password/);
   });
@@ -78,7 +124,11 @@ describe.skipIf(!mariadb.available)('a connection to MariaDB', () => {
   it('needs no more than a right to look', async () => {
     const target = await fresh('mariadb');
     const name = new URL(target.url).pathname.slice(1);
-    await onServer(mariadb.url, `CREATE USER IF NOT EXISTS watcher@'127.0.0.1' IDENTIFIED BY 'watcher'`, `GRANT SELECT ON ${name}.* TO watcher@'127.0.0.1'`);
+    await onServer(
+      mariadb.url,
+      `CREATE USER IF NOT EXISTS watcher@'127.0.0.1' IDENTIFIED BY 'watcher'`,
+      `GRANT SELECT ON ${name}.* TO watcher@'127.0.0.1'`,
+    );
     const url = new URL(target.url.replace('mysql:', 'mariadb:'));
     const watching = url.href.replace(/\/\/[^@]*@/, '//watcher:watcher@');
     expect((await checkUrl(watching)).problems).toEqual([]);
@@ -87,7 +137,9 @@ describe.skipIf(!mariadb.available)('a connection to MariaDB', () => {
 
 describe('a file of SQLite', () => {
   it('that is not there, or is none, is told so', async () => {
-    await expect(checkUrl(`sqlite:${path.join(folder, 'nowhere.db')}`)).rejects.toMatchObject({ code: 'database-unreachable' });
+    await expect(checkUrl(`sqlite:${path.join(folder, 'nowhere.db')}`)).rejects.toMatchObject({
+      code: 'database-unreachable',
+    });
     await expect(checkUrl('sqlite:package.json')).rejects.toMatchObject({ code: 'database-unreachable' });
   });
 });

@@ -11,7 +11,9 @@ import { freshDatabase } from './service.js';
 
 const database = await freshDatabase();
 const directory = path.resolve('fixtures/schema/postgresql');
-const cases = readdirSync(directory).filter((file) => file.endsWith('.sql')).map((file) => path.basename(file, '.sql'));
+const cases = readdirSync(directory)
+  .filter((file) => file.endsWith('.sql'))
+  .map((file) => path.basename(file, '.sql'));
 const tables = { outbox: 'outbox', inbox: 'inbox', schema: null };
 
 describe.skipIf(!database.available)('the schema check, on each fixture', () => {
@@ -20,8 +22,13 @@ describe.skipIf(!database.available)('the schema check, on each fixture', () => 
     await inSchema(schema, async (connection) => {
       const { expected, statements } = readFixture(name);
       for (const { sql, fails } of statements) {
-        const failure = await connection.execute(sql).then(() => null, (error: unknown) => error);
-        expect(failure === null ? null : String(failure), sql).toEqual(fails ? expect.stringContaining('answered with an error') : null);
+        const failure = await connection.execute(sql).then(
+          () => null,
+          (error: unknown) => error,
+        );
+        expect(failure === null ? null : String(failure), sql).toEqual(
+          fails ? expect.stringContaining('answered with an error') : null,
+        );
       }
       const problems = await checkDatabase(connection, tables);
       expect(problems.map(({ rule }) => rule)).toEqual(expected);
@@ -46,29 +53,49 @@ describe.skipIf(!database.available)('where the tables are', () => {
     await inSchema('tenant_a', async () => undefined);
     await run('CREATE SCHEMA tenant_b');
     const problems = await withConnection(urlWith('tenant_b'), (connection) => checkDatabase(connection, tables));
-    expect(problems.map(({ rule, object }) => [rule, object])).toEqual([['table-missing', 'outbox'], ['table-missing', 'inbox']]);
+    expect(problems.map(({ rule, object }) => [rule, object])).toEqual([
+      ['table-missing', 'outbox'],
+      ['table-missing', 'inbox'],
+    ]);
     expect(problems[0]?.message).toContain("'tenant_a'");
   });
 
   it('looks at the first table on the search_path, not at a better one behind it', async () => {
     await run('CREATE SCHEMA first_hit');
     await run('CREATE TABLE first_hit.outbox (LIKE tenant_a.outbox)');
-    const problems = await withConnection(urlWith('first_hit,tenant_a'), (connection) => checkDatabase(connection, tables));
-    expect(problems.map(({ rule, object }) => [rule, object])).toEqual([['outbox-primary-key', 'first_hit.outbox'], ['outbox-index', 'first_hit.outbox']]);
+    const problems = await withConnection(urlWith('first_hit,tenant_a'), (connection) =>
+      checkDatabase(connection, tables),
+    );
+    expect(problems.map(({ rule, object }) => [rule, object])).toEqual([
+      ['outbox-primary-key', 'first_hit.outbox'],
+      ['outbox-index', 'first_hit.outbox'],
+    ]);
   });
 
   it('changes nothing about a table that is another', async () => {
     await run('CREATE SCHEMA mails');
     await run('CREATE TABLE mails.outbox (id uuid PRIMARY KEY, recipient text NOT NULL, created_at timestamptz)');
-    const problems = await withConnection(urlWith('mails'), (connection) => checkDatabase(connection, tables, ['outbox']));
-    expect(problems).toMatchObject([{ rule: 'columns-missing', message: expect.stringContaining('is another table than the outbox'), fix: 'outboxify migration outbox --table message_outbox --write' }]);
+    const problems = await withConnection(urlWith('mails'), (connection) =>
+      checkDatabase(connection, tables, ['outbox']),
+    );
+    expect(problems).toMatchObject([
+      {
+        rule: 'columns-missing',
+        message: expect.stringContaining('is another table than the outbox'),
+        fix: 'outboxify migration outbox --table message_outbox --write',
+      },
+    ]);
   });
 
   it('takes schema and names from the configuration', async () => {
     await run('CREATE SCHEMA "Messaging"');
-    for (const statement of createStatements(outboxTable, { schema: 'Messaging', name: 'Ausgang' })) await run(statement);
-    for (const statement of createStatements(inboxTable, { schema: 'Messaging', name: 'Eingang' })) await run(statement);
-    expect((await checkUrl(database.url, { schema: 'Messaging', outbox: 'Ausgang', inbox: 'Eingang' })).problems).toEqual([]);
+    for (const statement of createStatements(outboxTable, { schema: 'Messaging', name: 'Ausgang' }))
+      await run(statement);
+    for (const statement of createStatements(inboxTable, { schema: 'Messaging', name: 'Eingang' }))
+      await run(statement);
+    expect(
+      (await checkUrl(database.url, { schema: 'Messaging', outbox: 'Ausgang', inbox: 'Eingang' })).problems,
+    ).toEqual([]);
   });
 
   it('needs no more than a login', async () => {
@@ -85,7 +112,9 @@ describe.skipIf(!database.available)('where the tables are', () => {
   it('of two equal indexes, keeps the one that the entity declares', async () => {
     await inSchema('equal_indexes', async (connection) => {
       await connection.execute('CREATE INDEX a_first ON outbox (status, occurred_at, available_at)');
-      expect((await checkDatabase(connection, tables)).map(({ fix }) => fix)).toEqual(['DROP INDEX CONCURRENTLY "equal_indexes"."a_first";']);
+      expect((await checkDatabase(connection, tables)).map(({ fix }) => fix)).toEqual([
+        'DROP INDEX CONCURRENTLY "equal_indexes"."a_first";',
+      ]);
     });
   });
 
@@ -97,10 +126,14 @@ describe.skipIf(!database.available)('where the tables are', () => {
       await writer.query('BEGIN');
       await writer.query("INSERT INTO outbox VALUES (gen_random_uuid(), 'a', '1', 't', '{}')");
       await connection.execute("SET lock_timeout = '200ms'");
-      await expect(connection.execute('CREATE INDEX CONCURRENTLY idx_outbox_status_time ON outbox (status, occurred_at)')).rejects.toThrow(/lock timeout/);
+      await expect(
+        connection.execute('CREATE INDEX CONCURRENTLY idx_outbox_status_time ON outbox (status, occurred_at)'),
+      ).rejects.toThrow(/lock timeout/);
       await writer.query('COMMIT');
       await writer.end();
-      await connection.execute('CREATE INDEX CONCURRENTLY IF NOT EXISTS idx_outbox_status_time ON outbox (status, occurred_at)');
+      await connection.execute(
+        'CREATE INDEX CONCURRENTLY IF NOT EXISTS idx_outbox_status_time ON outbox (status, occurred_at)',
+      );
       const problems = await checkDatabase(connection, tables);
       expect(problems.map(({ rule }) => rule)).toEqual(['outbox-index-unusable']);
       await mend(connection, problems);
@@ -118,7 +151,9 @@ function readFixture(name: string): Fixture {
   const text = readFileSync(path.join(directory, `${name}.sql`), 'utf8');
   const rules = /^-- expect: (.+)\n/.exec(text)?.[1]?.split(' ') ?? [];
   expect(rules, `${name}.sql begins with '-- expect: <rules>'`).not.toEqual([]);
-  const statements = text.split(/;\n/).map((part) => ({ sql: part.replace(/^--.*\n?/gm, '').trim(), fails: /^-- fails$/m.test(part) }));
+  const statements = text
+    .split(/;\n/)
+    .map((part) => ({ sql: part.replace(/^--.*\n?/gm, '').trim(), fails: /^-- fails$/m.test(part) }));
   return { expected: rules[0] === 'none' ? [] : rules, statements: statements.filter(({ sql }) => sql !== '') };
 }
 
@@ -126,8 +161,10 @@ function readFixture(name: string): Fixture {
 async function inSchema(schema: string, use: (connection: DatabaseConnection) => Promise<void>): Promise<void> {
   await run(`CREATE SCHEMA ${schema}`);
   await withConnection(urlWith(`${schema},public`), async (connection) => {
-    for (const statement of createStatements(outboxTable, { schema: null, name: 'outbox' })) await connection.execute(statement);
-    for (const statement of createStatements(inboxTable, { schema: null, name: 'inbox' })) await connection.execute(statement);
+    for (const statement of createStatements(outboxTable, { schema: null, name: 'outbox' }))
+      await connection.execute(statement);
+    for (const statement of createStatements(inboxTable, { schema: null, name: 'inbox' }))
+      await connection.execute(statement);
     await use(connection);
   });
 }

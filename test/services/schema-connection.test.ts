@@ -25,11 +25,19 @@ function pooled(options: Readonly<Record<string, string>> = {}): string {
 }
 
 const create = Object.values(tableSpecs).flatMap((spec) => createStatements(spec, { schema: null, name: spec.role }));
-const failure = (url: string): Promise<{ code: string; message: string; hint: string }> => checkUrl(url).then(() => { throw new Error('it went well'); }, (error: unknown) => error as { code: string; message: string; hint: string });
+const failure = (url: string): Promise<{ code: string; message: string; hint: string }> =>
+  checkUrl(url).then(
+    () => {
+      throw new Error('it went well');
+    },
+    (error: unknown) => error as { code: string; message: string; hint: string },
+  );
 
 describe.skipIf(!pgbouncer.available || !database.available)('through PgBouncer, in its transaction mode', () => {
   it('checks, several at once over two sessions', async () => {
-    await withConnection(pooled(), async (connection) => { for (const statement of create) await connection.execute(statement); });
+    await withConnection(pooled(), async (connection) => {
+      for (const statement of create) await connection.execute(statement);
+    });
     const results = await Promise.all(Array.from({ length: 5 }, () => checkUrl(pooled())));
     expect(results.map(({ problems }) => problems)).toEqual([[], [], [], [], []]);
   });
@@ -37,28 +45,41 @@ describe.skipIf(!pgbouncer.available || !database.available)('through PgBouncer,
   it('leaves no setting behind for the next one', async () => {
     const client = new pg.Client({ connectionString: pooled() });
     await client.connect();
-    const { rows } = await client.query("SELECT current_setting('statement_timeout') AS statement, current_setting('lock_timeout') AS lock, current_setting('transaction_read_only') AS only");
+    const { rows } = await client.query(
+      "SELECT current_setting('statement_timeout') AS statement, current_setting('lock_timeout') AS lock, current_setting('transaction_read_only') AS only",
+    );
     await client.end();
     expect(rows).toEqual([{ statement: '0', lock: '0', only: 'off' }]);
   });
 
   it('probes', async () => {
-    const statements = ownStatements(readFileSync('templates/outbox/relay/rows.ts', 'utf8'), readFileSync('templates/outbox/rows.ts', 'utf8'));
-    expect(await probeUrl(pooled(), { tables: defaultTables, roles: ['outbox', 'inbox'], statements, isScratch: false })).toEqual([]);
+    const statements = ownStatements(
+      readFileSync('templates/outbox/relay/rows.ts', 'utf8'),
+      readFileSync('templates/outbox/rows.ts', 'utf8'),
+    );
+    expect(
+      await probeUrl(pooled(), { tables: defaultTables, roles: ['outbox', 'inbox'], statements, isScratch: false }),
+    ).toEqual([]);
   });
 
   it('speaks TLS with who shows a certificate that is known, and with nobody else', async () => {
     const sslrootcert = new URL(pgbouncer.url).searchParams.get('sslrootcert') ?? '';
     expect((await checkUrl(pooled({ sslmode: 'verify-full', sslrootcert }))).problems).toEqual([]);
     expect((await checkUrl(pooled({ sslmode: 'no-verify' }))).problems).toEqual([]);
-    expect(await failure(pooled({ sslmode: 'verify-full' }))).toMatchObject({ code: 'database-tls', hint: expect.stringContaining('sslrootcert') as string });
+    expect(await failure(pooled({ sslmode: 'verify-full' }))).toMatchObject({
+      code: 'database-tls',
+      hint: expect.stringContaining('sslrootcert') as string,
+    });
   });
 });
 
 describe.skipIf(!database.available)('a connection to PostgreSQL', () => {
   it('looks into the schema that the address names, as Prisma does', async () => {
     await withConnection(database.url, (connection) => connection.execute('CREATE SCHEMA shop'));
-    expect((await checkUrl(`${database.url}?schema=shop`)).problems.map(({ rule, object }) => [rule, object])).toEqual([['table-missing', 'shop.outbox'], ['table-missing', 'shop.inbox']]);
+    expect((await checkUrl(`${database.url}?schema=shop`)).problems.map(({ rule, object }) => [rule, object])).toEqual([
+      ['table-missing', 'shop.outbox'],
+      ['table-missing', 'shop.inbox'],
+    ]);
   });
 
   it('is found in the settings of the project, which are not told', async () => {
@@ -76,9 +97,26 @@ describe.skipIf(!database.available)('a connection to PostgreSQL', () => {
   });
 
   it.each([
-    ['in the address', (url: URL) => { url.password = 'open sesame/1'; }],
-    ['in an option', (url: URL) => { url.password = ''; url.searchParams.set('password', 'open sesame/1'); }],
-    ['in what the server repeats', (url: URL) => { url.searchParams.set('options', '-c search_path=x -c open=sesame/1'); url.searchParams.set('token', 'open'); }],
+    [
+      'in the address',
+      (url: URL) => {
+        url.password = 'open sesame/1';
+      },
+    ],
+    [
+      'in an option',
+      (url: URL) => {
+        url.password = '';
+        url.searchParams.set('password', 'open sesame/1');
+      },
+    ],
+    [
+      'in what the server repeats',
+      (url: URL) => {
+        url.searchParams.set('options', '-c search_path=x -c open=sesame/1');
+        url.searchParams.set('token', 'open');
+      },
+    ],
   ])('shows no secret that is %s', async (_, change) => {
     const url = new URL(database.url);
     change(url);
@@ -103,6 +141,10 @@ describe('an address', () => {
     ['mysql://a:b@db/shop?ssl-mode=DISABLED&serverVersion=8.0', ''],
   ])('%s has the TLS of mysql2', (text, ssl) => {
     const { protocol, searchParams } = new URL(mysqlAddress(text));
-    expect([protocol, [...searchParams.keys()].join(), searchParams.get('ssl') ?? '']).toEqual(['mysql:', ssl === '' ? '' : 'ssl', ssl]);
+    expect([protocol, [...searchParams.keys()].join(), searchParams.get('ssl') ?? '']).toEqual([
+      'mysql:',
+      ssl === '' ? '' : 'ssl',
+      ssl,
+    ]);
   });
 });

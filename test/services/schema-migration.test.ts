@@ -18,7 +18,8 @@ const clock = (): number => 1_750_000_000_000;
 
 const made: string[] = [];
 afterAll(async () => {
-  for (const name of made) await withConnection(database.url, (connection) => connection.execute(`DROP DATABASE ${name}`));
+  for (const name of made)
+    await withConnection(database.url, (connection) => connection.execute(`DROP DATABASE ${name}`));
 });
 // The commands print what they did.
 vi.spyOn(process.stdout, 'write').mockReturnValue(true);
@@ -37,10 +38,28 @@ interface Variant {
 const variants: readonly Variant[] = [
   { name: 'usual names', schema: null, outbox: 'outbox', inbox: 'inbox', twoColumns: false, typeorm: 'typeorm' },
   { name: 'two columns', schema: null, outbox: 'outbox', inbox: 'inbox', twoColumns: true, typeorm: 'typeorm' },
-  { name: 'a schema and other names', schema: 'messaging', outbox: 'order_outbox', inbox: 'order_inbox', twoColumns: false, typeorm: 'typeorm' },
   {
-    name: 'other names of columns, keys and index', schema: null, outbox: 'outbox', inbox: 'inbox', twoColumns: false, typeorm: 'typeorm',
-    design: { columns: 'debezium', partialIndex: true, outboxKey: 'outbox_id', outboxIndex: 'outbox_waiting', inboxKey: 'inbox_seen' },
+    name: 'a schema and other names',
+    schema: 'messaging',
+    outbox: 'order_outbox',
+    inbox: 'order_inbox',
+    twoColumns: false,
+    typeorm: 'typeorm',
+  },
+  {
+    name: 'other names of columns, keys and index',
+    schema: null,
+    outbox: 'outbox',
+    inbox: 'inbox',
+    twoColumns: false,
+    typeorm: 'typeorm',
+    design: {
+      columns: 'debezium',
+      partialIndex: true,
+      outboxKey: 'outbox_id',
+      outboxIndex: 'outbox_waiting',
+      inboxKey: 'inbox_seen',
+    },
   },
   { name: 'TypeORM 1', schema: null, outbox: 'outbox', inbox: 'inbox', twoColumns: false, typeorm: 'typeorm-1' },
 ];
@@ -51,7 +70,12 @@ describe.skipIf(!database.available).each(variants)('generated migrations, with 
     const root = temporaryProject(projectFiles(variant));
     linkDependencies(root, variant);
     for (const table of ['outbox', 'inbox'] as const) {
-      expect(await runMigration({ cwd: root, table, write: true, quiet: true, format: 'json', twoColumns: variant.twoColumns }, clock)).toBe(0);
+      expect(
+        await runMigration(
+          { cwd: root, table, write: true, quiet: true, format: 'json', twoColumns: variant.twoColumns },
+          clock,
+        ),
+      ).toBe(0);
     }
     await compile(root);
     const typeorm = (...args: string[]): Promise<string> => runTypeorm(root, url, args);
@@ -66,31 +90,58 @@ describe.skipIf(!database.available).each(variants)('generated migrations, with 
     expect((await checkUrl(url, tables)).problems).toEqual([]);
 
     // The command that projects run after every change of an entity: it ends with 1 and prints the statements when there is something to do.
-    expect(await typeorm('migration:generate', '--check', 'src/migrations/anything')).toContain('No changes in database schema were found');
+    expect(await typeorm('migration:generate', '--check', 'src/migrations/anything')).toContain(
+      'No changes in database schema were found',
+    );
     expect(await schemaLog(root, url)).toEqual({ up: [], down: [] });
   });
 });
 
-describe.skipIf(!database.available).each(['typeorm', 'typeorm-1'] as const)('the index of a table that is in use, with %s', (typeorm) => {
-  it('is made without a transaction, and taken back', async () => {
-    const variant: Variant = { name: `in use ${typeorm}`, schema: null, outbox: 'outbox', inbox: 'inbox', twoColumns: false, typeorm };
-    const url = await databaseOf(variant);
-    const rules = async (): Promise<readonly string[]> => (await checkUrl(url, defaultTables, ['outbox'])).problems.map(({ rule }) => rule);
-    await withConnection(url, (connection) => connection.execute(createStatements(outboxTable, { schema: null, name: 'outbox' })[0] ?? ''));
-    const root = temporaryProject(projectFiles(variant));
-    linkDependencies(root, variant);
-    expect(await runMigration({ cwd: root, table: 'outbox', write: true, quiet: true, format: 'json', db: url, concurrently: true }, clock)).toBe(0);
-    await compile(root);
-    await runTypeorm(root, url, ['migration:run', '--transaction', 'each']);
-    expect(await rules()).toEqual([]);
-    await runTypeorm(root, url, ['migration:revert', '--transaction', 'none']);
-    expect(await rules()).toEqual(['outbox-index']);
-  });
-});
+describe.skipIf(!database.available).each(['typeorm', 'typeorm-1'] as const)(
+  'the index of a table that is in use, with %s',
+  (typeorm) => {
+    it('is made without a transaction, and taken back', async () => {
+      const variant: Variant = {
+        name: `in use ${typeorm}`,
+        schema: null,
+        outbox: 'outbox',
+        inbox: 'inbox',
+        twoColumns: false,
+        typeorm,
+      };
+      const url = await databaseOf(variant);
+      const rules = async (): Promise<readonly string[]> =>
+        (await checkUrl(url, defaultTables, ['outbox'])).problems.map(({ rule }) => rule);
+      await withConnection(url, (connection) =>
+        connection.execute(createStatements(outboxTable, { schema: null, name: 'outbox' })[0] ?? ''),
+      );
+      const root = temporaryProject(projectFiles(variant));
+      linkDependencies(root, variant);
+      expect(
+        await runMigration(
+          { cwd: root, table: 'outbox', write: true, quiet: true, format: 'json', db: url, concurrently: true },
+          clock,
+        ),
+      ).toBe(0);
+      await compile(root);
+      await runTypeorm(root, url, ['migration:run', '--transaction', 'each']);
+      expect(await rules()).toEqual([]);
+      await runTypeorm(root, url, ['migration:revert', '--transaction', 'none']);
+      expect(await rules()).toEqual(['outbox-index']);
+    });
+  },
+);
 
 describe.skipIf(!database.available)('the proof itself', () => {
   it('notices what TypeORM would change', async () => {
-    const variant: Variant = { name: 'proof', schema: null, outbox: 'outbox', inbox: 'inbox', twoColumns: false, typeorm: 'typeorm' };
+    const variant: Variant = {
+      name: 'proof',
+      schema: null,
+      outbox: 'outbox',
+      inbox: 'inbox',
+      twoColumns: false,
+      typeorm: 'typeorm',
+    };
     const url = await databaseOf(variant);
     const root = temporaryProject(projectFiles(variant));
     linkDependencies(root, variant);
@@ -98,7 +149,9 @@ describe.skipIf(!database.available)('the proof itself', () => {
     await compile(root);
     await runTypeorm(root, url, ['migration:run']);
     await withConnection(url, (connection) => connection.execute('CREATE INDEX by_hand ON outbox (message_type)'));
-    await expect(runTypeorm(root, url, ['migration:generate', '--check', 'src/migrations/anything'])).rejects.toMatchObject({ stdout: expect.stringContaining('by_hand') });
+    await expect(
+      runTypeorm(root, url, ['migration:generate', '--check', 'src/migrations/anything']),
+    ).rejects.toMatchObject({ stdout: expect.stringContaining('by_hand') });
   });
 });
 
@@ -115,12 +168,25 @@ async function databaseOf({ name, schema }: Variant): Promise<string> {
 
 function projectFiles({ schema, outbox, inbox, design }: Variant): Record<string, string> {
   return {
-    'package.json': JSON.stringify({ name: 'orders', dependencies: { typeorm: '^0.3.0', pg: '^8.0.0', '@nestjs/microservices': '^11.0.0' } }),
+    'package.json': JSON.stringify({
+      name: 'orders',
+      dependencies: { typeorm: '^0.3.0', pg: '^8.0.0', '@nestjs/microservices': '^11.0.0' },
+    }),
     'outboxify.json': JSON.stringify({ schemaVersion: 1, tables: { outbox, inbox, schema, ...design } }),
     'tsconfig.json': JSON.stringify({
       compilerOptions: {
-        target: 'ES2022', module: 'CommonJS', moduleResolution: 'Node', ignoreDeprecations: '5.0', outDir: 'dist', rootDir: 'src', strict: true,
-        experimentalDecorators: true, emitDecoratorMetadata: true, esModuleInterop: true, skipLibCheck: true, types: ['node'],
+        target: 'ES2022',
+        module: 'CommonJS',
+        moduleResolution: 'Node',
+        ignoreDeprecations: '5.0',
+        outDir: 'dist',
+        rootDir: 'src',
+        strict: true,
+        experimentalDecorators: true,
+        emitDecoratorMetadata: true,
+        esModuleInterop: true,
+        skipLibCheck: true,
+        types: ['node'],
       },
       include: ['src'],
     }),
@@ -141,22 +207,33 @@ function projectFiles({ schema, outbox, inbox, design }: Variant): Record<string
 /** The project's own dependencies, with the TypeORM that it names. */
 function linkDependencies(root: string, { typeorm }: Variant): void {
   mkdirSync(path.join(root, 'node_modules'));
-  for (const [name, target] of [['typeorm', typeorm], ['pg', 'pg'], ['@types', '@types'], ['reflect-metadata', 'reflect-metadata']] as const) {
+  for (const [name, target] of [
+    ['typeorm', typeorm],
+    ['pg', 'pg'],
+    ['@types', '@types'],
+    ['reflect-metadata', 'reflect-metadata'],
+  ] as const) {
     symlinkSync(path.resolve('node_modules', target), path.join(root, 'node_modules', name));
   }
 }
 
 async function compile(root: string): Promise<void> {
-  await run(process.execPath, [path.resolve('node_modules/typescript/bin/tsc'), '-p', '.'], { cwd: root }).catch((error: { stdout?: string }) => {
-    throw new Error(`the generated code does not compile: ${error.stdout ?? ''}`);
-  });
+  await run(process.execPath, [path.resolve('node_modules/typescript/bin/tsc'), '-p', '.'], { cwd: root }).catch(
+    (error: { stdout?: string }) => {
+      throw new Error(`the generated code does not compile: ${error.stdout ?? ''}`);
+    },
+  );
 }
 
 async function runTypeorm(root: string, url: string, args: readonly string[]): Promise<string> {
-  const { stdout } = await run(process.execPath, [path.join(root, 'node_modules/typeorm/cli.js'), ...args, '-d', 'dist/data-source.js'], {
-    cwd: root,
-    env: { ...process.env, DATABASE_URL: url },
-  });
+  const { stdout } = await run(
+    process.execPath,
+    [path.join(root, 'node_modules/typeorm/cli.js'), ...args, '-d', 'dist/data-source.js'],
+    {
+      cwd: root,
+      env: { ...process.env, DATABASE_URL: url },
+    },
+  );
   return stdout;
 }
 
@@ -164,15 +241,18 @@ async function runTypeorm(root: string, url: string, args: readonly string[]): P
 async function schemaLog(root: string, url: string): Promise<unknown> {
   mkdirSync(path.join(root, 'check'));
   const script = path.join(root, 'check/log.cjs');
-  writeFileSync(script, [
-    "const dataSource = require('../dist/data-source.js').default;",
-    '(async () => {',
-    '  await dataSource.initialize();',
-    '  const log = await dataSource.driver.createSchemaBuilder().log();',
-    '  console.log(JSON.stringify({ up: log.upQueries.map(({ query }) => query), down: log.downQueries.map(({ query }) => query) }));',
-    '  await dataSource.destroy();',
-    '})();',
-  ].join('\n'));
+  writeFileSync(
+    script,
+    [
+      "const dataSource = require('../dist/data-source.js').default;",
+      '(async () => {',
+      '  await dataSource.initialize();',
+      '  const log = await dataSource.driver.createSchemaBuilder().log();',
+      '  console.log(JSON.stringify({ up: log.upQueries.map(({ query }) => query), down: log.downQueries.map(({ query }) => query) }));',
+      '  await dataSource.destroy();',
+      '})();',
+    ].join('\n'),
+  );
   const { stdout } = await run(process.execPath, [script], { cwd: root, env: { ...process.env, DATABASE_URL: url } });
   return JSON.parse(stdout);
 }

@@ -10,7 +10,15 @@ const printed: string[] = [];
 
 const run = async (options: Partial<OpsOptions>, code: number): Promise<string> => {
   printed.length = 0;
-  expect(await runOps({ cwd: temporaryProject({ 'package.json': '{"name":"orders"}' }), ids: [], action: 'parity', format: 'json', ...options })).toBe(code);
+  expect(
+    await runOps({
+      cwd: temporaryProject({ 'package.json': '{"name":"orders"}' }),
+      ids: [],
+      action: 'parity',
+      format: 'json',
+      ...options,
+    }),
+  ).toBe(code);
   return printed.join('');
 };
 
@@ -36,7 +44,9 @@ describe.each(databases)('ops parity on $dialect', (database) => {
     await store(database, { status: 'sent', age: 5 });
     await store(database, { status: 'sent', age: 20 * day });
     await store(database, { status: 'sent', age: 4 * day });
-    await database.rows(`UPDATE outbox SET last_error = 'delivered by the legacy publish (cut-over 2026-01-01T00:00:00.000Z)' WHERE occurred_at < ${database.ago(3.5 * day)}`);
+    await database.rows(
+      `UPDATE outbox SET last_error = 'delivered by the legacy publish (cut-over 2026-01-01T00:00:00.000Z)' WHERE occurred_at < ${database.ago(3.5 * day)}`,
+    );
     await receive(database, { ids: both, consumer: 'billing', age: 2 * day - 1, duplicates: 1, lastCopy: 2 * day - 2 });
     await receive(database, { ids: [...one, waiting], consumer: 'billing', age: hour });
     await receive(database, { ids: one, consumer: 'archive', age: hour, duplicates: 2, lastCopy: hour });
@@ -47,13 +57,22 @@ describe.each(databases)('ops parity on $dialect', (database) => {
       types: [
         { type: 'order.paid', stored: 1, sent: 0, pending: 0, failed: 1, consumers: [] },
         {
-          type: 'order.placed', stored: 8, sent: 7, pending: 1, failed: 0,
-          consumers: [{ consumer: 'archive', twice: 1, once: 0, never: 0 }, { consumer: 'billing', twice: 3, once: 1, never: 1 }],
+          type: 'order.placed',
+          stored: 8,
+          sent: 7,
+          pending: 1,
+          failed: 0,
+          consumers: [
+            { consumer: 'archive', twice: 1, once: 0, never: 0 },
+            { consumer: 'billing', twice: 3, once: 1, never: 1 },
+          ],
         },
       ],
     });
     expect((Date.now() - Date.parse(answer.types[1]?.consumers[1]?.since ?? '')) / 1000 / day).toBeCloseTo(2, 2);
-    expect(await run({ db: database.url, format: 'pretty' }, 1)).toContain('  billing  3 came by both paths, 1 by one only, 1 by neither, since ');
+    expect(await run({ db: database.url, format: 'pretty' }, 1)).toContain(
+      '  billing  3 came by both paths, 1 by one only, 1 by neither, since ',
+    );
     expect(JSON.parse(await run({ db: database.url, limit: 2 }, 1))).toMatchObject({ isCapped: true });
   });
 
@@ -61,7 +80,9 @@ describe.each(databases)('ops parity on $dialect', (database) => {
     const ids = await store(database, { status: 'sent', age: hour, type: 'order.paid', count: 2 });
     await receive(database, { ids, consumer: 'billing', age: hour });
     expect(await run({ db: database.url, format: 'pretty' }, 1)).toContain('0 came by both paths, 2 by one only');
-    expect(await run({ db: database.url, format: 'pretty', cwd: temporaryProject(storesOrderPaid) }, 0)).toContain('2 came by the relay, the only path');
+    expect(await run({ db: database.url, format: 'pretty', cwd: temporaryProject(storesOrderPaid) }, 0)).toContain(
+      '2 came by the relay, the only path',
+    );
   });
 
   it('is content when every event came by both paths, to inboxes in other databases as well', async () => {
@@ -73,7 +94,10 @@ describe.each(databases)('ops parity on $dialect', (database) => {
       await createTables(other);
       await receive(other, { ids, consumer: `mail-${other.dialect}`, age: hour, duplicates: 1, lastCopy: hour });
     }
-    const answer = JSON.parse(await run({ db: database.url, inboxDb: others.map(({ url }) => url) }, 0)) as { inboxes: string[]; types: { consumers: { twice: number }[] }[] };
+    const answer = JSON.parse(await run({ db: database.url, inboxDb: others.map(({ url }) => url) }, 0)) as {
+      inboxes: string[];
+      types: { consumers: { twice: number }[] }[];
+    };
     expect(answer.inboxes).toHaveLength(others.length + 1);
     expect(answer.inboxes.join()).not.toContain('test-password');
     expect(answer.types[0]?.consumers.map(({ twice }) => twice)).toEqual([2, ...others.map(() => 2)]);

@@ -6,7 +6,8 @@ import { defaultTables } from '../../src/schema/tables.js';
 import { createTables, operatedDatabases, statuses, store, type Operated } from './operated.js';
 
 const [postgresql, mariadb, , mysql] = await operatedDatabases();
-if (postgresql === undefined || mariadb === undefined || mysql === undefined) throw new Error('there are four databases');
+if (postgresql === undefined || mariadb === undefined || mysql === undefined)
+  throw new Error('there are four databases');
 
 const day = 86_400;
 /** Partitions end so many days ago; the last one is that of today. */
@@ -14,34 +15,55 @@ const ends = [40, 30, 20, 10, -1];
 const midnight = (daysAgo: number): string => new Date(Date.now() - daysAgo * day * 1000).toISOString().slice(0, 10);
 
 /** The table of a migration, with partitions `p40` (all before 40 days ago), `p30`, … */
-const partitioned: readonly { readonly name: string; readonly database: Operated; readonly make: readonly string[] }[] = [
-  {
-    name: 'PostgreSQL', database: postgresql,
-    make: [
-      'ALTER TABLE outbox RENAME TO plain',
-      'CREATE TABLE outbox (LIKE plain INCLUDING DEFAULTS, PRIMARY KEY (id, occurred_at)) PARTITION BY RANGE (occurred_at)',
-      'DROP TABLE plain',
-      'CREATE INDEX ON outbox (status, occurred_at, available_at)',
-      ...ends.map((end, position) => `CREATE TABLE p${Math.max(end, 0)} PARTITION OF outbox FOR VALUES FROM (${position === 0 ? 'MINVALUE' : `'${midnight(ends[position - 1] ?? 0)}'`}) TO ('${midnight(end)}')`),
-      'CREATE TABLE rest PARTITION OF outbox DEFAULT',
-    ],
-  },
-  ...([[mariadb, 'RANGE (TO_DAYS(occurred_at))'], [mariadb, 'RANGE COLUMNS (occurred_at)'], [mysql, 'RANGE COLUMNS (occurred_at)']] as const).map(([database, method]) => ({
-    name: `${database.dialect}, ${method}`, database,
-    make: [
-      'ALTER TABLE outbox DROP PRIMARY KEY, ADD PRIMARY KEY (id, occurred_at)',
-      `ALTER TABLE outbox PARTITION BY ${method} (${ends.map((end) => `PARTITION p${Math.max(end, 0)} VALUES LESS THAN (${method.includes('TO_DAYS') ? `TO_DAYS('${midnight(end)}')` : `'${midnight(end)}'`})`).join(', ')}, PARTITION rest VALUES LESS THAN MAXVALUE)`,
-    ],
-  })),
-];
+const partitioned: readonly { readonly name: string; readonly database: Operated; readonly make: readonly string[] }[] =
+  [
+    {
+      name: 'PostgreSQL',
+      database: postgresql,
+      make: [
+        'ALTER TABLE outbox RENAME TO plain',
+        'CREATE TABLE outbox (LIKE plain INCLUDING DEFAULTS, PRIMARY KEY (id, occurred_at)) PARTITION BY RANGE (occurred_at)',
+        'DROP TABLE plain',
+        'CREATE INDEX ON outbox (status, occurred_at, available_at)',
+        ...ends.map(
+          (end, position) =>
+            `CREATE TABLE p${Math.max(end, 0)} PARTITION OF outbox FOR VALUES FROM (${position === 0 ? 'MINVALUE' : `'${midnight(ends[position - 1] ?? 0)}'`}) TO ('${midnight(end)}')`,
+        ),
+        'CREATE TABLE rest PARTITION OF outbox DEFAULT',
+      ],
+    },
+    ...(
+      [
+        [mariadb, 'RANGE (TO_DAYS(occurred_at))'],
+        [mariadb, 'RANGE COLUMNS (occurred_at)'],
+        [mysql, 'RANGE COLUMNS (occurred_at)'],
+      ] as const
+    ).map(([database, method]) => ({
+      name: `${database.dialect}, ${method}`,
+      database,
+      make: [
+        'ALTER TABLE outbox DROP PRIMARY KEY, ADD PRIMARY KEY (id, occurred_at)',
+        `ALTER TABLE outbox PARTITION BY ${method} (${ends.map((end) => `PARTITION p${Math.max(end, 0)} VALUES LESS THAN (${method.includes('TO_DAYS') ? `TO_DAYS('${midnight(end)}')` : `'${midnight(end)}'`})`).join(', ')}, PARTITION rest VALUES LESS THAN MAXVALUE)`,
+      ],
+    })),
+  ];
 
 describe.each(partitioned)('purge of a partitioned outbox: $name', ({ database, make }) => {
   const withOutbox = <T>(use: (table: Awaited<ReturnType<typeof requireTable>>) => Promise<T>): Promise<T> =>
-    withConnection(database.url, async (connection) => use(await requireTable(connection, defaultTables, 'outbox')), { isWriting: true });
-  const purge = (signal?: AbortSignal): Promise<Purged> => withOutbox((table) => purgeOutbox(table, 14, { batch: 2, ...(signal && { signal }) }));
+    withConnection(database.url, async (connection) => use(await requireTable(connection, defaultTables, 'outbox')), {
+      isWriting: true,
+    });
+  const purge = (signal?: AbortSignal): Promise<Purged> =>
+    withOutbox((table) => purgeOutbox(table, 14, { batch: 2, ...(signal && { signal }) }));
 
   const storeOld = async (): Promise<void> => {
-    for (const [age, count] of [[45, 3], [35, 5], [25, 4], [15, 3]] as const) await store(database, { status: 'sent', age: age * day, count });
+    for (const [age, count] of [
+      [45, 3],
+      [35, 5],
+      [25, 4],
+      [15, 3],
+    ] as const)
+      await store(database, { status: 'sent', age: age * day, count });
   };
 
   beforeAll(async () => {
@@ -64,7 +86,11 @@ describe.each(partitioned)('purge of a partitioned outbox: $name', ({ database, 
   });
 
   it.skipIf(!database.available)('drops what is old and sent as a whole, and deletes the rest by row', async () => {
-    expect(await withOutbox((table) => countSentOutbox(table, 14))).toEqual({ rows: 15, isCapped: false, partitions: ['p40', 'p20'] });
+    expect(await withOutbox((table) => countSentOutbox(table, 14))).toEqual({
+      rows: 15,
+      isCapped: false,
+      partitions: ['p40', 'p20'],
+    });
     expect(await purge()).toEqual({ rows: 15, isCapped: false, partitions: ['p40', 'p20'] });
     expect(await statuses(database)).toEqual({ sent: 2, failed: 1, pending: 1 });
     expect(await purge()).toEqual({ rows: 0, isCapped: false, partitions: [] });

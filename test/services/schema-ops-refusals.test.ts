@@ -12,19 +12,27 @@ import { temporaryProject } from '../project.js';
 import { createTables, operatedDatabases, statuses, store } from './operated.js';
 
 const [database, mariadb, sqlite] = await operatedDatabases();
-if (database === undefined || mariadb === undefined || sqlite === undefined) throw new Error('there are four databases');
+if (database === undefined || mariadb === undefined || sqlite === undefined)
+  throw new Error('there are four databases');
 const printed: string[] = [];
 const secret = 'p@ss wörd/1';
 let root = '';
 
-const complete = (options: Partial<OpsOptions> & Pick<OpsOptions, 'action'>): OpsOptions => ({ cwd: root, ids: [], format: 'json', db: database.url, ...options });
+const complete = (options: Partial<OpsOptions> & Pick<OpsOptions, 'action'>): OpsOptions => ({
+  cwd: root,
+  ids: [],
+  format: 'json',
+  db: database.url,
+  ...options,
+});
 
 beforeEach(() => {
   root = temporaryProject({ 'package.json': JSON.stringify({ name: 'orders', dependencies: { typeorm: '^0.3.0' } }) });
   printed.length = 0;
   vi.spyOn(process.stdout, 'write').mockImplementation((text) => printed.push(String(text)) > 0);
   vi.spyOn(process.stderr, 'write').mockImplementation((text) => printed.push(String(text)) > 0);
-  for (const method of ['log', 'warn', 'error'] as const) vi.spyOn(console, method).mockImplementation((text) => printed.push(String(text)) > 0);
+  for (const method of ['log', 'warn', 'error'] as const)
+    vi.spyOn(console, method).mockImplementation((text) => printed.push(String(text)) > 0);
 });
 afterEach(() => vi.restoreAllMocks());
 
@@ -53,7 +61,9 @@ describe.skipIf(!database.available)('what ops refuses', () => {
       'services/orders/package.json': JSON.stringify({ name: 'orders', dependencies: { typeorm: '^0.3.0' } }),
       'services/payments/package.json': JSON.stringify({ name: 'payments', dependencies: { typeorm: '^0.3.0' } }),
     });
-    await expect(runOps(complete({ action: 'cut-over', cwd: shop, write: true }))).rejects.toMatchObject({ code: 'service-needed' });
+    await expect(runOps(complete({ action: 'cut-over', cwd: shop, write: true }))).rejects.toMatchObject({
+      code: 'service-needed',
+    });
     expect(await runOps(complete({ action: 'cut-over', cwd: shop, service: 'payments', write: true }))).toBe(0);
     expect(readFileSync(path.join(shop, '.outboxify/evidence.json'), 'utf8')).toContain('"service": "payments"');
   });
@@ -83,46 +93,94 @@ describe.skipIf(!database.available)('what ops refuses', () => {
   });
 });
 
-describe.each([database, mariadb])('an address of $dialect that does not work', ({ available, url: address, dialect }) => {
-  const changed = (change: (url: URL) => void): string => {
-    const url = new URL(address);
-    url.password = secret;
-    change(url);
-    return url.href;
-  };
-  const named = (name: string): string => address.replace(/\/[^/]*$/, `/${name}`);
+describe.each([database, mariadb])(
+  'an address of $dialect that does not work',
+  ({ available, url: address, dialect }) => {
+    const changed = (change: (url: URL) => void): string => {
+      const url = new URL(address);
+      url.password = secret;
+      change(url);
+      return url.href;
+    };
+    const named = (name: string): string => address.replace(/\/[^/]*$/, `/${name}`);
 
-  it.skipIf(!available).each([
-    ['a wrong password', () => changed(() => undefined), 'database-login-failed'],
-    ['an unknown user', () => changed((url) => { url.username = 'nobody'; }), 'database-login-failed'],
-    ['a refused connection', () => changed((url) => { url.port = '1'; }), 'database-unreachable'],
-    ['an unknown host', () => changed((url) => { url.hostname = 'no-such-host.invalid'; }), 'database-unreachable'],
-    ['another database', () => changed((url) => { url.protocol = 'mongodb:'; }), 'unsupported-database'],
-    ['no URL', () => `host=localhost password=${secret}`, 'bad-database-url'],
-    ['a database that is not there', () => named('not_there'), 'database-missing'],
-    ['a database without the table', () => named(dialect === 'postgresql' ? 'postgres' : 'information_schema'), 'table-missing'],
-  ])('%s is told in one line, with exit code 2 and without the password', async (_, make, code) => {
-    const error: unknown = await runOps(complete({ action: 'lag', db: make() })).then(() => null, (failure: unknown) => failure);
-    expect(error).toMatchObject({ code });
-    for (const asJson of [true, false]) expect(reportError(error, { out: createUi(), asJson })).toBe(2);
-    expect(printed).toHaveLength(2);
-    const everything = printed.join('');
-    expect(everything).toContain(code);
-    for (const form of [secret, encodeURIComponent(secret), new URL(address).password]) expect(everything).not.toContain(form);
-  });
-});
+    it.skipIf(!available).each([
+      ['a wrong password', () => changed(() => undefined), 'database-login-failed'],
+      [
+        'an unknown user',
+        () =>
+          changed((url) => {
+            url.username = 'nobody';
+          }),
+        'database-login-failed',
+      ],
+      [
+        'a refused connection',
+        () =>
+          changed((url) => {
+            url.port = '1';
+          }),
+        'database-unreachable',
+      ],
+      [
+        'an unknown host',
+        () =>
+          changed((url) => {
+            url.hostname = 'no-such-host.invalid';
+          }),
+        'database-unreachable',
+      ],
+      [
+        'another database',
+        () =>
+          changed((url) => {
+            url.protocol = 'mongodb:';
+          }),
+        'unsupported-database',
+      ],
+      ['no URL', () => `host=localhost password=${secret}`, 'bad-database-url'],
+      ['a database that is not there', () => named('not_there'), 'database-missing'],
+      [
+        'a database without the table',
+        () => named(dialect === 'postgresql' ? 'postgres' : 'information_schema'),
+        'table-missing',
+      ],
+    ])('%s is told in one line, with exit code 2 and without the password', async (_, make, code) => {
+      const error: unknown = await runOps(complete({ action: 'lag', db: make() })).then(
+        () => null,
+        (failure: unknown) => failure,
+      );
+      expect(error).toMatchObject({ code });
+      for (const asJson of [true, false]) expect(reportError(error, { out: createUi(), asJson })).toBe(2);
+      expect(printed).toHaveLength(2);
+      const everything = printed.join('');
+      expect(everything).toContain(code);
+      for (const form of [secret, encodeURIComponent(secret), new URL(address).password])
+        expect(everything).not.toContain(form);
+    });
+  },
+);
 
 describe.skipIf(!database.available)('a connection', () => {
   it('takes the password out of what the server says', async () => {
-    const echoed = await withConnection(database.url, (connection) => connection.query(`SELECT 'test-password'::int`)).then(() => null, (error: unknown) => String(error));
+    const echoed = await withConnection(database.url, (connection) =>
+      connection.query(`SELECT 'test-password'::int`),
+    ).then(
+      () => null,
+      (error: unknown) => String(error),
+    );
     expect(echoed).toContain('invalid input syntax for type integer: "***"');
   });
 
   it('does not wait for ever for a server that does not answer', async () => {
     const silent = net.createServer(() => undefined);
-    await new Promise<void>((resolve) => { silent.listen(0, '127.0.0.1', resolve); });
+    await new Promise<void>((resolve) => {
+      silent.listen(0, '127.0.0.1', resolve);
+    });
     const { port } = silent.address() as net.AddressInfo;
-    await expect(runOps(complete({ action: 'lag', db: `postgres://u:${encodeURIComponent(secret)}@127.0.0.1:${port}/d` }))).rejects.toMatchObject({ code: 'database-unreachable' });
+    await expect(
+      runOps(complete({ action: 'lag', db: `postgres://u:${encodeURIComponent(secret)}@127.0.0.1:${port}/d` })),
+    ).rejects.toMatchObject({ code: 'database-unreachable' });
     silent.close();
   }, 30_000);
 
@@ -132,14 +190,23 @@ describe.skipIf(!database.available)('a connection', () => {
     vi.stubEnv('DATABASE_URL', database.url.replace(/\/[^/]*$/, '/postgres'));
     await expect(runOps(complete({ action: 'lag', db: undefined }))).rejects.toMatchObject({ code: 'table-missing' });
     vi.stubEnv('DATABASE_URL', undefined);
-    const cwd = temporaryProject({ 'package.json': '{}', '.env': `DATABASE_URL=${database.url.replace(/\/[^/]*$/, '/postgres')}` });
-    await expect(runOps(complete({ action: 'lag', db: undefined, cwd }))).rejects.toMatchObject({ code: 'table-missing' });
+    const cwd = temporaryProject({
+      'package.json': '{}',
+      '.env': `DATABASE_URL=${database.url.replace(/\/[^/]*$/, '/postgres')}`,
+    });
+    await expect(runOps(complete({ action: 'lag', db: undefined, cwd }))).rejects.toMatchObject({
+      code: 'table-missing',
+    });
     vi.unstubAllEnvs();
   });
 });
 
 describe('a file of SQLite', () => {
-  it.each([['sqlite:nowhere.db', 'database-unreachable'], ['sqlite:package.json', 'database-unreachable']])('%s is refused', async (db, code) => {
-    for (const write of [true, false]) await expect(runOps(complete({ action: 'purge', db, write }))).rejects.toMatchObject({ code });
+  it.each([
+    ['sqlite:nowhere.db', 'database-unreachable'],
+    ['sqlite:package.json', 'database-unreachable'],
+  ])('%s is refused', async (db, code) => {
+    for (const write of [true, false])
+      await expect(runOps(complete({ action: 'purge', db, write }))).rejects.toMatchObject({ code });
   });
 });

@@ -11,9 +11,16 @@ import { isHere, target, type Target } from './target.js';
 
 const relay = readFileSync('templates/outbox/relay/rows.ts', 'utf8');
 const inbox = readFileSync('templates/outbox/rows.ts', 'utf8');
-const options = { tables: defaultTables, statements: ownStatements(relay, inbox), isScratch: false, roles: ['outbox', 'inbox'] as const };
-const tablesOf = (dialect: Dialect): string[] => Object.values(tableSpecs).flatMap((spec) => createStatements(spec, { schema: null, name: spec.role, dialect }));
-const rulesOf = async (url: string, changed: Partial<typeof options> = {}): Promise<string[]> => (await probeUrl(url, { ...options, ...changed })).map(({ rule }) => rule);
+const options = {
+  tables: defaultTables,
+  statements: ownStatements(relay, inbox),
+  isScratch: false,
+  roles: ['outbox', 'inbox'] as const,
+};
+const tablesOf = (dialect: Dialect): string[] =>
+  Object.values(tableSpecs).flatMap((spec) => createStatements(spec, { schema: null, name: spec.role, dialect }));
+const rulesOf = async (url: string, changed: Partial<typeof options> = {}): Promise<string[]> =>
+  (await probeUrl(url, { ...options, ...changed })).map(({ rule }) => rule);
 
 const postgres = await freshDatabase();
 describe.skipIf(!postgres.available)('the probe on PostgreSQL', () => {
@@ -48,10 +55,20 @@ describe.skipIf(!postgres.available)('the probe on PostgreSQL', () => {
 
   it('leaves nothing behind when it is killed on the way', async () => {
     const before = await dump();
-    const child = spawn(process.execPath, ['bin/outboxify.js', 'check', '--cwd', 'schemas', '--db', postgres.url, '--probe'], { stdio: 'ignore' });
+    const child = spawn(
+      process.execPath,
+      ['bin/outboxify.js', 'check', '--cwd', 'schemas', '--db', postgres.url, '--probe'],
+      { stdio: 'ignore' },
+    );
     const client = new pg.Client({ connectionString: postgres.url });
     await client.connect();
-    const sessions = async (query: string): Promise<number> => (await client.query("SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid() AND query ~ $1", [query])).rows.length;
+    const sessions = async (query: string): Promise<number> =>
+      (
+        await client.query(
+          'SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid() AND query ~ $1',
+          [query],
+        )
+      ).rows.length;
     await expect.poll(() => sessions('^INSERT INTO "outbox"'), { timeout: 30_000, interval: 20 }).toBe(1);
     child.kill('SIGKILL');
     await expect.poll(() => sessions(''), { timeout: 30_000 }).toBe(0);
@@ -60,31 +77,50 @@ describe.skipIf(!postgres.available)('the probe on PostgreSQL', () => {
   });
 
   it('names a relay whose statement asks for more than one status', async () => {
-    const statements = ownStatements(relay.replace("status = 'pending' AND occurred_at", "status IN ('pending', 'retry') AND occurred_at"), inbox);
+    const statements = ownStatements(
+      relay.replace("status = 'pending' AND occurred_at", "status IN ('pending', 'retry') AND occurred_at"),
+      inbox,
+    );
     expect(await rulesOf(postgres.url, { statements })).toEqual(['probe-backlog']);
   });
 
   it('names a relay that waits for another one', async () => {
-    expect(await rulesOf(postgres.url, { statements: ownStatements(relay.replace(' SKIP LOCKED`', '`'), inbox) })).toEqual(['probe-relays']);
+    expect(
+      await rulesOf(postgres.url, { statements: ownStatements(relay.replace(' SKIP LOCKED`', '`'), inbox) }),
+    ).toEqual(['probe-relays']);
   });
 
   it('names an inbox that changes what it is given', async () => {
     const changed = inbox.replace('$2, clock_timestamp()', 'lower($2), clock_timestamp()');
     const problems = await probeUrl(postgres.url, { ...options, statements: ownStatements(relay, changed) });
-    expect(problems.map(({ rule, message }) => [rule, /'Facture' and 'facture'/.test(message)])).toEqual([['probe-deliveries', true]]);
+    expect(problems.map(({ rule, message }) => [rule, /'Facture' and 'facture'/.test(message)])).toEqual([
+      ['probe-deliveries', true],
+    ]);
   });
 
   it('names a plan that is slow once it is kept: a partial index and a parameter', async () => {
-    await run('DROP INDEX idx_outbox_status_time', "CREATE INDEX pending ON outbox (occurred_at) WHERE status = 'pending'");
+    await run(
+      'DROP INDEX idx_outbox_status_time',
+      "CREATE INDEX pending ON outbox (occurred_at) WHERE status = 'pending'",
+    );
     expect(await rulesOf(postgres.url)).toEqual([]);
     // A status that is known only with the values.
-    const statements = ownStatements(relay.replace("status = 'pending' AND occurred_at >= $1", "status = left($1, 0) || 'pending' AND occurred_at >= $1::text::timestamptz"), inbox);
+    const statements = ownStatements(
+      relay.replace(
+        "status = 'pending' AND occurred_at >= $1",
+        "status = left($1, 0) || 'pending' AND occurred_at >= $1::text::timestamptz",
+      ),
+      inbox,
+    );
     expect(await rulesOf(postgres.url, { statements })).toContain('probe-generic-plan');
   });
 
   it('keeps away from tables with rows, unless it is told', async () => {
     await run("INSERT INTO inbox (event_id, consumer) VALUES (gen_random_uuid(), 'billing')");
-    await expect(probeUrl(postgres.url, options)).rejects.toMatchObject({ code: 'not-a-scratch-database', hint: expect.stringContaining('--scratch') as string });
+    await expect(probeUrl(postgres.url, options)).rejects.toMatchObject({
+      code: 'not-a-scratch-database',
+      hint: expect.stringContaining('--scratch') as string,
+    });
     expect(await rulesOf(postgres.url, { isScratch: true })).toEqual([]);
   });
 });
@@ -96,7 +132,16 @@ describe.each((['mysql', 'mariadb'] as const).filter((dialect) => isHere[dialect
     at = await target(dialect);
     for (const statement of tablesOf(dialect)) await at.run(statement);
   });
-  const state = (): Promise<unknown> => Promise.all(['SHOW TABLES', 'SHOW CREATE TABLE outbox', 'SHOW CREATE TABLE inbox', 'SELECT * FROM outbox', 'SELECT * FROM inbox'].map((sql) => at.query(sql)));
+  const state = (): Promise<unknown> =>
+    Promise.all(
+      [
+        'SHOW TABLES',
+        'SHOW CREATE TABLE outbox',
+        'SHOW CREATE TABLE inbox',
+        'SELECT * FROM outbox',
+        'SELECT * FROM inbox',
+      ].map((sql) => at.query(sql)),
+    );
 
   it('finds nothing in what the migration makes, in time, and leaves the database as it was', async () => {
     const before = await state();
@@ -107,9 +152,23 @@ describe.each((['mysql', 'mariadb'] as const).filter((dialect) => isHere[dialect
   });
 
   it('names rows that are sorted, and so locked, and a collation that takes two consumers for one', async () => {
-    for (const statement of ['DROP INDEX idx_outbox_status_time ON outbox', 'CREATE INDEX relay ON outbox (status, available_at, occurred_at)', 'ALTER TABLE inbox MODIFY consumer varchar(190) CHARACTER SET utf8mb4 COLLATE utf8mb4_general_ci NOT NULL']) await at.run(statement);
+    for (const statement of [
+      'DROP INDEX idx_outbox_status_time ON outbox',
+      'CREATE INDEX relay ON outbox (status, available_at, occurred_at)',
+      'ALTER TABLE inbox MODIFY consumer varchar(190) CHARACTER SET utf8mb4 COLLATE utf8mb4_general_ci NOT NULL',
+    ])
+      await at.run(statement);
     const problems = await probeUrl(at.url, { ...options, statements });
-    expect([...new Set(problems.map(({ rule }) => rule))]).toEqual(['probe-backlog', 'probe-relays', 'probe-deliveries']);
-    expect(problems.filter(({ rule }) => rule === 'probe-deliveries').map(({ message }) => message).join()).toMatch(/'Facture' and 'facture'.*'Facturé'.*'Facture '/);
+    expect([...new Set(problems.map(({ rule }) => rule))]).toEqual([
+      'probe-backlog',
+      'probe-relays',
+      'probe-deliveries',
+    ]);
+    expect(
+      problems
+        .filter(({ rule }) => rule === 'probe-deliveries')
+        .map(({ message }) => message)
+        .join(),
+    ).toMatch(/'Facture' and 'facture'.*'Facturé'.*'Facture '/);
   });
 });

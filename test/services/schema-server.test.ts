@@ -11,15 +11,23 @@ const postgres = await freshDatabase();
 const mariadb = await service('mariadb');
 const impatient: Patience = { seconds: 0, transactions: 1_000_000 };
 
-async function problemsOf(connection: DatabaseConnection, patience?: Patience): Promise<{ readonly rule: string; readonly fix: string }[]> {
+async function problemsOf(
+  connection: DatabaseConnection,
+  patience?: Patience,
+): Promise<{ readonly rule: string; readonly fix: string }[]> {
   return checkSurroundings(await readDatabase(connection, patience), ['outbox', 'inbox']);
 }
 
 describe.skipIf(!postgres.available)('what surrounds the tables on PostgreSQL', () => {
   // For the whole server, which other tests share: by the rows of the catalog.
-  it.each([[true, 'ALTER SYSTEM SET enable_indexscan = on;\nSELECT pg_reload_conf();'], [false, 'ALTER ROLE ALL RESET enable_indexscan;']])('is a setting for all (of the configuration: %s)', (isOfServer, fix) => {
+  it.each([
+    [true, 'ALTER SYSTEM SET enable_indexscan = on;\nSELECT pg_reload_conf();'],
+    [false, 'ALTER ROLE ALL RESET enable_indexscan;'],
+  ])('is a setting for all (of the configuration: %s)', (isOfServer, fix) => {
     const plannerSettings = [{ name: 'enable_indexscan', isOfServer, role: null, database: null }];
-    expect(checkSurroundings({ dialect: 'postgresql', plannerSettings, snapshots: [], isStrict: true }, ['outbox'])).toMatchObject([{ rule: 'planner-setting', fix }]);
+    expect(
+      checkSurroundings({ dialect: 'postgresql', plannerSettings, snapshots: [], isStrict: true }, ['outbox']),
+    ).toMatchObject([{ rule: 'planner-setting', fix }]);
   });
 
   it('is an old transaction that keeps dead rows, until it is ended', async () => {
@@ -32,7 +40,11 @@ describe.skipIf(!postgres.available)('what surrounds the tables on PostgreSQL', 
       expect(await problemsOf(connection)).toEqual([]);
       const [problem, ...more] = await problemsOf(connection, impatient);
       expect(more).toEqual([]);
-      expect(problem).toMatchObject({ rule: 'old-snapshot', severity: 'warning', fix: expect.stringMatching(/^SELECT pg_terminate_backend\(\d+\);$/) as string });
+      expect(problem).toMatchObject({
+        rule: 'old-snapshot',
+        severity: 'warning',
+        fix: expect.stringMatching(/^SELECT pg_terminate_backend\(\d+\);$/) as string,
+      });
       await connection.query(problem?.fix.replace(';', '') ?? '');
       await expect.poll(() => problemsOf(connection, impatient)).toEqual([]);
     });
@@ -43,7 +55,9 @@ describe.skipIf(!postgres.available)('what surrounds the tables on PostgreSQL', 
     await other.connect();
     await other.query('BEGIN ISOLATION LEVEL REPEATABLE READ');
     await other.query('SELECT 1');
-    await withConnection(postgres.url, async (connection) => expect(await problemsOf(connection, impatient)).toEqual([]));
+    await withConnection(postgres.url, async (connection) =>
+      expect(await problemsOf(connection, impatient)).toEqual([]),
+    );
     await other.end();
   });
 });
@@ -74,9 +88,13 @@ describe.skipIf(!mariadb.available)('what surrounds the tables on MariaDB', () =
     await writer.query('BEGIN');
     await writer.query(`INSERT INTO ${name}.orders VALUES (1)`);
     const [[row]] = (await writer.query('SELECT CONNECTION_ID() AS id')) as unknown as [[{ id: number }]];
-    await new Promise((resolve) => { setTimeout(resolve, 2100); });
+    await new Promise((resolve) => {
+      setTimeout(resolve, 2100);
+    });
     await withConnection(mariadb.url, async (connection) => {
-      expect((await problemsOf(connection, { ...impatient, seconds: 1 })).map(({ fix }) => fix)).toContain(`KILL ${row.id};`);
+      expect((await problemsOf(connection, { ...impatient, seconds: 1 })).map(({ fix }) => fix)).toContain(
+        `KILL ${row.id};`,
+      );
     });
     await writer.query('ROLLBACK');
   });

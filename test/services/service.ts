@@ -24,7 +24,29 @@ export interface OwnBroker {
 }
 
 /** The service that all tests share; started when it is first asked for. Call it at the top of a test file. */
-export async function service(name: 'postgres' | 'postgres-embedded' | 'pgbouncer' | 'mariadb' | 'mysql' | 'mongodb' | 'rabbitmq' | 'kafka' | 'kafka-javascript' | 'prisma' | 'redis' | 'nats' | 'aws' | 'php' | 'postgres-logical' | 'mariadb-binlog' | 'promtool' | 'connect' | 'etcd' | 'jest'): Promise<Service> {
+export async function service(
+  name:
+    | 'postgres'
+    | 'postgres-embedded'
+    | 'pgbouncer'
+    | 'mariadb'
+    | 'mysql'
+    | 'mongodb'
+    | 'rabbitmq'
+    | 'kafka'
+    | 'kafka-javascript'
+    | 'prisma'
+    | 'redis'
+    | 'nats'
+    | 'aws'
+    | 'php'
+    | 'postgres-logical'
+    | 'mariadb-binlog'
+    | 'promtool'
+    | 'connect'
+    | 'etcd'
+    | 'jest',
+): Promise<Service> {
   try {
     return { available: true, url: (await askPatiently(`/${name}`)).url };
   } catch (error) {
@@ -35,7 +57,12 @@ export async function service(name: 'postgres' | 'postgres-embedded' | 'pgbounce
 }
 
 /** An empty database, dropped when the file's tests are done. Call it at the top of a test file, one per file. */
-export async function freshDatabase(): Promise<{ readonly url: string; readonly name: string; readonly available: boolean; drop(): Promise<void> }> {
+export async function freshDatabase(): Promise<{
+  readonly url: string;
+  readonly name: string;
+  readonly available: boolean;
+  drop(): Promise<void>;
+}> {
   const postgres = await service('postgres');
   const name = `test_${randomBytes(6).toString('hex')}`;
   if (!postgres.available) return { url: '', name, available: false, drop: async () => undefined };
@@ -48,22 +75,40 @@ export async function freshDatabase(): Promise<{ readonly url: string; readonly 
 }
 
 /** A node of its own, for a test that stops the broker. Takes some seconds. */
-export async function ownBroker(kind: 'rabbitmq' | 'kafka' | 'redis' | 'nats' | 'aws' | 'etcd' = 'rabbitmq'): Promise<OwnBroker> {
+export async function ownBroker(
+  kind: 'rabbitmq' | 'kafka' | 'redis' | 'nats' | 'aws' | 'etcd' = 'rabbitmq',
+): Promise<OwnBroker> {
   const { id, url } = await ask(kind === 'rabbitmq' ? '/brokers' : `/brokers/${kind}`);
-  const act = (action: string) => async (): Promise<void> => { await ask(`/brokers/${id}/${action}`); };
+  const act = (action: string) => async (): Promise<void> => {
+    await ask(`/brokers/${id}/${action}`);
+  };
   return { url, stop: act('stop'), kill: act('kill'), start: act('start'), remove: act('remove') };
 }
 
 /** A worker of Kafka Connect, where `service('connect')` is available, with Debezium's connectors, on the shared Kafka. `environment`: what its config provider `env` answers. */
-export async function kafkaConnect(environment: Readonly<Record<string, string>>): Promise<{ readonly url: string; remove(): Promise<void> }> {
+export async function kafkaConnect(
+  environment: Readonly<Record<string, string>>,
+): Promise<{ readonly url: string; remove(): Promise<void> }> {
   const { id, url } = await ask('/brokers/connect', environment);
-  return { url, remove: async () => { await ask(`/brokers/${id}/remove`); } };
+  return {
+    url,
+    remove: async () => {
+      await ask(`/brokers/${id}/remove`);
+    },
+  };
 }
 
 /** A Prometheus that asks for metrics every second. `jobs`: the address of each, `host:port`, by its name. */
-export async function prometheusOf(jobs: Readonly<Record<string, string>>): Promise<{ readonly url: string; remove(): Promise<void> }> {
+export async function prometheusOf(
+  jobs: Readonly<Record<string, string>>,
+): Promise<{ readonly url: string; remove(): Promise<void> }> {
   const { id, url } = await ask('/brokers/prometheus', jobs);
-  return { url, remove: async () => { await ask(`/brokers/${id}/remove`); } };
+  return {
+    url,
+    remove: async () => {
+      await ask(`/brokers/${id}/remove`);
+    },
+  };
 }
 
 async function administer(url: string, statement: string): Promise<void> {

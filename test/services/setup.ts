@@ -16,7 +16,9 @@ declare module 'vitest' {
 export default async function setup(project: TestProject): Promise<() => Promise<void>> {
   const script = fileURLToPath(new URL('../../scripts/services.mjs', import.meta.url));
   const keeper = spawn(process.execPath, [script, 'keep'], { detached: true, stdio: ['pipe', 'pipe', 'inherit'] });
-  const ended = new Promise<void>((resolve) => { keeper.once('exit', () => resolve()); });
+  const ended = new Promise<void>((resolve) => {
+    keeper.once('exit', () => resolve());
+  });
   const address = await new Promise<string>((resolve, reject) => {
     keeper.stdout.once('data', (chunk: Buffer) => resolve(chunk.toString().trim()));
     keeper.once('error', reject);

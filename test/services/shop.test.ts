@@ -69,19 +69,26 @@ describe.skipIf(!available)('the example shop on RabbitMQ', () => {
   test('an order is paid and the customer gets both mails', async () => {
     const id = await placeOrder('ada@shop.example', 4200);
     await mailsOf(id, ['order-confirmation', 'payment-receipt']);
-    expect(await demo.query(urlOf('payments'), 'SELECT amount_cents, status FROM payments WHERE order_id = $1', [id])).toEqual([{ amount_cents: 4200, status: 'captured' }]);
+    expect(
+      await demo.query(urlOf('payments'), 'SELECT amount_cents, status FROM payments WHERE order_id = $1', [id]),
+    ).toEqual([{ amount_cents: 4200, status: 'captured' }]);
     expect(await statusOf(id)).toBe('paid');
   });
 
   test('a paid order is shipped, another one cancelled and refunded', async () => {
-    const [shipped, cancelled] = await Promise.all([placeOrder('eve@shop.example', 1000), placeOrder('max@shop.example', 2000)]);
+    const [shipped, cancelled] = await Promise.all([
+      placeOrder('eve@shop.example', 1000),
+      placeOrder('max@shop.example', 2000),
+    ]);
     await mailsOf(shipped, ['order-confirmation', 'payment-receipt']);
     await mailsOf(cancelled, ['order-confirmation', 'payment-receipt']);
     expect((await post('orders', `/orders/${shipped}/ship`, { trackingCode: 'PKG-12345' })).status).toBe(204);
     expect((await post('orders', `/orders/${cancelled}/cancel`, { reason: 'changed my mind' })).status).toBe(204);
     await mailsOf(shipped, ['order-confirmation', 'parcel-on-its-way', 'payment-receipt']);
     await mailsOf(cancelled, ['order-confirmation', 'payment-receipt', 'refund-notice']);
-    expect(await demo.query(urlOf('payments'), 'SELECT status FROM payments WHERE order_id = $1', [cancelled])).toEqual([{ status: 'refunded' }]);
+    expect(await demo.query(urlOf('payments'), 'SELECT status FROM payments WHERE order_id = $1', [cancelled])).toEqual(
+      [{ status: 'refunded' }],
+    );
   });
 
   test('an event waits in its queue for a subscriber that is down', async () => {
@@ -99,17 +106,31 @@ describe.skipIf(!available)('the example shop on RabbitMQ', () => {
   });
 
   async function placeOrder(customerEmail: string, unitPriceCents: number): Promise<string> {
-    const response = await post('orders', '/orders', { customerEmail, lines: [{ sku: 'TEAPOT', quantity: 1, unitPriceCents }] });
+    const response = await post('orders', '/orders', {
+      customerEmail,
+      lines: [{ sku: 'TEAPOT', quantity: 1, unitPriceCents }],
+    });
     expect(response.status).toBe(201);
     return ((await response.json()) as { id: string }).id;
   }
 
   function post(name: string, route: string, body: object): Promise<Response> {
-    return fetch(shop.addressOf(name) + route, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) });
+    return fetch(shop.addressOf(name) + route, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify(body),
+    });
   }
 
   async function mailsOf(orderId: string, expected: readonly string[]): Promise<void> {
-    const read = async (): Promise<unknown[]> => (await demo.query(urlOf('notifications'), 'SELECT template FROM sent_mails WHERE order_id = $1 ORDER BY template', [orderId])).map((row) => row['template']);
+    const read = async (): Promise<unknown[]> =>
+      (
+        await demo.query(
+          urlOf('notifications'),
+          'SELECT template FROM sent_mails WHERE order_id = $1 ORDER BY template',
+          [orderId],
+        )
+      ).map((row) => row['template']);
     await demo.until(`mails of ${orderId}`, async () => (await read()).length >= expected.length);
     expect(await read()).toEqual(expected);
   }
@@ -135,7 +156,13 @@ describe.skipIf(!available)('the shop that outboxify has moved to the outbox, on
     await demo.compile(app);
     await demo.migrate(app, urlOf);
     shop = demo.createShop({ app, urlOf, brokerUrl: rabbitmq.url });
-    const context = { app, shop, urlOf, outboxOf: (name: string) => demo.outboxOf(app, name), broker: { counts: new Map<string, number>() } };
+    const context = {
+      app,
+      shop,
+      urlOf,
+      outboxOf: (name: string) => demo.outboxOf(app, name),
+      broker: { counts: new Map<string, number>() },
+    };
     await demo.toDualPublish(context);
     await demo.runDualPublish(context);
     await demo.toInboxAndRelay(context);
@@ -149,7 +176,11 @@ describe.skipIf(!available)('the shop that outboxify has moved to the outbox, on
 
 function freshDatabases(): Promise<Databases> {
   const one = (): ReturnType<typeof freshDatabase> => freshDatabase();
-  return Promise.all([one(), one(), one()]).then(([orders, payments, notifications]) => ({ orders, payments, notifications }));
+  return Promise.all([one(), one(), one()]).then(([orders, payments, notifications]) => ({
+    orders,
+    payments,
+    notifications,
+  }));
 }
 
 function urlsOf(all: Databases): (service: string) => string {
@@ -166,7 +197,10 @@ async function removeQueues(url: string): Promise<void> {
 
 /** The demo is plain JavaScript outside the build; its modules are typed here, where they are used. */
 async function loadDemo(): Promise<Demo> {
-  const load = (file: string): Promise<object> => import(new URL(`../../scripts/demo/${file}`, import.meta.url).href) as Promise<object>;
-  const modules = await Promise.all(['app.mjs', 'shop.mjs', 'postgres.mjs', 'children.mjs', 'move.mjs', 'crashes.mjs', 'verdict.mjs'].map(load));
+  const load = (file: string): Promise<object> =>
+    import(new URL(`../../scripts/demo/${file}`, import.meta.url).href) as Promise<object>;
+  const modules = await Promise.all(
+    ['app.mjs', 'shop.mjs', 'postgres.mjs', 'children.mjs', 'move.mjs', 'crashes.mjs', 'verdict.mjs'].map(load),
+  );
   return Object.assign({}, ...modules) as Demo;
 }

@@ -26,7 +26,17 @@ describe.skipIf(!database.available)('store', () => {
   it('stores one pending row with the transaction that commits', async () => {
     await dataSource.transaction(place);
     const rows = await outboxRows(dataSource);
-    expect(rows).toMatchObject([{ message_type: 'order.placed', aggregate_type: 'Order', aggregate_id: '7', status: 'pending', attempts: 0, sent_at: null, last_error: null }]);
+    expect(rows).toMatchObject([
+      {
+        message_type: 'order.placed',
+        aggregate_type: 'Order',
+        aggregate_id: '7',
+        status: 'pending',
+        attempts: 0,
+        sent_at: null,
+        last_error: null,
+      },
+    ]);
     expect(rows[0]?.payload).toMatchObject({ orderId: 7, note: "O'Neil \\u0000 \\ 🛒", eventId: rows[0]?.id });
   });
 
@@ -53,7 +63,9 @@ describe.skipIf(!database.available)('store', () => {
 
   it('throws without an active transaction, and stores nothing', async () => {
     const event = integrationEvent({ orderId: 7 });
-    await expect(store(dataSource.manager, event, entry)).rejects.toThrow("Cannot store 'order.placed': no transaction is active");
+    await expect(store(dataSource.manager, event, entry)).rejects.toThrow(
+      "Cannot store 'order.placed': no transaction is active",
+    );
     const runner = dataSource.createQueryRunner();
     await expect(store(runner.manager, event, entry)).rejects.toThrow('no transaction is active');
     await runner.release();
@@ -64,8 +76,14 @@ describe.skipIf(!database.available)('store', () => {
     await dataSource.transaction(async (manager) => {
       for (let index = 0; index < 3; index += 1) await store(manager, integrationEvent({ index }), entry);
     });
-    const rows = (await dataSource.query("SELECT payload->>'index' AS index, count(*) OVER (PARTITION BY occurred_at) AS ties FROM outbox ORDER BY occurred_at")) as unknown;
-    expect(rows).toEqual([{ index: '0', ties: '1' }, { index: '1', ties: '1' }, { index: '2', ties: '1' }]);
+    const rows = (await dataSource.query(
+      "SELECT payload->>'index' AS index, count(*) OVER (PARTITION BY occurred_at) AS ties FROM outbox ORDER BY occurred_at",
+    )) as unknown;
+    expect(rows).toEqual([
+      { index: '0', ties: '1' },
+      { index: '1', ties: '1' },
+      { index: '2', ties: '1' },
+    ]);
   });
 
   it('refuses the same event twice', async () => {
@@ -86,7 +104,11 @@ describe.skipIf(!database.available)('store', () => {
     ['a toJSON that answers a list', { toJSON: () => [7] }, /not a JSON object/],
     ['a toJSON that answers nothing', { toJSON: () => undefined }, /not a JSON object/],
     ['more than a megabyte', { text: 'x'.repeat(1_000_000) }, /1000000 are allowed/],
-    ['what is more than a megabyte in the database', { numbers: Array.from({ length: 400_000 }, () => 1) }, /it has 1200\d{3} bytes/],
+    [
+      'what is more than a megabyte in the database',
+      { numbers: Array.from({ length: 400_000 }, () => 1) },
+      /it has 1200\d{3} bytes/,
+    ],
   ])('refuses %s and leaves the transaction usable', async (_, message: object, expected) => {
     await dataSource.transaction(async (manager) => {
       await expect(store(manager, integrationEvent(message), entry)).rejects.toThrow(expected);
@@ -102,17 +124,33 @@ describe.skipIf(!database.available)('store', () => {
     ['aggregateId', { ...entry, aggregateId: '' }],
     ['aggregateId', { ...entry, aggregateId: '7\0' }],
   ])('refuses a bad %s', async (field, bad) => {
-    await dataSource.transaction((manager) => expect(store(manager, integrationEvent({}), bad)).rejects.toThrow(`its ${field} has`));
+    await dataSource.transaction((manager) =>
+      expect(store(manager, integrationEvent({}), bad)).rejects.toThrow(`its ${field} has`),
+    );
   });
 
-  it.each([['type', undefined], ['aggregateType', null], ['aggregateId', undefined], ['aggregateId', null], ['aggregateId', NaN]])('refuses %s when it is %s', async (field, value) => {
+  it.each([
+    ['type', undefined],
+    ['aggregateType', null],
+    ['aggregateId', undefined],
+    ['aggregateId', null],
+    ['aggregateId', NaN],
+  ])('refuses %s when it is %s', async (field, value) => {
     const bad = { ...entry, [field]: value };
-    await dataSource.transaction((manager) => expect(store(manager, integrationEvent({}), bad)).rejects.toThrow(new TypeError(`Cannot store an event: its ${field} is ${String(value)}.`)));
+    await dataSource.transaction((manager) =>
+      expect(store(manager, integrationEvent({}), bad)).rejects.toThrow(
+        new TypeError(`Cannot store an event: its ${field} is ${String(value)}.`),
+      ),
+    );
   });
 
   it('stores what has many commas in its texts, up to the limit', async () => {
-    await dataSource.transaction((manager) => store(manager, integrationEvent({ note: ',"\\'.repeat(190_000) }), entry));
-    const [row] = (await dataSource.query('SELECT octet_length(payload::text) AS bytes FROM outbox')) as readonly { bytes: number }[];
+    await dataSource.transaction((manager) =>
+      store(manager, integrationEvent({ note: ',"\\'.repeat(190_000) }), entry),
+    );
+    const [row] = (await dataSource.query('SELECT octet_length(payload::text) AS bytes FROM outbox')) as readonly {
+      bytes: number;
+    }[];
     expect(row?.bytes).toBeGreaterThan(950_000);
   });
 

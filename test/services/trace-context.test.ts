@@ -30,7 +30,9 @@ const provider = new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcess
 provider.register();
 const tracer = trace.getTracer('test');
 const ends: (() => unknown)[] = [() => provider.shutdown()];
-afterAll(async () => { for (const end of ends.reverse()) await end(); });
+afterAll(async () => {
+  for (const end of ends.reverse()) await end();
+});
 
 /** The generated code of a service that has OpenTelemetry, compiled. */
 function generate(dialect: 'postgresql' | 'mariadb') {
@@ -38,17 +40,39 @@ function generate(dialect: 'postgresql' | 'mariadb') {
   mkdirSync(cache, { recursive: true });
   const folder = mkdtempSync(path.join(cache, 'outboxify-trace-'));
   ends.push(() => rmSync(folder, { recursive: true, force: true }));
-  const own = { name: 'orders', root: '.', orm: dialect === 'postgresql' ? 'pg' : 'mysql2', buses: [], database: dialect, migrations: null, outbox: 'outbox', databaseUrlEnv: 'DATABASE_URL' } as const;
+  const own = {
+    name: 'orders',
+    root: '.',
+    orm: dialect === 'postgresql' ? 'pg' : 'mysql2',
+    buses: [],
+    database: dialect,
+    migrations: null,
+    outbox: 'outbox',
+    databaseUrlEnv: 'DATABASE_URL',
+  } as const;
   const style = { importExtension: '', quotes: 'single', tracing: 'opentelemetry' } as const;
-  for (const { file, content } of [...renderOutboxFiles(own, tables, style), ...renderRelayFiles(own, tables, { style, transports: ['amqp'], appModule: null })]) {
+  for (const { file, content } of [
+    ...renderOutboxFiles(own, tables, style),
+    ...renderRelayFiles(own, tables, { style, transports: ['amqp'], appModule: null }),
+  ]) {
     mkdirSync(path.dirname(path.join(folder, file)), { recursive: true });
-    writeFileSync(path.join(folder, file.replace(/\.ts$/, '.js')), ts.transpileModule(content, { compilerOptions: { module: ts.ModuleKind.CommonJS, target: ts.ScriptTarget.ES2022, esModuleInterop: true } }).outputText);
+    writeFileSync(
+      path.join(folder, file.replace(/\.ts$/, '.js')),
+      ts.transpileModule(content, {
+        compilerOptions: { module: ts.ModuleKind.CommonJS, target: ts.ScriptTarget.ES2022, esModuleInterop: true },
+      }).outputText,
+    );
   }
   const require = createRequire(path.join(folder, 'outbox/index.js'));
   return {
-    ...(require('./database') as { inTransaction(database: unknown, work: (transaction: never) => Promise<void>): Promise<void>; run(database: unknown, statement: string): Promise<{ readonly rows: readonly object[] }> }),
+    ...(require('./database') as {
+      inTransaction(database: unknown, work: (transaction: never) => Promise<void>): Promise<void>;
+      run(database: unknown, statement: string): Promise<{ readonly rows: readonly object[] }>;
+    }),
     ...(require('./integration-event') as { integrationEvent(fields: object): IntegrationEvent }),
-    ...(require('./store') as { store(transaction: never, event: IntegrationEvent, entry: OutboxEntry): Promise<void> }),
+    ...(require('./store') as {
+      store(transaction: never, event: IntegrationEvent, entry: OutboxEntry): Promise<void>;
+    }),
     ...(require('./relay/open-database') as { openDatabase(url: string): Promise<OpenDatabase<never>> }),
     ...(require('./relay/relay') as { Relay: new (parts: RelayParts) => Relay }),
     ...(require('./relay/amqp-publisher') as { AmqpPublisher: new (url: string) => AmqpPublisher }),
@@ -65,42 +89,86 @@ function instrumented(publisher: Publisher): Publisher {
     span.end();
     await publisher.publish({ ...route, options: { headers } }, message);
   };
-  return { brokerOf: (route) => publisher.brokerOf(route), publish, reset: (broker) => publisher.reset(broker), close: () => publisher.close() };
+  return {
+    brokerOf: (route) => publisher.brokerOf(route),
+    publish,
+    reset: (broker) => publisher.reset(broker),
+    close: () => publisher.close(),
+  };
 }
 
 describe.each(['postgresql', 'mariadb'] as const)('an outbox with the trace context, on %s', (dialect) => {
-  it.skipIf(!rabbitmq.available || !(dialect === 'postgresql' ? postgres : mariadb).available)('hands the trace of the request on to the consumer', async () => {
-    const [at, code, queue] = [await target(dialect), generate(dialect), `placed-${randomUUID()}`];
-    const { spec, options } = newTable(tables, 'outbox', dialect);
-    for (const statement of createStatements(spec, options)) await at.run(statement);
-    const opened = await code.openDatabase(at.url);
-    const connection = await amqp.connect(rabbitmq.url);
-    const channel = await connection.createChannel();
-    await channel.assertQueue(queue, { exclusive: true });
-    const relay = new code.Relay({
-      database: opened.database, publishers: [instrumented(new code.AmqpPublisher(rabbitmq.url))], routes: { 'order.placed': { transport: 'amqp', queue } }, metrics: new RelayMetrics(), options: quickOptions(), log: () => undefined,
-    });
+  it.skipIf(!rabbitmq.available || !(dialect === 'postgresql' ? postgres : mariadb).available)(
+    'hands the trace of the request on to the consumer',
+    async () => {
+      const [at, code, queue] = [await target(dialect), generate(dialect), `placed-${randomUUID()}`];
+      const { spec, options } = newTable(tables, 'outbox', dialect);
+      for (const statement of createStatements(spec, options)) await at.run(statement);
+      const opened = await code.openDatabase(at.url);
+      const connection = await amqp.connect(rabbitmq.url);
+      const channel = await connection.createChannel();
+      await channel.assertQueue(queue, { exclusive: true });
+      const relay = new code.Relay({
+        database: opened.database,
+        publishers: [instrumented(new code.AmqpPublisher(rabbitmq.url))],
+        routes: { 'order.placed': { transport: 'amqp', queue } },
+        metrics: new RelayMetrics(),
+        options: quickOptions(),
+        log: () => undefined,
+      });
 
-    await tracer.startActiveSpan('POST /orders', async (request) => {
-      await code.inTransaction(opened.database, (transaction) => code.store(transaction, code.integrationEvent({}), { type: 'order.placed', aggregateType: 'Order', aggregateId: 1 }));
-      request.end();
-    });
-    const running = relay.start();
-    const message = await eventually(() => channel.get(queue, { noAck: true }), (got) => got !== false);
-    tracer.startSpan('placed process', {}, propagation.extract(ROOT_CONTEXT, message === false ? {} : message.properties.headers)).end();
+      await tracer.startActiveSpan('POST /orders', async (request) => {
+        await code.inTransaction(opened.database, (transaction) =>
+          code.store(transaction, code.integrationEvent({}), {
+            type: 'order.placed',
+            aggregateType: 'Order',
+            aggregateId: 1,
+          }),
+        );
+        request.end();
+      });
+      const running = relay.start();
+      const message = await eventually(
+        () => channel.get(queue, { noAck: true }),
+        (got) => got !== false,
+      );
+      tracer
+        .startSpan(
+          'placed process',
+          {},
+          propagation.extract(ROOT_CONTEXT, message === false ? {} : message.properties.headers),
+        )
+        .end();
 
-    const [request, consumer] = ['POST /orders', 'placed process'].map((name) => exporter.getFinishedSpans().find((span) => span.name === name));
-    expect(consumer?.parentSpanContext).toMatchObject({ traceId: request?.spanContext().traceId, spanId: request?.spanContext().spanId });
+      const [request, consumer] = ['POST /orders', 'placed process'].map((name) =>
+        exporter.getFinishedSpans().find((span) => span.name === name),
+      );
+      expect(consumer?.parentSpanContext).toMatchObject({
+        traceId: request?.spanContext().traceId,
+        spanId: request?.spanContext().spanId,
+      });
 
-    await code.inTransaction(opened.database, (transaction) => code.store(transaction, code.integrationEvent({}), { type: 'order.placed', aggregateType: 'Order', aggregateId: 2 }));
-    const untraced = await eventually(() => channel.get(queue, { noAck: true }), (got) => got !== false);
-    expect(untraced === false || untraced.properties.headers).toEqual({ eventId: expect.any(String) as string });
-    expect((await code.run(opened.database, "SELECT traceparent FROM outbox WHERE aggregate_id = '2'")).rows).toEqual([{ traceparent: '' }]);
-    await relay.stop();
-    await running;
-    exporter.reset();
-    await Promise.all([opened.close(), connection.close()]);
-  });
+      await code.inTransaction(opened.database, (transaction) =>
+        code.store(transaction, code.integrationEvent({}), {
+          type: 'order.placed',
+          aggregateType: 'Order',
+          aggregateId: 2,
+        }),
+      );
+      const untraced = await eventually(
+        () => channel.get(queue, { noAck: true }),
+        (got) => got !== false,
+      );
+      expect(untraced === false || untraced.properties.headers).toEqual({ eventId: expect.any(String) as string });
+      expect((await code.run(opened.database, "SELECT traceparent FROM outbox WHERE aggregate_id = '2'")).rows).toEqual(
+        [{ traceparent: '' }],
+      );
+      await relay.stop();
+      await running;
+      exporter.reset();
+      await Promise.all([opened.close(), connection.close()]);
+    },
+  );
 });
 
 describe('the check', () => {
@@ -110,7 +178,10 @@ describe('the check', () => {
     for (const statement of createStatements(spec, options)) await at.run(statement);
     expect((await checkUrl(at.url, defaultTables, ['outbox'])).problems).toEqual([]);
     const [problem, ...others] = (await checkUrl(at.url, tables, ['outbox'])).problems;
-    expect(problem).toMatchObject({ rule: 'columns-missing', message: expect.stringContaining("no column 'traceparent'") as string });
+    expect(problem).toMatchObject({
+      rule: 'columns-missing',
+      message: expect.stringContaining("no column 'traceparent'") as string,
+    });
     expect(others).toEqual([]);
     await at.run(problem?.fix ?? '');
     expect((await checkUrl(at.url, tables, ['outbox'])).problems).toEqual([]);

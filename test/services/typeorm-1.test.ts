@@ -20,7 +20,8 @@ describe.skipIf(!database.available)('the generated code on TypeORM 1', () => {
   beforeAll(async () => {
     dataSource = await new DataSource({ type: 'postgres', url: database.url }).initialize();
     for (const spec of Object.values(tableSpecs)) {
-      for (const statement of createStatements(spec, { schema: null, name: spec.role })) await dataSource.query(statement);
+      for (const statement of createStatements(spec, { schema: null, name: spec.role }))
+        await dataSource.query(statement);
     }
   });
   afterAll(() => dataSource.destroy());
@@ -35,13 +36,24 @@ describe.skipIf(!database.available)('the generated code on TypeORM 1', () => {
       seen.push(id);
       if (seen.length === 1) throw new Error('once');
     });
-    const { relay } = createTestRelay(dataSource as unknown as DataSource03, [publisher], { 'order.placed': { transport: 'nest', client: 'X', pattern: 'order.placed' } });
+    const { relay } = createTestRelay(dataSource as unknown as DataSource03, [publisher], {
+      'order.placed': { transport: 'nest', client: 'X', pattern: 'order.placed' },
+    });
     void relay.start();
-    const rows = await eventually(async () => (await dataSource.query('SELECT id, status, attempts FROM outbox')) as unknown as { id: string; status: string; attempts: number }[], (all) => all[0]?.status === 'sent');
+    const rows = await eventually(
+      async () =>
+        (await dataSource.query('SELECT id, status, attempts FROM outbox')) as unknown as {
+          id: string;
+          status: string;
+          attempts: number;
+        }[],
+      (all) => all[0]?.status === 'sent',
+    );
     await relay.stop();
     expect(rows).toEqual([{ id: event.eventId, status: 'sent', attempts: 1 }]);
     expect(seen).toEqual([event.eventId, event.eventId]);
-    const deliver = (): Promise<boolean> => dataSource.transaction((manager) => isFirstDelivery(as03(manager), event, 'payments'));
+    const deliver = (): Promise<boolean> =>
+      dataSource.transaction((manager) => isFirstDelivery(as03(manager), event, 'payments'));
     expect([await deliver(), await deliver()]).toEqual([true, false]);
   });
 });

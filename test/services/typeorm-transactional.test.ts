@@ -35,14 +35,29 @@ describe.skipIf(!database.available)('a rewritten handler where typeorm-transact
 
   beforeAll(() => {
     cpSync(path.join(fixtures, 'dual-publish-direct', name, 'expected'), project.folder, { recursive: true });
-    for (const file of ['store.ts', 'types.ts', 'database.ts', 'rows.ts', 'integration-event.ts']) cpSync(path.join(root, 'templates/outbox', file), path.join(project.folder, 'src/outbox', file));
-    execFileSync(process.execPath, [path.join(root, 'node_modules/typescript/bin/tsc'), '-p', project.folder, '--outDir', path.join(project.folder, 'dist')]);
+    for (const file of ['store.ts', 'types.ts', 'database.ts', 'rows.ts', 'integration-event.ts'])
+      cpSync(path.join(root, 'templates/outbox', file), path.join(project.folder, 'src/outbox', file));
+    execFileSync(process.execPath, [
+      path.join(root, 'node_modules/typescript/bin/tsc'),
+      '-p',
+      project.folder,
+      '--outDir',
+      path.join(project.folder, 'dist'),
+    ]);
     writeFileSync(path.join(project.folder, 'run.cjs'), script);
   }, 60_000);
   afterAll(() => project.remove());
 
   it.each(['active', 'idle'])('takes the write back when the event can not be stored (%s)', (mode) => {
-    const output = execFileSync(process.execPath, ['run.cjs', mode], { cwd: project.folder, encoding: 'utf8', env: { ...process.env, DATABASE_URL: database.url } });
-    expect(JSON.parse(output)).toEqual({ error: expect.stringContaining('outbox') as string, published: [], parcels: 0 });
+    const output = execFileSync(process.execPath, ['run.cjs', mode], {
+      cwd: project.folder,
+      encoding: 'utf8',
+      env: { ...process.env, DATABASE_URL: database.url },
+    });
+    expect(JSON.parse(output)).toEqual({
+      error: expect.stringContaining('outbox') as string,
+      published: [],
+      parcels: 0,
+    });
   });
 });

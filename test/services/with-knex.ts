@@ -6,16 +6,31 @@ import type { Target } from './target.js';
 const require = createRequire(import.meta.url);
 
 /** Knex on a database of a test, for migrations in `directory`. */
-export async function withKnex(directory: string, at: Pick<Target, 'dialect' | 'url'>, work: (db: Knex) => Promise<void>): Promise<void> {
+export async function withKnex(
+  directory: string,
+  at: Pick<Target, 'dialect' | 'url'>,
+  work: (db: Knex) => Promise<void>,
+): Promise<void> {
   const client = at.dialect === 'postgresql' ? 'pg' : at.dialect === 'sqlite' ? sqliteClient() : 'mysql2';
-  const db = knex({ client, connection: at.dialect === 'sqlite' ? { filename: at.url } : at.url, useNullAsDefault: true, migrations: { directory } } as Knex.Config);
-  try { await work(db); } finally { await db.destroy(); }
+  const db = knex({
+    client,
+    connection: at.dialect === 'sqlite' ? { filename: at.url } : at.url,
+    useNullAsDefault: true,
+    migrations: { directory },
+  } as Knex.Config);
+  try {
+    await work(db);
+  } finally {
+    await db.destroy();
+  }
 }
 
 /** libsql has the interface of better-sqlite3, and needs no compiler. */
 function sqliteClient(): typeof Knex.Client {
   const Client = require('knex/lib/dialects/better-sqlite3/index.js') as typeof Knex.Client;
   return class extends Client {
-    _driver(): unknown { return Database; }
+    _driver(): unknown {
+      return Database;
+    }
   } as typeof Knex.Client;
 }

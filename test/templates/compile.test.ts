@@ -21,9 +21,22 @@ const directory = mkdtempSync(path.join(cache, 'outboxify-compile-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 const nestStarter = { ...strict, target: 'ES2021', module: 'commonjs', moduleResolution: 'node10' };
-const nodeEsm = { ...strict, target: 'ES2022', module: 'nodenext', moduleResolution: 'nodenext', verbatimModuleSyntax: true, isolatedModules: true };
+const nodeEsm = {
+  ...strict,
+  target: 'ES2022',
+  module: 'nodenext',
+  moduleResolution: 'nodenext',
+  verbatimModuleSyntax: true,
+  isolatedModules: true,
+};
 /** As its starter has it, and with what its client for NATS lacks. */
-const nest10 = { ...nestStarter, strict: false, noImplicitAny: false, exactOptionalPropertyTypes: false, paths: { '@nestjs/microservices': ['./nest-10'] } };
+const nest10 = {
+  ...nestStarter,
+  strict: false,
+  noImplicitAny: false,
+  exactOptionalPropertyTypes: false,
+  paths: { '@nestjs/microservices': ['./nest-10'] },
+};
 const nest10Clients = `export * from '../../../@nestjs/microservices';
 import { ClientProxy } from '../../../@nestjs/microservices';
 export declare class ClientNats extends ClientProxy {
@@ -51,28 +64,101 @@ interface Case {
 }
 
 const cases: readonly Case[] = [
-  { name: 'CommonJS as the Nest starter has it, with OpenTelemetry', compilerOptions: nestStarter, style: { importExtension: '', quotes: 'single', metrics: 'opentelemetry', tracing: 'opentelemetry' }, transports: ['nest', 'amqp'], traceparent: true },
-  { name: 'CommonJS with double quotes, Nest clients only, with prom-client', compilerOptions: nestStarter, style: { importExtension: '', quotes: 'double', metrics: 'prom-client' }, transports: ['nest'] },
-  { name: 'CommonJS for an old target, without strict', compilerOptions: { ...nestStarter, target: 'ES2017', strict: false, strictNullChecks: true, noImplicitAny: false }, style: { importExtension: '', quotes: 'single' }, transports: ['amqp'] },
-  { name: 'CommonJS with Nest 10, without null checks', compilerOptions: nest10, style: { importExtension: '', quotes: 'single' }, transports: ['nest', 'amqp'], leaders: ['redis'] },
-  { name: 'CommonJS with kafkajs and BullMQ', compilerOptions: nestStarter, style: { importExtension: '', quotes: 'single' }, transports: ['kafkajs', 'bullmq'] },
-  { name: 'ESM by Node, with prom-client', compilerOptions: nodeEsm, style: { importExtension: '.js', quotes: 'single', metrics: 'prom-client' }, transports: ['nest', 'amqp'], esm: true },
-  { name: 'ESM by Node, amqplib only', compilerOptions: nodeEsm, style: { importExtension: '.js', quotes: 'double' }, transports: ['amqp'], esm: true, hasTests: true },
+  {
+    name: 'CommonJS as the Nest starter has it, with OpenTelemetry',
+    compilerOptions: nestStarter,
+    style: { importExtension: '', quotes: 'single', metrics: 'opentelemetry', tracing: 'opentelemetry' },
+    transports: ['nest', 'amqp'],
+    traceparent: true,
+  },
+  {
+    name: 'CommonJS with double quotes, Nest clients only, with prom-client',
+    compilerOptions: nestStarter,
+    style: { importExtension: '', quotes: 'double', metrics: 'prom-client' },
+    transports: ['nest'],
+  },
+  {
+    name: 'CommonJS for an old target, without strict',
+    compilerOptions: { ...nestStarter, target: 'ES2017', strict: false, strictNullChecks: true, noImplicitAny: false },
+    style: { importExtension: '', quotes: 'single' },
+    transports: ['amqp'],
+  },
+  {
+    name: 'CommonJS with Nest 10, without null checks',
+    compilerOptions: nest10,
+    style: { importExtension: '', quotes: 'single' },
+    transports: ['nest', 'amqp'],
+    leaders: ['redis'],
+  },
+  {
+    name: 'CommonJS with kafkajs and BullMQ',
+    compilerOptions: nestStarter,
+    style: { importExtension: '', quotes: 'single' },
+    transports: ['kafkajs', 'bullmq'],
+  },
+  {
+    name: 'ESM by Node, with prom-client',
+    compilerOptions: nodeEsm,
+    style: { importExtension: '.js', quotes: 'single', metrics: 'prom-client' },
+    transports: ['nest', 'amqp'],
+    esm: true,
+  },
+  {
+    name: 'ESM by Node, amqplib only',
+    compilerOptions: nodeEsm,
+    style: { importExtension: '.js', quotes: 'double' },
+    transports: ['amqp'],
+    esm: true,
+    hasTests: true,
+  },
   // The types of @nats-io are not found by the way in which TypeScript looked for modules before package.json had exports.
-  { name: 'CommonJS with every broker', compilerOptions: nestStarter, style: { importExtension: '', quotes: 'single' }, transports: everyTransport.filter((transport) => transport !== 'nats-io'), leaders: ['redis'] },
-  { name: 'ESM by Node with every broker', compilerOptions: nodeEsm, style: { importExtension: '.js', quotes: 'double' }, transports: everyTransport, esm: true, traceparent: true, leaders: ['ioredis', 'etcd'] },
-  { name: 'CommonJS with TypeORM 1 and ioredis 6', compilerOptions: { ...nestStarter, ...newestMajors }, style: { importExtension: '', quotes: 'single' }, transports: ['nest', 'amqp', 'ioredis'], leaders: ['ioredis'] },
+  {
+    name: 'CommonJS with every broker',
+    compilerOptions: nestStarter,
+    style: { importExtension: '', quotes: 'single' },
+    transports: everyTransport.filter((transport) => transport !== 'nats-io'),
+    leaders: ['redis'],
+  },
+  {
+    name: 'ESM by Node with every broker',
+    compilerOptions: nodeEsm,
+    style: { importExtension: '.js', quotes: 'double' },
+    transports: everyTransport,
+    esm: true,
+    traceparent: true,
+    leaders: ['ioredis', 'etcd'],
+  },
+  {
+    name: 'CommonJS with TypeORM 1 and ioredis 6',
+    compilerOptions: { ...nestStarter, ...newestMajors },
+    style: { importExtension: '', quotes: 'single' },
+    transports: ['nest', 'amqp', 'ioredis'],
+    leaders: ['ioredis'],
+  },
 ];
 
 /** Writes the project; answers its folder. */
-function place({ compilerOptions, style, transports, esm = false, traceparent = false, hasTests = false, leaders = [] }: Case, name: string): string {
+function place(
+  { compilerOptions, style, transports, esm = false, traceparent = false, hasTests = false, leaders = [] }: Case,
+  name: string,
+): string {
   const root = path.join(directory, name);
-  const files = new Map(renderAll(style, transports, { ...defaultTables, traceparent }, leaders).map(({ file, content }) => [file, content]));
-  if (hasTests) for (const { file, content } of renderTestsOf({ orm: 'typeorm', database: 'postgresql' }, style)) files.set(file, content);
+  const files = new Map(
+    renderAll(style, transports, { ...defaultTables, traceparent }, leaders).map(({ file, content }) => [
+      file,
+      content,
+    ]),
+  );
+  if (hasTests)
+    for (const { file, content } of renderTestsOf({ orm: 'typeorm', database: 'postgresql' }, style))
+      files.set(file, content);
   files.set('source/ledger.module.ts', 'export class LedgerModule {}\n');
   files.set('nest-10.d.ts', nest10Clients);
   files.set('package.json', JSON.stringify({ name, type: esm ? 'module' : 'commonjs' }));
-  files.set('tsconfig.json', JSON.stringify({ compilerOptions: { ...compilerOptions, noEmit: true }, include: ['source'] }));
+  files.set(
+    'tsconfig.json',
+    JSON.stringify({ compilerOptions: { ...compilerOptions, noEmit: true }, include: ['source'] }),
+  );
   for (const [file, content] of files) {
     mkdirSync(path.dirname(path.join(root, file)), { recursive: true });
     writeFileSync(path.join(root, file), content);
@@ -91,49 +177,90 @@ interface EveryOrm {
 const everyOrm = ['typeorm', 'sequelize', 'kysely', 'knex', 'drizzle', 'prisma', 'pg', 'mysql2'] as const;
 
 /** A folder for each ORM or driver and database, in one project; answers its folder. */
-function placeEveryOrm({ name, compilerOptions, esm = false, transports = ['amqp'], orms = everyOrm }: EveryOrm = { name: 'every-orm', compilerOptions: nestStarter }): string {
+function placeEveryOrm(
+  { name, compilerOptions, esm = false, transports = ['amqp'], orms = everyOrm }: EveryOrm = {
+    name: 'every-orm',
+    compilerOptions: nestStarter,
+  },
+): string {
   const root = path.join(directory, name);
   const style = { importExtension: esm ? '.js' : '', quotes: 'single' } as const;
-  const stacks = orms.flatMap((orm) => (['postgresql', 'mariadb'] as const).map((database) => ({ orm, database })))
-    .filter(({ orm, database }) => (orm !== 'pg' || database === 'postgresql') && (orm !== 'mysql2' || database === 'mariadb'));
+  const stacks = orms
+    .flatMap((orm) => (['postgresql', 'mariadb'] as const).map((database) => ({ orm, database })))
+    .filter(
+      ({ orm, database }) =>
+        (orm !== 'pg' || database === 'postgresql') && (orm !== 'mysql2' || database === 'mariadb'),
+    );
   for (const { orm, database } of stacks) {
-    for (const { file, content } of [...renderStandalone({ orm, database }, style, transports), ...renderTestsOf({ orm, database }, style).slice(0, 1)]) {
+    for (const { file, content } of [
+      ...renderStandalone({ orm, database }, style, transports),
+      ...renderTestsOf({ orm, database }, style).slice(0, 1),
+    ]) {
       const target = path.join(root, `${orm}-${database}`, file);
       mkdirSync(path.dirname(target), { recursive: true });
       writeFileSync(target, content);
     }
   }
   writeFileSync(path.join(root, 'package.json'), JSON.stringify({ name, type: esm ? 'module' : 'commonjs' }));
-  writeFileSync(path.join(root, 'tsconfig.json'), JSON.stringify({ compilerOptions: { ...compilerOptions, noEmit: true }, include: ['*/source'] }));
+  writeFileSync(
+    path.join(root, 'tsconfig.json'),
+    JSON.stringify({ compilerOptions: { ...compilerOptions, noEmit: true }, include: ['*/source'] }),
+  );
   return root;
 }
 
 describe('the generated code', () => {
-  it.each(cases)('compiles: $name', (project) => {
-    expect(problemsOf(place(project, project.name.replaceAll(/\W+/g, '-')))).toEqual([]);
-  }, 120_000);
+  it.each(cases)(
+    'compiles: $name',
+    (project) => {
+      expect(problemsOf(place(project, project.name.replaceAll(/\W+/g, '-')))).toEqual([]);
+    },
+    120_000,
+  );
 
   it('compiles for every ORM and driver, with a relay that stands by itself', () => {
     expect(problemsOf(placeEveryOrm())).toEqual([]);
   });
 
-  it.each([{ name: 'javascript', esm: false }, { name: 'javascript-esm', esm: true }])('compiles in a service in JavaScript with the options that it is told: $name', ({ name, esm }) => {
-    const root = placeEveryOrm({ name, esm, compilerOptions: besideJavaScript, orms: ['pg', 'sequelize', 'mysql2'], transports: everyTransport.filter((transport) => transport !== 'nest') });
-    writeFileSync(path.join(root, 'pg-postgresql/source/app.js'), esm ? "export { store } from './outbox/store.js';\n" : "exports.store = require('./outbox/store').store;\n");
-    expect(problemsOf(root)).toEqual([]);
-  }, 120_000);
+  it.each([
+    { name: 'javascript', esm: false },
+    { name: 'javascript-esm', esm: true },
+  ])(
+    'compiles in a service in JavaScript with the options that it is told: $name',
+    ({ name, esm }) => {
+      const root = placeEveryOrm({
+        name,
+        esm,
+        compilerOptions: besideJavaScript,
+        orms: ['pg', 'sequelize', 'mysql2'],
+        transports: everyTransport.filter((transport) => transport !== 'nest'),
+      });
+      writeFileSync(
+        path.join(root, 'pg-postgresql/source/app.js'),
+        esm ? "export { store } from './outbox/store.js';\n" : "exports.store = require('./outbox/store').store;\n",
+      );
+      expect(problemsOf(root)).toEqual([]);
+    },
+    120_000,
+  );
 
   it('would not compile with a mistake in it', () => {
     const [project] = cases;
     if (project === undefined) throw new Error('no case');
     const root = place(project, 'mistake');
-    writeFileSync(path.join(root, 'source/outbox/routes.ts'), "export type Route = { transport: 'nest' };\nexport const routes = {};\n");
+    writeFileSync(
+      path.join(root, 'source/outbox/routes.ts'),
+      "export type Route = { transport: 'nest' };\nexport const routes = {};\n",
+    );
     expect(problemsOf(root)).not.toEqual([]);
   });
 
   it('passes the type-checked rules of typescript-eslint, as they are and under both kinds of quotes', async () => {
     const roots = cases.slice(0, 2).map((project, index) => place(project, `lint-${index}`));
-    const { count, problems } = await lint([...roots.map((root) => `${root}/source/**/*.ts`), `${placeEveryOrm()}/*/source/outbox/{,relay/}{database,rows,open-database,main,test-database}.ts`]);
+    const { count, problems } = await lint([
+      ...roots.map((root) => `${root}/source/**/*.ts`),
+      `${placeEveryOrm()}/*/source/outbox/{,relay/}{database,rows,open-database,main,test-database}.ts`,
+    ]);
     expect(count).toBeGreaterThan(30);
     expect(problems).toEqual([]);
   });
@@ -141,7 +268,10 @@ describe('the generated code', () => {
   it('passes them in the tests that a service gets', async () => {
     const project = cases.find(({ hasTests }) => hasTests);
     if (project === undefined) throw new Error('no case');
-    expect(await lint([`${place(project, 'lint-tests')}/source/outbox/*{.test,test-database}.ts`])).toEqual({ count: 3, problems: [] });
+    expect(await lint([`${place(project, 'lint-tests')}/source/outbox/*{.test,test-database}.ts`])).toEqual({
+      count: 3,
+      problems: [],
+    });
   });
 
   it('passes them for every broker', async () => {
@@ -157,9 +287,18 @@ async function lint(files: string[]): Promise<{ readonly count: number; readonly
   const eslint = new ESLint({
     cwd: directory,
     overrideConfigFile: true,
-    overrideConfig: [js.configs.recommended, ...tseslint.configs.recommendedTypeChecked, { languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: directory } } }] as never,
+    overrideConfig: [
+      js.configs.recommended,
+      ...tseslint.configs.recommendedTypeChecked,
+      { languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: directory } } },
+    ] as never,
     ignore: false,
   });
   const results = await eslint.lintFiles(files);
-  return { count: results.length, problems: results.flatMap(({ filePath, messages }) => messages.map(({ line, ruleId, message }) => `${path.basename(filePath)}:${line} ${ruleId ?? ''} ${message}`)) };
+  return {
+    count: results.length,
+    problems: results.flatMap(({ filePath, messages }) =>
+      messages.map(({ line, ruleId, message }) => `${path.basename(filePath)}:${line} ${ruleId ?? ''} ${message}`),
+    ),
+  };
 }

@@ -3,15 +3,34 @@ import { Frontier } from '../../templates/outbox/relay/frontier.js';
 
 const start = new Date('2026-03-01T00:00:00Z');
 const after = (seconds: number): number => start.getTime() + seconds * 1_000;
-const rows = (...seconds: readonly number[]) => seconds.map((second) => ({ id: `row-${second}`, type: 'order.placed', aggregateId: '1', payload: '{}', attempts: 0, occurredAt: after(second) }));
+const rows = (...seconds: readonly number[]) =>
+  seconds.map((second) => ({
+    id: `row-${second}`,
+    type: 'order.placed',
+    aggregateId: '1',
+    payload: '{}',
+    attempts: 0,
+    occurredAt: after(second),
+  }));
 
 describe('where the relay looks for rows', () => {
   let now = 0;
-  beforeEach(() => { now = 0; vi.spyOn(performance, 'now').mockImplementation(() => now); });
+  beforeEach(() => {
+    now = 0;
+    vi.spyOn(performance, 'now').mockImplementation(() => now);
+  });
   afterEach(() => vi.restoreAllMocks());
 
   /** Begins a look at that time, which takes so long; answers where it began, in seconds behind the start. */
-  function look(frontier: Frontier, { at, takes = 1, finds = [], isFull = false }: { at: number; takes?: number; finds?: readonly number[]; isFull?: boolean }): number {
+  function look(
+    frontier: Frontier,
+    {
+      at,
+      takes = 1,
+      finds = [],
+      isFull = false,
+    }: { at: number; takes?: number; finds?: readonly number[]; isFull?: boolean },
+  ): number {
     now = at;
     frontier.begin();
     const from = (frontier.from.getTime() - start.getTime()) / 1_000;

@@ -5,7 +5,12 @@ describe('integrationEvent', () => {
   it('copies the message and leaves it as it is', () => {
     const message = Object.freeze({ orderId: 7, lines: Object.freeze([{ sku: 'tea' }]) });
     const event = integrationEvent(message);
-    expect(event).toEqual({ orderId: 7, lines: [{ sku: 'tea' }], eventId: expect.any(String) as string, occurredAt: expect.any(String) as string });
+    expect(event).toEqual({
+      orderId: 7,
+      lines: [{ sku: 'tea' }],
+      eventId: expect.any(String) as string,
+      occurredAt: expect.any(String) as string,
+    });
     expect(event.lines).toBe(message.lines);
     expect(Object.keys(message)).toEqual(['orderId', 'lines']);
     expect(new Date(event.occurredAt).toISOString()).toBe(event.occurredAt);
@@ -14,7 +19,9 @@ describe('integrationEvent', () => {
   it('keeps the class, from which some publishers derive the destination, and its methods', () => {
     class OrderPlaced {
       constructor(readonly orderId: number) {}
-      get label(): string { return `order ${this.orderId}`; }
+      get label(): string {
+        return `order ${this.orderId}`;
+      }
     }
     const event = integrationEvent(new OrderPlaced(7));
     expect(event).toBeInstanceOf(OrderPlaced);

@@ -7,13 +7,26 @@ export function problemsOf(root: string): string[] {
   const { options, fileNames, errors } = ts.parseJsonConfigFileContent(config, ts.sys, root);
   const program = ts.createProgram(fileNames, options);
   return [...errors, ...ts.getPreEmitDiagnostics(program)].map((problem) => {
-    const line = problem.file && problem.start !== undefined ? problem.file.getLineAndCharacterOfPosition(problem.start).line + 1 : 0;
+    const line =
+      problem.file && problem.start !== undefined
+        ? problem.file.getLineAndCharacterOfPosition(problem.start).line + 1
+        : 0;
     return `${path.basename(problem.file?.fileName ?? '')}:${line} ${ts.flattenDiagnosticMessageText(problem.messageText, '\n')}`;
   });
 }
 
 /** As strict as the compiler can be with what people use. */
 export const strict = {
-  strict: true, exactOptionalPropertyTypes: true, noUncheckedIndexedAccess: true, noUnusedLocals: true, noUnusedParameters: true, noImplicitOverride: true,
-  noImplicitReturns: true, noPropertyAccessFromIndexSignature: true, experimentalDecorators: true, emitDecoratorMetadata: true, skipLibCheck: true, types: ['node'],
+  strict: true,
+  exactOptionalPropertyTypes: true,
+  noUncheckedIndexedAccess: true,
+  noUnusedLocals: true,
+  noUnusedParameters: true,
+  noImplicitOverride: true,
+  noImplicitReturns: true,
+  noPropertyAccessFromIndexSignature: true,
+  experimentalDecorators: true,
+  emitDecoratorMetadata: true,
+  skipLibCheck: true,
+  types: ['node'],
 };

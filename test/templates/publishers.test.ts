@@ -4,7 +4,13 @@ import { defaultCodeStyle } from '../../src/templates/code-style.js';
 import { readTemplate } from '../../src/templates/files.js';
 import { chooseLeaders, leaders, leadersIn, onlyLeaders } from '../../src/templates/leaders.js';
 import { withPublishers } from '../../src/templates/own-publishers.js';
-import { onlyPublishers, publishers, publishersIn, relayTransports, type RelayTransport } from '../../src/templates/publishers.js';
+import {
+  onlyPublishers,
+  publishers,
+  publishersIn,
+  relayTransports,
+  type RelayTransport,
+} from '../../src/templates/publishers.js';
 import { renderAll } from './render.js';
 
 const routes = readTemplate('outbox/routes.ts');
@@ -20,7 +26,8 @@ describe('the publishers of a relay', () => {
   });
 
   it('bring what reads their settings, where they have any', () => {
-    const hasIt = (transport: RelayTransport): boolean => renderAll(defaultCodeStyle, [transport]).some(({ file }) => file.endsWith('/relay/setting.ts'));
+    const hasIt = (transport: RelayTransport): boolean =>
+      renderAll(defaultCodeStyle, [transport]).some(({ file }) => file.endsWith('/relay/setting.ts'));
     expect([hasIt('kafkajs'), hasIt('nest')]).toEqual([true, false]);
     expect(onlyPublishers(all, ['kafkajs'])).toContain("import { setting } from './setting.js';");
     expect(onlyPublishers(all, ['nest'])).not.toContain('setting');
@@ -28,9 +35,13 @@ describe('the publishers of a relay', () => {
 
   it.each(relayTransports)('come with their own client alone: %s', (transport) => {
     const files = renderAll(defaultCodeStyle, [transport]);
-    const clients = new Set(files.flatMap(({ content }) => [...content.matchAll(/from '([^.'][^']*)'/g)].map(([, name]) => name)));
+    const clients = new Set(
+      files.flatMap(({ content }) => [...content.matchAll(/from '([^.'][^']*)'/g)].map(([, name]) => name)),
+    );
     const own: readonly string[] = publishers[transport].packages;
-    const others = relayTransports.flatMap((other) => publishers[other].packages).filter((name) => !own.includes(name) && name !== '@nestjs/microservices');
+    const others = relayTransports
+      .flatMap((other) => publishers[other].packages)
+      .filter((name) => !own.includes(name) && name !== '@nestjs/microservices');
     expect(others.filter((name) => clients.has(name))).toEqual([]);
     expect(files.filter(({ file }) => file.endsWith('-publisher.ts'))).toHaveLength(1);
   });
@@ -41,16 +52,24 @@ describe('the servers by which relays agree on who leads', () => {
 
   it('are in the template, each with its class', () => {
     expect(leadersIn(template)).toEqual(Object.keys(leaders));
-    for (const { className, file } of Object.values(leaders)) expect(readTemplate(`outbox/relay/${file}`)).toContain(`export class ${className} implements Lead`);
+    for (const { className, file } of Object.values(leaders))
+      expect(readTemplate(`outbox/relay/${file}`)).toContain(`export class ${className} implements Lead`);
   });
 
   it('are none, and bring no client, unless one is asked for', () => {
     expect(onlyLeaders(template, [])).toMatch(/= \[\];\n$/);
     const files = renderAll(defaultCodeStyle, ['amqp']);
-    expect(files.filter(({ file, content }) => /-lead\.ts$/.test(file) || /from '(?:ioredis|redis|etcd3)'/.test(content))).toEqual([]);
+    expect(
+      files.filter(({ file, content }) => /-lead\.ts$/.test(file) || /from '(?:ioredis|redis|etcd3)'/.test(content)),
+    ).toEqual([]);
   });
 
-  it.each([['ioredis', ['ioredis']], ['redis', ['redis']], ['ioredis', []], ['ioredis', ['ioredis', 'redis']]] as const)('is Redis through the client that the service has: %s of %s', (client, packages) => {
+  it.each([
+    ['ioredis', ['ioredis']],
+    ['redis', ['redis']],
+    ['ioredis', []],
+    ['ioredis', ['ioredis', 'redis']],
+  ] as const)('is Redis through the client that the service has: %s of %s', (client, packages) => {
     expect(chooseLeaders([], 'redis', new Set(packages))).toEqual([client]);
     expect(chooseLeaders(['redis', 'etcd'], 'redis', new Set(packages))).toEqual(['redis', 'etcd']);
   });
@@ -61,18 +80,25 @@ describe('a publishers.ts that was edited', () => {
 
   it.each([
     ['a list', "import { Own } from './own.js';\n\nexport const createPublishers = () => [\n  new Own(),\n];\n"],
-    ['a function', "import { Own } from './own.js';\n\nexport function createPublishers() {\n  const hosts = ['a', 'b'];\n  return [new Own(hosts)];\n}\n"],
+    [
+      'a function',
+      "import { Own } from './own.js';\n\nexport function createPublishers() {\n  const hosts = ['a', 'b'];\n  return [new Own(hosts)];\n}\n",
+    ],
     ['an empty list', "import { Own } from './own.js';\n\nexport const createPublishers = () => [];\n"],
   ])('gets what it lacks, and keeps the rest: %s', (_, own) => {
     const added = withPublishers(own, ['kafkajs'], fresh) ?? '';
     expect(publishersIn(added)).toEqual(['kafkajs']);
-    expect(added).toContain("import { Own } from './own.js';\nimport { KafkajsPublisher } from './kafkajs-publisher.js';\nimport { setting } from './setting.js';\n");
+    expect(added).toContain(
+      "import { Own } from './own.js';\nimport { KafkajsPublisher } from './kafkajs-publisher.js';\nimport { setting } from './setting.js';\n",
+    );
     for (const line of own.split('\n').filter((text) => /hosts =|import/.test(text))) expect(added).toContain(line);
     expect(withPublishers(added, ['kafkajs'], fresh)).toBe(added);
   });
 
-  it('gets the application\'s providers with the clients of Nest', () => {
-    expect(withPublishers(onlyPublishers(all, ['amqp']), ['nest'], fresh)).toMatch(/= \(find\) => \[\n {2}new AmqpPublisher\(setting\('AMQP_URL', '[^']+'\)\),\n {2}new NestPublisher\(find\),\n\];/);
+  it("gets the application's providers with the clients of Nest", () => {
+    expect(withPublishers(onlyPublishers(all, ['amqp']), ['nest'], fresh)).toMatch(
+      /= \(find\) => \[\n {2}new AmqpPublisher\(setting\('AMQP_URL', '[^']+'\)\),\n {2}new NestPublisher\(find\),\n\];/,
+    );
   });
 
   it('is left alone where there is no list to add to', () => {
@@ -86,11 +112,23 @@ describe('how a relay reaches its brokers', () => {
 
   it.each([
     ['clients of Nest where nothing tells', {}, ['nest']],
-    ['the client that the service has', { routes: [kafka], packages: new Set(['@confluentinc/kafka-javascript']) }, ['confluent']],
+    [
+      'the client that the service has',
+      { routes: [kafka], packages: new Set(['@confluentinc/kafka-javascript']) },
+      ['confluent'],
+    ],
     ['the usual client where it has none', { routes: [kafka] }, ['kafkajs']],
-    ['the client that the relay has', { routes: [kafka], present: ['confluent'], packages: new Set(['kafkajs']) }, ['confluent']],
+    [
+      'the client that the relay has',
+      { routes: [kafka], present: ['confluent'], packages: new Set(['kafkajs']) },
+      ['confluent'],
+    ],
     ['what is asked for by the name of a client', { asked: ['@aws-sdk/client-sqs', 'kafkajs'] }, ['kafkajs', 'sqs']],
-    ['what is asked for by the transport of a route', { asked: ['redis-stream'], packages: new Set(['redis']) }, ['redis']],
+    [
+      'what is asked for by the transport of a route',
+      { asked: ['redis-stream'], packages: new Set(['redis']) },
+      ['redis'],
+    ],
     ['what is asked for besides the routes', { routes: [kafka], asked: ['http'] }, ['kafkajs', 'http']],
   ] as const)('is by %s', (_, given, expected) => {
     expect(chooseTransports({ ...signs, ...given })).toEqual(expected);

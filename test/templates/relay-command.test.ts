@@ -8,7 +8,8 @@ import { onlyRouteTypes } from '../../src/templates/route-types.js';
 import { temporaryProject } from '../project.js';
 
 const route = "'parcel.sent': { transport: 'nest', client: 'PARCELS_CLIENT', pattern: 'parcel.sent' }";
-const routesFile = (entries: string): string => `export type Route = object;\nexport const routes = { ${entries} } satisfies Record<string, Route>;\n`;
+const routesFile = (entries: string): string =>
+  `export type Route = object;\nexport const routes = { ${entries} } satisfies Record<string, Route>;\n`;
 const subscriber = (guard: string): string => `import { Controller } from '@nestjs/common';
 import { EventPattern } from '@nestjs/microservices';
 import type { DataSource } from 'typeorm';
@@ -25,13 +26,20 @@ export class LabelsController {
   }
 }
 `;
-const inbox = "import type { EntityManager } from 'typeorm';\nexport async function isFirstDelivery(manager: EntityManager, message: unknown, consumer: string): Promise<boolean> { return true; }\n";
+const inbox =
+  "import type { EntityManager } from 'typeorm';\nexport async function isFirstDelivery(manager: EntityManager, message: unknown, consumer: string): Promise<boolean> { return true; }\n";
 const guard = "if (!(await isFirstDelivery(manager, data, 'labels'))) return;";
 
 const files = {
-  'package.json': JSON.stringify({ name: '@acme/parcels', dependencies: { typeorm: '^0.3.27', pg: '^8', '@nestjs/core': '^11', '@nestjs/microservices': '^11' } }),
-  'tsconfig.json': JSON.stringify({ compilerOptions: { outDir: 'dist', module: 'commonjs', experimentalDecorators: true } }),
-  'src/main.ts': "import { NestFactory } from '@nestjs/core';\nimport { ParcelsModule } from './parcels.module';\nvoid NestFactory.create(ParcelsModule);\n",
+  'package.json': JSON.stringify({
+    name: '@acme/parcels',
+    dependencies: { typeorm: '^0.3.27', pg: '^8', '@nestjs/core': '^11', '@nestjs/microservices': '^11' },
+  }),
+  'tsconfig.json': JSON.stringify({
+    compilerOptions: { outDir: 'dist', module: 'commonjs', experimentalDecorators: true },
+  }),
+  'src/main.ts':
+    "import { NestFactory } from '@nestjs/core';\nimport { ParcelsModule } from './parcels.module';\nvoid NestFactory.create(ParcelsModule);\n",
   'src/parcels.module.ts': 'export class ParcelsModule {}\n',
   'src/outbox/routes.ts': routesFile(route),
   'src/outbox/inbox.ts': inbox,
@@ -68,7 +76,9 @@ describe('outboxify relay', () => {
     writeFileSync(path.join(cwd, 'relay.patch'), outcome.patch);
     execFileSync('git', ['apply', 'relay.patch'], { cwd });
     for (const file of outcome.files) expect(existsSync(path.join(cwd, file.path))).toBe(true);
-    expect((await relayJson(cwd, { write: true })).files).toEqual([{ path: 'src/outbox/.generated.json', change: 'created' }]);
+    expect((await relayJson(cwd, { write: true })).files).toEqual([
+      { path: 'src/outbox/.generated.json', change: 'created' },
+    ]);
     expect(await relayJson(cwd, { write: true })).toMatchObject({ outcome: 'nothing-to-do' });
   });
 
@@ -102,7 +112,8 @@ describe('outboxify relay', () => {
   it('opens the database by the variable that the service reads, and names it wherever it says what to set', async () => {
     const cwd = temporaryProject({
       'package.json': JSON.stringify({ name: 'parcels', dependencies: { pg: '^8', amqplib: '^0.10' } }),
-      'src/database.ts': "import { Pool } from 'pg';\nexport const pool = new Pool({ connectionString: process.env.PARCELS_DB });\n",
+      'src/database.ts':
+        "import { Pool } from 'pg';\nexport const pool = new Pool({ connectionString: process.env.PARCELS_DB });\n",
       'src/outbox/routes.ts': routesFile("'parcel.sent': { transport: 'amqp', queue: 'parcels' }"),
     });
     const notes = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
@@ -110,37 +121,67 @@ describe('outboxify relay', () => {
     expect(notes.mock.calls.join('')).toContain('set PARCELS_DB as the service has it');
     const read = (file: string): string => readFileSync(path.join(cwd, file), 'utf8');
     expect(read('src/outbox/relay/main.ts')).toContain("setting('PARCELS_DB', exampleUrl)");
-    for (const file of ['src/outbox/README.md', 'src/outbox/relay/fault.ts', 'deploy/outbox-relay.service', 'deploy/outbox-relay.supervisord.conf', 'deploy/outbox-relay.yaml']) expect(read(file)).toMatch(/^(?!.*\bDATABASE_URL\b).*\bPARCELS_DB\b/s);
+    for (const file of [
+      'src/outbox/README.md',
+      'src/outbox/relay/fault.ts',
+      'deploy/outbox-relay.service',
+      'deploy/outbox-relay.supervisord.conf',
+      'deploy/outbox-relay.yaml',
+    ])
+      expect(read(file)).toMatch(/^(?!.*\bDATABASE_URL\b).*\bPARCELS_DB\b/s);
   });
 
   it('leaves files alone that were edited since, and writes those that are gone', async () => {
     const cwd = temporaryProject(files);
     await relay(cwd, { write: true });
-    const [log, breaker] = ['src/outbox/relay/log.ts', 'src/outbox/relay/breaker.ts'].map((file) => path.join(cwd, file));
+    const [log, breaker] = ['src/outbox/relay/log.ts', 'src/outbox/relay/breaker.ts'].map((file) =>
+      path.join(cwd, file),
+    );
     writeFileSync(log ?? '', '// ours\n');
     rmSync(breaker ?? '');
-    expect((await relayJson(cwd, { write: true })).files).toEqual([{ path: 'src/outbox/relay/breaker.ts', change: 'created' }]);
+    expect((await relayJson(cwd, { write: true })).files).toEqual([
+      { path: 'src/outbox/relay/breaker.ts', change: 'created' },
+    ]);
     expect(readFileSync(log ?? '', 'utf8')).toBe('// ours\n');
   });
 
   it('refuses to replace a file that somebody else wrote, naming it, and leaves all as they are', async () => {
     const cwd = temporaryProject({ ...files, 'src/outbox/relay/log.ts': '// ours\n' });
     const own = path.join(cwd, 'src/outbox/relay/log.ts');
-    expect(await relayJson(cwd, { write: true })).toMatchObject({ code: 1, outcome: 'refused', files: [], reasons: [{ code: 'file-exists', message: expect.stringContaining("'src/outbox/relay/log.ts'") as string }] });
+    expect(await relayJson(cwd, { write: true })).toMatchObject({
+      code: 1,
+      outcome: 'refused',
+      files: [],
+      reasons: [{ code: 'file-exists', message: expect.stringContaining("'src/outbox/relay/log.ts'") as string }],
+    });
     expect(readFileSync(own, 'utf8')).toBe('// ours\n');
   });
 
   it('refuses while a subscriber of a recorded event has no inbox, unless forced with a reason', async () => {
     const cwd = temporaryProject({ ...files, 'src/labels.controller.ts': subscriber('') });
     const refused = await relayJson(cwd, { write: true });
-    expect(refused).toMatchObject({ code: 1, outcome: 'refused', reasons: [{ code: 'subscriber-without-inbox', message: expect.stringContaining("'LabelsController.onSent' (src/labels.controller.ts:") as string }] });
+    expect(refused).toMatchObject({
+      code: 1,
+      outcome: 'refused',
+      reasons: [
+        {
+          code: 'subscriber-without-inbox',
+          message: expect.stringContaining("'LabelsController.onSent' (src/labels.controller.ts:") as string,
+        },
+      ],
+    });
     expect(existsSync(path.join(cwd, 'src/outbox/relay'))).toBe(false);
     const forced = await relayJson(cwd, { write: true, force: 'labels are idempotent by parcel' });
     expect(forced).toMatchObject({ code: 0, outcome: 'written', reasons: [{ code: 'subscriber-without-inbox' }] });
   });
 
-  it('formats with the project\'s own Prettier', async () => {
-    const cwd = temporaryProject({ ...files, '.prettierrc': '{"semi": false, "singleQuote": true, "printWidth": 80}', 'node_modules/prettier/package.json': '{"name":"prettier","type":"module","exports":"./index.js"}', 'node_modules/prettier/index.js': `export * from ${JSON.stringify(import.meta.resolve('prettier'))};` });
+  it("formats with the project's own Prettier", async () => {
+    const cwd = temporaryProject({
+      ...files,
+      '.prettierrc': '{"semi": false, "singleQuote": true, "printWidth": 80}',
+      'node_modules/prettier/package.json': '{"name":"prettier","type":"module","exports":"./index.js"}',
+      'node_modules/prettier/index.js': `export * from ${JSON.stringify(import.meta.resolve('prettier'))};`,
+    });
     await relay(cwd, { write: true });
     expect(readFileSync(path.join(cwd, 'src/outbox/relay/breaker.ts'), 'utf8')).not.toMatch(/;$/m);
     expect(await relayJson(cwd, { write: true })).toMatchObject({ outcome: 'nothing-to-do' });
@@ -149,9 +190,19 @@ describe('outboxify relay', () => {
   it.each([
     ['an outbox that is not there', { 'src/outbox/routes.ts': '' }, {}, 'routes-unreadable'],
     ['a service that is not there', {}, { service: 'labels' }, 'unknown-service'],
-    ['an application without a root module', { 'src/main.ts': '', 'src/parcels.module.ts': '' }, {}, 'app-module-missing'],
+    [
+      'an application without a root module',
+      { 'src/main.ts': '', 'src/parcels.module.ts': '' },
+      {},
+      'app-module-missing',
+    ],
     ['a module file that is not there', {}, { module: 'src/nowhere.ts#App' }, 'app-module-missing'],
-    ['an ORM that it does not know', { 'package.json': '{"name":"x","dependencies":{"@nestjs/microservices":"^11"}}' }, {}, 'unsupported-stack'],
+    [
+      'an ORM that it does not know',
+      { 'package.json': '{"name":"x","dependencies":{"@nestjs/microservices":"^11"}}' },
+      {},
+      'unsupported-stack',
+    ],
   ])('says what to do about %s', async (_, changed, options, code) => {
     const cwd = temporaryProject({ ...files, ...changed });
     await expect(relay(cwd, options)).rejects.toMatchObject({ code, hint: expect.any(String) as string });
@@ -163,18 +214,41 @@ describe('outboxify relay', () => {
   });
 
   it('does not send a service in JavaScript to a migration that has no code for it', async () => {
-    const cwd = temporaryProject({ 'package.json': '{"name":"x","dependencies":{"pg":"^8"}}', 'src/orders.js': "import pg from 'pg';\nexport const pool = new pg.Pool();\n" });
-    await expect(relay(cwd)).rejects.toMatchObject({ code: 'outbox-missing', hint: expect.stringContaining('the service in JavaScript') as string });
+    const cwd = temporaryProject({
+      'package.json': '{"name":"x","dependencies":{"pg":"^8"}}',
+      'src/orders.js': "import pg from 'pg';\nexport const pool = new pg.Pool();\n",
+    });
+    await expect(relay(cwd)).rejects.toMatchObject({
+      code: 'outbox-missing',
+      hint: expect.stringContaining('the service in JavaScript') as string,
+    });
   });
 
   it('asks for the inboxes of other members of the workspace, also when it runs in the folder of one', async () => {
-    const members = Object.entries(files).filter(([file]) => file !== 'src/labels.controller.ts').map(([file, text]) => [`services/parcels/${file}`, text]);
+    const members = Object.entries(files)
+      .filter(([file]) => file !== 'src/labels.controller.ts')
+      .map(([file, text]) => [`services/parcels/${file}`, text]);
     const root = temporaryProject({
-      ...Object.fromEntries(members), 'package.json': JSON.stringify({ name: 'depot', workspaces: ['services/*'] }),
-      'services/labels/package.json': JSON.stringify({ name: 'labels', dependencies: { typeorm: '*', pg: '*', '@nestjs/microservices': '*' } }), 'services/labels/src/labels.controller.ts': subscriber(''),
+      ...Object.fromEntries(members),
+      'package.json': JSON.stringify({ name: 'depot', workspaces: ['services/*'] }),
+      'services/labels/package.json': JSON.stringify({
+        name: 'labels',
+        dependencies: { typeorm: '*', pg: '*', '@nestjs/microservices': '*' },
+      }),
+      'services/labels/src/labels.controller.ts': subscriber(''),
     });
     const { code, reasons } = await relayJson(path.join(root, 'services/parcels'));
-    expect([code, reasons]).toEqual([1, [{ code: 'subscriber-without-inbox', message: expect.stringMatching(/\(\.\.\/\.\.\/services\/labels\/src\/labels\.controller\.ts:\d+\).*'npx outboxify inbox LabelsController\.onSent --write --cwd \.\.\/\.\.'/) as string }]]);
+    expect([code, reasons]).toEqual([
+      1,
+      [
+        {
+          code: 'subscriber-without-inbox',
+          message: expect.stringMatching(
+            /\(\.\.\/\.\.\/services\/labels\/src\/labels\.controller\.ts:\d+\).*'npx outboxify inbox LabelsController\.onSent --write --cwd \.\.\/\.\.'/,
+          ) as string,
+        },
+      ],
+    ]);
   });
 
   it('writes what relays need to agree on a leader by a server when that is asked for, also to a relay that is there', async () => {
@@ -183,11 +257,23 @@ describe('outboxify relay', () => {
     await relay(cwd, { write: true });
     expect(readFileSync(leader, 'utf8')).not.toContain('Redis');
     const later = await relayJson(cwd, { leader: 'redis', write: true });
-    expect(later.files.map(({ path: file, change }) => `${change} ${path.basename(file)}`)).toEqual(['created connection.ts', 'created ioredis-connection.ts', 'created ioredis-lead.ts', 'created kept-lead.ts', 'created redis-lease.ts', 'modified leader.ts', 'modified .generated.json']);
-    expect(readFileSync(leader, 'utf8')).toContain("['redis', (url, times) => new KeptLead(new IoredisLead(url, 'outbox-relay:parcels'), times)],");
+    expect(later.files.map(({ path: file, change }) => `${change} ${path.basename(file)}`)).toEqual([
+      'created connection.ts',
+      'created ioredis-connection.ts',
+      'created ioredis-lead.ts',
+      'created kept-lead.ts',
+      'created redis-lease.ts',
+      'modified leader.ts',
+      'modified .generated.json',
+    ]);
+    expect(readFileSync(leader, 'utf8')).toContain(
+      "['redis', (url, times) => new KeptLead(new IoredisLead(url, 'outbox-relay:parcels'), times)],",
+    );
     expect(await relayJson(cwd, { write: true })).toMatchObject({ outcome: 'nothing-to-do' });
 
-    expect((await relayJson(cwd, { leader: 'etcd', write: true })).files.map(({ path: file }) => path.basename(file))).toEqual(['etcd-lead.ts', 'leader.ts', '.generated.json']);
+    expect(
+      (await relayJson(cwd, { leader: 'etcd', write: true })).files.map(({ path: file }) => path.basename(file)),
+    ).toEqual(['etcd-lead.ts', 'leader.ts', '.generated.json']);
     writeFileSync(leader, readFileSync(leader, 'utf8').replace('outbox-relay:parcels', 'parcels of Rome'));
     expect(await relayJson(cwd, { leader: 'etcd', write: true })).toMatchObject({ outcome: 'nothing-to-do' });
   });
@@ -196,40 +282,81 @@ describe('outboxify relay', () => {
     const shipped = readFileSync('templates/outbox/routes.ts', 'utf8');
     const cwd = temporaryProject({ ...files, 'src/outbox/routes.ts': onlyRouteTypes(shipped, []) });
     const read = (file: string): string => readFileSync(path.join(cwd, file), 'utf8');
-    expect(await relayJson(cwd, { transport: ['kafkajs'], write: true })).toMatchObject({ code: 0, outcome: 'written' });
+    expect(await relayJson(cwd, { transport: ['kafkajs'], write: true })).toMatchObject({
+      code: 0,
+      outcome: 'written',
+    });
     expect(read('src/outbox/routes.ts')).toContain("transport: 'kafka'");
-    writeFileSync(path.join(cwd, 'src/outbox/relay/publishers.ts'), read('src/outbox/relay/publishers.ts').replace("clientId: 'outbox-relay'", "clientId: 'parcels', ssl: true"));
+    writeFileSync(
+      path.join(cwd, 'src/outbox/relay/publishers.ts'),
+      read('src/outbox/relay/publishers.ts').replace("clientId: 'outbox-relay'", "clientId: 'parcels', ssl: true"),
+    );
     expect(await relayJson(cwd, { transport: ['kafkajs'], write: true })).toMatchObject({ outcome: 'nothing-to-do' });
 
     const later = await relayJson(cwd, { transport: ['@aws-sdk/client-sqs'], write: true });
     expect(later.files.map(({ path: file, change }) => `${change} ${file}`).sort()).toEqual([
-      'created src/outbox/relay/aws-answers.ts', 'created src/outbox/relay/aws-entry.ts', 'created src/outbox/relay/sqs-publisher.ts', 'modified src/outbox/.generated.json', 'modified src/outbox/relay/publishers.ts', 'modified src/outbox/routes.ts',
+      'created src/outbox/relay/aws-answers.ts',
+      'created src/outbox/relay/aws-entry.ts',
+      'created src/outbox/relay/sqs-publisher.ts',
+      'modified src/outbox/.generated.json',
+      'modified src/outbox/relay/publishers.ts',
+      'modified src/outbox/routes.ts',
     ]);
-    expect(read('src/outbox/relay/publishers.ts')).toMatch(/clientId: 'parcels', ssl: true, .*\n {2}new SqsPublisher\(\),\n\]/);
+    expect(read('src/outbox/relay/publishers.ts')).toMatch(
+      /clientId: 'parcels', ssl: true, .*\n {2}new SqsPublisher\(\),\n\]/,
+    );
   });
 
   it('ends lines as the project does, in new files and in those that it adds to', async () => {
-    const withCrlf = Object.fromEntries(Object.entries({ ...files, 'src/outbox/routes.ts': onlyRouteTypes(readFileSync('templates/outbox/routes.ts', 'utf8'), []) }).map(([file, text]) => [file, text.replaceAll('\n', '\r\n')]));
+    const withCrlf = Object.fromEntries(
+      Object.entries({
+        ...files,
+        'src/outbox/routes.ts': onlyRouteTypes(readFileSync('templates/outbox/routes.ts', 'utf8'), []),
+      }).map(([file, text]) => [file, text.replaceAll('\n', '\r\n')]),
+    );
     const cwd = temporaryProject(withCrlf);
-    const written = [...(await relayJson(cwd, { transport: ['kafkajs'], write: true })).files, ...(await relayJson(cwd, { transport: ['http'], write: true })).files].map(({ path: file }) => file).filter((file) => file.endsWith('.ts'));
+    const written = [
+      ...(await relayJson(cwd, { transport: ['kafkajs'], write: true })).files,
+      ...(await relayJson(cwd, { transport: ['http'], write: true })).files,
+    ]
+      .map(({ path: file }) => file)
+      .filter((file) => file.endsWith('.ts'));
     expect(written.filter((file) => file.endsWith('/routes.ts') || file.endsWith('/publishers.ts'))).toHaveLength(4);
     expect(written.filter((file) => /[^\r]\n/.test(readFileSync(path.join(cwd, file), 'utf8')))).toEqual([]);
   });
 
   it('prints what to add to publishers that the user has arranged otherwise, and writes the rest', async () => {
-    const cwd = temporaryProject({ ...files, 'src/outbox/routes.ts': onlyRouteTypes(readFileSync('templates/outbox/routes.ts', 'utf8'), []) });
+    const cwd = temporaryProject({
+      ...files,
+      'src/outbox/routes.ts': onlyRouteTypes(readFileSync('templates/outbox/routes.ts', 'utf8'), []),
+    });
     await relay(cwd, { transport: ['kafkajs'], write: true });
     const file = path.join(cwd, 'src/outbox/relay/publishers.ts');
-    const own = "import { KafkajsPublisher } from './kafkajs-publisher';\nimport type { Publisher } from './publisher';\nconst kafka = new KafkajsPublisher({ brokers: [] });\nconst all: Publisher[] = [kafka];\nexport const createPublishers = (): Publisher[] => all;\n";
+    const own =
+      "import { KafkajsPublisher } from './kafkajs-publisher';\nimport type { Publisher } from './publisher';\nconst kafka = new KafkajsPublisher({ brokers: [] });\nconst all: Publisher[] = [kafka];\nexport const createPublishers = (): Publisher[] => all;\n";
     writeFileSync(file, own);
-    const byHand = { code: 'publisher-by-hand', message: expect.stringMatching(/import \{ HttpPublisher \} from '\.\/http-publisher';\n\s*new HttpPublisher\(\)$/) as string };
+    const byHand = {
+      code: 'publisher-by-hand',
+      message: expect.stringMatching(
+        /import \{ HttpPublisher \} from '\.\/http-publisher';\n\s*new HttpPublisher\(\)$/,
+      ) as string,
+    };
     const outcome = await relayJson(cwd, { transport: ['http'], write: true });
     expect(outcome).toMatchObject({ code: 0, outcome: 'written', reasons: [byHand] });
     expect(outcome.files).toContainEqual({ path: 'src/outbox/relay/http-publisher.ts', change: 'created' });
     expect(readFileSync(file, 'utf8')).toBe(own);
-    expect(await relayJson(cwd, { transport: ['http'], write: true })).toMatchObject({ outcome: 'nothing-to-do', reasons: [byHand] });
-    writeFileSync(file, `import { HttpPublisher } from './http-publisher';\n${own.replace('[kafka]', '[kafka, new HttpPublisher()]')}`);
-    expect(await relayJson(cwd, { transport: ['http'], write: true })).toMatchObject({ outcome: 'nothing-to-do', reasons: [] });
+    expect(await relayJson(cwd, { transport: ['http'], write: true })).toMatchObject({
+      outcome: 'nothing-to-do',
+      reasons: [byHand],
+    });
+    writeFileSync(
+      file,
+      `import { HttpPublisher } from './http-publisher';\n${own.replace('[kafka]', '[kafka, new HttpPublisher()]')}`,
+    );
+    expect(await relayJson(cwd, { transport: ['http'], write: true })).toMatchObject({
+      outcome: 'nothing-to-do',
+      reasons: [],
+    });
   });
 
   it('names RelayModule only where there is one', async () => {
@@ -241,12 +368,19 @@ describe('outboxify relay', () => {
       return text;
     };
     expect(await notesOf(files)).toContain('RelayModule');
-    const alone = await notesOf({ 'package.json': JSON.stringify({ name: 'parcels', dependencies: { knex: '^3', pg: '^8', amqplib: '^0.10' } }), 'src/outbox/routes.ts': routesFile("'parcel.sent': { transport: 'amqp', queue: 'parcels' }") });
+    const alone = await notesOf({
+      'package.json': JSON.stringify({ name: 'parcels', dependencies: { knex: '^3', pg: '^8', amqplib: '^0.10' } }),
+      'src/outbox/routes.ts': routesFile("'parcel.sent': { transport: 'amqp', queue: 'parcels' }"),
+    });
     expect(alone).toContain('start it: as a process of its own');
     expect(alone).not.toContain('RelayModule');
   });
 
   it('refuses an empty whitelist', async () => {
-    expect(await relayJson(temporaryProject({ ...files, 'src/outbox/routes.ts': routesFile('') }))).toMatchObject({ code: 1, outcome: 'refused', reasons: [{ code: 'no-routes' }] });
+    expect(await relayJson(temporaryProject({ ...files, 'src/outbox/routes.ts': routesFile('') }))).toMatchObject({
+      code: 1,
+      outcome: 'refused',
+      reasons: [{ code: 'no-routes' }],
+    });
   });
 });

@@ -11,32 +11,54 @@ const routes = readTemplate('outbox/routes.ts');
 
 describe('the types of routes', () => {
   it('are those that a rewrite records, and what is asked for, with what it needs', () => {
-    expect([...onlyRouteTypes(routes, []).matchAll(/transport: '([\w-]+)'/g)].map(([, name]) => name)).toEqual(['nest', 'amqp', 'amqp', 'unresolved']);
+    expect([...onlyRouteTypes(routes, []).matchAll(/transport: '([\w-]+)'/g)].map(([, name]) => name)).toEqual([
+      'nest',
+      'amqp',
+      'amqp',
+      'unresolved',
+    ]);
     const withKafka = onlyRouteTypes(routes, ['kafka']);
     expect(withKafka).toMatch(/transport: 'kafka'[^]*type MessageKey[^]*type TextFields/);
     expect(withKafka).not.toMatch(/JobOptions|'sqs'/);
   });
 
   it('are added to a routes.ts as it stands, once', () => {
-    const own = onlyRouteTypes(routes, []).replace('routes = {}', "routes = { 'order.placed': { transport: 'amqp', queue: 'placed' } }");
+    const own = onlyRouteTypes(routes, []).replace(
+      'routes = {}',
+      "routes = { 'order.placed': { transport: 'amqp', queue: 'placed' } }",
+    );
     const added = withRouteTypes(own, ['kafka', 'bullmq'], routes);
-    expect(added.replace("routes = { 'order.placed': { transport: 'amqp', queue: 'placed' } }", 'routes = {}')).toBe(withRouteTypes(onlyRouteTypes(routes, []), ['kafka', 'bullmq'], routes));
-    expect([...added.matchAll(/transport: '([\w-]+)';/g)].map(([, name]) => name)).toEqual(['nest', 'amqp', 'amqp', 'kafka', 'bullmq', 'unresolved']);
+    expect(added.replace("routes = { 'order.placed': { transport: 'amqp', queue: 'placed' } }", 'routes = {}')).toBe(
+      withRouteTypes(onlyRouteTypes(routes, []), ['kafka', 'bullmq'], routes),
+    );
+    expect([...added.matchAll(/transport: '([\w-]+)';/g)].map(([, name]) => name)).toEqual([
+      'nest',
+      'amqp',
+      'amqp',
+      'kafka',
+      'bullmq',
+      'unresolved',
+    ]);
     expect(added.match(/interface JobOptions|type TextFields/g)).toHaveLength(2);
     expect(withRouteTypes(added, ['kafka', 'bullmq'], routes)).toBe(added);
   });
 
-  it('leave a Route of the service\'s own alone', () => {
+  it("leave a Route of the service's own alone", () => {
     const own = 'export type Route = object;\nexport const routes = {};\n';
     expect(withRouteTypes(own, ['kafka'], routes)).toBe(own);
   });
 });
 
 describe('a route that a rewrite adds', () => {
-  it.each([['double', '"'], ['single', "'"]] as const)('has the quotes of a file without imports: %s', (quotes, quote) => {
+  it.each([
+    ['double', '"'],
+    ['single', "'"],
+  ] as const)('has the quotes of a file without imports: %s', (quotes, quote) => {
     const text = renderRoutes({ importExtension: '', quotes }, []);
     const edits = new EditSet(memoryWorkspace({ 'routes.ts': text }), null);
     addRoutes(edits, 'routes.ts', [{ type: 'order.placed', fields: [['transport', 'nest']] }]);
-    expect(applyEdits(text, edits.all())).toContain(`${quote}order.placed${quote}: { transport: ${quote}nest${quote} }`);
+    expect(applyEdits(text, edits.all())).toContain(
+      `${quote}order.placed${quote}: { transport: ${quote}nest${quote} }`,
+    );
   });
 });

@@ -9,14 +9,25 @@ import { publishers, relayTransports } from '../../src/templates/publishers.js';
 import { renderAll, renderStandalone, service } from './render.js';
 
 it('a scan takes the generated relay for what it is: no finding, nothing unresolved', () => {
-  const files = Object.fromEntries(renderAll(defaultCodeStyle, relayTransports).map(({ file, content }) => [file, content]));
+  const files = Object.fromEntries(
+    renderAll(defaultCodeStyle, relayTransports).map(({ file, content }) => [file, content]),
+  );
   files['source/ledger.module.ts'] = 'export class LedgerModule {}\n';
-  files['package.json'] = JSON.stringify({ name: 'ledger', dependencies: Object.fromEntries(['typeorm', ...relayTransports.flatMap((transport) => publishers[transport].packages)].map((name) => [name, '*'])) });
+  files['package.json'] = JSON.stringify({
+    name: 'ledger',
+    dependencies: Object.fromEntries(
+      ['typeorm', ...relayTransports.flatMap((transport) => publishers[transport].packages)].map((name) => [name, '*']),
+    ),
+  });
   const { result } = analyse(memoryWorkspace(files), { ...defaultConfig, services: [service] });
   expect(result.findings).toEqual([]);
   expect(result.unresolved).toEqual([]);
   expect(new Set(result.safe.map(({ reason }) => reason))).toEqual(new Set(['relay']));
-  expect(result.safe.map(({ file }) => file)).toEqual(expect.arrayContaining(['amqp-channel.ts', 'nest-publisher.ts', 'nats-publisher.ts'].map((name) => `source/outbox/relay/${name}`)));
+  expect(result.safe.map(({ file }) => file)).toEqual(
+    expect.arrayContaining(
+      ['amqp-channel.ts', 'nest-publisher.ts', 'nats-publisher.ts'].map((name) => `source/outbox/relay/${name}`),
+    ),
+  );
 });
 
 it.each([
@@ -24,9 +35,15 @@ it.each([
   ['Knex on PostgreSQL', 'knex', renderStandalone({ orm: 'knex', database: 'postgresql' }, defaultCodeStyle)],
   ['Sequelize on MariaDB', 'sequelize', renderStandalone({ orm: 'sequelize', database: 'mariadb' }, defaultCodeStyle)],
   ['Mongoose', 'mongoose', renderStandalone({ orm: 'mongoose', database: 'mongodb' }, defaultCodeStyle)],
-] satisfies [string, string, NewFile[]][])('a check finds no fault in the outbox that is written for %s', (_, orm, rendered) => {
-  const files = Object.fromEntries(rendered.map(({ file, content }) => [file, content]));
-  const workspace = memoryWorkspace({ ...files, 'package.json': JSON.stringify({ name: 'ledger', dependencies: { [orm]: '*', amqplib: '*' } }) });
-  const analysis = analyse(workspace, { ...defaultConfig, services: [service] });
-  expect(outboxProblems(analysis, workspace)).toEqual([]);
-});
+] satisfies [string, string, NewFile[]][])(
+  'a check finds no fault in the outbox that is written for %s',
+  (_, orm, rendered) => {
+    const files = Object.fromEntries(rendered.map(({ file, content }) => [file, content]));
+    const workspace = memoryWorkspace({
+      ...files,
+      'package.json': JSON.stringify({ name: 'ledger', dependencies: { [orm]: '*', amqplib: '*' } }),
+    });
+    const analysis = analyse(workspace, { ...defaultConfig, services: [service] });
+    expect(outboxProblems(analysis, workspace)).toEqual([]);
+  },
+);

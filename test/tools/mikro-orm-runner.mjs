@@ -8,12 +8,20 @@ import { pathToFileURL } from 'node:url';
 
 // MikroORM 7 asks for Node 22, for one function of node:fs; a development machine may have 20.
 if (Number(process.versions.node.split('.')[0]) < 22) {
-  const shim = asModule(`export * from 'node:fs'; export { globSync } from ${JSON.stringify(import.meta.resolve('tinyglobby'))};`);
-  register(asModule(`export const resolve = (name, context, next) => (name === 'node:fs' && /fs-utils/.test(context.parentURL ?? '') ? { url: ${JSON.stringify(shim)}, shortCircuit: true } : next(name, context));`));
+  const shim = asModule(
+    `export * from 'node:fs'; export { globSync } from ${JSON.stringify(import.meta.resolve('tinyglobby'))};`,
+  );
+  register(
+    asModule(
+      `export const resolve = (name, context, next) => (name === 'node:fs' && /fs-utils/.test(context.parentURL ?? '') ? { url: ${JSON.stringify(shim)}, shortCircuit: true } : next(name, context));`,
+    ),
+  );
 }
 
 const load = (file) => import(pathToFileURL(path.resolve(file)).href);
-const { default: config, MikroORM } = await load('dist/mikro-orm.config.js').then((module) => (module.default?.default === undefined ? module : module.default));
+const { default: config, MikroORM } = await load('dist/mikro-orm.config.js').then((module) =>
+  module.default?.default === undefined ? module : module.default,
+);
 const orm = await MikroORM.init(config);
 const migrator = orm.migrator ?? orm.getMigrator();
 const schema = orm.schema ?? orm.getSchemaGenerator();

@@ -9,7 +9,17 @@ const templates = globSync('templates/outbox/**/*.ts');
 describe('code that differs in its format alone', () => {
   it.each<[string, Options]>([
     ['double quotes and trailing commas', { trailingComma: 'all' }],
-    ['few signs', { semi: false, useTabs: true, singleQuote: true, trailingComma: 'none', arrowParens: 'avoid', bracketSpacing: false }],
+    [
+      'few signs',
+      {
+        semi: false,
+        useTabs: true,
+        singleQuote: true,
+        trailingComma: 'none',
+        arrowParens: 'avoid',
+        bracketSpacing: false,
+      },
+    ],
   ])('is the same as Prettier writes every template with %s', async (_, options) => {
     expect(templates.length).toBeGreaterThan(50);
     for (const file of templates) {

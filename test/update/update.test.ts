@@ -21,10 +21,15 @@ let generated = '';
 /** A project with outbox, inbox and a relay for RabbitMQ, as the commands write them. */
 beforeAll(async () => {
   generated = temporaryProject({
-    'package.json': JSON.stringify({ name: 'parcels', dependencies: { typeorm: '^0.3.27', pg: '^8', amqplib: '^0.10' } }),
-    'src/main.ts': "import { DataSource } from 'typeorm';\nexport const source = new DataSource({ type: 'postgres' });\n",
+    'package.json': JSON.stringify({
+      name: 'parcels',
+      dependencies: { typeorm: '^0.3.27', pg: '^8', amqplib: '^0.10' },
+    }),
+    'src/main.ts':
+      "import { DataSource } from 'typeorm';\nexport const source = new DataSource({ type: 'postgres' });\n",
   });
-  for (const table of ['outbox', 'inbox'] as const) await run((options) => runMigration({ table, ...options }), generated, { write: true });
+  for (const table of ['outbox', 'inbox'] as const)
+    await run((options) => runMigration({ table, ...options }), generated, { write: true });
   await run(runRelay, generated, { write: true, transport: ['amqplib'] });
 });
 
@@ -32,7 +37,11 @@ interface Printed extends ChangeOutcome {
   readonly code: number;
 }
 
-async function run(command: (options: { readonly cwd: string; readonly format: 'json'; readonly quiet: true }) => Promise<number>, cwd: string, options: object = {}): Promise<Printed> {
+async function run(
+  command: (options: { readonly cwd: string; readonly format: 'json'; readonly quiet: true }) => Promise<number>,
+  cwd: string,
+  options: object = {},
+): Promise<Printed> {
   let text = '';
   const write = vi.spyOn(process.stdout, 'write').mockImplementation((chunk) => (text += String(chunk)) !== '');
   try {
@@ -45,8 +54,10 @@ async function run(command: (options: { readonly cwd: string; readonly format: '
 
 const update = (cwd: string, options: object = { write: true }): Promise<Printed> => run(runUpdate, cwd, options);
 const read = (cwd: string, file: string): string => readFileSync(path.join(cwd, file), 'utf8');
-const edit = (cwd: string, file: string, change: (text: string) => string): void => writeFileSync(path.join(cwd, file), change(read(cwd, file)));
-const filesOf = ({ files }: ChangeOutcome): string[] => files.map(({ path: file, change }) => `${change} ${file}`).sort();
+const edit = (cwd: string, file: string, change: (text: string) => string): void =>
+  writeFileSync(path.join(cwd, file), change(read(cwd, file)));
+const filesOf = ({ files }: ChangeOutcome): string[] =>
+  files.map(({ path: file, change }) => `${change} ${file}`).sort();
 
 /**
  * The project as an older version would have left it: each file had another text, which was written and recorded. Null: that version did
@@ -89,14 +100,23 @@ describe('outboxify update', () => {
     const cwd = older({ [store]: olderLimit, [breaker]: (text) => `// An older one.\n${text}` });
     edit(cwd, store, ownError);
     const dry = await update(cwd, {});
-    expect([dry.code, dry.outcome, dry.reasons, filesOf(dry)]).toEqual([0, 'dry-run', [], [`modified ${breaker}`, `modified ${store}`]]);
+    expect([dry.code, dry.outcome, dry.reasons, filesOf(dry)]).toEqual([
+      0,
+      'dry-run',
+      [],
+      [`modified ${breaker}`, `modified ${store}`],
+    ]);
     expect(read(cwd, store)).toContain('500_000');
     const patched = path.join(temporaryProject({}), 'patched');
     cpSync(cwd, patched, { recursive: true });
     execFileSync('git', ['apply', '-'], { cwd: patched, input: dry.patch });
 
     const written = await update(cwd);
-    expect([written.code, written.outcome, filesOf(written)]).toEqual([0, 'written', [`modified ${record}`, `modified ${breaker}`, `modified ${store}`]]);
+    expect([written.code, written.outcome, filesOf(written)]).toEqual([
+      0,
+      'written',
+      [`modified ${record}`, `modified ${breaker}`, `modified ${store}`],
+    ]);
     expect(read(cwd, store)).toBe(ownError(read(generated, store)));
     expect(read(cwd, breaker)).toBe(read(generated, breaker));
     expect(read(patched, store)).toBe(read(cwd, store));
@@ -106,11 +126,19 @@ describe('outboxify update', () => {
   it('puts both between markers where the user has changed the same lines, names the place, and asks until it is resolved', async () => {
     const cwd = older({ [store]: olderLimit });
     edit(cwd, store, ownLimit);
-    const line = read(cwd, store).split('\n').findIndex((text) => text.includes('2_000_000')) + 1;
-    const conflict = { code: 1, reasons: [{ code: 'conflict', message: expect.stringContaining(`${store}:${line} `) as string }] };
+    const line =
+      read(cwd, store)
+        .split('\n')
+        .findIndex((text) => text.includes('2_000_000')) + 1;
+    const conflict = {
+      code: 1,
+      reasons: [{ code: 'conflict', message: expect.stringContaining(`${store}:${line} `) as string }],
+    };
     expect(await update(cwd, {})).toMatchObject({ outcome: 'dry-run', ...conflict });
     expect(await update(cwd)).toMatchObject({ outcome: 'written', ...conflict });
-    expect(read(cwd, store)).toMatch(/<<<<<<< yours\nconst maxPayloadBytes = 2_000_000;\n=======\nconst maxPayloadBytes = 1_000_000;\n>>>>>>> outboxify \d/);
+    expect(read(cwd, store)).toMatch(
+      /<<<<<<< yours\nconst maxPayloadBytes = 2_000_000;\n=======\nconst maxPayloadBytes = 1_000_000;\n>>>>>>> outboxify \d/,
+    );
     expect(await update(cwd)).toMatchObject({ outcome: 'nothing-to-do', ...conflict });
     edit(cwd, store, (text) => text.replace(/<<<<<<< yours\n|=======[^]*>>>>>>> .*\n/g, ''));
     expect(await update(cwd)).toMatchObject({ code: 0, outcome: 'nothing-to-do', reasons: [] });
@@ -130,21 +158,40 @@ describe('outboxify update', () => {
 
   it("keeps routes, publishers and their settings that are the project's own", async () => {
     const [routes, publishers] = ['src/outbox/routes.ts', 'src/outbox/relay/publishers.ts'];
-    const cwd = older({ [routes]: (text) => text.replace('/** Where a message goes', '/** The place of a message'), [publishers]: (text) => text.replace('/** The publishers', '/** All publishers') });
-    edit(cwd, routes, (text) => text.replace('routes = {}', "routes = {\n  'parcel.sent': { transport: 'amqp', queue: 'sent' },\n}"));
+    const cwd = older({
+      [routes]: (text) => text.replace('/** Where a message goes', '/** The place of a message'),
+      [publishers]: (text) => text.replace('/** The publishers', '/** All publishers'),
+    });
+    edit(cwd, routes, (text) =>
+      text.replace('routes = {}', "routes = {\n  'parcel.sent': { transport: 'amqp', queue: 'sent' },\n}"),
+    );
     edit(cwd, publishers, (text) => text.replace("setting('AMQP_URL')", "setting('RABBIT_URL')"));
     expect(await update(cwd)).toMatchObject({ code: 0, reasons: [] });
-    expect(read(cwd, routes)).toBe(read(generated, routes).replace('routes = {}', "routes = {\n  'parcel.sent': { transport: 'amqp', queue: 'sent' },\n}"));
-    expect(read(cwd, publishers)).toBe(read(generated, publishers).replace("setting('AMQP_URL')", "setting('RABBIT_URL')"));
+    expect(read(cwd, routes)).toBe(
+      read(generated, routes).replace(
+        'routes = {}',
+        "routes = {\n  'parcel.sent': { transport: 'amqp', queue: 'sent' },\n}",
+      ),
+    );
+    expect(read(cwd, publishers)).toBe(
+      read(generated, publishers).replace("setting('AMQP_URL')", "setting('RABBIT_URL')"),
+    );
   });
 
   it('writes files that are new, takes those away that are not needed any more, and leaves the edited ones', async () => {
     const [gone, edited] = ['src/outbox/relay/gone.ts', 'src/outbox/relay/edited.ts'];
-    const cwd = older({ [breaker]: () => null, [gone]: () => 'export const a = 1;\n', [edited]: () => 'export const b = 1;\n' });
+    const cwd = older({
+      [breaker]: () => null,
+      [gone]: () => 'export const a = 1;\n',
+      [edited]: () => 'export const b = 1;\n',
+    });
     edit(cwd, edited, (text) => text.replace('1', '2'));
     const outcome = await update(cwd);
     expect(filesOf(outcome)).toEqual([`created ${breaker}`, `deleted ${gone}`, `modified ${record}`]);
-    expect(outcome).toMatchObject({ code: 0, reasons: [{ code: 'not-needed', message: expect.stringContaining(edited) as string }] });
+    expect(outcome).toMatchObject({
+      code: 0,
+      reasons: [{ code: 'not-needed', message: expect.stringContaining(edited) as string }],
+    });
     expect(read(cwd, edited)).toContain('2');
     expect(await update(cwd)).toMatchObject({ outcome: 'nothing-to-do', reasons: [] });
   });
@@ -152,7 +199,10 @@ describe('outboxify update', () => {
   it('does not bring back what the user has deleted, and says so when its template has changed', async () => {
     const cwd = older({ [breaker]: (text) => `// Older.\n${text}` });
     for (const file of [breaker, 'src/outbox/relay/log.ts']) rmSync(path.join(cwd, file));
-    expect(await update(cwd)).toMatchObject({ code: 0, reasons: [{ code: 'deleted', message: expect.stringContaining(breaker) as string }] });
+    expect(await update(cwd)).toMatchObject({
+      code: 0,
+      reasons: [{ code: 'deleted', message: expect.stringContaining(breaker) as string }],
+    });
     expect(existsSync(path.join(cwd, breaker))).toBe(false);
   });
 
@@ -161,8 +211,16 @@ describe('outboxify update', () => {
     edit(cwd, store, ownError);
     mkdirSync(path.join(cwd, 'src/messaging'));
     renameSync(path.join(cwd, 'src/outbox'), path.join(cwd, 'src/messaging/outbox'));
-    expect(await update(cwd)).toMatchObject({ outcome: 'nothing-to-do', reasons: [{ code: 'moved', message: expect.stringContaining("'src/messaging/outbox' has generated code") as string }] });
-    writeFileSync(path.join(cwd, 'outboxify.json'), JSON.stringify({ schemaVersion: 1, services: [{ name: 'parcels', root: '.', outbox: 'src/messaging/outbox' }] }));
+    expect(await update(cwd)).toMatchObject({
+      outcome: 'nothing-to-do',
+      reasons: [
+        { code: 'moved', message: expect.stringContaining("'src/messaging/outbox' has generated code") as string },
+      ],
+    });
+    writeFileSync(
+      path.join(cwd, 'outboxify.json'),
+      JSON.stringify({ schemaVersion: 1, services: [{ name: 'parcels', root: '.', outbox: 'src/messaging/outbox' }] }),
+    );
     await update(cwd);
     expect(read(cwd, 'src/messaging/outbox/store.ts')).toBe(ownError(read(generated, store)));
     expect(existsSync(path.join(cwd, 'src/outbox'))).toBe(false);
@@ -171,19 +229,29 @@ describe('outboxify update', () => {
   it('knows the code of a service by one record, whether commands run in its folder or in that of the workspace', async () => {
     const root = temporaryProject({
       'package.json': JSON.stringify({ name: 'depot', workspaces: ['services/*'] }),
-      'services/parcels/package.json': JSON.stringify({ name: '@depot/parcels', dependencies: { typeorm: '^0.3.27', pg: '^8', '@nestjs/core': '^11', '@nestjs/microservices': '^11' } }),
-      'services/parcels/src/main.ts': "import { DataSource } from 'typeorm';\nexport const source = new DataSource({ type: 'postgres' });\n",
+      'services/parcels/package.json': JSON.stringify({
+        name: '@depot/parcels',
+        dependencies: { typeorm: '^0.3.27', pg: '^8', '@nestjs/core': '^11', '@nestjs/microservices': '^11' },
+      }),
+      'services/parcels/src/main.ts':
+        "import { DataSource } from 'typeorm';\nexport const source = new DataSource({ type: 'postgres' });\n",
       'services/parcels/src/parcels.module.ts': 'export class ParcelsModule {}\n',
     });
     const folder = path.join(root, 'services/parcels');
-    const migrate = (table: 'outbox' | 'inbox', cwd: string, options: object = {}): Promise<Printed> => run((given) => runMigration({ table, ...given }), cwd, { write: true, ...options });
+    const migrate = (table: 'outbox' | 'inbox', cwd: string, options: object = {}): Promise<Printed> =>
+      run((given) => runMigration({ table, ...given }), cwd, { write: true, ...options });
     await migrate('outbox', root, { tableName: 'parcel_events' });
     await migrate('inbox', folder);
-    expect(await run(runRelay, folder, { write: true, transport: ['nest'], module: 'src/parcels.module.ts#ParcelsModule' })).toMatchObject({ outcome: 'written' });
+    expect(
+      await run(runRelay, folder, { write: true, transport: ['nest'], module: 'src/parcels.module.ts#ParcelsModule' }),
+    ).toMatchObject({ outcome: 'written' });
     expect(read(folder, 'src/outbox/relay/rows.ts')).toContain('"parcel_events"');
-    const records = readdirSync(root, { recursive: true, encoding: 'utf8' }).filter((file) => file.includes('generated'));
+    const records = readdirSync(root, { recursive: true, encoding: 'utf8' }).filter((file) =>
+      file.includes('generated'),
+    );
     expect(records).toEqual(['services/parcels/src/outbox/.generated.json']);
-    for (const cwd of [root, folder]) expect(await update(cwd)).toEqual({ code: 0, outcome: 'nothing-to-do', reasons: [], files: [], patch: '' });
+    for (const cwd of [root, folder])
+      expect(await update(cwd)).toEqual({ code: 0, outcome: 'nothing-to-do', reasons: [], files: [], patch: '' });
     expect(await run(runRelay, root, { write: true, transport: ['nest'] })).toMatchObject({ outcome: 'nothing-to-do' });
   });
 
@@ -192,9 +260,18 @@ describe('outboxify update', () => {
     const workspace = openWorkspace(cwd, { exclude: [] });
     const known = readGenerated(workspace, service);
     if (known === null) throw new Error('nothing was recorded');
-    diskSink(cwd).apply([writeGenerated(workspace, service, { ...known, files: new Map([...known.files].filter(([name]) => name !== 'types.ts' && name !== 'rows.ts')) })]);
+    diskSink(cwd).apply([
+      writeGenerated(workspace, service, {
+        ...known,
+        files: new Map([...known.files].filter(([name]) => name !== 'types.ts' && name !== 'rows.ts')),
+      }),
+    ]);
     edit(cwd, 'src/outbox/rows.ts', () => '// ours\n');
-    expect(await update(cwd)).toMatchObject({ code: 0, files: [{ path: record }], reasons: [{ code: 'not-recorded', message: expect.stringContaining('rows.ts') as string }] });
+    expect(await update(cwd)).toMatchObject({
+      code: 0,
+      files: [{ path: record }],
+      reasons: [{ code: 'not-recorded', message: expect.stringContaining('rows.ts') as string }],
+    });
     expect(read(cwd, 'src/outbox/rows.ts')).toBe('// ours\n');
     rmSync(path.join(cwd, record));
     await expect(update(cwd)).rejects.toMatchObject({ code: 'nothing-generated', hint: expect.any(String) as string });
@@ -205,7 +282,8 @@ describe('outboxify update', () => {
     ['afresh where there is none', false],
   ])('migration says how code from before the trace context gets it: %s', async (_, isRecorded) => {
     const cwd = older({});
-    const migrate = (): Promise<Printed> => run((options) => runMigration({ table: 'outbox', traceparent: true, ...options }), cwd, { write: true });
+    const migrate = (): Promise<Printed> =>
+      run((options) => runMigration({ table: 'outbox', traceparent: true, ...options }), cwd, { write: true });
     if (isRecorded) edit(cwd, store, ownError);
     else rmSync(path.join(cwd, record));
     const { message = '' } = (await migrate()).reasons.find(({ code }) => code === 'code-without-trace') ?? {};
@@ -213,20 +291,35 @@ describe('outboxify update', () => {
       expect(message).toContain("run 'outboxify update --service parcels --write'");
       expect(await update(cwd)).toMatchObject({ code: 0, reasons: [] });
     } else {
-      expect(message).toContain("move them away, and 'src/outbox/relay' as well; run this again, then 'outboxify relay --write'");
+      expect(message).toContain(
+        "move them away, and 'src/outbox/relay' as well; run this again, then 'outboxify relay --write'",
+      );
       for (const [, file = ''] of message.matchAll(/'(src[^']*)'/g)) rmSync(path.join(cwd, file), { recursive: true });
       await migrate();
-      expect(await run(runRelay, cwd, { write: true, transport: ['amqplib'] })).toMatchObject({ code: 0, outcome: 'written' });
+      expect(await run(runRelay, cwd, { write: true, transport: ['amqplib'] })).toMatchObject({
+        code: 0,
+        outcome: 'written',
+      });
     }
     expect(read(cwd, store)).toContain('traceparent: currentTraceparent()');
     expect(read(cwd, store).includes('begin a transaction first.')).toBe(isRecorded);
-    for (const file of ['types.ts', 'rows.ts', 'relay/rows.ts', 'relay/publisher.ts', 'relay/traced-route.ts']) expect(read(cwd, `src/outbox/${file}`)).toContain('traceparent');
+    for (const file of ['types.ts', 'rows.ts', 'relay/rows.ts', 'relay/publisher.ts', 'relay/traced-route.ts'])
+      expect(read(cwd, `src/outbox/${file}`)).toContain('traceparent');
   });
 
   it('is what relay asks for beside older code', async () => {
     const cwd = older({ [store]: olderLimit });
     const relay = (): Promise<Printed> => run(runRelay, cwd, { write: true, transport: ['kafkajs'] });
-    expect(await relay()).toMatchObject({ code: 1, outcome: 'refused', reasons: [{ code: 'older-code', message: expect.stringContaining('outboxify update --service parcels --write') as string }] });
+    expect(await relay()).toMatchObject({
+      code: 1,
+      outcome: 'refused',
+      reasons: [
+        {
+          code: 'older-code',
+          message: expect.stringContaining('outboxify update --service parcels --write') as string,
+        },
+      ],
+    });
     await update(cwd);
     expect(filesOf(await relay())).toContain('created src/outbox/relay/kafkajs-publisher.ts');
     expect(await update(cwd)).toMatchObject({ outcome: 'nothing-to-do', reasons: [] });
@@ -250,12 +343,30 @@ describe('outboxify update', () => {
       const rename = fs.renameSync; let left = 2;
       fs.renameSync = (from, to) => { if (left-- === 0) process.kill(process.pid, 'SIGKILL'); rename(from, to); };
       syncBuiltinESMExports();`;
-    const { signal } = spawnSync(process.execPath, ['--import', `data:text/javascript,${encodeURIComponent(killer)}`, path.resolve('bin/outboxify.js'), 'update', '--write'], { cwd });
+    const { signal } = spawnSync(
+      process.execPath,
+      [
+        '--import',
+        `data:text/javascript,${encodeURIComponent(killer)}`,
+        path.resolve('bin/outboxify.js'),
+        'update',
+        '--write',
+      ],
+      { cwd },
+    );
     expect(signal).toBe('SIGKILL');
     const wanted = (file: string): string => `${read(generated, file)}// Ours.\n`;
-    expect(changed.map((file) => (read(cwd, file) === wanted(file) ? 'new' : read(cwd, file) === before.get(file) ? 'old' : 'broken')).sort()).toEqual(['new', 'new', 'old']);
+    expect(
+      changed
+        .map((file) =>
+          read(cwd, file) === wanted(file) ? 'new' : read(cwd, file) === before.get(file) ? 'old' : 'broken',
+        )
+        .sort(),
+    ).toEqual(['new', 'new', 'old']);
     expect(await update(cwd)).toMatchObject({ code: 0, reasons: [] });
     for (const file of changed) expect(read(cwd, file)).toBe(wanted(file));
-    expect(readdirSync(path.join(cwd, 'src/outbox')).filter((name) => name.endsWith('.ts'))).toEqual(readdirSync(path.join(generated, 'src/outbox')).filter((name) => name.endsWith('.ts')));
+    expect(readdirSync(path.join(cwd, 'src/outbox')).filter((name) => name.endsWith('.ts'))).toEqual(
+      readdirSync(path.join(generated, 'src/outbox')).filter((name) => name.endsWith('.ts')),
+    );
   });
 });

@@ -25,7 +25,11 @@ export const keys = { enter: '\r', down: '\u001b[B', up: '\u001b[A', interrupt: 
 /** Runs the built command line on a real terminal. */
 export function onTerminal(args: readonly string[], cwd: string, env: Readonly<Record<string, string>> = {}): Terminal {
   const command = [process.execPath, path.resolve('bin/outboxify.js'), ...args].map((part) => `'${part}'`).join(' ');
-  const child = spawn('script', ['-qec', `stty cols 200 rows 50; exec ${command}`, '/dev/null'], { cwd, stdio: ['pipe', 'pipe', 'inherit'], env: { PATH: process.env['PATH'], TERM: 'xterm', ...env } });
+  const child = spawn('script', ['-qec', `stty cols 200 rows 50; exec ${command}`, '/dev/null'], {
+    cwd,
+    stdio: ['pipe', 'pipe', 'inherit'],
+    env: { PATH: process.env['PATH'], TERM: 'xterm', ...env },
+  });
   let shown = '';
   let position = 0;
   let wake = (): void => undefined;
@@ -54,7 +58,8 @@ export function onTerminal(args: readonly string[], cwd: string, env: Readonly<R
           position = found + text.length;
           return;
         }
-        if (isOver || Date.now() > deadline) throw new Error(`'${text}' was not shown; what was: ${shown.slice(position)}`);
+        if (isOver || Date.now() > deadline)
+          throw new Error(`'${text}' was not shown; what was: ${shown.slice(position)}`);
         await new Promise<void>((resolve) => {
           const timer = setTimeout(resolve, 500);
           wake = () => {

@@ -80,9 +80,15 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   test('Ctrl-C where a connection string is asked for', async () => {
     const root = temporaryProject({
       ...orderProject,
-      'outboxify.json': '{}', 'OUTBOX-MIGRATION.md': '', '.outboxify/baseline.json': '{"schemaVersion":1,"handlers":[]}',
+      'outboxify.json': '{}',
+      'OUTBOX-MIGRATION.md': '',
+      '.outboxify/baseline.json': '{"schemaVersion":1,"handlers":[]}',
     });
-    for (const args of [['migration', 'outbox', '--write'], ['rewrite', 'OrderService.place', '--to', 'dual-publish', '--write']]) expect(await outboxify(args, { cwd: root })).toMatchObject({ code: 0 });
+    for (const args of [
+      ['migration', 'outbox', '--write'],
+      ['rewrite', 'OrderService.place', '--to', 'dual-publish', '--write'],
+    ])
+      expect(await outboxify(args, { cwd: root })).toMatchObject({ code: 0 });
     const before = filesOf(root);
     const terminal = onTerminal([], root);
     await terminal.until('❯ Show every handler');
@@ -99,7 +105,13 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   });
 
   test('a command that fails says so, and the wizard goes on', async () => {
-    const root = temporaryProject({ ...orderProject, 'OUTBOX-MIGRATION.md': '', 'outboxify.json': '{}', '.outboxify/baseline.json': '{"schemaVersion":1,"handlers":[]}', 'src/outbox/store.ts': '// mine\n' });
+    const root = temporaryProject({
+      ...orderProject,
+      'OUTBOX-MIGRATION.md': '',
+      'outboxify.json': '{}',
+      '.outboxify/baseline.json': '{"schemaVersion":1,"handlers":[]}',
+      'src/outbox/store.ts': '// mine\n',
+    });
     const terminal = onTerminal(['--cwd', '.'], root);
     await terminal.until('❯ Show every handler');
     terminal.type(keys.down);
@@ -117,8 +129,19 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
 describe('without a terminal nothing is asked', () => {
   test('outboxify alone says what is next', async () => {
     const root = temporaryProject(orderProject);
-    expect(await outboxify([], { cwd: root })).toEqual({ code: 0, stdout: 'Next: Detect services, ORM, buses and databases.\n  npx outboxify init\n', stderr: expect.stringContaining('Nothing is asked without a terminal.') });
-    expect(JSON.parse((await outboxify(['--format', 'json'], { cwd: root })).stdout)).toMatchObject({ next: [{ step: 'init', commands: ['npx outboxify init'] }, { step: 'plan' }, { step: 'baseline' }, { step: 'outbox-table' }] });
+    expect(await outboxify([], { cwd: root })).toEqual({
+      code: 0,
+      stdout: 'Next: Detect services, ORM, buses and databases.\n  npx outboxify init\n',
+      stderr: expect.stringContaining('Nothing is asked without a terminal.'),
+    });
+    expect(JSON.parse((await outboxify(['--format', 'json'], { cwd: root })).stdout)).toMatchObject({
+      next: [
+        { step: 'init', commands: ['npx outboxify init'] },
+        { step: 'plan' },
+        { step: 'baseline' },
+        { step: 'outbox-table' },
+      ],
+    });
     expect(existsSync(path.join(root, 'outboxify.json'))).toBe(false);
   });
 
@@ -127,9 +150,18 @@ describe('without a terminal nothing is asked', () => {
   });
 
   test.each([
-    { args: ['init'], code: 0 }, { args: ['scan'], code: 1 }, { args: ['explain', 'OrderService.place'], code: 0 }, { args: ['plan'], code: 0 }, { args: ['status'], code: 0 }, { args: ['check'], code: 1 },
-    { args: ['migration', 'outbox'], code: 0 }, { args: ['rewrite', 'OrderService.place', '--to', 'dual-publish'], code: 1 }, { args: ['inbox', 'Nobody.onPlaced'], code: 2 }, { args: ['relay'], code: 2 },
-    { args: ['ops', 'lag'], code: 2 }, { args: ['ops', 'cut-over'], code: 2 },
+    { args: ['init'], code: 0 },
+    { args: ['scan'], code: 1 },
+    { args: ['explain', 'OrderService.place'], code: 0 },
+    { args: ['plan'], code: 0 },
+    { args: ['status'], code: 0 },
+    { args: ['check'], code: 1 },
+    { args: ['migration', 'outbox'], code: 0 },
+    { args: ['rewrite', 'OrderService.place', '--to', 'dual-publish'], code: 1 },
+    { args: ['inbox', 'Nobody.onPlaced'], code: 2 },
+    { args: ['relay'], code: 2 },
+    { args: ['ops', 'lag'], code: 2 },
+    { args: ['ops', 'cut-over'], code: 2 },
   ])('$args ends by itself with standard input closed', async ({ args, code }) => {
     const result = await outboxify(args, { cwd: temporaryProject(orderProject) });
     expect({ code: result.code, isBug: result.stderr.includes('This is a bug') }).toEqual({ code, isBug: false });

@@ -4,7 +4,10 @@ import { describe, expect, test } from 'vitest';
 import { openCache } from '../../src/workspace/cache.js';
 import { temporaryProject } from '../project.js';
 
-const entries = new Map([['orders', Buffer.from('placed')], ['mails', Buffer.from('sent · ✓')]]);
+const entries = new Map([
+  ['orders', Buffer.from('placed')],
+  ['mails', Buffer.from('sent · ✓')],
+]);
 
 /** A project with a cache, and the file that it is in. */
 function cached(): { readonly root: string; readonly file: string } {
@@ -31,7 +34,10 @@ describe('the cache of a project', () => {
 
   test.each([
     ['half-written', (bytes: Buffer) => bytes.subarray(0, bytes.length - 3)],
-    ['changed', (bytes: Buffer) => Buffer.from(bytes.map((byte, index) => (index === bytes.length - 1 ? byte ^ 1 : byte)))],
+    [
+      'changed',
+      (bytes: Buffer) => Buffer.from(bytes.map((byte, index) => (index === bytes.length - 1 ? byte ^ 1 : byte))),
+    ],
     ["somebody else's", () => Buffer.from('{"orders":"placed"}')],
     ['empty', () => Buffer.alloc(0)],
   ])('counts as empty when it is %s, and is replaced', (_, spoil) => {

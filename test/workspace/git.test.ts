@@ -26,13 +26,19 @@ test('commits exactly the files given, whatever else is staged or changed', asyn
   const root = repository({ 'a.ts': '1', 'b.ts': '1', 'c.ts': '1' });
   for (const file of ['a.ts', 'b.ts', 'new file.ts']) writeFileSync(path.join(root, file), '2');
   execFileSync('git', ['add', 'b.ts'], { cwd: root });
-  expect([await isDirty(root), await isDirty(root, ['c.ts']), await isDirty(root, ['new file.ts'])]).toEqual([true, false, true]);
+  expect([await isDirty(root), await isDirty(root, ['c.ts']), await isDirty(root, ['new file.ts'])]).toEqual([
+    true,
+    false,
+    true,
+  ]);
   const before = await head(root);
-  const message = "orders: store 'order.placed'\n\n$(touch owned) `touch owned` \"quoted\"; touch owned";
+  const message = 'orders: store \'order.placed\'\n\n$(touch owned) `touch owned` "quoted"; touch owned';
   const hash = await commit(root, ['a.ts', 'new file.ts'], message);
   expect(hash).not.toBe(before);
   expect(await head(root)).toBe(hash);
-  expect(execFileSync('git', ['show', '--format=%B', '--name-only', 'HEAD'], { cwd: root, encoding: 'utf8' }).trim()).toBe(`${message}\n\n\na.ts\nnew file.ts`);
+  expect(
+    execFileSync('git', ['show', '--format=%B', '--name-only', 'HEAD'], { cwd: root, encoding: 'utf8' }).trim(),
+  ).toBe(`${message}\n\n\na.ts\nnew file.ts`);
   expect(await isDirty(root, ['b.ts'])).toBe(true);
   expect(existsSync(path.join(root, 'owned'))).toBe(false);
 });

@@ -23,7 +23,9 @@ describe('an edit', () => {
   });
 
   test('keeps comments and a byte order mark', () => {
-    expect(editJson('\ufeff{\n  // why\n  "a": 1\n}\n', ['b', 'c'], true)).toBe('\ufeff{\n  // why\n  "a": 1,\n  "b": {\n    "c": true\n  }\n}\n');
+    expect(editJson('\ufeff{\n  // why\n  "a": 1\n}\n', ['b', 'c'], true)).toBe(
+      '\ufeff{\n  // why\n  "a": 1,\n  "b": {\n    "c": true\n  }\n}\n',
+    );
   });
 });
 

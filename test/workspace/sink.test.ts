@@ -1,5 +1,14 @@
 import { execFileSync } from 'node:child_process';
-import { chmodSync, existsSync, mkdirSync, readFileSync, readdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  readdirSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { diskSink, dryRunSink, type Change } from '../../src/workspace/sink.js';
@@ -7,7 +16,12 @@ import { temporaryProject } from '../project.js';
 
 const longText = Array.from({ length: 60 }, (_, index) => `line ${index}`).join('\n');
 
-const cases: readonly { readonly name: string; readonly file?: string; readonly before: string | null; readonly after: string | null }[] = [
+const cases: readonly {
+  readonly name: string;
+  readonly file?: string;
+  readonly before: string | null;
+  readonly after: string | null;
+}[] = [
   { name: 'a new file', before: null, after: 'one\ntwo\n' },
   { name: 'a new file in a new folder', file: 'src/deep/er/file.ts', before: null, after: 'one\n' },
   { name: 'a new file without a line end', before: null, after: 'one' },
@@ -20,8 +34,16 @@ const cases: readonly { readonly name: string; readonly file?: string; readonly 
   { name: 'no line end before and after', before: 'one\ntwo', after: 'one\n2' },
   { name: 'a line end added at the end', before: 'one\ntwo', after: 'one\ntwo\n' },
   { name: 'a line end removed at the end', before: 'one\ntwo\n', after: 'one\ntwo' },
-  { name: 'a change in the middle of a file without a line end', before: longText, after: longText.replace('line 30', 'changed') },
-  { name: 'several hunks', before: longText, after: longText.replace('line 3\n', 'x\ny\n').replace('line 30\n', '').replace('line 59', 'end') },
+  {
+    name: 'a change in the middle of a file without a line end',
+    before: longText,
+    after: longText.replace('line 30', 'changed'),
+  },
+  {
+    name: 'several hunks',
+    before: longText,
+    after: longText.replace('line 3\n', 'x\ny\n').replace('line 30\n', '').replace('line 59', 'end'),
+  },
   { name: 'emptied', before: 'one\n', after: '' },
   { name: 'filled', before: '', after: 'one\n' },
   { name: 'first line inserted', before: longText, after: `new\n${longText}` },
@@ -85,12 +107,28 @@ describe('the disk', () => {
 
   const refusals: readonly { readonly name: string; readonly change: Change; readonly code: string }[] = [
     { name: 'a file in the way', change: { file: 'b.ts', before: null, after: 'x' }, code: 'file-exists' },
-    { name: 'a file that changed meanwhile', change: { file: 'b.ts', before: 'other', after: 'x' }, code: 'file-changed' },
+    {
+      name: 'a file that changed meanwhile',
+      change: { file: 'b.ts', before: 'other', after: 'x' },
+      code: 'file-changed',
+    },
     { name: 'a file that is gone', change: { file: 'gone.ts', before: 'other', after: 'x' }, code: 'file-changed' },
     { name: 'a folder in the way', change: { file: 'folder', before: null, after: 'x' }, code: 'file-exists' },
-    { name: 'a file where a folder is needed', change: { file: 'b.ts/c.ts', before: null, after: 'x' }, code: 'not-writable' },
-    { name: 'a path out of the project', change: { file: '../x.ts', before: null, after: 'x' }, code: 'outside-project' },
-    { name: 'a link out of the project', change: { file: 'link/x.ts', before: null, after: 'x' }, code: 'outside-project' },
+    {
+      name: 'a file where a folder is needed',
+      change: { file: 'b.ts/c.ts', before: null, after: 'x' },
+      code: 'not-writable',
+    },
+    {
+      name: 'a path out of the project',
+      change: { file: '../x.ts', before: null, after: 'x' },
+      code: 'outside-project',
+    },
+    {
+      name: 'a link out of the project',
+      change: { file: 'link/x.ts', before: null, after: 'x' },
+      code: 'outside-project',
+    },
   ];
 
   test.each(refusals)('changes no file because of $name, on disk and in a dry run', ({ change, code }) => {

@@ -9,19 +9,39 @@ const amqpConnectionManager = {
   docs: 'https://github.com/jwalton/node-amqp-connection-manager',
   language: 'ts',
   enablers: ['amqp-connection-manager'],
-  types: { 'amqp-connection-manager:AmqpConnectionManager': { members: { 'createChannel()': 'amqp-connection-manager:ChannelWrapper' } } },
+  types: {
+    'amqp-connection-manager:AmqpConnectionManager': {
+      members: { 'createChannel()': 'amqp-connection-manager:ChannelWrapper' },
+    },
+  },
   functions: { 'amqp-connection-manager:connect': 'amqp-connection-manager:AmqpConnectionManager' },
   effects: [
     {
-      effect: 'publish', on: CHANNELS, call: ['publish'], bus: 'amqp-connection-manager', transport: 'broker', destination: [1, 0], replyTo: 'replyTo', message: 2,
+      effect: 'publish',
+      on: CHANNELS,
+      call: ['publish'],
+      bus: 'amqp-connection-manager',
+      transport: 'broker',
+      destination: [1, 0],
+      replyTo: 'replyTo',
+      message: 2,
       route: { transport: 'amqp', exchange: 0, routingKey: 1 },
     },
     {
-      effect: 'publish', on: CHANNELS, call: ['sendToQueue'], bus: 'amqp-connection-manager', transport: 'broker', destination: [0], replyTo: 'replyTo', message: 1,
+      effect: 'publish',
+      on: CHANNELS,
+      call: ['sendToQueue'],
+      bus: 'amqp-connection-manager',
+      transport: 'broker',
+      destination: [0],
+      replyTo: 'replyTo',
+      message: 1,
       route: { transport: 'amqp', queue: 0 },
     },
   ],
-  subscribers: [{ by: 'call', on: CHANNELS, call: ['consume'], bus: 'amqp-connection-manager', destination: [0], callback: [1] }],
+  subscribers: [
+    { by: 'call', on: CHANNELS, call: ['consume'], bus: 'amqp-connection-manager', destination: [0], callback: [1] },
+  ],
 } satisfies StackAdapter;
 
 export default amqpConnectionManager;

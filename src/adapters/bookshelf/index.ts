@@ -13,15 +13,45 @@ const bookshelf = {
   language: 'ts',
   enablers: ['bookshelf'],
   types: {
-    'bookshelf:Bookshelf': { members: { Model: 'bookshelf:Model', knex: 'knex:Knex', 'model()': 'bookshelf:Model' }, targetOf: ['model'], extendedBy: 'model' },
-    'bookshelf:Model': { members: { 'extend()': 'this', 'forge()': 'this', ...Object.fromEntries(RELATIONS.map((name) => [`${name}()`, 'bookshelf:Model'] as const)) }, targetOf: RELATIONS, extendedBy: 'extend', fluent: true, isEntity: true, collects: { '': 'bookshelf:Model', prototype: 'bookshelf:Model' } },
+    'bookshelf:Bookshelf': {
+      members: { Model: 'bookshelf:Model', knex: 'knex:Knex', 'model()': 'bookshelf:Model' },
+      targetOf: ['model'],
+      extendedBy: 'model',
+    },
+    'bookshelf:Model': {
+      members: {
+        'extend()': 'this',
+        'forge()': 'this',
+        ...Object.fromEntries(RELATIONS.map((name) => [`${name}()`, 'bookshelf:Model'] as const)),
+      },
+      targetOf: RELATIONS,
+      extendedBy: 'extend',
+      fluent: true,
+      isEntity: true,
+      collects: { '': 'bookshelf:Model', prototype: 'bookshelf:Model' },
+    },
   },
   functions: { 'bookshelf:default': 'bookshelf:Bookshelf', 'bookshelf:*': 'bookshelf:Bookshelf' },
   effects: [
-    { effect: 'write', on: ['bookshelf:Model'], call: ['save', 'destroy', 'attach', 'detach', 'updatePivot', 'create', 'invokeThen'], joins: 'transacting', one: ['save', 'create'] },
-    { effect: 'read', on: ['bookshelf:Model'], call: SEARCHES, joins: 'transacting', many: ['fetchAll', 'fetchPage'], one: ['fetch', 'fetchOne', 'refresh'] },
+    {
+      effect: 'write',
+      on: ['bookshelf:Model'],
+      call: ['save', 'destroy', 'attach', 'detach', 'updatePivot', 'create', 'invokeThen'],
+      joins: 'transacting',
+      one: ['save', 'create'],
+    },
+    {
+      effect: 'read',
+      on: ['bookshelf:Model'],
+      call: SEARCHES,
+      joins: 'transacting',
+      many: ['fetchAll', 'fetchPage'],
+      one: ['fetch', 'fetchOne', 'refresh'],
+    },
   ],
-  transactions: [{ style: 'callback', on: ['bookshelf:Bookshelf'], call: ['transaction'], handle: 'knex:Knex.Transaction' }],
+  transactions: [
+    { style: 'callback', on: ['bookshelf:Bookshelf'], call: ['transaction'], handle: 'knex:Knex.Transaction' },
+  ],
 } satisfies StackAdapter;
 
 export default bookshelf;

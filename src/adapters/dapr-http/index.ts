@@ -7,11 +7,27 @@ const daprHttp = {
   docs: 'https://docs.dapr.io/reference/api/pubsub_api/',
   language: 'ts',
   enablers: ['axios', '@nestjs/axios'],
-  types: { 'axios:AxiosInstance': { members: {} }, '@nestjs/axios:HttpService': { members: { axiosRef: 'axios:AxiosInstance' } } },
+  types: {
+    'axios:AxiosInstance': { members: {} },
+    '@nestjs/axios:HttpService': { members: { axiosRef: 'axios:AxiosInstance' } },
+  },
   aliases: { 'axios:AxiosStatic': 'axios:AxiosInstance', 'axios:Axios': 'axios:AxiosInstance' },
-  functions: { 'axios:create': 'axios:AxiosInstance', 'axios:*.create': 'axios:AxiosInstance', 'axios:default.create': 'axios:AxiosInstance' },
+  functions: {
+    'axios:create': 'axios:AxiosInstance',
+    'axios:*.create': 'axios:AxiosInstance',
+    'axios:default.create': 'axios:AxiosInstance',
+  },
   effects: [
-    { effect: 'publish', on: ['axios:AxiosInstance', 'axios:default', 'axios:*', '@nestjs/axios:HttpService'], call: ['post'], only: { argument: 0, matches: /\/v1\.0\/publish\// }, bus: 'dapr', transport: 'broker', destination: [0], message: 1 },
+    {
+      effect: 'publish',
+      on: ['axios:AxiosInstance', 'axios:default', 'axios:*', '@nestjs/axios:HttpService'],
+      call: ['post'],
+      only: { argument: 0, matches: /\/v1\.0\/publish\// },
+      bus: 'dapr',
+      transport: 'broker',
+      destination: [0],
+      message: 1,
+    },
   ],
 } satisfies StackAdapter;
 

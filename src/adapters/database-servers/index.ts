@@ -5,7 +5,12 @@ const [ORACLE_POOL, ORACLE] = ['oracledb:Pool', 'oracledb:Connection'] as const;
 const [CASSANDRA, MAPPER] = ['cassandra-driver:Client', 'cassandra-driver:mapping.ModelMapper'] as const;
 const CLICKHOUSE = '@clickhouse/client:ClickHouseClient';
 /** The same by other names: `createClient` gives those that `dist/client` exports. */
-const CLICKHOUSES: readonly ExternalName[] = ['@clickhouse/client:NodeClickHouseClient', '@clickhouse/client-web:ClickHouseClient', '@clickhouse/client-web:WebClickHouseClient', '@clickhouse/client-common:ClickHouseClient'];
+const CLICKHOUSES: readonly ExternalName[] = [
+  '@clickhouse/client:NodeClickHouseClient',
+  '@clickhouse/client-web:ClickHouseClient',
+  '@clickhouse/client-web:WebClickHouseClient',
+  '@clickhouse/client-common:ClickHouseClient',
+];
 /** What a procedure does, its name doesn't tell: no argument has the SQL. */
 const UNTOLD: ArgumentPath = { argument: 0, property: 'sql' };
 
@@ -20,7 +25,11 @@ const databaseServers = {
   language: 'ts',
   enablers: ['mssql', 'oracledb', 'cassandra-driver', '@clickhouse/client', '@clickhouse/client-web'],
   types: {
-    [POOL]: { members: { 'connect()': 'this', 'request()': REQUEST, 'transaction()': TRANSACTION }, identityOf: ['transaction'], callbacks: ['query', 'batch'] },
+    [POOL]: {
+      members: { 'connect()': 'this', 'request()': REQUEST, 'transaction()': TRANSACTION },
+      identityOf: ['transaction'],
+      callbacks: ['query', 'batch'],
+    },
     [REQUEST]: { members: {}, fluent: true, callbacks: ['query', 'batch', 'execute', 'bulk'] },
     [TRANSACTION]: { members: { 'request()': REQUEST } },
     [ORACLE_POOL]: { members: { 'getConnection()': ORACLE }, callbacks: ['getConnection'] },
@@ -31,7 +40,14 @@ const databaseServers = {
   },
   aliases: Object.fromEntries(CLICKHOUSES.map((name): [ExternalName, ExternalName] => [name, CLICKHOUSE])),
   exported: { 'mssql:query': 'mssql:Query' },
-  functions: { 'mssql:connect': POOL, 'oracledb:createPool': ORACLE_POOL, 'oracledb:getPool': ORACLE_POOL, 'oracledb:getConnection': ORACLE, '@clickhouse/client:createClient': CLICKHOUSE, '@clickhouse/client-web:createClient': CLICKHOUSE },
+  functions: {
+    'mssql:connect': POOL,
+    'oracledb:createPool': ORACLE_POOL,
+    'oracledb:getPool': ORACLE_POOL,
+    'oracledb:getConnection': ORACLE,
+    '@clickhouse/client:createClient': CLICKHOUSE,
+    '@clickhouse/client-web:createClient': CLICKHOUSE,
+  },
   effects: [
     { effect: 'write', on: [POOL, REQUEST], call: ['query', 'batch'], sql: 0, rows: { property: 'recordset' } },
     { effect: 'write', on: ['mssql:Query'], call: [''], sql: 0, rows: { property: 'recordset' } },
@@ -44,9 +60,7 @@ const databaseServers = {
     { effect: 'write', on: [CLICKHOUSE], call: ['command', 'exec'], sql: { argument: 0, property: 'query' } },
     { effect: 'write', on: [MAPPER], call: ['insert', 'update', 'remove'] },
   ],
-  transactions: [
-    { style: 'imperative', on: [TRANSACTION], open: 'begin', commit: 'commit', rollback: 'rollback' },
-  ],
+  transactions: [{ style: 'imperative', on: [TRANSACTION], open: 'begin', commit: 'commit', rollback: 'rollback' }],
 } satisfies StackAdapter;
 
 export default databaseServers;

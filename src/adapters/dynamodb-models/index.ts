@@ -1,8 +1,16 @@
 import type { ExternalName, StackAdapter } from '../adapter.js';
 
-const [TOOLBOX, TOOLBOX_TABLE, DYNAMOOSE, ELECTRO, ONETABLE] = ['dynamodb-toolbox:Entity', 'dynamodb-toolbox:Table', 'dynamoose:Model', 'electrodb:Entity', 'dynamodb-onetable:Model'] as const;
+const [TOOLBOX, TOOLBOX_TABLE, DYNAMOOSE, ELECTRO, ONETABLE] = [
+  'dynamodb-toolbox:Entity',
+  'dynamodb-toolbox:Table',
+  'dynamoose:Model',
+  'electrodb:Entity',
+  'dynamodb-onetable:Model',
+] as const;
 const MAPPER = '@aws/dynamodb-data-mapper:DataMapper';
-const WRITE_COMMANDS = ['PutItem', 'UpdateItem', 'UpdateAttributes', 'DeleteItem', 'BatchWrite'].map((name): ExternalName => `dynamodb-toolbox:${name}Command`);
+const WRITE_COMMANDS = ['PutItem', 'UpdateItem', 'UpdateAttributes', 'DeleteItem', 'BatchWrite'].map(
+  (name): ExternalName => `dynamodb-toolbox:${name}Command`,
+);
 
 /**
  * Models over DynamoDB. Facts from the typings and guides of dynamodb-toolbox 0.x (methods of entities) and 1 and 2 (`entity.build(PutItemCommand).item(…).send()`),
@@ -13,19 +21,44 @@ const dynamodbModels = {
   title: 'DynamoDB Toolbox, Dynamoose, ElectroDB, OneTable, DataMapper',
   docs: 'https://www.dynamodbtoolbox.com/docs/getting-started/overview',
   language: 'ts',
-  enablers: ['dynamodb-toolbox', 'dynamoose', 'nestjs-dynamoose', 'electrodb', 'dynamodb-onetable', '@aws/dynamodb-data-mapper', '@nova-odm/mapper'],
+  enablers: [
+    'dynamodb-toolbox',
+    'dynamoose',
+    'nestjs-dynamoose',
+    'electrodb',
+    'dynamodb-onetable',
+    '@aws/dynamodb-data-mapper',
+    '@nova-odm/mapper',
+  ],
   database: 'dynamodb',
   types: {
-    [DYNAMOOSE]: { members: { transaction: 'data', 'exec()': 'this', 'get()': 'this' }, callbacks: ['exec', 'get'], fluent: true, isEntity: true, collects: { methods: DYNAMOOSE } },
+    [DYNAMOOSE]: {
+      members: { transaction: 'data', 'exec()': 'this', 'get()': 'this' },
+      callbacks: ['exec', 'get'],
+      fluent: true,
+      isEntity: true,
+      collects: { methods: DYNAMOOSE },
+    },
     'electrodb:Service': { members: { entities: 'electrodb:Entities', transaction: 'electrodb:Transactions' } },
     'electrodb:Entities': { members: {}, anyMember: ELECTRO },
     'dynamodb-onetable:Table': { members: { 'getModel()': ONETABLE }, targetOf: ['getModel'] },
   },
   aliases: {
-    'dynamodb-toolbox:EntityV2': TOOLBOX, 'dynamodb-toolbox:TableV2': TOOLBOX_TABLE, 'dynamoose:Item': DYNAMOOSE, 'dynamoose:Document': DYNAMOOSE, 'dynamoose:ModelType': DYNAMOOSE, 'nestjs-dynamoose:Model': DYNAMOOSE,
-    'electrodb:default.Entity': ELECTRO, 'electrodb:default.Service': 'electrodb:Service', '@nova-odm/mapper:DataMapper': MAPPER,
+    'dynamodb-toolbox:EntityV2': TOOLBOX,
+    'dynamodb-toolbox:TableV2': TOOLBOX_TABLE,
+    'dynamoose:Item': DYNAMOOSE,
+    'dynamoose:Document': DYNAMOOSE,
+    'dynamoose:ModelType': DYNAMOOSE,
+    'nestjs-dynamoose:Model': DYNAMOOSE,
+    'electrodb:default.Entity': ELECTRO,
+    'electrodb:default.Service': 'electrodb:Service',
+    '@nova-odm/mapper:DataMapper': MAPPER,
   },
-  exported: { 'dynamodb-toolbox:executeTransactWrite': 'dynamodb-toolbox:Execute', 'dynamodb-toolbox:executeBatchWrite': 'dynamodb-toolbox:Execute', 'dynamoose:transaction': 'dynamoose:Transact' },
+  exported: {
+    'dynamodb-toolbox:executeTransactWrite': 'dynamodb-toolbox:Execute',
+    'dynamodb-toolbox:executeBatchWrite': 'dynamodb-toolbox:Execute',
+    'dynamoose:transaction': 'dynamoose:Transact',
+  },
   functions: { 'dynamoose:model': DYNAMOOSE },
   madeFor: { [TOOLBOX]: [{ argument: 0, property: 'name' }], [ELECTRO]: [{ argument: 0, property: 'model.entity' }] },
   effects: [
@@ -36,8 +69,16 @@ const dynamodbModels = {
     { effect: 'write', on: [DYNAMOOSE], call: ['create', 'save', 'update', 'delete', 'batchPut', 'batchDelete'] },
     { effect: 'write', on: [ELECTRO], call: ['put', 'create', 'upsert', 'update', 'patch', 'delete', 'remove'] },
     { effect: 'write', on: ['electrodb:Transactions'], call: ['write'] },
-    { effect: 'write', on: [ONETABLE, 'dynamodb-onetable:Table'], call: ['create', 'update', 'upsert', 'remove', 'batchWrite', 'transact'] },
-    { effect: 'write', on: [MAPPER], call: ['put', 'update', 'delete', 'batchPut', 'batchDelete', 'batchWrite', 'executeUpdateExpression'] },
+    {
+      effect: 'write',
+      on: [ONETABLE, 'dynamodb-onetable:Table'],
+      call: ['create', 'update', 'upsert', 'remove', 'batchWrite', 'transact'],
+    },
+    {
+      effect: 'write',
+      on: [MAPPER],
+      call: ['put', 'update', 'delete', 'batchPut', 'batchDelete', 'batchWrite', 'executeUpdateExpression'],
+    },
   ],
 } satisfies StackAdapter;
 

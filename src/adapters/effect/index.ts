@@ -11,18 +11,27 @@ const effect = {
   enablers: ['effect'],
   // `Effect.fn('place')(function* (order) {…})` is that function.
   types: { 'effect:Named': { members: { '()': 'argument:0' } } },
-  functions: { 'effect:Effect.succeed': 'argument:0', 'effect:Effect.fn': 'effect:Named', 'effect:Effect.fnUntraced': 'argument:0' },
+  functions: {
+    'effect:Effect.succeed': 'argument:0',
+    'effect:Effect.fn': 'effect:Named',
+    'effect:Effect.fnUntraced': 'argument:0',
+  },
   describers: ['effect'],
-  containers: [{
-    on: [],
-    binds: [],
-    told: [
-      { by: 'effect:Layer.succeed', binding: VALUE }, { by: 'effect:Layer.effect', binding: VALUE }, { by: 'effect:Layer.scoped', binding: VALUE },
-      { by: 'effect:Layer.sync', binding: { by: 'argument', call: [], use: 'factory' } }, { by: 'effect:Effect.provideService', binding: VALUE },
-    ],
-    gives: {},
-    factories: [],
-  }],
+  containers: [
+    {
+      on: [],
+      binds: [],
+      told: [
+        { by: 'effect:Layer.succeed', binding: VALUE },
+        { by: 'effect:Layer.effect', binding: VALUE },
+        { by: 'effect:Layer.scoped', binding: VALUE },
+        { by: 'effect:Layer.sync', binding: { by: 'argument', call: [], use: 'factory' } },
+        { by: 'effect:Effect.provideService', binding: VALUE },
+      ],
+      gives: {},
+      factories: [],
+    },
+  ],
 } satisfies StackAdapter;
 
 export default effect;

@@ -1,6 +1,9 @@
 import type { ExternalName, StackAdapter } from '../adapter.js';
 
-const [CLIENT, NEWER] = ['@eventstore/db-client:EventStoreDBClient', '@kurrent/kurrentdb-client:KurrentDBClient'] as const;
+const [CLIENT, NEWER] = [
+  '@eventstore/db-client:EventStoreDBClient',
+  '@kurrent/kurrentdb-client:KurrentDBClient',
+] as const;
 const OLDER: ExternalName = 'node-eventstore-client:createConnection';
 const BY_ADDRESS: readonly ExternalName[] = [`${CLIENT}.connectionString`, `${NEWER}.connectionString`];
 

@@ -7,21 +7,45 @@ const golevelupRabbitmq = {
   docs: 'https://golevelup.github.io/nestjs/modules/rabbitmq.html',
   language: 'ts',
   enablers: ['@golevelup/nestjs-rabbitmq'],
-  types: { '@golevelup/nestjs-rabbitmq:AmqpConnection': { members: { channel: 'amqplib:ConfirmChannel', managedChannel: 'amqp-connection-manager:ChannelWrapper' } } },
+  types: {
+    '@golevelup/nestjs-rabbitmq:AmqpConnection': {
+      members: { channel: 'amqplib:ConfirmChannel', managedChannel: 'amqp-connection-manager:ChannelWrapper' },
+    },
+  },
   effects: [
     {
-      effect: 'publish', on: ['@golevelup/nestjs-rabbitmq:AmqpConnection'], call: ['publish'], bus: 'golevelup-rabbitmq', transport: 'broker',
-      destination: [1, 0], message: 2, route: { transport: 'amqp', exchange: 0, routingKey: 1 },
+      effect: 'publish',
+      on: ['@golevelup/nestjs-rabbitmq:AmqpConnection'],
+      call: ['publish'],
+      bus: 'golevelup-rabbitmq',
+      transport: 'broker',
+      destination: [1, 0],
+      message: 2,
+      route: { transport: 'amqp', exchange: 0, routingKey: 1 },
     },
     {
-      effect: 'request', on: ['@golevelup/nestjs-rabbitmq:AmqpConnection'], call: ['request'], bus: 'golevelup-rabbitmq', transport: 'broker',
-      destination: [{ argument: 0, property: 'routingKey' }, { argument: 0, property: 'exchange' }], message: { argument: 0, property: 'payload' },
+      effect: 'request',
+      on: ['@golevelup/nestjs-rabbitmq:AmqpConnection'],
+      call: ['request'],
+      bus: 'golevelup-rabbitmq',
+      transport: 'broker',
+      destination: [
+        { argument: 0, property: 'routingKey' },
+        { argument: 0, property: 'exchange' },
+      ],
+      message: { argument: 0, property: 'payload' },
     },
   ],
   subscribers: [
     {
-      by: 'decorator', decorator: '@golevelup/nestjs-rabbitmq:RabbitSubscribe', bus: 'golevelup-rabbitmq',
-      destination: [{ argument: 0, property: 'routingKey' }, { argument: 0, property: 'exchange' }, { argument: 0, property: 'queue' }],
+      by: 'decorator',
+      decorator: '@golevelup/nestjs-rabbitmq:RabbitSubscribe',
+      bus: 'golevelup-rabbitmq',
+      destination: [
+        { argument: 0, property: 'routingKey' },
+        { argument: 0, property: 'exchange' },
+        { argument: 0, property: 'queue' },
+      ],
     },
   ],
   entries: [

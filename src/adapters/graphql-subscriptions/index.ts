@@ -8,11 +8,32 @@ const graphqlSubscriptions = {
   language: 'ts',
   enablers: ['graphql-subscriptions'],
   aliases: {
-    'graphql-subscriptions:PubSubEngine': 'graphql-subscriptions:PubSub', 'apollo-server:PubSub': 'graphql-subscriptions:PubSub', 'apollo-server-express:PubSub': 'graphql-subscriptions:PubSub', 'apollo-server-koa:PubSub': 'graphql-subscriptions:PubSub', 'graphql-yoga:PubSub': 'graphql-subscriptions:PubSub',
+    'graphql-subscriptions:PubSubEngine': 'graphql-subscriptions:PubSub',
+    'apollo-server:PubSub': 'graphql-subscriptions:PubSub',
+    'apollo-server-express:PubSub': 'graphql-subscriptions:PubSub',
+    'apollo-server-koa:PubSub': 'graphql-subscriptions:PubSub',
+    'graphql-yoga:PubSub': 'graphql-subscriptions:PubSub',
   },
-  effects: [{ effect: 'publish', on: ['graphql-subscriptions:PubSub'], call: ['publish'], bus: 'graphql-subscriptions', transport: 'in-process', destination: [0], message: 1 }],
+  effects: [
+    {
+      effect: 'publish',
+      on: ['graphql-subscriptions:PubSub'],
+      call: ['publish'],
+      bus: 'graphql-subscriptions',
+      transport: 'in-process',
+      destination: [0],
+      message: 1,
+    },
+  ],
   subscribers: [
-    { by: 'call', on: ['graphql-subscriptions:PubSub'], call: ['subscribe'], bus: 'graphql-subscriptions', destination: [0], callback: [1] },
+    {
+      by: 'call',
+      on: ['graphql-subscriptions:PubSub'],
+      call: ['subscribe'],
+      bus: 'graphql-subscriptions',
+      destination: [0],
+      callback: [1],
+    },
   ],
 } satisfies StackAdapter;
 

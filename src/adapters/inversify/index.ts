@@ -1,8 +1,21 @@
 import type { StackAdapter } from '../adapter.js';
 import type { EntryMatcher } from '../wiring.js';
 
-const ROUTES = ['httpGet', 'httpPost', 'httpPut', 'httpPatch', 'httpDelete', 'httpHead', 'httpOptions', 'httpMethod', 'all'].map((name): EntryMatcher => ({ decorator: `inversify-express-utils:${name}`, entry: 'http' }));
-const HTTP_ROUTES = ['Get', 'Post', 'Put', 'Patch', 'Delete', 'Head', 'Options', 'All'].map((name): EntryMatcher => ({ decorator: `@inversifyjs/http-core:${name}`, entry: 'http' }));
+const ROUTES = [
+  'httpGet',
+  'httpPost',
+  'httpPut',
+  'httpPatch',
+  'httpDelete',
+  'httpHead',
+  'httpOptions',
+  'httpMethod',
+  'all',
+].map((name): EntryMatcher => ({ decorator: `inversify-express-utils:${name}`, entry: 'http' }));
+const HTTP_ROUTES = ['Get', 'Post', 'Put', 'Patch', 'Delete', 'Head', 'Options', 'All'].map((name): EntryMatcher => ({
+  decorator: `@inversifyjs/http-core:${name}`,
+  entry: 'http',
+}));
 const [BIND, CONTEXT] = ['inversify:Bind', 'inversify:Context'] as const;
 
 /**
@@ -20,28 +33,60 @@ const inversify = {
     [BIND]: { members: { bind: BIND, rebind: BIND, rebindSync: BIND } },
     [CONTEXT]: { members: { container: 'inversify:Container' } },
     'inversify-express-utils:BaseHttpController': { members: { httpContext: 'inversify-express-utils:HttpContext' } },
-    'inversify-express-utils:HttpContext': { members: { container: 'inversify:Container', request: 'express:Request', response: 'express:Response' } },
+    'inversify-express-utils:HttpContext': {
+      members: { container: 'inversify:Container', request: 'express:Request', response: 'express:Response' },
+    },
   },
   aliases: {
-    'inversify:interfaces.Container': 'inversify:Container', 'inversify:interfaces.Bind': BIND, 'inversify:interfaces.Rebind': BIND, 'inversify:ContainerModuleLoadOptions': BIND,
-    'inversify:interfaces.Context': CONTEXT, 'inversify:ResolutionContext': CONTEXT, 'inversify:AsyncContainerModule': 'inversify:ContainerModule',
+    'inversify:interfaces.Container': 'inversify:Container',
+    'inversify:interfaces.Bind': BIND,
+    'inversify:interfaces.Rebind': BIND,
+    'inversify:ContainerModuleLoadOptions': BIND,
+    'inversify:interfaces.Context': CONTEXT,
+    'inversify:ResolutionContext': CONTEXT,
+    'inversify:AsyncContainerModule': 'inversify:ContainerModule',
     'inversify-express-utils:interfaces.HttpContext': 'inversify-express-utils:HttpContext',
   },
-  handlers: [{ on: ['inversify:ContainerModule'], call: [''], gives: [BIND, 'inversify:Unbind', 'inversify:IsBound', BIND] }],
-  containers: [{
-    on: ['inversify:Container', BIND, CONTEXT],
-    binds: [{
-      by: 'next', call: ['bind', 'rebind', 'rebindSync', 'rebindAsync', ''],
-      uses: { to: 'class', toSelf: 'self', toConstantValue: 'value', toConstructor: 'value', toFunction: 'value', toDynamicValue: 'factory', toFactory: 'factory', toProvider: 'factory', toResolvedValue: 'factory', toService: 'existing' },
-      named: ['whenTargetNamed', 'whenNamed', 'whenTargetTagged', 'whenTagged'],
-    }],
-    decorators: [{ decorator: 'inversify-binding-decorators:provide', token: 0 }],
-    gives: {
-      get: 'one', getAsync: 'one', resolve: 'one', getAll: 'all', getAllAsync: 'all',
-      getNamed: 'named', getNamedAsync: 'named', getTagged: 'named', getTaggedAsync: 'named',
+  handlers: [
+    { on: ['inversify:ContainerModule'], call: [''], gives: [BIND, 'inversify:Unbind', 'inversify:IsBound', BIND] },
+  ],
+  containers: [
+    {
+      on: ['inversify:Container', BIND, CONTEXT],
+      binds: [
+        {
+          by: 'next',
+          call: ['bind', 'rebind', 'rebindSync', 'rebindAsync', ''],
+          uses: {
+            to: 'class',
+            toSelf: 'self',
+            toConstantValue: 'value',
+            toConstructor: 'value',
+            toFunction: 'value',
+            toDynamicValue: 'factory',
+            toFactory: 'factory',
+            toProvider: 'factory',
+            toResolvedValue: 'factory',
+            toService: 'existing',
+          },
+          named: ['whenTargetNamed', 'whenNamed', 'whenTargetTagged', 'whenTagged'],
+        },
+      ],
+      decorators: [{ decorator: 'inversify-binding-decorators:provide', token: 0 }],
+      gives: {
+        get: 'one',
+        getAsync: 'one',
+        resolve: 'one',
+        getAll: 'all',
+        getAllAsync: 'all',
+        getNamed: 'named',
+        getNamedAsync: 'named',
+        getTagged: 'named',
+        getTaggedAsync: 'named',
+      },
+      factories: [CONTEXT],
     },
-    factories: [CONTEXT],
-  }],
+  ],
   injectors: ['inversify:inject'],
   multiInjectors: ['inversify:multiInject'],
   qualifiers: ['inversify:named', 'inversify:tagged'],

@@ -15,18 +15,44 @@ const kafkajs = {
     // Consumers read only what is committed, unless they ask otherwise: https://kafka.js.org/docs/transactions
     'kafkajs:Transaction': { members: {}, sentBy: ['commit'] },
   },
-  aliases: { '@confluentinc/kafka-javascript:KafkaJS.Kafka': 'kafkajs:Kafka', '@confluentinc/kafka-javascript:KafkaJS.Producer': 'kafkajs:Producer', '@confluentinc/kafka-javascript:KafkaJS.Consumer': 'kafkajs:Consumer' },
+  aliases: {
+    '@confluentinc/kafka-javascript:KafkaJS.Kafka': 'kafkajs:Kafka',
+    '@confluentinc/kafka-javascript:KafkaJS.Producer': 'kafkajs:Producer',
+    '@confluentinc/kafka-javascript:KafkaJS.Consumer': 'kafkajs:Consumer',
+  },
   effects: [
     {
-      effect: 'publish', on: PRODUCERS, call: ['send', 'sendBatch'], bus: 'kafkajs', transport: 'broker',
-      destination: [{ argument: 0, property: 'topic' }], message: { argument: 0, property: 'messages' },
+      effect: 'publish',
+      on: PRODUCERS,
+      call: ['send', 'sendBatch'],
+      bus: 'kafkajs',
+      transport: 'broker',
+      destination: [{ argument: 0, property: 'topic' }],
+      message: { argument: 0, property: 'messages' },
     },
   ],
   subscribers: [
-    { by: 'call', on: ['kafkajs:Consumer'], call: ['subscribe'], bus: 'kafkajs', destination: [{ argument: 0, property: 'topic' }, { argument: 0, property: 'topics' }], callback: [] },
     {
-      by: 'call', on: ['kafkajs:Consumer'], call: ['run'], bus: 'kafkajs', destination: [],
-      callback: [{ argument: 0, property: 'eachMessage' }, { argument: 0, property: 'eachBatch' }],
+      by: 'call',
+      on: ['kafkajs:Consumer'],
+      call: ['subscribe'],
+      bus: 'kafkajs',
+      destination: [
+        { argument: 0, property: 'topic' },
+        { argument: 0, property: 'topics' },
+      ],
+      callback: [],
+    },
+    {
+      by: 'call',
+      on: ['kafkajs:Consumer'],
+      call: ['run'],
+      bus: 'kafkajs',
+      destination: [],
+      callback: [
+        { argument: 0, property: 'eachMessage' },
+        { argument: 0, property: 'eachBatch' },
+      ],
     },
   ],
 } satisfies StackAdapter;

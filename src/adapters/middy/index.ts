@@ -9,7 +9,12 @@ const middy = {
   docs: 'https://middy.js.org/docs/intro/how-it-works',
   language: 'ts',
   enablers: ['@middy/core', 'middy'],
-  types: { [HANDLER]: { members: { '()': 'data' }, wraps: { handler: 'handler', use: 'use', before: 'before', after: 'after', result: 'response' } } },
+  types: {
+    [HANDLER]: {
+      members: { '()': 'data' },
+      wraps: { handler: 'handler', use: 'use', before: 'before', after: 'after', result: 'response' },
+    },
+  },
   functions: { '@middy/core:default': HANDLER, '@middy/core:*': HANDLER, 'middy:default': HANDLER, 'middy:*': HANDLER },
 } satisfies StackAdapter;
 

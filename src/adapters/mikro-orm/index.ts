@@ -4,20 +4,47 @@ const EM = '@mikro-orm/core:EntityManager';
 const REPOSITORY = '@mikro-orm/core:EntityRepository';
 const BUILDER = '@mikro-orm/core:QueryBuilder';
 /** Each driver exports its own sub-type of what the core exports, under the same name. */
-const DRIVERS = ['knex', 'sql', 'postgresql', 'mysql', 'mariadb', 'sqlite', 'better-sqlite', 'libsql', 'mssql', 'mongodb'].map((name) => `@mikro-orm/${name}` as const);
-const SAME: readonly (readonly [ExternalName, ExternalName])[] = [...DRIVERS, 'mikro-orm' as const].flatMap((module) => [
-  ...['EntityManager', 'SqlEntityManager', 'MongoEntityManager'].map((name) => [`${module}:${name}` as const, EM] as const),
-  ...['EntityRepository', 'SqlEntityRepository', 'MongoEntityRepository'].map((name) => [`${module}:${name}` as const, REPOSITORY] as const),
-  [`${module}:MikroORM`, '@mikro-orm/core:MikroORM'] as const, [`${module}:QueryBuilder`, BUILDER] as const,
-]);
+const DRIVERS = [
+  'knex',
+  'sql',
+  'postgresql',
+  'mysql',
+  'mariadb',
+  'sqlite',
+  'better-sqlite',
+  'libsql',
+  'mssql',
+  'mongodb',
+].map((name) => `@mikro-orm/${name}` as const);
+const SAME: readonly (readonly [ExternalName, ExternalName])[] = [...DRIVERS, 'mikro-orm' as const].flatMap(
+  (module) => [
+    ...['EntityManager', 'SqlEntityManager', 'MongoEntityManager'].map(
+      (name) => [`${module}:${name}` as const, EM] as const,
+    ),
+    ...['EntityRepository', 'SqlEntityRepository', 'MongoEntityRepository'].map(
+      (name) => [`${module}:${name}` as const, REPOSITORY] as const,
+    ),
+    [`${module}:MikroORM`, '@mikro-orm/core:MikroORM'] as const,
+    [`${module}:QueryBuilder`, BUILDER] as const,
+  ],
+);
 const BOTH: readonly ExternalName[] = [EM, REPOSITORY];
 const MODULES = ['@mikro-orm/core', 'mikro-orm', ...DRIVERS] as const;
 /** Each driver exports all that the core does; since version 7, decorators have a package of their own. */
 const DECORATING = [...MODULES, '@mikro-orm/decorators'] as const;
-const HOOKS: readonly HookMatcher[] = ['Create', 'Update', 'Delete', 'Upsert'].flatMap((event) => ['Before', 'After'].flatMap((when) => DECORATING.flatMap((module): HookMatcher[] => [
-  { by: `${module}:${when}${event}`, name: `${when}${event}`, isInside: true },
-  { by: `${module}:EventSubscriber`, method: `${when.toLowerCase()}${event}`, name: `${when}${event}`, isInside: true },
-])));
+const HOOKS: readonly HookMatcher[] = ['Create', 'Update', 'Delete', 'Upsert'].flatMap((event) =>
+  ['Before', 'After'].flatMap((when) =>
+    DECORATING.flatMap((module): HookMatcher[] => [
+      { by: `${module}:${when}${event}`, name: `${when}${event}`, isInside: true },
+      {
+        by: `${module}:EventSubscriber`,
+        method: `${when.toLowerCase()}${event}`,
+        name: `${when}${event}`,
+        isInside: true,
+      },
+    ]),
+  ),
+);
 const FLUSH = { orm: 'mikro-orm', operation: 'flush' };
 
 /**
@@ -34,8 +61,17 @@ const mikroOrm = {
     '@mikro-orm/core:MikroORM': { members: { em: EM, 'init()': 'this', 'initSync()': 'this' } },
     [EM]: {
       members: {
-        'fork()': EM, 'getContext()': 'this', 'getRepository()': REPOSITORY, 'repo()': REPOSITORY, 'persist()': 'this', 'remove()': 'this',
-        'createQueryBuilder()': BUILDER, 'qb()': BUILDER, 'getKnex()': 'knex:Knex', 'getConnection()': '@mikro-orm/core:Connection', 'getDriver()': '@mikro-orm/core:Connection',
+        'fork()': EM,
+        'getContext()': 'this',
+        'getRepository()': REPOSITORY,
+        'repo()': REPOSITORY,
+        'persist()': 'this',
+        'remove()': 'this',
+        'createQueryBuilder()': BUILDER,
+        'qb()': BUILDER,
+        'getKnex()': 'knex:Knex',
+        'getConnection()': '@mikro-orm/core:Connection',
+        'getDriver()': '@mikro-orm/core:Connection',
       },
       targetOf: ['getRepository', 'repo', 'createQueryBuilder', 'qb'],
       identityOf: ['fork'],
@@ -43,7 +79,14 @@ const mikroOrm = {
     },
     [REPOSITORY]: {
       members: {
-        em: EM, _em: EM, 'getEntityManager()': EM, 'persist()': EM, 'remove()': EM, 'createQueryBuilder()': BUILDER, 'qb()': BUILDER, 'getKnex()': 'knex:Knex',
+        em: EM,
+        _em: EM,
+        'getEntityManager()': EM,
+        'persist()': EM,
+        'remove()': EM,
+        'createQueryBuilder()': BUILDER,
+        'qb()': BUILDER,
+        'getKnex()': 'knex:Knex',
       },
       isShared: true,
     },
@@ -52,16 +95,42 @@ const mikroOrm = {
   },
   aliases: Object.fromEntries(SAME),
   functions: {
-    ...Object.fromEntries(MODULES.flatMap((module) => ['init', 'initSync'].map((name) => [`${module}:MikroORM.${name}`, '@mikro-orm/core:MikroORM'] as const))),
+    ...Object.fromEntries(
+      MODULES.flatMap((module) =>
+        ['init', 'initSync'].map((name) => [`${module}:MikroORM.${name}`, '@mikro-orm/core:MikroORM'] as const),
+      ),
+    ),
     ...Object.fromEntries(MODULES.map((module) => [`${module}:RequestContext.getEntityManager`, EM] as const)),
   },
   effects: [
     { effect: 'write', on: BOTH, call: ['flush', 'tryFlush', 'persistAndFlush', 'removeAndFlush'], target: 0 },
-    { effect: 'write', on: BOTH, call: ['nativeInsert', 'nativeUpdate', 'nativeDelete', 'insert', 'insertMany', 'upsert', 'upsertMany'], target: 0 },
-    { effect: 'stage', on: BOTH, call: ['persist', 'persistLater', 'remove', 'removeLater', 'removeEntity', 'create', 'assign', 'merge'] },
     {
-      effect: 'read', on: BOTH, many: ['find', 'findAll'],
-      call: ['find', 'findAll', 'findOne', 'findOneOrFail', 'findAndCount', 'findByCursor', 'count', 'refresh', 'refreshOrFail', 'aggregate'],
+      effect: 'write',
+      on: BOTH,
+      call: ['nativeInsert', 'nativeUpdate', 'nativeDelete', 'insert', 'insertMany', 'upsert', 'upsertMany'],
+      target: 0,
+    },
+    {
+      effect: 'stage',
+      on: BOTH,
+      call: ['persist', 'persistLater', 'remove', 'removeLater', 'removeEntity', 'create', 'assign', 'merge'],
+    },
+    {
+      effect: 'read',
+      on: BOTH,
+      many: ['find', 'findAll'],
+      call: [
+        'find',
+        'findAll',
+        'findOne',
+        'findOneOrFail',
+        'findAndCount',
+        'findByCursor',
+        'count',
+        'refresh',
+        'refreshOrFail',
+        'aggregate',
+      ],
     },
     { effect: 'write', on: [BUILDER], call: ['insert', 'update', 'delete', 'truncate'] },
     { effect: 'write', on: [EM, '@mikro-orm/core:Connection'], call: ['execute'], sql: 0 },
@@ -70,9 +139,15 @@ const mikroOrm = {
   transactions: [
     { style: 'ambient-callback', on: [EM], call: ['transactional'], joins: 'all', handle: EM, flushes: FLUSH },
     { style: 'imperative', on: [EM], open: 'begin', commit: 'commit', rollback: 'rollback', flushes: FLUSH },
-    ...DECORATING.map((module) => ({ style: 'decorator', decorator: `${module}:Transactional`, joins: 'all', flushes: FLUSH }) as const),
+    ...DECORATING.map(
+      (module) => ({ style: 'decorator', decorator: `${module}:Transactional`, joins: 'all', flushes: FLUSH }) as const,
+    ),
   ],
-  injectors: ['@mikro-orm/nestjs:InjectRepository', '@mikro-orm/nestjs:InjectEntityManager', '@mikro-orm/nestjs:InjectMikroORM'],
+  injectors: [
+    '@mikro-orm/nestjs:InjectRepository',
+    '@mikro-orm/nestjs:InjectEntityManager',
+    '@mikro-orm/nestjs:InjectMikroORM',
+  ],
 } satisfies StackAdapter;
 
 export default mikroOrm;

@@ -3,8 +3,10 @@ import type { OfAdapter, StackAdapter } from '../adapter.js';
 const HANDLE: OfAdapter = {
   yields: 'typeorm:EntityManager',
   besides: {
-    '@nestjs-cls/transactional-adapter-prisma': '@prisma/client:PrismaClient', '@nestjs-cls/transactional-adapter-knex': 'knex:Knex',
-    '@nestjs-cls/transactional-adapter-kysely': 'kysely:Kysely', '@nestjs-cls/transactional-adapter-drizzle-orm': 'drizzle-orm:Database',
+    '@nestjs-cls/transactional-adapter-prisma': '@prisma/client:PrismaClient',
+    '@nestjs-cls/transactional-adapter-knex': 'knex:Knex',
+    '@nestjs-cls/transactional-adapter-kysely': 'kysely:Kysely',
+    '@nestjs-cls/transactional-adapter-drizzle-orm': 'drizzle-orm:Database',
   },
 };
 
@@ -17,7 +19,12 @@ const nestjsClsTransactional = {
   enablers: ['@nestjs-cls/transactional'],
   transactions: [
     { style: 'decorator', decorator: '@nestjs-cls/transactional:Transactional', joins: 'handle' },
-    { style: 'ambient-callback', on: ['@nestjs-cls/transactional:TransactionHost'], call: ['withTransaction'], joins: 'handle' },
+    {
+      style: 'ambient-callback',
+      on: ['@nestjs-cls/transactional:TransactionHost'],
+      call: ['withTransaction'],
+      joins: 'handle',
+    },
   ],
   ambientHandles: [{ on: '@nestjs-cls/transactional:TransactionHost', member: 'tx', ...HANDLE }],
   injected: [{ decorator: '@nestjs-cls/transactional:InjectTransaction', ...HANDLE, ambient: true }],

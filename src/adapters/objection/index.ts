@@ -1,13 +1,37 @@
 import type { HookMatcher, StackAdapter } from '../adapter.js';
 
-const WRITES = ['insert', 'insertAndFetch', 'insertGraph', 'insertGraphAndFetch', 'insertWithRelated', 'insertWithRelatedAndFetch', 'upsertGraph', 'upsertGraphAndFetch',
-  'update', 'updateAndFetch', 'updateAndFetchById', 'patch', 'patchAndFetch', 'patchAndFetchById', 'delete', 'deleteById', 'relate', 'unrelate', 'increment', 'decrement', 'truncate'];
+const WRITES = [
+  'insert',
+  'insertAndFetch',
+  'insertGraph',
+  'insertGraphAndFetch',
+  'insertWithRelated',
+  'insertWithRelatedAndFetch',
+  'upsertGraph',
+  'upsertGraphAndFetch',
+  'update',
+  'updateAndFetch',
+  'updateAndFetchById',
+  'patch',
+  'patchAndFetch',
+  'patchAndFetchById',
+  'delete',
+  'deleteById',
+  'relate',
+  'unrelate',
+  'increment',
+  'decrement',
+  'truncate',
+];
 const QUERIES = ['query', '$query', 'relatedQuery', '$relatedQuery'];
 
 /** Methods of a model that run around its writes, those of instances and the static ones: `$afterInsert`, `static afterInsert`. They get the transaction of the query, if it has one. */
-const HOOKS: readonly HookMatcher[] = ['Insert', 'Update', 'Delete'].flatMap((event) => ['$', ''].flatMap((sign): HookMatcher[] => [
-  { by: 'objection:Model', method: `${sign}before${event}`, name: `${sign}before${event}`, isInside: true }, { by: 'objection:Model', method: `${sign}after${event}`, name: `${sign}after${event}`, isInside: 'as-written' },
-]));
+const HOOKS: readonly HookMatcher[] = ['Insert', 'Update', 'Delete'].flatMap((event) =>
+  ['$', ''].flatMap((sign): HookMatcher[] => [
+    { by: 'objection:Model', method: `${sign}before${event}`, name: `${sign}before${event}`, isInside: true },
+    { by: 'objection:Model', method: `${sign}after${event}`, name: `${sign}after${event}`, isInside: 'as-written' },
+  ]),
+);
 
 /**
  * Objection 1 to 3. Facts from its typings (`typings/objection/index.d.ts`): queries of models and of their instances, which take the transaction as an argument. What
@@ -23,7 +47,11 @@ const objection = {
     'objection:Model': {
       members: {
         ...Object.fromEntries(QUERIES.map((name) => [`${name}()`, 'objection:QueryBuilder'] as const)),
-        'knex()': 'knex:Knex', '$knex()': 'knex:Knex', 'knexQuery()': 'knex:Knex.QueryBuilder', 'bindTransaction()': 'this', 'bindKnex()': 'this',
+        'knex()': 'knex:Knex',
+        '$knex()': 'knex:Knex',
+        'knexQuery()': 'knex:Knex.QueryBuilder',
+        'bindTransaction()': 'this',
+        'bindKnex()': 'this',
       },
       joins: [...QUERIES, 'bindTransaction', 'bindKnex'],
       isEntity: true,
@@ -36,8 +64,20 @@ const objection = {
   effects: [{ effect: 'write', on: ['objection:QueryBuilder'], call: WRITES }],
   hooks: HOOKS,
   transactions: [
-    { style: 'callback', on: ['objection:Model'], call: ['transaction', 'startTransaction'], handle: 'knex:Knex.Transaction', opens: true },
-    { style: 'callback', on: ['objection:*'], call: ['transaction', 'transaction.start'], handle: 'knex:Knex.Transaction', opens: true },
+    {
+      style: 'callback',
+      on: ['objection:Model'],
+      call: ['transaction', 'startTransaction'],
+      handle: 'knex:Knex.Transaction',
+      opens: true,
+    },
+    {
+      style: 'callback',
+      on: ['objection:*'],
+      call: ['transaction', 'transaction.start'],
+      handle: 'knex:Knex.Transaction',
+      opens: true,
+    },
   ],
 } satisfies StackAdapter;
 

@@ -14,22 +14,39 @@ const pgPromise = {
   types: {
     'pg-promise:IMain': { members: { '()': DATABASE, helpers: 'pg-promise:IHelpers', as: 'pg-promise:IFormatting' } },
     [DATABASE]: { members: { 'connect()': 'this' }, gives: { task: DATABASE, taskIf: DATABASE } },
-    'pg-promise:IHelpers': { members: { 'insert()': 'text:INSERT INTO ${}', 'update()': 'text:UPDATE ${} SET ${}', 'concat()': 'text:${}' } },
+    'pg-promise:IHelpers': {
+      members: { 'insert()': 'text:INSERT INTO ${}', 'update()': 'text:UPDATE ${} SET ${}', 'concat()': 'text:${}' },
+    },
     'pg-promise:IFormatting': { members: { 'format()': 'argument:0' } },
   },
   aliases: {
-    'pg-promise:ITask': DATABASE, 'pg-promise:IConnected': DATABASE, 'pg-promise:IBaseProtocol': DATABASE, 'pg-promise:default.IDatabase': DATABASE, 'pg-promise:default.ITask': DATABASE,
-    'pg-promise:*.IDatabase': DATABASE, 'pg-promise:*.ITask': DATABASE, 'pg-promise:default.IMain': 'pg-promise:IMain', 'pg-promise:*.IMain': 'pg-promise:IMain',
+    'pg-promise:ITask': DATABASE,
+    'pg-promise:IConnected': DATABASE,
+    'pg-promise:IBaseProtocol': DATABASE,
+    'pg-promise:default.IDatabase': DATABASE,
+    'pg-promise:default.ITask': DATABASE,
+    'pg-promise:*.IDatabase': DATABASE,
+    'pg-promise:*.ITask': DATABASE,
+    'pg-promise:default.IMain': 'pg-promise:IMain',
+    'pg-promise:*.IMain': 'pg-promise:IMain',
   },
-  functions: { 'pg-promise:default': 'pg-promise:IMain', 'pg-promise:*': 'pg-promise:IMain', 'pg-promise:pgPromise': 'pg-promise:IMain' },
+  functions: {
+    'pg-promise:default': 'pg-promise:IMain',
+    'pg-promise:*': 'pg-promise:IMain',
+    'pg-promise:pgPromise': 'pg-promise:IMain',
+  },
   effects: [
-    { effect: 'write', on: [DATABASE], call: ['query', 'any', 'many', 'manyOrNone', 'map', 'each'], sql: SQL, rows: 'itself' },
+    {
+      effect: 'write',
+      on: [DATABASE],
+      call: ['query', 'any', 'many', 'manyOrNone', 'map', 'each'],
+      sql: SQL,
+      rows: 'itself',
+    },
     { effect: 'write', on: [DATABASE], call: ['none', 'one', 'oneOrNone', 'multi', 'multiResult'], sql: SQL },
     { effect: 'write', on: [DATABASE], call: ['result'], sql: SQL, rows: { property: 'rows' } },
   ],
-  transactions: [
-    { style: 'callback', on: [DATABASE], call: ['tx', 'txIf'], handle: DATABASE },
-  ],
+  transactions: [{ style: 'callback', on: [DATABASE], call: ['tx', 'txIf'], handle: DATABASE }],
 } satisfies StackAdapter;
 
 export default pgPromise;

@@ -7,15 +7,31 @@ const platformaticKafka = {
   docs: 'https://github.com/platformatic/kafka/blob/main/docs/producer.md',
   language: 'ts',
   enablers: ['@platformatic/kafka'],
-  types: { '@platformatic/kafka:Producer': { members: { 'beginTransaction()': '@platformatic/kafka:Transaction' } }, '@platformatic/kafka:Consumer': { members: { 'consume()': '@platformatic/kafka:MessagesStream' } } },
+  types: {
+    '@platformatic/kafka:Producer': { members: { 'beginTransaction()': '@platformatic/kafka:Transaction' } },
+    '@platformatic/kafka:Consumer': { members: { 'consume()': '@platformatic/kafka:MessagesStream' } },
+  },
   effects: [
     {
-      effect: 'publish', on: ['@platformatic/kafka:Producer', '@platformatic/kafka:Transaction'], call: ['send'], bus: 'platformatic-kafka', transport: 'broker',
-      destination: [{ argument: 0, property: 'topic' }], message: { argument: 0, property: 'messages' },
+      effect: 'publish',
+      on: ['@platformatic/kafka:Producer', '@platformatic/kafka:Transaction'],
+      call: ['send'],
+      bus: 'platformatic-kafka',
+      transport: 'broker',
+      destination: [{ argument: 0, property: 'topic' }],
+      message: { argument: 0, property: 'messages' },
     },
   ],
   subscribers: [
-    { by: 'call', on: ['@platformatic/kafka:MessagesStream'], call: ['on', 'addListener'], events: ['data'], bus: 'platformatic-kafka', destination: [], callback: [1] },
+    {
+      by: 'call',
+      on: ['@platformatic/kafka:MessagesStream'],
+      call: ['on', 'addListener'],
+      events: ['data'],
+      bus: 'platformatic-kafka',
+      destination: [],
+      callback: [1],
+    },
     { by: 'loop', on: ['@platformatic/kafka:MessagesStream'], bus: 'platformatic-kafka' },
   ],
 } satisfies StackAdapter;

@@ -12,19 +12,29 @@ const postgres = {
   database: 'postgres',
   types: { [SQL]: { members: { 'reserve()': SQL } } },
   aliases: {
-    'postgres:TransactionSql': SQL, 'postgres:ReservedSql': SQL, 'postgres:ISql': SQL, 'postgres:default.Sql': SQL, 'postgres:*.Sql': SQL, 'postgres:postgres.Sql': SQL,
-    'postgres:default.TransactionSql': SQL, 'postgres:*.TransactionSql': SQL, 'postgres:postgres.TransactionSql': SQL,
+    'postgres:TransactionSql': SQL,
+    'postgres:ReservedSql': SQL,
+    'postgres:ISql': SQL,
+    'postgres:default.Sql': SQL,
+    'postgres:*.Sql': SQL,
+    'postgres:postgres.Sql': SQL,
+    'postgres:default.TransactionSql': SQL,
+    'postgres:*.TransactionSql': SQL,
+    'postgres:postgres.TransactionSql': SQL,
   },
-  functions: { '@neondatabase/serverless:neon': SQL, 'postgres:default': SQL, 'postgres:*': SQL, 'postgres:postgres': SQL },
+  functions: {
+    '@neondatabase/serverless:neon': SQL,
+    'postgres:default': SQL,
+    'postgres:*': SQL,
+    'postgres:postgres': SQL,
+  },
   effects: [
     { effect: 'write', on: [SQL], call: [''], sql: 0, isTag: true, rows: 'itself' },
     { effect: 'write', on: [SQL], call: ['unsafe'], sql: 0, rows: 'itself' },
     // The SQL is in a file.
     { effect: 'write', on: [SQL], call: ['file'], sql: { argument: 0, property: 'text' } },
   ],
-  transactions: [
-    { style: 'callback', on: [SQL], call: ['begin', 'savepoint'], handle: SQL },
-  ],
+  transactions: [{ style: 'callback', on: [SQL], call: ['begin', 'savepoint'], handle: SQL }],
 } satisfies StackAdapter;
 
 export default postgres;

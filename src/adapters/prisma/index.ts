@@ -1,15 +1,50 @@
 import type { HookCall, StackAdapter } from '../adapter.js';
 
-const WRITES = ['create', 'createMany', 'createManyAndReturn', 'update', 'updateMany', 'updateManyAndReturn', 'upsert', 'delete', 'deleteMany'];
-const READS = ['findMany', 'findFirst', 'findFirstOrThrow', 'findUnique', 'findUniqueOrThrow', 'count', 'aggregate', 'groupBy', 'findRaw', 'aggregateRaw'];
+const WRITES = [
+  'create',
+  'createMany',
+  'createManyAndReturn',
+  'update',
+  'updateMany',
+  'updateManyAndReturn',
+  'upsert',
+  'delete',
+  'deleteMany',
+];
+const READS = [
+  'findMany',
+  'findFirst',
+  'findFirstOrThrow',
+  'findUnique',
+  'findUniqueOrThrow',
+  'count',
+  'aggregate',
+  'groupBy',
+  'findRaw',
+  'aggregateRaw',
+];
 const RAW = ['$executeRaw', '$executeRawUnsafe', '$queryRaw', '$queryRawUnsafe'];
 
-const EVENTS: HookCall['events'] = Object.fromEntries([...WRITES, ...RAW, '$runCommandRaw', '$allOperations', '$use'].map((name) => [name, { name, isInside: false }]));
+const EVENTS: HookCall['events'] = Object.fromEntries(
+  [...WRITES, ...RAW, '$runCommandRaw', '$allOperations', '$use'].map((name) => [name, { name, isInside: false }]),
+);
 
 /** Facts from the guide on client extensions and middleware: the function of a query component is given `query`, that of `$use` is given `next`. */
 const HOOK_CALLS: readonly HookCall[] = [
-  { on: ['@prisma/client:PrismaClient'], call: ['$extends'], given: { object: { argument: 0, property: 'query' }, byEntity: true }, events: EVENTS, through: { parameter: { argument: 0, property: 'query' }, yields: '@prisma/client:Query' } },
-  { on: ['@prisma/client:PrismaClient'], call: ['$use'], given: { event: 'call', callback: [0] }, events: EVENTS, through: { parameter: 1, yields: '@prisma/client:Query' } },
+  {
+    on: ['@prisma/client:PrismaClient'],
+    call: ['$extends'],
+    given: { object: { argument: 0, property: 'query' }, byEntity: true },
+    events: EVENTS,
+    through: { parameter: { argument: 0, property: 'query' }, yields: '@prisma/client:Query' },
+  },
+  {
+    on: ['@prisma/client:PrismaClient'],
+    call: ['$use'],
+    given: { event: 'call', callback: [0] },
+    events: EVENTS,
+    through: { parameter: 1, yields: '@prisma/client:Query' },
+  },
 ];
 
 /**
@@ -24,16 +59,26 @@ const prisma = {
   enablers: ['@prisma/client', 'nestjs-prisma'],
   generated: ['PrismaClient', 'Prisma'],
   types: {
-    '@prisma/client:PrismaClient': { members: { '$extends()': 'this', '$on()': 'this' }, anyMember: '@prisma/client:Delegate', extendsMembers: { call: '$extends', property: 'model', all: '$allModels' } },
+    '@prisma/client:PrismaClient': {
+      members: { '$extends()': 'this', '$on()': 'this' },
+      anyMember: '@prisma/client:Delegate',
+      extendsMembers: { call: '$extends', property: 'model', all: '$allModels' },
+    },
     '@prisma/client:Delegate': { members: {}, castBy: '@prisma/client:Prisma.getExtensionContext' },
     '@prisma/client:Query': { members: { '()': 'database:Row' } },
     'nestjs-prisma:CustomPrismaService': { members: { client: '@prisma/client:PrismaClient' } },
   },
   aliases: {
-    '@prisma/client:Prisma.TransactionClient': '@prisma/client:PrismaClient', '@prisma/client:Prisma.DefaultPrismaClient': '@prisma/client:PrismaClient',
+    '@prisma/client:Prisma.TransactionClient': '@prisma/client:PrismaClient',
+    '@prisma/client:Prisma.DefaultPrismaClient': '@prisma/client:PrismaClient',
     'nestjs-prisma:PrismaService': '@prisma/client:PrismaClient',
   },
-  functions: { '@prisma/client:Prisma.defineExtension': 'argument:0', '@prisma/client:Prisma.sql': 'argument:0', '@prisma/client:Prisma.raw': 'argument:0', '@prisma/client:Prisma.getExtensionContext': '@prisma/client:Delegate' },
+  functions: {
+    '@prisma/client:Prisma.defineExtension': 'argument:0',
+    '@prisma/client:Prisma.sql': 'argument:0',
+    '@prisma/client:Prisma.raw': 'argument:0',
+    '@prisma/client:Prisma.getExtensionContext': '@prisma/client:Delegate',
+  },
   effects: [
     { effect: 'write', on: ['@prisma/client:Delegate'], call: WRITES },
     { effect: 'write', on: ['@prisma/client:Query'], call: [''] },
@@ -43,7 +88,13 @@ const prisma = {
   ],
   hookCalls: HOOK_CALLS,
   transactions: [
-    { style: 'callback', on: ['@prisma/client:PrismaClient'], call: ['$transaction'], handle: '@prisma/client:PrismaClient', batch: true },
+    {
+      style: 'callback',
+      on: ['@prisma/client:PrismaClient'],
+      call: ['$transaction'],
+      handle: '@prisma/client:PrismaClient',
+      batch: true,
+    },
   ],
 } satisfies StackAdapter;
 

@@ -1,9 +1,20 @@
 import type { StackAdapter } from '../adapter.js';
 import type { EntryMatcher } from '../wiring.js';
 
-const ROUTING = ['Get', 'Post', 'Put', 'Patch', 'Delete', 'Head', 'All', 'Method'].map((name): EntryMatcher => ({ decorator: `routing-controllers:${name}`, entry: 'http' }));
-const TSOA = ['tsoa', '@tsoa/runtime'].flatMap((module) => ['Get', 'Post', 'Put', 'Patch', 'Delete', 'Head', 'Options'].map((name): EntryMatcher => ({ decorator: `${module}:${name}`, entry: 'http' })));
-const GRAPHQL = ['Query', 'Mutation', 'Subscription', 'FieldResolver'].map((name): EntryMatcher => ({ decorator: `type-graphql:${name}`, entry: 'http' }));
+const ROUTING = ['Get', 'Post', 'Put', 'Patch', 'Delete', 'Head', 'All', 'Method'].map((name): EntryMatcher => ({
+  decorator: `routing-controllers:${name}`,
+  entry: 'http',
+}));
+const TSOA = ['tsoa', '@tsoa/runtime'].flatMap((module) =>
+  ['Get', 'Post', 'Put', 'Patch', 'Delete', 'Head', 'Options'].map((name): EntryMatcher => ({
+    decorator: `${module}:${name}`,
+    entry: 'http',
+  })),
+);
+const GRAPHQL = ['Query', 'Mutation', 'Subscription', 'FieldResolver'].map((name): EntryMatcher => ({
+  decorator: `type-graphql:${name}`,
+  entry: 'http',
+}));
 
 /** Controllers and resolvers that are classes with decorators: routing-controllers, TSOA, TypeGraphQL. */
 const routingControllers = {

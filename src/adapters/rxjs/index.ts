@@ -11,10 +11,33 @@ const rxjs = {
   language: 'ts',
   enablers: ['rxjs'],
   types: { 'rxjs:Subject': { members: { 'pipe()': 'this', 'asObservable()': 'this' } } },
-  aliases: { 'rxjs:BehaviorSubject': 'rxjs:Subject', 'rxjs:ReplaySubject': 'rxjs:Subject', 'rxjs:AsyncSubject': 'rxjs:Subject' },
+  aliases: {
+    'rxjs:BehaviorSubject': 'rxjs:Subject',
+    'rxjs:ReplaySubject': 'rxjs:Subject',
+    'rxjs:AsyncSubject': 'rxjs:Subject',
+  },
   functions: { 'rxjs:of': 'argument:0' },
-  effects: [{ effect: 'signal', on: ['rxjs:Subject'], call: ['next'], bus: 'rxjs', transport: 'in-process', destination: [], message: 0 }],
-  subscribers: [{ by: 'call', on: ['rxjs:Subject'], call: ['subscribe', 'forEach'], bus: 'rxjs', destination: [], callback: [{ argument: 0, property: 'next' }, 0] }],
+  effects: [
+    {
+      effect: 'signal',
+      on: ['rxjs:Subject'],
+      call: ['next'],
+      bus: 'rxjs',
+      transport: 'in-process',
+      destination: [],
+      message: 0,
+    },
+  ],
+  subscribers: [
+    {
+      by: 'call',
+      on: ['rxjs:Subject'],
+      call: ['subscribe', 'forEach'],
+      bus: 'rxjs',
+      destination: [],
+      callback: [{ argument: 0, property: 'next' }, 0],
+    },
+  ],
   continuations: { 'rxjs:catchError': 'failed', 'rxjs:tap': 'either', 'rxjs:do': 'either' },
 } satisfies StackAdapter;
 

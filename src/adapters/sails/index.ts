@@ -1,7 +1,26 @@
 import type { StackAdapter } from '../adapter.js';
 
-const [SAILS, MODEL, QUERY, DATASTORE, CONNECTION] = ['sails:Sails', 'sails:Model', 'sails:Query', 'sails:Datastore', 'sails:Connection'] as const;
-const WRITES = ['create', 'createEach', 'findOrCreate', 'update', 'updateOne', 'destroy', 'destroyOne', 'archive', 'archiveOne', 'addToCollection', 'removeFromCollection', 'replaceCollection'];
+const [SAILS, MODEL, QUERY, DATASTORE, CONNECTION] = [
+  'sails:Sails',
+  'sails:Model',
+  'sails:Query',
+  'sails:Datastore',
+  'sails:Connection',
+] as const;
+const WRITES = [
+  'create',
+  'createEach',
+  'findOrCreate',
+  'update',
+  'updateOne',
+  'destroy',
+  'destroyOne',
+  'archive',
+  'archiveOne',
+  'addToCollection',
+  'removeFromCollection',
+  'replaceCollection',
+];
 const READS = ['find', 'findOne', 'count', 'sum', 'avg', 'stream'];
 
 /**
@@ -17,7 +36,13 @@ const sails = {
   types: {
     [SAILS]: { members: { models: 'sails:Models', 'getDatastore()': DATASTORE } },
     'sails:Models': { members: {}, anyMember: MODEL },
-    [MODEL]: { members: { ...Object.fromEntries([...WRITES, ...READS].map((name) => [`${name}()`, QUERY] as const)), 'getDatastore()': DATASTORE }, callbacks: [...WRITES, ...READS] },
+    [MODEL]: {
+      members: {
+        ...Object.fromEntries([...WRITES, ...READS].map((name) => [`${name}()`, QUERY] as const)),
+        'getDatastore()': DATASTORE,
+      },
+      callbacks: [...WRITES, ...READS],
+    },
     [QUERY]: { members: {}, fluent: true, isQuery: true, joins: ['usingConnection'], callbacks: ['exec'] },
   },
   variables: { sails: SAILS },

@@ -1,7 +1,20 @@
 import type { ExternalName, StackAdapter } from '../adapter.js';
 
-const [PROCEDURE, OPTIONS, CONTEXT] = ['@trpc/server:Procedure', '@trpc/server:Options', '@trpc/server:Context'] as const;
-const ADAPTERS = ['createExpressMiddleware', 'createHTTPServer', 'createHTTPHandler', 'fetchRequestHandler', 'createNextApiHandler', 'awsLambdaRequestHandler', 'applyWSSHandler', 'nodeHTTPRequestHandler'].map((name): ExternalName => `@trpc/server:${name}`);
+const [PROCEDURE, OPTIONS, CONTEXT] = [
+  '@trpc/server:Procedure',
+  '@trpc/server:Options',
+  '@trpc/server:Context',
+] as const;
+const ADAPTERS = [
+  'createExpressMiddleware',
+  'createHTTPServer',
+  'createHTTPHandler',
+  'fetchRequestHandler',
+  'createNextApiHandler',
+  'awsLambdaRequestHandler',
+  'applyWSSHandler',
+  'nodeHTTPRequestHandler',
+].map((name): ExternalName => `@trpc/server:${name}`);
 
 /**
  * tRPC 9 to 11: procedures, middlewares, and the context that they are given. https://trpc.io/docs/server/context: `createContext` of an adapter makes it, the type argument
@@ -21,13 +34,24 @@ const trpc = {
   },
   exported: { '@trpc/server:initTRPC': '@trpc/server:Builder' },
   functions: { '@trpc/server:router': PROCEDURE },
-  handlers: [{ on: [PROCEDURE, '@trpc/server:Root'], call: ['query', 'mutation', 'subscription', 'use', 'middleware'], gives: [OPTIONS] }],
-  contexts: [{
-    packages: ['@trpc/server'],
-    type: CONTEXT,
-    made: [{ by: ['@trpc/server:initTRPC.context', '@trpc/server:router'], from: 'type' }, { by: ADAPTERS, from: { argument: 0, property: 'createContext' } }],
-    passedBy: { call: 'next', at: { argument: 0, property: 'ctx' } },
-  }],
+  handlers: [
+    {
+      on: [PROCEDURE, '@trpc/server:Root'],
+      call: ['query', 'mutation', 'subscription', 'use', 'middleware'],
+      gives: [OPTIONS],
+    },
+  ],
+  contexts: [
+    {
+      packages: ['@trpc/server'],
+      type: CONTEXT,
+      made: [
+        { by: ['@trpc/server:initTRPC.context', '@trpc/server:router'], from: 'type' },
+        { by: ADAPTERS, from: { argument: 0, property: 'createContext' } },
+      ],
+      passedBy: { call: 'next', at: { argument: 0, property: 'ctx' } },
+    },
+  ],
 } satisfies StackAdapter;
 
 export default trpc;

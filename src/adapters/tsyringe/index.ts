@@ -10,25 +10,40 @@ const tsyringe = {
   docs: 'https://github.com/microsoft/tsyringe#readme',
   language: 'ts',
   enablers: ['tsyringe'],
-  types: { [CONTAINER]: { members: { 'createChildContainer()': 'this', 'register()': 'this', 'registerSingleton()': 'this', 'registerType()': 'this', 'registerInstance()': 'this' } } },
+  types: {
+    [CONTAINER]: {
+      members: {
+        'createChildContainer()': 'this',
+        'register()': 'this',
+        'registerSingleton()': 'this',
+        'registerType()': 'this',
+        'registerInstance()': 'this',
+      },
+    },
+  },
   exported: { 'tsyringe:container': CONTAINER },
-  functions: { 'tsyringe:instanceCachingFactory': 'argument:0', 'tsyringe:instancePerContainerCachingFactory': 'argument:0' },
-  containers: [{
-    on: [CONTAINER],
-    binds: [
-      { by: 'object', call: ['register'], argument: 1, uses: USES },
-      { by: 'argument', call: ['register'], use: 'class' },
-      { by: 'argument', call: ['registerSingleton', 'registerType'], use: 'existing' },
-      { by: 'argument', call: ['registerInstance'], use: 'value' },
-    ],
-    decorators: [
-      { decorator: 'tsyringe:registry', token: { by: 'object', call: [], argument: 0, token: 'token', uses: USES } },
-      { decorator: 'tsyringe:injectable', token: { argument: 0, property: 'token' } },
-      { decorator: 'tsyringe:scoped', token: 1 },
-    ],
-    gives: { resolve: 'one', resolveAll: 'all' },
-    factories: [CONTAINER],
-  }],
+  functions: {
+    'tsyringe:instanceCachingFactory': 'argument:0',
+    'tsyringe:instancePerContainerCachingFactory': 'argument:0',
+  },
+  containers: [
+    {
+      on: [CONTAINER],
+      binds: [
+        { by: 'object', call: ['register'], argument: 1, uses: USES },
+        { by: 'argument', call: ['register'], use: 'class' },
+        { by: 'argument', call: ['registerSingleton', 'registerType'], use: 'existing' },
+        { by: 'argument', call: ['registerInstance'], use: 'value' },
+      ],
+      decorators: [
+        { decorator: 'tsyringe:registry', token: { by: 'object', call: [], argument: 0, token: 'token', uses: USES } },
+        { decorator: 'tsyringe:injectable', token: { argument: 0, property: 'token' } },
+        { decorator: 'tsyringe:scoped', token: 1 },
+      ],
+      gives: { resolve: 'one', resolveAll: 'all' },
+      factories: [CONTAINER],
+    },
+  ],
   injectors: ['tsyringe:inject'],
   multiInjectors: ['tsyringe:injectAll'],
 } satisfies StackAdapter;

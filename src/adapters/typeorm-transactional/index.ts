@@ -7,15 +7,26 @@ const typeormTransactional = {
   docs: 'https://github.com/Aliheym/typeorm-transactional',
   language: 'ts',
   enablers: ['typeorm-transactional', 'typeorm-transactional-cls-hooked'],
-  aliases: Object.fromEntries(['Repository', 'TreeRepository', 'MongoRepository'].map((name) => [`typeorm-transactional-cls-hooked:Base${name}`, 'typeorm:Repository'])),
+  aliases: Object.fromEntries(
+    ['Repository', 'TreeRepository', 'MongoRepository'].map((name) => [
+      `typeorm-transactional-cls-hooked:Base${name}`,
+      'typeorm:Repository',
+    ]),
+  ),
   transactions: [
     { style: 'decorator', decorator: 'typeorm-transactional:Transactional', joins: 'all' },
     { style: 'decorator', decorator: 'typeorm-transactional-cls-hooked:Transactional', joins: 'all' },
     {
-      style: 'ambient-callback', joins: 'all', call: ['runInTransaction', 'wrapInTransaction'],
+      style: 'ambient-callback',
+      joins: 'all',
+      call: ['runInTransaction', 'wrapInTransaction'],
       on: ['typeorm-transactional:*', 'typeorm-transactional-cls-hooked:*'],
     },
-    { style: 'after-commit', on: ['typeorm-transactional:*', 'typeorm-transactional-cls-hooked:*'], call: ['runOnTransactionCommit', 'runOnTransactionComplete'] },
+    {
+      style: 'after-commit',
+      on: ['typeorm-transactional:*', 'typeorm-transactional-cls-hooked:*'],
+      call: ['runOnTransactionCommit', 'runOnTransactionComplete'],
+    },
   ],
 } satisfies StackAdapter;
 

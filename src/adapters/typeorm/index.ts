@@ -1,21 +1,74 @@
 import type { HookMatcher, StackAdapter } from '../adapter.js';
 
-const READS = ['find', 'findBy', 'findOne', 'findOneBy', 'findOneOrFail', 'findOneByOrFail', 'findAndCount', 'findAndCountBy', 'findByIds', 'findOneById',
-  'count', 'countBy', 'exist', 'exists', 'existsBy', 'sum', 'average', 'minimum', 'maximum', 'preload'];
+const READS = [
+  'find',
+  'findBy',
+  'findOne',
+  'findOneBy',
+  'findOneOrFail',
+  'findOneByOrFail',
+  'findAndCount',
+  'findAndCountBy',
+  'findByIds',
+  'findOneById',
+  'count',
+  'countBy',
+  'exist',
+  'exists',
+  'existsBy',
+  'sum',
+  'average',
+  'minimum',
+  'maximum',
+  'preload',
+];
 const MANY = ['find', 'findBy', 'findByIds'];
 const ONE = ['findOne', 'findOneBy', 'findOneOrFail', 'findOneByOrFail', 'findOneById', 'preload'];
-const WRITES = ['save', 'insert', 'update', 'updateAll', 'upsert', 'delete', 'deleteAll', 'remove', 'softDelete', 'softRemove', 'restore', 'recover',
-  'increment', 'decrement', 'clear'];
-const BUILDER_READS = ['getOne', 'getOneOrFail', 'getMany', 'getManyAndCount', 'getRawOne', 'getRawMany', 'getRawAndEntities', 'getCount', 'getExists', 'stream'];
+const WRITES = [
+  'save',
+  'insert',
+  'update',
+  'updateAll',
+  'upsert',
+  'delete',
+  'deleteAll',
+  'remove',
+  'softDelete',
+  'softRemove',
+  'restore',
+  'recover',
+  'increment',
+  'decrement',
+  'clear',
+];
+const BUILDER_READS = [
+  'getOne',
+  'getOneOrFail',
+  'getMany',
+  'getManyAndCount',
+  'getRawOne',
+  'getRawMany',
+  'getRawAndEntities',
+  'getCount',
+  'getExists',
+  'stream',
+];
 
 const COUNTED = { counted: ['findAndCount', 'findAndCountBy', 'getManyAndCount'], rows: 'first' } as const;
 
 const EVENTS = ['Insert', 'Update', 'Remove', 'SoftRemove', 'Recover'];
 const SUBSCRIBERS = ['typeorm:EntitySubscriberInterface', 'typeorm:EventSubscriber'] as const;
-const HOOKS: readonly HookMatcher[] = ['Before', 'After'].flatMap((when) => EVENTS.flatMap((event): HookMatcher[] => [
-  { by: `typeorm:${when}${event}`, name: `${when}${event}`, isInside: true },
-  ...SUBSCRIBERS.map((by) => ({ by, method: `${when.toLowerCase()}${event}`, name: `${when}${event}`, isInside: true })),
-]));
+const HOOKS: readonly HookMatcher[] = ['Before', 'After'].flatMap((when) =>
+  EVENTS.flatMap((event): HookMatcher[] => [
+    { by: `typeorm:${when}${event}`, name: `${when}${event}`, isInside: true },
+    ...SUBSCRIBERS.map((by) => ({
+      by,
+      method: `${when.toLowerCase()}${event}`,
+      name: `${when}${event}`,
+      isInside: true,
+    })),
+  ]),
+);
 
 /** TypeORM 0.2, 0.3 and 1.x. Facts from the typings of `typeorm` (repository, entity-manager, query-builder, query-runner). */
 const typeorm = {
@@ -27,37 +80,72 @@ const typeorm = {
   types: {
     'typeorm:DataSource': {
       members: {
-        manager: 'typeorm:EntityManager', 'getRepository()': 'typeorm:Repository', 'getTreeRepository()': 'typeorm:Repository', 'getMongoRepository()': 'typeorm:Repository',
-        'getCustomRepository()': 'instance-of:0', 'createQueryRunner()': 'typeorm:QueryRunner', 'createQueryBuilder()': 'typeorm:SelectQueryBuilder',
-        'createEntityManager()': 'typeorm:EntityManager', 'initialize()': 'this', 'connect()': 'this',
+        manager: 'typeorm:EntityManager',
+        'getRepository()': 'typeorm:Repository',
+        'getTreeRepository()': 'typeorm:Repository',
+        'getMongoRepository()': 'typeorm:Repository',
+        'getCustomRepository()': 'instance-of:0',
+        'createQueryRunner()': 'typeorm:QueryRunner',
+        'createQueryBuilder()': 'typeorm:SelectQueryBuilder',
+        'createEntityManager()': 'typeorm:EntityManager',
+        'initialize()': 'this',
+        'connect()': 'this',
       },
-      targetOf: ['getRepository', 'getTreeRepository', 'createQueryBuilder'], joins: ['createQueryBuilder'],
+      targetOf: ['getRepository', 'getTreeRepository', 'createQueryBuilder'],
+      joins: ['createQueryBuilder'],
       identityOf: ['createQueryRunner'],
     },
     'typeorm:EntityManager': {
       members: {
-        connection: 'typeorm:DataSource', dataSource: 'typeorm:DataSource', queryRunner: 'typeorm:QueryRunner',
-        'getRepository()': 'typeorm:Repository', 'getTreeRepository()': 'typeorm:Repository', 'withRepository()': 'argument:0', 'getCustomRepository()': 'instance-of:0',
+        connection: 'typeorm:DataSource',
+        dataSource: 'typeorm:DataSource',
+        queryRunner: 'typeorm:QueryRunner',
+        'getRepository()': 'typeorm:Repository',
+        'getTreeRepository()': 'typeorm:Repository',
+        'withRepository()': 'argument:0',
+        'getCustomRepository()': 'instance-of:0',
         'createQueryBuilder()': 'typeorm:SelectQueryBuilder',
       },
-      targetOf: ['getRepository', 'getTreeRepository', 'createQueryBuilder'], joins: ['createQueryBuilder'],
+      targetOf: ['getRepository', 'getTreeRepository', 'createQueryBuilder'],
+      joins: ['createQueryBuilder'],
     },
     'typeorm:Repository': {
-      members: { manager: 'typeorm:EntityManager', 'createQueryBuilder()': 'typeorm:SelectQueryBuilder', 'extend()': 'this', 'create()': 'entity' },
-      extendedBy: 'extend', joins: ['createQueryBuilder'], creates: 'typeorm:BaseEntity',
+      members: {
+        manager: 'typeorm:EntityManager',
+        'createQueryBuilder()': 'typeorm:SelectQueryBuilder',
+        'extend()': 'this',
+        'create()': 'entity',
+      },
+      extendedBy: 'extend',
+      joins: ['createQueryBuilder'],
+      creates: 'typeorm:BaseEntity',
     },
     'typeorm:BaseEntity': {
-      members: { 'createQueryBuilder()': 'typeorm:SelectQueryBuilder', 'getRepository()': 'typeorm:Repository', 'create()': 'entity', 'merge()': 'entity', 'reload()': 'this' },
+      members: {
+        'createQueryBuilder()': 'typeorm:SelectQueryBuilder',
+        'getRepository()': 'typeorm:Repository',
+        'create()': 'entity',
+        'merge()': 'entity',
+        'reload()': 'this',
+      },
       isEntity: true,
     },
     'typeorm:Relation': { members: {}, isTransparent: true },
-    'typeorm:QueryRunner': { members: { manager: 'typeorm:EntityManager', connection: 'typeorm:DataSource', 'connect()': 'this' } },
+    'typeorm:QueryRunner': {
+      members: { manager: 'typeorm:EntityManager', connection: 'typeorm:DataSource', 'connect()': 'this' },
+    },
     'typeorm:SelectQueryBuilder': {
       members: {
-        'insert()': 'typeorm:InsertQueryBuilder', 'update()': 'typeorm:UpdateQueryBuilder', 'delete()': 'typeorm:DeleteQueryBuilder',
-        'softDelete()': 'typeorm:SoftDeleteQueryBuilder', 'restore()': 'typeorm:SoftDeleteQueryBuilder', 'relation()': 'typeorm:RelationQueryBuilder', 'execute()': 'external:Rows',
+        'insert()': 'typeorm:InsertQueryBuilder',
+        'update()': 'typeorm:UpdateQueryBuilder',
+        'delete()': 'typeorm:DeleteQueryBuilder',
+        'softDelete()': 'typeorm:SoftDeleteQueryBuilder',
+        'restore()': 'typeorm:SoftDeleteQueryBuilder',
+        'relation()': 'typeorm:RelationQueryBuilder',
+        'execute()': 'external:Rows',
       },
-      fluent: true, targetOf: ['from', 'update', 'delete', 'relation'],
+      fluent: true,
+      targetOf: ['from', 'update', 'delete', 'relation'],
     },
     'typeorm:InsertQueryBuilder': { members: { 'execute()': 'external:Rows' }, fluent: true, targetOf: ['into'] },
     'typeorm:UpdateQueryBuilder': { members: { 'execute()': 'external:Rows' }, fluent: true, targetOf: ['update'] },
@@ -66,33 +154,93 @@ const typeorm = {
     'typeorm:RelationQueryBuilder': { members: {}, fluent: true },
   },
   aliases: {
-    'typeorm:Connection': 'typeorm:DataSource', 'typeorm:TreeRepository': 'typeorm:Repository', 'typeorm:MongoRepository': 'typeorm:Repository',
-    'typeorm:AbstractRepository': 'typeorm:Repository', 'typeorm:MongoEntityManager': 'typeorm:EntityManager',
+    'typeorm:Connection': 'typeorm:DataSource',
+    'typeorm:TreeRepository': 'typeorm:Repository',
+    'typeorm:MongoRepository': 'typeorm:Repository',
+    'typeorm:AbstractRepository': 'typeorm:Repository',
+    'typeorm:MongoEntityManager': 'typeorm:EntityManager',
   },
   functions: {
-    'typeorm:getRepository': 'typeorm:Repository', 'typeorm:getConnection': 'typeorm:DataSource', 'typeorm:createConnection': 'typeorm:DataSource',
-    'typeorm:getManager': 'typeorm:EntityManager', 'typeorm:getCustomRepository': 'instance-of:0',
+    'typeorm:getRepository': 'typeorm:Repository',
+    'typeorm:getConnection': 'typeorm:DataSource',
+    'typeorm:createConnection': 'typeorm:DataSource',
+    'typeorm:getManager': 'typeorm:EntityManager',
+    'typeorm:getCustomRepository': 'instance-of:0',
   },
   effects: [
     { effect: 'write', on: ['typeorm:Repository', 'typeorm:EntityManager'], call: WRITES, target: 0 },
     { effect: 'write', on: ['typeorm:BaseEntity'], call: WRITES },
     { effect: 'read', on: ['typeorm:BaseEntity'], call: READS, many: MANY, one: ONE, ...COUNTED },
-    { effect: 'write', on: ['typeorm:InsertQueryBuilder', 'typeorm:UpdateQueryBuilder', 'typeorm:DeleteQueryBuilder', 'typeorm:SoftDeleteQueryBuilder'], call: ['execute'] },
+    {
+      effect: 'write',
+      on: [
+        'typeorm:InsertQueryBuilder',
+        'typeorm:UpdateQueryBuilder',
+        'typeorm:DeleteQueryBuilder',
+        'typeorm:SoftDeleteQueryBuilder',
+      ],
+      call: ['execute'],
+    },
     { effect: 'write', on: ['typeorm:RelationQueryBuilder'], call: ['add', 'remove', 'set', 'addAndRemove'] },
-    { effect: 'write', on: ['typeorm:DataSource', 'typeorm:EntityManager', 'typeorm:QueryRunner', 'typeorm:Repository'], call: ['query', 'sql'], sql: 0 },
-    { effect: 'read', on: ['typeorm:Repository', 'typeorm:EntityManager'], call: READS, many: MANY, one: ONE, ...COUNTED },
-    { effect: 'read', on: ['typeorm:SelectQueryBuilder'], call: BUILDER_READS, many: ['getMany', 'getRawMany'], one: ['getOne', 'getOneOrFail'], ...COUNTED },
+    {
+      effect: 'write',
+      on: ['typeorm:DataSource', 'typeorm:EntityManager', 'typeorm:QueryRunner', 'typeorm:Repository'],
+      call: ['query', 'sql'],
+      sql: 0,
+    },
+    {
+      effect: 'read',
+      on: ['typeorm:Repository', 'typeorm:EntityManager'],
+      call: READS,
+      many: MANY,
+      one: ONE,
+      ...COUNTED,
+    },
+    {
+      effect: 'read',
+      on: ['typeorm:SelectQueryBuilder'],
+      call: BUILDER_READS,
+      many: ['getMany', 'getRawMany'],
+      one: ['getOne', 'getOneOrFail'],
+      ...COUNTED,
+    },
   ],
-  hooks: [...HOOKS, ...SUBSCRIBERS.map((by) => ({ by, method: 'afterTransactionCommit', name: 'AfterTransactionCommit', isInside: false }))],
+  hooks: [
+    ...HOOKS,
+    ...SUBSCRIBERS.map((by) => ({
+      by,
+      method: 'afterTransactionCommit',
+      name: 'AfterTransactionCommit',
+      isInside: false,
+    })),
+  ],
   transactions: [
-    { style: 'callback', on: ['typeorm:DataSource', 'typeorm:EntityManager'], call: ['transaction'], handle: 'typeorm:EntityManager' },
-    { style: 'callback', on: ['typeorm:getManager', 'typeorm:getConnection'], call: ['transaction'], handle: 'typeorm:EntityManager' },
-    { style: 'imperative', on: ['typeorm:QueryRunner'], open: 'startTransaction', commit: 'commitTransaction', rollback: 'rollbackTransaction' },
+    {
+      style: 'callback',
+      on: ['typeorm:DataSource', 'typeorm:EntityManager'],
+      call: ['transaction'],
+      handle: 'typeorm:EntityManager',
+    },
+    {
+      style: 'callback',
+      on: ['typeorm:getManager', 'typeorm:getConnection'],
+      call: ['transaction'],
+      handle: 'typeorm:EntityManager',
+    },
+    {
+      style: 'imperative',
+      on: ['typeorm:QueryRunner'],
+      open: 'startTransaction',
+      commit: 'commitTransaction',
+      rollback: 'rollbackTransaction',
+    },
     { style: 'statement', on: ['typeorm:QueryRunner'], call: ['query'], sql: [0] },
   ],
   injects: {
-    '@nestjs/typeorm:InjectRepository': 'typeorm:Repository', '@nestjs/typeorm:InjectEntityManager': 'typeorm:EntityManager',
-    '@nestjs/typeorm:InjectDataSource': 'typeorm:DataSource', '@nestjs/typeorm:InjectConnection': 'typeorm:DataSource',
+    '@nestjs/typeorm:InjectRepository': 'typeorm:Repository',
+    '@nestjs/typeorm:InjectEntityManager': 'typeorm:EntityManager',
+    '@nestjs/typeorm:InjectDataSource': 'typeorm:DataSource',
+    '@nestjs/typeorm:InjectConnection': 'typeorm:DataSource',
   },
 } satisfies StackAdapter;
 

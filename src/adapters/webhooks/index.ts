@@ -12,8 +12,25 @@ const webhooks = {
   types: { 'svix:Svix': { members: { message: 'svix:Message' } } },
   functions: { 'cloudevents:emitterFor': EMIT },
   effects: [
-    { effect: 'publish', on: ['svix:Message'], call: ['create'], bus: 'svix', transport: 'broker', destination: [{ argument: 1, property: 'eventType' }], message: { argument: 1, property: 'payload' } },
-    { effect: 'publish', on: [EMIT], call: [''], commands: ['cloudevents:CloudEvent'], bus: 'cloudevents', transport: 'broker', destination: [{ argument: 0, property: 'type' }], message: { argument: 0, property: 'data' } },
+    {
+      effect: 'publish',
+      on: ['svix:Message'],
+      call: ['create'],
+      bus: 'svix',
+      transport: 'broker',
+      destination: [{ argument: 1, property: 'eventType' }],
+      message: { argument: 1, property: 'payload' },
+    },
+    {
+      effect: 'publish',
+      on: [EMIT],
+      call: [''],
+      commands: ['cloudevents:CloudEvent'],
+      bus: 'cloudevents',
+      transport: 'broker',
+      destination: [{ argument: 0, property: 'type' }],
+      message: { argument: 0, property: 'data' },
+    },
   ],
 } satisfies StackAdapter;
 

@@ -7,7 +7,17 @@ const zeromq = {
   docs: 'https://zeromq.github.io/zeromq.js/',
   language: 'ts',
   enablers: ['zeromq'],
-  effects: [{ effect: 'publish', on: ['zeromq:Publisher', 'zeromq:XPublisher', 'zeromq:Push'], call: ['send'], bus: 'zeromq', transport: 'broker', destination: [], message: 0 }],
+  effects: [
+    {
+      effect: 'publish',
+      on: ['zeromq:Publisher', 'zeromq:XPublisher', 'zeromq:Push'],
+      call: ['send'],
+      bus: 'zeromq',
+      transport: 'broker',
+      destination: [],
+      message: 0,
+    },
+  ],
   subscribers: [{ by: 'loop', on: ['zeromq:Subscriber', 'zeromq:XSubscriber', 'zeromq:Pull'], bus: 'zeromq' }],
 } satisfies StackAdapter;
 

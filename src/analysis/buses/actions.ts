@@ -15,7 +15,14 @@ export function actionsFor(machine: Machine, effect: PublishEffect): readonly Li
   return nearest(machine, effect).flatMap((action) => {
     const { does } = action;
     if (!('kind' in does)) return [];
-    const known = heard.get(action) ?? { value: does, fact: machine.program.functionFact(does.file, does.id), name: '', bus: effect.bus, destination: effect.destination, emitter: [] };
+    const known = heard.get(action) ?? {
+      value: does,
+      fact: machine.program.functionFact(does.file, does.id),
+      name: '',
+      bus: effect.bus,
+      destination: effect.destination,
+      emitter: [],
+    };
     heard.set(action, known);
     return [known];
   });
@@ -32,15 +39,36 @@ export function storedBy(machine: Machine): StoredBy {
   };
 }
 
-function writeOf({ span, line, awaited, destination }: PublishEffect, actions: readonly ServiceAction[]): WriteEffect | null {
+function writeOf(
+  { span, line, awaited, destination }: PublishEffect,
+  actions: readonly ServiceAction[],
+): WriteEffect | null {
   const [does] = actions.flatMap((action) => ('kind' in action.does ? [] : [action.does]));
   const operation = (destination ?? '').split('.').at(-1) ?? '';
-  return does === undefined ? null : { kind: 'write', span, line, awaited, ...does, operation, receiver: null, transaction: NO_TRANSACTION, isHandedIn: false };
+  return does === undefined
+    ? null
+    : {
+        kind: 'write',
+        span,
+        line,
+        awaited,
+        ...does,
+        operation,
+        receiver: null,
+        transaction: NO_TRANSACTION,
+        isHandedIn: false,
+      };
 }
 
 /** Of several services with one name, those that are nearest. */
-function nearest({ actions }: Machine, { isRequest, transport, destination, span }: PublishEffect): readonly ServiceAction[] {
-  const all = isRequest && transport === 'broker' && destination !== null ? (actions.get(destination.replace(VERSION, '')) ?? []) : [];
+function nearest(
+  { actions }: Machine,
+  { isRequest, transport, destination, span }: PublishEffect,
+): readonly ServiceAction[] {
+  const all =
+    isRequest && transport === 'broker' && destination !== null
+      ? (actions.get(destination.replace(VERSION, '')) ?? [])
+      : [];
   const most = Math.max(...all.map(({ file }) => commonFolders(file, span.file)));
   return all.filter(({ file }) => commonFolders(file, span.file) === most);
 }

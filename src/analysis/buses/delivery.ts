@@ -18,20 +18,40 @@ export function deliveryOf(machine: Machine): Deliver {
   const run = oncePerObject((listener: Listener) => runListener(machine, listener));
   const hearing = ({ transport, destination, bus, emitter = [], span }: PublishEffect): readonly Listener[] => {
     if (transport !== 'in-process' || destination === null) return [];
-    return listenersFor(destination).filter((each) => each.bus === bus && mayBeOne(each.emitter, emitter) && machine.isTogether(span.file, each.value.file));
+    return listenersFor(destination).filter(
+      (each) => each.bus === bus && mayBeOne(each.emitter, emitter) && machine.isTogether(span.file, each.value.file),
+    );
   };
   return oncePerObject((effect: PublishEffect) => {
     const asked = actionsFor(machine, effect);
-    return (asked.length > 0 ? asked : hearing(effect)).flatMap((listener) => callOf(machine, effect, listener, run(listener)));
+    return (asked.length > 0 ? asked : hearing(effect)).flatMap((listener) =>
+      callOf(machine, effect, listener, run(listener)),
+    );
   });
 }
 
-function callOf(machine: Machine, effect: PublishEffect, { value, fact }: Listener, summary: Summary | null): CallNode[] {
+function callOf(
+  machine: Machine,
+  effect: PublishEffect,
+  { value, fact }: Listener,
+  summary: Summary | null,
+): CallNode[] {
   if (summary === null) return [];
   // What it writes and publishes is its own, whoever tells it: the function that subscribes it has long returned.
   const ref = functionRef(machine, value.file, fact);
-  return [{
-    kind: 'call', span: effect.span, line: effect.line, caller: effect.publisher, callee: ref, home: ref,
-    detached: !effect.isRequest, body: summary.nodes, isGuess: false, bus: effect.bus, args: effect.message === null ? [] : [{ span: effect.message.span, parameter: effect.messageParameter }],
-  }];
+  return [
+    {
+      kind: 'call',
+      span: effect.span,
+      line: effect.line,
+      caller: effect.publisher,
+      callee: ref,
+      home: ref,
+      detached: !effect.isRequest,
+      body: summary.nodes,
+      isGuess: false,
+      bus: effect.bus,
+      args: effect.message === null ? [] : [{ span: effect.message.span, parameter: effect.messageParameter }],
+    },
+  ];
 }

@@ -9,10 +9,15 @@ interface Listening {
 /** Finds those who listen for an event of a name, in the order given. */
 export function listenerFinder<T extends Listening>(listeners: readonly T[]): (name: string) => readonly T[] {
   const byDestination = groupBy(listeners.keys(), (index) => (listeners[index] as T).destination);
-  const patterns = [...byDestination.keys()].filter((destination): destination is string => destination?.includes('*') === true);
+  const patterns = [...byDestination.keys()].filter(
+    (destination): destination is string => destination?.includes('*') === true,
+  );
   return oncePerText((name) => {
     const destinations = new Set([name, ...patterns.filter((pattern) => covers(pattern, name))]);
-    return [...destinations].flatMap((destination) => byDestination.get(destination) ?? []).sort((a, b) => a - b).map((index) => listeners[index] as T);
+    return [...destinations]
+      .flatMap((destination) => byDestination.get(destination) ?? [])
+      .sort((a, b) => a - b)
+      .map((index) => listeners[index] as T);
   });
 }
 
@@ -22,6 +27,8 @@ export function covers(pattern: string, name: string): boolean {
 }
 
 const toRegExp = oncePerText((pattern) => {
-  const parts = pattern.split('.').map((part) => (part === '**' ? '.+' : part.replace(/[\\^$+?()[\]{}|]/g, '\\$&').replaceAll('*', '[^.]*')));
+  const parts = pattern
+    .split('.')
+    .map((part) => (part === '**' ? '.+' : part.replace(/[\\^$+?()[\]{}|]/g, '\\$&').replaceAll('*', '[^.]*')));
   return new RegExp(`^${parts.join('\\.')}$`);
 });

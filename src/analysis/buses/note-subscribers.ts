@@ -5,7 +5,15 @@ import { argument, expressionAt, isGiven, textOf } from '../run/arguments.js';
 import type { Call } from '../run/calls.js';
 import { isParameter } from '../values/constants.js';
 import { closureKey, knownNames } from '../run/closures.js';
-import { functionKey, homeOf, spanKey, spanOf, type CallbackSubscriber, type Frame, type Machine } from '../run/machine.js';
+import {
+  functionKey,
+  homeOf,
+  spanKey,
+  spanOf,
+  type CallbackSubscriber,
+  type Frame,
+  type Machine,
+} from '../run/machine.js';
 import { runFunction } from '../run/run.js';
 import type { CallFact, Expression } from '../facts.js';
 import { definitionOf } from '../effects/messages.js';
@@ -20,29 +28,57 @@ import { classNamesIn } from './event-classes.js';
 import { alternatives, type ExternalValue, type FunctionValue, type Value } from '../values/values.js';
 
 /** Notes the callbacks that a bus is given to call with its messages. False: the call is about something else, or gives none. */
-export function noteSubscribers(machine: Machine, frame: Frame, { callback, bus, destination, events, isAround, gives, method, picks }: CallSubscriber, receiver: ExternalValue, call: Call): boolean {
+export function noteSubscribers(
+  machine: Machine,
+  frame: Frame,
+  { callback, bus, destination, events, isAround, gives, method, picks }: CallSubscriber,
+  receiver: ExternalValue,
+  call: Call,
+): boolean {
   if (isAround === true) return noteAround(machine, frame, { bus, gives }, call.args);
   if (picks !== undefined) return notePicked(machine, frame, { bus, callback, picks }, call);
   if (events !== undefined && !events.includes(textOf(call, [0]) ?? '')) return false;
   const emitter = emitterOf(machine, receiver);
   if (callback.length === 0) return noteSource(machine, frame, call, destination);
   const isStream = destination.length === 0 && machine.catalog.isInProcess(bus);
-  const named = isStream ? (emitter[0] ?? null) : textOf(call, destination) ?? classAt(machine, call, destination) ?? receiver.target ?? null;
-  const found = [...(isStream ? workOnTheWay(machine, frame, call) : []), ...callback.flatMap((path) => alternatives(argument(call, path)))].flatMap((value) => (value.kind === 'array' && method !== undefined ? methodsIn(machine, value.items, method).map((one) => ({ value: one, to: named })) : callbacksIn(value, named)));
+  const named = isStream
+    ? (emitter[0] ?? null)
+    : (textOf(call, destination) ?? classAt(machine, call, destination) ?? receiver.target ?? null);
+  const found = [
+    ...(isStream ? workOnTheWay(machine, frame, call) : []),
+    ...callback.flatMap((path) => alternatives(argument(call, path))),
+  ].flatMap((value) =>
+    value.kind === 'array' && method !== undefined
+      ? methodsIn(machine, value.items, method).map((one) => ({ value: one, to: named }))
+      : callbacksIn(value, named),
+  );
   if (machine.catalog.isInProcess(bus)) noteHearing(machine, frame, call, { bus, emitter, named, callback, found });
   for (const { value, to } of found) {
-    note(machine, { value, bus, destination: to, ...(to === null ? { source: sourceKey(frame, call) } : {}), emitter, span: spanOf(frame.file, call.fact), line: call.fact.line });
+    note(machine, {
+      value,
+      bus,
+      destination: to,
+      ...(to === null ? { source: sourceKey(frame, call) } : {}),
+      emitter,
+      span: spanOf(frame.file, call.fact),
+      line: call.fact.line,
+    });
   }
   // `client.subscribe('orders')`, of a version whose callback another call gives.
-  if (found.length === 0 && events === undefined && !machine.catalog.isInProcess(bus)) noteSource(machine, frame, call, destination);
+  if (found.length === 0 && events === undefined && !machine.catalog.isInProcess(bus))
+    noteSource(machine, frame, call, destination);
   return found.length > 0 || events === undefined;
 }
 
 /** Notes where the messages come from whose callback another call gives. */
 function noteSource(machine: Machine, frame: Frame, call: Call, destination: CallSubscriber['destination']): false {
   const key = sourceKey(frame, call);
-  const isThere = (path: ArgumentPath): boolean => (typeof path === 'number' ? path < call.args.length : isGiven(call, path));
-  const given = destination.filter(isThere).map((path) => argument(call, path)).filter(({ kind }) => kind !== 'function');
+  const isThere = (path: ArgumentPath): boolean =>
+    typeof path === 'number' ? path < call.args.length : isGiven(call, path);
+  const given = destination
+    .filter(isThere)
+    .map((path) => argument(call, path))
+    .filter(({ kind }) => kind !== 'function');
   const [source, another] = given.flatMap((value) => (value.kind === 'array' ? value.items : [value]));
   const text = source?.kind === 'string' ? source.value : null;
   const known = machine.sources.get(key);
@@ -52,25 +88,56 @@ function noteSource(machine: Machine, frame: Frame, call: Call, destination: Cal
 
 /** A field is that of the whole class, a variable that of the function. */
 function sourceKey({ file, home }: Frame, { receiver }: Call): string {
-  return receiver?.kind === 'member' ? `${file}#${receiver.name}` : `${file}:${home.span.start}#${receiver?.kind === 'name' ? receiver.name : ''}`;
+  return receiver?.kind === 'member'
+    ? `${file}#${receiver.name}`
+    : `${file}:${home.span.start}#${receiver?.kind === 'name' ? receiver.name : ''}`;
 }
 
 /** Notes who hears an event of an in-process bus. Whom a function is given as a parameter, its callers say. */
-function noteHearing(machine: Machine, frame: Frame, call: Call, { bus, emitter, named, callback, found }: { bus: string; emitter: Emitter; named: string | null; callback: CallSubscriber['callback']; found: ReturnType<typeof callbacksIn> }): void {
+function noteHearing(
+  machine: Machine,
+  frame: Frame,
+  call: Call,
+  {
+    bus,
+    emitter,
+    named,
+    callback,
+    found,
+  }: {
+    bus: string;
+    emitter: Emitter;
+    named: string | null;
+    callback: CallSubscriber['callback'];
+    found: ReturnType<typeof callbacksIn>;
+  },
+): void {
   const isGiven = (path: (typeof callback)[number]): boolean => {
     const written = expressionAt(call, path);
     return written?.kind === 'name' && isParameter(frame.scope, written.name);
   };
   const isResolver = callback.some((path) => argument(call, path).kind === 'resolver');
-  const listeners = found.length > 0 ? found.map(({ value, to }) => [to, functionKey(value.file, value.id)] as const) : isResolver ? [[named, frame.file + RESOLVER] as const] : callback.some(isGiven) ? [] : [[named, SOMEBODY] as const];
+  const listeners =
+    found.length > 0
+      ? found.map(({ value, to }) => [to, functionKey(value.file, value.id)] as const)
+      : isResolver
+        ? [[named, frame.file + RESOLVER] as const]
+        : callback.some(isGiven)
+          ? []
+          : [[named, SOMEBODY] as const];
   for (const [destination, listener] of listeners) noteHeard(machine, { bus, destination, emitter, listener });
 }
 
 /** A callback, or those of an object that is given in place of one, under the names that it has them. */
-function callbacksIn(value: Value, to: string | null): readonly { readonly value: FunctionValue; readonly to: string | null }[] {
+function callbacksIn(
+  value: Value,
+  to: string | null,
+): readonly { readonly value: FunctionValue; readonly to: string | null }[] {
   if (value.kind === 'function') return [{ value, to }];
   if (value.kind !== 'object') return [];
-  return [...value.fields].flatMap(([name, field]) => alternatives(field).flatMap((each) => (each.kind === 'function' ? [{ value: each, to: name }] : [])));
+  return [...value.fields].flatMap(([name, field]) =>
+    alternatives(field).flatMap((each) => (each.kind === 'function' ? [{ value: each, to: name }] : [])),
+  );
 }
 
 /** The class of the events that are heard: `emitter.on(OrderPlaced, tell)`. */
@@ -82,25 +149,37 @@ function classAt(machine: Machine, call: Call, paths: CallSubscriber['destinatio
 /** Methods of the classes in a list, which may have the name of the method, too: `[TellSales, 'placed']`, `[TellSales, TellStock]`. */
 function methodsIn(machine: Machine, items: readonly Value[], method: string): readonly FunctionValue[] {
   const name = items.find((item) => item.kind === 'string');
-  return items.flatMap((item) => classesIn(machine, item)).flatMap((ref): FunctionValue[] => {
-    const found = methodOf(machine, ref, name?.kind === 'string' ? name.value : method);
-    return found === null ? [] : [{ kind: 'function', ...found, self: instanceOf(ref), scope: null }];
-  });
+  return items
+    .flatMap((item) => classesIn(machine, item))
+    .flatMap((ref): FunctionValue[] => {
+      const found = methodOf(machine, ref, name?.kind === 'string' ? name.value : method);
+      return found === null ? [] : [{ kind: 'function', ...found, self: instanceOf(ref), scope: null }];
+    });
 }
 
 /** A class, or that which a function loads: `() => import('./tell-sales')`. */
 function classesIn(machine: Machine, value: Value): readonly ClassRef[] {
   if (value.kind === 'class') return [value.ref];
   if (value.kind !== 'function') return [];
-  const loaded = runFunction(machine, { value, args: [], home: homeOf(machine, value.file, machine.program.functionFact(value.file, value.id)) }).value;
+  const loaded = runFunction(machine, {
+    value,
+    args: [],
+    home: homeOf(machine, value.file, machine.program.functionFact(value.file, value.id)),
+  }).value;
   return alternatives(loaded).flatMap((each) => {
-    const exported = each.kind === 'namespace' ? memberValue(machine, moduleFrame(machine, each.file), each, 'default') : each;
+    const exported =
+      each.kind === 'namespace' ? memberValue(machine, moduleFrame(machine, each.file), each, 'default') : each;
     return exported.kind === 'class' ? [exported.ref] : [];
   });
 }
 
 /** Notes the function around a call that picks events by their classes: `events$.pipe(ofType(OrderPlaced), …)`. */
-function noteAround(machine: Machine, frame: Frame, { bus, gives }: Pick<CallSubscriber, 'bus' | 'gives'>, picked: readonly Value[]): boolean {
+function noteAround(
+  machine: Machine,
+  frame: Frame,
+  { bus, gives }: Pick<CallSubscriber, 'bus' | 'gives'>,
+  picked: readonly Value[],
+): boolean {
   const { file, span, line } = frame.home;
   const fact = machine.program.functionAt(span);
   const isSaga = fact?.decorators.some(({ name }) => {
@@ -109,24 +188,55 @@ function noteAround(machine: Machine, frame: Frame, { bus, gives }: Pick<CallSub
   });
   if (isSaga === true) frame.commands = bus;
   const names = picked.flatMap((value) => classNamesIn(machine, value));
-  const value: FunctionValue | null = fact === undefined ? null : { kind: 'function', file, id: fact.id, self: frame.self, scope: null };
-  if (value !== null) for (const name of names) setSubscriber(machine, `${spanKey(span)}#${name}`, { value, bus, destination: name, emitter: [], span, line });
+  const value: FunctionValue | null =
+    fact === undefined ? null : { kind: 'function', file, id: fact.id, self: frame.self, scope: null };
+  if (value !== null)
+    for (const name of names)
+      setSubscriber(machine, `${spanKey(span)}#${name}`, { value, bus, destination: name, emitter: [], span, line });
   return true;
 }
 
 /** Notes the callbacks that a stream of events is given, for those that it picks by their classes: `bus.pipe(ofType(OrderPlaced)).subscribe(tell)`. */
-function notePicked(machine: Machine, frame: Frame, { bus, callback, picks }: { readonly bus: string; readonly callback: CallSubscriber['callback']; readonly picks: string }, call: Call): boolean {
+function notePicked(
+  machine: Machine,
+  frame: Frame,
+  {
+    bus,
+    callback,
+    picks,
+  }: { readonly bus: string; readonly callback: CallSubscriber['callback']; readonly picks: string },
+  call: Call,
+): boolean {
   const operators = operatorsOf(frame, call.receiver);
   const picking = operators.filter((operator) => nameOf(operator) === picks);
-  const names = picking.flatMap(({ args }) => args).flatMap((arg) => classNamesIn(machine, evaluate(machine, frame, arg)));
+  const names = picking
+    .flatMap(({ args }) => args)
+    .flatMap((arg) => classNamesIn(machine, evaluate(machine, frame, arg)));
   // Not the function around hears them, which sets up the stream.
   for (const name of names) machine.subscribers.delete(`${spanKey(frame.home.span)}#${name}`);
   const isAll = picking.length === 0 && operators.every((operator) => !CHOOSES.test(nameOf(operator) ?? ''));
   const destinations = names.length > 0 ? names : [isAll ? '**' : null];
-  const found = [...workOnTheWay(machine, frame, call), ...callback.flatMap((path) => alternatives(argument(call, path)))].flatMap((value) => (value.kind === 'function' ? [value] : []));
+  const found = [
+    ...workOnTheWay(machine, frame, call),
+    ...callback.flatMap((path) => alternatives(argument(call, path))),
+  ].flatMap((value) => (value.kind === 'function' ? [value] : []));
   for (const destination of destinations) {
-    noteHearing(machine, frame, call, { bus, emitter: [], named: destination, callback, found: found.map((value) => ({ value, to: destination })) });
-    for (const value of found) setSubscriber(machine, `${functionKey(value.file, value.id)}#${destination ?? ''}`, { value, bus, destination, emitter: [], span: spanOf(frame.file, call.fact), line: call.fact.line });
+    noteHearing(machine, frame, call, {
+      bus,
+      emitter: [],
+      named: destination,
+      callback,
+      found: found.map((value) => ({ value, to: destination })),
+    });
+    for (const value of found)
+      setSubscriber(machine, `${functionKey(value.file, value.id)}#${destination ?? ''}`, {
+        value,
+        bus,
+        destination,
+        emitter: [],
+        span: spanOf(frame.file, call.fact),
+        line: call.fact.line,
+      });
   }
   return found.length > 0;
 }
@@ -136,8 +246,12 @@ const WORKS = /^(?:tap|(?:concat|merge|switch|exhaust|flat)Map)$/;
 
 /** What a stream runs for its events before they get to whoever subscribes: `placed.pipe(concatMap(tell)).subscribe()`. */
 function workOnTheWay(machine: Machine, frame: Frame, { receiver }: Call): readonly Value[] {
-  const given = operatorsOf(frame, receiver).filter((operator) => WORKS.test(nameOf(operator) ?? '')).flatMap(({ args }) => args.slice(0, 1));
-  return given.flatMap((e) => alternatives(evaluate(machine, { ...frame, nodes: [] }, e))).filter(({ kind }) => kind === 'function');
+  const given = operatorsOf(frame, receiver)
+    .filter((operator) => WORKS.test(nameOf(operator) ?? ''))
+    .flatMap(({ args }) => args.slice(0, 1));
+  return given
+    .flatMap((e) => alternatives(evaluate(machine, { ...frame, nodes: [] }, e)))
+    .filter(({ kind }) => kind === 'function');
 }
 
 /** Operators that let only some events through. */
@@ -147,7 +261,10 @@ const CHOOSES = /^(?:filter|first|find|take|skip|partition|single|elementAt|last
 function operatorsOf(frame: Frame, stream: Expression | null): readonly CallFact[] {
   const source = stream?.kind === 'name' ? definitionOf(frame.scope, stream.name) : stream;
   if (source?.kind !== 'call' || source.callee.kind !== 'member') return [];
-  return [...operatorsOf(frame, source.callee.object), ...source.args.flatMap((arg) => (arg.kind === 'call' ? [arg] : []))];
+  return [
+    ...operatorsOf(frame, source.callee.object),
+    ...source.args.flatMap((arg) => (arg.kind === 'call' ? [arg] : [])),
+  ];
 }
 
 function nameOf({ callee }: CallFact): string | null {
@@ -160,8 +277,21 @@ export function noteLoop(machine: Machine, frame: Frame, over: Value): void {
     const bus = value.kind === 'external' ? machine.catalog.subscriberLoop(`${value.module}:${value.type}`) : undefined;
     const fact = bus === undefined ? undefined : machine.program.functionAt(frame.home.span);
     if (bus === undefined || fact === undefined || value.kind !== 'external') continue;
-    const listener: FunctionValue = { kind: 'function', file: frame.home.file, id: fact.id, self: frame.self, scope: null };
-    note(machine, { value: listener, bus, destination: value.target, emitter: [], span: frame.home.span, line: frame.home.line });
+    const listener: FunctionValue = {
+      kind: 'function',
+      file: frame.home.file,
+      id: fact.id,
+      self: frame.self,
+      scope: null,
+    };
+    note(machine, {
+      value: listener,
+      bus,
+      destination: value.target,
+      emitter: [],
+      span: frame.home.span,
+      line: frame.home.line,
+    });
   }
 }
 
@@ -174,9 +304,20 @@ function note(machine: Machine, subscriber: CallbackSubscriber): void {
   // `follow(queue, pack)`, `follow(returns, unpack)`: what a helper subscribes differs by what it is to call.
   const own = closureKey(value);
   const first = machine.subscribers.get(own);
-  const isSame = first === undefined || first.destination === null || destination === null || (first.destination === destination && mayBeOne(first.emitter, emitter));
+  const isSame =
+    first === undefined ||
+    first.destination === null ||
+    destination === null ||
+    (first.destination === destination && mayBeOne(first.emitter, emitter));
   const key = isSame || !machine.catalog.isInProcess(bus) ? own : `${own}#${destination}@${emitter[0] ?? ''}`;
   const known = machine.subscribers.get(key);
-  if (known !== undefined && known.destination !== null && (destination === null || (emitter.length === 0 && known.emitter.length > 0) || knownNames(known.value) > knownNames(subscriber.value))) return;
+  if (
+    known !== undefined &&
+    known.destination !== null &&
+    (destination === null ||
+      (emitter.length === 0 && known.emitter.length > 0) ||
+      knownNames(known.value) > knownNames(subscriber.value))
+  )
+    return;
   setSubscriber(machine, key, subscriber);
 }

@@ -10,8 +10,18 @@ import { UNKNOWN, type ExternalValue, type Value } from '../values/values.js';
 type List = Extract<Value, { kind: 'array' }>;
 
 /** An aggregate takes note of an event, which it publishes later: `this.apply(new OrderPlaced())`. What comes with options is restored, and told already. */
-export function noteEvent(machine: Machine, { heir, module, type }: ExternalValue, { args: [event, options], method }: Call): void {
-  if (heir === undefined || event === undefined || (options !== undefined && options.kind !== 'undefined') || machine.catalog.type(`${module}:${type}`)?.notes?.includes(method as string) !== true) return;
+export function noteEvent(
+  machine: Machine,
+  { heir, module, type }: ExternalValue,
+  { args: [event, options], method }: Call,
+): void {
+  if (
+    heir === undefined ||
+    event === undefined ||
+    (options !== undefined && options.kind !== 'undefined') ||
+    machine.catalog.type(`${module}:${type}`)?.notes?.includes(method as string) !== true
+  )
+    return;
   const list = lookAt(machine.lists, listOf(machine, heir));
   if (list.kind === 'array') putInto(machine.lists, list, [event]);
 }
@@ -25,18 +35,30 @@ export function mayNote(machine: Machine, { heir, module, type }: ExternalValue)
   let ofProgram = known.get(machine.program);
   if (ofProgram === undefined) known.set(machine.program, (ofProgram = new Map<string, boolean>()));
   let may = ofProgram.get(classKey(heir));
-  if (may === undefined) ofProgram.set(classKey(heir), (may = names.some((name) => isGivenAny(machine, { heir, of: `${module}:${type}` }, name))));
+  if (may === undefined)
+    ofProgram.set(
+      classKey(heir),
+      (may = names.some((name) => isGivenAny(machine, { heir, of: `${module}:${type}` }, name))),
+    );
   return may || ownItems(machine.lists, listOf(machine, heir)).length > 0;
 }
 
 /** Whether the class gives itself events, or a file does that may have its objects in hand: one that names other aggregates, and not this one, gives them to those. */
-function isGivenAny(machine: Machine, { heir, of }: { readonly heir: ClassRef; readonly of: string }, name: string): boolean {
+function isGivenAny(
+  machine: Machine,
+  { heir, of }: { readonly heir: ClassRef; readonly of: string },
+  name: string,
+): boolean {
   const chain = chainOf(machine, heir);
   if (chain.some(({ file }) => isCalledAnywhere(machine, ownCall(file, name)))) return true;
-  const isOfChain = (ref: ClassRef): boolean => chain.some((own) => classKey(own) === classKey(ref)) || chainOf(machine, ref).some((own) => classKey(own) === classKey(heir));
+  const isOfChain = (ref: ClassRef): boolean =>
+    chain.some((own) => classKey(own) === classKey(ref)) ||
+    chainOf(machine, ref).some((own) => classKey(own) === classKey(heir));
   return [...machine.program.files.values()].some((facts) => {
     if (!isCalledAnywhere(machine, callWithOne(facts.file, name))) return false;
-    const named = classesNamedIn(machine.program, facts).filter((ref) => isOfChain(ref) || isOf(externalBase(machine, ref), of));
+    const named = classesNamedIn(machine.program, facts).filter(
+      (ref) => isOfChain(ref) || isOf(externalBase(machine, ref), of),
+    );
     return named.length === 0 || named.some(isOfChain);
   });
 }
@@ -48,7 +70,10 @@ function isOf(base: ExternalValue | null, type: string): boolean {
 /** The classes of the project that a file imports or has itself. */
 function classesNamedIn(program: Program, { file, imports, classes }: FileFacts): readonly ClassRef[] {
   const imported = imports.map(({ local }) => program.lookup(file, local));
-  return [...imported.flatMap((symbol) => (symbol?.kind === 'class' ? [{ file: symbol.file, id: symbol.id }] : [])), ...classes.map(({ id }) => ({ file, id }))];
+  return [
+    ...imported.flatMap((symbol) => (symbol?.kind === 'class' ? [{ file: symbol.file, id: symbol.id }] : [])),
+    ...classes.map(({ id }) => ({ file, id })),
+  ];
 }
 
 /** The events that an aggregate has noted in this run, which it has no longer. */

@@ -14,16 +14,89 @@ const MOST_FUNCTIONS = 40;
 
 /** Methods of data that change nothing: of texts, lists, tables and promises. One that puts something somewhere may be that of a store or a queue. */
 const OF_DATA = new Set([
-  'map', 'filter', 'forEach', 'reduce', 'some', 'every', 'find', 'findIndex', 'flatMap', 'flat', 'includes', 'indexOf', 'join', 'slice', 'concat', 'sort', 'reverse', 'at',
-  'split', 'replace', 'replaceAll', 'trim', 'startsWith', 'endsWith', 'toLowerCase', 'toUpperCase', 'padStart', 'padEnd', 'substring', 'match', 'test', 'repeat', 'charAt', 'localeCompare',
-  'get', 'has', 'keys', 'values', 'entries', 'toString', 'toJSON', 'toISOString', 'getTime', 'toFixed', 'valueOf', 'then', 'catch', 'finally', 'bind',
+  'map',
+  'filter',
+  'forEach',
+  'reduce',
+  'some',
+  'every',
+  'find',
+  'findIndex',
+  'flatMap',
+  'flat',
+  'includes',
+  'indexOf',
+  'join',
+  'slice',
+  'concat',
+  'sort',
+  'reverse',
+  'at',
+  'split',
+  'replace',
+  'replaceAll',
+  'trim',
+  'startsWith',
+  'endsWith',
+  'toLowerCase',
+  'toUpperCase',
+  'padStart',
+  'padEnd',
+  'substring',
+  'match',
+  'test',
+  'repeat',
+  'charAt',
+  'localeCompare',
+  'get',
+  'has',
+  'keys',
+  'values',
+  'entries',
+  'toString',
+  'toJSON',
+  'toISOString',
+  'getTime',
+  'toFixed',
+  'valueOf',
+  'then',
+  'catch',
+  'finally',
+  'bind',
 ]);
 /** Methods of meters and loggers, on whatever they are called. */
-const OF_METERS = new Set(['labels', 'observe', 'inc', 'dec', 'startTimer', 'debug', 'info', 'warn', 'error', 'trace', 'verbose']);
+const OF_METERS = new Set([
+  'labels',
+  'observe',
+  'inc',
+  'dec',
+  'startTimer',
+  'debug',
+  'info',
+  'warn',
+  'error',
+  'trace',
+  'verbose',
+]);
 /** A listener may take itself away. */
 const LEAVES = new Set(['off', 'removeListener', 'removeEventListener']);
 /** Functions of the language and of Node. */
-const PLAIN = new Set(['String', 'Number', 'Boolean', 'Array', 'Date', 'Symbol', 'BigInt', 'parseInt', 'parseFloat', 'isNaN', 'encodeURIComponent', 'decodeURIComponent', 'structuredClone', 'require']);
+const PLAIN = new Set([
+  'String',
+  'Number',
+  'Boolean',
+  'Array',
+  'Date',
+  'Symbol',
+  'BigInt',
+  'parseInt',
+  'parseFloat',
+  'isNaN',
+  'encodeURIComponent',
+  'decodeURIComponent',
+  'structuredClone',
+  'require',
+]);
 const MEASURES = /log|metric|cach|gauge|histogram|counter|tracer|telemetry|prometheus/i;
 /** By these Redis is a broker or a queue; what else it is told, it keeps as a cache does. */
 const SENDS = /publish|push|^xadd$/i;
@@ -50,14 +123,26 @@ export type IsObserved = (event: PublishEffect, handler?: FunctionRef) => boolea
 
 /** To be made when every function has been run. */
 export function observedEvents(machine: Machine): IsObserved {
-  const hearing = [...machine.hearing.values(), ...listenersOf(machine).map((each): Hearing => ({ ...each, listener: functionKey(each.value.file, each.value.id) }))];
+  const hearing = [
+    ...machine.hearing.values(),
+    ...listenersOf(machine).map((each): Hearing => ({
+      ...each,
+      listener: functionKey(each.value.file, each.value.id),
+    })),
+  ];
   const hearingOf = listenerFinder(hearing);
   const ofUnknown = hearing.filter(({ destination }) => destination === null);
   const known = new Map<string, boolean>();
   const observes = (listener: string, mayResolve: boolean): boolean => {
     const key = `${listener} ${mayResolve}`;
     let result = known.get(key);
-    if (result === undefined) known.set(key, (result = listener.endsWith(RESOLVER) ? mayResolve : listener !== SOMEBODY && isObserver(machine, listener, mayResolve)));
+    if (result === undefined)
+      known.set(
+        key,
+        (result = listener.endsWith(RESOLVER)
+          ? mayResolve
+          : listener !== SOMEBODY && isObserver(machine, listener, mayResolve)),
+      );
     return result;
   };
   const carriers = new Map<string, readonly string[]>();
@@ -66,23 +151,44 @@ export function observedEvents(machine: Machine): IsObserved {
     if (files === undefined) carriers.set(bus, (files = importing(machine, machine.catalog.carriersOf(bus))));
     return files.some((each) => machine.isTogether(file, each));
   };
-  return ({ bus, transport, isFleeting = false, isOfItself = false, destination, emitter = [], span, publisher, message }, handler) => {
+  return (
+    { bus, transport, isFleeting = false, isOfItself = false, destination, emitter = [], span, publisher, message },
+    handler,
+  ) => {
     // Under a name that the code doesn't tell, anybody who listens to the same emitter may hear it.
-    if ((destination === null && emitter.length === 0) || (transport !== 'in-process' && !isFleeting) || isCarried(bus, span.file)) return false;
-    const isNear = (listener: string): boolean => listener === SOMEBODY || machine.isTogether(span.file, listener.slice(0, listener.lastIndexOf('#')));
-    const mayHear = (each: Hearing): boolean => each.bus === bus && mayBeOne(each.emitter, emitter) && isNear(each.listener);
-    const named = (destination === null ? hearing.filter((each) => each.destination !== null) : hearingOf(destination)).filter(mayHear);
+    if (
+      (destination === null && emitter.length === 0) ||
+      (transport !== 'in-process' && !isFleeting) ||
+      isCarried(bus, span.file)
+    )
+      return false;
+    const isNear = (listener: string): boolean =>
+      listener === SOMEBODY || machine.isTogether(span.file, listener.slice(0, listener.lastIndexOf('#')));
+    const mayHear = (each: Hearing): boolean =>
+      each.bus === bus && mayBeOne(each.emitter, emitter) && isNear(each.listener);
+    const named = (
+      destination === null ? hearing.filter((each) => each.destination !== null) : hearingOf(destination)
+    ).filter(mayHear);
     const ofAny = ofUnknown.filter(mayHear);
     const mayBeHeard = named.length > 0 || (ofAny.length > 0 && (isFleeting || destination === null));
     const isStatus = isOfItself && handler?.className !== publisher.className;
     // One listener of a connection to Redis gets whatever that has subscribed to.
-    return (isStatus || mayBeHeard) && [...named, ...ofAny].every(({ listener }) => observes(listener, message === null && listener.startsWith(`${span.file}#`)));
+    return (
+      (isStatus || mayBeHeard) &&
+      [...named, ...ofAny].every(({ listener }) =>
+        observes(listener, message === null && listener.startsWith(`${span.file}#`)),
+      )
+    );
   };
 }
 
 /** The files that import one of these packages. */
 function importing({ program }: Machine, packages: ReadonlySet<string>): readonly string[] {
-  return packages.size === 0 ? [] : [...program.files.values()].flatMap(({ file, imports }) => (imports.some(({ module }) => packages.has(module)) ? [file] : []));
+  return packages.size === 0
+    ? []
+    : [...program.files.values()].flatMap(({ file, imports }) =>
+        imports.some(({ module }) => packages.has(module)) ? [file] : [],
+      );
 }
 
 /** A subscriber that the code does not tell. */
@@ -103,7 +209,8 @@ function isObserver(machine: Machine, listener: string, mayResolve: boolean): bo
     let isOne = true;
     visitSteps(fact.body, (e) => {
       if (isOne && e.kind === 'function') isOne = observes(file, machine.program.functionFact(file, e.id));
-      else if (isOne && e.kind === 'call') isOne = (mayResolve && isResolver(machine.program.facts(file), fact, e.callee)) || callObserves(e);
+      else if (isOne && e.kind === 'call')
+        isOne = (mayResolve && isResolver(machine.program.facts(file), fact, e.callee)) || callObserves(e);
     });
     return isOne;
   };
@@ -112,13 +219,26 @@ function isObserver(machine: Machine, listener: string, mayResolve: boolean): bo
     if (known === undefined) return isAside(call);
     const { effects, callee } = known;
     if (effects.write || effects.publish || effects.store || effects.transaction) return false;
-    if (callee.kind === 'project') return callee.functions.every(({ file, span }) => observes(file, machine.program.functionAt(span)));
-    return (callee.kind === 'unknown' && callee.isOfLanguage === true) || (callee.kind === 'external' && (effects.read || isOfQuery(call, callee.module))) || isOfObserver(machine, call) || isAside(call);
+    if (callee.kind === 'project')
+      return callee.functions.every(({ file, span }) => observes(file, machine.program.functionAt(span)));
+    return (
+      (callee.kind === 'unknown' && callee.isOfLanguage === true) ||
+      (callee.kind === 'external' && (effects.read || isOfQuery(call, callee.module))) ||
+      isOfObserver(machine, call) ||
+      isAside(call)
+    );
   };
   /** `Order.find(…).populate('buyer')` */
-  const isOfQuery = ({ callee }: CallFact, module: string): boolean => machine.catalog.isStore(module) && callee.kind === 'member' && callee.object.kind === 'call' && callObserves(callee.object);
+  const isOfQuery = ({ callee }: CallFact, module: string): boolean =>
+    machine.catalog.isStore(module) &&
+    callee.kind === 'member' &&
+    callee.object.kind === 'call' &&
+    callObserves(callee.object);
   const hash = listener.lastIndexOf('#');
-  return observes(listener.slice(0, hash), machine.program.functionFact(listener.slice(0, hash), Number(listener.slice(hash + 1))));
+  return observes(
+    listener.slice(0, hash),
+    machine.program.functionFact(listener.slice(0, hash), Number(listener.slice(hash + 1))),
+  );
 }
 
 /** Whether something is what a promise gives the function around it: `new Promise((resolve, reject) => { … })`. */
@@ -138,7 +258,8 @@ function executorsIn(facts: FileFacts): ReadonlySet<number> {
   if (known !== undefined) return known;
   const found = new Set<number>();
   visitFile(facts, (e) => {
-    if (e.kind === 'new' && e.callee.kind === 'name' && e.callee.name === 'Promise' && e.args[0]?.kind === 'function') found.add(e.args[0].id);
+    if (e.kind === 'new' && e.callee.kind === 'name' && e.callee.name === 'Promise' && e.args[0]?.kind === 'function')
+      found.add(e.args[0].id);
   });
   executors.set(facts, found);
   return found;
@@ -148,7 +269,9 @@ function executorsIn(facts: FileFacts): ReadonlySet<number> {
 function isOfObserver(machine: Machine, call: CallFact): boolean {
   const callee = machine.calls.get(call)?.callee;
   if (callee?.kind === 'external') return observers.has(callee.module);
-  return call.callee.kind === 'member' && call.callee.object.kind === 'call' && isOfObserver(machine, call.callee.object);
+  return (
+    call.callee.kind === 'member' && call.callee.object.kind === 'call' && isOfObserver(machine, call.callee.object)
+  );
 }
 
 /** A call of which only its words tell: one of the language, of data, or of a logger, a meter or a cache. */
@@ -157,8 +280,19 @@ function isAside({ callee, args }: CallFact): boolean {
   if (callee.kind !== 'member') return callee.kind === 'super';
   const words = wordsOf(callee.object);
   // A cache is told what to drop, `client.del(key)`; a query has said so before, `db('orders').where({ id }).del()`.
-  const isOfCache = (callee.name === 'del' && args.length > 0) || /^flush(?:db|all)$/i.test(callee.name) || (words.some((word) => /redis/i.test(word)) && !SENDS.test(callee.name));
-  return isOfCache || OF_DATA.has(callee.name) || OF_METERS.has(callee.name) || LEAVES.has(callee.name) || GLOBALS.has(words[0] ?? '') || PLAIN.has(words[0] ?? '') || words.some((word) => MEASURES.test(word));
+  const isOfCache =
+    (callee.name === 'del' && args.length > 0) ||
+    /^flush(?:db|all)$/i.test(callee.name) ||
+    (words.some((word) => /redis/i.test(word)) && !SENDS.test(callee.name));
+  return (
+    isOfCache ||
+    OF_DATA.has(callee.name) ||
+    OF_METERS.has(callee.name) ||
+    LEAVES.has(callee.name) ||
+    GLOBALS.has(words[0] ?? '') ||
+    PLAIN.has(words[0] ?? '') ||
+    words.some((word) => MEASURES.test(word))
+  );
 }
 
 /** Names along a chain: `this.logger.child(…)` → this, logger, child. */

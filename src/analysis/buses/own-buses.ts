@@ -9,12 +9,16 @@ import { noteHeard } from './observers.js';
 import { allSteps, boundNames, visitSteps } from '../walk-expressions.js';
 
 /** In English, and as the same words begin in French, Spanish, Portuguese and Italian, `publier`, `emitir`, `notificar`; then in German. */
-const SENDS = /^(?:publi(?:sh|e|ca|que)|pubblic|emit|[eé]mett|dispatch|despach|raise|fire|trigger|dispar|d[eé]clench|notif[iy]|broadcast|diffuse|difund|announce|annonce|anuncia|ver(?:ö|oe)ffentlich|verk(?:ü|ue)nd|benachrichtig)/i;
+const SENDS =
+  /^(?:publi(?:sh|e|ca|que)|pubblic|emit|[eé]mett|dispatch|despach|raise|fire|trigger|dispar|d[eé]clench|notif[iy]|broadcast|diffuse|difund|announce|annonce|anuncia|ver(?:ö|oe)ffentlich|verk(?:ü|ue)nd|benachrichtig)/i;
 /** What a bus calls on those who listen, when they are objects. */
-const HEARS = /^(?:handle|execute|notify|update|invoke|run|call|next|process|react|consume|receive|on(?:[A-Z]|$)|fn$|cb$|func$|listener$|subscriber$|observer$)/;
+const HEARS =
+  /^(?:handle|execute|notify|update|invoke|run|call|next|process|react|consume|receive|on(?:[A-Z]|$)|fn$|cb$|func$|listener$|subscriber$|observer$)/;
 /** What such objects are called, in the same languages: they hear whatever is called on them, unless that asks them something. */
-const LISTENERS = /handler|listener|sub?scri|observer|consumer|abonn|[eé]couteur|auditeur|gestionnaire|manejador|oyente|observador|ouvinte|assinante|manipulador|zuh(?:ö|oe)rer|beobachter|empf(?:ä|ae)nger/i;
-const ASKS = /^(?:can|is|has|get|should|wants|accepts|supports|matches|applies|toString|equals|includes|test|subscri|push|add|remove|delete|log)/;
+const LISTENERS =
+  /handler|listener|sub?scri|observer|consumer|abonn|[eé]couteur|auditeur|gestionnaire|manejador|oyente|observador|ouvinte|assinante|manipulador|zuh(?:ö|oe)rer|beobachter|empf(?:ä|ae)nger/i;
+const ASKS =
+  /^(?:can|is|has|get|should|wants|accepts|supports|matches|applies|toString|equals|includes|test|subscri|push|add|remove|delete|log)/;
 /** A command has one handler: sending it is a call. */
 const COMMANDS = /command|query|queries/i;
 /** `logger[level](text, event)` */
@@ -66,11 +70,26 @@ export function eventSource(facts: FileFacts, fact: FunctionFact): EventSource |
 }
 
 /** What such a bus is given to tell, as a call of it: the arguments up to the event, or the events that it finds in one, or has kept. */
-export function toldBy(machine: Machine, frame: Frame, { parameter, path }: EventSource, call: Call, { self, preset = [] }: FunctionValue): Call {
+export function toldBy(
+  machine: Machine,
+  frame: Frame,
+  { parameter, path }: EventSource,
+  call: Call,
+  { self, preset = [] }: FunctionValue,
+): Call {
   const last = (parameter ?? -1) - preset.length;
-  if (path?.length === 0) return { ...call, args: call.args.slice(0, last + 1), fact: { ...call.fact, args: call.fact.args.slice(0, last + 1) } };
+  if (path?.length === 0)
+    return {
+      ...call,
+      args: call.args.slice(0, last + 1),
+      fact: { ...call.fact, args: call.fact.args.slice(0, last + 1) },
+    };
   const from = parameter === null ? self : (call.args[last] ?? UNKNOWN);
-  return { ...call, args: path === null ? [] : [path.reduce((value, name) => memberValue(machine, frame, value, name), from)], fact: { ...call.fact, args: [] } };
+  return {
+    ...call,
+    args: path === null ? [] : [path.reduce((value, name) => memberValue(machine, frame, value, name), from)],
+    fact: { ...call.fact, args: [] },
+  };
 }
 
 function ownBus(facts: FileFacts, fact: FunctionFact): OwnBus | null {
@@ -78,7 +97,8 @@ function ownBus(facts: FileFacts, fact: FunctionFact): OwnBus | null {
   if (seen !== undefined) return seen;
   const bus = find(facts, fact);
   known.set(fact, bus);
-  for (const delivery of bus?.deliveries.keys() ?? []) if (bus !== null && !owners.has(delivery)) owners.set(delivery, { bus, fact });
+  for (const delivery of bus?.deliveries.keys() ?? [])
+    if (bus !== null && !owners.has(delivery)) owners.set(delivery, { bus, fact });
   return bus;
 }
 
@@ -90,8 +110,17 @@ export function noteOwnListener(machine: Machine, frame: Frame, call: Expression
   const owner = owners.get(call);
   const names = owner?.bus.deliveries.get(call);
   if (owner === undefined || names === undefined) return;
-  const destination = eventName(machine, names.map((name) => (name === undefined ? UNKNOWN : nameValue(machine, frame, name))));
-  if (destination !== null) noteHeard(machine, { bus: functionRef(machine, frame.home.file, owner.fact).name, destination, emitter: [], listener: functionKey(file, id) });
+  const destination = eventName(
+    machine,
+    names.map((name) => (name === undefined ? UNKNOWN : nameValue(machine, frame, name))),
+  );
+  if (destination !== null)
+    noteHeard(machine, {
+      bus: functionRef(machine, frame.home.file, owner.fact).name,
+      destination,
+      emitter: [],
+      listener: functionKey(file, id),
+    });
 }
 
 /** Whether the name of a function says that it sends events, or lets those go that were kept. */
@@ -138,12 +167,16 @@ function find(facts: FileFacts, fact: FunctionFact): OwnBus | null {
       const innermost = innermostOf(facts, e);
       if (innermost !== null && !seen.has(innermost)) {
         seen.add(innermost);
-        innermost.parameters.forEach(({ binding }, index) => { for (const name of boundNames(binding)) given.set(name, { parameter: Math.min(index, fact.parameters.length - 1), path: [] }); });
+        innermost.parameters.forEach(({ binding }, index) => {
+          for (const name of boundNames(binding))
+            given.set(name, { parameter: Math.min(index, fact.parameters.length - 1), path: [] });
+        });
         look(innermost.body, names);
       }
       for (const listener of givenItems(facts, e, own)) {
         const [first] = listener.parameters;
-        for (const name of first === undefined ? [] : boundNames(first.binding)) addItem(name, e.callee.kind === 'member' ? e.callee.object : e.callee, names);
+        for (const name of first === undefined ? [] : boundNames(first.binding))
+          addItem(name, e.callee.kind === 'member' ? e.callee.object : e.callee, names);
         seen.add(listener);
         look(listener.body, names);
       }
@@ -151,7 +184,10 @@ function find(facts: FileFacts, fact: FunctionFact): OwnBus | null {
       lookLater(e.args, names);
       const helper = helperOf(facts, fact, e.callee);
       // One that is a bus itself is told each of a list.
-      const isBus = SENDS.test(helper?.name ?? '') && !isToldOne(e.args, names) && e.args.some((arg) => arg.kind === 'name' && given.get(arg.name)?.path?.length !== 0);
+      const isBus =
+        SENDS.test(helper?.name ?? '') &&
+        !isToldOne(e.args, names) &&
+        e.args.some((arg) => arg.kind === 'name' && given.get(arg.name)?.path?.length !== 0);
       if (helper !== undefined && !isBus && !seen.has(helper)) lookInto(helper, namesIn(helper, e.args, names));
       if (!hears(facts, fact, e, listeners)) return;
       const event = eventAmong(e.args, given);
@@ -161,13 +197,24 @@ function find(facts: FileFacts, fact: FunctionFact): OwnBus | null {
     });
   };
   const parameters = fact.parameters.map(({ binding }) => boundNames(binding));
-  look(fact.body, { own: parameters.flat(), given: new Map(parameters.flatMap((each, parameter) => each.map((name) => [name, { parameter, path: [] }] as const))), listeners: new Set() });
+  look(fact.body, {
+    own: parameters.flat(),
+    given: new Map(
+      parameters.flatMap((each, parameter) => each.map((name) => [name, { parameter, path: [] }] as const)),
+    ),
+    listeners: new Set(),
+  });
   return found === null ? null : { event: found, deliveries };
 }
 
 /** A helper with what it is given: `deliver(event, listener)` may be called at once, and from a queue of the bus. */
 function askedKey({ id }: FunctionFact, { given, listeners }: Names): string {
-  return [id, ...[...given].flatMap(([name, { parameter }]) => (parameter === null ? [] : [name])), '', ...listeners].join();
+  return [
+    id,
+    ...[...given].flatMap(([name, { parameter }]) => (parameter === null ? [] : [name])),
+    '',
+    ...listeners,
+  ].join();
 }
 
 /** Whether a helper is given what the bus is, and one of those who listen: `dispatch(event, subscription)`. */
@@ -180,8 +227,13 @@ function isToldOne(args: readonly Expression[], { given, listeners }: Names): bo
 }
 
 /** The event among what a listener is handed, also in what is put together for it: `listener.handle({ name, data })`. */
-function eventAmong(args: readonly Expression[], given: Names['given']): { readonly name: string; readonly source: EventSource } | undefined {
-  const handed = args.flatMap((arg) => (arg.kind === 'object' ? arg.properties.map(({ value }) => value) : arg.kind === 'spread' ? [arg.of] : [arg]));
+function eventAmong(
+  args: readonly Expression[],
+  given: Names['given'],
+): { readonly name: string; readonly source: EventSource } | undefined {
+  const handed = args.flatMap((arg) =>
+    arg.kind === 'object' ? arg.properties.map(({ value }) => value) : arg.kind === 'spread' ? [arg.of] : [arg],
+  );
   const events = handed.flatMap((arg) => {
     const source = arg.kind === 'name' ? given.get(arg.name) : undefined;
     return arg.kind === 'name' && source !== undefined ? [{ name: arg.name, source }] : [];
@@ -190,19 +242,34 @@ function eventAmong(args: readonly Expression[], given: Names['given']): { reado
 }
 
 /** What tells the name of an event where it is handed on: the parameters up to it, or the event that comes out of a list. */
-function namesOf(event: string, { parameter, path }: EventSource, given: Names['given']): readonly (string | undefined)[] {
+function namesOf(
+  event: string,
+  { parameter, path }: EventSource,
+  given: Names['given'],
+): readonly (string | undefined)[] {
   if (parameter === null || path?.length !== 0) return [event];
-  return Array.from({ length: parameter + 1 }, (_, index) => [...given].find(([, each]) => each.parameter === index && each.path?.length === 0)?.[0]);
+  return Array.from(
+    { length: parameter + 1 },
+    (_, index) => [...given].find(([, each]) => each.parameter === index && each.path?.length === 0)?.[0],
+  );
 }
 
 /** Notes what the names stand for that a step binds: `for (const event of aggregate.events)`, `const events = this.queue`. */
 function nameParts(step: Step, names: Names): void {
-  if (step.kind === 'loop' && step.binding !== null && step.over !== null) for (const name of boundNames(step.binding)) addItem(name, step.over, names);
+  if (step.kind === 'loop' && step.binding !== null && step.over !== null)
+    for (const name of boundNames(step.binding)) addItem(name, step.over, names);
   // `for (let at = 0; …) { const listener = this.listeners[at]; … }`
   for (const inner of step.kind === 'loop' && step.over === null ? allSteps(step.body) : []) {
-    if (inner.kind === 'declare' && inner.binding.kind === 'name' && inner.value?.kind === 'index') addItem(inner.binding.name, inner.value.object, names);
+    if (inner.kind === 'declare' && inner.binding.kind === 'name' && inner.value?.kind === 'index')
+      addItem(inner.binding.name, inner.value.object, names);
   }
-  if (step.kind !== 'declare' || step.value === null || step.binding.kind !== 'name' || names.given.has(step.binding.name)) return;
+  if (
+    step.kind !== 'declare' ||
+    step.value === null ||
+    step.binding.kind !== 'name' ||
+    names.given.has(step.binding.name)
+  )
+    return;
   const source = sourceOf(step.value, names.given);
   if (source !== undefined && source.path?.length !== 0) names.given.set(step.binding.name, source);
 }
@@ -219,26 +286,52 @@ function addItem(name: string, list: Expression, { own, given, listeners }: Name
 
 /** Where something comes from that a bus is given, or has in a field. */
 function sourceOf(e: Expression, given: Names['given']): EventSource | undefined {
-  const of = (object: Expression, more: (path: readonly string[]) => readonly string[] | null): EventSource | undefined => {
+  const of = (
+    object: Expression,
+    more: (path: readonly string[]) => readonly string[] | null,
+  ): EventSource | undefined => {
     const source = sourceOf(object, given);
-    return source === undefined ? undefined : { parameter: source.parameter, path: source.path === null ? null : more(source.path) };
+    return source === undefined
+      ? undefined
+      : { parameter: source.parameter, path: source.path === null ? null : more(source.path) };
   };
   switch (e.kind) {
-    case 'name': return given.get(e.name);
-    case 'this': return { parameter: null, path: [] };
-    case 'member': return of(e.object, (path) => [...path, e.name]);
-    case 'index': return of(e.object, () => null);
-    case 'call': return e.callee.kind !== 'member' ? undefined : SAME_ITEMS.has(e.callee.name) ? sourceOf(e.callee.object, given) : of(e.callee.object, () => null);
-    case 'choice': return e.yieldsFirst ? sourceOf(e.first, given) : undefined;
-    case 'array': return e.items[0]?.kind === 'spread' ? sourceOf(e.items[0].of, given) : undefined;
-    case 'await': case 'cast': return sourceOf(e.of, given);
-    default: return undefined;
+    case 'name':
+      return given.get(e.name);
+    case 'this':
+      return { parameter: null, path: [] };
+    case 'member':
+      return of(e.object, (path) => [...path, e.name]);
+    case 'index':
+      return of(e.object, () => null);
+    case 'call':
+      return e.callee.kind !== 'member'
+        ? undefined
+        : SAME_ITEMS.has(e.callee.name)
+          ? sourceOf(e.callee.object, given)
+          : of(e.callee.object, () => null);
+    case 'choice':
+      return e.yieldsFirst ? sourceOf(e.first, given) : undefined;
+    case 'array':
+      return e.items[0]?.kind === 'spread' ? sourceOf(e.items[0].of, given) : undefined;
+    case 'await':
+    case 'cast':
+      return sourceOf(e.of, given);
+    default:
+      return undefined;
   }
 }
 
 /** Another method of the class of a bus that it calls, `this.deliver(handler, event)`, or a function beside it, in its module or in the function that makes the bus. */
-function helperOf({ classes, declarations, functions }: FileFacts, { classId, parent }: FunctionFact, callee: Expression): FunctionFact | undefined {
-  const beside = callee.kind === 'name' && parent !== null ? functions.find((fact) => fact.parent === parent && fact.name === callee.name) : undefined;
+function helperOf(
+  { classes, declarations, functions }: FileFacts,
+  { classId, parent }: FunctionFact,
+  callee: Expression,
+): FunctionFact | undefined {
+  const beside =
+    callee.kind === 'name' && parent !== null
+      ? functions.find((fact) => fact.parent === parent && fact.name === callee.name)
+      : undefined;
   if (beside !== undefined) return beside;
   const declared = callee.kind === 'name' ? declarations[callee.name] : undefined;
   if (declared?.kind === 'function') return functions[declared.id];
@@ -249,12 +342,22 @@ function helperOf({ classes, declarations, functions }: FileFacts, { classId, pa
 
 /** What the parameters of a helper stand for that is called with these arguments. */
 function namesIn(helper: FunctionFact, args: readonly Expression[], { given, listeners }: Names): Names {
-  const inner: Names = { own: helper.parameters.flatMap(({ binding }) => boundNames(binding)), given: new Map(), listeners: new Set() };
+  const inner: Names = {
+    own: helper.parameters.flatMap(({ binding }) => boundNames(binding)),
+    given: new Map(),
+    listeners: new Set(),
+  };
   for (const [index, { binding }] of helper.parameters.entries()) {
     const arg = args[index];
     if (binding.kind !== 'name') continue;
     // `deliver(event, subscription.handler)`
-    if (arg?.kind === 'member' && arg.object.kind === 'name' && listeners.has(arg.object.name) && LISTENERS.test(arg.name)) inner.listeners.add(binding.name);
+    if (
+      arg?.kind === 'member' &&
+      arg.object.kind === 'name' &&
+      listeners.has(arg.object.name) &&
+      LISTENERS.test(arg.name)
+    )
+      inner.listeners.add(binding.name);
     if (arg?.kind !== 'name') continue;
     const parameter = given.get(arg.name);
     if (parameter !== undefined) inner.given.set(binding.name, parameter);
@@ -264,24 +367,39 @@ function namesIn(helper: FunctionFact, args: readonly Expression[], { given, lis
 }
 
 /** Functions that a call runs for each event of a list that the bus is given: `events.forEach((event) => …)`. */
-function givenEvents(facts: FileFacts, { callee, args }: Extract<Expression, { kind: 'call' }>, given: Names['given']): readonly { readonly event: string; readonly source: EventSource; readonly body: readonly Step[] }[] {
+function givenEvents(
+  facts: FileFacts,
+  { callee, args }: Extract<Expression, { kind: 'call' }>,
+  given: Names['given'],
+): readonly { readonly event: string; readonly source: EventSource; readonly body: readonly Step[] }[] {
   const source = callee.kind === 'member' && ROUNDS.has(callee.name) ? sourceOf(callee.object, given) : undefined;
   if (source === undefined || source.parameter === null) return [];
   return args.flatMap((arg) => {
     const fn = arg.kind === 'function' ? (facts.functions[arg.id] as FunctionFact) : null;
     const event = fn?.parameters[0]?.binding;
-    return fn === null || event?.kind !== 'name' ? [] : { event: event.name, source: { ...source, isItem: true }, body: fn.body };
+    return fn === null || event?.kind !== 'name'
+      ? []
+      : { event: event.name, source: { ...source, isItem: true }, body: fn.body };
   });
 }
 
 /** The function that others are put around, which is given what the bus is: `middlewares.reduceRight((next, each) => (event) => each(event, next), (event) => this.deliver(event))`. */
-function innermostOf({ functions }: FileFacts, { callee, args }: Extract<Expression, { kind: 'call' }>): FunctionFact | null {
+function innermostOf(
+  { functions }: FileFacts,
+  { callee, args }: Extract<Expression, { kind: 'call' }>,
+): FunctionFact | null {
   const [, last] = args;
-  return callee.kind === 'member' && callee.name.startsWith('reduce') && last?.kind === 'function' ? (functions[last.id] ?? null) : null;
+  return callee.kind === 'member' && callee.name.startsWith('reduce') && last?.kind === 'function'
+    ? (functions[last.id] ?? null)
+    : null;
 }
 
 /** Functions that a call runs for each item of a list that is not given to the bus itself. */
-function givenItems(facts: FileFacts, { callee, args }: Extract<Expression, { kind: 'call' }>, parameters: readonly string[]): readonly FunctionFact[] {
+function givenItems(
+  facts: FileFacts,
+  { callee, args }: Extract<Expression, { kind: 'call' }>,
+  parameters: readonly string[],
+): readonly FunctionFact[] {
   if (callee.kind !== 'member' || !ROUNDS.has(callee.name) || !isOwn(callee.object, parameters)) return [];
   return args.flatMap((arg) => (arg.kind === 'function' ? [facts.functions[arg.id] as FunctionFact] : []));
 }
@@ -299,18 +417,35 @@ function isOwn(list: Expression, parameters: readonly string[]): boolean {
 }
 
 /** Whether a call is one of a listener: an item itself, or what is made of it, a method of it that says so, an entry of a table, or `next` of a subject. */
-function hears(facts: FileFacts, bus: FunctionFact, { callee, args }: Extract<Expression, { kind: 'call' }>, listeners: ReadonlySet<string>): boolean {
+function hears(
+  facts: FileFacts,
+  bus: FunctionFact,
+  { callee, args }: Extract<Expression, { kind: 'call' }>,
+  listeners: ReadonlySet<string>,
+): boolean {
   if (callee.kind === 'name') return listeners.has(callee.name);
   // `wrap(listener)(event)`, `compose(middlewares)(event, listener)`
-  if (callee.kind === 'call') return [...callee.args, ...args].some((arg) => arg.kind === 'name' && listeners.has(arg.name));
-  if (callee.kind === 'index') return (callee.object.kind === 'name' || (callee.object.kind === 'member' && callee.object.object.kind === 'this')) && !LOGS.test(callee.object.name);
+  if (callee.kind === 'call')
+    return [...callee.args, ...args].some((arg) => arg.kind === 'name' && listeners.has(arg.name));
+  if (callee.kind === 'index')
+    return (
+      (callee.object.kind === 'name' || (callee.object.kind === 'member' && callee.object.object.kind === 'this')) &&
+      !LOGS.test(callee.object.name)
+    );
   if (callee.kind !== 'member') return false;
-  if (callee.object.kind === 'name' && listeners.has(callee.object.name)) return HEARS.test(callee.name) || (LISTENERS.test(callee.object.name) && !ASKS.test(callee.name));
-  return callee.name === 'next' && callee.object.kind === 'member' && callee.object.object.kind === 'this' && isSubject(facts, bus, callee.object.name);
+  if (callee.object.kind === 'name' && listeners.has(callee.object.name))
+    return HEARS.test(callee.name) || (LISTENERS.test(callee.object.name) && !ASKS.test(callee.name));
+  return (
+    callee.name === 'next' &&
+    callee.object.kind === 'member' &&
+    callee.object.object.kind === 'this' &&
+    isSubject(facts, bus, callee.object.name)
+  );
 }
 
 function isSubject(facts: FileFacts, { classId }: FunctionFact, name: string): boolean {
-  const field = classId === null ? undefined : facts.classes[classId]?.fields.find((candidate) => candidate.name === name);
+  const field =
+    classId === null ? undefined : facts.classes[classId]?.fields.find((candidate) => candidate.name === name);
   const made = field?.value?.kind === 'new' && field.value.callee.kind === 'name' ? field.value.callee.name : '';
   return /Subject$/.test(made) || /Subject$/.test(field?.type?.name ?? '');
 }

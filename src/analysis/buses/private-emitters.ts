@@ -45,7 +45,9 @@ export function privateEmitters(machine: Machine): IsPrivate {
     const { makers, around } = runs;
     // What `main()` makes at the top of a module lives as long as the process.
     const below = own === null ? stack.slice(MAIN) : stack;
-    return makers.size > 0 && (around.has(own ?? '') || below.some(({ callee }) => makers.has(keyOf(machine, callee) ?? '')));
+    return (
+      makers.size > 0 && (around.has(own ?? '') || below.some(({ callee }) => makers.has(keyOf(machine, callee) ?? '')))
+    );
   };
 }
 
@@ -57,7 +59,8 @@ function keyOf({ program }: Machine, { file, span }: FunctionRef): string | null
 /** The functions that make an emitter of this identity for themselves. Null: somebody may keep one for longer. */
 function makersOf({ program }: Machine, made: string): readonly string[] | null {
   const hash = made.lastIndexOf('#');
-  if (hash >= 0 && program.files.has(made.slice(0, hash))) return makersOfClass(program, { file: made.slice(0, hash), id: Number(made.slice(hash + 1)) }, 0);
+  if (hash >= 0 && program.files.has(made.slice(0, hash)))
+    return makersOfClass(program, { file: made.slice(0, hash), id: Number(made.slice(hash + 1)) }, 0);
   const colon = made.lastIndexOf(':');
   return makersAt(program, made.slice(0, colon), Number(made.slice(colon + 1)), 0);
 }
@@ -70,7 +73,9 @@ function makersOfClass(program: Program, ref: ClassRef, depth: number): readonly
 
 function makersAt(program: Program, file: string, start: number, depth: number): readonly string[] | null {
   const { classes, functions } = program.facts(file);
-  const owner = classes.find(({ fields }) => fields.some(({ isStatic, value }) => !isStatic && value !== null && holds(value, start)));
+  const owner = classes.find(({ fields }) =>
+    fields.some(({ isStatic, value }) => !isStatic && value !== null && holds(value, start)),
+  );
   if (owner !== undefined) return makersOfClass(program, { file, id: owner.id }, depth + 1);
   const home = functions.findLast((fn) => holds(fn, start));
   // A script that nobody imports is a process of its own.
@@ -86,7 +91,10 @@ function holds({ start, end }: Range, at: number): boolean {
 }
 
 /** The class of `this` in a function. */
-function classAround(functions: readonly FunctionFact[], { isStatic, isArrow, classId, parent }: FunctionFact): number | null {
+function classAround(
+  functions: readonly FunctionFact[],
+  { isStatic, isArrow, classId, parent }: FunctionFact,
+): number | null {
   if (isStatic) return null;
   const around = isArrow && classId === null && parent !== null ? functions[parent] : undefined;
   return around === undefined ? classId : classAround(functions, around);
@@ -94,8 +102,14 @@ function classAround(functions: readonly FunctionFact[], { isStatic, isArrow, cl
 
 /** Who keeps what a function makes at a place: just its run, the object that it is a method of, or others. */
 function keeperOf({ body }: FunctionFact, start: number): 'run' | 'object' | 'others' {
-  const step = allSteps(body).find((each) => (each.kind === 'declare' || each.kind === 'return' || each.kind === 'throw') && each.value !== null && holds(each.value, start));
-  if (step?.kind === 'declare') return step.binding.kind === 'name' && isHandedOn(body, step.binding.name) ? 'others' : 'run';
+  const step = allSteps(body).find(
+    (each) =>
+      (each.kind === 'declare' || each.kind === 'return' || each.kind === 'throw') &&
+      each.value !== null &&
+      holds(each.value, start),
+  );
+  if (step?.kind === 'declare')
+    return step.binding.kind === 'name' && isHandedOn(body, step.binding.name) ? 'others' : 'run';
   if (step !== undefined) return 'others';
   const root = expressionsOf(body).find((e) => holds(e, start));
   for (let e = root; e !== undefined; e = partsOf(e).find((part) => holds(part, start))) {
@@ -103,23 +117,33 @@ function keeperOf({ body }: FunctionFact, start: number): 'run' | 'object' | 'ot
     if (e.kind !== 'assign') continue;
     const { target } = e;
     if (target.kind === 'member' && target.object.kind === 'this') return 'object';
-    return target.kind === 'name' && e.isFallback !== true && declares(body, target.name) && !isHandedOn(body, target.name) ? 'run' : 'others';
+    return target.kind === 'name' &&
+      e.isFallback !== true &&
+      declares(body, target.name) &&
+      !isHandedOn(body, target.name)
+      ? 'run'
+      : 'others';
   }
   return 'run';
 }
 
 function declares(body: readonly Step[], name: string): boolean {
-  return allSteps(body).some((step) => step.kind === 'declare' && step.binding.kind === 'name' && step.binding.name === name);
+  return allSteps(body).some(
+    (step) => step.kind === 'declare' && step.binding.kind === 'name' && step.binding.name === name,
+  );
 }
 
 /** Whether a function returns what it has under a name, or puts it where others find it: `current = chat`, `chats.set(id, chat)`. */
 function isHandedOn(body: readonly Step[], name: string): boolean {
   const isIt = (e: Expression | null): boolean => e?.kind === 'name' && e.name === name;
-  const isWithin = (e: Expression | null): boolean => isIt(e) || (e?.kind === 'object' && e.properties.some(({ value }) => isIt(value)));
+  const isWithin = (e: Expression | null): boolean =>
+    isIt(e) || (e?.kind === 'object' && e.properties.some(({ value }) => isIt(value)));
   if (allSteps(body).some((step) => step.kind === 'return' && isWithin(step.value))) return true;
   let isKept = false;
   visitSteps(body, (e) => {
-    isKept ||= (e.kind === 'assign' && isWithin(e.value)) || (e.kind === 'call' && e.callee.kind === 'member' && KEEPS.has(e.callee.name) && e.args.some(isWithin));
+    isKept ||=
+      (e.kind === 'assign' && isWithin(e.value)) ||
+      (e.kind === 'call' && e.callee.kind === 'member' && KEEPS.has(e.callee.name) && e.args.some(isWithin));
   });
   return isKept;
 }
@@ -128,14 +152,16 @@ const imported = new WeakMap<Program, ReadonlySet<string>>();
 
 function isImported(program: Program, file: string): boolean {
   let files = imported.get(program);
-  if (files === undefined) imported.set(program, (files = new Set([...program.files.keys()].flatMap((each) => program.importsOf(each)))));
+  if (files === undefined)
+    imported.set(program, (files = new Set([...program.files.keys()].flatMap((each) => program.importsOf(each)))));
   return files.has(file);
 }
 
 /** Who calls each function, or has it written within; and what each calls itself. */
 function callsOf(machine: Machine): { readonly callers: Graph; readonly called: Graph } {
   const [callers, called] = [new Map<string, Set<string>>(), new Map<string, Set<string>>()];
-  const add = (graph: Map<string, Set<string>>, from: string, to: string): void => void graph.set(from, (graph.get(from) ?? new Set()).add(to));
+  const add = (graph: Map<string, Set<string>>, from: string, to: string): void =>
+    void graph.set(from, (graph.get(from) ?? new Set()).add(to));
   for (const { file, functions } of machine.program.files.values()) {
     for (const { id, body } of functions) {
       const own = functionKey(file, id);

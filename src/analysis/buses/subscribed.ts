@@ -8,6 +8,11 @@ export function setSubscriber({ subscribers, subscribed }: Machine, key: string,
 }
 
 /** Whether a function was handed to a bus. */
-export function isSubscriber({ subscribers, subscribed }: Machine, { file, id }: { readonly file: string; readonly id: number }): boolean {
-  return [...(subscribed.get(functionKey(file, id)) ?? [])].map((key) => subscribers.get(key)?.value).some((value) => value?.file === file && value.id === id);
+export function isSubscriber(
+  { subscribers, subscribed }: Machine,
+  { file, id }: { readonly file: string; readonly id: number },
+): boolean {
+  return [...(subscribed.get(functionKey(file, id)) ?? [])]
+    .map((key) => subscribers.get(key)?.value)
+    .some((value) => value?.file === file && value.id === id);
 }

@@ -28,37 +28,76 @@ export interface Listener {
 export function listenersOf(machine: Machine): Listener[] {
   const decorated = [...machine.program.files.values()].flatMap(({ file, functions, classes }) => [
     ...functions.flatMap((fact) => fact.decorators.flatMap((decorator) => byDecorator(machine, file, fact, decorator))),
-    ...classes.flatMap(({ methods, decorators }) => decorators.flatMap((decorator) => methods.flatMap(({ name, id }) => byDecorator(machine, file, machine.program.functionFact(file, id), decorator, name)))),
+    ...classes.flatMap(({ methods, decorators }) =>
+      decorators.flatMap((decorator) =>
+        methods.flatMap(({ name, id }) =>
+          byDecorator(machine, file, machine.program.functionFact(file, id), decorator, name),
+        ),
+      ),
+    ),
   ]);
-  const callbacks = [...machine.subscribers.values()].map(({ value, bus, destination: named, source, emitter }): Listener => {
-    const destination = named ?? (source === undefined ? null : machine.sources.get(source)) ?? null;
-    const fact = machine.program.functionFact(value.file, value.id);
-    return { value, fact, bus, destination, emitter, name: fact.name === null ? homeOf(machine, value.file, fact).name : functionRef(machine, value.file, fact).name };
-  });
+  const callbacks = [...machine.subscribers.values()].map(
+    ({ value, bus, destination: named, source, emitter }): Listener => {
+      const destination = named ?? (source === undefined ? null : machine.sources.get(source)) ?? null;
+      const fact = machine.program.functionFact(value.file, value.id);
+      return {
+        value,
+        fact,
+        bus,
+        destination,
+        emitter,
+        name: fact.name === null ? homeOf(machine, value.file, fact).name : functionRef(machine, value.file, fact).name,
+      };
+    },
+  );
   return [...decorated, ...callbacks];
 }
 
 /** Those whom messages reach from outside of the process, in the order of the files: they need an inbox. */
 export function subscribersOf(machine: Machine): Subscriber[] {
-  return listenersOf(machine).filter(({ bus }) => !machine.catalog.isInProcess(bus)).map((listener) => toSubscriber(machine, listener)).sort((a, b) => (a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line));
+  return listenersOf(machine)
+    .filter(({ bus }) => !machine.catalog.isInProcess(bus))
+    .map((listener) => toSubscriber(machine, listener))
+    .sort((a, b) => (a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line));
 }
 
 /** What a listener does with a message. */
 export function runListener(machine: Machine, { value, fact }: Listener): Summary | null {
   const home = homeOf(machine, value.file, fact);
-  return guarded(machine, value.file, () => runFunction(machine, { value, args: givenTo(value, []), home, isEntry: true }), null);
+  return guarded(
+    machine,
+    value.file,
+    () => runFunction(machine, { value, args: givenTo(value, []), home, isEntry: true }),
+    null,
+  );
 }
 
 /** `method`: the decorator stands on the class, and this is a method of it. */
-function byDecorator(machine: Machine, file: string, fact: FunctionFact, decorator: DecoratorFact, method?: string): Listener[] {
+function byDecorator(
+  machine: Machine,
+  file: string,
+  fact: FunctionFact,
+  decorator: DecoratorFact,
+  method?: string,
+): Listener[] {
   const symbol = machine.program.lookup(file, decorator.name);
   const matcher = symbol?.kind === 'external' ? machine.catalog.subscriberDecorator(symbolKey(symbol)) : undefined;
   if (matcher === undefined || fact.classId === null || matcher.method !== method) return [];
-  const source = matcher.within === undefined ? decorator : decoratorOfClass(machine, file, fact.classId, matcher.within);
+  const source =
+    matcher.within === undefined ? decorator : decoratorOfClass(machine, file, fact.classId, matcher.within);
   const args = (source?.args ?? []).map((arg) => evaluate(machine, moduleFrame(machine, file), arg));
   const self = instanceOf({ file, id: fact.classId });
-  const destinations = [firstText(args, matcher.destination), ...args.flatMap((arg) => classNamesIn(machine, arg))].filter((name) => name !== null);
-  const listener = { value: { kind: 'function' as const, file, id: fact.id, self, scope: null }, fact, bus: matcher.bus, emitter: [], name: functionRef(machine, file, fact).name };
+  const destinations = [
+    firstText(args, matcher.destination),
+    ...args.flatMap((arg) => classNamesIn(machine, arg)),
+  ].filter((name) => name !== null);
+  const listener = {
+    value: { kind: 'function' as const, file, id: fact.id, self, scope: null },
+    fact,
+    bus: matcher.bus,
+    emitter: [],
+    name: functionRef(machine, file, fact).name,
+  };
   if (matcher.completed !== undefined) noteDecoratedCompletions(machine, listener.value, matcher.completed);
   return (destinations.length > 0 ? destinations : [null]).map((destination) => ({ ...listener, destination }));
 }
@@ -86,5 +125,14 @@ function toSubscriber(machine: Machine, listener: Listener): Subscriber {
   const { value, fact, bus, destination, name } = listener;
   const summary = runListener(machine, listener);
   const kinds = summary === null ? NO_KINDS : kindsIn(summary.nodes);
-  return { file: value.file, line: lineAt(machine, value.file, fact.start), bus, destination, name, inbox: hasKind(kinds, 'guard'), writes: hasKind(kinds, 'write'), span: spanOf(value.file, fact) };
+  return {
+    file: value.file,
+    line: lineAt(machine, value.file, fact.start),
+    bus,
+    destination,
+    name,
+    inbox: hasKind(kinds, 'guard'),
+    writes: hasKind(kinds, 'write'),
+    span: spanOf(value.file, fact),
+  };
 }

@@ -25,7 +25,8 @@ interface Ran {
 export function noteTimed({ timed, program }: Machine, { home }: Frame, { args: [given] }: Call): void {
   const setter = program.functionAt(home.span);
   if (setter !== undefined) timed.add(functionKey(home.file, setter.id));
-  for (const value of given === undefined ? [] : alternatives(given)) if (value.kind === 'function') timed.add(functionKey(value.file, value.id));
+  for (const value of given === undefined ? [] : alternatives(given))
+    if (value.kind === 'function') timed.add(functionKey(value.file, value.id));
 }
 
 /**
@@ -33,16 +34,28 @@ export function noteTimed({ timed, program }: Machine, { home }: Frame, { args: 
  * publishes what the handler has put on the request, `await next(); for (const event of ctx.events) …`. One that writes as well is a handler of its own. To be asked when
  * every function has been run.
  */
-export function tellersAmong(machine: Machine, functions: readonly Ran[], isTimed: (fn: FunctionValue) => boolean): Tellers {
+export function tellersAmong(
+  machine: Machine,
+  functions: readonly Ran[],
+  isTimed: (fn: FunctionValue) => boolean,
+): Tellers {
   const tellers = new Map<KeptList, Teller>();
-  for (const { value, summary: { nodes, lists } } of functions) {
-    const isOwn = (list: KeptList): boolean => lists?.puts.some((put) => put.list === list && put.values.length > 0) === true;
-    const filled = [...(lists?.reads.keys() ?? [])].filter((list) => (list.isEmptied || list.isOfRequest) && isFilled(list) && !tellers.has(list) && !isOwn(list));
+  for (const {
+    value,
+    summary: { nodes, lists },
+  } of functions) {
+    const isOwn = (list: KeptList): boolean =>
+      lists?.puts.some((put) => put.list === list && put.values.length > 0) === true;
+    const filled = [...(lists?.reads.keys() ?? [])].filter(
+      (list) => (list.isEmptied || list.isOfRequest) && isFilled(list) && !tellers.has(list) && !isOwn(list),
+    );
     const kinds = kindsIn(nodes);
     if (filled.length === 0 || !hasKind(kinds, 'publish') || hasKind(kinds, 'write')) continue;
     const key = functionKey(value.file, value.id);
     const isLater = machine.timed.has(key) || isTimed(value);
-    for (const list of filled) if (list.isOfRequest ? machine.handlers.has(key) : isLater) tellers.set(list, { value, isBehind: list.isOfRequest });
+    for (const list of filled)
+      if (list.isOfRequest ? machine.handlers.has(key) : isLater)
+        tellers.set(list, { value, isBehind: list.isOfRequest });
   }
   return tellers;
 }
@@ -53,7 +66,12 @@ export function leavesToTell({ tellers }: Machine, { lists }: Summary): boolean 
 }
 
 /** Adds what is published later of what a call puts into a list. Nobody takes it out again should the caller fail: a timer tells it as if that were done here. */
-export function pushToldLater(machine: Machine, frame: Frame, list: Extract<Value, { kind: 'array' }>, { args, fact }: Call): void {
+export function pushToldLater(
+  machine: Machine,
+  frame: Frame,
+  list: Extract<Value, { kind: 'array' }>,
+  { args, fact }: Call,
+): void {
   const kept = listOf(machine.lists, list);
   const teller = kept === undefined ? undefined : machine.tellers.get(kept);
   // What is put there in a `catch` is what could not be sent at once.
@@ -63,10 +81,29 @@ export function pushToldLater(machine: Machine, frame: Frame, list: Extract<Valu
   const ref = functionRef(machine, value.file, own);
   const body = apart(machine.lists, (): readonly Node[] => {
     putInto(machine.lists, { kind: 'array', items: kept.items }, args);
-    return runFunction(machine, { value, args: machine.handlers.get(functionKey(value.file, value.id)) ?? [], home: homeOf(machine, value.file, own), isEntry: true }).nodes;
+    return runFunction(machine, {
+      value,
+      args: machine.handlers.get(functionKey(value.file, value.id)) ?? [],
+      home: homeOf(machine, value.file, own),
+      isEntry: true,
+    }).nodes;
   });
   const told: Node = {
-    kind: 'call', span: spanOf(frame.file, fact), line: fact.line, caller: frame.home, callee: ref, home: ref, detached: true, body, isGuess: false, bus: isBehind ? 'the framework' : 'a timer', args: [],
+    kind: 'call',
+    span: spanOf(frame.file, fact),
+    line: fact.line,
+    caller: frame.home,
+    callee: ref,
+    home: ref,
+    detached: true,
+    body,
+    isGuess: false,
+    bus: isBehind ? 'the framework' : 'a timer',
+    args: [],
   };
-  frame.nodes.push({ kind: 'unawaited', until: null, body: isBehind ? [{ kind: 'deferred', body: [told], transaction: NO_TRANSACTION }] : [told] });
+  frame.nodes.push({
+    kind: 'unawaited',
+    until: null,
+    body: isBehind ? [{ kind: 'deferred', body: [told], transaction: NO_TRANSACTION }] : [told],
+  });
 }

@@ -30,7 +30,10 @@ export function moveIntoBatches(frame: Frame, steps: readonly Step[]): void {
     if (e.kind === 'await') awaited.push(spanOf(frame.file, e));
   });
   for (const { writes, body } of frame.batches) {
-    const isOfBatch = (node: Node): boolean => (node.kind === 'write' ? writes.has(node) : childrenOf(node).every((nodes) => !hasKind(kindsIn(nodes), 'write') || nodes.every(isOfBatch)));
+    const isOfBatch = (node: Node): boolean =>
+      node.kind === 'write'
+        ? writes.has(node)
+        : childrenOf(node).every((nodes) => !hasKind(kindsIn(nodes), 'write') || nodes.every(isOfBatch));
     const isPrepared = (node: Node): boolean => {
       if (node.kind !== 'call') return writes.has(node);
       // One helper may make a write for the list, and another one that is waited for by itself.
@@ -49,9 +52,21 @@ function takeOut(nodes: readonly Node[], isTaken: (node: Node) => boolean, taken
   const rest = (inner: readonly Node[]): Node[] => takeOut(inner, isTaken, taken);
   return nodes.flatMap((node): Node[] => {
     switch (node.kind) {
-      case 'loop': case 'inline': case 'unawaited': return [{ ...node, body: rest(node.body) }];
-      case 'choice': return [{ ...node, arms: node.arms.map(rest) }];
-      case 'try': return [{ ...node, block: rest(node.block), handler: node.handler && rest(node.handler), finalizer: rest(node.finalizer) }];
+      case 'loop':
+      case 'inline':
+      case 'unawaited':
+        return [{ ...node, body: rest(node.body) }];
+      case 'choice':
+        return [{ ...node, arms: node.arms.map(rest) }];
+      case 'try':
+        return [
+          {
+            ...node,
+            block: rest(node.block),
+            handler: node.handler && rest(node.handler),
+            finalizer: rest(node.finalizer),
+          },
+        ];
       default:
         if (!isTaken(node)) return [node];
         taken.push(node);

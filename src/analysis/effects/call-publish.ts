@@ -15,13 +15,34 @@ import { definitionOf, messageExpression, parameterBehind, parameterValue, passe
 import { noteRelayed } from './relays.js';
 import { isAnswered, onlyAsks, promisesAnswer } from './replies.js';
 import { isCaught, isReceivedBody, isSentBack } from './retries.js';
-import { alternatives, mayVary, truthOf, UNKNOWN, type ExternalValue, type Scope, type Value } from '../values/values.js';
+import {
+  alternatives,
+  mayVary,
+  truthOf,
+  UNKNOWN,
+  type ExternalValue,
+  type Scope,
+  type Value,
+} from '../values/values.js';
 import { visitExpression } from '../walk-expressions.js';
 
-export const UNKNOWN_ROUTE: PublishRoute = { transport: 'unknown', client: null, pattern: null, exchange: null, routingKey: null, queue: null };
+export const UNKNOWN_ROUTE: PublishRoute = {
+  transport: 'unknown',
+  client: null,
+  pattern: null,
+  exchange: null,
+  routingKey: null,
+  queue: null,
+};
 
 /** A call that an adapter knows as a publish or a request. */
-export function pushPublish(machine: Machine, frame: Frame, matcher: PublishMatcher, receiver: ExternalValue, call: Call): void {
+export function pushPublish(
+  machine: Machine,
+  frame: Frame,
+  matcher: PublishMatcher,
+  receiver: ExternalValue,
+  call: Call,
+): void {
   if (matcher.unless !== undefined && (isGiven(call, matcher.unless) || isNamed(frame, call, matcher.unless))) return;
   if (matcher.only !== undefined && !isMeant(matcher.only, call)) return;
   if (matcher.connectedBy?.every((member) => !isCalledAnywhere(machine, `.${member}`)) === true) return;
@@ -30,41 +51,112 @@ export function pushPublish(machine: Machine, frame: Frame, matcher: PublishMatc
   const body = bodyOf(frame, matcher.message, call);
   const parameter = body === null ? null : parameterBehind(frame.scope, body);
   noteRelayed(machine, call.args);
-  const value = typeof matcher.message === 'object' && 'of' in matcher.message ? UNKNOWN : argument(call, matcher.message);
+  const value =
+    typeof matcher.message === 'object' && 'of' in matcher.message ? UNKNOWN : argument(call, matcher.message);
   const passed = parameterValue(frame.scope, parameter);
   // What an aggregate has noted goes out on the bus of all.
   const emitter = matcher.transport === 'in-process' && !isNoted ? emitterOf(machine, receiver) : undefined;
   const isSignal = matcher.effect === 'signal';
-  const made = isSignal ? (emitter?.[0] ?? null) : matcher.isOfClass === true ? classOf(machine, receiver) : matcher.isForOne === undefined ? null : (receiver.token ?? receiver.target);
+  const made = isSignal
+    ? (emitter?.[0] ?? null)
+    : matcher.isOfClass === true
+      ? classOf(machine, receiver)
+      : matcher.isForOne === undefined
+        ? null
+        : (receiver.token ?? receiver.target);
   const texts = matcher.isForOne === 'first' && made !== null ? [made] : textsOf(call, matcher.destination);
   if (texts.some((text) => matcher.except?.includes(text) === true)) return;
   const classes = classNames(machine, isNoted ? takeNoted(machine, receiver) : value);
-  const destinations = texts.length > 0 ? texts : made !== null ? [made] : classes.length > 0 ? classes : passed === null ? [] : classNames(machine, passed);
+  const destinations =
+    texts.length > 0
+      ? texts
+      : made !== null
+        ? [made]
+        : classes.length > 0
+          ? classes
+          : passed === null
+            ? []
+            : classNames(machine, passed);
   const isReply = matcher.effect === 'request';
   const isHook = matcher.transport === 'in-process' && takesPart(machine, call);
-  const isScheduled = matcher.repeats !== undefined && isSchedule(matcher.repeats, receiver, call) && (matcher.repeats.by.length > 0 || body === null || isFixed(frame.scope, body));
+  const isScheduled =
+    matcher.repeats !== undefined &&
+    isSchedule(matcher.repeats, receiver, call) &&
+    (matcher.repeats.by.length > 0 || body === null || isFixed(frame.scope, body));
   const route = routeOf(matcher, receiver, call);
-  const isReceived = body !== null && matcher.received !== undefined && isReceivedBody(frame.scope, body, matcher.received) && isSentBack(frame, route, call);
+  const isReceived =
+    body !== null &&
+    matcher.received !== undefined &&
+    isReceivedBody(frame.scope, body, matcher.received) &&
+    isSentBack(frame, route, call);
   const isRetry = isReceived && isCaught(frame.scope);
-  const isUnheard = call.fact.discarded && !(matcher.isCall === true && call.fact.awaited) && !onlyAsks(destinations[0] ?? null);
+  const isUnheard =
+    call.fact.discarded && !(matcher.isCall === true && call.fact.awaited) && !onlyAsks(destinations[0] ?? null);
   const asks = isAsking(frame, matcher, call);
   const isCold = matcher.isCold === true && call.fact.taken !== true;
   const isUnsent = isCold && call.fact.discarded;
   const effect: PublishEffect = {
-    kind: 'publish', publisher: frame.home, span: spanOf(frame.file, call.fact), line: call.fact.line, awaited: call.fact.awaited, bus: matcher.bus, transport: matcher.transport,
-    destination: destinations[0] ?? null, ...(emitter === undefined ? {} : { emitter }), route, ...(isSignal ? { isSignal } : {}), ...(matcher.transport === 'in-process' && isOfItself(call) ? { isOfItself: true } : {}), isRequest: isHook || isSignal || isScheduled || isRetry || matcher.effect === 'dispatch' || (isReply && (!isUnheard || isUnsent)) || isAnswer(frame, matcher, call) || asks || isAnswered(machine, frame, matcher, call), isCommand: isReply && isUnheard && !isUnsent, ...(isReply && matcher.isCall !== true && call.fact.returned === true ? { givesReply: true, isCold } : {}), ...(asks && promisesAnswer(machine, frame, call) ? { givesReply: true } : {}), ...(isUnsent ? { isUnsent } : {}), ...(matcher.isFleeting === true ? { isFleeting: true } : {}), ...(isScheduled ? { isSchedule: true } : {}), ...(isRetry ? { isRetry } : {}), ...(isReceived ? { isReceived } : {}),
+    kind: 'publish',
+    publisher: frame.home,
+    span: spanOf(frame.file, call.fact),
+    line: call.fact.line,
+    awaited: call.fact.awaited,
+    bus: matcher.bus,
+    transport: matcher.transport,
+    destination: destinations[0] ?? null,
+    ...(emitter === undefined ? {} : { emitter }),
+    route,
+    ...(isSignal ? { isSignal } : {}),
+    ...(matcher.transport === 'in-process' && isOfItself(call) ? { isOfItself: true } : {}),
+    isRequest:
+      isHook ||
+      isSignal ||
+      isScheduled ||
+      isRetry ||
+      matcher.effect === 'dispatch' ||
+      (isReply && (!isUnheard || isUnsent)) ||
+      isAnswer(frame, matcher, call) ||
+      asks ||
+      isAnswered(machine, frame, matcher, call),
+    isCommand: isReply && isUnheard && !isUnsent,
+    ...(isReply && matcher.isCall !== true && call.fact.returned === true ? { givesReply: true, isCold } : {}),
+    ...(asks && promisesAnswer(machine, frame, call) ? { givesReply: true } : {}),
+    ...(isUnsent ? { isUnsent } : {}),
+    ...(matcher.isFleeting === true ? { isFleeting: true } : {}),
+    ...(isScheduled ? { isSchedule: true } : {}),
+    ...(isRetry ? { isRetry } : {}),
+    ...(isReceived ? { isReceived } : {}),
     message: body === null ? null : messageExpression(frame.file, frame.scope, body),
     messageParameter: body === null ? null : passedParameter(machine.program, frame.file, frame.scope, body),
     ...(body !== null && value.kind === 'string' ? { isConstant: true } : {}),
     event: eventOf(value) ?? (passed === null ? null : eventOf(passed)),
-    ...(matcher.database === undefined ? {} : { database: matcher.database, joins: matcher.joins === undefined ? undefined : (jobTransaction(machine, call, matcher.joins) ?? ownTransaction(receiver)) }),
+    ...(matcher.database === undefined
+      ? {}
+      : {
+          database: matcher.database,
+          joins:
+            matcher.joins === undefined
+              ? undefined
+              : (jobTransaction(machine, call, matcher.joins) ?? ownTransaction(receiver)),
+        }),
   };
   const ofBroker = (part: number): Pick<PublishEffect, 'part'> => (matcher.transport === 'in-process' ? {} : { part });
-  frame.nodes.push(effect, ...destinations.slice(1).map((destination, index): PublishEffect => ({ ...effect, destination, ...ofBroker(index + 1) })));
+  frame.nodes.push(
+    effect,
+    ...destinations
+      .slice(1)
+      .map((destination, index): PublishEffect => ({ ...effect, destination, ...ofBroker(index + 1) })),
+  );
 }
 
 /** `this.emit('opened')`, under a name that the class itself gives. */
-function isOfItself({ receiver, args: [name], fact: { args: [written] } }: Call): boolean {
+function isOfItself({
+  receiver,
+  args: [name],
+  fact: {
+    args: [written],
+  },
+}: Call): boolean {
   return receiver?.kind === 'this' && name?.kind === 'string' && written?.kind !== 'name';
 }
 
@@ -92,10 +184,16 @@ function isMeant({ argument: path, matches }: NonNullable<PublishMatcher['only']
 }
 
 /** Whether the code fixes by what a job that runs again and again is known: starting the service once more makes the same schedule. */
-function isSchedule({ by, when }: NonNullable<PublishMatcher['repeats']>, { target }: ExternalValue, call: Call): boolean {
+function isSchedule(
+  { by, when }: NonNullable<PublishMatcher['repeats']>,
+  { target }: ExternalValue,
+  call: Call,
+): boolean {
   if (when !== undefined && (!isGiven(call, when) || mayBeNone(expressionAt(call, when)))) return false;
   if (by.length === 0) return target !== null;
-  return by.filter((path) => isGiven(call, path)).every((path) => alternatives(argument(call, path)).every(({ kind }) => kind === 'string'));
+  return by
+    .filter((path) => isGiven(call, path))
+    .every((path) => alternatives(argument(call, path)).every(({ kind }) => kind === 'string'));
 }
 
 /** Whether what a schedule brings is the same each time, and not made of a row: `{ id: order.id }`. */
@@ -104,7 +202,10 @@ function isFixed(scope: Scope, body: Expression, depth = 0): boolean {
   visitExpression(body, (e) => {
     if (!isSame || e.kind !== 'name') return;
     const definition = definitionOf(scope, e.name);
-    isSame = definition === null ? !isLocal(scope, e.name) : depth < 3 && definition.kind !== 'await' && isFixed(scope, definition, depth + 1);
+    isSame =
+      definition === null
+        ? !isLocal(scope, e.name)
+        : depth < 3 && definition.kind !== 'await' && isFixed(scope, definition, depth + 1);
   });
   return isSame;
 }
@@ -115,7 +216,12 @@ function isLocal({ names, parent }: Scope, name: string): boolean {
 
 /** `cron ? { cron } : null`, `cron && { cron }`: at other times there is nothing. */
 function mayBeNone(e: Expression | null | undefined): boolean {
-  return e?.kind === 'choice' && !e.yieldsFirst && (e.arms.length === 1 || e.arms.some((arm) => arm.kind === 'other' || (arm.kind === 'name' && arm.name === 'undefined')));
+  return (
+    e?.kind === 'choice' &&
+    !e.yieldsFirst &&
+    (e.arms.length === 1 ||
+      e.arms.some((arm) => arm.kind === 'other' || (arm.kind === 'name' && arm.name === 'undefined')))
+  );
 }
 
 function ownTransaction({ transaction }: ExternalValue): TransactionRef | undefined {
@@ -156,7 +262,11 @@ function bodyOf(frame: Frame, path: PublishMatcher['message'], call: Call): Expr
 
 /** A call of an in-process bus of the project's own, whose last argument is the event. `isHook`: as `takesPart` says of the whole call. */
 export function pushOwnPublish(machine: Machine, frame: Frame, name: string, call: Call, isHook: boolean): void {
-  frame.nodes.push({ ...wrapperPublish(machine, frame, 'in-process', name, call), isRequest: isHook, destination: eventName(machine, call.args) });
+  frame.nodes.push({
+    ...wrapperPublish(machine, frame, 'in-process', name, call),
+    isRequest: isHook,
+    destination: eventName(machine, call.args),
+  });
 }
 
 /** `await emitter.emitAsync('order.placing', { order, manager })`: its subscribers take part in the transaction, and fail with it. */
@@ -177,13 +287,25 @@ function onlyClass(machine: Machine, args: readonly Value[]): string | null {
 }
 
 /** A call of a wrapper that is a publish: the configuration names it, or its own names say so. */
-export function pushWrapperPublish(machine: Machine, frame: Frame, transport: Transport, name: string, call: Call): void {
+export function pushWrapperPublish(
+  machine: Machine,
+  frame: Frame,
+  transport: Transport,
+  name: string,
+  call: Call,
+): void {
   frame.nodes.push(wrapperPublish(machine, frame, transport, name, call));
 }
 
 /** What an operator of a saga gives are commands, each of which goes to its handler: `events$.pipe(ofType(OrderPlaced), map(({ id }) => new PackOrder(id)))`. */
 export function pushCommands(machine: Machine, frame: Frame, bus: string, given: Value, call: Call): void {
-  for (const destination of classNames(machine, given)) frame.nodes.push({ ...wrapperPublish(machine, frame, 'in-process', bus, call), isRequest: true, destination, message: null });
+  for (const destination of classNames(machine, given))
+    frame.nodes.push({
+      ...wrapperPublish(machine, frame, 'in-process', bus, call),
+      isRequest: true,
+      destination,
+      message: null,
+    });
 }
 
 function wrapperPublish(machine: Machine, frame: Frame, transport: Transport, name: string, call: Call): PublishEffect {
@@ -191,10 +313,20 @@ function wrapperPublish(machine: Machine, frame: Frame, transport: Transport, na
   const body = call.fact.args.at(-1) ?? null;
   const [first] = call.args;
   return {
-    kind: 'publish', publisher: frame.home, span: spanOf(frame.file, call.fact), line: call.fact.line, awaited: call.fact.awaited, bus: name, transport, isRequest: false, isCommand: false,
-    destination: first?.kind === 'string' ? first.value : onlyClass(machine, call.args), route: UNKNOWN_ROUTE,
+    kind: 'publish',
+    publisher: frame.home,
+    span: spanOf(frame.file, call.fact),
+    line: call.fact.line,
+    awaited: call.fact.awaited,
+    bus: name,
+    transport,
+    isRequest: false,
+    isCommand: false,
+    destination: first?.kind === 'string' ? first.value : onlyClass(machine, call.args),
+    route: UNKNOWN_ROUTE,
     message: body === null ? null : messageExpression(frame.file, frame.scope, body),
-    messageParameter: body === null ? null : passedParameter(machine.program, frame.file, frame.scope, body), event: eventOf(call.args.at(-1) ?? UNKNOWN),
+    messageParameter: body === null ? null : passedParameter(machine.program, frame.file, frame.scope, body),
+    event: eventOf(call.args.at(-1) ?? UNKNOWN),
   };
 }
 
@@ -205,10 +337,25 @@ function routeOf(matcher: PublishMatcher, receiver: ExternalValue, call: Call): 
     const value = argument(call, path);
     return value.kind === 'string' ? value.value : null;
   };
-  const varies = (...paths: readonly ArgumentPath[]): Pick<PublishRoute, 'varies'> => (paths.some((path) => mayVary(argument(call, path))) ? { varies: true } : {});
-  if (route.transport === 'nest') return { ...UNKNOWN_ROUTE, transport: 'nest', client: receiver.token, pattern: text(route.pattern), ...varies(route.pattern) };
-  if ('queue' in route) return { ...UNKNOWN_ROUTE, transport: 'amqp', queue: text(route.queue), ...varies(route.queue) };
-  return { ...UNKNOWN_ROUTE, transport: 'amqp', exchange: text(route.exchange), routingKey: text(route.routingKey), ...varies(route.exchange, route.routingKey) };
+  const varies = (...paths: readonly ArgumentPath[]): Pick<PublishRoute, 'varies'> =>
+    paths.some((path) => mayVary(argument(call, path))) ? { varies: true } : {};
+  if (route.transport === 'nest')
+    return {
+      ...UNKNOWN_ROUTE,
+      transport: 'nest',
+      client: receiver.token,
+      pattern: text(route.pattern),
+      ...varies(route.pattern),
+    };
+  if ('queue' in route)
+    return { ...UNKNOWN_ROUTE, transport: 'amqp', queue: text(route.queue), ...varies(route.queue) };
+  return {
+    ...UNKNOWN_ROUTE,
+    transport: 'amqp',
+    exchange: text(route.exchange),
+    routingKey: text(route.routingKey),
+    ...varies(route.exchange, route.routingKey),
+  };
 }
 
 /** Classes of a message, or of the messages of a list. */

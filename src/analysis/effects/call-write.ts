@@ -18,7 +18,16 @@ import { awaitedValue, queryAfter } from './queries.js';
 import { transactionOfValue } from './shared.js';
 import { languageOf } from './query-languages.js';
 import { collect } from '../run/steps.js';
-import { alternatives, externalOf, NO_TRANSACTION, union, UNKNOWN, within, type ExternalValue, type Value } from '../values/values.js';
+import {
+  alternatives,
+  externalOf,
+  NO_TRANSACTION,
+  union,
+  UNKNOWN,
+  within,
+  type ExternalValue,
+  type Value,
+} from '../values/values.js';
 import { handleParameterOf } from './handed-in.js';
 
 const INSERT = /^\s*insert\b/i;
@@ -27,10 +36,18 @@ const TAKES_OUT = /\bdelete\s+from\b[^]*\breturning\b/i;
 const FOUND_AND_DELETED = /^find(?:One|ById)?And(?:Delete|Remove)$/;
 
 /** A call that an adapter knows as a write or a read; gives what the call yields. */
-export function pushWrite(machine: Machine, frame: Frame, matcher: WriteMatcher, orm: string, receiver: ExternalValue, call: Call): Value {
+export function pushWrite(
+  machine: Machine,
+  frame: Frame,
+  matcher: WriteMatcher,
+  orm: string,
+  receiver: ExternalValue,
+  call: Call,
+): Value {
   if (matcher.effect === 'read' || (matcher.stages !== undefined && !hasStage(call, matcher.stages))) {
     frame.reads = true;
-    if (matcher.stages !== undefined && stagesOf(call).some(({ kind }) => kind !== 'object')) noteUnknownSql(frame, call);
+    if (matcher.stages !== undefined && stagesOf(call).some(({ kind }) => kind !== 'object'))
+      noteUnknownSql(frame, call);
     const { transaction } = transactionOfCall(machine, matcher, receiver, call);
     const found = foundValue(machine, frame, { matcher, receiver, call, transaction }) ?? UNKNOWN;
     runDone(machine, frame, receiver, call, found);
@@ -44,8 +61,17 @@ export function pushWrite(machine: Machine, frame: Frame, matcher: WriteMatcher,
   if (matcher.sql !== undefined) {
     const stored = statements.find((statement) => machine.catalog.jobIn(statement) !== undefined);
     const job = stored === undefined ? undefined : machine.catalog.jobIn(stored);
-    if (sql === null && (statements.length === 0 || statements.some((statement) => statement !== stored && language.isUntold(statement)))) noteUnknownSql(frame, call);
-    if (stored !== undefined && job !== undefined) pushJob(frame, job, { sql: stored, call, joins: transactionOfCall(machine, matcher, receiver, call).transaction });
+    if (
+      sql === null &&
+      (statements.length === 0 || statements.some((statement) => statement !== stored && language.isUntold(statement)))
+    )
+      noteUnknownSql(frame, call);
+    if (stored !== undefined && job !== undefined)
+      pushJob(frame, job, {
+        sql: stored,
+        call,
+        joins: transactionOfCall(machine, matcher, receiver, call).transaction,
+      });
     if (sql === null) {
       frame.reads = true;
       runDone(machine, frame, receiver, call, UNKNOWN);
@@ -58,23 +84,55 @@ export function pushWrite(machine: Machine, frame: Frame, matcher: WriteMatcher,
   const target = isNamed ? asked.value : targetOf(machine, asked);
   const carried = carriedBy(machine, receiver, call);
   const plain: WriteEffect = {
-    kind: 'write', span: spanOf(frame.file, call.fact), line: call.fact.line, awaited: call.fact.awaited || matcher.isSync === true, isSync: matcher.isSync === true, orm, database: machine.catalog.databaseOf(orm), operation: call.method as string,
-    target: (sql === null ? null : language.targetOf(sql)) ?? carried.target ?? target, receiver: receiverOf(frame, receiver, call), ...transactionOfCall(machine, matcher, carried, call), isPerhaps: !statements.every((statement) => language.changes(statement)),
+    kind: 'write',
+    span: spanOf(frame.file, call.fact),
+    line: call.fact.line,
+    awaited: call.fact.awaited || matcher.isSync === true,
+    isSync: matcher.isSync === true,
+    orm,
+    database: machine.catalog.databaseOf(orm),
+    operation: call.method as string,
+    target: (sql === null ? null : language.targetOf(sql)) ?? carried.target ?? target,
+    receiver: receiverOf(frame, receiver, call),
+    ...transactionOfCall(machine, matcher, carried, call),
+    isPerhaps: !statements.every((statement) => language.changes(statement)),
   };
-  const isInsert = sql === null ? plain.target !== null && (receiver.isNew === true || isNewEvent(plain.target, call.args)) : INSERT.test(sql);
-  if (receiver.isNew === true) changeReceiver(frame, call, (row) => (row.kind === 'external' ? { ...row, isNew: false } : row));
-  const handed = plain.isHandedIn && typeof matcher.joins === 'string' ? { handleParameter: handleParameterOf(machine, frame, { call, option: matcher.joins }) } : {};
-  const known = { ...plain, ...handed, ...(isInsert ? { isInsert } : {}), ...((sql === null ? FOUND_AND_DELETED.test(plain.operation) : TAKES_OUT.test(sql)) ? { takesOut: true } : {}), ...changeOf(call, sql), ...(call.args.some((arg) => arg.kind === 'object' && arg.fields.has('upsert')) ? { mayInsert: true } : {}) };
+  const isInsert =
+    sql === null
+      ? plain.target !== null && (receiver.isNew === true || isNewEvent(plain.target, call.args))
+      : INSERT.test(sql);
+  if (receiver.isNew === true)
+    changeReceiver(frame, call, (row) => (row.kind === 'external' ? { ...row, isNew: false } : row));
+  const handed =
+    plain.isHandedIn && typeof matcher.joins === 'string'
+      ? { handleParameter: handleParameterOf(machine, frame, { call, option: matcher.joins }) }
+      : {};
+  const known = {
+    ...plain,
+    ...handed,
+    ...(isInsert ? { isInsert } : {}),
+    ...((sql === null ? FOUND_AND_DELETED.test(plain.operation) : TAKES_OUT.test(sql)) ? { takesOut: true } : {}),
+    ...changeOf(call, sql),
+    ...(call.args.some((arg) => arg.kind === 'object' && arg.fields.has('upsert')) ? { mayInsert: true } : {}),
+  };
   const event = storedEvent(machine, frame, { write: known, receiver: carried, call, sql });
   const write: WriteEffect = event === undefined ? known : { ...known, event };
   const written = writtenValue(machine, frame, { matcher, receiver: carried, call, write });
   const done = collect(frame, () => runDone(machine, frame, carried, call, written, failureOf(write)));
-  pushAwaited(frame, call.fact, done.length === 0 ? write : { kind: 'chain', first: [write], fulfilled: done, rejected: null });
+  pushAwaited(
+    frame,
+    call.fact,
+    done.length === 0 ? write : { kind: 'chain', first: [write], fulfilled: done, rejected: null },
+  );
   return written;
 }
 
 /** Changes what is known of the variable that a call is made on. */
-export function changeReceiver(frame: Frame, { receiver }: Pick<Call, 'receiver'>, change: (known: Value) => Value): void {
+export function changeReceiver(
+  frame: Frame,
+  { receiver }: Pick<Call, 'receiver'>,
+  change: (known: Value) => Value,
+): void {
   if (receiver?.kind !== 'name') return;
   for (let scope: Frame['scope'] | null = frame.scope; scope !== null; scope = scope.parent) {
     const known = scope.names.get(receiver.name);
@@ -90,18 +148,33 @@ function hasStage(call: Call, stages: readonly string[]): boolean {
 }
 
 function stagesOf({ args: [list] }: Call): readonly Value[] {
-  return list === undefined ? [] : alternatives(list).flatMap((each) => (each.kind === 'array' ? each.items.flatMap(alternatives) : [each]));
+  return list === undefined
+    ? []
+    : alternatives(list).flatMap((each) => (each.kind === 'array' ? each.items.flatMap(alternatives) : [each]));
 }
 
 /** What was found or written, in the transaction that it was found or written in; where the call builds a query, that; null: it gives no rows. */
-function foundValue(machine: Machine, frame: Frame, { matcher, receiver, call, transaction }: { matcher: WriteMatcher; receiver: ExternalValue; call: Call; transaction: TransactionRef }): Value | null {
+function foundValue(
+  machine: Machine,
+  frame: Frame,
+  {
+    matcher,
+    receiver,
+    call,
+    transaction,
+  }: { matcher: WriteMatcher; receiver: ExternalValue; call: Call; transaction: TransactionRef },
+): Value | null {
   const method = promisified(call.method as string);
   const isCounted = matcher.counted?.includes(method) === true;
   const isMany = isCounted || matcher.many?.includes(method) === true;
   if (!isMany && matcher.one?.includes(method) !== true) return null;
-  const one = within(entityValue(machine, frame, receiver, matcher.effect === 'read' ? call.args[0] : undefined), transaction);
+  const one = within(
+    entityValue(machine, frame, receiver, matcher.effect === 'read' ? call.args[0] : undefined),
+    transaction,
+  );
   const [asked] = call.args;
-  const target = receiver.target ?? (asked?.kind === 'class' || asked?.kind === 'symbol' ? nameOfTarget(machine, asked) : null);
+  const target =
+    receiver.target ?? (asked?.kind === 'class' || asked?.kind === 'symbol' ? nameOfTarget(machine, asked) : null);
   const rows = matcher.effect === 'read' ? union(externalOf('database:Row', { target, isUncertain: true }), one) : one;
   const isList = isMany || (matcher.effect === 'write' && call.args[0]?.kind === 'array'); // `create([…])`
   const found: Value = isList ? { kind: 'array', items: [rows] } : one;
@@ -123,11 +196,17 @@ function sqlOf(where: NonNullable<WriteMatcher['sql']>, receiver: ExternalValue,
 }
 
 /** What a query gives: rows of a table. */
-function rowsValue({ rows }: WriteMatcher, table: string | null, row: Value = externalOf('database:Row', { target: table, isUncertain: true })): Value {
+function rowsValue(
+  { rows }: WriteMatcher,
+  table: string | null,
+  row: Value = externalOf('database:Row', { target: table, isUncertain: true }),
+): Value {
   if (rows === undefined) return UNKNOWN;
   const list: Value = { kind: 'array', items: [row] };
   if (rows === 'itself') return list;
-  return rows === 'first' ? { kind: 'array', items: [list, UNKNOWN] } : { kind: 'object', fields: new Map([[rows.property, list]]), id: `rows:${table ?? ''}` };
+  return rows === 'first'
+    ? { kind: 'array', items: [list, UNKNOWN] }
+    : { kind: 'object', fields: new Map([[rows.property, list]]), id: `rows:${table ?? ''}` };
 }
 
 /** What the callback of a write is given first: where it is there, nothing was written. */
@@ -136,31 +215,56 @@ export function failureOf(write: WriteEffect): Value {
 }
 
 /** Runs the callback of a call, `(error, result) => …`, which is told when it is done. */
-function runDone(machine: Machine, frame: Frame, receiver: ExternalValue, call: Call, result: Value, error: Value = UNKNOWN): void {
-  if (machine.catalog.type(`${receiver.module}:${receiver.type}`)?.callbacks?.includes(call.method as string) === true) runCallbacks(machine, frame, call, [error, awaitedValue(machine, result)]);
+function runDone(
+  machine: Machine,
+  frame: Frame,
+  receiver: ExternalValue,
+  call: Call,
+  result: Value,
+  error: Value = UNKNOWN,
+): void {
+  if (machine.catalog.type(`${receiver.module}:${receiver.type}`)?.callbacks?.includes(call.method as string) === true)
+    runCallbacks(machine, frame, call, [error, awaitedValue(machine, result)]);
 }
 
 function receiverOf(frame: Frame, receiver: ExternalValue, call: Call): Receiver | null {
-  return call.receiver === null ? null : { span: spanOf(frame.file, call.receiver), module: receiver.module, type: receiver.type };
+  return call.receiver === null
+    ? null
+    : { span: spanOf(frame.file, call.receiver), module: receiver.module, type: receiver.type };
 }
 
 function targetOf(machine: Machine, value: Value): string | null {
   const first = value.kind === 'array' ? (value.items[0] ?? UNKNOWN) : value;
-  if (first.kind === 'union') return first.of.map((each) => targetOf(machine, each)).find((name) => name !== null) ?? null;
+  if (first.kind === 'union')
+    return first.of.map((each) => targetOf(machine, each)).find((name) => name !== null) ?? null;
   if (first.kind === 'class' || first.kind === 'instance') return machine.program.classFact(first.ref).name;
   return first.kind === 'external' ? first.target : null;
 }
 
 /** `save(order)` gives the order back; a call of a builder gives the query, which is executed when it is waited for. */
-function writtenValue(machine: Machine, frame: Frame, { matcher, receiver, call, write }: { matcher: WriteMatcher; receiver: ExternalValue; call: Call; write: WriteEffect }): Value {
+function writtenValue(
+  machine: Machine,
+  frame: Frame,
+  {
+    matcher,
+    receiver,
+    call,
+    write,
+  }: { matcher: WriteMatcher; receiver: ExternalValue; call: Call; write: WriteEffect },
+): Value {
   const found = foundValue(machine, frame, { matcher, receiver, call, transaction: write.transaction });
   if (found !== null) return { kind: 'written', write, of: found };
   const query = queryAfter(machine, receiver, call);
   if (query !== null) return { kind: 'written', write, of: query };
   // `transaction.query(…).query(…).commit()`
-  if (machine.catalog.type(`${receiver.module}:${receiver.type}`)?.members[`${call.method as string}()`] === 'this') return { kind: 'written', write, of: receiver };
+  if (machine.catalog.type(`${receiver.module}:${receiver.type}`)?.members[`${call.method as string}()`] === 'this')
+    return { kind: 'written', write, of: receiver };
   const last = call.args.at(-1) ?? UNKNOWN;
-  return { kind: 'written', write, of: call.method === 'save' && (last.kind === 'instance' || last.kind === 'array') ? last : UNKNOWN };
+  return {
+    kind: 'written',
+    write,
+    of: call.method === 'save' && (last.kind === 'instance' || last.kind === 'array') ? last : UNKNOWN,
+  };
 }
 
 /** Entity or table that an argument names. */
@@ -172,7 +276,12 @@ export function nameOfTarget(machine: Machine, value: Value | undefined): string
 }
 
 /** The name of a table of which nothing else is known: its schema is a package of its own, say. */
-function nameOfUnknown({ fact: { args: [written] }, args: [value] }: Call): string | null {
+function nameOfUnknown({
+  fact: {
+    args: [written],
+  },
+  args: [value],
+}: Call): string | null {
   return written?.kind === 'name' && value?.kind === 'unknown' ? written.name : null;
 }
 
@@ -181,11 +290,21 @@ export function carriedBy(machine: Machine, receiver: ExternalValue, call: Call)
   const shape = machine.catalog.type(`${receiver.module}:${receiver.type}`);
   const method = call.method as string;
   const paths = shape?.targetAt?.[method];
-  const named = paths !== undefined ? textOf(call, paths) : shape?.targetOf?.includes(method) === true ? (nameOfTarget(machine, call.args[0]) ?? nameOfUnknown(call)) : null;
+  const named =
+    paths !== undefined
+      ? textOf(call, paths)
+      : shape?.targetOf?.includes(method) === true
+        ? (nameOfTarget(machine, call.args[0]) ?? nameOfUnknown(call))
+        : null;
   const target = named ?? receiver.target;
   const joined = shape?.joins?.includes(method) === true ? joinedTransaction(call, null) : null;
   const hasEvent = target !== null && (receiver.hasEvent === true || holdsEvent(machine, target, call.args));
-  return { ...receiver, target, ...(hasEvent ? { hasEvent } : {}), ...(joined === null ? {} : { transaction: joined.transaction, isUncertain: joined.isHandedIn }) };
+  return {
+    ...receiver,
+    target,
+    ...(hasEvent ? { hasEvent } : {}),
+    ...(joined === null ? {} : { transaction: joined.transaction, isUncertain: joined.isHandedIn }),
+  };
 }
 
 /** What says that a call of something unknown writes: the names of its package, or else, `isPerhaps`, the call itself. */
@@ -197,10 +316,20 @@ interface Guess {
 
 /** A call of a wrapper that is a write: the configuration names it, or something else says so. */
 export function pushWrapperWrite(frame: Frame, name: string, call: Call, guess?: Guess): void {
-  const joined = guess === undefined ? null : joinedTransaction(call, 'transaction') ?? joinedTransaction(call, null);
+  const joined = guess === undefined ? null : (joinedTransaction(call, 'transaction') ?? joinedTransaction(call, null));
   frame.nodes.push({
-    kind: 'write', span: spanOf(frame.file, call.fact), line: call.fact.line, awaited: call.fact.awaited, orm: guess?.orm ?? 'configured', operation: name, target: guess === undefined ? null : (guess.target ?? tableByName(call)),
-    receiver: null, transaction: joined?.transaction ?? NO_TRANSACTION, isHandedIn: joined?.isHandedIn ?? false, isGuess: guess?.isPerhaps === false, isPerhaps: guess?.isPerhaps === true,
+    kind: 'write',
+    span: spanOf(frame.file, call.fact),
+    line: call.fact.line,
+    awaited: call.fact.awaited,
+    orm: guess?.orm ?? 'configured',
+    operation: name,
+    target: guess === undefined ? null : (guess.target ?? tableByName(call)),
+    receiver: null,
+    transaction: joined?.transaction ?? NO_TRANSACTION,
+    isHandedIn: joined?.isHandedIn ?? false,
+    isGuess: guess?.isPerhaps === false,
+    isPerhaps: guess?.isPerhaps === true,
   });
 }
 

@@ -12,10 +12,12 @@ export type InDispatch = (file: string, fact: FunctionFact, nodes: readonly Node
 export function dispatchedInside(machine: Machine, functions: readonly (readonly Node[])[]): InDispatch {
   const scopes = scopesOfCommands(functions);
   if (scopes.size === 0) return (_file, _fact, nodes) => nodes;
-  const known = new Map(listenersOf(machine).flatMap(({ value, bus, destination }) => {
-    const scope = scopes.get(`${bus}:${destination ?? ''}`);
-    return scope === undefined ? [] : [[functionKey(value.file, value.id), scope] as const];
-  }));
+  const known = new Map(
+    listenersOf(machine).flatMap(({ value, bus, destination }) => {
+      const scope = scopes.get(`${bus}:${destination ?? ''}`);
+      return scope === undefined ? [] : [[functionKey(value.file, value.id), scope] as const];
+    }),
+  );
   return (file, fact, nodes) => {
     const scope = known.get(functionKey(file, fact.id));
     return scope === undefined ? nodes : [{ ...scope, body: nodes }];
@@ -35,7 +37,12 @@ function scopesOfCommands(functions: readonly (readonly Node[])[]): ReadonlyMap<
         const key = `${node.bus}:${node.destination}`;
         found.set(key, scope === null || found.get(key) === null ? null : scope);
       }
-      const inner = node.kind === 'scope' && node.ambient !== 'no' ? node : node.kind === 'outside' || node.kind === 'deferred' ? null : scope;
+      const inner =
+        node.kind === 'scope' && node.ambient !== 'no'
+          ? node
+          : node.kind === 'outside' || node.kind === 'deferred'
+            ? null
+            : scope;
       for (const each of childrenOf(node)) visit(each, inner);
     }
   };

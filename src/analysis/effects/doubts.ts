@@ -21,13 +21,16 @@ import { alternatives, type Value } from '../values/values.js';
 import type { Occurrence } from '../paths/path-state.js';
 
 /** Names of what changes stored data, as repositories, ports and drivers call it. */
-const WRITE = /^(?:find(?:One|ById)And|save|insert|update|upsert|delete|remove|create(?!.*(?:stream|hash|hmac|server|element|client|connection|url)$)|persist|soft|restore|replace(?!all)|bulk|archive|destroy|truncate|increment(?!s)|decrement)/i;
+const WRITE =
+  /^(?:find(?:One|ById)And|save|insert|update|upsert|delete|remove|create(?!.*(?:stream|hash|hmac|server|element|client|connection|url)$)|persist|soft|restore|replace(?!all)|bulk|archive|destroy|truncate|increment(?!s)|decrement)/i;
 /** Names that say so only of something of the project's own: a package has many things to store, mark or execute. */
-const OWN_WRITE = /^(?:store|add|put|append|mark|set|merge|execute|query|flush|commit|register|record|\[Symbol\.asyncDispose)/i;
+const OWN_WRITE =
+  /^(?:store|add|put|append|mark|set|merge|execute|query|flush|commit|register|record|\[Symbol\.asyncDispose)/i;
 /** What takes a statement: its text tells more than any name. */
 const RUNS_SQL = /^(?:query|execute|exec|run|raw|unsafe|none|any|one|many|all|first)/i;
 /** Names of what is called for nothing that it gives, and changes nothing either. */
-const CHANGES_NOTHING = /^(?:check|validate|verify|assert|ensure|connect|init|setup|wait|sleep|delay|log|load|send)(?![a-z])/;
+const CHANGES_NOTHING =
+  /^(?:check|validate|verify|assert|ensure|connect|init|setup|wait|sleep|delay|log|load|send)(?![a-z])/;
 const PUBLISH = /^(?:publish|emit|dispatch|produce)/i;
 /** What it calls the things that its data are kept by: `this.orderRepository.save(order)`. */
 const STORES = /Repositor(?:y|ies)|^repositor(?:y|ies)$|(?:Dao|DAO)$/;
@@ -49,21 +52,58 @@ const SOCKETS = /^(?:io|broadcast)$|sockets?$/i;
 export function noteDoubt(machine: Machine, frame: Frame, call: Call, module: string | null, exported = ''): void {
   const name = call.method ?? (call.fact.callee.kind === 'name' ? call.fact.callee.name : null);
   if (name === null || (call.receiver?.kind === 'name' && GLOBALS.has(call.receiver.name))) return;
-  if (ASIDE.test(name) || ASIDE.test(lastName(call.receiver)) || ((name === 'emit' || name === 'broadcast') && isToBrowsers(call.receiver))) return;
+  if (
+    ASIDE.test(name) ||
+    ASIDE.test(lastName(call.receiver)) ||
+    ((name === 'emit' || name === 'broadcast') && isToBrowsers(call.receiver))
+  )
+    return;
   if (closesAll(call, name)) return;
-  const about = module === null ? undefined : harmless[module] ?? (isBuiltin(module) ? 'neither' as const : machine.catalog.isOnlyBus(module) ? 'no-store' as const : undefined);
+  const about =
+    module === null
+      ? undefined
+      : (harmless[module] ??
+        (isBuiltin(module)
+          ? ('neither' as const)
+          : machine.catalog.isOnlyBus(module)
+            ? ('no-store' as const)
+            : undefined));
   if (about === 'neither' || (name === 'replace' && isOfText(call))) return;
-  const sql = RUNS_SQL.test(name) ? [...allTexts(call, [0]), ...preparedText(call.receiver)].find(changesRows) : undefined;
-  if (sql !== undefined) return pushWrapperWrite(frame, name, call, { orm: module ?? 'sql', isPerhaps: true, target: tableOf(sql) });
-  const owner = about === undefined && call.receiver !== null && (call.fact.waited || isToldByCallback(call)) ? machine.catalog.ownerOfWrite(name) : undefined;
+  const sql = RUNS_SQL.test(name)
+    ? [...allTexts(call, [0]), ...preparedText(call.receiver)].find(changesRows)
+    : undefined;
+  if (sql !== undefined)
+    return pushWrapperWrite(frame, name, call, { orm: module ?? 'sql', isPerhaps: true, target: tableOf(sql) });
+  const owner =
+    about === undefined && call.receiver !== null && (call.fact.waited || isToldByCallback(call))
+      ? machine.catalog.ownerOfWrite(name)
+      : undefined;
   if (owner !== undefined) return pushWrapperWrite(frame, name, call, { orm: owner, isPerhaps: true });
-  if (module === null && call.fact.waited && WRITE.test(name) && (STORES.test(lastName(call.receiver)) || HANDLE.test(lastName(call.receiver)) || isBelowStore(call.receiver))) return pushWrapperWrite(frame, name, call, { orm: 'repository', isPerhaps: true });
+  if (
+    module === null &&
+    call.fact.waited &&
+    WRITE.test(name) &&
+    (STORES.test(lastName(call.receiver)) || HANDLE.test(lastName(call.receiver)) || isBelowStore(call.receiver))
+  )
+    return pushWrapperWrite(frame, name, call, { orm: 'repository', isPerhaps: true });
   if (module !== null && about === undefined && pushGuess(machine, frame, call, name, [module, exported])) return;
   if (module !== null && isUnread(module) && mayWriteUnread(call, name)) return pushDoubt(frame, call, 'write', name);
-  if (module === null && PUBLISH.test(name) && call.args.length > 0 && (OWN_BUS.test(lastName(call.receiver)) || (call.receiver !== null && TELLS_EVENT.test(name) && !isOwnMethod(machine.program, name)))) return pushWrapperPublish(machine, frame, 'unknown', lastName(call.receiver), call);
-  if (call.receiver !== null && (PUBLISH.test(name) || machine.catalog.isPublishName(name) || (module !== null && name === 'enqueue'))) pushDoubt(frame, call, 'publish', name, module === null && machine.catalog.isPublishName(name));
+  if (
+    module === null &&
+    PUBLISH.test(name) &&
+    call.args.length > 0 &&
+    (OWN_BUS.test(lastName(call.receiver)) ||
+      (call.receiver !== null && TELLS_EVENT.test(name) && !isOwnMethod(machine.program, name)))
+  )
+    return pushWrapperPublish(machine, frame, 'unknown', lastName(call.receiver), call);
+  if (
+    call.receiver !== null &&
+    (PUBLISH.test(name) || machine.catalog.isPublishName(name) || (module !== null && name === 'enqueue'))
+  )
+    pushDoubt(frame, call, 'publish', name, module === null && machine.catalog.isPublishName(name));
   else if (about !== 'no-store' && mayWrite(machine, call, name, module)) pushDoubt(frame, call, 'write', name);
-  else if (module === null && call.method !== null && call.fact.waited) pushLeftOut(frame, call, namesakesOf(machine, frame.home.span, name));
+  else if (module === null && call.method !== null && call.fact.waited)
+    pushLeftOut(frame, call, namesakesOf(machine, frame.home.span, name));
 }
 
 /** Notes a call of a method that an object of the project is not seen to have: `Object.assign(found, changes).save()`. */
@@ -78,14 +118,25 @@ export function noteUnseenMethod(machine: Machine, frame: Frame, call: Call): vo
 
 /** Whether the name of a call, and how it is made, are those of a write. */
 function mayWrite({ catalog }: Machine, call: Call, name: string, module: string | null): boolean {
-  if (!call.fact.waited) return call.receiver !== null && (catalog.ownerOfWrite(name) !== undefined || (isToldByCallback(call) && /^(?:save|insert|update|upsert|remove|destroy)$/.test(name)));
+  if (!call.fact.waited)
+    return (
+      call.receiver !== null &&
+      (catalog.ownerOfWrite(name) !== undefined ||
+        (isToldByCallback(call) && /^(?:save|insert|update|upsert|remove|destroy)$/.test(name)))
+    );
   // `db.sql('close_order')`: the statement is kept elsewhere.
-  if (/^(?:sql|query|execute)$/.test(name) && /^(?:db|database)$/.test(lastName(call.receiver)) && !allTexts(call, [0]).some(isStatement)) return true;
+  if (
+    /^(?:sql|query|execute)$/.test(name) &&
+    /^(?:db|database)$/.test(lastName(call.receiver)) &&
+    !allTexts(call, [0]).some(isStatement)
+  )
+    return true;
   return WRITE.test(name) || (module === null && call.method !== null && OWN_WRITE.test(name));
 }
 
 /** What a project calls its connections. */
-const CONNECTION = /^(?:db|database|knex|pool|conn|connection|client|(?:app)?dataSource)$|(?:Knex|Pool|Connection|DataSource)$/i;
+const CONNECTION =
+  /^(?:db|database|knex|pool|conn|connection|client|(?:app)?dataSource)$|(?:Knex|Pool|Connection|DataSource)$/i;
 
 /** `destroyAll()`, `knex.destroy()`: that closes connections. A row has data of its own, `order.destroy()`. */
 function closesAll({ receiver, args }: Call, name: string): boolean {
@@ -95,13 +146,27 @@ function closesAll({ receiver, args }: Call, name: string): boolean {
 /** Whether a call of code that can't be read may write: whoever looks at no result wants something done. */
 function mayWriteUnread(call: Call, name: string): boolean {
   const isWaited = call.fact.waited || isToldByCallback(call);
-  return isWaited && !PUBLISH.test(name) && (WRITE.test(name) || OWN_WRITE.test(name) || (call.fact.discarded && !CHANGES_NOTHING.test(name)));
+  return (
+    isWaited &&
+    !PUBLISH.test(name) &&
+    (WRITE.test(name) || OWN_WRITE.test(name) || (call.fact.discarded && !CHANGES_NOTHING.test(name)))
+  );
 }
 
 /** Adds what the names of a package say that the call does. */
-function pushGuess(machine: Machine, frame: Frame, call: Call, name: string, names: readonly [string, string]): boolean {
-  const isPublish = isPublishByName(names, name) || (call.fact.discarded && call.args.length > 0 && isOfBus(names[1], name));
-  const isWrite = !isPublish && (call.fact.waited ? isStoreByName(names) : call.fact.discarded && isStoreByName([names[1]])) && WRITE.test(name);
+function pushGuess(
+  machine: Machine,
+  frame: Frame,
+  call: Call,
+  name: string,
+  names: readonly [string, string],
+): boolean {
+  const isPublish =
+    isPublishByName(names, name) || (call.fact.discarded && call.args.length > 0 && isOfBus(names[1], name));
+  const isWrite =
+    !isPublish &&
+    (call.fact.waited ? isStoreByName(names) : call.fact.discarded && isStoreByName([names[1]])) &&
+    WRITE.test(name);
   if (isPublish) pushWrapperPublish(machine, frame, 'unknown', specifierOf(names[0]), call);
   else if (isWrite) pushWrapperWrite(frame, name, call, { orm: specifierOf(names[0]), isPerhaps: false });
   return isPublish || isWrite;
@@ -118,7 +183,14 @@ function preparedText(receiver: Expression | null): readonly string[] {
 /** `text.replace(/a/g, 'b')`: of a store, one replaces the one thing with the other, and waits for it. */
 function isOfText({ fact: { args } }: Call): boolean {
   const [, by] = args;
-  return args.length === 2 && (by?.kind === 'string' || by?.kind === 'template' || by?.kind === 'function' || args[0]?.kind === 'string' || args[0]?.kind === 'other');
+  return (
+    args.length === 2 &&
+    (by?.kind === 'string' ||
+      by?.kind === 'template' ||
+      by?.kind === 'function' ||
+      args[0]?.kind === 'string' ||
+      args[0]?.kind === 'other')
+  );
 }
 
 function lastName(receiver: Expression | null): string {
@@ -130,7 +202,15 @@ const methods = new WeakMap<Program, ReadonlySet<string>>();
 /** Whether a class of the project has a method of this name, so that what it does is told there. */
 function isOwnMethod(program: Program, name: string): boolean {
   let names = methods.get(program);
-  if (names === undefined) methods.set(program, (names = new Set([...program.files.values()].flatMap(({ classes }) => classes.flatMap((cls) => cls.methods.map((method) => method.name))))));
+  if (names === undefined)
+    methods.set(
+      program,
+      (names = new Set(
+        [...program.files.values()].flatMap(({ classes }) =>
+          classes.flatMap((cls) => cls.methods.map((method) => method.name)),
+        ),
+      )),
+    );
   return names.has(name);
 }
 
@@ -141,7 +221,12 @@ export function isToldByCallback({ args }: Call): boolean {
 
 /** Whether something is one of the stores that something else has. */
 function isBelowStore(receiver: Expression | null): boolean {
-  for (let e = receiver?.kind === 'member' ? receiver.object : null; e !== null; e = e.kind === 'member' ? e.object : null) if (ALL_STORES.test(lastName(e)) || HANDLE.test(lastName(e))) return true;
+  for (
+    let e = receiver?.kind === 'member' ? receiver.object : null;
+    e !== null;
+    e = e.kind === 'member' ? e.object : null
+  )
+    if (ALL_STORES.test(lastName(e)) || HANDLE.test(lastName(e))) return true;
   return false;
 }
 
@@ -154,13 +239,22 @@ function isToBrowsers(receiver: Expression | null): boolean {
 /** Notes a call of a method whose name is put together at run time, on something that stores or publishes. */
 export function noteComputed(machine: Machine, frame: Frame, object: Value, call: Call): void {
   for (const value of alternatives(object)) {
-    if (value.kind === 'external' && machine.catalog.isOnlyBus(value.module)) pushDoubt(frame, call, 'publish', '[…]', true);
-    else if ((value.kind === 'external' && machine.catalog.isStore(value.module)) || (value.kind === 'instance' && call.fact.waited)) pushDoubt(frame, call, 'write', '[…]');
+    if (value.kind === 'external' && machine.catalog.isOnlyBus(value.module))
+      pushDoubt(frame, call, 'publish', '[…]', true);
+    else if (
+      (value.kind === 'external' && machine.catalog.isStore(value.module)) ||
+      (value.kind === 'instance' && call.fact.waited)
+    )
+      pushDoubt(frame, call, 'write', '[…]');
   }
 }
 
 /** Notes a call that may run a method of a class which is not followed, though its type allows it. Whoever only asks for something, and does not wait, wants nothing done. */
-export function noteLeftOut(machine: Machine, frame: Frame, { call, followed }: { readonly call: Call; readonly followed: readonly Value[] }): void {
+export function noteLeftOut(
+  machine: Machine,
+  frame: Frame,
+  { call, followed }: { readonly call: Call; readonly followed: readonly Value[] },
+): void {
   const { method, fact } = call;
   const others = classesLeftOut(followed);
   if (method === null || others.length === 0 || !(fact.waited || fact.discarded)) return;
@@ -169,12 +263,25 @@ export function noteLeftOut(machine: Machine, frame: Frame, { call, followed }: 
     return found === null ? [] : [machine.program.functionFact(found.file, found.id)];
   };
   const seen = new Set(followed.flatMap((value) => (value.kind === 'instance' ? codeOf(value.ref) : [])));
-  pushLeftOut(frame, call, [...new Set(others.flatMap(codeOf))].filter((code) => !seen.has(code)));
+  pushLeftOut(
+    frame,
+    call,
+    [...new Set(others.flatMap(codeOf))].filter((code) => !seen.has(code)),
+  );
 }
 
 /** A call that is in doubt if one of these functions turns out to write or to publish. */
 function pushLeftOut(frame: Frame, { method, fact }: Call, leftOut: readonly FunctionFact[]): void {
-  const doubt = (may: DoubtEffect['may']): DoubtEffect => ({ kind: 'doubt', may, isTold: false, text: `${method}(…)`, span: spanOf(frame.file, fact), line: fact.line, awaited: fact.awaited, leftOut });
+  const doubt = (may: DoubtEffect['may']): DoubtEffect => ({
+    kind: 'doubt',
+    may,
+    isTold: false,
+    text: `${method}(…)`,
+    span: spanOf(frame.file, fact),
+    line: fact.line,
+    awaited: fact.awaited,
+    leftOut,
+  });
   if (leftOut.length > 0) frame.nodes.push({ kind: 'choice', arms: [[doubt('write')], [doubt('publish')]] });
 }
 
@@ -185,7 +292,15 @@ export function noteUnknownSql(frame: Frame, call: Call): void {
 
 function pushDoubt(frame: Frame, call: Call, may: DoubtEffect['may'], name: string, isTold = false): void {
   const { line, awaited } = call.fact;
-  frame.nodes.push({ kind: 'doubt', may, isTold, text: `${name}(…)`, span: spanOf(frame.file, call.fact), line, awaited });
+  frame.nodes.push({
+    kind: 'doubt',
+    may,
+    isTold,
+    text: `${name}(…)`,
+    span: spanOf(frame.file, call.fact),
+    line,
+    awaited,
+  });
 }
 
 /** The publishes of which it isn't known whether they are dual writes: some path joins them with a doubt. */
@@ -197,26 +312,48 @@ export function doubtfulPublishes(entries: readonly EntryWalk[]): readonly Occur
 export function unresolvedOf(entries: readonly EntryWalk[], findings: readonly Finding[]): Unresolved[] {
   // By the call in the handler: a helper that publishes has many callers, of which some are findings.
   const reported = new Set(findings.map(({ publish }) => spanKey((publish.path[0] ?? publish).span)));
-  const isReported = ({ effect, stack }: Occurrence<PublishEffect>): boolean => reported.has(spanKey(effect.span)) || stack.some(({ span }) => reported.has(spanKey(span)));
+  const isReported = ({ effect, stack }: Occurrence<PublishEffect>): boolean =>
+    reported.has(spanKey(effect.span)) || stack.some(({ span }) => reported.has(spanKey(span)));
   const found = new Map<string, Unresolved>();
   for (const { walk } of entries) {
-    for (const [publish, doubt] of walk.doubted) if (!publish.effect.isRequest && publish.effect.bus !== OUTBOX && !isReported(publish) && !walk.relayed.has(publish)) add(found, doubt, writeHint(publish, doubt));
-    for (const effect of walk.acrossRounds) if (!effect.isRequest && !reported.has(spanKey(effect.span))) found.set(spanKey(effect.span), acrossRounds(effect));
-    for (const doubt of walk.unclear) add(found, doubt, `If '${doubt.effect.text}' publishes, this is a dual write. Declare the type of what it is called on, or name it under 'publishers' in outboxify.json.`);
+    for (const [publish, doubt] of walk.doubted)
+      if (
+        !publish.effect.isRequest &&
+        publish.effect.bus !== OUTBOX &&
+        !isReported(publish) &&
+        !walk.relayed.has(publish)
+      )
+        add(found, doubt, writeHint(publish, doubt));
+    for (const effect of walk.acrossRounds)
+      if (!effect.isRequest && !reported.has(spanKey(effect.span)))
+        found.set(spanKey(effect.span), acrossRounds(effect));
+    for (const doubt of walk.unclear)
+      add(
+        found,
+        doubt,
+        `If '${doubt.effect.text}' publishes, this is a dual write. Declare the type of what it is called on, or name it under 'publishers' in outboxify.json.`,
+      );
   }
   return [...found.values()];
 }
 
 function add(found: Map<string, Unresolved>, { effect }: Occurrence<DoubtEffect>, hint: string): void {
   const { file } = effect.span;
-  if (!found.has(spanKey(effect.span))) found.set(spanKey(effect.span), { file, line: effect.line, text: effect.text, hint });
+  if (!found.has(spanKey(effect.span)))
+    found.set(spanKey(effect.span), { file, line: effect.line, text: effect.text, hint });
 }
 
 function acrossRounds({ span, line, bus }: PublishEffect): Unresolved {
-  return { file: span.file, line, text: `publish through ${bus}`, hint: 'In each round of the loop, this publish and a write exclude each other; of two rounds, one may write and the next publish. If the event is about that write, this is a dual write.' };
+  return {
+    file: span.file,
+    line,
+    text: `publish through ${bus}`,
+    hint: 'In each round of the loop, this publish and a write exclude each other; of two rounds, one may write and the next publish. If the event is about that write, this is a dual write.',
+  };
 }
 
 function writeHint({ effect }: Occurrence<PublishEffect>, doubt: Occurrence<DoubtEffect>): string {
-  const where = effect.span.file === doubt.effect.span.file ? `line ${effect.line}` : `${effect.span.file}:${effect.line}`;
+  const where =
+    effect.span.file === doubt.effect.span.file ? `line ${effect.line}` : `${effect.span.file}:${effect.line}`;
   return `If '${doubt.effect.text}' writes to the database, the publish in ${where} is a dual write. Declare the type of what it is called on, or name it under 'writers' in outboxify.json.`;
 }

@@ -1,5 +1,12 @@
 import type { Database } from '../../adapters/adapter.js';
-import type { FunctionRef, MessageExpression, PublishRoute, Receiver, TransactionSite, Transport } from '../../core/finding.js';
+import type {
+  FunctionRef,
+  MessageExpression,
+  PublishRoute,
+  Receiver,
+  TransactionSite,
+  Transport,
+} from '../../core/finding.js';
 import type { Span } from '../../core/place.js';
 import type { FunctionFact } from '../facts.js';
 import type { Emitter } from '../buses/emitters.js';
@@ -142,34 +149,78 @@ export interface StagedEffect extends At {
   readonly orm: string;
 }
 
-export type Effect = WriteEffect | StagedEffect | PublishEffect | StoreEffect | DoubtEffect | (At & { readonly kind: 'guard' });
+export type Effect =
+  WriteEffect | StagedEffect | PublishEffect | StoreEffect | DoubtEffect | (At & { readonly kind: 'guard' });
 
 /** What a run of a function does, in order, with the callees inlined. Shared between runs: never changed. */
 export type Node =
   | Effect
-  | { readonly kind: 'open' | 'commit' | 'rollback'; readonly transaction: Transaction; readonly span: Span; readonly line: number }
+  | {
+      readonly kind: 'open' | 'commit' | 'rollback';
+      readonly transaction: Transaction;
+      readonly span: Span;
+      readonly line: number;
+    }
   /** An ambient one joins one that is there, unless it is its own. `span`: the call that commits it, where another one made it. `holdsOthers`: whatever is opened inside is part of it. */
-  | { readonly kind: 'scope'; readonly transaction: Transaction; readonly ambient: 'no' | 'all' | 'handle'; readonly body: readonly Node[]; readonly line: number; readonly isOwn?: boolean; readonly span?: Span; readonly holdsOthers?: boolean }
+  | {
+      readonly kind: 'scope';
+      readonly transaction: Transaction;
+      readonly ambient: 'no' | 'all' | 'handle';
+      readonly body: readonly Node[];
+      readonly line: number;
+      readonly isOwn?: boolean;
+      readonly span?: Span;
+      readonly holdsOthers?: boolean;
+    }
   /** Runs in no ambient transaction. */
   | { readonly kind: 'outside'; readonly body: readonly Node[] }
   /** Runs after the commit of this transaction, or else of the ambient one. */
   | { readonly kind: 'deferred'; readonly body: readonly Node[]; readonly transaction: TransactionRef }
   | CallNode
   /** `label`: the one arm is a block that is left by its name. */
-  | { readonly kind: 'choice'; readonly arms: readonly (readonly Node[])[]; readonly isSwitch?: boolean; readonly label?: string }
+  | {
+      readonly kind: 'choice';
+      readonly arms: readonly (readonly Node[])[];
+      readonly isSwitch?: boolean;
+      readonly label?: string;
+    }
   /** `rows`: the entity or table whose rows it goes over. `hasItems`: each round is about something else. `isEndless`: nothing gets out of it. `readAt`: where its function reads the rows. */
-  | { readonly kind: 'loop'; readonly body: readonly Node[]; readonly rows: string | null; readonly readAt?: number; readonly hasItems: boolean; readonly isEndless?: boolean; readonly label?: string }
+  | {
+      readonly kind: 'loop';
+      readonly body: readonly Node[];
+      readonly rows: string | null;
+      readonly readAt?: number;
+      readonly hasItems: boolean;
+      readonly isEndless?: boolean;
+      readonly label?: string;
+    }
   /** A closure that a library runs in place: a return in it ends just it. `isApart`: a timer runs it, on its own; what follows has nothing to do with it. */
   | { readonly kind: 'inline'; readonly body: readonly Node[]; readonly isApart?: boolean }
-  | { readonly kind: 'try'; readonly block: readonly Node[]; readonly handler: readonly Node[] | null; readonly finalizer: readonly Node[] }
+  | {
+      readonly kind: 'try';
+      readonly block: readonly Node[];
+      readonly handler: readonly Node[] | null;
+      readonly finalizer: readonly Node[];
+    }
   /** A chain of promises. Null: a failure of the first goes on to the caller. */
-  | { readonly kind: 'chain'; readonly first: readonly Node[]; readonly fulfilled: readonly Node[]; readonly rejected: readonly Node[] | null }
+  | {
+      readonly kind: 'chain';
+      readonly first: readonly Node[];
+      readonly fulfilled: readonly Node[];
+      readonly rejected: readonly Node[] | null;
+    }
   /** The code goes on before this is done; `until` names what may be waited for later. */
   | { readonly kind: 'unawaited'; readonly body: readonly Node[]; readonly until: string | null }
   /** That is done now; null: all that was started is. */
   | { readonly kind: 'settled'; readonly until: string | null }
   /** `says`: what is returned says how it went; `passes`: it is what this call has returned. */
-  | { readonly kind: 'exit'; readonly by: 'return' | 'throw' | 'break' | 'continue'; readonly label?: string; readonly says?: ReadonlyMap<string, boolean>; readonly passes?: CallNode }
+  | {
+      readonly kind: 'exit';
+      readonly by: 'return' | 'throw' | 'break' | 'continue';
+      readonly label?: string;
+      readonly says?: ReadonlyMap<string, boolean>;
+      readonly passes?: CallNode;
+    }
   /** On this path a call returned something of which this is so: it went only the ways that say that. */
   | { readonly kind: 'answered'; readonly call: CallNode; readonly name: string; readonly is: boolean }
   /** On this path the write turned out to have changed no row. */
@@ -194,7 +245,12 @@ export interface CallNode {
   /** One of several implementations. */
   readonly isGuess: boolean;
   /** Of a call on a field that may hold an instance of several classes: which ones these are, and which one this call is on. */
-  readonly among?: { readonly field: string; readonly classes: string; readonly chosen: string; /** By a key that the code does not tell. */ readonly isPicked?: boolean };
+  readonly among?: {
+    readonly field: string;
+    readonly classes: string;
+    readonly chosen: string;
+    /** By a key that the code does not tell. */ readonly isPicked?: boolean;
+  };
   /** The in-process bus that calls it. */
   readonly bus?: string;
   /** It is an in-process bus of the project's own, which calls the subscribers. */
@@ -212,7 +268,16 @@ export interface CallNode {
 }
 
 /** Kinds of effect, as bits of a set. `undo`: what ends a transaction or takes a write back. */
-const BIT = { write: 1, publish: 2, store: 4, guard: 8, transaction: 16, undo: 32, doubt: 64, staged: 128 } as const satisfies Record<Effect['kind'] | 'transaction' | 'undo', number>;
+const BIT = {
+  write: 1,
+  publish: 2,
+  store: 4,
+  guard: 8,
+  transaction: 16,
+  undo: 32,
+  doubt: 64,
+  staged: 128,
+} as const satisfies Record<Effect['kind'] | 'transaction' | 'undo', number>;
 
 /** A set of kinds of effect. */
 export type Kinds = number;
@@ -236,13 +301,28 @@ export function kindsIn(nodes: readonly Node[], from = 0): Kinds {
 
 function kindsOf(node: Node): Kinds {
   switch (node.kind) {
-    case 'write': case 'publish': case 'store': case 'guard': case 'doubt': case 'staged': return BIT[node.kind];
-    case 'open': return BIT.transaction;
-    case 'commit': case 'rollback': case 'unwritten': return BIT.undo;
-    case 'call': return kindsOfCall(node.body);
-    case 'scope': return BIT.transaction | kindsIn(node.body);
-    case 'exit': case 'risk': return NO_KINDS;
-    default: return childrenOf(node).reduce((kinds, nodes) => kinds | kindsIn(nodes), NO_KINDS);
+    case 'write':
+    case 'publish':
+    case 'store':
+    case 'guard':
+    case 'doubt':
+    case 'staged':
+      return BIT[node.kind];
+    case 'open':
+      return BIT.transaction;
+    case 'commit':
+    case 'rollback':
+    case 'unwritten':
+      return BIT.undo;
+    case 'call':
+      return kindsOfCall(node.body);
+    case 'scope':
+      return BIT.transaction | kindsIn(node.body);
+    case 'exit':
+    case 'risk':
+      return NO_KINDS;
+    default:
+      return childrenOf(node).reduce((kinds, nodes) => kinds | kindsIn(nodes), NO_KINDS);
   }
 }
 
@@ -259,10 +339,21 @@ export function kindsOfCall(body: readonly Node[]): Kinds {
 /** The lists of nodes directly below a node. */
 export function childrenOf(node: Node): readonly (readonly Node[])[] {
   switch (node.kind) {
-    case 'scope': case 'outside': case 'deferred': case 'call': case 'loop': case 'inline': case 'unawaited': return [node.body];
-    case 'choice': return node.arms;
-    case 'chain': return [node.first, node.fulfilled, node.rejected ?? []];
-    case 'try': return [node.block, node.handler ?? [], node.finalizer];
-    default: return [];
+    case 'scope':
+    case 'outside':
+    case 'deferred':
+    case 'call':
+    case 'loop':
+    case 'inline':
+    case 'unawaited':
+      return [node.body];
+    case 'choice':
+      return node.arms;
+    case 'chain':
+      return [node.first, node.fulfilled, node.rejected ?? []];
+    case 'try':
+      return [node.block, node.handler ?? [], node.finalizer];
+    default:
+      return [];
   }
 }

@@ -11,10 +11,17 @@ const WHERE = /^(?:subject|topic|channel|queue|exchange|stream|pattern|routingKe
 /** Where the publish of a call goes that was made on a class which extends a publisher of a package without an adapter: `class OrderPlaced extends Publisher { subject = Subjects.OrderPlaced }`. */
 export function nameEvent(machine: Machine, frame: Frame, { heir }: ExternalValue, { start, end }: Range): void {
   const last = frame.nodes.at(-1);
-  if (heir === undefined || last?.kind !== 'publish' || last.destination !== null || last.span.start !== start || last.span.end !== end) return;
+  if (
+    heir === undefined ||
+    last?.kind !== 'publish' ||
+    last.destination !== null ||
+    last.span.start !== start ||
+    last.span.end !== end
+  )
+    return;
   for (const { file, id } of chainOf(machine, heir)) {
     const value = machine.program.classFact({ file, id }).fields.find(({ name }) => WHERE.test(name))?.value;
-    const destination = value == null ? null : constantText(machine.program, file, value) ?? dotted(value);
+    const destination = value == null ? null : (constantText(machine.program, file, value) ?? dotted(value));
     if (destination === null) continue;
     frame.nodes[frame.nodes.length - 1] = { ...last, destination };
     return;

@@ -16,7 +16,8 @@ function holderOf({ scope }: Frame, { receiver }: Call): Expression | null {
 /** Notes that these publishes wait in what the call is made on. */
 export function holdMessages({ program }: Machine, frame: Frame, call: Call, publishes: readonly Node[]): void {
   const holder = holderOf(frame, call);
-  if (holder === null || call.receiver?.kind !== 'name' || isReplaced(program.facts(frame.file), call.receiver.name)) return;
+  if (holder === null || call.receiver?.kind !== 'name' || isReplaced(program.facts(frame.file), call.receiver.name))
+    return;
   for (const publish of publishes) heldBy.set(holder, (heldBy.get(holder) ?? new WeakSet<Node>()).add(publish));
 }
 
@@ -26,7 +27,10 @@ export function sendHeld(frame: Frame, call: Call): void {
   const held = holder === null ? undefined : heldBy.get(holder);
   if (holder === null || held === undefined) return;
   heldBy.delete(holder);
-  const leavesOf = (node: Node): readonly Node[] => (node.kind === 'loop' || node.kind === 'choice' || node.kind === 'inline' ? childrenOf(node).flat().flatMap(leavesOf) : [node]);
+  const leavesOf = (node: Node): readonly Node[] =>
+    node.kind === 'loop' || node.kind === 'choice' || node.kind === 'inline'
+      ? childrenOf(node).flat().flatMap(leavesOf)
+      : [node];
   const sent = frame.nodes.filter((node) => {
     const leaves = leavesOf(node);
     return leaves.length > 0 && leaves.every((leaf) => held.has(leaf));

@@ -11,7 +11,14 @@ import { handOver, knownNames } from '../run/closures.js';
 import { externalBase } from '../values/heritage.js';
 import { moduleFrame } from '../values/modules.js';
 import { symbolKey } from '../program/program.js';
-import { alternatives, externalOf, UNKNOWN, type ExternalValue, type FunctionValue, type Value } from '../values/values.js';
+import {
+  alternatives,
+  externalOf,
+  UNKNOWN,
+  type ExternalValue,
+  type FunctionValue,
+  type Value,
+} from '../values/values.js';
 
 /** A function that an ORM calls around a write, and where it was told so. */
 export interface Hook {
@@ -29,19 +36,41 @@ export interface GivenHook extends Hook {
 }
 
 /** What a function does that an ORM calls around a write: the write comes first, and is committed then or is not. */
-export function withHookedWrite(machine: Machine, { file, fact, nodes }: { readonly file: string; readonly fact: FunctionFact; readonly nodes: readonly Node[] }, isMostlyInside: MostlyInside): readonly Node[] {
+export function withHookedWrite(
+  machine: Machine,
+  { file, fact, nodes }: { readonly file: string; readonly fact: FunctionFact; readonly nodes: readonly Node[] },
+  isMostlyInside: MostlyInside,
+): readonly Node[] {
   const hook = machine.hooks.get(functionKey(file, fact.id)) ?? hookOf(machine, file, fact);
   if (hook === null || hook.matcher === null) return nodes;
   const { matcher, at, target } = hook;
   const span = spanOf(hook.file, at);
   // One that sees to it that its event waits for the commit has asked whether there is a transaction.
-  const isInside = matcher.isInside === 'as-written' ? isMostlyInside(matcher.orm, target) && !nodes.some(isDeferred) : matcher.isInside;
-  const transaction = transactionAt(machine, { style: 'ambient', span, function: functionRef(machine, file, fact).name }, null);
+  const isInside =
+    matcher.isInside === 'as-written'
+      ? isMostlyInside(matcher.orm, target) && !nodes.some(isDeferred)
+      : matcher.isInside;
+  const transaction = transactionAt(
+    machine,
+    { style: 'ambient', span, function: functionRef(machine, file, fact).name },
+    null,
+  );
   const write: WriteEffect = {
-    kind: 'write', span, line: at.line, awaited: true, orm: matcher.orm, operation: matcher.name, target, receiver: null, isHandedIn: false, ...(isInside ? { isHooked: true } : {}),
+    kind: 'write',
+    span,
+    line: at.line,
+    awaited: true,
+    orm: matcher.orm,
+    operation: matcher.name,
+    target,
+    receiver: null,
+    isHandedIn: false,
+    ...(isInside ? { isHooked: true } : {}),
     transaction: isInside ? { kind: 'handle', transaction } : { kind: 'none' },
   };
-  return isInside ? [{ kind: 'scope', transaction, ambient: 'no', body: [write, ...nodes], line: at.line }] : [write, ...nodes];
+  return isInside
+    ? [{ kind: 'scope', transaction, ambient: 'no', body: [write, ...nodes], line: at.line }]
+    : [write, ...nodes];
 }
 
 function isDeferred(node: Node): boolean {
@@ -79,16 +108,26 @@ interface HookingCall {
 }
 
 /** Notes the functions that a call gives an ORM to call around its writes. True: that is all that the call is for. */
-export function noteHooks(machine: Machine, file: string, matcher: OwnHookCall, call: HookingCall, target: string | null): boolean {
+export function noteHooks(
+  machine: Machine,
+  file: string,
+  matcher: OwnHookCall,
+  call: HookingCall,
+  target: string | null,
+): boolean {
   const { given } = matcher;
-  const row = matcher.row === undefined || call.on === undefined ? null : rowOf(machine, externalOf(matcher.row.yields, { target, extra: call.on.extra, isRow: true }), call.on);
+  const row =
+    matcher.row === undefined || call.on === undefined
+      ? null
+      : rowOf(machine, externalOf(matcher.row.yields, { target, extra: call.on.extra, isRow: true }), call.on);
   const source = { machine, file, matcher, at: call.at, row };
   if ('object' in given) {
     noteObject(source, argument(call, given.object), target, given.byEntity === true);
     return false;
   }
   const callbacks = given.callback.map((path) => argument(call, path));
-  for (const event of given.event === 'call' ? [call.method] : textsOf(argument(call, given.event), matcher)) for (const value of callbacks) noteHook(source, event, value, target);
+  for (const event of given.event === 'call' ? [call.method] : textsOf(argument(call, given.event), matcher))
+    for (const value of callbacks) noteHook(source, event, value, target);
   return true;
 }
 
@@ -115,20 +154,35 @@ function noteObject(source: HookSource, object: Value, target: string | null, is
   }
 }
 
-function noteHook({ machine, file, matcher, at, row }: HookSource, event: string | null, given: Value, target: string | null): void {
+function noteHook(
+  { machine, file, matcher, at, row }: HookSource,
+  event: string | null,
+  given: Value,
+  target: string | null,
+): void {
   // Which event it is may not be known: then it may be a write.
-  const hook = event === null ? Object.values(matcher.events)[0] : (matcher.events[event]);
+  const hook = event === null ? Object.values(matcher.events)[0] : matcher.events[event];
   for (const value of alternatives(given).flatMap((one) => (one.kind === 'array' ? one.items : [one]))) {
     if (value.kind !== 'function') continue;
     const isOfRow = row !== null && matcher.row?.events.includes(event ?? '') === true;
-    if (isOfRow && !machine.program.functionFact(value.file, value.id).isArrow) machine.owners.set(functionKey(value.file, value.id), row);
+    if (isOfRow && !machine.program.functionFact(value.file, value.id).isArrow)
+      machine.owners.set(functionKey(value.file, value.id), row);
     const known = machine.hooks.get(functionKey(value.file, value.id));
     if (hook === undefined) handOver(machine, [value]);
     // A plug-in that is run by itself is given no options.
-    else if (known === undefined || knownNames(known.value) <= knownNames(value)) machine.hooks.set(functionKey(value.file, value.id), {
-      file, at, target, matcher: matcher.through === undefined ? { ...hook, orm: matcher.orm } : null,
-      value: matcher.through === undefined ? (isOfRow && matcher.row?.isGiven === true ? { ...value, preset: [row] } : value) : { ...value, preset: presetOf(matcher.through, target) },
-    });
+    else if (known === undefined || knownNames(known.value) <= knownNames(value))
+      machine.hooks.set(functionKey(value.file, value.id), {
+        file,
+        at,
+        target,
+        matcher: matcher.through === undefined ? { ...hook, orm: matcher.orm } : null,
+        value:
+          matcher.through === undefined
+            ? isOfRow && matcher.row?.isGiven === true
+              ? { ...value, preset: [row] }
+              : value
+            : { ...value, preset: presetOf(matcher.through, target) },
+      });
   }
 }
 
@@ -136,7 +190,10 @@ function noteHook({ machine, file, matcher, at, row }: HookSource, event: string
 function presetOf({ parameter, yields }: NonNullable<HookCall['through']>, target: string | null): Value[] {
   const write = externalOf(yields, { target });
   if (typeof parameter === 'number') return [...Array.from({ length: parameter }, () => UNKNOWN), write];
-  return [...Array.from({ length: parameter.argument }, () => UNKNOWN), { kind: 'object', fields: new Map([[parameter.property, write]]), id: `hook:${yields}:${target ?? ''}` }];
+  return [
+    ...Array.from({ length: parameter.argument }, () => UNKNOWN),
+    { kind: 'object', fields: new Map([[parameter.property, write]]), id: `hook:${yields}:${target ?? ''}` },
+  ];
 }
 
 function fieldsOf(value: Value): Iterable<readonly [string, Value]> {
@@ -145,14 +202,17 @@ function fieldsOf(value: Value): Iterable<readonly [string, Value]> {
 
 /** Texts of a value or of a list; those of a list that are writes come alone. */
 function textsOf(value: Value, { events }: HookCall): readonly (string | null)[] {
-  const texts = alternatives(value).flatMap((one) => (one.kind === 'array' ? one.items : [one])).map((one) => (one.kind === 'string' ? one.value : null));
+  const texts = alternatives(value)
+    .flatMap((one) => (one.kind === 'array' ? one.items : [one]))
+    .map((one) => (one.kind === 'string' ? one.value : null));
   const writes = texts.filter((text) => text === null || events[text] !== undefined);
   return writes.length > 0 ? writes.slice(0, 1) : texts;
 }
 
 /** Notes the functions in decorators of classes: `@post<Order>('save', tell)`. */
 export function noteDecoratorHooks(machine: Machine, { file, classes }: FileFacts): void {
-  for (const { name, decorators } of classes) for (const decorator of decorators) noteDecorator(machine, file, decorator, name);
+  for (const { name, decorators } of classes)
+    for (const decorator of decorators) noteDecorator(machine, file, decorator, name);
 }
 
 function noteDecorator(machine: Machine, file: string, decorator: DecoratorFact, target: string | null): void {

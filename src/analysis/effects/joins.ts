@@ -12,12 +12,22 @@ export interface Joined {
 
 /** The transaction whose handle is in this property of an argument, `{ transaction: t }`, or, without a property, is an argument. Null: the call names none. */
 export function joinedTransaction(call: Call, property: string | null): Joined | null {
-  const given = call.args.flatMap((arg) => alternatives(arg).flatMap((value) => (property === null ? [value] : value.kind === 'object' ? (value.fields.get(property) ?? []) : []))).flatMap(alternatives);
+  const given = call.args
+    .flatMap((arg) =>
+      alternatives(arg).flatMap((value) =>
+        property === null ? [value] : value.kind === 'object' ? (value.fields.get(property) ?? []) : [],
+      ),
+    )
+    .flatMap(alternatives);
   const handle = given.find(isHandle);
-  if (handle !== undefined) return { transaction: handle.transaction, isHandedIn: handle.isUncertain || isOnlyDeclared(handle.transaction) };
+  if (handle !== undefined)
+    return { transaction: handle.transaction, isHandedIn: handle.isUncertain || isOnlyDeclared(handle.transaction) };
   // A handle that comes from somewhere may be of an open transaction.
-  const mayBeHandle = (value: Value): boolean => value.kind === 'unknown' || value.kind === 'external' || value.kind === 'symbol';
-  return property !== null && (given.some(mayBeHandle) || isGivenOptions(call)) ? { transaction: { kind: 'none' }, isHandedIn: true } : null;
+  const mayBeHandle = (value: Value): boolean =>
+    value.kind === 'unknown' || value.kind === 'external' || value.kind === 'symbol';
+  return property !== null && (given.some(mayBeHandle) || isGivenOptions(call))
+    ? { transaction: { kind: 'none' }, isHandedIn: true }
+    : null;
 }
 
 /** Whether the options of a call are those that somebody gives, of whom nothing is known: `order.save(options)`. */
@@ -37,14 +47,27 @@ function isHandle(value: Value): value is Extract<Value, { kind: 'external' }> {
 
 /** Whether a value is the handle of a transaction, or has one: who is given it can take part in that. A row that was found or written in it has none. */
 export function holdsHandle(machine: Machine, given: Value): boolean {
-  const isOne = (value: Value): boolean => isHandle(value) && value.isRow !== true && value.module !== 'database' && machine.catalog.type(`${value.module}:${value.type}`)?.isEntity !== true;
-  const hasOne = (value: Value): boolean => isOne(value) || (value.kind === 'instance' && value.connections !== undefined);
-  return alternatives(given).some((value) => hasOne(value) || (value.kind === 'object' && [...value.fields.values()].flatMap(alternatives).some(hasOne)));
+  const isOne = (value: Value): boolean =>
+    isHandle(value) &&
+    value.isRow !== true &&
+    value.module !== 'database' &&
+    machine.catalog.type(`${value.module}:${value.type}`)?.isEntity !== true;
+  const hasOne = (value: Value): boolean =>
+    isOne(value) || (value.kind === 'instance' && value.connections !== undefined);
+  return alternatives(given).some(
+    (value) =>
+      hasOne(value) || (value.kind === 'object' && [...value.fields.values()].flatMap(alternatives).some(hasOne)),
+  );
 }
 
 /** The write is in this transaction after all: what builds it says so behind it, `.insert(…).transacting(trx)`. Gives the write as it is now. */
 export function rejoin(frame: Frame, write: WriteEffect, transaction: TransactionRef): WriteEffect {
-  return changeWrite(frame, write, (node, joined) => (node.kind === 'unawaited' ? { ...node, body: [joined] } : joined), { transaction });
+  return changeWrite(
+    frame,
+    write,
+    (node, joined) => (node.kind === 'unawaited' ? { ...node, body: [joined] } : joined),
+    { transaction },
+  );
 }
 
 /** The write is done when the call behind it returns that nobody waits for: `db.update(orders).set({ state }).run()`. Gives the write as it is now. */
@@ -57,7 +80,12 @@ export function notDone(frame: Frame, write: WriteEffect): WriteEffect {
   return changeWrite(frame, write, () => ({ kind: 'inline', body: [] }), {});
 }
 
-function changeWrite(frame: Frame, write: WriteEffect, place: (node: Node, changed: WriteEffect) => Node, changes: Partial<WriteEffect>): WriteEffect {
+function changeWrite(
+  frame: Frame,
+  write: WriteEffect,
+  place: (node: Node, changed: WriteEffect) => Node,
+  changes: Partial<WriteEffect>,
+): WriteEffect {
   const index = frame.nodes.findLastIndex((node) => awaitedNode(node) === write);
   if (index < 0) return write; // made by another function: its summary is shared
   const changed: WriteEffect = { ...write, ...changes };

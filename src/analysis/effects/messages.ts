@@ -12,10 +12,15 @@ export function messageExpression(file: string, scope: Scope, e: Expression): Me
   return { span: spanOf(file, unwrapped.expression), encoding: unwrapped.encoding };
 }
 
-function unwrap(scope: Scope, e: Expression, depth: number): { expression: Expression; encoding: MessageExpression['encoding'] } {
+function unwrap(
+  scope: Scope,
+  e: Expression,
+  depth: number,
+): { expression: Expression; encoding: MessageExpression['encoding'] } {
   if (e.kind === 'call' && depth < 6) {
     const [first] = e.args;
-    if (first !== undefined && isWholeJson(e)) return { expression: unwrapName(scope, first, depth), encoding: 'json-string' };
+    if (first !== undefined && isWholeJson(e))
+      return { expression: unwrapName(scope, first, depth), encoding: 'json-string' };
     if (first !== undefined && isUtf8(e)) {
       const inner = unwrap(scope, first, depth + 1);
       if (inner.encoding !== 'plain') return { ...inner, encoding: 'json-buffer' };
@@ -31,12 +36,20 @@ function unwrap(scope: Scope, e: Expression, depth: number): { expression: Expre
 
 /** `JSON.stringify` without a replacer, which would pick or change fields. */
 function isWholeJson({ callee, args: [, replacer] }: CallFact): boolean {
-  return dotted(callee) === 'JSON.stringify' && (replacer === undefined || (replacer.kind === 'name' && replacer.name === 'undefined') || (replacer.kind === 'other' && replacer.parts.length === 0));
+  return (
+    dotted(callee) === 'JSON.stringify' &&
+    (replacer === undefined ||
+      (replacer.kind === 'name' && replacer.name === 'undefined') ||
+      (replacer.kind === 'other' && replacer.parts.length === 0))
+  );
 }
 
 /** `Buffer.from` with the encoding that the relay uses. */
 function isUtf8({ callee, args: [, encoding] }: CallFact): boolean {
-  return dotted(callee) === 'Buffer.from' && (encoding === undefined || (encoding.kind === 'string' && /^utf-?8$/i.test(encoding.value)));
+  return (
+    dotted(callee) === 'Buffer.from' &&
+    (encoding === undefined || (encoding.kind === 'string' && /^utf-?8$/i.test(encoding.value)))
+  );
 }
 
 function unwrapName(scope: Scope, e: Expression, depth: number): Expression {
@@ -74,7 +87,9 @@ export function passedParameter(program: Program, file: string, scope: Scope, e:
   if (e.kind === 'cast' || e.kind === 'await') return passedParameter(program, file, scope, e.of, depth + 1);
   if (e.kind === 'call') {
     const [first] = e.args;
-    return first !== undefined && isEncoder(program, file, e, depth) ? passedParameter(program, file, scope, first, depth + 1) : null;
+    return first !== undefined && isEncoder(program, file, e, depth)
+      ? passedParameter(program, file, scope, first, depth + 1)
+      : null;
   }
   if (e.kind !== 'name') return null;
   for (let current: Scope | null = scope; current !== null; current = current.parent) {
@@ -94,11 +109,19 @@ function isEncoder(program: Program, file: string, call: CallFact, depth: number
   if (fn === null) return false;
   const fact = program.functionFact(fn.file, fn.id);
   const scope: Scope = {
-    parent: null, names: new Names(), definitions: new Map(), isBoundary: true,
-    parameters: new Map(fact.parameters.flatMap((p, index) => (p.binding.kind === 'name' ? [[p.binding.name, index] as const] : []))),
+    parent: null,
+    names: new Names(),
+    definitions: new Map(),
+    isBoundary: true,
+    parameters: new Map(
+      fact.parameters.flatMap((p, index) => (p.binding.kind === 'name' ? [[p.binding.name, index] as const] : [])),
+    ),
   };
   const returned = returnedBy(fact.body, scope);
-  return returned.length > 0 && returned.every((value) => value !== null && passedParameter(program, fn.file, scope, value, depth + 1) === 0);
+  return (
+    returned.length > 0 &&
+    returned.every((value) => value !== null && passedParameter(program, fn.file, scope, value, depth + 1) === 0)
+  );
 }
 
 /** A function declared under a name, or held by a constant of that name. */
@@ -112,7 +135,8 @@ function functionNamed(program: Program, file: string, name: string): { file: st
 /** Everything that some path returns; what is declared on the way is put into the scope. */
 function returnedBy(steps: readonly Step[], scope: Scope): (Expression | null)[] {
   return steps.flatMap((step) => {
-    if (step.kind === 'declare' && step.binding.kind === 'name' && step.value !== null) scope.definitions.set(step.binding.name, step.value);
+    if (step.kind === 'declare' && step.binding.kind === 'name' && step.value !== null)
+      scope.definitions.set(step.binding.name, step.value);
     return step.kind === 'return' ? [step.value] : returnedBy(stepsBelow(step), scope);
   });
 }

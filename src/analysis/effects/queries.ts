@@ -32,30 +32,51 @@ export function continueQuery(machine: Machine, frame: Frame, query: WrittenQuer
   if (shape?.preparedBy === call.method) return { ...query, write: notDone(frame, query.write), isPrepared: true };
   if (query.isPrepared === true) {
     const here = { span: spanOf(frame.file, call.fact), line: call.fact.line, awaited: call.fact.awaited };
-    const write = { ...query.write, ...here, operation: call.method as string, isInsert: !changesRow(query.write), event: query.write.event && { ...query.write.event, ...here, publisher: frame.home } };
+    const write = {
+      ...query.write,
+      ...here,
+      operation: call.method as string,
+      isInsert: !changesRow(query.write),
+      event: query.write.event && { ...query.write.event, ...here, publisher: frame.home },
+    };
     pushAwaited(frame, call.fact, write);
     return { kind: 'written', write: isAtOnce && !write.awaited ? doneAtOnce(frame, write) : write, of: query.of };
   }
   if (!query.write.awaited && isAtOnce) return { ...query, write: doneAtOnce(frame, query.write) };
   const joins = shape?.joins?.includes(call.method ?? '') === true;
   const joined = joins ? joinedTransaction(call, null) : null;
-  return joined === null ? query : { kind: 'written', write: rejoin(frame, query.write, joined.transaction), of: { ...query.of, transaction: joined.transaction } };
+  return joined === null
+    ? query
+    : {
+        kind: 'written',
+        write: rejoin(frame, query.write, joined.transaction),
+        of: { ...query.of, transaction: joined.transaction },
+      };
 }
 
 /** What waiting for a value yields: of a query its rows. */
 export function awaitedValue(machine: Machine, value: Value): Value {
-  if (value.kind === 'array' && value.items.some((item) => isWrittenQuery(machine, item) || isQuery(machine, item))) return { kind: 'array', items: value.items.map((item) => awaitedValue(machine, item)) };
+  if (value.kind === 'array' && value.items.some((item) => isWrittenQuery(machine, item) || isQuery(machine, item)))
+    return { kind: 'array', items: value.items.map((item) => awaitedValue(machine, item)) };
   if (value.kind === 'union') return union(...value.of.map((each) => awaitedValue(machine, each)));
-  if (isWrittenQuery(machine, value) && value.of.row !== undefined) return { ...value, of: within(value.of.row, value.of.transaction) };
-  if (isWrittenQuery(machine, value)) return { ...value, of: value.of.entity === undefined ? UNKNOWN : instanceOf(value.of.entity) };
+  if (isWrittenQuery(machine, value) && value.of.row !== undefined)
+    return { ...value, of: within(value.of.row, value.of.transaction) };
+  if (isWrittenQuery(machine, value))
+    return { ...value, of: value.of.entity === undefined ? UNKNOWN : instanceOf(value.of.entity) };
   if (!isQuery(machine, value)) return value;
   if (value.row !== undefined) return within(value.row, value.transaction);
   const row = externalOf('database:Row', { target: value.target, isUncertain: true });
-  return value.entity === undefined ? { kind: 'array', items: [row] } : union(instanceOf(value.entity), { kind: 'array', items: [union(row, instanceOf(value.entity))] });
+  return value.entity === undefined
+    ? { kind: 'array', items: [row] }
+    : union(instanceOf(value.entity), { kind: 'array', items: [union(row, instanceOf(value.entity))] });
 }
 
 /** Whether a call runs a query and is given a callback for its end: `query.exec((error, order) => …)`. */
 export function isDone(machine: Machine, value: Value, method: string | null): boolean {
   const query = value.kind === 'written' ? value.of : value;
-  return method !== null && isQuery(machine, query) && machine.catalog.type(`${query.module}:${query.type}`)?.callbacks?.includes(method) === true;
+  return (
+    method !== null &&
+    isQuery(machine, query) &&
+    machine.catalog.type(`${query.module}:${query.type}`)?.callbacks?.includes(method) === true
+  );
 }

@@ -12,7 +12,8 @@ export interface QueryLanguage {
 }
 
 /** https://neo4j.com/docs/cypher-manual/current/clauses/ */
-const CYPHER = /(?:^|[\s;)}])(?:(?:create|merge)\s*(?:\w+\s*=\s*)?\(|(?:detach\s+)?delete\s+[\w(]|set\s+(?:\(|\w+\s*(?:\.|\+?=|:))|remove\s+\w+\s*[.:]|foreach\s*\()/i;
+const CYPHER =
+  /(?:^|[\s;)}])(?:(?:create|merge)\s*(?:\w+\s*=\s*)?\(|(?:detach\s+)?delete\s+[\w(]|set\s+(?:\(|\w+\s*(?:\.|\+?=|:))|remove\s+\w+\s*[.:]|foreach\s*\()/i;
 const LABEL = /\(\s*\w*\s*:\s*(\w+)/;
 /** https://docs.arangodb.com/stable/aql/data-queries/ */
 const AQL = /(?:^|[\s)}])(?:insert|update|replace|remove|upsert)\s[^;]*?\s(?:in|into)\s+(\w+|\$\{\})/i;
@@ -29,8 +30,16 @@ function isHole(text: string): boolean {
 
 const languages: Readonly<Record<NonNullable<WriteMatcher['language']> | 'sql', QueryLanguage>> = {
   sql: { changes: changesRows, isUntold, targetOf: tableOf },
-  cypher: { changes: (text) => CYPHER.test(plain(text)), isUntold: isHole, targetOf: (text) => LABEL.exec(plain(text))?.[1] ?? null },
-  aql: { changes: (text) => AQL.test(plain(text)), isUntold: isHole, targetOf: (text) => /^\w+$/.exec(AQL.exec(plain(text))?.[1] ?? '')?.[0] ?? null },
+  cypher: {
+    changes: (text) => CYPHER.test(plain(text)),
+    isUntold: isHole,
+    targetOf: (text) => LABEL.exec(plain(text))?.[1] ?? null,
+  },
+  aql: {
+    changes: (text) => AQL.test(plain(text)),
+    isUntold: isHole,
+    targetOf: (text) => /^\w+$/.exec(AQL.exec(plain(text))?.[1] ?? '')?.[0] ?? null,
+  },
 };
 
 /** The language of the statements that a call runs. */

@@ -38,8 +38,13 @@ export function noteClaimed({ claimed }: Machine, sql: string, table: string | n
 }
 
 /** Whether a message goes to a queue that is named for an outbox, or says nothing on a channel of Redis. Behind an event that was stored there, it only says that there is one: a relay that looks by itself finds it, too. */
-export function wakesRelay({ effect: { bus, destination, isConstant, isFleeting } }: Occurrence<PublishEffect>): boolean {
-  return bus !== OUTBOX && ((destination !== null && isCalledOutbox(destination)) || (isConstant === true && isFleeting === true));
+export function wakesRelay({
+  effect: { bus, destination, isConstant, isFleeting },
+}: Occurrence<PublishEffect>): boolean {
+  return (
+    bus !== OUTBOX &&
+    ((destination !== null && isCalledOutbox(destination)) || (isConstant === true && isFleeting === true))
+  );
 }
 
 /** Which tables are outboxes of the project's own. */
@@ -49,14 +54,25 @@ export interface Outboxes {
 
 /** The name of an outbox says so, or it is given events, and somebody publishes its rows, or workers take them for the subscribers. */
 export function outboxesOf({ relayed, eventTables, claimed }: Machine): Outboxes {
-  return { isOutbox: (table) => table !== null && (isCalledOutbox(table) || (eventTables.has(table) && relayed.has(table)) || (claimed.has(table) && isEventQueue(table))) };
+  return {
+    isOutbox: (table) =>
+      table !== null &&
+      (isCalledOutbox(table) ||
+        (eventTables.has(table) && relayed.has(table)) ||
+        (claimed.has(table) && isEventQueue(table))),
+  };
 }
 
 /** Whether a relay is at work: it claims the rows of an outbox before it publishes them, and marks them after. */
-export function isMark({ isOutbox }: Outboxes, { effect: write, stack }: Pick<Occurrence<WriteEffect>, 'effect' | 'stack'>, { effect, rows }: Occurrence<PublishEffect>): boolean {
+export function isMark(
+  { isOutbox }: Outboxes,
+  { effect: write, stack }: Pick<Occurrence<WriteEffect>, 'effect' | 'stack'>,
+  { effect, rows }: Occurrence<PublishEffect>,
+): boolean {
   const { target } = write;
   // A relay sends what the rows say: an event of the code's own, told in the process, is another one than the row that is saved next.
-  if (effect.bus === OUTBOX || !changesRow(write) || (effect.transport === 'in-process' && effect.destination !== null)) return false;
+  if (effect.bus === OUTBOX || !changesRow(write) || (effect.transport === 'in-process' && effect.destination !== null))
+    return false;
   // A unit of work does not say what it writes, and a name of a table that is made at run time neither: `OutboxRepository.markSent`.
   if (target === null) return rows?.some(isOutbox) === true || isCalledOutbox(stack.at(-1)?.callee.name ?? '');
   return isCalledOutbox(target) || (isOutbox(target) && rows?.includes(target) === true);
@@ -77,7 +93,11 @@ interface Before {
 export function eventIn({ isOutbox }: Outboxes, write: WriteEffect, { publishes, rows }: Before): PublishEffect | null {
   const { event, target } = write;
   if (event === undefined || target === null || !isOutbox(target)) return null;
-  const isSent = rows.includes(target) || publishes.some((publish) => publish.effect.bus !== OUTBOX && (changesRow(write) || publish.rows?.includes(target) === true));
+  const isSent =
+    rows.includes(target) ||
+    publishes.some(
+      (publish) => publish.effect.bus !== OUTBOX && (changesRow(write) || publish.rows?.includes(target) === true),
+    );
   return isSent ? null : event;
 }
 
@@ -88,6 +108,14 @@ export function eventIn({ isOutbox }: Outboxes, write: WriteEffect, { publishes,
 export function isWellStored(pair: Pair): boolean {
   const { write, publish } = pair;
   if (publish.effect.bus !== OUTBOX) return false;
-  if (publish.effect.isHandedIn === true && (write.effect.isHandedIn || write.effect.isHooked === true) && !areHandedInApart(pair)) return true;
-  return write.effect.target === publish.effect.destination || publish.stack.some((call, depth) => call.isGuess && call !== write.stack[depth]);
+  if (
+    publish.effect.isHandedIn === true &&
+    (write.effect.isHandedIn || write.effect.isHooked === true) &&
+    !areHandedInApart(pair)
+  )
+    return true;
+  return (
+    write.effect.target === publish.effect.destination ||
+    publish.stack.some((call, depth) => call.isGuess && call !== write.stack[depth])
+  );
 }

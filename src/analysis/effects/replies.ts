@@ -6,7 +6,8 @@ import { allSteps, visitSteps } from '../walk-expressions.js';
 import type { CallNode, PublishEffect } from './effects.js';
 
 /** What only asks, by its name: whoever drops the reply wants to know that there is one. */
-const ASKS = /(?:^|[^a-z])(?:get|find|fetch|list|search|check|validate|verify|authenticate|authorize|calculate|exists|ping|health)(?![a-z])/;
+const ASKS =
+  /(?:^|[^a-z])(?:get|find|fetch|list|search|check|validate|verify|authenticate|authorize|calculate|exists|ping|health)(?![a-z])/;
 
 /** Whether the name of a request says that it changes nothing: `user.find`, `validate_token`, `checkConnection`. */
 export function onlyAsks(destination: string | null): boolean {
@@ -21,7 +22,8 @@ export function asHeard(effect: PublishEffect, stack: readonly CallNode[]): Publ
   if (effect.givesReply !== true || !effect.isRequest) return effect;
   const last = stack.findLastIndex(({ result }) => result !== 'returned');
   if (stack[last]?.result !== 'dropped') return effect;
-  if (effect.isCold === true && !stack.slice(last).some(({ isTaken }) => isTaken === true)) return known(unsent, effect, { isUnsent: true });
+  if (effect.isCold === true && !stack.slice(last).some(({ isTaken }) => isTaken === true))
+    return known(unsent, effect, { isUnsent: true });
   return onlyAsks(effect.destination) ? effect : known(commands, effect, { isRequest: false, isCommand: true });
 }
 
@@ -33,21 +35,41 @@ export function asAnswered(effect: PublishEffect): PublishEffect {
 }
 
 /** The same object for the same effect: runs meet it again and again. */
-function known(changed: WeakMap<PublishEffect, PublishEffect>, effect: PublishEffect, change: Partial<PublishEffect>): PublishEffect {
+function known(
+  changed: WeakMap<PublishEffect, PublishEffect>,
+  effect: PublishEffect,
+  change: Partial<PublishEffect>,
+): PublishEffect {
   const result = changed.get(effect) ?? { ...effect, ...change };
   changed.set(effect, result);
   return result;
 }
 
 /** Whether the function that makes a call looks at what comes of it in the end, by a member of what the call gives. */
-export function isAnswered({ program }: Machine, { file }: Frame, { answeredBy }: PublishMatcher, { fact }: Call): boolean {
+export function isAnswered(
+  { program }: Machine,
+  { file }: Frame,
+  { answeredBy }: PublishMatcher,
+  { fact }: Call,
+): boolean {
   if (answeredBy === undefined) return false;
   const holds = ({ start, end }: Range): boolean => start <= fact.start && end >= fact.end;
   const body = program.facts(file).functions.findLast(holds)?.body ?? [];
-  const names = allSteps(body).flatMap((step) => (step.kind === 'declare' && step.binding.kind === 'name' && step.value !== null && holds(step.value) ? [step.binding.name] : []));
+  const names = allSteps(body).flatMap((step) =>
+    step.kind === 'declare' && step.binding.kind === 'name' && step.value !== null && holds(step.value)
+      ? [step.binding.name]
+      : [],
+  );
   const isGiven = (e: Expression): boolean => (e.kind === 'name' ? names.includes(e.name) : holds(e));
   let isThere = false;
-  visitSteps(body, (e) => { isThere ||= e.kind === 'call' && !e.discarded && e.callee.kind === 'member' && answeredBy.includes(e.callee.name) && isGiven(e.callee.object); });
+  visitSteps(body, (e) => {
+    isThere ||=
+      e.kind === 'call' &&
+      !e.discarded &&
+      e.callee.kind === 'member' &&
+      answeredBy.includes(e.callee.name) &&
+      isGiven(e.callee.object);
+  });
   return isThere;
 }
 
@@ -59,13 +81,22 @@ export function promisesAnswer({ program }: Machine, { file }: Frame, { fact }: 
     let uses = 0;
     // `resolve()` says that it is done, and gives no answer.
     for (const { body } of functions.filter((fn) => isWithin(fn, range))) {
-      visitSteps(body, (e) => { uses += e.kind === 'name' && e.name === name ? 1 : e.kind === 'call' && e.args.length === 0 && e.callee.kind === 'name' && e.callee.name === name ? -1 : 0; });
+      visitSteps(body, (e) => {
+        uses +=
+          e.kind === 'name' && e.name === name
+            ? 1
+            : e.kind === 'call' && e.args.length === 0 && e.callee.kind === 'name' && e.callee.name === name
+              ? -1
+              : 0;
+      });
     }
     return uses;
   };
   const isAnswer = (e: Expression): boolean => {
-    const executor = e.kind === 'new' && e.callee.kind === 'name' && e.callee.name === 'Promise' ? e.args[0] : undefined;
-    const resolve = executor?.kind === 'function' ? program.functionFact(file, executor.id).parameters[0]?.binding : undefined;
+    const executor =
+      e.kind === 'new' && e.callee.kind === 'name' && e.callee.name === 'Promise' ? e.args[0] : undefined;
+    const resolve =
+      executor?.kind === 'function' ? program.functionFact(file, executor.id).parameters[0]?.binding : undefined;
     return resolve?.kind === 'name' && usesWithin(e, resolve.name) > 0;
   };
   return functions.some(({ body, ...range }) => isWithin(fact, range) && returnedBy(body).some(isAnswer));
@@ -75,8 +106,17 @@ export function promisesAnswer({ program }: Machine, { file }: Frame, { fact }: 
 function returnedBy(body: readonly Step[]): readonly Expression[] {
   const steps = allSteps(body);
   return steps.flatMap((step) => {
-    const value = step.kind === 'return' && step.value?.kind === 'await' ? step.value.of : step.kind === 'return' ? step.value : null;
+    const value =
+      step.kind === 'return' && step.value?.kind === 'await'
+        ? step.value.of
+        : step.kind === 'return'
+          ? step.value
+          : null;
     if (value?.kind !== 'name') return value === null ? [] : [value];
-    return steps.flatMap((each) => (each.kind === 'declare' && each.binding.kind === 'name' && each.binding.name === value.name && each.value !== null ? [each.value] : []));
+    return steps.flatMap((each) =>
+      each.kind === 'declare' && each.binding.kind === 'name' && each.binding.name === value.name && each.value !== null
+        ? [each.value]
+        : [],
+    );
   });
 }

@@ -23,15 +23,22 @@ function isGiven(scope: Scope, name: string): boolean {
 }
 
 /** What people call another try, and the place for what can't be handled. */
-const AGAIN = /(?<![a-z])(?:retry|retries|again|attempts?|delay|requeue|resend|republish|redeliver|dead|dl[qx]|park(?:ed|ing)?|poison|quarantine)(?![a-z])/;
+const AGAIN =
+  /(?<![a-z])(?:retry|retries|again|attempts?|delay|requeue|resend|republish|redeliver|dead|dl[qx]|park(?:ed|ing)?|poison|quarantine)(?![a-z])/;
 
 /**
  * Whether a message that was received is tried again or put aside, when it is published once more. To a queue it goes as it is. Under a key or a
  * type that the code gives it, the same body says something new, `channel.publish('orders', 'order.rejected', message.content)`, unless some word tells.
  */
 export function isSentBack({ home }: Frame, { exchange, routingKey }: PublishRoute, call: Call): boolean {
-  const given = (exchange === '' ? null : routingKey) ?? textOf(call, [{ argument: call.args.length - 1, property: 'type' }]);
-  return given === null || [home.name, ...call.args.flatMap(wordsOf)].some((word) => AGAIN.test(word.replace(/([a-z\d])([A-Z])/g, '$1-$2').toLowerCase()));
+  const given =
+    (exchange === '' ? null : routingKey) ?? textOf(call, [{ argument: call.args.length - 1, property: 'type' }]);
+  return (
+    given === null ||
+    [home.name, ...call.args.flatMap(wordsOf)].some((word) =>
+      AGAIN.test(word.replace(/([a-z\d])([A-Z])/g, '$1-$2').toLowerCase()),
+    )
+  );
 }
 
 /** Texts of an argument, and what the properties of options are called. */

@@ -14,13 +14,20 @@ interface Part {
 export function pushSpelled(machine: Machine, frame: Frame, receiver: ExternalValue, call: Call): void {
   const type = `${receiver.module}:${receiver.type}`;
   if (machine.catalog.type(type)?.spelled?.includes(call.method as string) !== true) return;
-  for (const [name, ...parts] of commandsIn(call.args.map((value, index) => ({ value, written: call.fact.args[index] ?? null })))) {
+  for (const [name, ...parts] of commandsIn(
+    call.args.map((value, index) => ({ value, written: call.fact.args[index] ?? null })),
+  )) {
     const method = name?.value.kind === 'string' ? name.value.value.toLowerCase() : '';
     const matcher = machine.catalog.effect(type, method)?.matcher;
     if (matcher === undefined || !('bus' in matcher)) continue;
     const { start, end } = name?.written ?? call.fact;
     const args = parts.map(({ written }) => written ?? { kind: 'other' as const, parts: [], start, end });
-    pushPublish(machine, frame, matcher, receiver, { ...call, method, args: parts.map(({ value }) => value), fact: { ...call.fact, args } });
+    pushPublish(machine, frame, matcher, receiver, {
+      ...call,
+      method,
+      args: parts.map(({ value }) => value),
+      fact: { ...call.fact, args },
+    });
   }
 }
 
@@ -28,9 +35,12 @@ export function pushSpelled(machine: Machine, frame: Frame, receiver: ExternalVa
 function commandsIn(parts: readonly Part[]): readonly (readonly Part[])[] {
   const [first, second, ...others] = parts;
   if (first === undefined) return [];
-  if (first.value.kind === 'string') return [second?.value.kind === 'array' && others.length === 0 ? [first, ...itemsOf(second)] : parts];
+  if (first.value.kind === 'string')
+    return [second?.value.kind === 'array' && others.length === 0 ? [first, ...itemsOf(second)] : parts];
   const items = itemsOf(first);
-  return items[0]?.value.kind === 'string' ? [items] : items.map(itemsOf).filter(([name]) => name?.value.kind === 'string');
+  return items[0]?.value.kind === 'string'
+    ? [items]
+    : items.map(itemsOf).filter(([name]) => name?.value.kind === 'string');
 }
 
 function itemsOf({ value, written }: Part): readonly Part[] {

@@ -5,13 +5,37 @@ import type { Machine } from '../run/machine.js';
 import { childrenOf, hasKind, kindsIn, type Node, type StagedEffect, type TransactionRef } from './effects.js';
 
 /** What a transaction does whose end flushes: what was read or staged inside, and not written there, is written behind it, wherever it returns. */
-export function flushedAtEnd(body: readonly Node[], isTouched: boolean, matcher: TransactionMatcher, { span, line }: { readonly span: Span; readonly line: number }): readonly Node[] {
-  if (!('flushes' in matcher) || matcher.flushes === undefined || !isTouched || hasKind(kindsIn(body), 'write')) return body;
-  return [{ kind: 'inline', body }, { kind: 'write', span, line, awaited: true, ...matcher.flushes, target: null, receiver: null, transaction: { kind: 'ambient' }, isHandedIn: false }];
+export function flushedAtEnd(
+  body: readonly Node[],
+  isTouched: boolean,
+  matcher: TransactionMatcher,
+  { span, line }: { readonly span: Span; readonly line: number },
+): readonly Node[] {
+  if (!('flushes' in matcher) || matcher.flushes === undefined || !isTouched || hasKind(kindsIn(body), 'write'))
+    return body;
+  return [
+    { kind: 'inline', body },
+    {
+      kind: 'write',
+      span,
+      line,
+      awaited: true,
+      ...matcher.flushes,
+      target: null,
+      receiver: null,
+      transaction: { kind: 'ambient' },
+      isHandedIn: false,
+    },
+  ];
 }
 
 /** What a commit does that flushes: what the function has read or staged, and not written, is written before it. */
-export function flushedAtCommit(before: readonly Node[], { isTouched }: { readonly isTouched?: boolean }, { flushes }: { readonly flushes?: Flush }, at: { readonly span: Span; readonly line: number; readonly transaction: TransactionRef }): readonly Node[] {
+export function flushedAtCommit(
+  before: readonly Node[],
+  { isTouched }: { readonly isTouched?: boolean },
+  { flushes }: { readonly flushes?: Flush },
+  at: { readonly span: Span; readonly line: number; readonly transaction: TransactionRef },
+): readonly Node[] {
   if (flushes === undefined || isTouched !== true || hasKind(kindsIn(before), 'write')) return [];
   return [{ kind: 'write', ...at, awaited: true, ...flushes, target: null, receiver: null, isHandedIn: false }];
 }
@@ -20,9 +44,23 @@ export function flushedAtCommit(before: readonly Node[], { isTouched }: { readon
 export function flushedBehind(machine: Machine, nodes: readonly Node[]): readonly Node[] {
   const kinds = kindsIn(nodes);
   if (!FLUSHES.some((name) => isCalledAnywhere(machine, name))) return nodes;
-  const staged = hasKind(kinds, 'staged') && hasKind(kinds, 'publish') && !hasKind(kinds, 'write') ? stagedIn(nodes) : null;
+  const staged =
+    hasKind(kinds, 'staged') && hasKind(kinds, 'publish') && !hasKind(kinds, 'write') ? stagedIn(nodes) : null;
   if (staged === null) return nodes;
-  return [{ kind: 'inline', body: nodes }, { ...staged, kind: 'write', awaited: true, operation: 'flush', target: null, receiver: null, transaction: { kind: 'none' }, isHandedIn: false, isPerhaps: true }];
+  return [
+    { kind: 'inline', body: nodes },
+    {
+      ...staged,
+      kind: 'write',
+      awaited: true,
+      operation: 'flush',
+      target: null,
+      receiver: null,
+      transaction: { kind: 'none' },
+      isHandedIn: false,
+      isPerhaps: true,
+    },
+  ];
 }
 
 /** Calls that write what was staged. */

@@ -8,16 +8,24 @@ import { mayGoWithout, mayReturnBefore } from './one-of-several.js';
 export function depthsOf(pairs: readonly Pair[]): { readonly depths: readonly number[]; readonly isSettled: boolean } {
   if (pairs.length === 0) return { depths: [], isSettled: false };
   const innermost = Math.max(...pairs.map(meetingDepth));
-  const deepest = (loses: (pair: Pair, depth: number) => boolean, order: Pair['order'] = 'committed'): number => Math.max(...pairs.map((pair) => (pair.order === order && loses(pair, meetingDepth(pair)) ? meetingDepth(pair) : -1)));
+  const deepest = (loses: (pair: Pair, depth: number) => boolean, order: Pair['order'] = 'committed'): number =>
+    Math.max(
+      ...pairs.map((pair) => (pair.order === order && loses(pair, meetingDepth(pair)) ? meetingDepth(pair) : -1)),
+    );
   const isMet = (pair: Pair, depth: number): boolean => !(depth === innermost && isPassedBy(pair, innermost));
   const isReported = deepest(() => true) === innermost;
   // What a lookup of the caller writes now and then adds nothing to a loss that is reported below it.
-  const losing = deepest((pair, depth) => isMet(pair, depth) && !(isReported && depth < innermost && isOfLookup(pair, depth)));
+  const losing = deepest(
+    (pair, depth) => isMet(pair, depth) && !(isReported && depth < innermost && isOfLookup(pair, depth)),
+  );
   // Where all is in one transaction, nothing is lost, but told too early.
   const early = losing < 0 ? deepest(isMet, 'pending') : -1;
   const isSure = pairs.some((pair) => meetingDepth(pair) === innermost && !isPerhapsWritten(pair, innermost));
   const certain = isSure ? -1 : deepest((pair, depth) => !isPerhapsWritten(pair, depth));
-  return { depths: [...new Set([innermost, losing, early, certain])].filter((depth) => depth >= 0), isSettled: isSure && losing === innermost };
+  return {
+    depths: [...new Set([innermost, losing, early, certain])].filter((depth) => depth >= 0),
+    isSettled: isSure && losing === innermost,
+  };
 }
 
 /** Pairs whose handler lies so deep. */
@@ -27,16 +35,35 @@ interface AtDepth {
 }
 
 /** The pairs of a publish, by the depth of their handler. Where a closure writes behind the publish what its function has only begun with, `later(async () => …)`, that is no finding of its own. */
-export function atDepths(pairs: readonly Pair[], depths: readonly number[], handlerOf: (depth: number) => Span): readonly AtDepth[] {
+export function atDepths(
+  pairs: readonly Pair[],
+  depths: readonly number[],
+  handlerOf: (depth: number) => Span,
+): readonly AtDepth[] {
   const all = depths.map((depth): AtDepth => ({ depth, pairs: pairs.filter((pair) => meetingDepth(pair) === depth) }));
-  const isPartOf = (inner: AtDepth, outer: AtDepth): boolean => inner.depth > outer.depth && handlerOf(inner.depth) === handlerOf(outer.depth) && inner.pairs.every(({ order }) => order === 'after');
-  return all.filter((each) => !all.some((other) => isPartOf(each, other))).map((outer) => ({ ...outer, pairs: [...outer.pairs, ...all.filter((inner) => isPartOf(inner, outer)).flatMap((inner) => inner.pairs)] }));
+  const isPartOf = (inner: AtDepth, outer: AtDepth): boolean =>
+    inner.depth > outer.depth &&
+    handlerOf(inner.depth) === handlerOf(outer.depth) &&
+    inner.pairs.every(({ order }) => order === 'after');
+  return all
+    .filter((each) => !all.some((other) => isPartOf(each, other)))
+    .map((outer) => ({
+      ...outer,
+      pairs: [...outer.pairs, ...all.filter((inner) => isPartOf(inner, outer)).flatMap((inner) => inner.pairs)],
+    }));
 }
 
 /** Whether the function in which the ways part may publish without having written. */
 function isPassedBy({ write, publish }: Pair, depth: number): boolean {
   const around = publish.stack[depth - 1];
-  return around !== undefined && mayGoWithout(around.body, publish.stack[depth]?.span ?? publish.effect.span, write.stack[depth]?.span ?? write.effect.span);
+  return (
+    around !== undefined &&
+    mayGoWithout(
+      around.body,
+      publish.stack[depth]?.span ?? publish.effect.span,
+      write.stack[depth]?.span ?? write.effect.span,
+    )
+  );
 }
 
 const LOOKUP = /(?:^|\.)(?:get|find|load|fetch|resolve|ensure|lookup)(?![a-z])\w*$/;
@@ -48,7 +75,9 @@ function isOfLookup(pair: Pair, depth: number): boolean {
 
 /** Whether what that function calls may come back without having written. */
 function isPerhapsWritten({ write }: Pair, depth: number): boolean {
-  return write.stack.some((call, index) => index >= depth && mayReturnBefore(call.body, write.stack.slice(index + 1), write.effect.span));
+  return write.stack.some(
+    (call, index) => index >= depth && mayReturnBefore(call.body, write.stack.slice(index + 1), write.effect.span),
+  );
 }
 
 /** How many calls the way to the write and the way to the publish have in common, as far as these are the handler's own. */

@@ -62,26 +62,47 @@ interface ModuleRun {
 /** Runs every function by itself, then follows the paths of those that nothing in the project calls. */
 export function runEntries(machine: Machine, groups: FindingGroups): EntryWalk[] {
   const { modules, candidates, idle } = runFunctions(machine);
-  const roots = candidates.filter((c) => !machine.called.has(functionKey(c.file, c.fact.id)) || machine.hooks.has(functionKey(c.file, c.fact.id)));
+  const roots = candidates.filter(
+    (c) => !machine.called.has(functionKey(c.file, c.fact.id)) || machine.hooks.has(functionKey(c.file, c.fact.id)),
+  );
   const around = aroundOf(machine, candidates);
   const [starts, isPrivate] = [findStarts(machine), privateEmitters(machine)];
-  const begun = begunElsewhere(machine, candidates.map(({ file, fact, summary }) => ({ file, fact, nodes: summary.nodes })));
-  const inDispatch = dispatchedInside(machine, [...modules.map(({ nodes }) => nodes), ...roots.map(({ summary }) => summary.nodes)]);
+  const begun = begunElsewhere(
+    machine,
+    candidates.map(({ file, fact, summary }) => ({ file, fact, nodes: summary.nodes })),
+  );
+  const inDispatch = dispatchedInside(machine, [
+    ...modules.map(({ nodes }) => nodes),
+    ...roots.map(({ summary }) => summary.nodes),
+  ]);
   const isMostlyInside = mostlyInside(candidates.map(({ summary }) => summary.nodes));
   /** Functions behind entries, and those of them whose entry was followed to its end. */
   const [reached, followed] = [new Set<string>(), new Set<string>()];
   const [markReached, markFollowed] = [markerOf(reached), markerOf(followed)];
-  const note = (file: string, nodes: readonly Node[], isCut: boolean): void => guarded(machine, file, () => {
-    markReached(nodes);
-    if (!isCut) markFollowed(nodes);
-  }, undefined);
+  const note = (file: string, nodes: readonly Node[], isCut: boolean): void =>
+    guarded(
+      machine,
+      file,
+      () => {
+        markReached(nodes);
+        if (!isCut) markFollowed(nodes);
+      },
+      undefined,
+    );
   const walked: EntryWalk[] = [];
   /** Walks an entry; gives whether it was cut short. What it loses behind its largest calls is told all the same. */
   const walkEntry = (ref: FunctionRef, entry: Entry, nodes: readonly Node[], isShared = false): boolean => {
-    const { pairs: all, ...rest } = withoutPrivate(walk(nodes, { begun: begun(ref), isShared }, around), (publish) => isPrivate(publish, ref));
+    const { pairs: all, ...rest } = withoutPrivate(walk(nodes, { begun: begun(ref), isShared }, around), (publish) =>
+      isPrivate(publish, ref),
+    );
     const pairs = all.filter((pair) => !isStartUp(starts, { ref, entry }, pair) && (!isShared || isNearLoss(pair)));
     const paired = pairs.length === all.length ? rest.paired : new Set(pairs.map(({ publish }) => publish));
-    const walkedEntry: EntryWalk = { ref, entry, walk: { ...rest, paired }, atStart: new Set([...rest.paired].filter((publish) => !paired.has(publish))) };
+    const walkedEntry: EntryWalk = {
+      ref,
+      entry,
+      walk: { ...rest, paired },
+      atStart: new Set([...rest.paired].filter((publish) => !paired.has(publish))),
+    };
     groups.add(walkedEntry, pairs);
     if (isShared) return true;
     walked.push(walkedEntry);
@@ -93,7 +114,21 @@ export function runEntries(machine: Machine, groups: FindingGroups): EntryWalk[]
   }
   const follow = (candidate: Candidate): boolean => {
     const { file, fact, summary } = candidate;
-    const isShort = guarded(machine, file, () => walkEntry(functionRef(machine, file, fact), entryOf(machine, file, fact), inDispatch(file, fact, flushedBehind(machine, withHookedWrite(machine, { file, fact, nodes: summary.nodes }, isMostlyInside)))), false);
+    const isShort = guarded(
+      machine,
+      file,
+      () =>
+        walkEntry(
+          functionRef(machine, file, fact),
+          entryOf(machine, file, fact),
+          inDispatch(
+            file,
+            fact,
+            flushedBehind(machine, withHookedWrite(machine, { file, fact, nodes: summary.nodes }, isMostlyInside)),
+          ),
+        ),
+      false,
+    );
     const isCut = candidate.isCut || isShort;
     note(file, summary.nodes, isCut);
     // Where another entry stopped short of it, nothing is missing now.
@@ -103,65 +138,113 @@ export function runEntries(machine: Machine, groups: FindingGroups): EntryWalk[]
   const isRoot = new Set(roots);
   roots.forEach(follow);
   // Events of the types that no caller is seen to give come from elsewhere.
-  for (const c of candidates) if (machine.choosers.has(functionRef(machine, c.file, c.fact)) && publishesUnreached(c.summary.nodes, reached)) follow(c);
+  for (const c of candidates)
+    if (machine.choosers.has(functionRef(machine, c.file, c.fact)) && publishesUnreached(c.summary.nodes, reached))
+      follow(c);
   let left = MOST_CUT;
   const followRest = (seen: ReadonlySet<string>): void => {
-    for (const c of candidates) if (left > 0 && !isRoot.has(c) && !seen.has(spanKey(functionRef(machine, c.file, c.fact).span)) && follow(c)) left -= 1;
+    for (const c of candidates)
+      if (left > 0 && !isRoot.has(c) && !seen.has(spanKey(functionRef(machine, c.file, c.fact).span)) && follow(c))
+        left -= 1;
   };
   // Functions that only call each other have no entry among them: each is one.
   followRest(new Set(reached));
   // What lies behind an entry that was not followed to its end is followed by itself, as long as that helps.
   followRest(followed);
-  addMiddlewares(machine, groups, (ref, nodes) => withoutPrivate(walk(nodes, { begun: begun(ref), isShared: false }, around), (publish) => isPrivate(publish, ref)));
+  addMiddlewares(machine, groups, (ref, nodes) =>
+    withoutPrivate(walk(nodes, { begun: begun(ref), isShared: false }, around), (publish) => isPrivate(publish, ref)),
+  );
   for (const key of idle) machine.cut.delete(key);
   return walked;
 }
 
 /** Runs the top of every module, and every function by itself. `candidates`: those that do something. */
-function runFunctions(machine: Machine): { readonly modules: readonly ModuleRun[]; readonly candidates: readonly Candidate[]; readonly idle: ReadonlySet<string> } {
+function runFunctions(machine: Machine): {
+  readonly modules: readonly ModuleRun[];
+  readonly candidates: readonly Candidate[];
+  readonly idle: ReadonlySet<string>;
+} {
   const ran: Candidate[] = [];
   /** Functions that do nothing to speak of, all that they call included. */
   const idle = new Set<string>();
   const all = { ran, idle };
-  const modules = [...machine.program.files.values()].flatMap((facts) => guarded(machine, facts.file, () => runModule(machine, facts), []));
+  const modules = [...machine.program.files.values()].flatMap((facts) =>
+    guarded(machine, facts.file, () => runModule(machine, facts), []),
+  );
   runPlugIns(machine);
   // What the handlers of requests are given is known before they are run.
-  for (const facts of machine.program.files.values()) for (const value of valuesIn(machine, facts)) if (registersRoutes(machine.program.functionFact(value.file, value.id))) candidateOf(machine, value);
-  for (const facts of machine.program.files.values()) for (const value of valuesIn(machine, facts)) addCandidate(machine, value, all);
+  for (const facts of machine.program.files.values())
+    for (const value of valuesIn(machine, facts))
+      if (registersRoutes(machine.program.functionFact(value.file, value.id))) candidateOf(machine, value);
+  for (const facts of machine.program.files.values())
+    for (const value of valuesIn(machine, facts)) addCandidate(machine, value, all);
   for (const { value } of machine.subscribers.values()) addCandidate(machine, value, all);
   for (const { value } of machine.hooks.values()) if (value.scope !== null) addCandidate(machine, value, all);
   for (const facts of machine.program.files.values()) handOver(machine, wrappedIn(machine, facts));
   // Running one may hand over more.
-  for (const value of machine.handedOver.values()) if (!isSeenWhole(machine, value) && !isSubscriber(machine, value)) addCandidate(machine, value, all);
-  for (const value of machine.notRun.values()) if (value !== null && !machine.called.has(functionKey(value.file, value.id))) addCandidate(machine, value, all);
+  for (const value of machine.handedOver.values())
+    if (!isSeenWhole(machine, value) && !isSubscriber(machine, value)) addCandidate(machine, value, all);
+  for (const value of machine.notRun.values())
+    if (value !== null && !machine.called.has(functionKey(value.file, value.id))) addCandidate(machine, value, all);
   nextEntry(machine.lists);
   // What one takes out of a list, those that were run after it may have put there.
-  const candidates = withToldLater(machine, ran.flatMap((c) => (isStale(c.summary.lists) ? (candidateOf(machine, c.value) ?? []) : c))).filter(isActive);
+  const candidates = withToldLater(
+    machine,
+    ran.flatMap((c) => (isStale(c.summary.lists) ? (candidateOf(machine, c.value) ?? []) : c)),
+  ).filter(isActive);
   return { modules, candidates, idle };
 }
 
 /** Whether those that call a closure show all that it does. */
 function isSeenWhole(machine: Machine, { file, id }: FunctionValue): boolean {
-  return machine.called.has(functionKey(file, id)) && !machine.choosers.has(functionRef(machine, file, machine.program.functionFact(file, id)));
+  return (
+    machine.called.has(functionKey(file, id)) &&
+    !machine.choosers.has(functionRef(machine, file, machine.program.functionFact(file, id)))
+  );
 }
 
 function aroundOf(machine: Machine, candidates: readonly Candidate[]): Around {
   const runsOf = groupBy(candidates, ({ fact }) => fact);
-  const isInDoubt = oncePerObject(({ leftOut, may }: DoubtEffect) => leftOut?.some((fact) => runsOf.get(fact)?.some(({ summary }) => hasKind(kindsIn(summary.nodes), may))) ?? true);
+  const isInDoubt = oncePerObject(
+    ({ leftOut, may }: DoubtEffect) =>
+      leftOut?.some((fact) => runsOf.get(fact)?.some(({ summary }) => hasKind(kindsIn(summary.nodes), may))) ?? true,
+  );
   const deliver = deliveryOf(machine);
-  return { deliver, isInDoubt, condensed: condenser(isInDoubt), passesOn: passingOn(deliver), storedBy: storedBy(machine), ...outboxesOf(machine) };
+  return {
+    deliver,
+    isInDoubt,
+    condensed: condenser(isInDoubt),
+    passesOn: passingOn(deliver),
+    storedBy: storedBy(machine),
+    ...outboxesOf(machine),
+  };
 }
 
 /** Adds what middlewares and hooks publish for handlers. All else that either does, its own walk has told. */
-function addMiddlewares(machine: Machine, groups: FindingGroups, walkOf: (ref: FunctionRef, nodes: readonly Node[]) => Walk): void {
+function addMiddlewares(
+  machine: Machine,
+  groups: FindingGroups,
+  walkOf: (ref: FunctionRef, nodes: readonly Node[]) => Walk,
+): void {
   hookCompletions(machine);
-  for (const { value: { file, id }, nodes } of [...followRoutes(machine), ...followHooks(machine)]) {
+  for (const {
+    value: { file, id },
+    nodes,
+  } of [...followRoutes(machine), ...followHooks(machine)]) {
     const fact = machine.program.functionFact(file, id);
     const ref = functionRef(machine, file, fact);
-    guarded(machine, file, () => {
-      const { pairs, ...rest } = walkOf(ref, nodes);
-      groups.add({ ref, entry: entryOf(machine, file, fact), walk: rest, atStart: new Set() }, pairsThroughFramework(nodes, pairs));
-    }, undefined);
+    guarded(
+      machine,
+      file,
+      () => {
+        const { pairs, ...rest } = walkOf(ref, nodes);
+        groups.add(
+          { ref, entry: entryOf(machine, file, fact), walk: rest, atStart: new Set() },
+          pairsThroughFramework(nodes, pairs),
+        );
+      },
+      undefined,
+    );
   }
 }
 
@@ -169,12 +252,23 @@ function addMiddlewares(machine: Machine, groups: FindingGroups, walkOf: (ref: F
 function withoutPrivate(found: Walk, isPrivate: (publish: Occurrence<PublishEffect>) => boolean): Walk {
   const own = new Set(found.publishes.filter(isPrivate));
   const isHeard = (publish: Occurrence<PublishEffect>): boolean => !own.has(publish);
-  return own.size === 0 ? found : { ...found, publishes: found.publishes.filter(isHeard), paired: new Set([...found.paired].filter(isHeard)), pairs: found.pairs.filter(({ publish }) => isHeard(publish)) };
+  return own.size === 0
+    ? found
+    : {
+        ...found,
+        publishes: found.publishes.filter(isHeard),
+        paired: new Set([...found.paired].filter(isHeard)),
+        pairs: found.pairs.filter(({ publish }) => isHeard(publish)),
+      };
 }
 
 /** Runs those again that leave something to be told later, now that it is known who does. */
 function withToldLater(machine: Machine, candidates: readonly Candidate[]): readonly Candidate[] {
-  machine.tellers = tellersAmong(machine, candidates, ({ file, id }) => entryOf(machine, file, machine.program.functionFact(file, id)) === 'cron');
+  machine.tellers = tellersAmong(
+    machine,
+    candidates,
+    ({ file, id }) => entryOf(machine, file, machine.program.functionFact(file, id)) === 'cron',
+  );
   if (machine.tellers.size === 0) return candidates;
   for (const [key, summary] of machine.summaries) if (leavesToTell(machine, summary)) machine.summaries.delete(key);
   return candidates.flatMap((c) => (leavesToTell(machine, c.summary) ? (candidateOf(machine, c.value) ?? []) : c));
@@ -194,7 +288,9 @@ function runModule(machine: Machine, facts: FileFacts): ModuleRun[] {
     else tasks.push(collect(frame, () => runSteps(machine, frame, [step])));
   }
   handOver(machine, [...frame.scope.names.values()]);
-  return [frame.nodes, ...tasks].filter((nodes) => kindsIn(nodes) !== NO_KINDS).map((nodes) => ({ ref: frame.ref, nodes, isCut: machine.cuts > before }));
+  return [frame.nodes, ...tasks]
+    .filter((nodes) => kindsIn(nodes) !== NO_KINDS)
+    .map((nodes) => ({ ref: frame.ref, nodes, isCut: machine.cuts > before }));
 }
 
 /** Whether a statement at the top of a module calls a function, on a condition perhaps, and goes on before that is done; or has one made: `const place = handler(…)`. */
@@ -202,11 +298,17 @@ function startsTask(step: Step): boolean {
   if (step.kind === 'declare' && step.value?.kind === 'call') return !step.value.waited && step.value.kept === null;
   if (step.kind !== 'if' && !(step.kind === 'expression' && step.expression.kind === 'call')) return false;
   let isAwaited = false;
-  visitSteps([step], (e) => { isAwaited ||= e.kind === 'await'; });
+  visitSteps([step], (e) => {
+    isAwaited ||= e.kind === 'await';
+  });
   return !isAwaited;
 }
 
-function addCandidate(machine: Machine, value: FunctionValue, { ran, idle }: { readonly ran: Candidate[]; readonly idle: Set<string> }): void {
+function addCandidate(
+  machine: Machine,
+  value: FunctionValue,
+  { ran, idle }: { readonly ran: Candidate[]; readonly idle: Set<string> },
+): void {
   const candidate = candidateOf(machine, value);
   if (candidate === null) return;
   if (candidate.summary.lists !== undefined || isActive(candidate)) ran.push(candidate);
@@ -215,11 +317,14 @@ function addCandidate(machine: Machine, value: FunctionValue, { ran, idle }: { r
 
 /** Runs the functions that a framework gives the application, and those that these register in their turn: what they put on it, and whom they give it to, is known then for all others. */
 function runPlugIns(machine: Machine): void {
-  const isApplication = (given: Value): boolean => given.kind === 'external' && Object.keys(machine.catalog.type(`${given.module}:${given.type}`)?.puts ?? {}).length > 0;
+  const isApplication = (given: Value): boolean =>
+    given.kind === 'external' &&
+    Object.keys(machine.catalog.type(`${given.module}:${given.type}`)?.puts ?? {}).length > 0;
   // A map goes on over what is added while it is gone through.
   for (const [key, given] of machine.handlers) {
     const [file, id] = [key.slice(0, key.lastIndexOf('#')), Number(key.slice(key.lastIndexOf('#') + 1))];
-    if (given.some(isApplication)) candidateOf(machine, closureOf(machine, file, id) ?? { kind: 'function', file, id, self: UNKNOWN, scope: null });
+    if (given.some(isApplication))
+      candidateOf(machine, closureOf(machine, file, id) ?? { kind: 'function', file, id, self: UNKNOWN, scope: null });
   }
 }
 
@@ -231,11 +336,28 @@ function isActive({ summary }: Candidate): boolean {
 function candidateOf(machine: Machine, given: FunctionValue): Candidate | null {
   // A framework may call what an object has, `{ handler() { … } }`, on something else.
   const isOpen = given.self.kind === 'unknown' || given.self.kind === 'object';
-  const value = isOpen ? { ...given, self: machine.owners.get(functionKey(given.file, given.id)) ?? given.self } : given;
+  const value = isOpen
+    ? { ...given, self: machine.owners.get(functionKey(given.file, given.id)) ?? given.self }
+    : given;
   const fact = machine.program.functionFact(value.file, value.id);
   const home = homeOf(machine, value.file, fact);
   const before = machine.cuts;
-  const summary = guarded(machine, value.file, () => runFunction(machine, { value, args: machine.hooks.get(functionKey(value.file, value.id))?.value.preset ?? givenByName(machine, value.file, fact) ?? machine.handlers.get(functionKey(value.file, value.id)) ?? [], home, isEntry: true }), null);
+  const summary = guarded(
+    machine,
+    value.file,
+    () =>
+      runFunction(machine, {
+        value,
+        args:
+          machine.hooks.get(functionKey(value.file, value.id))?.value.preset ??
+          givenByName(machine, value.file, fact) ??
+          machine.handlers.get(functionKey(value.file, value.id)) ??
+          [],
+        home,
+        isEntry: true,
+      }),
+    null,
+  );
   if (machine.budget <= 0 && !hasKind(kindsIn(summary?.nodes ?? []), 'publish')) noteInVain(machine, value.file);
   if (summary !== null) handOver(machine, [summary.value]);
   return summary === null ? null : { value, file: value.file, fact, summary, isCut: machine.cuts > before };
@@ -243,20 +365,38 @@ function candidateOf(machine: Machine, given: FunctionValue): Candidate | null {
 
 /** The functions of a file, as each class has them. */
 function valuesIn(machine: Machine, { file, functions }: FileFacts): readonly FunctionValue[] {
-  return functions.filter((fact) => fact.hasBody && (fact.parent === null || fact.classId !== null))
-    .flatMap((fact) => selvesOf(machine, file, fact).map((self) => ({ kind: 'function' as const, file, id: fact.id, self, scope: null })));
+  return functions
+    .filter((fact) => fact.hasBody && (fact.parent === null || fact.classId !== null))
+    .flatMap((fact) =>
+      selvesOf(machine, file, fact).map((self) => ({
+        kind: 'function' as const,
+        file,
+        id: fact.id,
+        self,
+        scope: null,
+      })),
+    );
 }
 
 /** What the fields of classes hold that a call makes of a function: `place = announced(async (order) => …)`. */
 function wrappedIn(machine: Machine, { file, classes }: FileFacts): readonly Value[] {
-  return classes.flatMap(({ id, fields }) => fields.filter(({ value, isStatic }) => !isStatic && value?.kind === 'call' && value.args.some(({ kind }) => kind === 'function'))
-    .map(({ name }) => guarded(machine, file, () => fieldValue(machine, { file, id }, name), UNKNOWN)));
+  return classes.flatMap(({ id, fields }) =>
+    fields
+      .filter(
+        ({ value, isStatic }) =>
+          !isStatic && value?.kind === 'call' && value.args.some(({ kind }) => kind === 'function'),
+      )
+      .map(({ name }) => guarded(machine, file, () => fieldValue(machine, { file, id }, name), UNKNOWN)),
+  );
 }
 
 /** What `this` may be: an instance of each class that can be made and has the function, by itself or from a base. */
 function selvesOf(machine: Machine, file: string, fact: FunctionFact): readonly Value[] {
   const owners = fact.classId === null ? classesWith(machine, file, fact.id) : [];
-  if (fact.classId === null) return owners.length === 0 ? [machine.owners.get(functionKey(file, fact.id)) ?? UNKNOWN] : owners.map((cls) => instanceOf(cls));
+  if (fact.classId === null)
+    return owners.length === 0
+      ? [machine.owners.get(functionKey(file, fact.id)) ?? UNKNOWN]
+      : owners.map((cls) => instanceOf(cls));
   const ref = { file, id: fact.classId };
   if (fact.isStatic) return [{ kind: 'class', ref }];
   const isOverridden = (cls: ClassRef): boolean => {
@@ -278,5 +418,9 @@ function entryOf(machine: Machine, file: string, fact: FunctionFact): Entry {
     return null;
   };
   const ofClass = fact.classId === null ? [] : machine.program.classFact({ file, id: fact.classId }).decorators;
-  return find(fact.decorators, false) ?? find(ofClass, true) ?? (isSubscriber(machine, { file, id: fact.id }) ? 'subscriber' : 'unknown');
+  return (
+    find(fact.decorators, false) ??
+    find(ofClass, true) ??
+    (isSubscriber(machine, { file, id: fact.id }) ? 'subscriber' : 'unknown')
+  );
 }

@@ -1,6 +1,16 @@
 import { createHash } from 'node:crypto';
 import { groupBy } from '../../core/group.js';
-import type { Entry, Finding, FunctionRef, Handler, MessageExpression, Publish, PublishRoute, Transport, Write } from '../../core/finding.js';
+import type {
+  Entry,
+  Finding,
+  FunctionRef,
+  Handler,
+  MessageExpression,
+  Publish,
+  PublishRoute,
+  Transport,
+  Write,
+} from '../../core/finding.js';
 import { isWithin, type CallSite, type Span } from '../../core/place.js';
 import type { IsObserved } from '../buses/observers.js';
 import type { CallNode, PublishEffect, WriteEffect } from '../effects/effects.js';
@@ -63,16 +73,32 @@ export function findingGroups(): FindingGroups {
       const ordinals = new Map<string, number>();
       const isOpen = ({ effects, entry, publish, depth, pairs }: Group): boolean => {
         const handler = refAt(entry, publish.stack, depth);
-        return [...effects].some((effect) => !isObserved(effect, pairs.every((pair) => isGivenWork(pair, depth, handler)) ? undefined : handler));
+        return [...effects].some(
+          (effect) =>
+            !isObserved(effect, pairs.every((pair) => isGivenWork(pair, depth, handler)) ? undefined : handler),
+        );
       };
       // Another run may not tell all that such a function writes: its callers add nothing all the same.
       const isSettledBelow = ({ entry, publish, depth }: Group): boolean => {
         const own = handlerAt(entry, publish.stack, depth).span;
-        return publish.stack.slice(depth).some(({ home }) => !isWithin(own, home.span) && settled.has(settledKey(publish.effect, home)));
+        return publish.stack
+          .slice(depth)
+          .some(({ home }) => !isWithin(own, home.span) && settled.has(settledKey(publish.effect, home)));
       };
       const wayOf = ({ publish, depth }: Group): Way => ({ calls: publish.stack.slice(depth), effect: publish.effect });
-      return oneOfEach([...new Set(groups.values())].filter((group) => isOpen(group) && !isSettledBelow(group)), wayOf, ({ effects }) => same([...effects], ({ destination }) => destination)).map((group) => toFinding(group, source, ordinals))
-        .sort((x, y) => compare(x.handler.file, y.handler.file) || x.handler.line - y.handler.line || x.publish.line - y.publish.line || compare(x.id, y.id));
+      return oneOfEach(
+        [...new Set(groups.values())].filter((group) => isOpen(group) && !isSettledBelow(group)),
+        wayOf,
+        ({ effects }) => same([...effects], ({ destination }) => destination),
+      )
+        .map((group) => toFinding(group, source, ordinals))
+        .sort(
+          (x, y) =>
+            compare(x.handler.file, y.handler.file) ||
+            x.handler.line - y.handler.line ||
+            x.publish.line - y.publish.line ||
+            compare(x.id, y.id),
+        );
     },
   };
 }
@@ -88,14 +114,21 @@ function settledKey({ span }: PublishEffect, { span: fn }: Pick<FunctionRef, 'sp
   return `${span.file}:${span.start}<${fn.file}:${fn.start}`;
 }
 
-function addTo(groups: Map<string, Group>, entry: EntryWalk, publish: Occurrence<PublishEffect>, { depth, pairs }: { depth: number; pairs: readonly Pair[] }): void {
+function addTo(
+  groups: Map<string, Group>,
+  entry: EntryWalk,
+  publish: Occurrence<PublishEffect>,
+  { depth, pairs }: { depth: number; pairs: readonly Pair[] },
+): void {
   const [exact, near] = groupKeys(entry, publish, depth);
   const known = groups.get(exact) ?? groups.get(near);
   const group = known ?? { entry, publish, effects: new Set(), depth, pairs: [], known: new Map() };
-  if (group.entry === entry && group.depth === depth && publish.stack.length < group.publish.stack.length) shorten(group, publish);
+  if (group.entry === entry && group.depth === depth && publish.stack.length < group.publish.stack.length)
+    shorten(group, publish);
   // Another class may publish another event there: a witness tells that of its own write.
   const own = { ...group.publish, effect: publish.effect };
-  for (const pair of pairs) addPair(group, known === undefined ? pair : { ...atDepthOf(known, pair, depth), publish: own });
+  for (const pair of pairs)
+    addPair(group, known === undefined ? pair : { ...atDepthOf(known, pair, depth), publish: own });
   group.effects.add(publish.effect);
   groups.set(exact, group).set(near, group);
 }
@@ -103,7 +136,9 @@ function addTo(groups: Map<string, Group>, entry: EntryWalk, publish: Occurrence
 /** There is a shorter way to the same publish: that one is shown. */
 function shorten(group: Group, publish: Occurrence<PublishEffect>): void {
   group.publish = publish;
-  group.pairs.forEach((pair, index) => { group.pairs[index] = { ...pair, publish }; });
+  group.pairs.forEach((pair, index) => {
+    group.pairs[index] = { ...pair, publish };
+  });
 }
 
 /** Of pairs that only the way to the write tells apart, the one with the shortest is kept. */
@@ -113,7 +148,12 @@ function addPair({ pairs, known, depth }: Group, pair: Pair): void {
   const places = known.get(write.effect) ?? [];
   const place = places.find((index) => {
     const other = pairs[index] as Pair;
-    return other.order === order && other.write.transaction === write.transaction && other.write.stack[depth]?.span.start === write.stack[depth]?.span.start && isGuess(other.write.stack) === isGuess(write.stack);
+    return (
+      other.order === order &&
+      other.write.transaction === write.transaction &&
+      other.write.stack[depth]?.span.start === write.stack[depth]?.span.start &&
+      isGuess(other.write.stack) === isGuess(write.stack)
+    );
   });
   if (place === undefined) known.set(write.effect, [...places, pairs.push(pair) - 1]);
   else if (write.stack.length < (pairs[place] as Pair).write.stack.length) pairs[place] = pair;
@@ -122,8 +162,15 @@ function addPair({ pairs, known, depth }: Group, pair: Pair): void {
 /** A pair of another entry, which may have called the handler from further up: as the first entry would have met it. */
 function atDepthOf({ publish, depth }: Group, pair: Pair, own: number): Pair {
   if (own === depth) return pair;
-  const stackOf = (stack: readonly CallNode[]): readonly CallNode[] => [...publish.stack.slice(0, depth), ...stack.slice(own)];
-  return { ...pair, write: { ...pair.write, stack: stackOf(pair.write.stack) }, publish: { ...pair.publish, stack: stackOf(pair.publish.stack) } };
+  const stackOf = (stack: readonly CallNode[]): readonly CallNode[] => [
+    ...publish.stack.slice(0, depth),
+    ...stack.slice(own),
+  ];
+  return {
+    ...pair,
+    write: { ...pair.write, stack: stackOf(pair.write.stack) },
+    publish: { ...pair.publish, stack: stackOf(pair.publish.stack) },
+  };
 }
 
 function compare(a: string, b: string): number {
@@ -144,13 +191,20 @@ export function isNearLoss(pair: Pair): boolean {
 }
 
 /** What makes a finding: the way to the publish; of an event that a call of the handler publishes in several ways, the first. */
-function groupKeys(entry: EntryWalk, { stack, effect }: Occurrence<PublishEffect>, depth: number): readonly [exact: string, near: string] {
+function groupKeys(
+  entry: EntryWalk,
+  { stack, effect }: Occurrence<PublishEffect>,
+  depth: number,
+): readonly [exact: string, near: string] {
   const keyOf = (spans: readonly Span[]): string => spans.map((span) => `${span.file}:${span.start}`).join('>');
   const handler = handlerAt(entry, stack, depth).span;
   const calls = stack.slice(depth).map((call) => call.span);
   // Calls in a chain begin at one place: `redis.multi().publish(…).publish(…)`.
   const which = `-${effect.span.end}#${effect.part ?? 0}`;
-  return [keyOf([handler, ...calls, effect.span]) + which, `${keyOf([handler, ...calls.slice(0, 1), effect.span])}${which}#${effect.destination ?? ''}`];
+  return [
+    keyOf([handler, ...calls, effect.span]) + which,
+    `${keyOf([handler, ...calls.slice(0, 1), effect.span])}${which}#${effect.destination ?? ''}`,
+  ];
 }
 
 /** The function at a depth of a stack: the entry, or the home of the call there. */
@@ -163,40 +217,81 @@ function refAt({ ref }: EntryWalk, stack: readonly CallNode[], depth: number): F
   return depth === 0 ? ref : (stack[depth - 1]?.home ?? ref);
 }
 
-function toFinding({ entry, publish, effects, depth, pairs: all }: Group, source: Source, ordinals: Map<string, number>): Finding {
+function toFinding(
+  { entry, publish, effects, depth, pairs: all }: Group,
+  source: Source,
+  ordinals: Map<string, number>,
+): Finding {
   const handler = handlerAt(entry, publish.stack, depth);
   const pairs = all.filter((pair) => !isOpenAfterAll(pair, all));
-  const isLost = pairs.some((pair) => pair.order === 'committed' && !isBeside(pair, pairs) && !isOfRunBefore(pair, pairs));
+  const isLost = pairs.some(
+    (pair) => pair.order === 'committed' && !isBeside(pair, pairs) && !isOfRunBefore(pair, pairs),
+  );
   const decisive = pairs.filter((pair) => (pair.order === 'committed') === isLost);
   const writes = uniqueWrites(pairs, depth);
   const out = { ...toPublish(publish, [...effects], depth), transport: transportOf(publish.effect, decisive) };
-  const stage = isLost && isStored(entry.walk, publish, decisive) ? 'dual-publish' as const : 'legacy' as const;
+  const stage = isLost && isStored(entry.walk, publish, decisive) ? ('dual-publish' as const) : ('legacy' as const);
   const calls = publish.stack.slice(depth);
-  const isGuess = [...calls, ...decisive.flatMap((pair) => pair.write.stack.slice(depth))].some((call) => call.isGuess) || decisive.every((pair) => pair.write.isElsewhere === true || pair.write.effect.isHandedIn || pair.write.effect.isPerhaps === true);
+  const isGuess =
+    [...calls, ...decisive.flatMap((pair) => pair.write.stack.slice(depth))].some((call) => call.isGuess) ||
+    decisive.every(
+      (pair) => pair.write.isElsewhere === true || pair.write.effect.isHandedIn || pair.write.effect.isPerhaps === true,
+    );
   const byName = publish.effect.transport === 'unknown' || decisive.every((pair) => pair.write.effect.isGuess === true);
   return {
-    id: fingerprint(handler, out, ordinals), kind: isLost ? 'lost-event' : 'phantom-event', handler, publish: out, writes, stage,
-    severity: stage === 'legacy' && !byName && (publish.effect.transport === 'broker' || publish.effect.transport === 'same-database') ? 'error' : 'warning',
+    id: fingerprint(handler, out, ordinals),
+    kind: isLost ? 'lost-event' : 'phantom-event',
+    handler,
+    publish: out,
+    writes,
+    stage,
+    severity:
+      stage === 'legacy' &&
+      !byName &&
+      (publish.effect.transport === 'broker' || publish.effect.transport === 'same-database')
+        ? 'error'
+        : 'warning',
     confidence: byName ? 'low' : isGuess ? 'medium' : 'high',
-    witness: witnessOf(handler, shownOf(decisive, isLost), depth, source)
-      .map((step) => (stage === 'dual-publish' && step.role === 'crash' ? { ...step, text: 'a crash here loses nothing: the event is in the outbox' } : step)),
+    witness: witnessOf(handler, shownOf(decisive, isLost), depth, source).map((step) =>
+      stage === 'dual-publish' && step.role === 'crash'
+        ? { ...step, text: 'a crash here loses nothing: the event is in the outbox' }
+        : step,
+    ),
   };
 }
 
 /** Whether a write is taken for committed at once as nobody knows the handle that it is given, and another entry that gets there has a transaction open. */
 function isOpenAfterAll({ write: { effect, transaction }, order }: Pair, pairs: readonly Pair[]): boolean {
-  return order === 'committed' && transaction === null && (effect.isHandedIn || isOnlyDeclared(effect.transaction)) && pairs.some((other) => other.order === 'pending' && spanKey(other.write.effect.span) === spanKey(effect.span));
+  return (
+    order === 'committed' &&
+    transaction === null &&
+    (effect.isHandedIn || isOnlyDeclared(effect.transaction)) &&
+    pairs.some((other) => other.order === 'pending' && spanKey(other.write.effect.span) === spanKey(effect.span))
+  );
 }
 
 /** Whether a write is committed by itself while the transaction is open that the event tells of: `tx.order.create(…)`, `db.auditLog.create(…)`, and then the event, before the one is committed. */
 function isBeside({ write }: Pair, pairs: readonly Pair[]): boolean {
-  return pairs.some((other) => other.order === 'pending' && other.write.transaction !== null && write.during?.has(other.write.transaction) === true);
+  return pairs.some(
+    (other) =>
+      other.order === 'pending' &&
+      other.write.transaction !== null &&
+      write.during?.has(other.write.transaction) === true,
+  );
 }
 
 /** Whether the write was first met behind the publish, and then before it: another run of the same calls has done it there. */
 function isOfRunBefore(pair: Pair, pairs: readonly Pair[]): boolean {
   const { write } = pair;
-  return pairs.slice(0, pairs.indexOf(pair)).some((other) => other.order === 'after' && other.write.effect === write.effect && other.write.stack.length === write.stack.length && other.write.stack.every((call, index) => call === write.stack[index]));
+  return pairs
+    .slice(0, pairs.indexOf(pair))
+    .some(
+      (other) =>
+        other.order === 'after' &&
+        other.write.effect === write.effect &&
+        other.write.stack.length === write.stack.length &&
+        other.write.stack.every((call, index) => call === write.stack[index]),
+    );
 }
 
 /** How many calls further down a write may lie than another one to be shown instead. */
@@ -211,14 +306,22 @@ function shownOf(pairs: readonly Pair[], isLost: boolean): Pair {
 
 /** A queue in a database that the writes are not in is one more broker. */
 function transportOf({ transport, database }: PublishEffect, pairs: readonly Pair[]): Transport {
-  const isThere = ({ write }: Pair): boolean => (write.effect.database === undefined ? database !== 'mongodb' : write.effect.database === database);
+  const isThere = ({ write }: Pair): boolean =>
+    write.effect.database === undefined ? database !== 'mongodb' : write.effect.database === database;
   return transport === 'same-database' && database !== undefined && !pairs.some(isThere) ? 'broker' : transport;
 }
 
 /** The same event is stored in the transaction of the write. */
 function isStored(walk: EntryWalk['walk'], publish: Occurrence<PublishEffect>, pairs: readonly Pair[]): boolean {
-  return publish.effect.event !== null && walk.stores.some((store) => store.effect.event === publish.effect.event && store.transaction !== null
-    && pairs.some((pair) => pair.write.transaction === store.transaction));
+  return (
+    publish.effect.event !== null &&
+    walk.stores.some(
+      (store) =>
+        store.effect.event === publish.effect.event &&
+        store.transaction !== null &&
+        pairs.some((pair) => pair.write.transaction === store.transaction),
+    )
+  );
 }
 
 function uniqueWrites(pairs: readonly Pair[], depth: number): Write[] {
@@ -227,28 +330,63 @@ function uniqueWrites(pairs: readonly Pair[], depth: number): Write[] {
     const { effect } = write;
     const path = pathOf(write.stack, depth);
     // One entry for each write and the call in the handler that leads to it, whatever lies between.
-    const key = [path[0]?.span, effect.span].map((span) => (span === undefined ? '' : `${span.file}:${span.start}`)).join('>');
+    const key = [path[0]?.span, effect.span]
+      .map((span) => (span === undefined ? '' : `${span.file}:${span.start}`))
+      .join('>');
     const known = byPlace.get(key);
     // Where runs differ, what decides the finding.
-    if (known !== undefined && (known.order === 'committed' || order !== 'committed') && known.path.length <= path.length) continue;
+    if (
+      known !== undefined &&
+      (known.order === 'committed' || order !== 'committed') &&
+      known.path.length <= path.length
+    )
+      continue;
     byPlace.set(key, {
-      file: effect.span.file, line: effect.line, orm: effect.orm, operation: effect.operation, target: effect.target, path, span: effect.span,
-      receiver: effect.receiver, transaction: write.transaction?.site ?? null, order,
+      file: effect.span.file,
+      line: effect.line,
+      orm: effect.orm,
+      operation: effect.operation,
+      target: effect.target,
+      path,
+      span: effect.span,
+      receiver: effect.receiver,
+      transaction: write.transaction?.site ?? null,
+      order,
     });
   }
   return [...byPlace.values()];
 }
 
 function pathOf(stack: readonly CallNode[], depth: number): CallSite[] {
-  return stack.slice(depth).map((call) => ({ file: call.span.file, line: call.line, function: call.caller.name, span: call.span, ...(call.bus === undefined ? {} : { bus: call.bus }) }));
+  return stack
+    .slice(depth)
+    .map((call) => ({
+      file: call.span.file,
+      line: call.line,
+      function: call.caller.name,
+      span: call.span,
+      ...(call.bus === undefined ? {} : { bus: call.bus }),
+    }));
 }
 
-function toPublish({ effect, stack }: Occurrence<PublishEffect>, effects: readonly PublishEffect[], depth: number): Publish {
+function toPublish(
+  { effect, stack }: Occurrence<PublishEffect>,
+  effects: readonly PublishEffect[],
+  depth: number,
+): Publish {
   const calls = stack.slice(depth);
   return {
-    file: effect.span.file, line: effect.line, bus: effect.bus, transport: effect.transport, destination: same(effects, (each) => each.destination),
-    awaited: effect.awaited && calls.every((call) => !call.detached), path: pathOf(stack, depth), span: effect.span,
-    message: messageInHandler(effect, calls), route: commonRoute(effects), isCommand: effect.isCommand,
+    file: effect.span.file,
+    line: effect.line,
+    bus: effect.bus,
+    transport: effect.transport,
+    destination: same(effects, (each) => each.destination),
+    awaited: effect.awaited && calls.every((call) => !call.detached),
+    path: pathOf(stack, depth),
+    span: effect.span,
+    message: messageInHandler(effect, calls),
+    route: commonRoute(effects),
+    isCommand: effect.isCommand,
   };
 }
 
@@ -259,9 +397,18 @@ function same(effects: readonly PublishEffect[], read: (effect: PublishEffect) =
 }
 
 function commonRoute(effects: readonly PublishEffect[]): PublishRoute {
-  const read = (field: Exclude<keyof PublishRoute, 'transport' | 'varies'>): string | null => same(effects, ({ route }) => route[field]);
+  const read = (field: Exclude<keyof PublishRoute, 'transport' | 'varies'>): string | null =>
+    same(effects, ({ route }) => route[field]);
   const [first] = effects as [PublishEffect];
-  return { transport: first.route.transport, client: read('client'), pattern: read('pattern'), exchange: read('exchange'), routingKey: read('routingKey'), queue: read('queue'), ...(effects.some(({ route }) => route.varies === true) ? { varies: true } : {}) };
+  return {
+    transport: first.route.transport,
+    client: read('client'),
+    pattern: read('pattern'),
+    exchange: read('exchange'),
+    routingKey: read('routingKey'),
+    queue: read('queue'),
+    ...(effects.some(({ route }) => route.varies === true) ? { varies: true } : {}),
+  };
 }
 
 /** The message, as the handler writes it: followed from the publish up through parameters. */
@@ -279,7 +426,14 @@ function messageInHandler(effect: PublishEffect, calls: readonly CallNode[]): Me
 
 /** Stable over edits that leave the names alone; an ordinal tells equal ones apart. */
 function fingerprint(handler: Handler, publish: Publish, ordinals: Map<string, number>): string {
-  const symbols = [handler.file, handler.name, publish.bus, publish.destination ?? '', publish.file, ...publish.path.map((site) => site.function)].join('\0');
+  const symbols = [
+    handler.file,
+    handler.name,
+    publish.bus,
+    publish.destination ?? '',
+    publish.file,
+    ...publish.path.map((site) => site.function),
+  ].join('\0');
   const ordinal = ordinals.get(symbols) ?? 0;
   ordinals.set(symbols, ordinal + 1);
   return createHash('sha256').update(`${symbols}\0${ordinal}`).digest('hex').slice(0, 12);

@@ -34,8 +34,14 @@ function homeOfCallback(pair: Pair): { readonly home: CallNode; readonly stack: 
   for (let at = publish.stack.length - 1; at >= common; at -= 1) {
     const { callee, home: writer } = publish.stack[at] as CallNode;
     if (publish.stack.slice(0, at + 1).some(({ caller }) => caller === writer)) continue; // that function is not over
-    const home = write.stack.findLastIndex((call, index) => index >= common && call.callee !== callee && isWithin(callee.span, call.callee.span));
-    if (home >= 0) return { home: write.stack[home] as CallNode, stack: [...write.stack.slice(0, home + 1), ...publish.stack.slice(at + 1)] };
+    const home = write.stack.findLastIndex(
+      (call, index) => index >= common && call.callee !== callee && isWithin(callee.span, call.callee.span),
+    );
+    if (home >= 0)
+      return {
+        home: write.stack[home] as CallNode,
+        stack: [...write.stack.slice(0, home + 1), ...publish.stack.slice(at + 1)],
+      };
   }
   return null;
 }

@@ -9,15 +9,23 @@ export interface Way {
 }
 
 /** A broker tells more than what happens within the process; of two ways to one, the shorter. */
-const RANK = { broker: 0, 'same-database': 0, unknown: 1, 'in-process': 2 } as const satisfies Record<PublishEffect['transport'], number>;
+const RANK = { broker: 0, 'same-database': 0, unknown: 1, 'in-process': 2 } as const satisfies Record<
+  PublishEffect['transport'],
+  number
+>;
 
 /**
  * What is left of several ways to publish where a call of the handler takes only one of them: another implementation of a port, the other branch of a helper.
  * Where they name different events, both are kept.
  */
-export function oneOfEach<T>(items: readonly T[], wayOf: (item: T) => Way, destinationOf: (item: T) => string | null): readonly T[] {
+export function oneOfEach<T>(
+  items: readonly T[],
+  wayOf: (item: T) => Way,
+  destinationOf: (item: T) => string | null,
+): readonly T[] {
   const kept = new Map<string, T[]>();
-  const order = (a: Way, b: Way): number => RANK[a.effect.transport] - RANK[b.effect.transport] || a.calls.length - b.calls.length;
+  const order = (a: Way, b: Way): number =>
+    RANK[a.effect.transport] - RANK[b.effect.transport] || a.calls.length - b.calls.length;
   const ranked = [...items].sort((a, b) => order(wayOf(a), wayOf(b)));
   for (const item of ranked) {
     const way = wayOf(item);
@@ -25,7 +33,9 @@ export function oneOfEach<T>(items: readonly T[], wayOf: (item: T) => Way, desti
     const key = `${caller.file}:${caller.span.start}:${span.start}:${span.end}`;
     const before = kept.get(key) ?? [];
     // One bus calls it a queue, the other an event: names of two buses don't compare.
-    const isSame = (other: T): boolean => wayOf(other).effect.bus !== way.effect.bus || isSameEvent([destinationOf(item), way], [destinationOf(other), wayOf(other)]);
+    const isSame = (other: T): boolean =>
+      wayOf(other).effect.bus !== way.effect.bus ||
+      isSameEvent([destinationOf(item), way], [destinationOf(other), wayOf(other)]);
     if (!before.some((other) => isSame(other) && isInsteadOf(wayOf(other), way))) kept.set(key, [...before, item]);
   }
   const left = new Set([...kept.values()].flatMap((ways) => withoutActions(ways, wayOf)));
@@ -57,7 +67,13 @@ function withoutActions<T>(items: readonly T[], wayOf: (item: T) => Way): readon
 function otherCallee(a: Way, b: Way): Span | null {
   const parts = partingOf(a, b);
   const [one, other] = [a.calls[parts], b.calls[parts]];
-  return one === undefined || other === undefined || !isSameSpan(one.span, other.span) || isOfBus(one, b.effect) || isOfBus(other, a.effect) ? null : other.callee.span;
+  return one === undefined ||
+    other === undefined ||
+    !isSameSpan(one.span, other.span) ||
+    isOfBus(one, b.effect) ||
+    isOfBus(other, a.effect)
+    ? null
+    : other.callee.span;
 }
 
 /** A bus calls all of its subscribers. */
@@ -75,7 +91,9 @@ function isSameEvent([a, first]: readonly [string | null, Way], [b, second]: rea
 
 /** The parameters of the function at a depth that it hands on to the next one, or publishes itself. */
 function handedOn({ calls, effect }: Way, at: number): readonly number[] {
-  return (calls[at]?.args.map(({ parameter }) => parameter) ?? [effect.messageParameter]).filter((parameter) => parameter !== null);
+  return (calls[at]?.args.map(({ parameter }) => parameter) ?? [effect.messageParameter]).filter(
+    (parameter) => parameter !== null,
+  );
 }
 
 /** How many calls two ways have in common. */
@@ -102,10 +120,14 @@ function isSameCall(a: CallNode, b: CallNode | undefined): boolean {
 function isEither(nodes: readonly Node[], a: Span, b: Span): boolean {
   const [first, second] = [nodes.findIndex((node) => holds(node, a)), nodes.findIndex((node) => holds(node, b))];
   if (first < 0 || second < 0) return false;
-  if (first !== second) return first < second ? isLeftAfter(nodes[first] as Node, a) : isLeftAfter(nodes[second] as Node, b);
+  if (first !== second)
+    return first < second ? isLeftAfter(nodes[first] as Node, a) : isLeftAfter(nodes[second] as Node, b);
   const node = nodes[first] as Node;
   const inside = partsOf(node);
-  const [own, others] = [inside.find((part) => part.some((each) => holds(each, a))), inside.find((part) => part.some((each) => holds(each, b)))];
+  const [own, others] = [
+    inside.find((part) => part.some((each) => holds(each, a))),
+    inside.find((part) => part.some((each) => holds(each, b))),
+  ];
   if (own === undefined || others === undefined) return false;
   return own === others ? isEither(own, a, b) : node.kind === 'choice' || node.kind === 'try';
 }
@@ -115,7 +137,10 @@ function isLeftAfter(node: Node, place: Span): boolean {
   const part = partsOf(node).find((nodes) => nodes.some((each) => holds(each, place)));
   if (part === undefined) return false;
   const at = part.findIndex((each) => holds(each, place));
-  return part.slice(at + 1).some((each) => each.kind === 'exit' && (each.by === 'return' || each.by === 'throw')) || isLeftAfter(part[at] as Node, place);
+  return (
+    part.slice(at + 1).some((each) => each.kind === 'exit' && (each.by === 'return' || each.by === 'throw')) ||
+    isLeftAfter(part[at] as Node, place)
+  );
 }
 
 /** Whether a run may get to a place of a function without having been at another one, which is in a branch. */
@@ -144,7 +169,12 @@ export function mayReturnBefore(nodes: readonly Node[], calls: readonly CallNode
   // `if (isOpen) return work(); return open(() => work());` does the work either way.
   const callees = calls.map(({ callee }) => callee.span);
   const last = callees.at(-1);
-  return last === undefined || read(`${key}>${last.file}:${last.start}`, () => isPassedOver(nodes, (node) => holds(node, place) || callees.some((callee) => callsIt(node, callee)), place));
+  return (
+    last === undefined ||
+    read(`${key}>${last.file}:${last.start}`, () =>
+      isPassedOver(nodes, (node) => holds(node, place) || callees.some((callee) => callsIt(node, callee)), place),
+    )
+  );
 }
 
 function isPassedOver(nodes: readonly Node[], isDone: (node: Node) => boolean, place: Span): boolean {
@@ -153,7 +183,10 @@ function isPassedOver(nodes: readonly Node[], isDone: (node: Node) => boolean, p
   const node = nodes[at] as Node;
   if (nodes.slice(0, at).some((each) => each.kind === 'choice' && mayReturnWithout(each, isDone))) return true;
   const part = partsOf(node).find((each) => each.some((inner) => holds(inner, place)));
-  return part !== undefined && ((node.kind === 'choice' && !node.arms.every((arm) => arm.some(isDone))) || isPassedOver(part, isDone, place));
+  return (
+    part !== undefined &&
+    ((node.kind === 'choice' && !node.arms.every((arm) => arm.some(isDone))) || isPassedOver(part, isDone, place))
+  );
 }
 
 function mayReturnWithout(node: Node, isDone: (node: Node) => boolean): boolean {
@@ -165,11 +198,14 @@ function mayReturnWithout(node: Node, isDone: (node: Node) => boolean): boolean 
 }
 
 function callsIt(node: Node, callee: Span): boolean {
-  return node.kind === 'call' ? isSameSpan(node.callee.span, callee) : partsOf(node).some((nodes) => nodes.some((each) => callsIt(each, callee)));
+  return node.kind === 'call'
+    ? isSameSpan(node.callee.span, callee)
+    : partsOf(node).some((nodes) => nodes.some((each) => callsIt(each, callee)));
 }
 
 function holds(node: Node, place: Span): boolean {
-  if ((node.kind === 'publish' || node.kind === 'call' || node.kind === 'write') && isSameSpan(node.span, place)) return true;
+  if ((node.kind === 'publish' || node.kind === 'call' || node.kind === 'write') && isSameSpan(node.span, place))
+    return true;
   return partsOf(node).some((nodes) => nodes.some((each) => holds(each, place)));
 }
 

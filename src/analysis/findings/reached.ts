@@ -18,7 +18,11 @@ export function markerOf(reached: Set<string>): (nodes: readonly Node[]) => void
 
 /** Whether the code of a function publishes at a place that is not among those. */
 export function publishesUnreached(nodes: readonly Node[], reached: ReadonlySet<string>): boolean {
-  return nodes.some((node) => (leadsToPublish(node) ? !reached.has(spanKey(node.span)) : childrenOf(node).some((inner) => hasKind(kindsIn(inner), 'publish') && publishesUnreached(inner, reached))));
+  return nodes.some((node) =>
+    leadsToPublish(node)
+      ? !reached.has(spanKey(node.span))
+      : childrenOf(node).some((inner) => hasKind(kindsIn(inner), 'publish') && publishesUnreached(inner, reached)),
+  );
 }
 
 function leadsToPublish(node: Node): node is CallNode | PublishEffect {

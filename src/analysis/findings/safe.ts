@@ -19,8 +19,14 @@ interface Judgements {
 /** Every publish that was seen and is no finding, with the reason; stores of the outbox among them. */
 export function safeOf(entries: readonly EntryWalk[], findings: readonly Finding[], asked: Judgements): SafePublish[] {
   // Who is called on the way of a finding may be an entry as well: a subscriber, which by itself writes nothing.
-  const joined = new Set(findings.flatMap(({ publish }) => [publish, ...publish.path].map(({ span }) => spanKey(span))));
-  const doubtful = new Set(doubtfulPublishes(entries).flatMap((publish) => placeOf(publish, joined) ?? []).map(({ span }) => spanKey(span)));
+  const joined = new Set(
+    findings.flatMap(({ publish }) => [publish, ...publish.path].map(({ span }) => spanKey(span))),
+  );
+  const doubtful = new Set(
+    doubtfulPublishes(entries)
+      .flatMap((publish) => placeOf(publish, joined) ?? [])
+      .map(({ span }) => spanKey(span)),
+  );
   const safe = new Map<string, SafePublish>();
   for (const entry of entries) {
     for (const publish of entry.walk.publishes) {
@@ -31,10 +37,16 @@ export function safeOf(entries: readonly EntryWalk[], findings: readonly Finding
       if ((safe.get(key)?.reason ?? 'no-write') !== 'no-write') continue;
       const reason = reasonOf(entry, publish, asked);
       if (reason === null) continue;
-      if (reason === 'no-write' || reason === 'exclusive-branches') if (doubtful.has(key) || entry.walk.acrossRounds.has(publish.effect)) continue;
+      if (reason === 'no-write' || reason === 'exclusive-branches')
+        if (doubtful.has(key) || entry.walk.acrossRounds.has(publish.effect)) continue;
       safe.set(key, {
-        file: place.span.file, line: place.line, bus: publish.effect.bus, reason, destination: publish.effect.destination,
-        handler: handlerAt(entry, publish.stack, publish.stack.length), span: place.span,
+        file: place.span.file,
+        line: place.line,
+        bus: publish.effect.bus,
+        reason,
+        destination: publish.effect.destination,
+        handler: handlerAt(entry, publish.stack, publish.stack.length),
+        span: place.span,
       });
     }
     addStores(entry, safe);
@@ -43,7 +55,11 @@ export function safeOf(entries: readonly EntryWalk[], findings: readonly Finding
 }
 
 /** Why a publish is no finding; null: it may be one. */
-function reasonOf({ walk, atStart }: EntryWalk, publish: Occurrence<PublishEffect>, { isRelay, isGenerated, isObserved }: Judgements): SafeReason | null {
+function reasonOf(
+  { walk, atStart }: EntryWalk,
+  publish: Occurrence<PublishEffect>,
+  { isRelay, isGenerated, isObserved }: Judgements,
+): SafeReason | null {
   const { effect } = publish;
   if (effect.isUnsent === true) return 'never-sent';
   if (effect.isSchedule === true) return 'fixed-schedule';
@@ -51,7 +67,8 @@ function reasonOf({ walk, atStart }: EntryWalk, publish: Occurrence<PublishEffec
   if (effect.isRequest) return 'request-reply';
   if (isObservedOnly(publish)) return 'observed-only';
   if (walk.paired.has(publish)) return isObserved(effect) ? 'observed-only' : null;
-  if (effect.bus === OUTBOX) return walk.stored.has(publish) && !isGenerated(effect.span.file) ? 'same-transaction' : null;
+  if (effect.bus === OUTBOX)
+    return walk.stored.has(publish) && !isGenerated(effect.span.file) ? 'same-transaction' : null;
   if (isRelay(effect.span.file) || walk.relayed.has(publish)) return 'relay';
   if (walk.stored.has(publish)) return 'same-transaction';
   if (atStart.has(publish)) return 'start-up';
@@ -59,7 +76,10 @@ function reasonOf({ walk, atStart }: EntryWalk, publish: Occurrence<PublishEffec
 }
 
 /** The publish itself; where it is also part of a finding, the nearest call that leads to it and not to that. Null: there is none. */
-function placeOf({ effect, stack }: Occurrence<PublishEffect>, joined: ReadonlySet<string>): { span: CallNode['span']; line: number } | null {
+function placeOf(
+  { effect, stack }: Occurrence<PublishEffect>,
+  joined: ReadonlySet<string>,
+): { span: CallNode['span']; line: number } | null {
   return joined.has(spanKey(effect.span)) ? (stack.findLast(({ span }) => !joined.has(spanKey(span))) ?? null) : effect;
 }
 
@@ -70,6 +90,14 @@ function addStores(entry: EntryWalk, safe: Map<string, SafePublish>): void {
     const { effect } = store;
     if (effect.event !== null && published.has(effect.event)) continue;
     const handler = handlerAt(entry, store.stack, store.stack.length);
-    safe.set(spanKey(effect.span), { file: effect.span.file, line: effect.line, bus: OUTBOX, reason: 'outbox-store', destination: effect.type, handler, span: effect.span });
+    safe.set(spanKey(effect.span), {
+      file: effect.span.file,
+      line: effect.line,
+      bus: OUTBOX,
+      reason: 'outbox-store',
+      destination: effect.type,
+      handler,
+      span: effect.span,
+    });
   }
 }

@@ -13,10 +13,16 @@ import { visitSteps } from '../walk-expressions.js';
 export function findStarts(machine: Machine): ReadonlySet<string> {
   const starts = new Set<string>();
   for (const { file, functions, top } of machine.program.files.values()) {
-    if (listensIn(top).length > 0 || [top, ...functions.map(({ body }) => body)].some((steps) => callsIn(steps, isStopHeard).length > 0)) starts.add(file);
+    if (
+      listensIn(top).length > 0 ||
+      [top, ...functions.map(({ body }) => body)].some((steps) => callsIn(steps, isStopHeard).length > 0)
+    )
+      starts.add(file);
     for (const fact of functions) {
       const calls = listensIn(fact.body);
-      const given = calls.flatMap(({ args }) => args.flatMap((arg) => (arg.kind === 'function' ? (functions[arg.id] ?? []) : [])));
+      const given = calls.flatMap(({ args }) =>
+        args.flatMap((arg) => (arg.kind === 'function' ? (functions[arg.id] ?? []) : [])),
+      );
       for (const each of calls.length > 0 ? [fact, ...given] : []) starts.add(functionKey(file, each.start));
     }
   }
@@ -39,21 +45,38 @@ function callsIn(steps: readonly Step[], isMeant: (call: CallExpression) => bool
 
 /** `server.listen(port)`, and not `db.listen('orders', notify)`, which subscribes. */
 function isListen(e: CallExpression): boolean {
-  return e.callee.kind === 'member' && e.callee.name === 'listen' && e.callee.object.kind !== 'this' && e.args[0]?.kind !== 'string' && e.args[0]?.kind !== 'function';
+  return (
+    e.callee.kind === 'member' &&
+    e.callee.name === 'listen' &&
+    e.callee.object.kind !== 'this' &&
+    e.args[0]?.kind !== 'string' &&
+    e.args[0]?.kind !== 'function'
+  );
 }
 
 /** `process.on('SIGTERM', stop)`, `signals.forEach((signal) => process.once(signal, stop))` */
 function isStopHeard({ callee, args: [event] }: CallExpression): boolean {
-  if (callee.kind !== 'member' || callee.object.kind !== 'name' || callee.object.name !== 'process' || !/^on(?:ce)?$/.test(callee.name)) return false;
+  if (
+    callee.kind !== 'member' ||
+    callee.object.kind !== 'name' ||
+    callee.object.name !== 'process' ||
+    !/^on(?:ce)?$/.test(callee.name)
+  )
+    return false;
   return event?.kind === 'name' || (event?.kind === 'string' && /^SIG(?:TERM|INT)$/.test(event.value));
 }
 
 /** Files that fill a database with something to begin with. A shop for gardens may well have a `src/seeds`. */
-const SEEDS = /(?:^|\/)(?:seed(?:ers?|ing)|(?:database|db|prisma|scripts)\/seeds?)\/|^seeds?\/|(?:^|[/.-])seed(?:s|er)?(?:[-.](?:database|db|data))?\.[cm]?[jt]sx?$/i;
+const SEEDS =
+  /(?:^|\/)(?:seed(?:ers?|ing)|(?:database|db|prisma|scripts)\/seeds?)\/|^seeds?\/|(?:^|[/.-])seed(?:s|er)?(?:[-.](?:database|db|data))?\.[cm]?[jt]sx?$/i;
 const isSeed = oncePerText((file) => SEEDS.test(file));
 
 /** Whether a write and a publish are but two steps of a start, or of a script that fills the database: who runs that once more takes both again. */
-export function isStartUp(starts: ReadonlySet<string>, { ref, entry }: Pick<EntryWalk, 'ref' | 'entry'>, pair: Pair): boolean {
+export function isStartUp(
+  starts: ReadonlySet<string>,
+  { ref, entry }: Pick<EntryWalk, 'ref' | 'entry'>,
+  pair: Pair,
+): boolean {
   if (entry === 'unknown' && isSeed(ref.file)) return true;
   if (starts.size === 0) return false;
   const around = pair.publish.stack[partingOf(pair) - 1]?.callee ?? ref;

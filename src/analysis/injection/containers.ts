@@ -53,15 +53,32 @@ export function namedKey(token: string, names: readonly string[]): string {
 export function collectBindings(program: Program, catalog: Catalog): Bindings {
   const imported = new Set([...program.importedModules()].flatMap((name) => [name, packageName(name)]));
   const containers = catalog.containers.filter((container) => packagesOf(container).some((name) => imported.has(name)));
-  const hung = containers.flatMap((container) => (container.hung ?? []).flatMap(({ module, on, name }) => (imported.has(module) ? [[`${on}.${name}`, container.on[0] as ExternalName] as const] : [])));
-  const search: Search = { program, catalog, containers, providers: new Map(), given: new Map(), injected: new Map(), hung: new Map(hung), classic: new Set(), behind: new Map(), helpers: new Map() };
+  const hung = containers.flatMap((container) =>
+    (container.hung ?? []).flatMap(({ module, on, name }) =>
+      imported.has(module) ? [[`${on}.${name}`, container.on[0] as ExternalName] as const] : [],
+    ),
+  );
+  const search: Search = {
+    program,
+    catalog,
+    containers,
+    providers: new Map(),
+    given: new Map(),
+    injected: new Map(),
+    hung: new Map(hung),
+    classic: new Set(),
+    behind: new Map(),
+    helpers: new Map(),
+  };
   if (containers.length === 0) return search;
   for (const facts of program.files.values()) {
     visitHomes(facts, (e, home) => note(search, facts.file, home, e));
     for (const cls of facts.classes) noteClass(search, facts, cls);
   }
-  if (search.helpers.size > 0) for (const facts of program.files.values()) visitHomes(facts, (e, home) => noteHelped(search, facts.file, home, e));
-  for (const [key, { matcher }] of search.injected) search.injected.set(key, { matcher, isClassic: search.classic.has(matcher) });
+  if (search.helpers.size > 0)
+    for (const facts of program.files.values()) visitHomes(facts, (e, home) => noteHelped(search, facts.file, home, e));
+  for (const [key, { matcher }] of search.injected)
+    search.injected.set(key, { matcher, isClassic: search.classic.has(matcher) });
   return search;
 }
 
@@ -73,7 +90,12 @@ function visitHomes(facts: FileFacts, visit: (e: Expression, home: FunctionFact 
 /** The packages of a container that is told something by calls or decorators. */
 function packagesOf({ on, binds, decorators = [], hung = [], byName, told = [] }: ContainerMatcher): readonly string[] {
   if (binds.length === 0 && told.length === 0) return [];
-  const names = [...on, ...told.map(({ by }) => by), ...decorators.map(({ decorator }) => decorator), ...(byName?.functions ?? [])];
+  const names = [
+    ...on,
+    ...told.map(({ by }) => by),
+    ...decorators.map(({ decorator }) => decorator),
+    ...(byName?.functions ?? []),
+  ];
   return [...names.map((name) => name.slice(0, name.lastIndexOf(':'))), ...hung.map(({ module }) => module)];
 }
 
@@ -90,8 +112,14 @@ function noteDecorator(search: Search, file: string, cls: ClassRef, { name, args
     const places = (matcher.decorators ?? []).flatMap(({ decorator, token }) => (decorator === key ? [token] : []));
     for (const where of places) {
       if (typeof where === 'object' && 'by' in where) noteObjects(search, at, where, args);
-      const token = typeof where === 'number' ? args[where] : 'by' in where ? undefined : propertyOf(args[where.argument], where.property);
-      if (token !== undefined && token.kind !== 'object') add(search, { ...at, use: 'class', of: { symbol: { kind: 'class', ...cls } } }, token, []);
+      const token =
+        typeof where === 'number'
+          ? args[where]
+          : 'by' in where
+            ? undefined
+            : propertyOf(args[where.argument], where.property);
+      if (token !== undefined && token.kind !== 'object')
+        add(search, { ...at, use: 'class', of: { symbol: { kind: 'class', ...cls } } }, token, []);
     }
   }
 }
@@ -103,16 +131,28 @@ function propertyOf(e: Expression | undefined, name: string): Expression | undef
 function note(search: Search, file: string, home: FunctionFact | null, e: Expression): void {
   if (e.kind === 'new') noteGiven(search, file, e);
   const word = e.kind === 'member' ? e.name : e.kind === 'string' ? e.value : null;
-  for (const matcher of search.containers) if (word !== null && matcher.byName?.classic.includes(word) === true) search.classic.add(matcher);
+  for (const matcher of search.containers)
+    if (word !== null && matcher.byName?.classic.includes(word) === true) search.classic.add(matcher);
   if (e.kind !== 'call') return;
   noteInjected(search, file, e);
   noteTold(search, file, home, e);
   const method = e.callee.kind === 'member' ? e.callee.name : '';
-  if (search.containers.some(({ binds }) => binds.some((binding) => binding.by === 'next' && binding.named.includes(method)))) noteBehind(search, file, e);
+  if (
+    search.containers.some(({ binds }) =>
+      binds.some((binding) => binding.by === 'next' && binding.named.includes(method)),
+    )
+  )
+    noteBehind(search, file, e);
   for (const matcher of search.containers) {
     for (const binding of matcher.binds) {
       if (binding.by === 'next') noteChain(search, { file, home, matcher, binding }, e);
-      else if (e.callee.kind === 'member' && binding.call.includes(e.callee.name)) noteCall(search, { file, home, container: { matcher, receiver: { of: e.callee.object, file, home } } }, binding, e);
+      else if (e.callee.kind === 'member' && binding.call.includes(e.callee.name))
+        noteCall(
+          search,
+          { file, home, container: { matcher, receiver: { of: e.callee.object, file, home } } },
+          binding,
+          e,
+        );
     }
   }
 }
@@ -121,7 +161,8 @@ function note(search: Search, file: string, home: FunctionFact | null, e: Expres
 function noteTold(search: Search, file: string, home: FunctionFact | null, e: CallExpression): void {
   for (const matcher of search.containers) {
     const name = matcher.told === undefined ? null : nameOfCallee(search.program, file, e);
-    for (const { by, binding } of matcher.told ?? []) if (by === name) noteCall(search, { file, home, container: { matcher, receiver: null } }, binding, e);
+    for (const { by, binding } of matcher.told ?? [])
+      if (by === name) noteCall(search, { file, home, container: { matcher, receiver: null } }, binding, e);
   }
 }
 
@@ -129,7 +170,8 @@ function noteTold(search: Search, file: string, home: FunctionFact | null, e: Ca
 function noteGiven({ program, catalog, given }: Search, file: string, e: Extract<Expression, { kind: 'new' }>): void {
   const name = dotted(e.callee);
   const symbol = name === null ? null : program.lookup(file, name);
-  const gives = symbol?.kind === 'external' ? catalog.handler(catalog.canonical(symbolKey(symbol)), '')?.gives : undefined;
+  const gives =
+    symbol?.kind === 'external' ? catalog.handler(catalog.canonical(symbolKey(symbol)), '')?.gives : undefined;
   for (const arg of gives === undefined ? [] : e.args) {
     const named = arg.kind === 'name' ? program.lookup(file, arg.name) : null;
     const fn = arg.kind === 'function' ? { file, id: arg.id } : named?.kind === 'function' ? named : null;
@@ -140,23 +182,55 @@ function noteGiven({ program, catalog, given }: Search, file: string, e: Extract
 type At = Omit<Provider, 'use' | 'of'>;
 
 /** `bind(TOKEN).to(Orders).whenTargetNamed('cold')`, from its last call on: the names are behind the binding. */
-function noteChain(search: Search, { file, home, matcher, binding }: { file: string; home: FunctionFact | null; matcher: ContainerMatcher; binding: Extract<BindingMatcher, { by: 'next' }> }, e: CallExpression): void {
+function noteChain(
+  search: Search,
+  {
+    file,
+    home,
+    matcher,
+    binding,
+  }: {
+    file: string;
+    home: FunctionFact | null;
+    matcher: ContainerMatcher;
+    binding: Extract<BindingMatcher, { by: 'next' }>;
+  },
+  e: CallExpression,
+): void {
   const { callee } = e;
-  const use = callee.kind === 'member' && Object.hasOwn(binding.uses, callee.name) ? binding.uses[callee.name] : undefined;
+  const use =
+    callee.kind === 'member' && Object.hasOwn(binding.uses, callee.name) ? binding.uses[callee.name] : undefined;
   if (use === undefined || callee.kind !== 'member') return;
   const asked = callee.object.kind === 'await' ? callee.object.of : callee.object;
   const [token] = asked.kind === 'call' ? asked.args : [];
   if (asked.kind !== 'call' || token === undefined) return;
-  const receiver = asked.callee.kind === 'member' && binding.call.includes(asked.callee.name) ? asked.callee.object : binding.call.includes('') ? asked.callee : null;
+  const receiver =
+    asked.callee.kind === 'member' && binding.call.includes(asked.callee.name)
+      ? asked.callee.object
+      : binding.call.includes('')
+        ? asked.callee
+        : null;
   const expression = use === 'self' ? token : e.args[0];
   if (receiver === null || expression === undefined) return;
-  add(search, { file, use: use === 'self' ? 'class' : use, of: expression, home, container: { matcher, receiver: { of: receiver, file, home } } }, token, search.behind.get(e) ?? []);
+  add(
+    search,
+    {
+      file,
+      use: use === 'self' ? 'class' : use,
+      of: expression,
+      home,
+      container: { matcher, receiver: { of: receiver, file, home } },
+    },
+    token,
+    search.behind.get(e) ?? [],
+  );
 }
 
 /** Notes for the calls in front of `whenTargetNamed('cold')` what parameters must ask for. It is met before they are. */
 function noteBehind({ program, behind }: Search, file: string, e: CallExpression): void {
   const names = [...qualifiersIn(program, file, e.args), ...(behind.get(e) ?? [])];
-  for (let at = e.callee; at.kind === 'member' && at.object.kind === 'call'; at = at.object.callee) behind.set(at.object, names);
+  for (let at = e.callee; at.kind === 'member' && at.object.kind === 'call'; at = at.object.callee)
+    behind.set(at.object, names);
 }
 
 /** The words that a name or a tag is made of. */
@@ -164,16 +238,27 @@ export function qualifiersIn(program: Program, file: string, args: readonly Expr
   return args.map((arg) => constantText(program, file, arg) ?? tokenKey(program, file, arg) ?? dotted(arg) ?? '');
 }
 
-function noteCall(search: Search, at: At, binding: Exclude<BindingMatcher, { by: 'next' }>, { args }: CallExpression): void {
+function noteCall(
+  search: Search,
+  at: At,
+  binding: Exclude<BindingMatcher, { by: 'next' }>,
+  { args }: CallExpression,
+): void {
   const [token, second] = args;
   if (binding.by === 'object') noteObjects(search, at, binding, args);
   else if (binding.by === 'names') noteNames(search, at, binding.uses, args);
   else if (binding.by === 'files') noteFiles(search, at, args);
   else if (binding.by === 'each') for (const of of args) addTo(search, binding.token, { ...at, use: 'value', of });
-  else if (token !== undefined && !(binding.use === 'class' && second?.kind === 'object')) add(search, { ...at, use: second === undefined ? 'class' : binding.use, of: second ?? token }, token, []);
+  else if (token !== undefined && !(binding.use === 'class' && second?.kind === 'object'))
+    add(search, { ...at, use: second === undefined ? 'class' : binding.use, of: second ?? token }, token, []);
 }
 
-function noteObjects(search: Search, at: At, { argument, token, uses }: ObjectBinding, args: readonly Expression[]): void {
+function noteObjects(
+  search: Search,
+  at: At,
+  { argument, token, uses }: ObjectBinding,
+  args: readonly Expression[],
+): void {
   const given = args[argument];
   const objects = given?.kind === 'array' ? given.items : given === undefined ? [] : [given];
   for (const object of objects) {
@@ -187,7 +272,13 @@ function noteObjects(search: Search, at: At, { argument, token, uses }: ObjectBi
 }
 
 /** `register({ orders: asClass(Orders).singleton() })`, also by a constant object, or `register('orders', asClass(Orders))`. */
-function noteNames(search: Search, at: At, uses: Readonly<Record<string, Use>>, [first, second]: readonly Expression[], depth = 0): void {
+function noteNames(
+  search: Search,
+  at: At,
+  uses: Readonly<Record<string, Use>>,
+  [first, second]: readonly Expression[],
+  depth = 0,
+): void {
   const placed = first === undefined ? null : declaredAt(search.program, at.file, first);
   if (placed === null) return;
   const { file, expression } = placed;
@@ -205,15 +296,29 @@ function noteNames(search: Search, at: At, uses: Readonly<Record<string, Use>>, 
 const DEEPEST = 4;
 
 /** `register({ ...makeStores(config), orders: asClass(Orders) })`: what a function of the project returns. */
-function noteMadeNames(search: Search, at: At, uses: Readonly<Record<string, Use>>, { callee }: CallExpression, depth: number): void {
+function noteMadeNames(
+  search: Search,
+  at: At,
+  uses: Readonly<Record<string, Use>>,
+  { callee }: CallExpression,
+  depth: number,
+): void {
   const name = dotted(callee);
   const symbol = name === null ? null : search.program.lookup(at.file, name);
   if (symbol?.kind !== 'function') return;
   const home = search.program.functionFact(symbol.file, symbol.id);
-  for (const step of home.body) if (step.kind === 'return' && step.value !== null) noteNames(search, { ...at, file: symbol.file, home }, uses, [step.value], depth + 1);
+  for (const step of home.body)
+    if (step.kind === 'return' && step.value !== null)
+      noteNames(search, { ...at, file: symbol.file, home }, uses, [step.value], depth + 1);
 }
 
-function noteWrapped(search: Search, at: At, uses: Readonly<Record<string, Use>>, name: string, written: Expression): void {
+function noteWrapped(
+  search: Search,
+  at: At,
+  uses: Readonly<Record<string, Use>>,
+  name: string,
+  written: Expression,
+): void {
   let e: Expression = written;
   for (; e.kind === 'call'; e = e.callee.kind === 'member' ? e.callee.object : e.callee) {
     const wrapper = nameOfCallee(search.program, at.file, e);
@@ -234,14 +339,22 @@ function nameOfCallee(program: Program, file: string, { callee }: { readonly cal
 /** `asClass(Orders)`, `makeInvoker(makeApi)`: what a container calls by the names of its parameters. */
 function noteInjected(search: Search, file: string, e: CallExpression): void {
   const name = nameOfCallee(search.program, file, e);
-  const matcher = name === null ? undefined : search.containers.find(({ byName }) => byName?.functions.some((fn) => fn === name));
+  const matcher =
+    name === null ? undefined : search.containers.find(({ byName }) => byName?.functions.some((fn) => fn === name));
   const [of] = e.args;
-  const loader = name === null ? undefined : search.containers.find(({ byName }) => byName?.files.some((fn) => fn === name));
+  const loader =
+    name === null ? undefined : search.containers.find(({ byName }) => byName?.files.some((fn) => fn === name));
   for (const { file: loaded } of loader === undefined ? [] : filesLoaded(search.program, file, e.args)) {
-    for (const { name: exported } of search.program.facts(loaded).exports) noteCallable(search, loader as ContainerMatcher, search.program.exportOf(loaded, exported));
+    for (const { name: exported } of search.program.facts(loaded).exports)
+      noteCallable(search, loader as ContainerMatcher, search.program.exportOf(loaded, exported));
   }
   const known = of === undefined ? null : dotted(of);
-  const symbol = of?.kind === 'function' || of?.kind === 'class' ? { kind: of.kind, file, id: of.id } : known === null ? null : search.program.lookup(file, known);
+  const symbol =
+    of?.kind === 'function' || of?.kind === 'class'
+      ? { kind: of.kind, file, id: of.id }
+      : known === null
+        ? null
+        : search.program.lookup(file, known);
   if (matcher !== undefined && symbol !== null) noteCallable(search, matcher, symbol);
 }
 
@@ -249,7 +362,10 @@ function noteCallable({ program, injected }: Search, matcher: ContainerMatcher, 
   let at = symbol;
   while (at?.kind === 'class' && program.classFact(at).constructorId === null) at = program.baseOf(at);
   if (at?.kind !== 'class' && at?.kind !== 'function') return;
-  injected.set(functionKey(at.file, at.kind === 'function' ? at.id : (program.classFact(at).constructorId as number)), { matcher, isClassic: false });
+  injected.set(functionKey(at.file, at.kind === 'function' ? at.id : (program.classFact(at).constructorId as number)), {
+    matcher,
+    isClassic: false,
+  });
 }
 
 /** `loadModules(['services/*.js'], { formatName: 'camelCase' })`: what each of these files exports. */
@@ -272,7 +388,9 @@ function add(search: Search, provider: Provider, token: Expression, names: reado
 }
 
 function parameterIndex(home: FunctionFact | null, e: Expression): number {
-  return e.kind === 'name' && home !== null ? home.parameters.findIndex(({ binding }) => binding.kind === 'name' && binding.name === e.name) : -1;
+  return e.kind === 'name' && home !== null
+    ? home.parameters.findIndex(({ binding }) => binding.kind === 'name' && binding.name === e.name)
+    : -1;
 }
 
 /** A call of a helper: what it is given is bound as the helper does it. */
@@ -284,7 +402,8 @@ function noteHelped(search: Search, file: string, home: FunctionFact | null, e: 
     const key = e.args[token] === undefined ? null : tokenKey(search.program, file, e.args[token]);
     const index = 'kind' in provider.of ? parameterIndex(provider.home, provider.of) : -1;
     const of = e.args[index];
-    if (key !== null) addTo(search, namedKey(key, names), of === undefined ? provider : { ...provider, file, home, of });
+    if (key !== null)
+      addTo(search, namedKey(key, names), of === undefined ? provider : { ...provider, file, home, of });
   }
 }
 

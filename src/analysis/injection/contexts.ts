@@ -41,13 +41,20 @@ export function findContexts(program: Program, catalog: Catalog): Contexts {
   const given = new Map<string, readonly (ExternalName | null)[]>();
   const imported = program.importedModules();
   const matchers = catalog.contexts.filter(({ packages }) => packages.some((name) => imported.has(name)));
-  const note = (facts: FileFacts, home: FunctionFact | null) => (e: Expression): void => {
-    for (const matcher of matchers) {
-      const found = e.kind === 'call' || e.kind === 'new' ? madeBy(program, facts.file, matcher, e) : [];
-      if (found.length > 0) made.set(matcher.type, [...(made.get(matcher.type) ?? []), ...found.map((one) => ({ file: facts.file, home, ...one }))]);
-      if (e.kind === 'object' && matcher.resolvers !== undefined) noteResolvers(program, facts.file, matcher.resolvers, e, given);
-    }
-  };
+  const note =
+    (facts: FileFacts, home: FunctionFact | null) =>
+    (e: Expression): void => {
+      for (const matcher of matchers) {
+        const found = e.kind === 'call' || e.kind === 'new' ? madeBy(program, facts.file, matcher, e) : [];
+        if (found.length > 0)
+          made.set(matcher.type, [
+            ...(made.get(matcher.type) ?? []),
+            ...found.map((one) => ({ file: facts.file, home, ...one })),
+          ]);
+        if (e.kind === 'object' && matcher.resolvers !== undefined)
+          noteResolvers(program, facts.file, matcher.resolvers, e, given);
+      }
+    };
   if (matchers.length === 0) return { made, given };
   for (const facts of program.files.values()) {
     visitSteps(facts.top, note(facts, null));
@@ -56,25 +63,55 @@ export function findContexts(program: Program, catalog: Catalog): Contexts {
     for (const value of values) visitExpression(value, note(facts, null));
   }
   // Of a context that nobody is seen to make, the declared type says more.
-  for (const [fn, gives] of given) given.set(fn, gives.map((name) => (name !== null && made.has(name) ? name : null)));
+  for (const [fn, gives] of given)
+    given.set(
+      fn,
+      gives.map((name) => (name !== null && made.has(name) ? name : null)),
+    );
   return { made, given };
 }
 
-function madeBy(program: Program, file: string, { made, passedBy }: ContextMatcher, e: CallLike): readonly Pick<Made, 'of' | 'member'>[] {
+function madeBy(
+  program: Program,
+  file: string,
+  { made, passedBy }: ContextMatcher,
+  e: CallLike,
+): readonly Pick<Made, 'of' | 'member'>[] {
   // A plug-in is called when it is registered: `app.register(mercurius, { context })`.
   const name = dotted(e.callee.kind === 'member' && e.callee.name === 'register' ? (e.args[0] ?? e.callee) : e.callee);
-  const passed = passedBy !== undefined && (e.callee.kind === 'name' || e.callee.kind === 'member') && e.callee.name === passedBy.call ? writtenAt(e.args, passedBy.at) : null;
+  const passed =
+    passedBy !== undefined &&
+    (e.callee.kind === 'name' || e.callee.kind === 'member') &&
+    e.callee.name === passedBy.call
+      ? writtenAt(e.args, passedBy.at)
+      : null;
   const symbol = name === null ? null : program.lookup(file, name);
   const callee = symbol?.kind === 'external' ? symbolKey(symbol) : null;
-  const found = callee === null ? [] : made.filter(({ by }) => by.some((one) => one === callee)).flatMap(({ from, member = null }): Pick<Made, 'of' | 'member'>[] => {
-    const of = from === 'type' ? (e.typeArgs[0] === undefined ? null : { type: e.typeArgs[0] }) : writtenAt(e.args, from);
-    return of === null ? [] : [{ of, member }];
-  });
+  const found =
+    callee === null
+      ? []
+      : made
+          .filter(({ by }) => by.some((one) => one === callee))
+          .flatMap(({ from, member = null }): Pick<Made, 'of' | 'member'>[] => {
+            const of =
+              from === 'type'
+                ? e.typeArgs[0] === undefined
+                  ? null
+                  : { type: e.typeArgs[0] }
+                : writtenAt(e.args, from);
+            return of === null ? [] : [{ of, member }];
+          });
   return passed === null ? found : [...found, { of: passed, member: null }];
 }
 
 /** `{ Mutation: { place(parent, args, context) {…}, cancel } }`. */
-function noteResolvers(program: Program, file: string, { roots, gives }: NonNullable<ContextMatcher['resolvers']>, e: Extract<Expression, { kind: 'object' }>, given: Map<string, readonly (ExternalName | null)[]>): void {
+function noteResolvers(
+  program: Program,
+  file: string,
+  { roots, gives }: NonNullable<ContextMatcher['resolvers']>,
+  e: Extract<Expression, { kind: 'object' }>,
+  given: Map<string, readonly (ExternalName | null)[]>,
+): void {
   for (const { name, value } of e.properties) {
     if (name === null || !roots.includes(name)) continue;
     for (const fn of functionsIn(program, file, value, 0)) given.set(fn, gives);
@@ -85,7 +122,10 @@ function noteResolvers(program: Program, file: string, { roots, gives }: NonNull
 export function functionsIn(program: Program, file: string, e: Expression, depth: number): readonly string[] {
   if (depth > DEEPEST) return [];
   if (e.kind === 'function') return [functionKey(file, e.id)];
-  if (e.kind === 'object') return e.properties.flatMap(({ value }) => functionsIn(program, file, value.kind === 'spread' ? value.of : value, depth + 1));
+  if (e.kind === 'object')
+    return e.properties.flatMap(({ value }) =>
+      functionsIn(program, file, value.kind === 'spread' ? value.of : value, depth + 1),
+    );
   const name = dotted(e);
   const symbol = name === null ? null : program.lookup(file, name);
   if (symbol?.kind === 'function') return [functionKey(symbol.file, symbol.id)];
@@ -96,7 +136,9 @@ export function functionsIn(program: Program, file: string, e: Expression, depth
     });
   }
   const declaration = symbol?.kind === 'variable' ? variableValue(program, symbol.file, symbol.name) : null;
-  return declaration === null || symbol?.kind !== 'variable' ? [] : functionsIn(program, symbol.file, declaration, depth + 1);
+  return declaration === null || symbol?.kind !== 'variable'
+    ? []
+    : functionsIn(program, symbol.file, declaration, depth + 1);
 }
 
 const known = new WeakMap<Machine, Map<Made, Value>>();
@@ -109,12 +151,19 @@ export function givenMember(machine: Machine, file: string, type: string, name: 
 
 /** What a context has under a name, whoever made it. One that is handed on, `next({ ctx })`, has what is put beside it, `{ ...ctx, user }`. */
 function contextMember(machine: Machine, type: string, name: string): Value {
-  return union(UNKNOWN, ...(machine.contexts.get(type) ?? []).flatMap((made) => {
-    if (made.member !== null && made.member !== name) return [];
-    const value = valueOf(machine, made);
-    if (made.member !== null) return [value];
-    return alternatives(value).map((each) => (each.kind === 'external' && `${each.module}:${each.type}` === type ? (each.extra?.get(name) ?? UNKNOWN) : memberValue(machine, moduleFrame(machine, made.file), each, name)));
-  }));
+  return union(
+    UNKNOWN,
+    ...(machine.contexts.get(type) ?? []).flatMap((made) => {
+      if (made.member !== null && made.member !== name) return [];
+      const value = valueOf(machine, made);
+      if (made.member !== null) return [value];
+      return alternatives(value).map((each) =>
+        each.kind === 'external' && `${each.module}:${each.type}` === type
+          ? (each.extra?.get(name) ?? UNKNOWN)
+          : memberValue(machine, moduleFrame(machine, made.file), each, name),
+      );
+    }),
+  );
 }
 
 function valueOf(machine: Machine, made: Made): Value {
@@ -132,11 +181,17 @@ function valueOf(machine: Machine, made: Made): Value {
 /** What a function gives in the end that makes a context for a request. */
 function called(machine: Machine, value: Value, depth: number): Value {
   if (depth > DEEPEST) return UNKNOWN;
-  return union(...alternatives(value).map((each): Value => {
-    if (each.kind !== 'function') return each;
-    const fact = machine.program.functionFact(each.file, each.id);
-    return called(machine, runFunction(machine, { value: each, args: [], home: homeOf(machine, each.file, fact), isEntry: true }).value, depth + 1);
-  }));
+  return union(
+    ...alternatives(value).map((each): Value => {
+      if (each.kind !== 'function') return each;
+      const fact = machine.program.functionFact(each.file, each.id);
+      return called(
+        machine,
+        runFunction(machine, { value: each, args: [], home: homeOf(machine, each.file, fact), isEntry: true }).value,
+        depth + 1,
+      );
+    }),
+  );
 }
 
 /** What is given to a function as the framework gives it. */

@@ -11,7 +11,9 @@ import { noteAction } from './service-objects.js';
 
 /** Notes what classes do for whoever asks them by name: `@Service({ name: 'orders' }) class Orders { @Action() place(ctx) {…} }`. */
 export function noteDecoratedServices(machine: Machine): void {
-  const all = [...machine.program.files.values()].flatMap(({ file, classes }) => classes.filter(({ decorators }) => decorators.length > 0).map((cls) => ({ file, cls })));
+  const all = [...machine.program.files.values()].flatMap(({ file, classes }) =>
+    classes.filter(({ decorators }) => decorators.length > 0).map((cls) => ({ file, cls })),
+  );
   for (const matcher of machine.catalog.services) {
     for (const { file, cls } of all) {
       const service = decoratorAmong(machine, file, cls.decorators, matcher.decorated.service);
@@ -20,7 +22,12 @@ export function noteDecoratedServices(machine: Machine): void {
   }
 }
 
-function noteMethods(machine: Machine, file: string, { id, name, methods }: ClassFact, { matcher, service }: { readonly matcher: ServiceMatcher; readonly service: DecoratorFact }): void {
+function noteMethods(
+  machine: Machine,
+  file: string,
+  { id, name, methods }: ClassFact,
+  { matcher, service }: { readonly matcher: ServiceMatcher; readonly service: DecoratorFact },
+): void {
   const [options] = service.args;
   const given = options === undefined ? undefined : evaluate(machine, moduleFrame(machine, file), options);
   const own = given?.kind === 'object' ? given.fields.get('name') : undefined;
@@ -29,11 +36,19 @@ function noteMethods(machine: Machine, file: string, { id, name, methods }: Clas
   for (const method of methods) {
     const { decorators } = machine.program.functionFact(file, method.id);
     if (decoratorAmong(machine, file, decorators, matcher.decorated.action) === undefined) continue;
-    noteAction(machine, `${target}.${method.name}`, { file, does: { kind: 'function', file, id: method.id, self: instanceOf({ file, id }), scope: null, preset } });
+    noteAction(machine, `${target}.${method.name}`, {
+      file,
+      does: { kind: 'function', file, id: method.id, self: instanceOf({ file, id }), scope: null, preset },
+    });
   }
 }
 
-function decoratorAmong({ program }: Machine, file: string, decorators: readonly DecoratorFact[], names: readonly ExternalName[]): DecoratorFact | undefined {
+function decoratorAmong(
+  { program }: Machine,
+  file: string,
+  decorators: readonly DecoratorFact[],
+  names: readonly ExternalName[],
+): DecoratorFact | undefined {
   return decorators.find(({ name }) => {
     const symbol = program.lookup(file, name);
     return symbol?.kind === 'external' && names.some((each) => each === symbolKey(symbol));

@@ -27,27 +27,44 @@ export function noGroups(): Groups {
 }
 
 /** Notes a call that may register a plug-in, or that gathers a group of one. */
-export function noteGroupCall(machine: Machine, groups: Groups, { file, call }: { readonly file: string; readonly call: CallFact }): void {
+export function noteGroupCall(
+  machine: Machine,
+  groups: Groups,
+  { file, call }: { readonly file: string; readonly call: CallFact },
+): void {
   const [first, second] = call.args;
   const name = nameOf(call.callee);
   if (first?.kind === 'object' && name !== null) {
     if (!groups.calls.has(name)) groups.calls.set(name, []);
     groups.calls.get(name)?.push({ file, given: first });
   }
-  if (first?.kind !== 'member' || second?.kind !== 'member' || second.object.kind !== 'name' || !isMerge(machine, file, call)) return;
+  if (
+    first?.kind !== 'member' ||
+    second?.kind !== 'member' ||
+    second.object.kind !== 'name' ||
+    !isMerge(machine, file, call)
+  )
+    return;
   const home = functionAround(machine, file, call);
   const parameter = home?.parameters[0]?.binding;
-  if (home?.name != null && parameter?.kind === 'name' && parameter.name === second.object.name) groups.gathered.set(first.name, { by: home.name, property: second.name });
+  if (home?.name != null && parameter?.kind === 'name' && parameter.name === second.object.name)
+    groups.gathered.set(first.name, { by: home.name, property: second.name });
 }
 
 /** Calls a function of a group. Null: the call means none. */
-export function callInGroup(machine: Machine, frame: Frame, { groups, call }: { readonly groups: Groups; readonly call: Call }): Value | null {
+export function callInGroup(
+  machine: Machine,
+  frame: Frame,
+  { groups, call }: { readonly groups: Groups; readonly call: Call },
+): Value | null {
   const fn = findInGroup(machine, groups, call.fact);
   if (fn === null) return null;
   const key = functionKey(fn.file, fn.id);
   const wasCalled = machine.called.has(key);
   // Plug-ins add to the context: what is known of it from where it is made would hide that.
-  const args = call.args.map((arg) => (arg.kind === 'external' && machine.contexts.has(`${arg.module}:${arg.type}`) ? UNKNOWN : arg));
+  const args = call.args.map((arg) =>
+    arg.kind === 'external' && machine.contexts.has(`${arg.module}:${arg.type}`) ? UNKNOWN : arg,
+  );
   const { value } = invoke(machine, frame, fn, { ...call, args }, true);
   // Plug-ins that are not seen may call it as well: it stays an entry.
   if (!wasCalled) machine.called.delete(key);
@@ -63,15 +80,23 @@ function findInGroup(machine: Machine, groups: Groups, { callee }: CallFact): Fu
   if (!groups.members.has(group)) {
     const members = new Map<string, FunctionValue | null>();
     groups.members.set(group, members); // a cycle ends here
-    const all = (groups.calls.get(gathered.by) ?? []).flatMap(({ file, given }) => given.properties.flatMap(({ name, value }) => (name === gathered.property ? functionsOf(machine, file, value) : [])));
+    const all = (groups.calls.get(gathered.by) ?? []).flatMap(({ file, given }) =>
+      given.properties.flatMap(({ name, value }) =>
+        name === gathered.property ? functionsOf(machine, file, value) : [],
+      ),
+    );
     for (const [name, fn] of all) members.set(name, members.has(name) ? null : fn);
   }
   return groups.members.get(group)?.get(callee.name) ?? null;
 }
 
 function functionsOf(machine: Machine, file: string, e: Expression): readonly (readonly [string, FunctionValue])[] {
-  const objects = alternatives(onItsOwn(machine, BUDGET, () => asObject(machine, valueAt(machine, file, functionAround(machine, file, e), e))));
-  return objects.flatMap((each) => (each.kind === 'object' ? [...each.fields] : [])).flatMap(([name, value]) => (value.kind === 'function' ? [[name, value] as const] : []));
+  const objects = alternatives(
+    onItsOwn(machine, BUDGET, () => asObject(machine, valueAt(machine, file, functionAround(machine, file, e), e))),
+  );
+  return objects
+    .flatMap((each) => (each.kind === 'object' ? [...each.fields] : []))
+    .flatMap(([name, value]) => (value.kind === 'function' ? [[name, value] as const] : []));
 }
 
 function nameOf(e: Expression): string | null {
@@ -81,9 +106,17 @@ function nameOf(e: Expression): string | null {
 function isMerge({ program, catalog }: Machine, file: string, { callee }: CallFact): boolean {
   const name = dotted(callee);
   const symbol = name === null ? null : program.lookup(file, name);
-  return name === 'Object.assign' || (symbol?.kind === 'external' && catalog.result(`${symbol.module}:${symbol.name}`) === 'merged');
+  return (
+    name === 'Object.assign' ||
+    (symbol?.kind === 'external' && catalog.result(`${symbol.module}:${symbol.name}`) === 'merged')
+  );
 }
 
 function functionAround({ program }: Machine, file: string, e: Expression): FunctionFact | null {
-  return program.facts(file).functions.filter(({ start, end }) => start <= e.start && e.end <= end).sort((a, b) => b.start - a.start)[0] ?? null;
+  return (
+    program
+      .facts(file)
+      .functions.filter(({ start, end }) => start <= e.start && e.end <= end)
+      .sort((a, b) => b.start - a.start)[0] ?? null
+  );
 }

@@ -28,7 +28,13 @@ interface Asked {
 type Evaluate = (file: string, expression: Expression) => Value;
 
 /** What the container puts into a parameter or field. */
-export function injectedValue(machine: Machine, file: string, type: TypeFact | null, decorators: readonly DecoratorFact[], inFile: Evaluate): Value {
+export function injectedValue(
+  machine: Machine,
+  file: string,
+  type: TypeFact | null,
+  decorators: readonly DecoratorFact[],
+  inFile: Evaluate,
+): Value {
   const asked: { token: Expression | null; names: string[]; isAll: boolean } = { token: null, names: [], isAll: false };
   let otherwise: ExternalName | undefined;
   // `@InjectRepository(Order)` names a class, too, and asks for something else.
@@ -38,7 +44,8 @@ export function injectedValue(machine: Machine, file: string, type: TypeFact | n
     if (symbol?.kind !== 'external') continue;
     const name = symbolKey(symbol);
     const given = machine.catalog.injected(name);
-    if (given !== undefined) return externalOf(handleType(machine, given), given.ambient ? { transaction: { kind: 'ambient' } } : {});
+    if (given !== undefined)
+      return externalOf(handleType(machine, given), given.ambient ? { transaction: { kind: 'ambient' } } : {});
     otherwise ??= machine.catalog.injects(name);
     const asks = machine.catalog.injector(name);
     if (asks === 'which') asked.names.push(...qualifiersIn(machine.program, file, decorator.args));
@@ -50,31 +57,56 @@ export function injectedValue(machine: Machine, file: string, type: TypeFact | n
   }
   const found = askedValue(machine, file, type, asked, inFile);
   if (found.kind !== 'unknown') return found;
-  if (otherwise === undefined) return asked.token !== null && isForClass ? valueOfToken(machine, file, asked.token) : found;
-  return externalOf(otherwise, asked.token === null ? {} : { token: constantText(machine.program, file, asked.token) ?? dotted(asked.token) });
+  if (otherwise === undefined)
+    return asked.token !== null && isForClass ? valueOfToken(machine, file, asked.token) : found;
+  return externalOf(
+    otherwise,
+    asked.token === null ? {} : { token: constantText(machine.program, file, asked.token) ?? dotted(asked.token) },
+  );
 }
 
 /** What a decorator is, or that of a package to which one of the project's own hands what it is given: `function FromPort(token) { return Inject(token); }`. */
 function decoratorBehind(program: Program, file: string, name: string): Symbol | null {
   const symbol = program.lookup(file, name);
   if (symbol?.kind !== 'function') return symbol;
-  const { body: [step], parameters } = program.functionFact(symbol.file, symbol.id);
+  const {
+    body: [step],
+    parameters,
+  } = program.functionFact(symbol.file, symbol.id);
   const made = step?.kind === 'return' ? step.value : null;
   if (made?.kind !== 'call' || made.args.length === 0) return symbol;
-  const isHandedOn = made.args.every((arg, index) => arg.kind === 'name' && parameters[index]?.binding.kind === 'name' && parameters[index].binding.name === arg.name);
+  const isHandedOn = made.args.every(
+    (arg, index) =>
+      arg.kind === 'name' && parameters[index]?.binding.kind === 'name' && parameters[index].binding.name === arg.name,
+  );
   return isHandedOn ? program.lookup(symbol.file, dotted(made.callee) ?? '') : symbol;
 }
 
-function askedValue(machine: Machine, file: string, type: TypeFact | null, { token, names, isAll }: Asked, inFile: Evaluate): Value {
+function askedValue(
+  machine: Machine,
+  file: string,
+  type: TypeFact | null,
+  { token, names, isAll }: Asked,
+  inFile: Evaluate,
+): Value {
   const declared = typeValue(machine, file, type);
   const key = token === null ? classToken(machine, file, type) : tokenKey(machine.program, file, token);
   if (key !== null && isAll) return listOf(boundValues(machine, file, namedKey(key, names), inFile, 0), declared);
   const bound = key === null ? UNKNOWN : boundValue(machine, file, namedKey(key, names), inFile);
-  if (bound.kind === 'array' && declared.kind === 'array' && bound.items.length > 0 && bound.items.every(({ kind }) => kind === 'unknown')) return declared;
+  if (
+    bound.kind === 'array' &&
+    declared.kind === 'array' &&
+    bound.items.length > 0 &&
+    bound.items.every(({ kind }) => kind === 'unknown')
+  )
+    return declared;
   if (bound.kind !== 'unknown' && !alternatives(declared).some((value) => value.kind === 'external')) return bound;
-  if (bound.kind !== 'unknown' && alternatives(bound).every((value) => extendsDeclared(machine, value, declared))) return bound;
+  if (bound.kind !== 'unknown' && alternatives(bound).every((value) => extendsDeclared(machine, value, declared)))
+    return bound;
   const text = token === null ? null : (constantText(machine.program, file, token) ?? dotted(token));
-  const withToken = alternatives(declared).map((value): Value => (value.kind === 'external' ? { ...value, token: text } : value));
+  const withToken = alternatives(declared).map((value): Value =>
+    value.kind === 'external' ? { ...value, token: text } : value,
+  );
   const result = union(...withToken);
   return result.kind === 'unknown' ? bound : result;
 }
@@ -89,7 +121,11 @@ export function callContainer(machine: Machine, file: string, type: string, call
   if (gives === 'made') return builtOf(machine, { container: { matcher: container, receiver: null } }, given);
   const [of] = call.fact.typeArgs;
   const inFile: Evaluate = (at, expression) => evaluate(machine, moduleFrame(machine, at), expression);
-  const asked = { token, names: gives === 'named' && name !== undefined ? qualifiersIn(machine.program, file, call.fact.args.slice(1)) : [], isAll: gives === 'all' };
+  const asked = {
+    token,
+    names: gives === 'named' && name !== undefined ? qualifiersIn(machine.program, file, call.fact.args.slice(1)) : [],
+    isAll: gives === 'all',
+  };
   const found = askedValue(machine, file, of ?? null, asked, inFile);
   if (found.kind !== 'unknown') return found;
   if (given.kind === 'class') return instancesOf(machine, { kind: 'class', ...given.ref });
@@ -111,7 +147,9 @@ export function givenByName(machine: Machine, file: string, fact: FunctionFact):
   return fact.parameters.map(({ binding, type }, index) => {
     const isNamed = injected.isClassic && binding.kind === 'name' && machine.providers.has(`"${binding.name}`);
     if (isNamed) return ofCradle(machine, file, binding.name);
-    return index === 0 && !(injected.isClassic && isService(machine, file, type)) ? { ...cradle, extra: unregistered(machine, file, type) } : UNKNOWN;
+    return index === 0 && !(injected.isClassic && isService(machine, file, type))
+      ? { ...cradle, extra: unregistered(machine, file, type) }
+      : UNKNOWN;
   });
 }
 
@@ -119,21 +157,37 @@ export function givenByName(machine: Machine, file: string, fact: FunctionFact):
 function givenByTokens(machine: Machine, file: string, { id, parameters }: FunctionFact): readonly Value[] | null {
   const providers = machine.factories.get(functionKey(file, id));
   if (providers === undefined) return null;
-  const length = parameters.at(-1)?.rest === true ? Math.max(...providers.map(({ tokens }) => tokens.length)) : parameters.length;
-  return Array.from({ length }, (_, index) => getOrMake(machine.variables, `${functionKey(file, id)}:inject:${index}`, (key) => {
-    machine.variables.set(key, UNKNOWN); // a cycle ends here
-    if (isService(machine, file, parameters[index]?.type ?? null)) return UNKNOWN;
-    return union(...providers.map(({ file: at, tokens }) => (tokens.slice(0, index).some(({ kind }) => kind === 'spread') ? UNKNOWN : valueOfToken(machine, at, tokens[index]))));
-  }));
+  const length =
+    parameters.at(-1)?.rest === true ? Math.max(...providers.map(({ tokens }) => tokens.length)) : parameters.length;
+  return Array.from({ length }, (_, index) =>
+    getOrMake(machine.variables, `${functionKey(file, id)}:inject:${index}`, (key) => {
+      machine.variables.set(key, UNKNOWN); // a cycle ends here
+      if (isService(machine, file, parameters[index]?.type ?? null)) return UNKNOWN;
+      return union(
+        ...providers.map(({ file: at, tokens }) =>
+          tokens.slice(0, index).some(({ kind }) => kind === 'spread')
+            ? UNKNOWN
+            : valueOfToken(machine, at, tokens[index]),
+        ),
+      );
+    }),
+  );
 }
 
 /** What is provided under a token, or else an instance of the class that it is. */
 function valueOfToken(machine: Machine, file: string, token: Expression | undefined): Value {
   if (token === undefined) return UNKNOWN;
   const provided = union(...providedUnder(machine, file, tokenKey(machine.program, file, token) ?? ''));
-  const symbol = provided.kind === 'unknown' ? machine.program.lookup(file, dotted(unwrapped(machine.program, file, token)) ?? '') : null;
+  const symbol =
+    provided.kind === 'unknown'
+      ? machine.program.lookup(file, dotted(unwrapped(machine.program, file, token)) ?? '')
+      : null;
   // Other packages export tokens that are no types: `@Inject(REQUEST)`.
-  if (symbol?.kind === 'external' && (machine.catalog.isStore(symbol.module) || machine.catalog.isBroker(symbol.module))) return externalType(machine, symbol.module, symbol.name);
+  if (
+    symbol?.kind === 'external' &&
+    (machine.catalog.isStore(symbol.module) || machine.catalog.isBroker(symbol.module))
+  )
+    return externalType(machine, symbol.module, symbol.name);
   return symbol?.kind === 'class' ? instancesOf(machine, symbol) : provided;
 }
 
@@ -145,13 +199,16 @@ function isService(machine: Machine, file: string, type: TypeFact | null): boole
 /** What the declared type of a cradle has that nobody was seen to register: a project may have a builder around its container. */
 function unregistered(machine: Machine, file: string, type: TypeFact | null): ReadonlyMap<string, Value> | null {
   const declared = typeValue(machine, file, type);
-  const left = declared.kind === 'object' ? [...declared.fields].filter(([name]) => !machine.providers.has(`"${name}`)) : [];
+  const left =
+    declared.kind === 'object' ? [...declared.fields].filter(([name]) => !machine.providers.has(`"${name}`)) : [];
   return left.length === 0 ? null : new Map(left);
 }
 
 /** What a container has under a name. */
 export function ofCradle(machine: Machine, file: string, name: string): Value {
-  return boundValue(machine, file, `"${name}`, (at, expression) => evaluate(machine, moduleFrame(machine, at), expression));
+  return boundValue(machine, file, `"${name}`, (at, expression) =>
+    evaluate(machine, moduleFrame(machine, at), expression),
+  );
 }
 
 function classToken(machine: Machine, file: string, type: TypeFact | null): string | null {
@@ -161,8 +218,18 @@ function classToken(machine: Machine, file: string, type: TypeFact | null): stri
 
 /** Whether a value is of a class of the project that extends the declared one of a package: `{ provide: EventBus, useClass: KafkaEventBus }`; or that with more methods, `repository.extend({ … })`. */
 function extendsDeclared(machine: Machine, value: Value, declared: Value): boolean {
-  const base = value.kind === 'instance' ? externalBase(machine, value.ref) : value.kind === 'external' && (value.extra?.size ?? 0) > 0 ? value : null;
-  return base !== null && alternatives(declared).some((each) => each.kind === 'external' && each.module === base.module && each.type === base.type);
+  const base =
+    value.kind === 'instance'
+      ? externalBase(machine, value.ref)
+      : value.kind === 'external' && (value.extra?.size ?? 0) > 0
+        ? value
+        : null;
+  return (
+    base !== null &&
+    alternatives(declared).some(
+      (each) => each.kind === 'external' && each.module === base.module && each.type === base.type,
+    )
+  );
 }
 
 /** How far a token that stands for another is followed. */
@@ -193,30 +260,42 @@ export function taggedService(machine: Machine, file: string, ref: ClassRef): Va
   const provided = union(...providedUnder(machine, file, symbolKey({ kind: 'class', ...ref })));
   const { base } = machine.program.classFact(ref);
   if (base?.kind !== 'call') return provided.kind === 'unknown' ? null : provided;
-  const own = base.args.flatMap((arg) => (arg.kind === 'object' ? arg.properties : [])).find(({ name }) => name !== null && MADE_BY.has(name));
+  const own = base.args
+    .flatMap((arg) => (arg.kind === 'object' ? arg.properties : []))
+    .find(({ name }) => name !== null && MADE_BY.has(name));
   if (own !== undefined) {
     const made = valueAt(machine, ref.file, null, own.value);
     return made.kind === 'function' ? factoryValue(machine, undefined, made) : made;
   }
-  const shape = (base.typeArgs[1] ?? (base.callee.kind === 'call' ? base.callee.typeArgs[1] : undefined)) ?? null;
+  const shape = base.typeArgs[1] ?? (base.callee.kind === 'call' ? base.callee.typeArgs[1] : undefined) ?? null;
   // Some place may provide another one than the service itself does: a stand-in for a preview, say.
   return shape === null && provided.kind === 'unknown' ? null : union(provided, typeValue(machine, ref.file, shape));
 }
 
 /** What the project provides under a token of a package, for the code in a file. */
 export function providedUnder(machine: Machine, file: string, token: string): readonly Value[] {
-  return !machine.providers.has(token) ? [] : alternatives(boundValue(machine, file, token, (from, expression) => evaluate(machine, moduleFrame(machine, from), expression)));
+  return !machine.providers.has(token)
+    ? []
+    : alternatives(
+        boundValue(machine, file, token, (from, expression) =>
+          evaluate(machine, moduleFrame(machine, from), expression),
+        ),
+      );
 }
 
 /** What the providers of a token yield. Of several, those nearest to the injecting file count: services of a monorepo share token names. */
 function boundValues(machine: Machine, file: string, key: string, inFile: Evaluate, depth: number): readonly Bound[] {
   const all = (machine.providers.get(key) ?? []).filter((provider) => isTold(machine, provider));
   const nearest = Math.max(...all.map((provider) => commonFolders(provider.file, file)));
-  return all.filter((provider) => commonFolders(provider.file, file) === nearest).map((provider) => ({ provider, value: providedValue(machine, provider, inFile, depth) }));
+  return all
+    .filter((provider) => commonFolders(provider.file, file) === nearest)
+    .map((provider) => ({ provider, value: providedValue(machine, provider, inFile, depth) }));
 }
 
 function guessed(value: Value): Value {
-  return value.kind === 'union' ? union(...value.of.map((each): Value => (each.kind === 'instance' ? { ...each, isGuess: true } : each))) : value;
+  return value.kind === 'union'
+    ? union(...value.of.map((each): Value => (each.kind === 'instance' ? { ...each, isGuess: true } : each)))
+    : value;
 }
 
 const told = new WeakMap<Provider, boolean>();
@@ -229,21 +308,28 @@ function isTold(machine: Machine, provider: Provider): boolean {
   const known = told.get(provider);
   if (known !== undefined) return known;
   told.set(provider, false); // a cycle ends here
-  const isContainer = alternatives(valueAt(machine, file, home, of)).some((value) => value.kind === 'external' && container.matcher.on.includes(`${value.module}:${value.type}`));
+  const isContainer = alternatives(valueAt(machine, file, home, of)).some(
+    (value) => value.kind === 'external' && container.matcher.on.includes(`${value.module}:${value.type}`),
+  );
   told.set(provider, isContainer);
   return isContainer;
 }
 
 function providedValue(machine: Machine, provider: Provider, inFile: Evaluate, depth: number): Value {
   const { file, use, of, home } = provider;
-  if ('symbol' in of && of.symbol.kind === 'external' && use === 'value') return externalType(machine, of.symbol.module, of.symbol.name);
-  if ('symbol' in of) return of.symbol.kind === 'class' ? instancesOf(machine, of.symbol) : builtOf(machine, provider, valueOfSymbol(machine, of.symbol));
+  if ('symbol' in of && of.symbol.kind === 'external' && use === 'value')
+    return externalType(machine, of.symbol.module, of.symbol.name);
+  if ('symbol' in of)
+    return of.symbol.kind === 'class'
+      ? instancesOf(machine, of.symbol)
+      : builtOf(machine, provider, valueOfSymbol(machine, of.symbol));
   const given = (): Value => (home === null ? inFile(file, of) : valueAt(machine, file, home, of));
   if (use === 'value') return given();
   if (use === 'factory') return factoryValue(machine, provider.container?.matcher, given());
   if (use === 'existing') {
     const target = tokenKey(machine.program, file, of);
-    if (target !== null && depth < DEEPEST && machine.providers.has(target)) return boundValue(machine, file, target, inFile, depth + 1);
+    if (target !== null && depth < DEEPEST && machine.providers.has(target))
+      return boundValue(machine, file, target, inFile, depth + 1);
   }
   const name = dotted(of);
   const symbol = name === null ? null : machine.program.lookup(file, name);
@@ -253,7 +339,9 @@ function providedValue(machine: Machine, provider: Provider, inFile: Evaluate, d
 
 /** What a container makes of a class or a function. */
 function builtOf(machine: Machine, { container }: Pick<Provider, 'container'>, value: Value): Value {
-  return value.kind === 'class' ? instancesOf(machine, { kind: 'class', ...value.ref }) : factoryValue(machine, container?.matcher, value);
+  return value.kind === 'class'
+    ? instancesOf(machine, { kind: 'class', ...value.ref })
+    : factoryValue(machine, container?.matcher, value);
 }
 
 function factoryValue(machine: Machine, matcher: ContainerMatcher | undefined, value: Value): Value {

@@ -16,9 +16,12 @@ export function findPlugIns(program: Program, catalog: Catalog): ReadonlyMap<str
   const imported = [...program.importedModules()];
   for (const matcher of catalog.plugIns.filter(({ family }) => imported.some((module) => isOf(family, module)))) {
     for (const { file, functions, top } of program.files.values()) {
-      const note = (home: FunctionFact | null) => (e: Expression): void => {
-        if (e.kind === 'call') for (const key of plugInsAt(program, matcher, { file, home, e })) found.set(key, [matcher.gives]);
-      };
+      const note =
+        (home: FunctionFact | null) =>
+        (e: Expression): void => {
+          if (e.kind === 'call')
+            for (const key of plugInsAt(program, matcher, { file, home, e })) found.set(key, [matcher.gives]);
+        };
       visitSteps(top, note(null));
       for (const fact of functions) visitSteps(fact.body, note(fact));
     }
@@ -37,7 +40,11 @@ interface Place {
 }
 
 /** Functions that a call shows to be plug-ins: what a wrapper is given, who registers a plug-in of the framework, and what lies in a folder that is loaded. */
-function plugInsAt(program: Program, { family, wrappers, loaders, call }: PlugInMatcher, { file, home, e }: Place): readonly string[] {
+function plugInsAt(
+  program: Program,
+  { family, wrappers, loaders, call }: PlugInMatcher,
+  { file, home, e }: Place,
+): readonly string[] {
   const [first, options] = e.args;
   if (first === undefined) return [];
   if (wrappers.includes(packageNamed(program, file, e.callee) ?? '')) return functionsIn(program, file, first, 0);
@@ -51,7 +58,11 @@ function plugInsAt(program: Program, { family, wrappers, loaders, call }: PlugIn
 
 /** The function whose first parameter has this name. */
 function ownerOf(program: Program, file: string, home: FunctionFact, name: string): readonly string[] {
-  for (let fact: FunctionFact | null = home; fact !== null; fact = fact.parent === null ? null : program.functionFact(file, fact.parent)) {
+  for (
+    let fact: FunctionFact | null = home;
+    fact !== null;
+    fact = fact.parent === null ? null : program.functionFact(file, fact.parent)
+  ) {
     const { binding } = fact.parameters[0] ?? {};
     if (binding?.kind === 'name' && binding.name === name) return [functionKey(file, fact.id)];
   }
@@ -62,7 +73,12 @@ function ownerOf(program: Program, file: string, home: FunctionFact, name: strin
 function packageNamed(program: Program, file: string, e: Expression): string | null {
   const name = dotted(e);
   const [specifier] = e.kind === 'call' && e.callee.kind === 'name' && e.callee.name === 'require' ? e.args : [];
-  const symbol: Symbol | null = name !== null ? program.lookup(file, name) : specifier?.kind === 'string' ? program.moduleOf(file, specifier.value) : null;
+  const symbol: Symbol | null =
+    name !== null
+      ? program.lookup(file, name)
+      : specifier?.kind === 'string'
+        ? program.moduleOf(file, specifier.value)
+        : null;
   return symbol?.kind === 'external' ? symbol.module : null;
 }
 
@@ -71,10 +87,12 @@ function loadedFrom(program: Program, file: string, options: Expression): readon
   const dir = options.kind === 'object' ? options.properties.find(({ name }) => name === 'dir')?.value : undefined;
   const folder = dir === undefined ? null : posix.join(posix.dirname(file), ...textsIn(dir));
   if (folder === null) return [];
-  return [...program.files.keys()].filter((each) => each.startsWith(`${folder}/`)).flatMap((each) => {
-    const exported = program.exportOf(each, '*default') ?? program.exportOf(each, 'default');
-    return exported?.kind === 'function' ? [functionKey(exported.file, exported.id)] : [];
-  });
+  return [...program.files.keys()]
+    .filter((each) => each.startsWith(`${folder}/`))
+    .flatMap((each) => {
+      const exported = program.exportOf(each, '*default') ?? program.exportOf(each, 'default');
+      return exported?.kind === 'function' ? [functionKey(exported.file, exported.id)] : [];
+    });
 }
 
 /** The texts in an expression, in the order in which they are written. */

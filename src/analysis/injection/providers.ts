@@ -7,7 +7,12 @@ import { dotted, symbolKey, type Program } from '../program/program.js';
 import { tokenKey } from '../program/tokens.js';
 import { visitFile } from '../walk-expressions.js';
 
-const USES = [['useClass', 'class'], ['useExisting', 'existing'], ['useFactory', 'factory'], ['useValue', 'value']] as const;
+const USES = [
+  ['useClass', 'class'],
+  ['useExisting', 'existing'],
+  ['useFactory', 'factory'],
+  ['useValue', 'value'],
+] as const;
 
 /** Every `{ provide, useClass | useExisting | useFactory | useValue }` of the project, by token, and what its containers are told. */
 export function collectProviders(program: Program, catalog: Catalog): Bindings & Pick<Machine, 'factories'> {
@@ -18,15 +23,21 @@ export function collectProviders(program: Program, catalog: Catalog): Bindings &
     visitFile(facts, (expression) => {
       if (expression.kind === 'call') noteRegistered(program, catalog, facts.file, expression, providers);
       if (expression.kind !== 'object') return;
-      const property = (name: string): Expression | undefined => expression.properties.find((p) => p.name === name)?.value;
+      const property = (name: string): Expression | undefined =>
+        expression.properties.find((p) => p.name === name)?.value;
       const provide = property('provide');
       const token = provide === undefined ? null : tokenKey(program, facts.file, provide);
       if (token === null) return;
       const [factory, inject] = [keyOfFunction(program, facts.file, property('useFactory')), property('inject')];
-      if (factory !== null && inject?.kind === 'array') getOrMake(factories, factory, () => []).push({ file: facts.file, tokens: inject.items });
+      if (factory !== null && inject?.kind === 'array')
+        getOrMake(factories, factory, () => []).push({ file: facts.file, tokens: inject.items });
       for (const [name, use] of USES) {
         const value = property(name);
-        if (value !== undefined) providers.set(token, [...(providers.get(token) ?? []), { file: facts.file, use, of: value, home: null, container: null }]);
+        if (value !== undefined)
+          providers.set(token, [
+            ...(providers.get(token) ?? []),
+            { file: facts.file, use, of: value, home: null, container: null },
+          ]);
       }
     });
   }
@@ -41,16 +52,34 @@ function keyOfFunction(program: Program, file: string, e: Expression | undefined
 }
 
 /** What a module of a package provides under names: `ClientsModule.register([{ name: 'ORDERS', transport }])`. */
-function noteRegistered(program: Program, catalog: Catalog, file: string, { callee, args: [given] }: CallFact, providers: Bindings['providers']): void {
+function noteRegistered(
+  program: Program,
+  catalog: Catalog,
+  file: string,
+  { callee, args: [given] }: CallFact,
+  providers: Bindings['providers'],
+): void {
   const name = given === undefined ? null : dotted(callee);
   const symbol = name === null ? null : program.lookup(file, name);
   const yields = symbol?.kind === 'external' ? catalog.registers(symbolKey(symbol)) : undefined;
   if (yields === undefined) return;
-  const clients = given?.kind === 'object' ? given.properties.find((property) => property.name === 'clients')?.value : given;
+  const clients =
+    given?.kind === 'object' ? given.properties.find((property) => property.name === 'clients')?.value : given;
   for (const client of clients?.kind === 'array' ? clients.items : []) {
-    const called = client.kind === 'object' ? client.properties.find((property) => property.name === 'name')?.value : undefined;
+    const called =
+      client.kind === 'object' ? client.properties.find((property) => property.name === 'name')?.value : undefined;
     const token = called === undefined ? null : tokenKey(program, file, called);
     const colon = yields.lastIndexOf(':');
-    if (token !== null) providers.set(token, [...(providers.get(token) ?? []), { file, use: 'value', of: { symbol: { kind: 'external', module: yields.slice(0, colon), name: yields.slice(colon + 1) } }, home: null, container: null }]);
+    if (token !== null)
+      providers.set(token, [
+        ...(providers.get(token) ?? []),
+        {
+          file,
+          use: 'value',
+          of: { symbol: { kind: 'external', module: yields.slice(0, colon), name: yields.slice(colon + 1) } },
+          home: null,
+          container: null,
+        },
+      ]);
   }
 }

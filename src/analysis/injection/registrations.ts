@@ -5,9 +5,53 @@ import { alternatives, type Value } from '../values/values.js';
 import { visitSteps } from '../walk-expressions.js';
 
 /** Packages whose objects are given functions to run later, one for each request: routes, hooks, procedures. */
-const FRAMEWORKS = new Set(['express', 'express-promise-router', 'koa-router', '@koa/router', 'koa', 'fastify', 'hono', 'restify', 'polka', '@hapi/hapi', 'elysia', 'itty-router', 'h3', '@trpc/server', '@tinyhttp/app', 'find-my-way']);
-const ROUTES: ReadonlySet<string> = new Set(['get', 'post', 'put', 'patch', 'delete', 'del', 'head', 'options', 'all', 'use']);
-const OTHERS: ReadonlySet<string> = new Set(['addHook', 'register', 'openapi', 'param', 'ws', 'any', 'onError', 'onRequest', 'procedure', 'input', 'output', 'query', 'mutation', 'subscription', 'middleware']);
+const FRAMEWORKS = new Set([
+  'express',
+  'express-promise-router',
+  'koa-router',
+  '@koa/router',
+  'koa',
+  'fastify',
+  'hono',
+  'restify',
+  'polka',
+  '@hapi/hapi',
+  'elysia',
+  'itty-router',
+  'h3',
+  '@trpc/server',
+  '@tinyhttp/app',
+  'find-my-way',
+]);
+const ROUTES: ReadonlySet<string> = new Set([
+  'get',
+  'post',
+  'put',
+  'patch',
+  'delete',
+  'del',
+  'head',
+  'options',
+  'all',
+  'use',
+]);
+const OTHERS: ReadonlySet<string> = new Set([
+  'addHook',
+  'register',
+  'openapi',
+  'param',
+  'ws',
+  'any',
+  'onError',
+  'onRequest',
+  'procedure',
+  'input',
+  'output',
+  'query',
+  'mutation',
+  'subscription',
+  'middleware',
+]);
 
 /** Packages that read a command line: each run of the program does the work of one command. */
 const COMMAND_LINES = new Set(['yargs', 'commander', 'cac', 'sade', '@caporal/core', 'vorpal']);
@@ -15,7 +59,17 @@ const COMMANDS: ReadonlySet<string> = new Set(['command', 'action']);
 
 /** Packages that offer tools to language models: each is run when one asks for it. */
 const TOOL_SERVERS = new Set(['@modelcontextprotocol/sdk', 'fastmcp']);
-const TOOLS: ReadonlySet<string> = new Set(['tool', 'registerTool', 'addTool', 'resource', 'registerResource', 'addResource', 'prompt', 'registerPrompt', 'addPrompt']);
+const TOOLS: ReadonlySet<string> = new Set([
+  'tool',
+  'registerTool',
+  'addTool',
+  'resource',
+  'registerResource',
+  'addResource',
+  'prompt',
+  'registerPrompt',
+  'addPrompt',
+]);
 
 /** What packages call it to be given the function that is to run for each message. */
 const CONSUMES = /handler|listen|subscri|consum|worker|^on(?=[A-Z]|$)|^(?:process|receive|handle|poll)(?=[A-Z]|$)/i;
@@ -29,11 +83,26 @@ export function registersHandlers(machine: Machine, file: string, fact: CallFact
   if (makesJob(fact) && alternatives(object).every((value) => (packageOf(value) ?? '') !== '')) return true;
   if (callee.kind !== 'member') return callee.kind === 'index' && alternatives(object).some(isOfFramework);
   if ((ROUTES.has(callee.name) || OTHERS.has(callee.name)) && alternatives(object).some(isOfFramework)) return true;
-  if (COMMANDS.has(callee.name) && alternatives(object).some((value) => COMMAND_LINES.has(packageOf(value) ?? ''))) return true;
-  if (TOOLS.has(callee.name) && alternatives(object).some((value) => TOOL_SERVERS.has(packageOf(value) ?? ''))) return true;
-  if (CONSUMES.test(callee.name) && args.length > 0 && !isMadeOf(callee.object) && alternatives(object).every((value) => (packageOf(value) ?? '') !== '')) return true;
-  if (/^(?:subscribe|consume)$/.test(callee.name) && args.length > 1 && args[0]?.kind !== 'function' && callee.object.kind !== 'call') return true;
-  if (callee.name === 'route') return args[0]?.kind === 'object' && args[0].properties.some(({ name }) => name === 'handler');
+  if (COMMANDS.has(callee.name) && alternatives(object).some((value) => COMMAND_LINES.has(packageOf(value) ?? '')))
+    return true;
+  if (TOOLS.has(callee.name) && alternatives(object).some((value) => TOOL_SERVERS.has(packageOf(value) ?? '')))
+    return true;
+  if (
+    CONSUMES.test(callee.name) &&
+    args.length > 0 &&
+    !isMadeOf(callee.object) &&
+    alternatives(object).every((value) => (packageOf(value) ?? '') !== '')
+  )
+    return true;
+  if (
+    /^(?:subscribe|consume)$/.test(callee.name) &&
+    args.length > 1 &&
+    args[0]?.kind !== 'function' &&
+    callee.object.kind !== 'call'
+  )
+    return true;
+  if (callee.name === 'route')
+    return args[0]?.kind === 'object' && args[0].properties.some(({ name }) => name === 'handler');
   return ROUTES.has(callee.name) && (isPath(args[0]) || isBehindRoute(callee.object));
 }
 
@@ -44,7 +113,11 @@ function isOfFramework(value: Value): boolean {
 
 /** `const sweep = createJob(() => carts.expire(), 60_000)`. Where nobody keeps the result, the function is called back with that. */
 function makesJob({ callee, discarded }: CallFact): boolean {
-  return !discarded && (callee.kind === 'name' || callee.kind === 'member') && /^(?:create|make|define|register)\w*(?:Job|Cron|Worker|Consumer|Schedule|Poller)/.test(callee.name);
+  return (
+    !discarded &&
+    (callee.kind === 'name' || callee.kind === 'member') &&
+    /^(?:create|make|define|register)\w*(?:Job|Cron|Worker|Consumer|Schedule|Poller)/.test(callee.name)
+  );
 }
 
 /** How a handler is written: `place`, `orders.place`, `async () => …`. */
@@ -59,9 +132,22 @@ export const ENDS: ReadonlySet<string> = new Set(['finish', 'end']);
 /** `bot.command('join', async (ctx) => …);`: nobody waits for what a function does that is told under a name. */
 function isNamedHandler(program: Program, file: string, { args, discarded, awaited }: CallFact): boolean {
   const last = args.at(-1);
-  if (!discarded || awaited || args.length < 2 || args[0]?.kind !== 'string' || last === undefined || !HANDLERS.has(last.kind)) return false;
+  if (
+    !discarded ||
+    awaited ||
+    args.length < 2 ||
+    args[0]?.kind !== 'string' ||
+    last === undefined ||
+    !HANDLERS.has(last.kind)
+  )
+    return false;
   const named = last.kind === 'function' ? null : program.lookup(file, dotted(last) ?? '');
-  const handler = last.kind === 'function' ? program.functionFact(file, last.id) : named?.kind === 'function' ? program.functionFact(named.file, named.id) : null;
+  const handler =
+    last.kind === 'function'
+      ? program.functionFact(file, last.id)
+      : named?.kind === 'function'
+        ? program.functionFact(named.file, named.id)
+        : null;
   const first = handler?.parameters[0]?.binding;
   return first?.kind !== 'name' || !ERROR.test(first.name);
 }
@@ -70,7 +156,12 @@ function isNamedHandler(program: Program, file: string, { args, discarded, await
 export function registersRoutes({ body }: FunctionFact): boolean {
   let found = false;
   visitSteps(body, (e) => {
-    found ||= e.kind === 'call' && e.callee.kind === 'member' && ROUTES.has(e.callee.name) && e.args.length > 1 && isPath(e.args[0]);
+    found ||=
+      e.kind === 'call' &&
+      e.callee.kind === 'member' &&
+      ROUTES.has(e.callee.name) &&
+      e.args.length > 1 &&
+      isPath(e.args[0]);
   });
   return found;
 }
@@ -81,7 +172,9 @@ const STARTS = new Set(['from', 'of', 'defer', 'forkJoin', 'zip']);
 /** `from(orders.save(order)).pipe(…)`. */
 function isMadeOf(e: Expression): boolean {
   if (e.kind !== 'call') return false;
-  return e.callee.kind === 'name' ? STARTS.has(e.callee.name) : e.callee.kind === 'member' && e.callee.name === 'pipe' && isMadeOf(e.callee.object);
+  return e.callee.kind === 'name'
+    ? STARTS.has(e.callee.name)
+    : e.callee.kind === 'member' && e.callee.name === 'pipe' && isMadeOf(e.callee.object);
 }
 
 /** Whether nothing of the project, and no adapter, says what a value does. */
@@ -91,7 +184,11 @@ function isOpen({ catalog }: Machine, value: Value): boolean {
 }
 
 function packageOf(value: Value): string | undefined {
-  return value.kind === 'external' || value.kind === 'symbol' ? value.module : value.kind === 'unknown' ? value.foreign : undefined;
+  return value.kind === 'external' || value.kind === 'symbol'
+    ? value.module
+    : value.kind === 'unknown'
+      ? value.foreign
+      : undefined;
 }
 
 function isPath(e: Expression | undefined): boolean {

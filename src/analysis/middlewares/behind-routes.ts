@@ -16,8 +16,20 @@ const OF_ERRORS = 4;
 
 /** The routes that write and leave something on the request, each with what the middlewares above it publish of that. To be asked when every function has been run. */
 export function followRoutes(machine: Machine): Followed[] {
-  const publishing = [...machine.middlewares.used.values()].filter((layer) => !isForErrors(machine, layer)
-    && hasKind(kindsIn(runAlone(machine, layer.value, toArguments(machine, layer.given, toVisit({ layer, isLater: false }, new Map())))), 'publish'));
+  const publishing = [...machine.middlewares.used.values()].filter(
+    (layer) =>
+      !isForErrors(machine, layer) &&
+      hasKind(
+        kindsIn(
+          runAlone(
+            machine,
+            layer.value,
+            toArguments(machine, layer.given, toVisit({ layer, isLater: false }, new Map())),
+          ),
+        ),
+        'publish',
+      ),
+  );
   return [...machine.middlewares.routes.values()].flatMap((route) => {
     const covering = publishing.flatMap((layer) => {
       const order = findOrder(machine, layer, route);
@@ -36,25 +48,51 @@ function followRoute(machine: Machine, { value, given }: Layer, covering: readon
   const run = (visit: Visit): readonly Node[] => runAlone(machine, value, toArguments(machine, given, visit));
   const all = new Map<string, Value>();
   let goesOn = false;
-  const own = run({ onNext: () => { goesOn = true; }, onLeft: (_, left) => all.set(left.slot, union(all.get(left.slot) ?? left.value, left.value)) });
+  const own = run({
+    onNext: () => {
+      goesOn = true;
+    },
+    onLeft: (_, left) => all.set(left.slot, union(all.get(left.slot) ?? left.value, left.value)),
+  });
   if (all.size === 0 || !hasKind(kindsIn(own), 'write')) return [];
   // A publish may depend on several slots, such as a topic and a message: it is shown at the first.
   const slots = new Map<string, string>();
   const onLeft = (frame: Frame, { slot, value: left, ...at }: Left): void => {
     for (const each of covering.filter(({ isLater }) => goesOn || !isLater)) {
       const { layer } = each;
-      const { body, ways } = toTellingOf(left, (seen) => runGiven(machine, layer.value, toArguments(machine, layer.given, toVisit(each, new Map(all).set(slot, seen)))));
+      const { body, ways } = toTellingOf(left, (seen) =>
+        runGiven(machine, layer.value, toArguments(machine, layer.given, toVisit(each, new Map(all).set(slot, seen)))),
+      );
       const first = new Map([...ways].filter(([way]) => (slots.get(way) ?? slot) === slot));
       for (const way of first.keys()) slots.set(way, slot);
-      if (first.size > 0) frame.nodes.push(toFrameworkCall(machine, layer.value, { ...at, body, ways: first, caller: frame.home, isBehind: true }));
+      if (first.size > 0)
+        frame.nodes.push(
+          toFrameworkCall(machine, layer.value, { ...at, body, ways: first, caller: frame.home, isBehind: true }),
+        );
     }
   };
   const nodes = run({ onLeft });
   return slots.size === 0 ? [] : [{ value, nodes }];
 }
 
-function toVisit({ layer: { routing: { behind } }, isLater }: Covering, left: ReadonlyMap<string, Value>): Visit {
+function toVisit(
+  {
+    layer: {
+      routing: { behind },
+    },
+    isLater,
+  }: Covering,
+  left: ReadonlyMap<string, Value>,
+): Visit {
   if (isLater || behind === 'all') return { left, isBehind: true };
-  const visit: Visit = behind === 'next' ? { left, onNext: () => { visit.isBehind = true; } } : { left, ends: behind };
+  const visit: Visit =
+    behind === 'next'
+      ? {
+          left,
+          onNext: () => {
+            visit.isBehind = true;
+          },
+        }
+      : { left, ends: behind };
   return visit;
 }

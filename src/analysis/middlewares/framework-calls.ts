@@ -1,5 +1,13 @@
 import type { FunctionRef } from '../../core/finding.js';
-import { childrenOf, hasKind, kindsIn, type CallNode, type Node, type PublishEffect, type Transaction } from '../effects/effects.js';
+import {
+  childrenOf,
+  hasKind,
+  kindsIn,
+  type CallNode,
+  type Node,
+  type PublishEffect,
+  type Transaction,
+} from '../effects/effects.js';
 import type { Commit } from '../paths/path-state.js';
 import type { Pair } from '../paths/walk-result.js';
 import { guarded } from '../run/budget.js';
@@ -29,7 +37,12 @@ const tellings = new WeakMap<CallNode, Telling & { readonly isBehind: boolean }>
 
 /** What a function does when a framework calls it. */
 export function runGiven(machine: Machine, value: FunctionValue, args: readonly Value[]): readonly Node[] {
-  return runFunction(machine, { value, args: givenTo(value, args), home: homeOf(machine, value.file, machine.program.functionFact(value.file, value.id)), isEntry: true }).nodes;
+  return runFunction(machine, {
+    value,
+    args: givenTo(value, args),
+    home: homeOf(machine, value.file, machine.program.functionFact(value.file, value.id)),
+    isEntry: true,
+  }).nodes;
 }
 
 /** The same, as an entry of its own. */
@@ -60,13 +73,37 @@ export function toTellingOf(left: Value, run: (left: Value) => readonly Node[]):
   const without = toTelling(run(NOTHING)).ways;
   const isData = left.kind === 'object' || left.kind === 'unknown' || left.kind === 'written';
   const { body, ways } = toTelling(run(isData ? { kind: 'event', id: LEFT, of: left } : left));
-  return { body, ways: new Map([...ways].filter(([way, { event, destination }]) => event === LEFT || without.get(way)?.destination !== destination)) };
+  return {
+    body,
+    ways: new Map(
+      [...ways].filter(
+        ([way, { event, destination }]) => event === LEFT || without.get(way)?.destination !== destination,
+      ),
+    ),
+  };
 }
 
 /** The call of a middleware by its framework, shown at the place that causes it. */
-export function toFrameworkCall(machine: Machine, { file, id }: FunctionValue, { span, line, caller, ...telling }: At & Telling & { readonly caller: FunctionRef; readonly isBehind: boolean }): Node {
+export function toFrameworkCall(
+  machine: Machine,
+  { file, id }: FunctionValue,
+  { span, line, caller, ...telling }: At & Telling & { readonly caller: FunctionRef; readonly isBehind: boolean },
+): Node {
   const callee = functionRef(machine, file, machine.program.functionFact(file, id));
-  const call: CallNode = { kind: 'call', span, line, caller, callee, home: callee, detached: false, body: telling.body, isGuess: false, bus: 'the framework', result: 'dropped', args: [] };
+  const call: CallNode = {
+    kind: 'call',
+    span,
+    line,
+    caller,
+    callee,
+    home: callee,
+    detached: false,
+    body: telling.body,
+    isGuess: false,
+    bus: 'the framework',
+    result: 'dropped',
+    args: [],
+  };
   tellings.set(call, telling);
   return { kind: 'inline', body: [call] };
 }
@@ -74,7 +111,11 @@ export function toFrameworkCall(machine: Machine, { file, id }: FunctionValue, {
 /** Of the pairs of a run, those whose publish a middleware does for the handler. One that runs behind the handler finds its writes committed, wherever the call is shown. */
 export function pairsThroughFramework(nodes: readonly Node[], pairs: readonly Pair[]): Pair[] {
   return pairs.flatMap((pair): Pair[] => {
-    const { write, publish: { stack, effect }, order } = pair;
+    const {
+      write,
+      publish: { stack, effect },
+      order,
+    } = pair;
     const at = stack.findIndex((call) => tellings.has(call));
     const telling = stack[at] === undefined ? undefined : tellings.get(stack[at]);
     if (telling === undefined || write.stack.some((call) => tellings.has(call))) return [];
@@ -91,7 +132,8 @@ function findCommit(nodes: readonly Node[], transaction: Transaction): Commit | 
   const lists = new Set([nodes]);
   for (const list of lists) {
     for (const node of list) {
-      if ((node.kind === 'commit' || node.kind === 'scope') && node.transaction === transaction) return { span: node.span ?? transaction.site.span, line: node.line, isEnd: node.kind === 'scope' };
+      if ((node.kind === 'commit' || node.kind === 'scope') && node.transaction === transaction)
+        return { span: node.span ?? transaction.site.span, line: node.line, isEnd: node.kind === 'scope' };
       if (node.kind !== 'call' || !tellings.has(node)) childrenOf(node).forEach((inner) => lists.add(inner));
     }
   }

@@ -31,15 +31,23 @@ interface Ran {
 
 /** Notes that a handler has a hook. */
 export function noteHooked({ middlewares }: Machine, handler: FunctionValue, hook: HandlerHook): void {
-  keepBest(middlewares.hooked, `${spanKey(hook.span)}:${closureKey(handler)}:${closureKey(hook.value)}`, { ...hook, handler });
+  keepBest(middlewares.hooked, `${spanKey(hook.span)}:${closureKey(handler)}:${closureKey(hook.value)}`, {
+    ...hook,
+    handler,
+  });
 }
 
 /** The handlers that write, each with a hook that publishes. Of a hook for handlers in general, only what depends on their result counts. To be asked when every function has been run. */
 export function followHooks(machine: Machine): Followed[] {
   const all = [...machine.middlewares.hooked.values()].flatMap((hook) => runHooked(machine, hook));
   return all.filter(writes).flatMap((ran): Followed[] => {
-    const { hook: { value, given, handler, isBehind, span, line }, nodes } = ran;
-    const telling = isGeneral(ran, all) ? toTellingOf(UNKNOWN, (result) => runAlone(machine, value, given(result))) : ran.telling;
+    const {
+      hook: { value, given, handler, isBehind, span, line },
+      nodes,
+    } = ran;
+    const telling = isGeneral(ran, all)
+      ? toTellingOf(UNKNOWN, (result) => runAlone(machine, value, given(result)))
+      : ran.telling;
     if (telling.ways.size === 0) return [];
     const caller = functionRef(machine, handler.file, machine.program.functionFact(handler.file, handler.id));
     // Reports show the first call of a finding among the lines of its handler's file.
@@ -54,7 +62,14 @@ function runHooked(machine: Machine, hook: Hooked): Ran[] {
   const telling = toTelling(runAlone(machine, value, given(UNKNOWN)));
   if (telling.ways.size === 0) return [];
   const says = [...telling.ways].map(([way, { destination }]) => way + (destination ?? '')).join();
-  return [{ hook, telling, says, nodes: runAlone(machine, handler, machine.handlers.get(functionKey(handler.file, handler.id)) ?? []) }];
+  return [
+    {
+      hook,
+      telling,
+      says,
+      nodes: runAlone(machine, handler, machine.handlers.get(functionKey(handler.file, handler.id)) ?? []),
+    },
+  ];
 }
 
 function writes({ nodes }: Ran): boolean {
@@ -64,5 +79,13 @@ function writes({ nodes }: Ran): boolean {
 /** Whether one registration has a hook say the same of several handlers, or it says the same of one that writes nothing. */
 function isGeneral({ hook, says }: Ran, all: readonly Ran[]): boolean {
   const isOther = ({ handler }: Hooked): boolean => closureKey(handler) !== closureKey(hook.handler);
-  return hook.isGeneral ?? all.some((other) => other.says === says && isOther(other.hook) && (!writes(other) || spanKey(other.hook.span) === spanKey(hook.span)));
+  return (
+    hook.isGeneral ??
+    all.some(
+      (other) =>
+        other.says === says &&
+        isOther(other.hook) &&
+        (!writes(other) || spanKey(other.hook.span) === spanKey(hook.span)),
+    )
+  );
 }

@@ -28,7 +28,15 @@ export interface At {
 
 /** Before anything has been run. */
 export function noMiddlewares(): Middlewares {
-  return { routes: new Map(), used: new Map(), mounts: new Map(), shared: new Set(), hooked: new Map(), completions: new Map(), visits: new Map() };
+  return {
+    routes: new Map(),
+    used: new Map(),
+    mounts: new Map(),
+    shared: new Set(),
+    hooked: new Map(),
+    completions: new Map(),
+    visits: new Map(),
+  };
 }
 
 /** Keeps a registration. Its code may be run several times: the run counts that knows most of what the function sees. */

@@ -31,12 +31,22 @@ const UNTOLD = '${}';
 const DEEPEST = 6;
 
 /** Notes what a call adds to an application or a router. Gives the router that it makes; null: none. */
-export function noteRouting(machine: Machine, frame: Frame, { receiver, call, routing }: { readonly receiver: ExternalValue; readonly call: Call; readonly routing: Routing }): Value | null {
+export function noteRouting(
+  machine: Machine,
+  frame: Frame,
+  { receiver, call, routing }: { readonly receiver: ExternalValue; readonly call: Call; readonly routing: Routing },
+): Value | null {
   const [method, { caller, middlewares }] = [call.method ?? '', machine];
   const within = frame.ref.name === MODULE || caller === null ? frame.file : functionKey(caller.file, caller.id);
-  const mount: Mount = { router: receiver.madeAt ?? within, path: routing.events === undefined ? pathOf(call) : [], span: spanOf(frame.file, call.fact), within };
+  const mount: Mount = {
+    router: receiver.madeAt ?? within,
+    path: routing.events === undefined ? pathOf(call) : [],
+    span: spanOf(frame.file, call.fact),
+    within,
+  };
   const key = `${mount.router}@${spanKey(mount.span)}/${mount.path.join('/')}`;
-  const addBelow = (router: string): unknown => middlewares.mounts.set(router, (middlewares.mounts.get(router) ?? new Map<string, Mount>()).set(key, mount));
+  const addBelow = (router: string): unknown =>
+    middlewares.mounts.set(router, (middlewares.mounts.get(router) ?? new Map<string, Mount>()).set(key, mount));
   if (routing.branches?.includes(method) === true) {
     addBelow(key);
     return { ...receiver, madeAt: key };
@@ -45,7 +55,13 @@ export function noteRouting(machine: Machine, frame: Frame, { receiver, call, ro
   const layers = isUse ? middlewares.used : routing.routes.includes(method) ? middlewares.routes : null;
   if (layers === middlewares.routes) noteOwnHooks(machine, call, routing);
   for (const value of call.args.flatMap(alternatives).flatMap(partsOf)) {
-    if (value.kind === 'function' && layers !== null) keepBest(layers, `${key}:${closureKey(value)}`, { ...mount, value, routing, given: machine.handlers.get(functionKey(value.file, value.id)) ?? [] });
+    if (value.kind === 'function' && layers !== null)
+      keepBest(layers, `${key}:${closureKey(value)}`, {
+        ...mount,
+        value,
+        routing,
+        given: machine.handlers.get(functionKey(value.file, value.id)) ?? [],
+      });
     else if (!routing.mounts.includes(method)) continue;
     else if (value.kind === 'function') addBelow(functionKey(value.file, value.id));
     else if (value.kind === 'external' && value.madeAt !== undefined) addBelow(value.madeAt);
@@ -56,11 +72,19 @@ export function noteRouting(machine: Machine, frame: Frame, { receiver, call, ro
 /** Notes the hooks among the options of a route that run behind it: `app.post('/orders', { onResponse: tell }, place)`. */
 function noteOwnHooks(machine: Machine, { args }: Call, { events = [] }: Routing): void {
   const handler = args.flatMap(partsOf).findLast((value) => value.kind === 'function');
-  const hooks = args.flatMap((arg) => (arg.kind === 'object' ? events.flatMap((event) => arg.fields.get(event) ?? []) : []));
+  const hooks = args.flatMap((arg) =>
+    arg.kind === 'object' ? events.flatMap((event) => arg.fields.get(event) ?? []) : [],
+  );
   for (const value of hooks.flatMap(partsOf)) {
     if (handler === undefined || value.kind !== 'function') continue;
     const fact = machine.program.functionFact(value.file, value.id);
-    noteHooked(machine, handler, { value, isBehind: true, span: spanOf(value.file, fact), line: fact.line, given: () => machine.handlers.get(functionKey(value.file, value.id)) ?? [] });
+    noteHooked(machine, handler, {
+      value,
+      isBehind: true,
+      span: spanOf(value.file, fact),
+      line: fact.line,
+      given: () => machine.handlers.get(functionKey(value.file, value.id)) ?? [],
+    });
   }
 }
 
@@ -70,7 +94,9 @@ export function noteSharedPlugIn({ catalog, middlewares }: Machine, module: stri
 }
 
 function partsOf(value: Value): readonly Value[] {
-  return value.kind === 'array' ? value.items : [(value.kind === 'object' ? value.fields.get('handler') : undefined) ?? value];
+  return value.kind === 'array'
+    ? value.items
+    : [(value.kind === 'object' ? value.fields.get('handler') : undefined) ?? value];
 }
 
 function pathOf({ args }: Call): readonly string[] {
@@ -84,23 +110,39 @@ function pathOf({ args }: Call): readonly string[] {
 export function findOrder(machine: Machine, middleware: Layer, route: Layer): 'before' | 'behind' | null {
   if (middleware.routing !== route.routing) return null;
   const routers = routersOf(machine, middleware.router, 0);
-  if (routers.includes(null) && machine.packageOf(middleware.span.file) === machine.packageOf(route.span.file)) return 'before';
-  const met = waysTo(machine, route, 0).filter(({ router, path }) => routers.includes(router) && covers(middleware, path));
+  if (routers.includes(null) && machine.packageOf(middleware.span.file) === machine.packageOf(route.span.file))
+    return 'before';
+  const met = waysTo(machine, route, 0).filter(
+    ({ router, path }) => routers.includes(router) && covers(middleware, path),
+  );
   if (met.length === 0) return null;
-  return middleware.routing.behind !== 'all' && met.every(({ within, span }) => within === middleware.within && span.end < middleware.span.end) ? 'behind' : 'before';
+  return middleware.routing.behind !== 'all' &&
+    met.every(({ within, span }) => within === middleware.within && span.end < middleware.span.end)
+    ? 'behind'
+    : 'before';
 }
 
 /** A router, and those that share its hooks. Null: a loader registers it, for the whole application. */
 function routersOf(machine: Machine, router: string, depth: number): readonly (string | null)[] {
   if (!machine.middlewares.shared.has(router) || depth > DEEPEST) return [router];
   const above = machine.middlewares.mounts.get(router);
-  return above === undefined ? [router, null] : [...above.values()].flatMap((mount) => routersOf(machine, mount.router, depth + 1));
+  return above === undefined
+    ? [router, null]
+    : [...above.values()].flatMap((mount) => routersOf(machine, mount.router, depth + 1));
 }
 
 /** A route as its own router sees it, and as each of those above does. */
 function waysTo(machine: Machine, mount: Mount, depth: number): readonly Mount[] {
-  const above = depth > DEEPEST ? [] : [...(machine.middlewares.mounts.get(mount.router)?.values() ?? [])].filter(({ router }) => router !== mount.router);
-  return [mount, ...above.flatMap((each) => waysTo(machine, { ...each, path: [...each.path, ...mount.path] }, depth + 1))];
+  const above =
+    depth > DEEPEST
+      ? []
+      : [...(machine.middlewares.mounts.get(mount.router)?.values() ?? [])].filter(
+          ({ router }) => router !== mount.router,
+        );
+  return [
+    mount,
+    ...above.flatMap((each) => waysTo(machine, { ...each, path: [...each.path, ...mount.path] }, depth + 1)),
+  ];
 }
 
 function covers({ path: prefix, routing }: Layer, path: readonly string[]): boolean {

@@ -30,7 +30,11 @@ export interface Visit {
 const NEXT = '(next)';
 
 /** The arguments of a visit: the objects of the request, which carry a token so that no other run is taken for this one, and `next`. */
-export function toArguments({ middlewares: { visits } }: Machine, given: readonly Value[], visit: Visit): readonly Value[] {
+export function toArguments(
+  { middlewares: { visits } }: Machine,
+  given: readonly Value[],
+  visit: Visit,
+): readonly Value[] {
   const token = `request ${visits.size}`;
   visits.set(token, visit);
   const objects = given.flatMap((value) => (value.kind === 'external' ? [{ ...value, token }] : []));
@@ -48,17 +52,45 @@ export function findLeft(machine: Machine, object: ExternalValue, name: string):
 }
 
 /** Notes what is put on an object of the request. What a `catch` leaves tells of the failure; a list that is begun empty is followed where it is filled. */
-export function noteLeft(machine: Machine, frame: Frame, { object, name, value, at }: { readonly object: ExternalValue; readonly name: string; readonly value: Value; readonly at: Range }): void {
+export function noteLeft(
+  machine: Machine,
+  frame: Frame,
+  {
+    object,
+    name,
+    value,
+    at,
+  }: { readonly object: ExternalValue; readonly name: string; readonly value: Value; readonly at: Range },
+): void {
   const onLeft = visitOf(machine, object)?.onLeft;
-  if (onLeft === undefined || value.kind === 'undefined' || (value.kind === 'array' && value.items.length === 0) || isCaught(frame.scope)) return;
-  onLeft(frame, { slot: `${object.type}.${name}`, value, span: spanOf(frame.file, at), line: lineAt(machine, frame.file, at.start) });
+  if (
+    onLeft === undefined ||
+    value.kind === 'undefined' ||
+    (value.kind === 'array' && value.items.length === 0) ||
+    isCaught(frame.scope)
+  )
+    return;
+  onLeft(frame, {
+    slot: `${object.type}.${name}`,
+    value,
+    span: spanOf(frame.file, at),
+    line: lineAt(machine, frame.file, at.start),
+  });
 }
 
 /** A call on an object of a request that is being followed. Null: it does what it does for any request. */
-export function callInVisit(machine: Machine, frame: Frame, { receiver, call }: { readonly receiver: ExternalValue; readonly call: Call }): Value | null {
+export function callInVisit(
+  machine: Machine,
+  frame: Frame,
+  { receiver, call }: { readonly receiver: ExternalValue; readonly call: Call },
+): Value | null {
   const visit = visitOf(machine, receiver);
   if (visit === undefined) return null;
-  const [method, name, shape] = [call.method ?? '', textOf(call, [0]), machine.catalog.type(`${receiver.module}:${receiver.type}`)];
+  const [method, name, shape] = [
+    call.method ?? '',
+    textOf(call, [0]),
+    machine.catalog.type(`${receiver.module}:${receiver.type}`),
+  ];
   if (method === NEXT) {
     if (call.args.length === 0) visit.onNext?.();
     return UNKNOWN;
@@ -70,6 +102,7 @@ export function callInVisit(machine: Machine, frame: Frame, { receiver, call }: 
     visit.isBehind = false;
     return receiver;
   }
-  if (shape?.puts?.[method] !== undefined) noteLeft(machine, frame, { object: receiver, name, value: call.args[1] ?? UNKNOWN, at: call.fact });
+  if (shape?.puts?.[method] !== undefined)
+    noteLeft(machine, frame, { object: receiver, name, value: call.args[1] ?? UNKNOWN, at: call.fact });
   return shape?.finds?.includes(method) === true ? (findLeft(machine, receiver, name) ?? null) : null;
 }

@@ -19,19 +19,37 @@ export function toWrapped(machine: Machine, made: ExternalValue, handler: Value 
 }
 
 /** Calls a wrapped handler, or gives it hooks or the function to wrap. */
-export function callWrapped(machine: Machine, frame: Frame, { receiver, call, wraps }: { readonly receiver: ExternalValue; readonly call: Call; readonly wraps: Wrapping }): Value {
+export function callWrapped(
+  machine: Machine,
+  frame: Frame,
+  { receiver, call, wraps }: { readonly receiver: ExternalValue; readonly call: Call; readonly wraps: Wrapping },
+): Value {
   const handler = (call.method === wraps.handler ? call.args[0] : receiver.extra?.get(HANDLER)) ?? UNKNOWN;
-  if (call.method === '') return union(...functionsIn(handler).map((fn) => invoke(machine, frame, fn, call, false).value));
+  if (call.method === '')
+    return union(...functionsIn(handler).map((fn) => invoke(machine, frame, fn, call, false).value));
   const given = call.args.flatMap(alternatives).flatMap((arg) => (arg.kind === 'array' ? arg.items : [arg]));
   handOver(machine, given);
   // Of a chain of calls, only this link.
   const span = spanOf(frame.file, { start: call.fact.callee.end - (call.method ?? '').length, end: call.fact.end });
-  const added = [wraps.before, wraps.after].flatMap((name) => given
-    .flatMap((each) => functionsIn(call.method === name ? each : call.method === wraps.use && each.kind === 'object' ? each.fields.get(name) : undefined))
-    .map((value): HandlerHook => ({
-      value, isBehind: name === wraps.after, span, line: call.fact.line,
-      given: (result) => [{ kind: 'object', id: HANDLER, fields: new Map([[wraps.result, result]]) }],
-    })));
+  const added = [wraps.before, wraps.after].flatMap((name) =>
+    given
+      .flatMap((each) =>
+        functionsIn(
+          call.method === name
+            ? each
+            : call.method === wraps.use && each.kind === 'object'
+              ? each.fields.get(name)
+              : undefined,
+        ),
+      )
+      .map((value): HandlerHook => ({
+        value,
+        isBehind: name === wraps.after,
+        span,
+        line: call.fact.line,
+        given: (result) => [{ kind: 'object', id: HANDLER, fields: new Map([[wraps.result, result]]) }],
+      })),
+  );
   const hooks = [...((receiver.extra === null ? undefined : hooksOf.get(receiver.extra)) ?? []), ...added];
   for (const fn of functionsIn(handler)) for (const hook of hooks) noteHooked(machine, fn, hook);
   const extra = new Map([[HANDLER, handler]]);
@@ -40,5 +58,7 @@ export function callWrapped(machine: Machine, frame: Frame, { receiver, call, wr
 }
 
 function functionsIn(value: Value = UNKNOWN): readonly FunctionValue[] {
-  return alternatives(value).flatMap((each) => (each.kind === 'function' ? [each] : each.kind === 'unknown' ? (each.runs ?? []) : []));
+  return alternatives(value).flatMap((each) =>
+    each.kind === 'function' ? [each] : each.kind === 'unknown' ? (each.runs ?? []) : [],
+  );
 }

@@ -7,7 +7,9 @@ const throwing = new WeakMap<readonly Node[], boolean>();
 
 /** Gives the body of a call, or where nothing is in it but doubts, just these: walks meet such bodies over and over. */
 export function condenser(isInDoubt: Around['isInDoubt']): Around['condensed'] {
-  return oncePerObject((body: readonly Node[]) => (kindsIn(body) === DOUBTS_ONLY && !mayNotReturn(body) ? shortOf(body, isInDoubt) : body));
+  return oncePerObject((body: readonly Node[]) =>
+    kindsIn(body) === DOUBTS_ONLY && !mayNotReturn(body) ? shortOf(body, isInDoubt) : body,
+  );
 }
 
 /** Calls that may publish, and of the others, which may write, the last one: one is enough to ask about. */
@@ -34,7 +36,11 @@ function shortOf(body: readonly Node[], isInDoubt: Around['isInDoubt']): readonl
 function mayNotReturn(nodes: readonly Node[]): boolean {
   let result = throwing.get(nodes);
   if (result === undefined) {
-    result = nodes.some((node) => (node.kind === 'exit' && node.by === 'throw') || ((node.kind === 'call' || node.kind === 'inline' || node.kind === 'unawaited') && mayNotReturn(node.body)));
+    result = nodes.some(
+      (node) =>
+        (node.kind === 'exit' && node.by === 'throw') ||
+        ((node.kind === 'call' || node.kind === 'inline' || node.kind === 'unawaited') && mayNotReturn(node.body)),
+    );
     throwing.set(nodes, result);
   }
   return result;

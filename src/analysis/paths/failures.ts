@@ -41,7 +41,9 @@ export function failedIn(thrown: readonly State[], start: State): readonly State
 
 /** The state in which a failure is caught. Where a publish failed, it is the one that is missing: what is told then is no event of the writes around it. */
 export function caughtOf(thrown: readonly State[], start: State): State | null {
-  return thrown.length === 0 ? start : merge(thrown.map((state) => (ofPublishes.has(state) ? withoutNew(state, start) : state)));
+  return thrown.length === 0
+    ? start
+    : merge(thrown.map((state) => (ofPublishes.has(state) ? withoutNew(state, start) : state)));
 }
 
 /** The state without what was written since `start`. */
@@ -70,7 +72,9 @@ function takesBack(nodes: readonly Node[]): boolean {
   let known = takingBack.get(nodes);
   if (known !== undefined) return known;
   takingBack.set(nodes, false); // a cycle ends here
-  known = hasKind(kindsIn(nodes), 'write') && nodes.some((node) => (node.kind === 'write' ? changesRow(node) : childrenOf(node).some(takesBack)));
+  known =
+    hasKind(kindsIn(nodes), 'write') &&
+    nodes.some((node) => (node.kind === 'write' ? changesRow(node) : childrenOf(node).some(takesBack)));
   takingBack.set(nodes, known);
   return known;
 }

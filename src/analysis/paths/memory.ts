@@ -8,7 +8,10 @@ interface Remembered {
 
 /** What is remembered along a path and what has become of it, oldest first. It never changes, so paths share it; and it is short, so lists are copied and compared faster than maps. */
 export class Memory<K extends Remembered, V = null> {
-  constructor(readonly keys: readonly K[] = [], readonly values: readonly V[] = []) {}
+  constructor(
+    readonly keys: readonly K[] = [],
+    readonly values: readonly V[] = [],
+  ) {}
 
   has(key: K): boolean {
     return this.keys.includes(key);
@@ -28,11 +31,19 @@ export class Memory<K extends Remembered, V = null> {
   /** Some of it; itself, where that is all. */
   filter(isKept: (key: K, value: V) => boolean): Memory<K, V> {
     const kept = this.keys.map((key, index) => isKept(key, this.values[index] as V));
-    return kept.includes(false) ? new Memory(this.keys.filter((_, index) => kept[index]), this.values.filter((_, index) => kept[index])) : this;
+    return kept.includes(false)
+      ? new Memory(
+          this.keys.filter((_, index) => kept[index]),
+          this.values.filter((_, index) => kept[index]),
+        )
+      : this;
   }
 
   equals({ keys, values }: Memory<K, V>): boolean {
-    return keys.length === this.keys.length && keys.every((key, index) => key === this.keys[index] && values[index] === this.values[index]);
+    return (
+      keys.length === this.keys.length &&
+      keys.every((key, index) => key === this.keys[index] && values[index] === this.values[index])
+    );
   }
 
   /** With what others remember; of what is there already, what is more. Most paths that meet have done the same: then it is itself. */
@@ -64,7 +75,8 @@ export class Memory<K extends Remembered, V = null> {
 function fewest<K extends Remembered, V>(keys: K[], values: V[]): Memory<K, V> {
   while (keys.length > MOST) {
     let deepest = 0;
-    for (let index = 1; index < keys.length; index += 1) if ((keys[index] as K).stack.length > (keys[deepest] as K).stack.length) deepest = index;
+    for (let index = 1; index < keys.length; index += 1)
+      if ((keys[index] as K).stack.length > (keys[deepest] as K).stack.length) deepest = index;
     keys.splice(deepest, 1);
     values.splice(deepest, 1);
   }

@@ -21,12 +21,19 @@ export function isAnyFrom(stack: readonly CallNode[], from: number, test: (call:
  */
 export function areOfTwoServices({ write, publish }: Pick<Pair, 'write' | 'publish'>): boolean {
   const parting = partingOf({ write, publish });
-  const isOther = ({ among, caller }: CallNode): boolean => isAnyFrom(write.stack, parting, (call) => {
-    // Two fields of one class are there to hold two things: `this.source`, `this.target`.
-    const isSamePort = call.among?.classes === among?.classes && (call.among?.field === among?.field || call.caller.className !== caller.className);
-    return isSamePort && call.among?.chosen !== among?.chosen;
-  });
+  const isOther = ({ among, caller }: CallNode): boolean =>
+    isAnyFrom(write.stack, parting, (call) => {
+      // Two fields of one class are there to hold two things: `this.source`, `this.target`.
+      const isSamePort =
+        call.among?.classes === among?.classes &&
+        (call.among?.field === among?.field || call.caller.className !== caller.className);
+      return isSamePort && call.among?.chosen !== among?.chosen;
+    });
   const [first, second] = [write.stack[parting], publish.stack[parting]];
   const isOneCall = first !== undefined && second !== undefined && isSameSpan(first.span, second.span);
-  return isAnyFrom(publish.stack, parting, (call) => call.among !== undefined && !(isOneCall && call.among.isPicked === true) && isOther(call));
+  return isAnyFrom(
+    publish.stack,
+    parting,
+    (call) => call.among !== undefined && !(isOneCall && call.among.isPicked === true) && isOther(call),
+  );
 }

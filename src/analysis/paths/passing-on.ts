@@ -19,7 +19,10 @@ export function passingOn(deliver: Deliver): PassesOn {
         return true;
       }
       seen.add(nodes);
-      left.push(...nodes.flatMap(childrenOf), ...nodes.flatMap((node) => (node.kind === 'publish' ? deliver(node).map((call) => call.body) : [])));
+      left.push(
+        ...nodes.flatMap(childrenOf),
+        ...nodes.flatMap((node) => (node.kind === 'publish' ? deliver(node).map((call) => call.body) : [])),
+      );
     }
     // Nothing was found behind any of them.
     for (const nodes of seen) known.set(nodes, false);
@@ -30,10 +33,16 @@ export function passingOn(deliver: Deliver): PassesOn {
 /** Whether a node brings something out of the process, or into an outbox, or may do. */
 function goesOut(node: Node): boolean {
   switch (node.kind) {
-    case 'publish': return node.transport !== 'in-process';
-    case 'write': return node.event !== undefined;
-    case 'doubt': return node.may === 'publish';
-    case 'store': case 'guard': return true;
-    default: return false;
+    case 'publish':
+      return node.transport !== 'in-process';
+    case 'write':
+      return node.event !== undefined;
+    case 'doubt':
+      return node.may === 'publish';
+    case 'store':
+    case 'guard':
+      return true;
+    default:
+      return false;
   }
 }

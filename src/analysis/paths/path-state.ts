@@ -45,7 +45,13 @@ export interface State {
   readonly ended: ReadonlySet<Transaction>;
 }
 
-export const NOTHING_YET: State = { writes: new Memory(), publishes: new Memory(), doubts: new Memory(), open: new Set(), ended: new Set() };
+export const NOTHING_YET: State = {
+  writes: new Memory(),
+  publishes: new Memory(),
+  doubts: new Memory(),
+  open: new Set(),
+  ended: new Set(),
+};
 
 const outer = new WeakMap<Transaction, Transaction>();
 
@@ -63,7 +69,9 @@ export function begin(state: State, transaction: Transaction, isInner: boolean):
 }
 
 function setAside(state: State, transaction: Transaction): State {
-  return state.open.has(transaction) ? renamed(setAside(state, asideOf(transaction)), transaction, asideOf(transaction)) : state;
+  return state.open.has(transaction)
+    ? renamed(setAside(state, asideOf(transaction)), transaction, asideOf(transaction))
+    : state;
 }
 
 function takenUp(state: State, transaction: Transaction): State {
@@ -74,13 +82,22 @@ function takenUp(state: State, transaction: Transaction): State {
 function renamed(state: State, from: Transaction, to: Transaction): State {
   const open = new Set(state.open).add(to);
   open.delete(from);
-  return { ...state, open, writes: state.writes.map((status) => (status.kind === 'pending' && status.transaction === from ? { kind: 'pending', transaction: to } : status)) };
+  return {
+    ...state,
+    open,
+    writes: state.writes.map((status) =>
+      status.kind === 'pending' && status.transaction === from ? { kind: 'pending', transaction: to } : status,
+    ),
+  };
 }
 
 /** The transaction ends: its writes are committed, or gone. */
 export function settle(state: State, transaction: Transaction, commit: Commit | null): State {
   const isOfIt = (status: Status): boolean => status.kind === 'pending' && status.transaction === transaction;
-  const writes = commit === null ? state.writes.filter((_, status) => !isOfIt(status)) : state.writes.map((status) => (isOfIt(status) ? { kind: 'committed', by: commit } : status));
+  const writes =
+    commit === null
+      ? state.writes.filter((_, status) => !isOfIt(status))
+      : state.writes.map((status) => (isOfIt(status) ? { kind: 'committed', by: commit } : status));
   const open = new Set(state.open);
   open.delete(transaction);
   return takenUp({ ...state, writes, open, ended: new Set(state.ended).add(transaction) }, transaction);
@@ -88,19 +105,31 @@ export function settle(state: State, transaction: Transaction, commit: Commit | 
 
 /** The state behind the commit of a transaction that the code here did not open. */
 export function committedElsewhere(state: State, transaction: Transaction): State {
-  return { ...state, writes: state.writes.map((status) => (status.kind === 'pending' && status.transaction === transaction ? { kind: 'committed', by: null } : status)) };
+  return {
+    ...state,
+    writes: state.writes.map((status) =>
+      status.kind === 'pending' && status.transaction === transaction ? { kind: 'committed', by: null } : status,
+    ),
+  };
 }
 
 /** Somebody waited for what was started: all of it, or what `until` names. */
 export function waitFor(state: State, until: string | null): State {
-  const writes = state.writes.map((status) => (status.kind === 'started' && (until === null || status.until === until) ? { kind: 'committed', by: status.by } : status));
+  const writes = state.writes.map((status) =>
+    status.kind === 'started' && (until === null || status.until === until)
+      ? { kind: 'committed', by: status.by }
+      : status,
+  );
   return writes === state.writes ? state : { ...state, writes };
 }
 
 /** What was done since `before` was only started: the code goes on before it is done. */
 export function notWaitedFor(state: State, { writes: before }: State, until: string | null): State {
   const writes = state.writes.map((status, write) => {
-    const isNew = status.kind === 'committed' && write.effect.isSync !== true && before.values[before.keys.indexOf(write)]?.kind !== 'committed';
+    const isNew =
+      status.kind === 'committed' &&
+      write.effect.isSync !== true &&
+      before.values[before.keys.indexOf(write)]?.kind !== 'committed';
     return isNew ? { kind: 'started', until, by: status.by } : status;
   });
   return { ...state, writes };
@@ -116,14 +145,25 @@ export function merge(ends: readonly (State | null)[]): State | null {
   if (states.every((state) => state === first)) return first;
   const rest = [...new Set(states)].slice(1);
   return {
-    writes: first.writes.merge(rest.map(({ writes }) => writes), (status, known) => RANK[status.kind] > RANK[known.kind]),
+    writes: first.writes.merge(
+      rest.map(({ writes }) => writes),
+      (status, known) => RANK[status.kind] > RANK[known.kind],
+    ),
     publishes: first.publishes.merge(rest.map(({ publishes }) => publishes)),
     doubts: first.doubts.merge(rest.map(({ doubts }) => doubts)),
-    open: mergeSets(first.open, rest.map(({ open }) => open)),
-    ended: mergeSets(first.ended, rest.map(({ ended }) => ended)),
+    open: mergeSets(
+      first.open,
+      rest.map(({ open }) => open),
+    ),
+    ended: mergeSets(
+      first.ended,
+      rest.map(({ ended }) => ended),
+    ),
   };
 }
 
 function mergeSets<T>(first: ReadonlySet<T>, rest: readonly ReadonlySet<T>[]): ReadonlySet<T> {
-  return rest.every((other) => other === first || [...other].every((each) => first.has(each))) ? first : new Set([first, ...rest].flatMap((each) => [...each]));
+  return rest.every((other) => other === first || [...other].every((each) => first.has(each)))
+    ? first
+    : new Set([first, ...rest].flatMap((each) => [...each]));
 }

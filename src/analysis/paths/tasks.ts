@@ -10,7 +10,13 @@ import type { Pair } from './walk-result.js';
 export function isOtherTask(pair: Pair): boolean {
   const { write, publish } = pair;
   const common = partingOf(pair);
-  return isBegunAside(pair) || isBegunApart(pair, common) || lastEndless(publish.stack) >= common || lastEndless(write.stack) >= common || isSameWork(pair, common);
+  return (
+    isBegunAside(pair) ||
+    isBegunApart(pair, common) ||
+    lastEndless(publish.stack) >= common ||
+    lastEndless(write.stack) >= common ||
+    isSameWork(pair, common)
+  );
 }
 
 /**
@@ -25,11 +31,22 @@ function isBegunAside({ write, publish, order }: Pair): boolean {
 
 /** Two functions of a module that are given nothing, and that nobody waits for: `dimAll(); tellOfBroken();`. Closures and methods have something in common. */
 function isBegunApart({ write, publish, order }: Pair, common: number): boolean {
-  return order === 'started' && [write.stack[common], publish.stack[common]].every((call) => call?.detached === true && call.args.length === 0 && call.callee.className === null && isSameSpan(call.home.span, call.callee.span));
+  return (
+    order === 'started' &&
+    [write.stack[common], publish.stack[common]].every(
+      (call) =>
+        call?.detached === true &&
+        call.args.length === 0 &&
+        call.callee.className === null &&
+        isSameSpan(call.home.span, call.callee.span),
+    )
+  );
 }
 
 /** A call that never comes back: `repeat(sendReminders); repeat(removeDrafts);`. */
-const isEndless = oncePerObject(({ body }: CallNode) => body.some((node) => node.kind === 'loop' && node.isEndless === true));
+const isEndless = oncePerObject(({ body }: CallNode) =>
+  body.some((node) => node.kind === 'loop' && node.isEndless === true),
+);
 const lastEndless = oncePerObject((stack: readonly CallNode[]) => stack.findLastIndex(isEndless));
 
 /** Two calls of one function that do the same, on other things: `await settle(first); await settle(rest);`. What belongs together, each of them does. */
@@ -45,12 +62,20 @@ function getsTo(body: readonly Node[], way: Pair['write' | 'publish'], depth: nu
   const { span } = call ?? way.effect;
   return (placesIn(body).get(span.start) ?? []).some((node) => {
     if (!isSameSpan(node.span, span)) return false;
-    return node.kind === 'call' ? call !== undefined && isSameSpan(node.callee.span, call.callee.span) && getsTo(node.body, way, depth + 1) : call === undefined;
+    return node.kind === 'call'
+      ? call !== undefined && isSameSpan(node.callee.span, call.callee.span) && getsTo(node.body, way, depth + 1)
+      : call === undefined;
   });
 }
 
 /** The calls and effects of a function itself, by where they start. */
 const placesIn = oncePerObject((body: readonly Node[]) => {
-  const own = (node: Node): readonly Node[] => (node.kind === 'call' ? [node] : [node, ...childrenOf(node).flat().flatMap(own)]);
-  return groupBy(body.flatMap(own).filter((node): node is Node & { readonly span: Span } => 'span' in node && node.span !== undefined), ({ span }) => span.start);
+  const own = (node: Node): readonly Node[] =>
+    node.kind === 'call' ? [node] : [node, ...childrenOf(node).flat().flatMap(own)];
+  return groupBy(
+    body
+      .flatMap(own)
+      .filter((node): node is Node & { readonly span: Span } => 'span' in node && node.span !== undefined),
+    ({ span }) => span.start,
+  );
 });

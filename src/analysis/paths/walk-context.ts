@@ -7,7 +7,11 @@ export interface Context {
   readonly stack: readonly CallNode[];
   /** The walk turns back after so many steps. */
   readonly steps: number;
-  readonly ambient: { readonly transaction: Transaction; readonly joins: 'all' | 'handle'; readonly holdsOthers: boolean } | null;
+  readonly ambient: {
+    readonly transaction: Transaction;
+    readonly joins: 'all' | 'handle';
+    readonly holdsOthers: boolean;
+  } | null;
   /** Transactions that others have begun. */
   readonly begun: ReadonlySet<Transaction>;
   /** Entities whose rows the loops around go over. */
@@ -42,7 +46,11 @@ export function mayThrow(state: State, context: Context): State {
 
 /** Whether a transaction is open that neither this path nor the function that makes its handle, which is not under way, has opened. */
 function isBegunElsewhere(transaction: Transaction, state: State, { begun, stack }: Context): boolean {
-  return begun.has(transaction) && !state.ended.has(transaction) && !stack.some(({ callee }) => isWithin(transaction.site.span, callee.span));
+  return (
+    begun.has(transaction) &&
+    !state.ended.has(transaction) &&
+    !stack.some(({ callee }) => isWithin(transaction.site.span, callee.span))
+  );
 }
 
 /** Whether the function that begins a transaction is under way in a call of its own: `transact(() => transact(save))`. */
@@ -54,7 +62,8 @@ export function isWithinItself({ site }: Transaction, { stack }: Context): boole
 export function transactionOf(ref: TransactionRef, state: State, context: Context): Transaction | null {
   if (context.ambient?.holdsOthers === true) return context.ambient.transaction;
   if (ref.kind === 'handle') return ref.transaction;
-  if (ref.kind === 'runner' && (state.open.has(ref.transaction) || isBegunElsewhere(ref.transaction, state, context))) return ref.transaction;
+  if (ref.kind === 'runner' && (state.open.has(ref.transaction) || isBegunElsewhere(ref.transaction, state, context)))
+    return ref.transaction;
   if (ref.kind === 'runner' && ref.orAmbient !== true) return null;
   if (context.ambient === null) return null;
   return ref.kind === 'ambient' || context.ambient.joins === 'all' ? context.ambient.transaction : null;
@@ -62,5 +71,11 @@ export function transactionOf(ref: TransactionRef, state: State, context: Contex
 
 /** Whether an event was published before the rows were read that a loop changes: it is not about them, `await tellClosed(club); for (const member of await find(club)) …`. */
 export function isBeforeRead({ effect, stack }: Occurrence<PublishEffect>, target: string, context: Context): boolean {
-  return context.reads.some(({ rows, at, depth }) => rows === target && stack.length >= depth && context.stack.every((call, index) => index >= depth || call === stack[index]) && (stack[depth]?.span ?? effect.span).start < at);
+  return context.reads.some(
+    ({ rows, at, depth }) =>
+      rows === target &&
+      stack.length >= depth &&
+      context.stack.every((call, index) => index >= depth || call === stack[index]) &&
+      (stack[depth]?.span ?? effect.span).start < at,
+  );
 }

@@ -1,6 +1,16 @@
 import { OUTBOX } from '../../core/finding.js';
 import type { Pair, Walk } from './walk-result.js';
-import { hasKind, kindsIn, type CallNode, type DoubtEffect, type Node, type PublishEffect, type StoreEffect, type Transaction, type WriteEffect } from '../effects/effects.js';
+import {
+  hasKind,
+  kindsIn,
+  type CallNode,
+  type DoubtEffect,
+  type Node,
+  type PublishEffect,
+  type StoreEffect,
+  type Transaction,
+  type WriteEffect,
+} from '../effects/effects.js';
 import { isBeforeRead, isWithinItself, mayThrow, transactionOf, type Context } from './walk-context.js';
 import { caughtOf, failedIn, isOfFailure, isTakenBack, noteDealtWith, publishMayFail } from './failures.js';
 import { eventIn, isMark, wakesRelay } from '../effects/relays.js';
@@ -9,7 +19,19 @@ import { Ends } from './ends.js';
 import { asSentAgain } from '../effects/retries.js';
 import type { Around } from './around.js';
 import { besideWrites, relatedPairs } from './related-pairs.js';
-import { begin, committedElsewhere, isStoredIn, merge, notWaitedFor, NOTHING_YET, settle, waitFor, type Occurrence, type State, type Status } from './path-state.js';
+import {
+  begin,
+  committedElsewhere,
+  isStoredIn,
+  merge,
+  notWaitedFor,
+  NOTHING_YET,
+  settle,
+  waitFor,
+  type Occurrence,
+  type State,
+  type Status,
+} from './path-state.js';
 
 const EXITS = { return: 'returned', throw: 'thrown', break: 'breaks' } as const;
 
@@ -27,15 +49,49 @@ interface Manner {
 export function walk(nodes: readonly Node[], { begun, isShared }: Manner, around: Around): Walk {
   const walker = new Walker(around, isShared);
   const returned: State[] = [];
-  walker.run(nodes, NOTHING_YET, { stack: [], steps: LARGEST_WALK, ambient: null, begun, beforeFailure: null, isTakenBack: false, isDelivered: false, rows: [], reads: [], thrown: null, returned, breaks: null, continues: null, labels: [], leaving: null });
+  walker.run(nodes, NOTHING_YET, {
+    stack: [],
+    steps: LARGEST_WALK,
+    ambient: null,
+    begun,
+    beforeFailure: null,
+    isTakenBack: false,
+    isDelivered: false,
+    rows: [],
+    reads: [],
+    thrown: null,
+    returned,
+    breaks: null,
+    continues: null,
+    labels: [],
+    leaving: null,
+  });
   const isStored = walker.stores.length > 0 || walker.publishes.some(({ effect }) => effect.bus === OUTBOX);
   for (const publish of walker.publishes) if (isStored && wakesRelay(publish)) walker.relayed.add(publish);
   // An event of which the outbox says that it was sent is in there, should the code not get as far as to publish it.
-  const pairs = relatedPairs(walker.pairs, (publish) => walker.stored.has(publish) || walker.marked.has(publish) || (isStored && wakesRelay(publish)));
+  const pairs = relatedPairs(
+    walker.pairs,
+    (publish) => walker.stored.has(publish) || walker.marked.has(publish) || (isStored && wakesRelay(publish)),
+  );
   const paired = new Set(pairs.map(({ publish }) => publish));
   // Kept for every entry until the scan ends: the writes and the states on the way are not.
   const { publishes, writes, stores, relayed, stored, acrossRounds, doubted, unclear, isCut } = walker;
-  return { pairs, paired, besideWrites: besideWrites(publishes.filter((publish) => !paired.has(publish)), writes), publishes, stores, relayed, stored, acrossRounds, doubted, unclear, isCut };
+  return {
+    pairs,
+    paired,
+    besideWrites: besideWrites(
+      publishes.filter((publish) => !paired.has(publish)),
+      writes,
+    ),
+    publishes,
+    stores,
+    relayed,
+    stored,
+    acrossRounds,
+    doubted,
+    unclear,
+    isCut,
+  };
 }
 
 class Walker {
@@ -56,14 +112,21 @@ class Walker {
   private visited = 0;
   private readonly ends = new Ends();
   /** What runs after the commit of a transaction, and from where. */
-  private readonly waiting = new Map<Transaction, readonly { readonly body: readonly Node[]; readonly stack: readonly CallNode[] }[]>();
+  private readonly waiting = new Map<
+    Transaction,
+    readonly { readonly body: readonly Node[]; readonly stack: readonly CallNode[] }[]
+  >();
 
-  constructor(private readonly around: Around, private readonly isShared: boolean) {}
+  constructor(
+    private readonly around: Around,
+    private readonly isShared: boolean,
+  ) {}
 
   /** State behind the nodes; null when no path gets there. */
   run(nodes: readonly Node[], start: State, outer: Context): State | null {
     const last = nodes.at(-1);
-    const beforeFailure = last?.kind !== 'exit' ? outer.beforeFailure : last.by === 'throw' ? (outer.beforeFailure ?? start.writes) : null;
+    const beforeFailure =
+      last?.kind !== 'exit' ? outer.beforeFailure : last.by === 'throw' ? (outer.beforeFailure ?? start.writes) : null;
     const context = beforeFailure === outer.beforeFailure ? outer : { ...outer, beforeFailure };
     let state: State | null = start;
     for (const node of nodes) {
@@ -82,28 +145,52 @@ class Walker {
     switch (node.kind) {
       case 'write': {
         const event = eventIn(this.around, node, { publishes: state.publishes.keys, rows: context.rows });
-        return event === null ? this.write(node, mayThrow(state, context), context) : this.publish(event, event.awaited ? publishMayFail(state, context) : state, context);
+        return event === null
+          ? this.write(node, mayThrow(state, context), context)
+          : this.publish(event, event.awaited ? publishMayFail(state, context) : state, context);
       }
-      case 'publish': return this.publish(node, node.awaited ? publishMayFail(state, context) : state, context);
+      case 'publish':
+        return this.publish(node, node.awaited ? publishMayFail(state, context) : state, context);
       case 'store':
-        this.stores.push({ effect: node, stack: context.stack, transaction: transactionOf(node.transaction, state, context) });
+        this.stores.push({
+          effect: node,
+          stack: context.stack,
+          transaction: transactionOf(node.transaction, state, context),
+        });
         return state;
-      case 'doubt': return this.around.isInDoubt(node) ? this.doubt(node, node.awaited ? mayThrow(state, context) : state, context) : state;
+      case 'doubt':
+        return this.around.isInDoubt(node)
+          ? this.doubt(node, node.awaited ? mayThrow(state, context) : state, context)
+          : state;
       case 'unwritten': {
         const latestOne = state.writes.keys.findLast((write) => write.effect === node.write);
         return { ...state, writes: state.writes.filter((write) => write !== latestOne) };
       }
-      case 'answered': return this.answered(node, state);
-      case 'risk': return mayThrow(state, context);
-      case 'guard': case 'staged': return state;
-      case 'open': return begin(state, node.transaction, isWithinItself(node.transaction, context));
-      case 'commit': return this.runDeferred(node.transaction, settle(mayThrow(state, context), node.transaction, { span: node.span, line: node.line, isEnd: false }), context);
-      case 'rollback': return settle(state, node.transaction, null);
-      case 'scope': return this.scope(node, state, context);
-      case 'outside': return this.run(node.body, state, { ...context, ambient: null });
+      case 'answered':
+        return this.answered(node, state);
+      case 'risk':
+        return mayThrow(state, context);
+      case 'guard':
+      case 'staged':
+        return state;
+      case 'open':
+        return begin(state, node.transaction, isWithinItself(node.transaction, context));
+      case 'commit':
+        return this.runDeferred(
+          node.transaction,
+          settle(mayThrow(state, context), node.transaction, { span: node.span, line: node.line, isEnd: false }),
+          context,
+        );
+      case 'rollback':
+        return settle(state, node.transaction, null);
+      case 'scope':
+        return this.scope(node, state, context);
+      case 'outside':
+        return this.run(node.body, state, { ...context, ambient: null });
       case 'deferred':
         return this.deferred(node, state, context);
-      case 'call': return node.isOwnBus === true ? this.heard([node], state, context) : this.call(node, state, context);
+      case 'call':
+        return node.isOwnBus === true ? this.heard([node], state, context) : this.call(node, state, context);
       case 'inline': {
         const returned: State[] = [];
         const end = this.run(node.body, state, { ...context, returned, breaks: null, continues: null, leaving: null });
@@ -112,23 +199,38 @@ class Walker {
       }
       case 'choice': {
         const breaks: State[] = [];
-        const inner = node.isSwitch === true ? { ...context, breaks } : node.label === undefined ? context : { ...context, labels: [...context.labels, { name: node.label, breaks, continues: [] }] };
+        const inner =
+          node.isSwitch === true
+            ? { ...context, breaks }
+            : node.label === undefined
+              ? context
+              : { ...context, labels: [...context.labels, { name: node.label, breaks, continues: [] }] };
         return merge(node.arms.map((arm) => this.run(arm, state, inner)).concat(breaks));
       }
-      case 'loop': return this.loop(node, state, context);
-      case 'try': return this.tryBlock(node, state, context);
-      case 'chain': return this.chain(node, state, context);
+      case 'loop':
+        return this.loop(node, state, context);
+      case 'try':
+        return this.tryBlock(node, state, context);
+      case 'chain':
+        return this.chain(node, state, context);
       case 'unawaited': {
         const end = this.run(node.body, state, { ...context, thrown: null });
         return end === null ? null : notWaitedFor(end, state, node.until);
       }
-      case 'settled': return waitFor(mayThrow(state, context), node.until);
+      case 'settled':
+        return waitFor(mayThrow(state, context), node.until);
       case 'exit': {
         const named = node.label === undefined ? undefined : context.labels.findLast(({ name }) => name === node.label);
-        const left = { return: context.returned, throw: context.thrown, break: named?.breaks ?? context.breaks, continue: named?.continues ?? context.continues }[node.by];
+        const left = {
+          return: context.returned,
+          throw: context.thrown,
+          break: named?.breaks ?? context.breaks,
+          continue: named?.continues ?? context.continues,
+        }[node.by];
         left?.push(state);
         if (node.by === 'return') this.ends.note(node, state, context.returned);
-        if (node.by !== 'continue' && left !== null && left === context.leaving?.by[EXITS[node.by]]) context.leaving.states.push(state);
+        if (node.by !== 'continue' && left !== null && left === context.leaving?.by[EXITS[node.by]])
+          context.leaving.states.push(state);
         return null;
       }
     }
@@ -139,19 +241,35 @@ class Walker {
     const possible = this.ends.of(call, name, is);
     if (possible === null) return state;
     const writes = state.writes.filter((write) => !write.stack.includes(call) || possible.writes.has(write));
-    const publishes = state.publishes.filter((publish) => !publish.stack.includes(call) || possible.publishes.has(publish));
+    const publishes = state.publishes.filter(
+      (publish) => !publish.stack.includes(call) || possible.publishes.has(publish),
+    );
     return writes === state.writes && publishes === state.publishes ? state : { ...state, writes, publishes };
   }
 
   private loop(node: Extract<Node, { kind: 'loop' }>, state: State, outer: Context): State | null {
     const breaks: State[] = [];
     const continues: State[] = [];
-    const inside = node.label === undefined ? outer : { ...outer, labels: [...outer.labels, { name: node.label, breaks, continues }] };
-    const context = node.rows === null ? inside : { ...inside, rows: [...outer.rows, node.rows], reads: node.readAt === undefined ? outer.reads : [...outer.reads, { rows: node.rows, at: node.readAt, depth: outer.stack.length }] };
+    const inside =
+      node.label === undefined
+        ? outer
+        : { ...outer, labels: [...outer.labels, { name: node.label, breaks, continues }] };
+    const context =
+      node.rows === null
+        ? inside
+        : {
+            ...inside,
+            rows: [...outer.rows, node.rows],
+            reads:
+              node.readAt === undefined
+                ? outer.reads
+                : [...outer.reads, { rows: node.rows, at: node.readAt, depth: outer.stack.length }],
+          };
     const end = this.run(node.body, state, { ...context, breaks, continues, leaving: null });
     const round = merge([end, ...continues]);
     const kinds = kindsIn(node.body);
-    if (round !== null && outer.leaving === null && hasKind(kinds, 'write') && hasKind(kinds, 'publish')) this.secondRound(node, round, context);
+    if (round !== null && outer.leaving === null && hasKind(kinds, 'write') && hasKind(kinds, 'publish'))
+      this.secondRound(node, round, context);
     return merge([state, round, ...breaks]);
   }
 
@@ -162,11 +280,16 @@ class Walker {
     const by = { returned: [] as State[], thrown: [] as State[], breaks: [] as State[] };
     const [states, continues]: [State[], State[]] = [[], []];
     const end = this.run(body, start, { ...context, ...by, continues, leaving: { states, by } });
-    const isLast = ({ publish }: Pair): boolean => states.some((left) => left.publishes.has(publish)) && ![end, ...continues].some((state) => state?.publishes.has(publish) === true);
+    const isLast = ({ publish }: Pair): boolean =>
+      states.some((left) => left.publishes.has(publish)) &&
+      ![end, ...continues].some((state) => state?.publishes.has(publish) === true);
     const relayed = new Set([...this.relayed].map(({ effect }) => effect));
     const isKnown = ({ effect }: Occurrence<PublishEffect>): boolean => told.has(effect) || relayed.has(effect);
     const [written, published] = [new Set(start.writes.keys), new Set(start.publishes.keys)];
-    const across = this.pairs.filter(({ write, publish, order }) => order !== 'after' && written.has(write) && !published.has(publish) && !isKnown(publish));
+    const across = this.pairs.filter(
+      ({ write, publish, order }) =>
+        order !== 'after' && written.has(write) && !published.has(publish) && !isKnown(publish),
+    );
     const late = across.filter(isLast);
     if (!hasItems) for (const { publish } of across) this.acrossRounds.add(publish.effect);
     Object.assign(this, { pairs, publishes, told });
@@ -181,19 +304,35 @@ class Walker {
 
   private write(effect: WriteEffect, state: State, context: Context): State {
     const transaction = transactionOf(effect.transaction, state, context);
-    const occurrence = { effect, stack: context.stack, transaction, isElsewhere: transaction !== null && !state.open.has(transaction), during: state.open };
+    const occurrence = {
+      effect,
+      stack: context.stack,
+      transaction,
+      isElsewhere: transaction !== null && !state.open.has(transaction),
+      during: state.open,
+    };
     this.writes.push(occurrence);
     for (const publish of state.publishes.keys) {
       // A loop over rows that publishes each, and marks it then or all of them behind the loop, is a relay at work.
       const isMarked = isMark(this.around, occurrence, publish);
-      const isOfRelay = isMarked || (effect.target !== null && effect.marksNothing !== true && ((context.rows.includes(effect.target) && !isBeforeRead(publish, effect.target, context)) || publish.rows?.includes(effect.target) === true));
+      const isOfRelay =
+        isMarked ||
+        (effect.target !== null &&
+          effect.marksNothing !== true &&
+          ((context.rows.includes(effect.target) && !isBeforeRead(publish, effect.target, context)) ||
+            publish.rows?.includes(effect.target) === true));
       if (isStoredIn(publish, transaction)) this.stored.add(publish);
       if (isOfRelay) this.relayed.add(publish);
       if (isMarked) this.marked.add(publish);
       if (!isOfRelay) this.join({ write: occurrence, publish, order: 'after', commit: null });
     }
     for (const doubt of state.doubts.keys) if (doubt.effect.may === 'publish') this.unclear.add(doubt);
-    const status = transaction !== null ? { kind: 'pending' as const, transaction } : effect.awaited ? { kind: 'committed' as const, by: null } : { kind: 'started' as const, until: null, by: null };
+    const status =
+      transaction !== null
+        ? { kind: 'pending' as const, transaction }
+        : effect.awaited
+          ? { kind: 'committed' as const, by: null }
+          : { kind: 'started' as const, until: null, by: null };
     return { ...state, writes: state.writes.with(occurrence, status) };
   }
 
@@ -211,16 +350,29 @@ class Walker {
     const heard = asSentAgain(asHeard(published, context.stack), context.stack);
     const effect = context.isTakenBack && heard.awaited && state.open.size === 0 ? asAnswered(heard) : heard;
     if (context.isDelivered && effect.transport === 'in-process') return this.delivered(effect, state, context);
-    const occurrence = { effect, stack: context.stack, transaction: effect.joins === undefined ? null : transactionOf(effect.joins, state, context), rows: context.rows.length === 0 ? undefined : context.rows };
+    const occurrence = {
+      effect,
+      stack: context.stack,
+      transaction: effect.joins === undefined ? null : transactionOf(effect.joins, state, context),
+      rows: context.rows.length === 0 ? undefined : context.rows,
+    };
     this.publishes.push(occurrence);
-    if (state.writes.values.some((status) => status.kind === 'pending' && isStoredIn(occurrence, status.transaction))) this.stored.add(occurrence);
+    if (state.writes.values.some((status) => status.kind === 'pending' && isStoredIn(occurrence, status.transaction)))
+      this.stored.add(occurrence);
     for (const [index, write] of state.writes.keys.entries()) {
       const status = state.writes.values[index] as Status;
       // Code that reports its own failure says nothing of what others wrote before; of what it has done about the failure, it does.
       if (context.beforeFailure?.has(write) === true && write.stack !== context.stack && !isOfFailure(write)) continue;
       // A relay that deletes the events before it publishes them loses what it does not get to.
-      if (isMark(this.around, write, occurrence) && !(write.effect.takesOut === true && status.kind === 'committed')) this.relayed.add(occurrence);
-      else this.join({ write, publish: occurrence, order: status.kind, commit: status.kind === 'committed' ? status.by : null });
+      if (isMark(this.around, write, occurrence) && !(write.effect.takesOut === true && status.kind === 'committed'))
+        this.relayed.add(occurrence);
+      else
+        this.join({
+          write,
+          publish: occurrence,
+          order: status.kind,
+          commit: status.kind === 'committed' ? status.by : null,
+        });
     }
     for (const doubt of state.doubts.keys) if (doubt.effect.may === 'write') this.doubted.set(occurrence, doubt);
     return this.delivered(effect, { ...state, publishes: state.publishes.with(occurrence, null) }, context);
@@ -232,8 +384,11 @@ class Walker {
     if (effect.isSignal === true && context.stack.at(-1)?.isOwnBus === true) return state;
     const stored = this.around.storedBy(effect);
     if (stored !== null) return this.write(stored, mayThrow(state, context), context);
-    const calls = this.around.deliver(effect).filter(({ callee }) => !context.stack.some((outer) => outer.callee === callee));
-    if (effect.isRequest && effect.isSignal !== true) return calls.length === 0 ? state : this.dispatched(effect, calls, state, context);
+    const calls = this.around
+      .deliver(effect)
+      .filter(({ callee }) => !context.stack.some((outer) => outer.callee === callee));
+    if (effect.isRequest && effect.isSignal !== true)
+      return calls.length === 0 ? state : this.dispatched(effect, calls, state, context);
     return this.heard(calls, state, context);
   }
 
@@ -241,7 +396,14 @@ class Walker {
     const calls = all.filter(({ body }) => this.around.passesOn(body));
     const written = this.writes.length;
     const inner: Context = { ...context, isDelivered: true, thrown: null };
-    const start = calls.length === 0 || state.writes.keys.length > 0 ? state : this.writtenBeside(all.filter((call) => !calls.includes(call)), state, inner);
+    const start =
+      calls.length === 0 || state.writes.keys.length > 0
+        ? state
+        : this.writtenBeside(
+            all.filter((call) => !calls.includes(call)),
+            state,
+            inner,
+          );
     let { publishes } = state;
     for (const call of calls) {
       const end = this.call(call, { ...start, publishes: NOTHING_YET.publishes, doubts: NOTHING_YET.doubts }, inner);
@@ -254,7 +416,9 @@ class Walker {
   /** What the other subscribers of an event write that its announcer has not written: nobody waits for that, and the event goes on all the same. */
   private writtenBeside(others: readonly CallNode[], state: State, context: Context): State {
     const before = { ...state, publishes: NOTHING_YET.publishes, doubts: NOTHING_YET.doubts };
-    const ends = others.filter(({ body }) => hasKind(kindsIn(body), 'write')).flatMap((call) => this.call({ ...call, isGuess: true }, before, context) ?? []);
+    const ends = others
+      .filter(({ body }) => hasKind(kindsIn(body), 'write'))
+      .flatMap((call) => this.call({ ...call, isGuess: true }, before, context) ?? []);
     return notWaitedFor(merge([before, ...ends]) ?? before, before, null);
   }
 
@@ -266,8 +430,12 @@ class Walker {
   }
 
   private scope(node: Extract<Node, { kind: 'scope' }>, state: State, context: Context): State | null {
-    const ambient = node.ambient === 'no' ? context.ambient : { transaction: node.transaction, joins: node.ambient, holdsOthers: node.holdsOthers === true };
-    const isJoined = context.ambient !== null && (node.ambient !== 'no' || context.ambient.holdsOthers) && node.isOwn !== true;
+    const ambient =
+      node.ambient === 'no'
+        ? context.ambient
+        : { transaction: node.transaction, joins: node.ambient, holdsOthers: node.holdsOthers === true };
+    const isJoined =
+      context.ambient !== null && (node.ambient !== 'no' || context.ambient.holdsOthers) && node.isOwn !== true;
     if (isJoined) return this.run(node.body, state, context); // REQUIRED: the outer transaction goes on
     const thrown: State[] = [];
     const returned: State[] = [];
@@ -276,15 +444,26 @@ class Walker {
     for (const each of thrown) context.thrown?.push(settle(each, node.transaction, null));
     const done = merge([...returned, end]);
     if (done === null) return null;
-    return this.runDeferred(node.transaction, settle(done, node.transaction, { span: node.span ?? node.transaction.site.span, line: node.line, isEnd: true }), context);
+    return this.runDeferred(
+      node.transaction,
+      settle(done, node.transaction, { span: node.span ?? node.transaction.site.span, line: node.line, isEnd: true }),
+      context,
+    );
   }
 
   /** Keeps what runs after a commit for that, the innermost one where nothing says which; where no transaction is known to be open, it runs at once. */
-  private deferred({ body, transaction: ref }: Extract<Node, { kind: 'deferred' }>, state: State, context: Context): State | null {
+  private deferred(
+    { body, transaction: ref }: Extract<Node, { kind: 'deferred' }>,
+    state: State,
+    context: Context,
+  ): State | null {
     const isOpen = 'transaction' in ref && state.open.has(ref.transaction);
     // The handle that came with an event is of whoever announced that.
-    const isOfEvent = 'transaction' in ref && !state.ended.has(ref.transaction) && context.stack.some(({ bus }) => bus !== undefined);
-    const transaction = isOpen ? ref.transaction : context.ambient?.transaction ?? (ref.kind === 'none' || isOfEvent ? [...state.open].at(-1) : undefined);
+    const isOfEvent =
+      'transaction' in ref && !state.ended.has(ref.transaction) && context.stack.some(({ bus }) => bus !== undefined);
+    const transaction = isOpen
+      ? ref.transaction
+      : (context.ambient?.transaction ?? (ref.kind === 'none' || isOfEvent ? [...state.open].at(-1) : undefined));
     if (transaction === undefined && 'transaction' in ref) {
       // Whoever opened it commits it later on, and then this runs; what follows here comes before that.
       this.run(body, committedElsewhere(state, ref.transaction), context);
@@ -297,7 +476,8 @@ class Walker {
 
   private runDeferred(transaction: Transaction, committed: State, context: Context): State | null {
     let state: State | null = committed;
-    for (const { body, stack } of this.waiting.get(transaction) ?? []) state = state === null ? null : this.run(body, state, { ...context, stack });
+    for (const { body, stack } of this.waiting.get(transaction) ?? [])
+      state = state === null ? null : this.run(body, state, { ...context, stack });
     this.waiting.delete(transaction);
     return state;
   }
@@ -306,7 +486,18 @@ class Walker {
     const returned: State[] = [];
     const thrown = context.thrown === null ? null : [];
     const steps = this.isShared ? (this.visited + context.steps) / 2 : context.steps;
-    const inner: Context = { ...context, steps, stack: context.stack.concat(node), beforeFailure: null, isTakenBack: context.isTakenBack && !node.detached, thrown, returned, breaks: null, continues: null, leaving: null };
+    const inner: Context = {
+      ...context,
+      steps,
+      stack: context.stack.concat(node),
+      beforeFailure: null,
+      isTakenBack: context.isTakenBack && !node.detached,
+      thrown,
+      returned,
+      breaks: null,
+      continues: null,
+      leaving: null,
+    };
     const end = this.run(this.around.condensed(node.body), state, inner);
     if (thrown !== null && thrown.length > 0) context.thrown?.push(...failedIn(thrown, state));
     this.ends.keep(node, returned, end);

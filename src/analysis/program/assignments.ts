@@ -17,7 +17,10 @@ export function assignersOf(facts: FileFacts, target: string): readonly Function
 /** Whether a function gives a variable of the module (`name`), a field (`this.name`) or a static (`Class.name`) another value; `queue.push(order)` does not. */
 export function isReplaced(facts: FileFacts, target: string): boolean {
   let isAssigned = false;
-  for (const { body } of facts.functions) visitSteps(body, (e) => { isAssigned ||= e.kind === 'assign' && nameOf(e.target) === target; });
+  for (const { body } of facts.functions)
+    visitSteps(body, (e) => {
+      isAssigned ||= e.kind === 'assign' && nameOf(e.target) === target;
+    });
   return isAssigned;
 }
 
@@ -33,9 +36,17 @@ export function isEmptied(facts: FileFacts, target: string): boolean {
     const names = new Set<string | null>();
     for (const { name, body } of facts.functions) {
       visitSteps(body, (e) => {
-        if (e.kind === 'call' && e.callee.kind === 'member' && TAKES.has(e.callee.name)) names.add(nameOf(e.callee.object));
-        else if (e.kind === 'assign' && e.target.kind === 'member' && e.target.name === 'length') names.add(nameOf(e.target.object));
-        else if (e.kind === 'assign' && e.value.kind === 'array' && e.value.items.length === 0 && name !== 'constructor') names.add(nameOf(e.target));
+        if (e.kind === 'call' && e.callee.kind === 'member' && TAKES.has(e.callee.name))
+          names.add(nameOf(e.callee.object));
+        else if (e.kind === 'assign' && e.target.kind === 'member' && e.target.name === 'length')
+          names.add(nameOf(e.target.object));
+        else if (
+          e.kind === 'assign' &&
+          e.value.kind === 'array' &&
+          e.value.items.length === 0 &&
+          name !== 'constructor'
+        )
+          names.add(nameOf(e.target));
       });
     }
     names.delete(null);
@@ -46,7 +57,15 @@ export function isEmptied(facts: FileFacts, target: string): boolean {
 
 /** `name`, `this.name`, `Class.name`; null: it is something else. */
 function nameOf(e: Expression): string | null {
-  return e.kind === 'name' ? e.name : e.kind !== 'member' ? null : e.object.kind === 'this' ? `this.${e.name}` : e.object.kind === 'name' ? `${e.object.name}.${e.name}` : null;
+  return e.kind === 'name'
+    ? e.name
+    : e.kind !== 'member'
+      ? null
+      : e.object.kind === 'this'
+        ? `this.${e.name}`
+        : e.object.kind === 'name'
+          ? `${e.object.name}.${e.name}`
+          : null;
 }
 
 const fillers = new WeakMap<FileFacts, ReadonlyMap<string, readonly Step[]>>();
@@ -73,7 +92,13 @@ function fillerIndex(facts: FileFacts): Map<string, Step[]> {
     const note = (expression: Expression): void => {
       if (expression.kind === 'function') visitSteps((facts.functions[expression.id] as FunctionFact).body, note);
       const object = filledBy(expression) ?? filledByHelper(facts, expression);
-      const key = exportsSome(expression) ? SOME_EXPORT : object?.kind === 'name' ? object.name : expression.kind === 'assign' && expression.target.kind === 'name' ? `=${expression.target.name}` : null;
+      const key = exportsSome(expression)
+        ? SOME_EXPORT
+        : object?.kind === 'name'
+          ? object.name
+          : expression.kind === 'assign' && expression.target.kind === 'name'
+            ? `=${expression.target.name}`
+            : null;
       const steps = key === null ? [] : (index.get(key) ?? []);
       if (key !== null && !steps.includes(step)) index.set(key, [...steps, step]);
     };
@@ -95,15 +120,23 @@ const PUTS = new Set(['set', 'push', 'unshift', 'add']);
 
 /** What an expression puts something into: `models[name] = …`, `models.set(name, …)`, `Object.assign(models, …)`. */
 function filledBy(e: Expression): Expression | null {
-  if (e.kind === 'assign') return e.target.kind === 'member' || e.target.kind === 'index' ? rootOf(e.target.object) : null;
+  if (e.kind === 'assign')
+    return e.target.kind === 'member' || e.target.kind === 'index' ? rootOf(e.target.object) : null;
   if (e.kind !== 'call' || e.callee.kind !== 'member') return null;
-  return PUTS.has(e.callee.name) ? e.callee.object : MERGES.has(e.callee.name) || e.callee.name === 'defineProperty' ? (e.args[0] ?? null) : null;
+  return PUTS.has(e.callee.name)
+    ? e.callee.object
+    : MERGES.has(e.callee.name) || e.callee.name === 'defineProperty'
+      ? (e.args[0] ?? null)
+      : null;
 }
 
 /** The object that a module makes empty and gives to a function for nothing in return: `const models = {}; register(models);`. */
 function filledByHelper(facts: FileFacts, e: Expression): Expression | null {
-  const isEmpty = (value: Expression | null): boolean => (value?.kind === 'cast' ? isEmpty(value.of) : value?.kind === 'object' && value.properties.length === 0);
-  return e.kind === 'call' && e.discarded && e.callee.kind !== 'member' ? (e.args.find((arg) => arg.kind === 'name' && isEmpty(declarationOf(facts, arg.name)?.value ?? null)) ?? null) : null;
+  const isEmpty = (value: Expression | null): boolean =>
+    value?.kind === 'cast' ? isEmpty(value.of) : value?.kind === 'object' && value.properties.length === 0;
+  return e.kind === 'call' && e.discarded && e.callee.kind !== 'member'
+    ? (e.args.find((arg) => arg.kind === 'name' && isEmpty(declarationOf(facts, arg.name)?.value ?? null)) ?? null)
+    : null;
 }
 
 /** `schema` of `schema.methods`. */
@@ -115,9 +148,20 @@ function indexOf(facts: FileFacts): Map<string, FunctionFact[]> {
   const index = new Map<string, FunctionFact[]>();
   for (const fact of facts.functions) {
     visitSteps(fact.body, (expression) => {
-      const target = expression.kind === 'assign' ? expression.target : expression.kind === 'call' ? filledBy(expression) : null;
+      const target =
+        expression.kind === 'assign' ? expression.target : expression.kind === 'call' ? filledBy(expression) : null;
       if (target === null) return;
-      const key = exportsSome(expression) ? SOME_EXPORT : target.kind === 'name' ? target.name : target.kind !== 'member' ? null : target.object.kind === 'this' ? `this.${target.name}` : target.object.kind === 'name' && expression.kind === 'assign' ? `${target.object.name}.${target.name}` : null;
+      const key = exportsSome(expression)
+        ? SOME_EXPORT
+        : target.kind === 'name'
+          ? target.name
+          : target.kind !== 'member'
+            ? null
+            : target.object.kind === 'this'
+              ? `this.${target.name}`
+              : target.object.kind === 'name' && expression.kind === 'assign'
+                ? `${target.object.name}.${target.name}`
+                : null;
       if (key === null) return;
       const home = homeFact(facts, fact);
       const list = index.get(key) ?? [];
@@ -138,7 +182,9 @@ export function exportsByName(facts: FileFacts): boolean {
 function exportsSome(e: Expression): boolean {
   if (e.kind !== 'assign' || e.target.kind !== 'index') return false;
   const { object } = e.target;
-  return object.kind === 'member' ? object.name === EXPORTED && object.object.kind === 'name' && object.object.name === 'module' : object.kind === 'name' && object.name === EXPORTED;
+  return object.kind === 'member'
+    ? object.name === EXPORTED && object.object.kind === 'name' && object.object.name === 'module'
+    : object.kind === 'name' && object.name === EXPORTED;
 }
 
 /** The named function around a closure. */

@@ -18,7 +18,16 @@ export function autoImports(files: ReadonlyMap<string, FileFacts>): (file: strin
     if (kind === undefined) return [];
     const root = config.slice(0, config.length - posix.basename(config).length);
     const folders = SERVER[kind].map((folder) => root + folder);
-    return [{ root, folders, exported: exportsBelow(files, folders.map((folder) => `${folder}utils/`)) }];
+    return [
+      {
+        root,
+        folders,
+        exported: exportsBelow(
+          files,
+          folders.map((folder) => `${folder}utils/`),
+        ),
+      },
+    ];
   });
   // A layer or another application further in has its own.
   applications.sort((a, b) => b.root.length - a.root.length);
@@ -31,12 +40,16 @@ export function autoImports(files: ReadonlyMap<string, FileFacts>): (file: strin
   };
 }
 
-function exportsBelow(files: ReadonlyMap<string, FileFacts>, folders: readonly string[]): ReadonlyMap<string, AutoImport> {
+function exportsBelow(
+  files: ReadonlyMap<string, FileFacts>,
+  folders: readonly string[],
+): ReadonlyMap<string, AutoImport> {
   const exported = new Map<string, AutoImport>();
   for (const { file, exports } of files.values()) {
     if (!folders.some((folder) => file.startsWith(folder))) continue;
     // What a file exports by default is called like the file.
-    for (const { name } of exports) if (name !== '*') exported.set(name === 'default' ? nameOf(file) : name, { file, name });
+    for (const { name } of exports)
+      if (name !== '*') exported.set(name === 'default' ? nameOf(file) : name, { file, name });
   }
   return exported;
 }

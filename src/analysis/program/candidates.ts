@@ -17,7 +17,26 @@ const CALLED = /\.\s*(\w+)\s*\(/g;
 
 /** Packages that draw pages in a browser, and those by which the same code has a server as well. */
 const BROWSER = ['react-dom', 'vue', 'svelte', 'preact', 'solid-js', 'react-native', '@angular/core'] as const;
-const SERVER = ['next', 'nuxt', 'astro', 'gatsby', '@sveltejs/kit', '@remix-run/node', '@react-router/node', '@tanstack/react-start', '@angular/ssr', 'vike', 'express', 'fastify', 'koa', 'hono', '@hono/node-server', '@nestjs/core', '@hapi/hapi', 'h3'] as const;
+const SERVER = [
+  'next',
+  'nuxt',
+  'astro',
+  'gatsby',
+  '@sveltejs/kit',
+  '@remix-run/node',
+  '@react-router/node',
+  '@tanstack/react-start',
+  '@angular/ssr',
+  'vike',
+  'express',
+  'fastify',
+  'koa',
+  'hono',
+  '@hono/node-server',
+  '@nestjs/core',
+  '@hapi/hapi',
+  'h3',
+] as const;
 
 /** What is left to read, and what the rest imports. */
 export interface Candidates {
@@ -32,7 +51,15 @@ export interface Candidates {
  * count too: they are given what they store and publish with. A package counts as a whole, as code may be wired without imports: by a
  * container, by reading a folder. What its files import elsewhere is no candidate, but is read when it is reached. Nothing is parsed for this.
  */
-export function candidatesAmong(sources: readonly string[], given: { readonly workspace: Workspace; readonly resolve: ModuleResolver; readonly catalog: Catalog; readonly config: Config }): Candidates {
+export function candidatesAmong(
+  sources: readonly string[],
+  given: {
+    readonly workspace: Workspace;
+    readonly resolve: ModuleResolver;
+    readonly catalog: Catalog;
+    readonly config: Config;
+  },
+): Candidates {
   const { workspace, config } = given;
   const everything: Candidates = { files: sources, importedElsewhere: new Map() };
   // Functions named in the configuration may stand anywhere.
@@ -41,8 +68,15 @@ export function candidatesAmong(sources: readonly string[], given: { readonly wo
   const graph = readImports(sources, given);
   const manifests = findManifests(workspace);
   const packageOf = nearest(manifests.map(({ root }) => root));
-  const packagesImporting = (names: readonly string[]): ReadonlySet<string> => new Set([...graph].filter(([, { packages }]) => packages.some((name) => names.includes(packageName(name)))).map(([file]) => packageOf(file)));
-  const wanted = new Set(manifests.filter(({ dependencies }) => [...dependencies].some(isMeant)).map(({ root }) => root));
+  const packagesImporting = (names: readonly string[]): ReadonlySet<string> =>
+    new Set(
+      [...graph]
+        .filter(([, { packages }]) => packages.some((name) => names.includes(packageName(name))))
+        .map(([file]) => packageOf(file)),
+    );
+  const wanted = new Set(
+    manifests.filter(({ dependencies }) => [...dependencies].some(isMeant)).map(({ root }) => root),
+  );
   const atEdge = [...graph.keys()].filter((file) => graph.get(file)?.packages.some(isMeant) === true);
   const pages = new Set(manifests.filter(isFrontEnd).map(({ root }) => root));
   // A front end that only takes types and constants from a server is none.
@@ -53,14 +87,27 @@ export function candidatesAmong(sources: readonly string[], given: { readonly wo
   const serving = new Set([...packagesImporting(SERVER), ...manifests.filter(hasServer).map(({ root }) => root)]);
   const isOfPages = (root: string): boolean => pages.has(root) || (drawing.has(root) && !serving.has(root));
   for (const file of importers) if (!isOfPages(packageOf(file)) || reaching.has(file)) wanted.add(packageOf(file));
-  const callsStore = (file: string): boolean => [...(workspace.read(file) ?? '').matchAll(CALLED)].some(([, name]) => given.catalog.ownerOfWrite(name as string) !== undefined);
+  const callsStore = (file: string): boolean =>
+    [...(workspace.read(file) ?? '').matchAll(CALLED)].some(
+      ([, name]) => given.catalog.ownerOfWrite(name as string) !== undefined,
+    );
   // A server may depend on the pages that it serves.
   const isOpen = (root: string): boolean => !wanted.has(root) && !pages.has(root) && !drawing.has(root);
   for (const root of plugIns(graph, { manifests, packageOf, wanted, isOpen, callsStore })) wanted.add(root);
   // Alone, a plug-in names nothing that it stores and publishes with.
   if (wanted.size === 0) for (const file of sources) if (!pages.has(packageOf(file))) wanted.add(packageOf(file));
-  const [files, others] = [sources.filter((file) => wanted.has(packageOf(file))), sources.filter((file) => !wanted.has(packageOf(file)))];
-  return { files, importedElsewhere: new Map(others.flatMap((file) => (graph.get(file)?.packages ?? []).map((specifier) => [packageName(specifier), file] as const))) };
+  const [files, others] = [
+    sources.filter((file) => wanted.has(packageOf(file))),
+    sources.filter((file) => !wanted.has(packageOf(file))),
+  ];
+  return {
+    files,
+    importedElsewhere: new Map(
+      others.flatMap((file) =>
+        (graph.get(file)?.packages ?? []).map((specifier) => [packageName(specifier), file] as const),
+      ),
+    ),
+  };
 }
 
 interface FileImports {
@@ -85,11 +132,19 @@ interface Packages {
  * The packages that name nothing that they store and publish with, as whoever loads them gives them all that: they call what only stores have,
  * or one that counts depends on them and imports none of their files, so that it loads them by name.
  */
-function plugIns(graph: ReadonlyMap<string, FileImports>, { manifests, packageOf, wanted, isOpen, callsStore }: Packages): ReadonlySet<string> {
-  const imported = new Set([...graph].flatMap(([file, { files }]) => files.map((target) => `${packageOf(file)} ${packageOf(target)}`)));
-  const isLoadedBy = (by: Manifest, { name, root }: Manifest): boolean => name !== null && by.dependencies.has(name) && !imported.has(`${by.root} ${root}`);
+function plugIns(
+  graph: ReadonlyMap<string, FileImports>,
+  { manifests, packageOf, wanted, isOpen, callsStore }: Packages,
+): ReadonlySet<string> {
+  const imported = new Set(
+    [...graph].flatMap(([file, { files }]) => files.map((target) => `${packageOf(file)} ${packageOf(target)}`)),
+  );
+  const isLoadedBy = (by: Manifest, { name, root }: Manifest): boolean =>
+    name !== null && by.dependencies.has(name) && !imported.has(`${by.root} ${root}`);
   const loading = manifests.filter(({ root }) => wanted.has(root));
-  const loaded = manifests.filter((manifest) => isOpen(manifest.root) && loading.some((by) => isLoadedBy(by, manifest))).map(({ root }) => root);
+  const loaded = manifests
+    .filter((manifest) => isOpen(manifest.root) && loading.some((by) => isLoadedBy(by, manifest)))
+    .map(({ root }) => root);
   const using = [...graph.keys()].filter((file) => isOpen(packageOf(file)) && callsStore(file)).map(packageOf);
   return new Set([...loaded, ...using]);
 }
@@ -106,11 +161,20 @@ function hasServer({ dependencies }: Manifest): boolean {
 function isAtEdge(catalog: Catalog, module: string): boolean {
   const name = packageName(module);
   if (harmless[name] === 'neither') return false;
-  return catalog.isStore(module) || catalog.isBroker(module) || catalog.isStore(name) || catalog.isBroker(name) || isKnownStack(name);
+  return (
+    catalog.isStore(module) ||
+    catalog.isBroker(module) ||
+    catalog.isStore(name) ||
+    catalog.isBroker(name) ||
+    isKnownStack(name)
+  );
 }
 
 /** The imports of files and of what these reach, beside the project too. */
-function readImports(sources: readonly string[], { workspace, resolve }: { readonly workspace: Workspace; readonly resolve: ModuleResolver }): Map<string, FileImports> {
+function readImports(
+  sources: readonly string[],
+  { workspace, resolve }: { readonly workspace: Workspace; readonly resolve: ModuleResolver },
+): Map<string, FileImports> {
   const graph = new Map<string, FileImports>();
   // A set goes on over what is added while it is gone through.
   const asked = new Set(sources);
@@ -148,7 +212,9 @@ function importersOf(files: readonly string[], graph: ReadonlyMap<string, FileIm
 export function nearest(roots: readonly string[]): (file: string) => string {
   const known = new Map(roots.map((root) => [root, root]));
   const find = (folder: string): string => {
-    const found = known.get(folder) ?? (folder === '.' || folder === '/' || folder.endsWith('..') ? folder : find(posix.dirname(folder)));
+    const found =
+      known.get(folder) ??
+      (folder === '.' || folder === '/' || folder.endsWith('..') ? folder : find(posix.dirname(folder)));
     known.set(folder, found);
     return found;
   };

@@ -11,13 +11,32 @@ const DECLARES_GLOBALS = /^\s*declare\s+(?:global|namespace)\b/m;
  * Types that are declared for every file of a package, by its people or by a tool, as `wrangler types` does for the bindings of a Worker. Those that an adapter
  * describes are left out, and so is all that runs.
  */
-export function declaredTypes(workspace: Workspace, catalog: Catalog, read: (file: string) => FileFacts | null): readonly FileFacts[] {
+export function declaredTypes(
+  workspace: Workspace,
+  catalog: Catalog,
+  read: (file: string) => FileFacts | null,
+): readonly FileFacts[] {
   const made = findManifests(workspace).flatMap(({ root }) => catalog.declarations.map((name) => joinPath(root, name)));
-  const files = [...made, ...workspace.declarations().filter((file) => DECLARES_GLOBALS.test(workspace.read(file) ?? ''))];
+  const files = [
+    ...made,
+    ...workspace.declarations().filter((file) => DECLARES_GLOBALS.test(workspace.read(file) ?? '')),
+  ];
   const isOwn = ({ name }: { readonly name: string }): boolean => catalog.globalType(name) === undefined;
   return [...new Set(files)].flatMap((file) => {
     const facts = read(file);
     if (facts === null) return [];
-    return [{ ...facts, exports: [], functions: [], classes: [], declarations: {}, top: [], enums: [], interfaces: facts.interfaces.filter(isOwn), aliases: facts.aliases.filter(isOwn) }];
+    return [
+      {
+        ...facts,
+        exports: [],
+        functions: [],
+        classes: [],
+        declarations: {},
+        top: [],
+        enums: [],
+        interfaces: facts.interfaces.filter(isOwn),
+        aliases: facts.aliases.filter(isOwn),
+      },
+    ];
   });
 }

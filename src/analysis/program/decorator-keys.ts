@@ -19,16 +19,29 @@ const known = new WeakMap<DecoratorFact, Keys | null>();
  * Whether a decorator may put something under a key on what it stands on: it is given the key, or the code of the project that makes it names
  * that, `SetMetadata(AUDIT, subject)`.
  */
-export function mayPut(program: Program, { file, decorator }: { readonly file: string; readonly decorator: DecoratorFact }, key: string): boolean {
+export function mayPut(
+  program: Program,
+  { file, decorator }: { readonly file: string; readonly decorator: DecoratorFact },
+  key: string,
+): boolean {
   let keys = known.get(decorator);
   if (keys === undefined) known.set(decorator, (keys = find(program, file, decorator)));
-  return keys === null || keys.whole.has(key) || keys.parts.some(({ start, end }) => key.startsWith(start) && key.endsWith(end));
+  return (
+    keys === null ||
+    keys.whole.has(key) ||
+    keys.parts.some(({ start, end }) => key.startsWith(start) && key.endsWith(end))
+  );
 }
 
 /** Null: it may be any. */
 function find(program: Program, file: string, { name, args, start, end }: DecoratorFact): Keys | null {
   const [head = '', ...rest] = name.split('.');
-  const callee = rest.reduce<Expression>((object, member) => ({ kind: 'member', object, name: member, start, end }), { kind: 'name', name: head, start, end });
+  const callee = rest.reduce<Expression>((object, member) => ({ kind: 'member', object, name: member, start, end }), {
+    kind: 'name',
+    name: head,
+    start,
+    end,
+  });
   const symbol = program.lookup(file, head);
   if (symbol === null || (symbol.kind === 'external' && isUnread(symbol.module))) return null;
   const keys: Keys = { whole: new Set(), parts: [] };
@@ -69,8 +82,11 @@ function placesIn(program: Program, { file, expression: e }: Placed): readonly P
   const declared = declaredAt(program, file, e);
   if (declared !== null && declared.expression !== e) return [declared];
   const owner = program.lookup(file, dotted(e.object) ?? '');
-  const method = owner?.kind === 'class' ? program.classFact(owner).methods.find((each) => each.name === e.name) : undefined;
-  return owner?.kind === 'class' && method !== undefined ? bodyOf(program, owner.file, method.id) : [{ file, expression: e.object }];
+  const method =
+    owner?.kind === 'class' ? program.classFact(owner).methods.find((each) => each.name === e.name) : undefined;
+  return owner?.kind === 'class' && method !== undefined
+    ? bodyOf(program, owner.file, method.id)
+    : [{ file, expression: e.object }];
 }
 
 function bodyOf(program: Program, file: string, id: number): readonly Placed[] {

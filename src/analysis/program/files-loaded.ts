@@ -10,8 +10,13 @@ interface Loaded {
 }
 
 /** The files that patterns lead to, `loadModules(['services/*.js'], { formatName: 'camelCase' })`. Functions that make the names nearly all do what `camelCase` does. */
-export function filesLoaded(program: Program, from: string, [patterns, options]: readonly Expression[]): readonly Loaded[] {
-  const format = options?.kind === 'object' ? options.properties.find(({ name }) => name === 'formatName')?.value : undefined;
+export function filesLoaded(
+  program: Program,
+  from: string,
+  [patterns, options]: readonly Expression[],
+): readonly Loaded[] {
+  const format =
+    options?.kind === 'object' ? options.properties.find(({ name }) => name === 'formatName')?.value : undefined;
   const formatName = format === undefined ? null : constantText(program, from, format);
   if (formatName !== null && formatName !== 'camelCase') return [];
   const items = patterns?.kind === 'array' ? patterns.items : patterns === undefined ? [] : [patterns];
@@ -26,13 +31,21 @@ export function filesLoaded(program: Program, from: string, [patterns, options]:
 export function filesOfFolder(program: Program, from: string, path: Expression | undefined): readonly Loaded[] {
   const folder = path?.kind === 'object' ? path.properties.find(({ name }) => name === 'dirname')?.value : path;
   if (folder === undefined) return [];
-  const pattern = patternOf(program, from, folder) ?? (folder.kind === 'call' ? patternOf(program, from, { ...folder, args: folder.args.slice(1) }) : null);
-  return pattern === null ? [] : filesAt(program, from, `${pattern.replace(/\/$/, '')}/*`).map((file) => ({ file, name: nameOf(file, false) }));
+  const pattern =
+    patternOf(program, from, folder) ??
+    (folder.kind === 'call' ? patternOf(program, from, { ...folder, args: folder.args.slice(1) }) : null);
+  return pattern === null
+    ? []
+    : filesAt(program, from, `${pattern.replace(/\/$/, '')}/*`).map((file) => ({ file, name: nameOf(file, false) }));
 }
 
 function nameOf(file: string, isCamelCase: boolean): string {
   const name = posix.basename(file).replace(/\.[cm]?[jt]sx?$/, '');
-  return isCamelCase ? name.replace(/[^A-Za-z\d]+(.)/g, (_, next: string) => next.toUpperCase()).replace(/^[A-Z]/, (first) => first.toLowerCase()) : name;
+  return isCamelCase
+    ? name
+        .replace(/[^A-Za-z\d]+(.)/g, (_, next: string) => next.toUpperCase())
+        .replace(/^[A-Z]/, (first) => first.toLowerCase())
+    : name;
 }
 
 /** Files below the folder of the call, or below the nearest one above it where the pattern leads somewhere: it counts from where the process was started. What is built is there as source. */
@@ -54,7 +67,8 @@ function patternOf(program: Program, from: string, e: Expression): string | null
   if (text !== null) return text;
   const url = urlOf(e);
   if (url !== null) return constantText(program, from, url);
-  if (e.kind === 'template') return e.text.startsWith('${}') && !e.text.includes('${}', 3) ? e.text.slice(3).replace(/^\//, '') : null;
+  if (e.kind === 'template')
+    return e.text.startsWith('${}') && !e.text.includes('${}', 3) ? e.text.slice(3).replace(/^\//, '') : null;
   if (e.kind !== 'call' || !['join', 'resolve'].includes(functionName(e.callee))) return null;
   const parts = e.args.map((arg) => (isOwnFolder(arg) ? '.' : constantText(program, from, arg)));
   return parts.includes(null) ? null : posix.join(...parts.map((part) => part ?? ''));
@@ -75,12 +89,18 @@ function isOwnFolder(e: Expression): boolean {
 function urlOf(e: Expression): Expression | null {
   if (e.kind === 'new') return dotted(e.callee) === 'URL' && e.args.length === 2 ? (e.args[0] ?? null) : null;
   if (e.kind === 'member') return e.name === 'pathname' || e.name === 'href' ? urlOf(e.object) : null;
-  return e.kind === 'call' && functionName(e.callee) === 'fileURLToPath' && e.args[0] !== undefined ? urlOf(e.args[0]) : null;
+  return e.kind === 'call' && functionName(e.callee) === 'fileURLToPath' && e.args[0] !== undefined
+    ? urlOf(e.args[0])
+    : null;
 }
 
 /** A pattern as a regular expression of files of any script. */
 function matcherOf(pattern: string): RegExp {
   const body = pattern.replace(/\.(?:[cm]?[jt]sx?|\{[^}]*\}|\*)$/, '').replace(/[.+^$()|[\]\\]/g, '\\$&');
-  const source = body.replace(/\*\*\/|\*\*|\*|\?|\{([^}]*)\}/g, (part, choices: string | undefined) => (choices !== undefined ? `(?:${choices.replaceAll(',', '|')})` : ({ '**/': '(?:.*/)?', '**': '.*', '*': '[^/]*' } as Record<string, string>)[part] ?? '[^/]'));
+  const source = body.replace(/\*\*\/|\*\*|\*|\?|\{([^}]*)\}/g, (part, choices: string | undefined) =>
+    choices !== undefined
+      ? `(?:${choices.replaceAll(',', '|')})`
+      : (({ '**/': '(?:.*/)?', '**': '.*', '*': '[^/]*' } as Record<string, string>)[part] ?? '[^/]'),
+  );
   return new RegExp(`^${source}\\.[cm]?[jt]sx?$`);
 }

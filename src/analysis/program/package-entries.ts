@@ -14,7 +14,8 @@ export function workspacePackages(workspace: Workspace): ReadonlyMap<string, Wor
   for (const file of [...workspace.files(), ...(workspace.surroundings?.files() ?? [])]) {
     if (posix.basename(file) !== 'package.json') continue;
     const manifest = toObject(parseLooseJson(workspace.read(file) ?? ''));
-    if (typeof manifest['name'] === 'string' && !packages.has(manifest['name'])) packages.set(manifest['name'], { directory: posix.dirname(file), manifest });
+    if (typeof manifest['name'] === 'string' && !packages.has(manifest['name']))
+      packages.set(manifest['name'], { directory: posix.dirname(file), manifest });
   }
   return packages;
 }
@@ -26,7 +27,12 @@ export function packageFinder(workspace: Workspace, top: string): (directory: st
     let found = known.get(directory);
     if (found === undefined) {
       const text = workspace.read(posix.join(directory, 'package.json'));
-      found = text !== null ? { directory, manifest: toObject(parseLooseJson(text)) } : directory === top ? null : around(posix.join(directory, '..'));
+      found =
+        text !== null
+          ? { directory, manifest: toObject(parseLooseJson(text)) }
+          : directory === top
+            ? null
+            : around(posix.join(directory, '..'));
       known.set(directory, found);
     }
     return found;
@@ -39,8 +45,13 @@ export function pathsInPackage({ directory, manifest }: WorkspacePackage, rest: 
   const subpath = rest === '' ? '.' : `./${rest}`;
   if (isObject(manifest['exports']) && manifest['exports'][subpath] === null) return []; // closed on purpose
   const named = targetsOf(manifest['exports'], subpath);
-  const entries = ['source', 'types', 'typings', 'module', 'main'].map((key) => manifest[key]).filter((entry): entry is string => typeof entry === 'string');
-  const own = rest === '' ? [...named, ...entries, 'src/index', 'index'] : [...named, rest, posix.join('src', rest), posix.join('lib', rest)];
+  const entries = ['source', 'types', 'typings', 'module', 'main']
+    .map((key) => manifest[key])
+    .filter((entry): entry is string => typeof entry === 'string');
+  const own =
+    rest === ''
+      ? [...named, ...entries, 'src/index', 'index']
+      : [...named, rest, posix.join('src', rest), posix.join('lib', rest)];
   return within(directory, own);
 }
 
@@ -58,12 +69,22 @@ const HOMES = ['', 'src', 'app', 'server'];
  */
 export function pathsOfAlias({ directory, manifest }: WorkspacePackage, specifier: string): readonly string[] {
   const aliases = toObject(manifest['_moduleAliases']);
-  const alias = Object.keys(aliases).filter((name) => specifier === name || specifier.startsWith(`${name}/`)).sort((a, b) => b.length - a.length)[0];
+  const alias = Object.keys(aliases)
+    .filter((name) => specifier === name || specifier.startsWith(`${name}/`))
+    .sort((a, b) => b.length - a.length)[0];
   const target = alias === undefined ? undefined : aliases[alias];
-  if (alias !== undefined && typeof target === 'string') return within(directory, [posix.join(target, specifier.slice(alias.length))]);
+  if (alias !== undefined && typeof target === 'string')
+    return within(directory, [posix.join(target, specifier.slice(alias.length))]);
   const path = specifier.replace(/^(?:~~|[@~$])\/?/, '');
-  const isNamed = ['dependencies', 'devDependencies', 'peerDependencies'].some((key) => specifier.split('/').some((_, index, parts) => parts.slice(0, index + 1).join('/') in toObject(manifest[key])));
-  return isNamed || (path === specifier && !path.includes('/')) ? [] : within(directory, HOMES.map((home) => posix.join(home, path)));
+  const isNamed = ['dependencies', 'devDependencies', 'peerDependencies'].some((key) =>
+    specifier.split('/').some((_, index, parts) => parts.slice(0, index + 1).join('/') in toObject(manifest[key])),
+  );
+  return isNamed || (path === specifier && !path.includes('/'))
+    ? []
+    : within(
+        directory,
+        HOMES.map((home) => posix.join(home, path)),
+      );
 }
 
 /** The sources of paths in a package; a path that leads out of it is none. */
@@ -75,7 +96,12 @@ function within(directory: string, paths: readonly string[]): readonly string[] 
 /** What a manifest points at is often built: `dist/index.js` was made from `src/index.ts` or `lib/index.ts`, `dist/src/index.d.ts` as well. Where both are there, the source is read. */
 function sourcesOf(path: string): readonly string[] {
   const source = path.replace(/\.d\.[cm]?ts$/, '');
-  return [source.replace(/(^|\/)(dist|build|lib)\//, '$1src/'), source.replace(/(^|\/)(dist|build)\//, '$1lib/'), source, source.replace(/(^|\/)(dist|build|lib)\//, '$1')];
+  return [
+    source.replace(/(^|\/)(dist|build|lib)\//, '$1src/'),
+    source.replace(/(^|\/)(dist|build)\//, '$1lib/'),
+    source,
+    source.replace(/(^|\/)(dist|build|lib)\//, '$1'),
+  ];
 }
 
 /** The files that `exports` or `imports` of a manifest give for a subpath, under any condition. https://nodejs.org/api/packages.html#subpath-patterns */
@@ -84,7 +110,13 @@ function targetsOf(map: unknown, subpath: string): readonly string[] {
   if (subpath in map && !subpath.includes('*')) return leavesOf(map[subpath]);
   for (const [pattern, target] of Object.entries(map).sort(([a], [b]) => b.length - a.length)) {
     const [prefix, suffix] = pattern.split('*') as [string, string | undefined];
-    if (suffix === undefined || !subpath.startsWith(prefix) || !subpath.endsWith(suffix) || subpath.length < prefix.length + suffix.length) continue;
+    if (
+      suffix === undefined ||
+      !subpath.startsWith(prefix) ||
+      !subpath.endsWith(suffix) ||
+      subpath.length < prefix.length + suffix.length
+    )
+      continue;
     const middle = subpath.slice(prefix.length, subpath.length - suffix.length);
     return leavesOf(target).map((leaf) => leaf.replaceAll('*', middle));
   }
@@ -99,5 +131,7 @@ function leavesOf(target: unknown): readonly string[] {
   if (typeof target === 'string') return target.startsWith('.') ? [target] : [];
   if (Array.isArray(target)) return target.flatMap(leavesOf);
   const entries = isObject(target) ? Object.entries(target) : [];
-  return [false, true].flatMap((isForClients) => entries.filter(([condition]) => CLIENTS.has(condition) === isForClients).flatMap(([, each]) => leavesOf(each)));
+  return [false, true].flatMap((isForClients) =>
+    entries.filter(([condition]) => CLIENTS.has(condition) === isForClients).flatMap(([, each]) => leavesOf(each)),
+  );
 }

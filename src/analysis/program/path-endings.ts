@@ -6,7 +6,10 @@ import { isScript } from '../typescript/parse.js';
  * Finds the one script that a path means whose beginning only a run of the program tells, `${ROOT}/bus`: by its ending. Of several, the one that what is
  * assigned to the beginning tells, or that shares the most folders with the file that asks; null: none, or it can't be told.
  */
-export function endingFinder({ files, read }: Pick<Workspace, 'files' | 'read'>): (path: string, from: string) => string | null {
+export function endingFinder({
+  files,
+  read,
+}: Pick<Workspace, 'files' | 'read'>): (path: string, from: string) => string | null {
   let byName: ReadonlyMap<string, readonly string[]> | null = null;
   const folders = new Map<string, string>();
   const endingWith = (path: string): readonly string[] => {
@@ -31,8 +34,14 @@ export function endingFinder({ files, read }: Pick<Workspace, 'files' | 'read'>)
 /** The folder that some file assigns to a name: `global.QUERIES = '@queries'`, `const QUERIES = path.join(__dirname, 'queries')`. */
 function folderNamed(name: string, texts: readonly (string | null)[]): string {
   const assignment = new RegExp(`\\b${name}\\s*[=:]\\s*([^;\\n]+)`);
-  const value = texts.map((text) => (text?.includes(name) === true ? assignment.exec(text)?.[1] : undefined)).find((found) => found !== undefined) ?? '';
-  return [...value.matchAll(/(['"`])([^'"`$]*)\1/g)].map(([, , text = '']) => text.replace(/^[@~#]/, '')).filter((text) => /\w/.test(text)).join('/');
+  const value =
+    texts
+      .map((text) => (text?.includes(name) === true ? assignment.exec(text)?.[1] : undefined))
+      .find((found) => found !== undefined) ?? '';
+  return [...value.matchAll(/(['"`])([^'"`$]*)\1/g)]
+    .map(([, , text = '']) => text.replace(/^[@~#]/, ''))
+    .filter((text) => /\w/.test(text))
+    .join('/');
 }
 
 /** A path without its extension, and without `index`. */

@@ -29,5 +29,7 @@ export function togetherIn(program: Program, partOf: (file: string) => string): 
   for (const part of imported.keys()) if (!isImported.has(part)) start(part);
   // Parts that only import each other.
   for (const part of imported.keys()) if (processes.get(part)?.size === 0) start(part);
-  return (a, b) => partOf(a) === partOf(b) || [...(processes.get(partOf(a)) ?? [])].some((root) => processes.get(partOf(b))?.has(root) === true);
+  return (a, b) =>
+    partOf(a) === partOf(b) ||
+    [...(processes.get(partOf(a)) ?? [])].some((root) => processes.get(partOf(b))?.has(root) === true);
 }

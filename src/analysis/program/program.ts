@@ -2,7 +2,15 @@ import { getOrMake } from '../../core/memo.js';
 import { assignersOf, exportsByName } from './assignments.js';
 import { autoImports } from './auto-imports.js';
 import type { Span } from '../../core/place.js';
-import { EXPORTED, type ClassFact, type Expression, type FileFacts, type FunctionFact, type InterfaceFact, type TypeFact } from '../facts.js';
+import {
+  EXPORTED,
+  type ClassFact,
+  type Expression,
+  type FileFacts,
+  type FunctionFact,
+  type InterfaceFact,
+  type TypeFact,
+} from '../facts.js';
 import { declarationOf, specifiersOf } from './declarations.js';
 import { commonFolders } from './path-endings.js';
 import { isPath, isUnread, packageName, unreadModule, type ModuleResolver } from './resolve-modules.js';
@@ -34,7 +42,13 @@ export class Program {
   private modules: ReadonlySet<string> | null = null;
   private readonly unnamed: ReturnType<typeof autoImports>;
 
-  constructor(readonly files: ReadonlyMap<string, FileFacts>, private readonly resolveModule: ModuleResolver, private readonly generated: ReadonlyMap<string, string> = new Map(), private readonly paths: ReadonlyMap<string, string> = new Map(), private readonly declared: readonly FileFacts[] = []) {
+  constructor(
+    readonly files: ReadonlyMap<string, FileFacts>,
+    private readonly resolveModule: ModuleResolver,
+    private readonly generated: ReadonlyMap<string, string> = new Map(),
+    private readonly paths: ReadonlyMap<string, string> = new Map(),
+    private readonly declared: readonly FileFacts[] = [],
+  ) {
     this.unnamed = autoImports(files);
     for (const facts of files.values()) for (const cls of facts.classes) this.recordHeritage(facts.file, cls);
   }
@@ -56,18 +70,26 @@ export class Program {
   /** The function that stands at a place; undefined for the top of a module. */
   functionAt({ file, start, end }: Span): FunctionFact | undefined {
     let places = this.places.get(file);
-    if (places === undefined) this.places.set(file, (places = new Map(this.facts(file).functions.map((fact) => [`${fact.start}:${fact.end}`, fact]))));
+    if (places === undefined)
+      this.places.set(
+        file,
+        (places = new Map(this.facts(file).functions.map((fact) => [`${fact.start}:${fact.end}`, fact]))),
+      );
     return places.get(`${start}:${end}`);
   }
 
   /** The files that a file imports, as far as they were read. */
   importsOf(file: string): readonly string[] {
-    return specifiersOf(this.facts(file)).flatMap((module) => this.resolveModule(module, file) ?? []).filter((target) => this.files.has(target));
+    return specifiersOf(this.facts(file))
+      .flatMap((module) => this.resolveModule(module, file) ?? [])
+      .filter((target) => this.files.has(target));
   }
 
   /** The modules that some file imports, as it writes them. */
   importedModules(): ReadonlySet<string> {
-    return (this.modules ??= new Set([...this.files.values()].flatMap(({ imports }) => imports.map(({ module }) => module))));
+    return (this.modules ??= new Set(
+      [...this.files.values()].flatMap(({ imports }) => imports.map(({ module }) => module)),
+    ));
   }
 
   /** Every class of a name. */
@@ -90,10 +112,12 @@ export class Program {
 
   /** A type that is declared for every file of a package: of several packages, by the one that is nearest. */
   declaredType(file: string, name: string): Symbol | null {
-    const all = getOrMake(this.declaredByName, name, () => this.declared.flatMap(({ file: at, interfaces, aliases }): Symbol[] => {
-      if (interfaces.some((fact) => fact.name === name)) return [{ kind: 'interface', file: at, name }];
-      return aliases.some((fact) => fact.name === name) ? [{ kind: 'alias', file: at, name }] : [];
-    }));
+    const all = getOrMake(this.declaredByName, name, () =>
+      this.declared.flatMap(({ file: at, interfaces, aliases }): Symbol[] => {
+        if (interfaces.some((fact) => fact.name === name)) return [{ kind: 'interface', file: at, name }];
+        return aliases.some((fact) => fact.name === name) ? [{ kind: 'alias', file: at, name }] : [];
+      }),
+    );
     const shared = (symbol: Symbol): number => ('file' in symbol ? commonFolders(symbol.file, file) : 0);
     return all.toSorted((a, b) => shared(b) - shared(a))[0] ?? null;
   }
@@ -107,7 +131,11 @@ export class Program {
   }
 
   private local(file: string, name: string): Symbol | null {
-    return getOrMake(getOrMake(this.locals, file, () => new Map()), name, () => this.findLocal(file, name));
+    return getOrMake(
+      getOrMake(this.locals, file, () => new Map()),
+      name,
+      () => this.findLocal(file, name),
+    );
   }
 
   private findLocal(file: string, name: string): Symbol | null {
@@ -116,7 +144,10 @@ export class Program {
     const declared = facts.declarations[name];
     if (declared !== undefined) return { kind: declared.kind, file, id: declared.id };
     const imported = facts.imports.find((candidate) => candidate.local === name);
-    if (imported !== undefined) return this.imported(file, imported.module, imported.name) ?? this.exportOfModule(file, imported.module, imported.name);
+    if (imported !== undefined)
+      return (
+        this.imported(file, imported.module, imported.name) ?? this.exportOfModule(file, imported.module, imported.name)
+      );
     if (facts.interfaces.some((candidate) => candidate.name === name)) return { kind: 'interface', file, name };
     if (facts.aliases.some((candidate) => candidate.name === name)) return { kind: 'alias', file, name };
     if (facts.enums.some((candidate) => candidate.name === name)) return { kind: 'enum', file, name };
@@ -124,7 +155,9 @@ export class Program {
     if (declaration === null) return this.autoImported(file, name);
     const { value } = declaration;
     // `let send = () => {}` may only stand in for what start-up puts there.
-    return (value?.kind === 'class' || value?.kind === 'function') && assignersOf(facts, name).length === 0 ? { kind: value.kind, file, id: value.id } : { kind: 'variable', file, name };
+    return (value?.kind === 'class' || value?.kind === 'function') && assignersOf(facts, name).length === 0
+      ? { kind: value.kind, file, id: value.id }
+      : { kind: 'variable', file, name };
   }
 
   /** What a framework imports for the file. */
@@ -152,7 +185,8 @@ export class Program {
   /** A member of what a module exports as a whole, `module.exports = models`; that itself, or all that it exports, `module.exports = { connect }`, where the default is asked for. */
   private ofWhole(file: string, name: string): Symbol | null {
     const whole = this.exportOf(file, '*default');
-    if (name === 'default' && whole === null) return this.facts(file).exports.length > 0 ? { kind: 'namespace', file } : null;
+    if (name === 'default' && whole === null)
+      return this.facts(file).exports.length > 0 ? { kind: 'namespace', file } : null;
     if (name === 'default' || whole === null) return whole;
     return whole.kind === 'variable' ? { ...whole, name: `${whole.name}.${name}` } : null;
   }
@@ -173,16 +207,23 @@ export class Program {
     const facts = this.files.get(file);
     if (facts === undefined) return null;
     // `module.exports = stub; if (isLive) { module.exports = { … }; }`
-    if (name !== '*' && facts.exports.length > 1 && facts.exports.some(({ isPerhaps }) => isPerhaps === true)) return { kind: 'variable', file, name: name === 'default' || name === '*default' ? EXPORTED : `${EXPORTED}.${name}` };
+    if (name !== '*' && facts.exports.length > 1 && facts.exports.some(({ isPerhaps }) => isPerhaps === true))
+      return {
+        kind: 'variable',
+        file,
+        name: name === 'default' || name === '*default' ? EXPORTED : `${EXPORTED}.${name}`,
+      };
     for (const entry of facts.exports) {
       if (entry.name !== name || entry.name === '*') continue;
-      const found = entry.module === null ? this.local(file, entry.local) : this.imported(file, entry.module, entry.local);
+      const found =
+        entry.module === null ? this.local(file, entry.local) : this.imported(file, entry.module, entry.local);
       if (found !== null) return found;
     }
     const spread = name === 'default' || name === '*default' ? [] : facts.exports.filter((entry) => entry.name === '*');
     let outside: Symbol | null = null;
     for (const { module, local } of spread) {
-      const found = module === null ? this.ofNamespace(this.local(file, local), name) : this.imported(file, module, name);
+      const found =
+        module === null ? this.ofNamespace(this.local(file, local), name) : this.imported(file, module, name);
       // `export * from 'typeorm'` passes on whatever is asked for: what the project has itself is meant before that.
       if (found !== null && found.kind !== 'external') return found;
       outside ??= found;
@@ -190,12 +231,19 @@ export class Program {
     if (outside !== null) return outside;
     // What else is spread into the exports, or put there under a name made at run time, has to be evaluated.
     if (name === 'default' || name === '*default') return null;
-    return spread.some(({ module }) => module === null) || exportsByName(facts) ? { kind: 'variable', file, name: `${EXPORTED}.${name}` } : this.ofSoleDefault(facts, name);
+    return spread.some(({ module }) => module === null) || exportsByName(facts)
+      ? { kind: 'variable', file, name: `${EXPORTED}.${name}` }
+      : this.ofSoleDefault(facts, name);
   }
 
   /** Babel gives a module that has nothing but a default export as that: `const { tell } = require('./notices')` of `export default { tell }`. */
   private ofSoleDefault({ file, exports: [sole, ...others] }: FileFacts, name: string): Symbol | null {
-    return sole?.name === 'default' && sole.module === null && others.length === 0 && this.local(file, sole.local)?.kind === 'variable' ? { kind: 'variable', file, name: `${sole.local}.${name}` } : null;
+    return sole?.name === 'default' &&
+      sole.module === null &&
+      others.length === 0 &&
+      this.local(file, sole.local)?.kind === 'variable'
+      ? { kind: 'variable', file, name: `${sole.local}.${name}` }
+      : null;
   }
 
   private ofNamespace(symbol: Symbol | null, name: string): Symbol | null {
@@ -231,7 +279,9 @@ export class Program {
     const made = symbol?.kind === 'function' ? this.classBehind(file, base) : null;
     if (base.kind !== 'call' || symbol?.kind !== 'function' || made?.kind !== 'class') return null;
     const above = this.classFact(made).base;
-    const index = this.functionFact(symbol.file, symbol.id).parameters.findIndex(({ binding }) => binding.kind === 'name' && above?.kind === 'name' && binding.name === above.name);
+    const index = this.functionFact(symbol.file, symbol.id).parameters.findIndex(
+      ({ binding }) => binding.kind === 'name' && above?.kind === 'name' && binding.name === above.name,
+    );
     return base.args[index] ?? null;
   }
 
@@ -250,7 +300,10 @@ export class Program {
 
   private recordHeritage(file: string, cls: ClassFact): void {
     if (cls.name !== null) getOrMake(this.classesByName, cls.name, () => []).push({ file, id: cls.id });
-    const above = [...cls.interfaces.map((type) => this.lookup(file, type.name)), cls.base === null ? null : this.classBehind(file, cls.base)];
+    const above = [
+      ...cls.interfaces.map((type) => this.lookup(file, type.name)),
+      cls.base === null ? null : this.classBehind(file, cls.base),
+    ];
     for (const symbol of above) {
       if (symbol === null) continue;
       const key = symbolKey(symbol);

@@ -7,7 +7,12 @@ import { isCode, isPath, packageName, type ModuleLinks } from './resolve-modules
 import { isScript } from '../typescript/parse.js';
 
 /** Facts of some files, and of what these reach by imports, however far: sources of the project, files beside it, and declarations. */
-export function readReached(files: readonly string[], sources: readonly string[], { resolve }: ModuleLinks, read: (file: string) => FileFacts | null): Map<string, FileFacts> {
+export function readReached(
+  files: readonly string[],
+  sources: readonly string[],
+  { resolve }: ModuleLinks,
+  read: (file: string) => FileFacts | null,
+): Map<string, FileFacts> {
   const facts = new Map<string, FileFacts>();
   const own = new Set(sources);
   const asked = new Set(files);
@@ -18,14 +23,19 @@ export function readReached(files: readonly string[], sources: readonly string[]
     facts.set(file, found);
     for (const specifier of specifiersOf(found)) {
       const target = resolve(specifier, file);
-      if (target !== null && (own.has(target) || (isBeside(target) && isScript(target)) || isDeclaration(target))) asked.add(target);
+      if (target !== null && (own.has(target) || (isBeside(target) && isScript(target)) || isDeclaration(target)))
+        asked.add(target);
     }
   }
   return facts;
 }
 
 /** Imports of code that no registry has and that is out of reach: what it writes or publishes is missing from the result. Each package, or path, once. */
-export function unreadImports(facts: Iterable<FileFacts>, { resolve, leadsOut }: ModuleLinks, workspace: Workspace): readonly UnreadImport[] {
+export function unreadImports(
+  facts: Iterable<FileFacts>,
+  { resolve, leadsOut }: ModuleLinks,
+  workspace: Workspace,
+): readonly UnreadImport[] {
   const found = new Map<string, { readonly file: string; readonly specifier: string; files: number }>();
   for (const each of facts) {
     const { file } = each;
@@ -38,7 +48,9 @@ export function unreadImports(facts: Iterable<FileFacts>, { resolve, leadsOut }:
     }
   }
   return [...found].map(([name, { file, specifier, files }]) => ({
-    file, line: lineOf(workspace.read(file) ?? '', specifier), specifier,
+    file,
+    line: lineOf(workspace.read(file) ?? '', specifier),
+    specifier,
     hint: `'${files === 1 ? specifier : name}' was not read${files === 1 ? '' : `, which ${files} imports ask for`}: it lies outside the project, or only its build is there. Scan a folder that holds both. If a script makes or links it, run that first.`,
   }));
 }
@@ -49,13 +61,15 @@ export function importedPackages(facts: Iterable<FileFacts>, { resolve }: Module
   for (const each of facts) {
     for (const specifier of specifiersOf(each)) {
       const name = packageName(specifier);
-      if (!isPath(specifier) && !packages.has(name) && resolve(specifier, each.file) === null) packages.set(name, each.file);
+      if (!isPath(specifier) && !packages.has(name) && resolve(specifier, each.file) === null)
+        packages.set(name, each.file);
     }
   }
   return packages;
 }
 
 function lineOf(text: string, specifier: string): number {
-  const offset = [`'${specifier}'`, `"${specifier}"`].map((quoted) => text.indexOf(quoted)).find((index) => index >= 0) ?? 0;
+  const offset =
+    [`'${specifier}'`, `"${specifier}"`].map((quoted) => text.indexOf(quoted)).find((index) => index >= 0) ?? 0;
   return text.slice(0, offset).split('\n').length;
 }

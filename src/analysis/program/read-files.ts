@@ -79,16 +79,36 @@ function restored(file: string, bytes: Buffer): Reading | null {
   try {
     const reading = JSON.parse(bytes.toString()) as Reading;
     if ('skipped' in reading) return reading;
-    return { facts: { ...reading.facts, file, declarations: Object.assign(Object.create(null) as object, reading.facts.declarations) } };
+    return {
+      facts: {
+        ...reading.facts,
+        file,
+        declarations: Object.assign(Object.create(null) as object, reading.facts.declarations),
+      },
+    };
   } catch {
     return null;
   }
 }
 
 function readSource(file: string, text: string): Reading {
-  if (text.length > LARGEST_SOURCE) return { skipped: { file, reason: 'too-large', message: `'${file}' has ${text.length} characters: passed over as generated code.` } };
+  if (text.length > LARGEST_SOURCE)
+    return {
+      skipped: {
+        file,
+        reason: 'too-large',
+        message: `'${file}' has ${text.length} characters: passed over as generated code.`,
+      },
+    };
   const built = builtBy(file, text);
-  if (built !== null) return { skipped: { file, reason: 'built', message: `'${file}' is ${built}. It is passed over: its sources are what is to be read.` } };
+  if (built !== null)
+    return {
+      skipped: {
+        file,
+        reason: 'built',
+        message: `'${file}' is ${built}. It is passed over: its sources are what is to be read.`,
+      },
+    };
   try {
     const source = parseScript(file, text);
     const error = syntaxErrorOf(source);
@@ -97,7 +117,14 @@ function readSource(file: string, text: string): Reading {
     return plain === null ? unparsable(file, error) : readSource(file, plain);
   } catch (error) {
     // Nesting deeper than the stack: the file is passed over, the scan goes on.
-    return unparsable(file, error instanceof RangeError ? 'it nests code too deeply.' : error instanceof Error ? error.message : String(error));
+    return unparsable(
+      file,
+      error instanceof RangeError
+        ? 'it nests code too deeply.'
+        : error instanceof Error
+          ? error.message
+          : String(error),
+    );
   }
 }
 

@@ -5,7 +5,14 @@ import { ts } from '../../core/typescript.js';
 import { parseLooseJson, toObject } from '../../workspace/json.js';
 import { isDeclaration } from '../../workspace/paths.js';
 import { isBeside, type Workspace } from '../../workspace/workspace.js';
-import { packageFinder, pathsInPackage, pathsOfAlias, pathsOfImports, workspacePackages, type WorkspacePackage } from './package-entries.js';
+import {
+  packageFinder,
+  pathsInPackage,
+  pathsOfAlias,
+  pathsOfImports,
+  workspacePackages,
+  type WorkspacePackage,
+} from './package-entries.js';
 import { endingFinder } from './path-endings.js';
 import { AT_RUN_TIME } from '../typescript/specifiers.js';
 
@@ -56,7 +63,10 @@ export function moduleLinks(workspace: Workspace): ModuleLinks {
   const configOf = (directory: string): PathConfig | null => {
     const known = configs.get(directory);
     if (known !== undefined) return known;
-    const own = readPathConfig(workspace, posix.join(directory, 'tsconfig.json'), 0) ?? readPathConfig(workspace, posix.join(directory, 'jsconfig.json'), 0) ?? nodePathOf(workspace, directory);
+    const own =
+      readPathConfig(workspace, posix.join(directory, 'tsconfig.json'), 0) ??
+      readPathConfig(workspace, posix.join(directory, 'jsconfig.json'), 0) ??
+      nodePathOf(workspace, directory);
     const result = own ?? (directory === top ? null : configOf(posix.join(directory, '..')));
     configs.set(directory, result);
     return result;
@@ -75,31 +85,49 @@ export function moduleLinks(workspace: Workspace): ModuleLinks {
     }
     if (LAYER.test(specifier)) return endingWith(specifier.replace(LAYER, '${}/'), directory);
     const config = configOf(directory);
-    const found = getOrMake(getOrMake(named, config, () => new Map<string, string | null>()), specifier, () => resolveName(specifier, config));
+    const found = getOrMake(
+      getOrMake(named, config, () => new Map<string, string | null>()),
+      specifier,
+      () => resolveName(specifier, config),
+    );
     const own = found === null && !isBuiltin(specifier) ? packageAround(directory) : null;
     if (own === null) return found;
-    return getOrMake(aliased, `${own.directory}\0${specifier}`, () => firstFile(find, specifier.startsWith('#') ? pathsOfImports(own, specifier) : pathsOfAlias(own, specifier)));
+    return getOrMake(aliased, `${own.directory}\0${specifier}`, () =>
+      firstFile(find, specifier.startsWith('#') ? pathsOfImports(own, specifier) : pathsOfAlias(own, specifier)),
+    );
   };
   const ofFolder = oncePerText((directory) => oncePerText((specifier) => resolveIn(directory, specifier)));
   const ofFile = oncePerText((file) => ofFolder(posix.dirname(file)));
-  const resolve: ModuleResolver = (specifier, from) => (specifier.startsWith(AT_RUN_TIME) ? getOrMake(relative, `${specifier}\0${posix.dirname(from)}`, () => endingWith(specifier, from)) : ofFile(from)(specifier));
+  const resolve: ModuleResolver = (specifier, from) =>
+    specifier.startsWith(AT_RUN_TIME)
+      ? getOrMake(relative, `${specifier}\0${posix.dirname(from)}`, () => endingWith(specifier, from))
+      : ofFile(from)(specifier);
   const beyond = posix.join(top, '..');
   const isOut = (path: string): boolean => path === beyond || path.startsWith(`${beyond}/`);
   /** Whether a tsconfig of the project inherits from one that is out of reach: a name that no manifest declares may be one of its `paths`. */
   const inheritsFromOutside = (directory: string): boolean =>
-    getOrMake(inheriting, directory, () => basesOf(workspace, directory).some(isOut) || (directory !== '.' && !isBeside(directory) && inheritsFromOutside(posix.dirname(directory))));
+    getOrMake(
+      inheriting,
+      directory,
+      () =>
+        basesOf(workspace, directory).some(isOut) ||
+        (directory !== '.' && !isBeside(directory) && inheritsFromOutside(posix.dirname(directory))),
+    );
   return {
     resolve,
     leadsOut: (specifier, from) => {
       const directory = posix.dirname(from);
-      if (isPath(specifier)) return specifier.startsWith('.') ? isOut(posix.join(directory, specifier)) : LAYER.test(specifier);
+      if (isPath(specifier))
+        return specifier.startsWith('.') ? isOut(posix.join(directory, specifier)) : LAYER.test(specifier);
       if (ALIAS.test(specifier)) return true;
       const config = configOf(directory);
       if (config !== null && pathsOf({ ...config, hasBaseUrl: false }, specifier).some(isOut)) return true;
       const name = packageName(specifier);
       const version = versionOf(name);
       if (packages.has(name) || (version === null && config !== null && isMapped(config, specifier))) return true;
-      return version === null ? !isBuiltin(specifier) && inheritsFromOutside(directory) : /^(?:file|link|portal|workspace):/.test(version);
+      return version === null
+        ? !isBuiltin(specifier) && inheritsFromOutside(directory)
+        : /^(?:file|link|portal|workspace):/.test(version);
     },
   };
 }
@@ -121,7 +149,8 @@ function fileFinder({ files, links, surroundings, read }: Workspace): FindFile {
       return byLowerCase.get(path.toLowerCase()) ?? null;
     }
     // Declarations are in no list of files: they are read where an import leads to them.
-    if (isDeclaration(path) && !isBeside(path) && !path.includes('node_modules/')) return read(path) === null ? null : path;
+    if (isDeclaration(path) && !isBeside(path) && !path.includes('node_modules/'))
+      return read(path) === null ? null : path;
     for (const [link, target] of links()) {
       if (path === link) return find(target);
       if (path.startsWith(`${link}/`)) return find(posix.join(target, path.slice(link.length)));
@@ -148,7 +177,8 @@ function findFile(find: FindFile, path: string): string | null {
 function pathsOf({ base, hasBaseUrl, paths }: PathConfig, specifier: string): readonly string[] {
   const mapped = paths.flatMap(([pattern, targets]) => {
     const [prefix, suffix] = pattern.split('*') as [string, string | undefined];
-    const matches = suffix === undefined ? specifier === prefix : specifier.startsWith(prefix) && specifier.endsWith(suffix);
+    const matches =
+      suffix === undefined ? specifier === prefix : specifier.startsWith(prefix) && specifier.endsWith(suffix);
     if (!matches) return [];
     const middle = suffix === undefined ? '' : specifier.slice(prefix.length, specifier.length - suffix.length);
     return targets.map((target) => posix.join(base, target.replace('*', middle)));
@@ -158,21 +188,30 @@ function pathsOf({ base, hasBaseUrl, paths }: PathConfig, specifier: string): re
 
 /** Whether tsconfig says by its name that a specifier is a script of the project. One that is not there is made later: a link, or generated code. */
 function isMapped(config: PathConfig, specifier: string): boolean {
-  const targets = pathsOf({ ...config, hasBaseUrl: false, paths: config.paths.filter(([pattern]) => /\w/.test(pattern)) }, specifier);
+  const targets = pathsOf(
+    { ...config, hasBaseUrl: false, paths: config.paths.filter(([pattern]) => /\w/.test(pattern)) },
+    specifier,
+  );
   return targets.length > 0 && !targets.some((target) => /node_modules\/|\.(?:vue|svelte|astro)$/.test(target));
 }
 
 /** How the project's manifest asks for a package; null: it does not. */
 function declaredVersions(workspace: Workspace): (name: string) => string | null {
-  const { dependencies, devDependencies, peerDependencies, optionalDependencies } = toObject(parseLooseJson(workspace.read('package.json') ?? ''));
-  const groups = [dependencies, devDependencies, peerDependencies, optionalDependencies].filter((group): group is Record<string, unknown> => typeof group === 'object' && group !== null);
+  const { dependencies, devDependencies, peerDependencies, optionalDependencies } = toObject(
+    parseLooseJson(workspace.read('package.json') ?? ''),
+  );
+  const groups = [dependencies, devDependencies, peerDependencies, optionalDependencies].filter(
+    (group): group is Record<string, unknown> => typeof group === 'object' && group !== null,
+  );
   return (name) => groups.map((group) => group[name]).find((version) => typeof version === 'string') ?? null;
 }
 
 /** The folder below which Node looks for modules as well, as the scripts of a manifest say: `NODE_PATH=src node src/main.js`. */
 function nodePathOf(workspace: Workspace, directory: string): PathConfig | null {
   const { scripts } = toObject(parseLooseJson(workspace.read(posix.join(directory, 'package.json')) ?? ''));
-  const folder = Object.values(toObject(scripts)).flatMap((script) => /\bNODE_PATH=["']?([\w./-]+)/.exec(String(script))?.[1] ?? [])[0];
+  const folder = Object.values(toObject(scripts)).flatMap(
+    (script) => /\bNODE_PATH=["']?([\w./-]+)/.exec(String(script))?.[1] ?? [],
+  )[0];
   return folder === undefined ? null : { base: posix.join(directory, folder), hasBaseUrl: true, paths: [] };
 }
 
@@ -182,25 +221,39 @@ function basesOf(workspace: Workspace, directory: string): readonly string[] {
   const text = workspace.read(file);
   if (text === null) return [];
   const { config } = ts.parseConfigFileTextToJson(file, text) as { config?: { extends?: unknown } };
-  return [config?.extends].flat().filter((base): base is string => typeof base === 'string' && base.startsWith('.')).map((base) => posix.join(directory, base));
+  return [config?.extends]
+    .flat()
+    .filter((base): base is string => typeof base === 'string' && base.startsWith('.'))
+    .map((base) => posix.join(directory, base));
 }
 
 function readPathConfig(workspace: Workspace, file: string, depth: number): PathConfig | null {
   const text = workspace.read(file);
   if (text === null || depth > 8) return null;
-  const { config } = ts.parseConfigFileTextToJson(file, text) as { config?: { extends?: unknown; compilerOptions?: { baseUrl?: unknown; paths?: unknown } } };
+  const { config } = ts.parseConfigFileTextToJson(file, text) as {
+    config?: { extends?: unknown; compilerOptions?: { baseUrl?: unknown; paths?: unknown } };
+  };
   const options = config?.compilerOptions ?? {};
   const directory = posix.dirname(file);
   const hasBaseUrl = typeof options.baseUrl === 'string';
-  const own = typeof options.paths === 'object' && options.paths !== null ? Object.entries(options.paths as Record<string, unknown>) : [];
+  const own =
+    typeof options.paths === 'object' && options.paths !== null
+      ? Object.entries(options.paths as Record<string, unknown>)
+      : [];
   if (hasBaseUrl || own.length > 0) {
     const base = hasBaseUrl ? posix.join(directory, options.baseUrl as string) : directory;
-    const paths = own.map(([pattern, targets]) => [pattern, Array.isArray(targets) ? targets.filter((t) => typeof t === 'string') : []] as const);
+    const paths = own.map(
+      ([pattern, targets]) =>
+        [pattern, Array.isArray(targets) ? targets.filter((t) => typeof t === 'string') : []] as const,
+    );
     if (paths.length > 0) return { base, hasBaseUrl, paths };
     const inherited = inheritedConfig(workspace, config?.extends, directory, depth);
     return { base, hasBaseUrl, paths: inherited?.paths ?? [] };
   }
-  return inheritedConfig(workspace, config?.extends, directory, depth) ?? (depth === 0 ? { base: directory, hasBaseUrl: false, paths: [] } : null);
+  return (
+    inheritedConfig(workspace, config?.extends, directory, depth) ??
+    (depth === 0 ? { base: directory, hasBaseUrl: false, paths: [] } : null)
+  );
 }
 
 function inheritedConfig(workspace: Workspace, bases: unknown, directory: string, depth: number): PathConfig | null {
@@ -213,7 +266,11 @@ function inheritedConfig(workspace: Workspace, bases: unknown, directory: string
   return null;
 }
 
-function throughPackages(find: FindFile, packages: ReadonlyMap<string, WorkspacePackage>, specifier: string): string | null {
+function throughPackages(
+  find: FindFile,
+  packages: ReadonlyMap<string, WorkspacePackage>,
+  specifier: string,
+): string | null {
   const name = packageName(specifier);
   const found = packages.get(name);
   return found === undefined ? null : firstFile(find, pathsInPackage(found, specifier.slice(name.length + 1)));
@@ -251,7 +308,9 @@ const UNREAD = 'unread:';
 
 /** Data and styles have no effects. */
 export function isCode(specifier: string): boolean {
-  return !/\.(?:json|css|s[ac]ss|less|svg|png|jpe?g|txt|md|graphql|gql|html|ya?ml|proto|sql|node|wasm)$/.test(specifier);
+  return !/\.(?:json|css|s[ac]ss|less|svg|png|jpe?g|txt|md|graphql|gql|html|ya?ml|proto|sql|node|wasm)$/.test(
+    specifier,
+  );
 }
 
 /** `@scope/name/sub` → `@scope/name`; `node:events` → `events`. */

@@ -24,7 +24,12 @@ interface Project {
 }
 
 /** Finds the functions that mean something by themselves: the generated outbox code of each service, and configured wrappers. */
-export function specialFunctions({ program, config, outboxes, isDependency }: Project): Pick<Machine, 'special' | 'specialExternal'> {
+export function specialFunctions({
+  program,
+  config,
+  outboxes,
+  isDependency,
+}: Project): Pick<Machine, 'special' | 'specialExternal'> {
   const byFile = new Map<string, Map<string, SpecialFunction>>();
   const inFile = (file: string): Map<string, SpecialFunction> => getOrMake(byFile, file, () => new Map());
   for (const outbox of outboxes) {
@@ -37,9 +42,16 @@ export function specialFunctions({ program, config, outboxes, isDependency }: Pr
     const name = wrapper.method === undefined ? wrapper.export : `${wrapper.export}.${wrapper.method}`;
     const functions = wrappedFunctions(program, isPackage, { wrapper, path });
     if (functions === null) byModule.set(`${packageName(wrapper.module)}#${name}`, specialOf(name));
-    for (const { file, id } of functions ?? []) inFile(file).set(functionRef({ program }, file, program.functionFact(file, id)).name, specialOf(name));
+    for (const { file, id } of functions ?? [])
+      inFile(file).set(functionRef({ program }, file, program.functionFact(file, id)).name, specialOf(name));
   };
-  config.publishers.forEach((wrapper, index) => add(wrapper, `publishers[${index}]`, (name) => ({ kind: 'publish', transport: wrapper.transport ?? 'broker', name })));
+  config.publishers.forEach((wrapper, index) =>
+    add(wrapper, `publishers[${index}]`, (name) => ({
+      kind: 'publish',
+      transport: wrapper.transport ?? 'broker',
+      name,
+    })),
+  );
   config.writers.forEach((wrapper, index) => add(wrapper, `writers[${index}]`, (name) => ({ kind: 'write', name })));
   return {
     special: (file, name) => byFile.get(file)?.get(name),

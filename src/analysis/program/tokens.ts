@@ -18,7 +18,10 @@ export function tokenKey(program: Program, file: string, expression: Expression)
   const declared = declaredAt(program, file, token);
   const made = declared?.expression;
   if (declared !== null && (made?.kind === 'call' || made?.kind === 'new')) {
-    const shared = made.kind === 'call' && dotted(made.callee) === 'Symbol.for' && made.args[0] !== undefined ? constantText(program, declared.file, made.args[0]) : null;
+    const shared =
+      made.kind === 'call' && dotted(made.callee) === 'Symbol.for' && made.args[0] !== undefined
+        ? constantText(program, declared.file, made.args[0])
+        : null;
     return shared === null ? `@${declared.file}:${made.start}` : `Symbol.for ${shared}`;
   }
   const name = dotted(token);
@@ -40,11 +43,20 @@ export function constantText(program: Program, file: string, expression: Express
   return declared?.expression.kind === 'member' ? enumText(program, declared.file, declared.expression) : null;
 }
 
-function enumText(program: Program, file: string, { object, name }: Extract<Expression, { kind: 'member' }>): string | null {
+function enumText(
+  program: Program,
+  file: string,
+  { object, name }: Extract<Expression, { kind: 'member' }>,
+): string | null {
   const owner = dotted(object);
   const symbol = owner === null ? null : program.lookup(file, owner);
   if (symbol?.kind !== 'enum') return null;
-  return program.facts(symbol.file).enums.find((e) => e.name === symbol.name)?.members.find((m) => m.name === name)?.value ?? null;
+  return (
+    program
+      .facts(symbol.file)
+      .enums.find((e) => e.name === symbol.name)
+      ?.members.find((m) => m.name === name)?.value ?? null
+  );
 }
 
 /** What a constant, a static of a class, or a property of a constant object is declared as; an expression that names none of these, itself. */
@@ -59,10 +71,17 @@ export function declaredAt(program: Program, file: string, e: Expression, depth 
   }
   if (e.kind !== 'member' || symbol !== null) return { file, expression: e };
   const property = propertyAt(program, file, e, depth);
-  return property === null ? { file, expression: e } : declaredAt(program, property.file, property.expression, depth + 1);
+  return property === null
+    ? { file, expression: e }
+    : declaredAt(program, property.file, property.expression, depth + 1);
 }
 
-function propertyAt(program: Program, file: string, { object, name }: Extract<Expression, { kind: 'member' }>, depth: number): Placed | null {
+function propertyAt(
+  program: Program,
+  file: string,
+  { object, name }: Extract<Expression, { kind: 'member' }>,
+  depth: number,
+): Placed | null {
   const owner = dotted(object);
   const symbol = owner === null ? null : program.lookup(file, owner);
   if (symbol?.kind === 'class') {
@@ -76,12 +95,21 @@ function propertyAt(program: Program, file: string, { object, name }: Extract<Ex
 function inObject(program: Program, placed: Placed | null, name: string, depth: number): Placed | null {
   if (placed === null || depth > DEEPEST) return null;
   const { file, expression } = placed;
-  if (expression.kind === 'call' && dotted(expression.callee) === 'Object.freeze' && expression.args[0] !== undefined) return inObject(program, declaredAt(program, file, expression.args[0], depth + 1), name, depth + 1);
+  if (expression.kind === 'call' && dotted(expression.callee) === 'Object.freeze' && expression.args[0] !== undefined)
+    return inObject(program, declaredAt(program, file, expression.args[0], depth + 1), name, depth + 1);
   if (expression.kind !== 'object') return null;
   const own = expression.properties.findLast((property) => property.name === name);
   if (own !== undefined) return { file, expression: own.value };
   for (const { name: key, value } of expression.properties) {
-    const spread = key === null ? inObject(program, declaredAt(program, file, value.kind === 'spread' ? value.of : value, depth + 1), name, depth + 1) : null;
+    const spread =
+      key === null
+        ? inObject(
+            program,
+            declaredAt(program, file, value.kind === 'spread' ? value.of : value, depth + 1),
+            name,
+            depth + 1,
+          )
+        : null;
     if (spread !== null) return spread;
   }
   return null;

@@ -17,7 +17,8 @@ function argumentsAt(call: Pick<Call, 'args'>, path: ArgumentPath): readonly Val
   const value = fields == null ? undefined : fieldAt(fields, path.property);
   if (value !== undefined) return [value];
   // A list of messages says where they go in each of them.
-  const list = fields === null || fields === undefined ? undefined : [...fields.values()].find((field) => field.kind === 'array');
+  const list =
+    fields === null || fields === undefined ? undefined : [...fields.values()].find((field) => field.kind === 'array');
   return list?.kind === 'array' ? fieldsOf(list.items, path.property) : [];
 }
 
@@ -30,7 +31,9 @@ function fieldAt(fields: ReadonlyMap<string, Value>, property: string): Value | 
 }
 
 function fieldsOf(items: readonly Value[], name: string): readonly Value[] {
-  return items.flatMap(alternatives).flatMap((item) => (item.kind === 'object' ? [item.fields.get(name) ?? UNKNOWN] : []));
+  return items
+    .flatMap(alternatives)
+    .flatMap((item) => (item.kind === 'object' ? [item.fields.get(name) ?? UNKNOWN] : []));
 }
 
 /** The expression at a path, where it is written at the call. */
@@ -56,7 +59,10 @@ export function isGiven(call: Call, path: ArgumentPath): boolean {
 /** Every text that the first argument which is one may be; `${}`: one of which nothing is known. */
 export function allTexts(call: Pick<Call, 'args'>, paths: readonly ArgumentPath[]): readonly string[] {
   for (const path of paths) {
-    const texts = typeof path === 'number' ? statementsIn(argument(call, path)) : textsOfFields(call.args[path.argument] ?? UNKNOWN, path.property);
+    const texts =
+      typeof path === 'number'
+        ? statementsIn(argument(call, path))
+        : textsOfFields(call.args[path.argument] ?? UNKNOWN, path.property);
     if (texts.length > 0) return texts;
   }
   return [];
@@ -72,7 +78,12 @@ function statementsIn(given: Value): readonly string[] {
 
 function textsOfFields(given: Value, name: string): readonly string[] {
   const texts = alternatives(given).flatMap((object) => {
-    const field = object.kind === 'object' ? object.fields.get(name) : object.kind === 'external' ? object.extra?.get(name) : undefined;
+    const field =
+      object.kind === 'object'
+        ? object.fields.get(name)
+        : object.kind === 'external'
+          ? object.extra?.get(name)
+          : undefined;
     return field === undefined ? [] : alternatives(field).map(wholeText);
   });
   return texts.some((text) => text !== null) ? texts.map((text) => text ?? '${}') : [];

@@ -7,7 +7,15 @@ import { runFunction, type Run } from './run.js';
 import { valueKey } from '../values/keys.js';
 import { toldOfHandler } from '../values/decorated.js';
 import { apart, isFilled, ownList, type KeptList } from '../values/lists.js';
-import { alternatives, externalOf, givenTo, OF_THE_LANGUAGE, UNKNOWN, type FunctionValue, type Value } from '../values/values.js';
+import {
+  alternatives,
+  externalOf,
+  givenTo,
+  OF_THE_LANGUAGE,
+  UNKNOWN,
+  type FunctionValue,
+  type Value,
+} from '../values/values.js';
 
 /** What is around the methods of the project, as far as it was asked for. */
 export type Arounds = Map<string, Around | null>;
@@ -50,7 +58,9 @@ export function runAround(machine: Machine, run: Run, fact: FunctionFact): Summa
   if (around === null) return null;
   const { decorated, interceptors } = around;
   if (run.isEntry === true && interceptors.length > 0) return runIntercepted(machine, run, fact, around);
-  return decorated === null ? null : runFunction(machine, { ...run, value: decorated, args: givenTo(decorated, run.args) });
+  return decorated === null
+    ? null
+    : runFunction(machine, { ...run, value: decorated, args: givenTo(decorated, run.args) });
 }
 
 /** Nobody in the project calls it: a framework does so, through the interceptors. */
@@ -58,7 +68,11 @@ function runIntercepted(machine: Machine, run: Run, fact: FunctionFact, { decora
   const given = fact.parameters.map((_, index) => run.args[index] ?? UNKNOWN);
   let value: FunctionValue = { ...(decorated ?? run.value), isBare: true, preset: given };
   let args: readonly Value[] = given;
-  const noted = notedBy(machine, { ...run, value: { ...value, preset: [] }, args: given, isEntry: false }, interceptors);
+  const noted = notedBy(
+    machine,
+    { ...run, value: { ...value, preset: [] }, args: given, isEntry: false },
+    interceptors,
+  );
   for (const { value: interceptor, gives, next, isUnseen, looksAt, isIdle } of interceptors) {
     const tellsNoted = looksAt.some((list) => noted.has(list));
     if (isIdle && !tellsNoted) continue;
@@ -92,16 +106,28 @@ function findAround(machine: Machine, method: Method): Around | null {
     if (applied === null || !matters(machine, method, applied)) continue;
     current = decorated(machine, method, applied, current) ?? current;
   }
-  const interceptors = interceptorsOf(machine, value.file, fact).flatMap(({ value: interceptor, matcher }): Interceptor[] => {
-    const home = homeOf(machine, interceptor.file, machine.program.functionFact(interceptor.file, interceptor.id));
-    const runEmpty = (gives: Value): Summary => runFunction(machine, { value: interceptor, args: [gives, nextOf(OF_THE_LANGUAGE, matcher.next)], home });
-    if (isNothing(runEmpty(externalOf(matcher.gives)))) return []; // around no handler at all
-    const gives = externalOf(matcher.gives, { extra: toldOfHandler(machine, value, fact, matcher) });
-    const empty = runEmpty(gives);
-    const one: Interceptor = { value: interceptor, gives, next: matcher.next, isUnseen: !takesResult(machine, interceptor, matcher.next), looksAt: [...(empty.lists?.reads.keys() ?? [])], isIdle: !hasMeaning(empty.nodes) };
-    return isNothing(empty) ? [] : [one];
-  });
-  return current === bare && interceptors.length === 0 ? null : { decorated: current === bare ? null : current, interceptors };
+  const interceptors = interceptorsOf(machine, value.file, fact).flatMap(
+    ({ value: interceptor, matcher }): Interceptor[] => {
+      const home = homeOf(machine, interceptor.file, machine.program.functionFact(interceptor.file, interceptor.id));
+      const runEmpty = (gives: Value): Summary =>
+        runFunction(machine, { value: interceptor, args: [gives, nextOf(OF_THE_LANGUAGE, matcher.next)], home });
+      if (isNothing(runEmpty(externalOf(matcher.gives)))) return []; // around no handler at all
+      const gives = externalOf(matcher.gives, { extra: toldOfHandler(machine, value, fact, matcher) });
+      const empty = runEmpty(gives);
+      const one: Interceptor = {
+        value: interceptor,
+        gives,
+        next: matcher.next,
+        isUnseen: !takesResult(machine, interceptor, matcher.next),
+        looksAt: [...(empty.lists?.reads.keys() ?? [])],
+        isIdle: !hasMeaning(empty.nodes),
+      };
+      return isNothing(empty) ? [] : [one];
+    },
+  );
+  return current === bare && interceptors.length === 0
+    ? null
+    : { decorated: current === bare ? null : current, interceptors };
 }
 
 /** The function of the project that a decorator calls with what it decorates. */
@@ -113,7 +139,12 @@ function ownDecorator(machine: Machine, file: string, decorator: DecoratorFact):
 function matters(machine: Machine, method: Method, applied: FunctionValue): boolean {
   const wrapped = decorated(machine, method, applied, OF_THE_LANGUAGE);
   if (wrapped === null) return false;
-  const { nodes } = runFunction(machine, { value: wrapped, args: [], home: homeOf(machine, method.value.file, method.fact), isEntry: true });
+  const { nodes } = runFunction(machine, {
+    value: wrapped,
+    args: [],
+    home: homeOf(machine, method.value.file, method.fact),
+    isEntry: true,
+  });
   return hasMeaning(nodes);
 }
 
@@ -127,15 +158,27 @@ function hasMeaning(nodes: readonly Node[]): boolean {
 }
 
 /** What a decorator makes of a method: it gives another one, or puts it into the descriptor. Null: it leaves the method alone. */
-function decorated(machine: Machine, { value, fact }: Method, decorator: FunctionValue, current: Value): FunctionValue | null {
+function decorated(
+  machine: Machine,
+  { value, fact }: Method,
+  decorator: FunctionValue,
+  current: Value,
+): FunctionValue | null {
   const own = machine.program.functionFact(decorator.file, decorator.id);
   const home = homeOf(machine, decorator.file, own);
   const isStandard = own.parameters.length === 2 && own.parameters.every(({ rest }) => !rest); // of the language; three parameters: of TypeScript
   const id = `around:${functionKey(decorator.file, decorator.id)}:${functionKey(value.file, value.id)}(${valueKey(value.self)})${current.kind}`;
   const descriptor: Value = { kind: 'object', fields: new Map([['value', current]]), id };
-  const args = isStandard ? [current, UNKNOWN] : [value.self, { kind: 'string', value: fact.name ?? '' } as const, descriptor];
+  const args = isStandard
+    ? [current, UNKNOWN]
+    : [value.self, { kind: 'string', value: fact.name ?? '' } as const, descriptor];
   const { value: given } = runFunction(machine, { value: decorator, args, home });
-  const results = [...alternatives(given).map((each) => (each.kind === 'object' ? (each.fields.get('value') ?? UNKNOWN) : each)), ...(isStandard ? [] : [descriptor.fields.get('value') ?? UNKNOWN])];
+  const results = [
+    ...alternatives(given).map((each) => (each.kind === 'object' ? (each.fields.get('value') ?? UNKNOWN) : each)),
+    ...(isStandard ? [] : [descriptor.fields.get('value') ?? UNKNOWN]),
+  ];
   const found = results.flatMap(alternatives).find((each) => each.kind === 'function' && each !== current);
-  return found?.kind === 'function' ? { ...found, self: machine.program.functionFact(found.file, found.id).isArrow ? found.self : value.self } : null;
+  return found?.kind === 'function'
+    ? { ...found, self: machine.program.functionFact(found.file, found.id).isArrow ? found.self : value.self }
+    : null;
 }

@@ -16,20 +16,32 @@ const NONE: ReadonlySet<Transaction> = new Set();
  * For what an entry does, the transactions that others have begun: that the function which makes their handle opens, where the entry isn't that function. Whoever comes by such a handle and has not opened it is inside: the handle was hung
  * on the request, or on what goes with it. A connection that is made once and used for everything is no such handle.
  */
-export function begunElsewhere(machine: Machine, functions: readonly Ran[]): (entry: FunctionRef) => ReadonlySet<Transaction> {
-  const isSought = [...machine.transactions.values()].some(({ site }) => site.style === 'query-runner' && site.span.end > 0);
+export function begunElsewhere(
+  machine: Machine,
+  functions: readonly Ran[],
+): (entry: FunctionRef) => ReadonlySet<Transaction> {
+  const isSought = [...machine.transactions.values()].some(
+    ({ site }) => site.style === 'query-runner' && site.span.end > 0,
+  );
   if (!isSought) return () => NONE;
   const known = new Map<readonly Node[], ReadonlySet<Transaction>>();
   const begun = new Set<Transaction>();
   for (const { file, fact, nodes } of functions) {
     if (fact.name === 'constructor' || !hasKind(kindsIn(nodes), 'transaction')) continue;
-    for (const transaction of openedIn(nodes, known)) if (isWithin(transaction.site.span, spanOf(file, fact))) begun.add(transaction);
+    for (const transaction of openedIn(nodes, known))
+      if (isWithin(transaction.site.span, spanOf(file, fact))) begun.add(transaction);
   }
   if (begun.size === 0) return () => NONE;
-  return ({ span }) => ([...begun].some((transaction) => isWithin(transaction.site.span, span)) ? new Set([...begun].filter((transaction) => !isWithin(transaction.site.span, span))) : begun);
+  return ({ span }) =>
+    [...begun].some((transaction) => isWithin(transaction.site.span, span))
+      ? new Set([...begun].filter((transaction) => !isWithin(transaction.site.span, span)))
+      : begun;
 }
 
-function openedIn(nodes: readonly Node[], known: Map<readonly Node[], ReadonlySet<Transaction>>): ReadonlySet<Transaction> {
+function openedIn(
+  nodes: readonly Node[],
+  known: Map<readonly Node[], ReadonlySet<Transaction>>,
+): ReadonlySet<Transaction> {
   if (!hasKind(kindsIn(nodes), 'transaction')) return NONE;
   const before = known.get(nodes);
   if (before !== undefined) return before;

@@ -16,7 +16,11 @@ const NOTHING_KEPT: Kept['values'] = new Map();
 
 function budgetFor({ inVain, spent }: Machine, home: string): number {
   const [own, all] = [inVain.get(home) ?? 0, [...inVain.values()].reduce((sum, each) => sum + each, 0)];
-  return Math.max(LEAST_BUDGET, FAIR_BUDGET / 2 ** Math.floor(own / PATIENCE), BUDGET / 2 ** Math.floor(all / PATIENCE + spent / SHARE));
+  return Math.max(
+    LEAST_BUDGET,
+    FAIR_BUDGET / 2 ** Math.floor(own / PATIENCE),
+    BUDGET / 2 ** Math.floor(all / PATIENCE + spent / SHARE),
+  );
 }
 
 /** Does some work that belongs to no entry, such as to see what a module makes: with steps of its own, so that what it finds does not depend on who asks first. */

@@ -5,7 +5,15 @@ import { functionKey, homeOf, MODULE, type Frame, type Machine } from './machine
 import { handOver } from './closures.js';
 import { runFunction } from './run.js';
 import { collect } from './steps.js';
-import { allAlternatives, alternatives, orElse, union, UNKNOWN, type FunctionValue, type Value } from '../values/values.js';
+import {
+  allAlternatives,
+  alternatives,
+  orElse,
+  union,
+  UNKNOWN,
+  type FunctionValue,
+  type Value,
+} from '../values/values.js';
 import type { Call } from './calls.js';
 import { invoke } from './invoke.js';
 
@@ -23,9 +31,13 @@ export function runCallbacks(machine: Machine, frame: Frame, call: Call, values:
     return UNKNOWN;
   }
   // `bot.register({ name: 'join', run: async () => … })`
-  handOver(machine, call.args.filter((arg) => arg.kind === 'object' && triedIn(arg) === arg));
+  handOver(
+    machine,
+    call.args.filter((arg) => arg.kind === 'object' && triedIn(arg) === arg),
+  );
   const results: Value[] = [];
-  for (const fn of allAlternatives(call.args).map(triedIn)) if (fn.kind === 'function') results.push(runInPlace(machine, frame, fn, call, values));
+  for (const fn of allAlternatives(call.args).map(triedIn))
+    if (fn.kind === 'function') results.push(runInPlace(machine, frame, fn, call, values));
   return union(...results);
 }
 
@@ -42,7 +54,13 @@ function triedIn(given: Value): Value {
 
 /** Whether something is made, at the top of a module, of the functions that a call is given: `export const place = middy(async () => …)`. What the module waits for runs in place. */
 export function isMadeAtTop(frame: Frame, { fact: { discarded, waited, kept }, args }: Call): boolean {
-  return frame.ref.name === MODULE && !discarded && !waited && kept === null && allAlternatives(args).some(({ kind }) => kind === 'function');
+  return (
+    frame.ref.name === MODULE &&
+    !discarded &&
+    !waited &&
+    kept === null &&
+    allAlternatives(args).some(({ kind }) => kind === 'function')
+  );
 }
 
 /**
@@ -52,10 +70,16 @@ export function isMadeAtTop(frame: Frame, { fact: { discarded, waited, kept }, a
 export function givenAtTop(machine: Machine, call: Call, made: Value): Value {
   handOver(machine, call.args);
   const runs = call.fact.discarded ? [] : allAlternatives(call.args).filter((arg) => arg.kind === 'function');
-  const given = union(...runs.map((value) => {
-    const fact = machine.program.functionFact(value.file, value.id);
-    return runFunction(machine, { value, args: fact.parameters.map(() => UNKNOWN), home: homeOf(machine, value.file, fact) }).value;
-  }));
+  const given = union(
+    ...runs.map((value) => {
+      const fact = machine.program.functionFact(value.file, value.id);
+      return runFunction(machine, {
+        value,
+        args: fact.parameters.map(() => UNKNOWN),
+        home: homeOf(machine, value.file, fact),
+      }).value;
+    }),
+  );
   if (made.kind !== 'unknown' || runs.length === 0) return orElse(given, made);
   return alternatives(given).some(({ kind }) => HOLDS_CODE.has(kind)) ? given : { ...made, runs };
 }
@@ -64,29 +88,59 @@ export function givenAtTop(machine: Machine, call: Call, made: Value): Value {
 const HOLDS_CODE: ReadonlySet<Value['kind']> = new Set(['function', 'object', 'instance', 'class']);
 
 /** Runs a function that a library was given. A closure is part of the function it stands in. */
-export function runInPlace(machine: Machine, frame: Frame, fn: FunctionValue, call: Call, values: readonly Value[]): Value {
+export function runInPlace(
+  machine: Machine,
+  frame: Frame,
+  fn: FunctionValue,
+  call: Call,
+  values: readonly Value[],
+): Value {
   machine.called.add(functionKey(fn.file, fn.id));
   const fact = machine.program.functionFact(fn.file, fn.id);
   const isClosure = fn.scope !== null && frame.ref.name !== MODULE && homeOf(machine, fn.file, fact) === frame.home;
   // A library gives what it is made to give.
   if (!isClosure) {
     let value: Value = UNKNOWN;
-    const body = collect(frame, () => { ({ value } = invoke(machine, frame, fn, { ...call, args: values.length > 0 ? values : fact.parameters.map(() => UNKNOWN) }, false)); });
+    const body = collect(frame, () => {
+      ({ value } = invoke(
+        machine,
+        frame,
+        fn,
+        { ...call, args: values.length > 0 ? values : fact.parameters.map(() => UNKNOWN) },
+        false,
+      ));
+    });
     if (body.length > 0) frame.nodes.push({ kind: 'inline', body });
     return value;
   }
   const params = values.length > 0 ? values : fact.parameters.map(() => UNKNOWN);
-  const summary = runFunction(machine, { value: fn, args: [...params, ...fact.parameters.slice(params.length).map(() => UNKNOWN)], home: frame.home, isInline: true });
+  const summary = runFunction(machine, {
+    value: fn,
+    args: [...params, ...fact.parameters.slice(params.length).map(() => UNKNOWN)],
+    home: frame.home,
+    isInline: true,
+  });
   frame.reads ||= summary.reads;
   if (!onlyReturns(summary.nodes)) frame.nodes.push({ kind: 'inline', body: summary.nodes });
   return summary.value;
 }
 
 /** `callbackify(save)(order, (error, saved) => …)`: a function that is given behind all parameters runs when the call is done. */
-export function leftOver({ args, fact }: Pick<Call, 'args' | 'fact'>, { parameters, body }: FunctionFact): FunctionValue | null {
+export function leftOver(
+  { args, fact }: Pick<Call, 'args' | 'fact'>,
+  { parameters, body }: FunctionFact,
+): FunctionValue | null {
   const last = args.at(-1);
-  if (last?.kind !== 'function' || args.length <= parameters.length || parameters.at(-1)?.rest === true || fact.args.at(-1)?.kind !== 'function') return null;
+  if (
+    last?.kind !== 'function' ||
+    args.length <= parameters.length ||
+    parameters.at(-1)?.rest === true ||
+    fact.args.at(-1)?.kind !== 'function'
+  )
+    return null;
   let takesMore = false;
-  visitSteps(body, (e) => { takesMore ||= e.kind === 'name' && e.name === 'arguments'; });
+  visitSteps(body, (e) => {
+    takesMore ||= e.kind === 'name' && e.name === 'arguments';
+  });
   return takesMore ? null : last;
 }

@@ -24,7 +24,17 @@ import { asMethod, bound } from '../values/prototypes.js';
 import { continueQuery, isDone, isWrittenQuery } from '../effects/queries.js';
 import { resolve } from './promises.js';
 import { collect, pushChoice } from './steps.js';
-import { allAlternatives, alternatives, mayVary, orElse, union, UNKNOWN, type ExternalValue, type FunctionValue, type Value } from '../values/values.js';
+import {
+  allAlternatives,
+  alternatives,
+  mayVary,
+  orElse,
+  union,
+  UNKNOWN,
+  type ExternalValue,
+  type FunctionValue,
+  type Value,
+} from '../values/values.js';
 import { byItsName } from './named-calls.js';
 import { registersHandlers } from '../injection/registrations.js';
 import { recordCall, type Outcome } from './record-call.js';
@@ -54,19 +64,33 @@ export function evaluateCall(machine: Machine, frame: Frame, written: CallFact):
   if (named.length > 1) return evaluateEither(machine, frame, named);
   const fact = named[0] as CallFact;
   const loaded = loadedModules(machine, frame, fact);
-  if (loaded.length > 0) return union(...loaded.map((module) => valueOfSymbol(machine, machine.program.moduleOf(frame.file, module))));
+  if (loaded.length > 0)
+    return union(...loaded.map((module) => valueOfSymbol(machine, machine.program.moduleOf(frame.file, module))));
   const piped = callPipe(machine, frame, fact);
   if (piped !== null) return piped;
-  const member = fact.callee.kind === 'member' && globalName(fact.callee) === null && besideWhole(machine, frame, fact.callee) === null ? fact.callee : null;
+  const member =
+    fact.callee.kind === 'member' &&
+    globalName(fact.callee) === null &&
+    besideWhole(machine, frame, fact.callee) === null
+      ? fact.callee
+      : null;
   const receiver = member?.object ?? null;
   const method = member?.name ?? null;
   const base = receiver?.kind === 'super' && method !== null ? externalSuper(machine, frame, method) : null;
   const isSuper = base === null && (receiver?.kind === 'super' || fact.callee.kind === 'super');
   let object: Value = base ?? UNKNOWN;
-  const first = base !== null || receiver === null || isSuper ? [] : collect(frame, () => {
-    object = evaluate(machine, frame, receiver);
-  });
-  const isChain = (isLink(method, object) || isObserver(fact, method) || (fact.args.length > 0 && isDone(machine, object, method))) && receiver !== null && !alternatives(object).some((each) => hasMethod(machine, frame, each, method as string) || isHook(machine, each, method as string));
+  const first =
+    base !== null || receiver === null || isSuper
+      ? []
+      : collect(frame, () => {
+          object = evaluate(machine, frame, receiver);
+        });
+  const isChain =
+    (isLink(method, object) || isObserver(fact, method) || (fact.args.length > 0 && isDone(machine, object, method))) &&
+    receiver !== null &&
+    !alternatives(object).some(
+      (each) => hasMethod(machine, frame, each, method as string) || isHook(machine, each, method as string),
+    );
   if (!isChain) frame.nodes.push(...first);
   const target = receiver === null || isSuper ? evaluate(machine, frame, fact.callee) : UNKNOWN;
   const registered = frame.registers;
@@ -83,16 +107,46 @@ export function evaluateCall(machine: Machine, frame: Frame, written: CallFact):
   const before = frame.nodes.length;
   const outcomes: Outcome[] = [];
   const readsBefore = frame.reads;
-  const candidates = receiver !== null && !isSuper ? allAlternatives(alternatives(object).map((each) => (each.kind === 'undefined' ? (each.otherwise ?? each) : each))) : alternatives(target);
-  const call: Call = { fact: spread.fact, args: spread.args, receiver, method, batch: isBatch ? batch : undefined, among: classesAmong(frame, receiver, candidates), isTouched: frame.reads };
+  const candidates =
+    receiver !== null && !isSuper
+      ? allAlternatives(
+          alternatives(object).map((each) => (each.kind === 'undefined' ? (each.otherwise ?? each) : each)),
+        )
+      : alternatives(target);
+  const call: Call = {
+    fact: spread.fact,
+    args: spread.args,
+    receiver,
+    method,
+    batch: isBatch ? batch : undefined,
+    among: classesAmong(frame, receiver, candidates),
+    isTouched: frame.reads,
+  };
   frame.reads = false;
   const runOne = (candidate: Value): void => {
-    outcomes.push(receiver !== null && !isSuper ? callMember(machine, frame, candidate, call) : callValue(machine, frame, candidate, call));
+    outcomes.push(
+      receiver !== null && !isSuper
+        ? callMember(machine, frame, candidate, call)
+        : callValue(machine, frame, candidate, call),
+    );
   };
   if (fact.callee.kind === 'super') pushSuper(machine, frame, call);
-  if (isChain) outcomes.push({ value: runChain(machine, frame, call, { nodes: first, value: object }), callee: { kind: 'unknown', text: method as string }, receiver: null });
+  if (isChain)
+    outcomes.push({
+      value: runChain(machine, frame, call, { nodes: first, value: object }),
+      callee: { kind: 'unknown', text: method as string },
+      receiver: null,
+    });
   else if (candidates.length === 1) runOne(candidates[0] as Value);
-  else pushDistinct(frame, withoutStandIns(frame, fact, candidates.map((candidate) => collect(frame, () => runOne(candidate)))));
+  else
+    pushDistinct(
+      frame,
+      withoutStandIns(
+        frame,
+        fact,
+        candidates.map((candidate) => collect(frame, () => runOne(candidate))),
+      ),
+    );
   if (candidates.length > 1 || object.kind === 'instance') noteLeftOut(machine, frame, { call, followed: candidates });
   recordCall(machine, frame, fact, { outcomes, kinds: kindsIn(frame.nodes, before) });
   runDescribed(machine, frame, fact, { args: start, call: before });
@@ -106,19 +160,29 @@ export function evaluateCall(machine: Machine, frame: Frame, written: CallFact):
 /** Whether a call runs the writes among its arguments in a transaction. */
 function takesBatch(machine: Machine, object: Value, method: string): boolean {
   const external = externalOfReceiver(machine, object);
-  const matcher = external === null ? undefined : machine.catalog.transaction(`${external.module}:${external.type}`, method);
+  const matcher =
+    external === null ? undefined : machine.catalog.transaction(`${external.module}:${external.type}`, method);
   return matcher?.style === 'callback' && matcher.batch === true;
 }
 
 /** What of a package a member call lands on that no code of the project answers. */
 function externalOfReceiver(machine: Machine, object: Value): ExternalValue | null {
-  return object.kind === 'external' ? object : object.kind === 'instance' ? baseWithTransaction(machine, object) : object.kind === 'class' ? externalBase(machine, object.ref) : null;
+  return object.kind === 'external'
+    ? object
+    : object.kind === 'instance'
+      ? baseWithTransaction(machine, object)
+      : object.kind === 'class'
+        ? externalBase(machine, object.ref)
+        : null;
 }
 
 /** One of several calls runs. */
 function evaluateEither(machine: Machine, frame: Frame, calls: readonly CallFact[]): Value {
   const values: Value[] = [];
-  pushDistinct(frame, calls.map((call) => collect(frame, () => values.push(evaluateCall(machine, frame, call)))));
+  pushDistinct(
+    frame,
+    calls.map((call) => collect(frame, () => values.push(evaluateCall(machine, frame, call)))),
+  );
   return union(...values);
 }
 
@@ -130,7 +194,10 @@ function loadedModules(machine: Machine, frame: Frame, { callee, args: [specifie
   const parts = specifier.parts.map((part) => alternatives(evaluate(machine, frame, part)));
   const texts = parts.map((part) => part.flatMap((each) => (each.kind === 'string' ? each.value : [])));
   if (texts.some((each) => each.length === 0)) return specifiersLike(machine, frame.file, specifier.text);
-  const told = texts.reduce((beginnings, endings) => beginnings.flatMap((beginning) => endings.map((ending) => beginning + ending)), ['']);
+  const told = texts.reduce(
+    (beginnings, endings) => beginnings.flatMap((beginning) => endings.map((ending) => beginning + ending)),
+    [''],
+  );
   return parts.some((part) => part.some(mayVary)) ? withThoseAlike(machine, frame.file, told) : told;
 }
 
@@ -142,7 +209,9 @@ function hasMethod(machine: Machine, frame: Frame, object: Value, method: string
 function isHook({ catalog }: Machine, object: Value, method: string): boolean {
   if (object.kind !== 'external') return false;
   const type = `${object.module}:${object.type}`;
-  return catalog.transaction(type, method)?.style === 'after-commit' || catalog.subscriberCall(type, method) !== undefined;
+  return (
+    catalog.transaction(type, method)?.style === 'after-commit' || catalog.subscriberCall(type, method) !== undefined
+  );
 }
 
 /** Adds what the alternatives of a call do: one of them runs. */
@@ -153,51 +222,109 @@ function pushDistinct(frame: Frame, bodies: readonly (readonly Node[])[]): void 
 }
 
 function sameNodes(a: readonly Node[], b: readonly Node[]): boolean {
-  return a.length === b.length && a.every((node, index) => {
-    const other = b[index] as Node;
-    return node === other || (node.kind === other.kind && (node.kind === 'risk' || (node.kind === 'call' && other.kind === 'call' && node.body === other.body)));
-  });
+  return (
+    a.length === b.length &&
+    a.every((node, index) => {
+      const other = b[index] as Node;
+      return (
+        node === other ||
+        (node.kind === other.kind &&
+          (node.kind === 'risk' || (node.kind === 'call' && other.kind === 'call' && node.body === other.body)))
+      );
+    })
+  );
 }
 
 function callMember(machine: Machine, frame: Frame, object: Value, call: Call): Outcome {
   const method = call.method as string;
-  if (object.kind === 'written' && !isWrittenQuery(machine, object) && object.of.kind !== 'unknown') return callMember(machine, frame, object.of, call);
-  if (object.kind === 'method' || (object.kind === 'function' && hungOn(machine, object, method).kind === 'unknown')) return callThrough(machine, frame, object, call);
+  if (object.kind === 'written' && !isWrittenQuery(machine, object) && object.of.kind !== 'unknown')
+    return callMember(machine, frame, object.of, call);
+  if (object.kind === 'method' || (object.kind === 'function' && hungOn(machine, object, method).kind === 'unknown'))
+    return callThrough(machine, frame, object, call);
   const member = reading(frame, call.fact, () => memberValue(machine, frame, object, method));
-  const functions = alternatives(member).map((value) => (object.kind === 'object' ? asMethod(machine, value, object) : value)).filter((value): value is FunctionValue => value.kind === 'function');
+  const functions = alternatives(member)
+    .map((value) => (object.kind === 'object' ? asMethod(machine, value, object) : value))
+    .filter((value): value is FunctionValue => value.kind === 'function');
   if (functions.length > 0) {
     const values: ReturnType<typeof invoke>[] = [];
     const isGuess = (object.kind === 'instance' || object.kind === 'object') && object.isGuess === true;
-    pushDistinct(frame, functions.map((fn) => collect(frame, () => values.push(invoke(machine, frame, fn, call, isGuess, object.kind === 'instance' && call.among !== undefined ? { chosen: classKey(object.ref), ...call.among } : undefined)))));
-    return { value: orPromised(machine, object, method, union(...values.map((v) => v.value))), callee: { kind: 'project', functions: values.map((v) => v.ref) }, receiver: null };
+    pushDistinct(
+      frame,
+      functions.map((fn) =>
+        collect(frame, () =>
+          values.push(
+            invoke(
+              machine,
+              frame,
+              fn,
+              call,
+              isGuess,
+              object.kind === 'instance' && call.among !== undefined
+                ? { chosen: classKey(object.ref), ...call.among }
+                : undefined,
+            ),
+          ),
+        ),
+      ),
+    );
+    return {
+      value: orPromised(machine, object, method, union(...values.map((v) => v.value))),
+      callee: { kind: 'project', functions: values.map((v) => v.ref) },
+      receiver: null,
+    };
   }
   const maker = alternatives(member).find((value) => value.kind === 'maker');
-  if (maker !== undefined) return { value: callMaker(machine, frame, maker, call), callee: { kind: 'unknown', text: method }, receiver: null };
+  if (maker !== undefined)
+    return { value: callMaker(machine, frame, maker, call), callee: { kind: 'unknown', text: method }, receiver: null };
   // `const tools = { send: producer.send.bind(producer) }; tools.send(…);`
   const taken = object.kind === 'object' ? alternatives(member).find((value) => value.kind === 'method') : undefined;
-  if (taken !== undefined) return { value: callMethod(machine, frame, taken, call), callee: calleeOf(taken.object, taken.name), receiver: null };
+  if (taken !== undefined)
+    return {
+      value: callMethod(machine, frame, taken, call),
+      callee: calleeOf(taken.object, taken.name),
+      receiver: null,
+    };
   const callable = alternatives(member).find((value): value is ExternalValue => isCallable(machine, value));
-  if (callable !== undefined) return { value: callExternal(machine, frame, callable, { ...call, receiver: call.fact.callee, method: '' }), callee: calleeOf(callable, method), receiver: null };
-  if (isWrittenQuery(machine, object)) return { value: continueQuery(machine, frame, object, call), callee: calleeOf(object.of, method), receiver: null };
+  if (callable !== undefined)
+    return {
+      value: callExternal(machine, frame, callable, { ...call, receiver: call.fact.callee, method: '' }),
+      callee: calleeOf(callable, method),
+      receiver: null,
+    };
+  if (isWrittenQuery(machine, object))
+    return { value: continueQuery(machine, frame, object, call), callee: calleeOf(object.of, method), receiver: null };
   const external = externalOfReceiver(machine, object);
   if (external !== null) {
     const value = orPromised(machine, object, method, callExternal(machine, frame, external, call));
-    const receiver = call.receiver === null ? null : { span: spanOf(frame.file, call.receiver), module: external.module, type: external.type };
+    const receiver =
+      call.receiver === null
+        ? null
+        : { span: spanOf(frame.file, call.receiver), module: external.module, type: external.type };
     return { value, callee: calleeOf(external, method), receiver };
   }
   if (object.kind === 'symbol') {
     const name = object.name === '*' || object.name === 'default' ? method : `${object.name}.${method}`;
-    return { value: callSymbol(machine, frame, object.module, name, call), callee: { kind: 'external', module: object.module, type: null, member: name }, receiver: null };
+    return {
+      value: callSymbol(machine, frame, object.module, name, call),
+      callee: { kind: 'external', module: object.module, type: null, member: name },
+      receiver: null,
+    };
   }
-  const gathered = object.kind === 'object' || (object.kind === 'unknown' && object.foreign === undefined) ? callInGroup(machine, frame, { groups: groupsOf(machine), call }) : null;
+  const gathered =
+    object.kind === 'object' || (object.kind === 'unknown' && object.foreign === undefined)
+      ? callInGroup(machine, frame, { groups: groupsOf(machine), call })
+      : null;
   const value = gathered ?? callUnknown(machine, frame, object, call);
-  const isOfLanguage = object.kind === 'array' || object.kind === 'map' || object.kind === 'string' || object.kind === 'template';
+  const isOfLanguage =
+    object.kind === 'array' || object.kind === 'map' || object.kind === 'string' || object.kind === 'template';
   return { value, callee: { kind: 'unknown', text: method, isOfLanguage }, receiver: null };
 }
 
 /** What a call gives, or else what the ports of the class say of it. */
 function orPromised(machine: Machine, object: Value, method: string, given: Value): Value {
-  return given.kind === 'unknown' && object.kind === 'instance' ? orElse(promisedResult(machine, object.ref, method), given) : given;
+  return given.kind === 'unknown' && object.kind === 'instance'
+    ? orElse(promisedResult(machine, object.ref, method), given)
+    : given;
 }
 
 /** Calls a function of which only its type is known. */
@@ -221,22 +348,40 @@ function isCallable(machine: Machine, value: Value): value is ExternalValue {
 const WITHIN = new Set(['default', 'deferred', 'immediate', 'exclusive']);
 
 /** `fn.call(this, a)`, `fn.apply(this, [a])`; `fn.bind(this)` is the function itself. */
-export function callThrough(machine: Machine, frame: Frame, fn: Extract<Value, { kind: 'function' | 'method' }>, call: Call): Outcome {
+export function callThrough(
+  machine: Machine,
+  frame: Frame,
+  fn: Extract<Value, { kind: 'function' | 'method' }>,
+  call: Call,
+): Outcome {
   const callee: Outcome['callee'] = { kind: 'unknown', text: call.method as string };
-  if (fn.kind === 'function' && fn.within !== undefined && WITHIN.has(call.method as string)) return { value: invoke(machine, frame, fn, call, false).value, callee, receiver: null };
+  if (fn.kind === 'function' && fn.within !== undefined && WITHIN.has(call.method as string))
+    return { value: invoke(machine, frame, fn, call, false).value, callee, receiver: null };
   if (call.method === 'bind') {
     const value = bound(fn, call.args.slice(1));
     if (frame.ref.name === MODULE) noteBound(machine, value);
     return { value, callee, receiver: null };
   }
-  if (call.method !== 'call' && call.method !== 'apply') return { value: callUnknown(machine, frame, fn, call), callee, receiver: null };
+  if (call.method !== 'call' && call.method !== 'apply')
+    return { value: callUnknown(machine, frame, fn, call), callee, receiver: null };
   const [, list] = call.fact.args;
   const isSpread = call.method === 'apply';
   const given = call.args[1];
-  const args = !isSpread ? call.args.slice(1) : given?.kind === 'array' && !isAnything(given) ? given.items : given === undefined || fn.kind !== 'function' ? [] : machine.program.functionFact(fn.file, fn.id).parameters.map(() => UNKNOWN);
+  const args = !isSpread
+    ? call.args.slice(1)
+    : given?.kind === 'array' && !isAnything(given)
+      ? given.items
+      : given === undefined || fn.kind !== 'function'
+        ? []
+        : machine.program.functionFact(fn.file, fn.id).parameters.map(() => UNKNOWN);
   const facts = !isSpread ? call.fact.args.slice(1) : list?.kind === 'array' ? list.items : [];
   const inner: Call = { ...call, args, fact: { ...call.fact, args: facts } };
-  return { value: fn.kind === 'method' ? callMethod(machine, frame, fn, inner) : invoke(machine, frame, fn, inner, false).value, callee, receiver: null };
+  return {
+    value:
+      fn.kind === 'method' ? callMethod(machine, frame, fn, inner) : invoke(machine, frame, fn, inner, false).value,
+    callee,
+    receiver: null,
+  };
 }
 
 /** A list of any number of things that nothing is known of. */
@@ -252,13 +397,22 @@ function noteBound({ handlers }: Machine, fn: Value): void {
 }
 
 /** Calls a method that was taken off its object. The code does not show what it goes through. */
-function callMethod(machine: Machine, frame: Frame, { object, name, preset = [] }: Extract<Value, { kind: 'method' }>, call: Call): Value {
+function callMethod(
+  machine: Machine,
+  frame: Frame,
+  { object, name, preset = [] }: Extract<Value, { kind: 'method' }>,
+  call: Call,
+): Value {
   // What was given before is not written at the call.
-  const given = preset.length === 0 ? call : { ...call, args: [...preset, ...call.args], fact: { ...call.fact, args: [] } };
+  const given =
+    preset.length === 0 ? call : { ...call, args: [...preset, ...call.args], fact: { ...call.fact, args: [] } };
   return callExternal(machine, frame, object, { ...given, receiver: null, method: name });
 }
 
-function baseWithTransaction(machine: Machine, object: Extract<Value, { kind: 'instance' }>): ReturnType<typeof externalBase> {
+function baseWithTransaction(
+  machine: Machine,
+  object: Extract<Value, { kind: 'instance' }>,
+): ReturnType<typeof externalBase> {
   const base = externalBase(machine, object.ref);
   return base === null ? null : { ...base, transaction: object.transaction };
 }
@@ -267,19 +421,42 @@ function callValue(machine: Machine, frame: Frame, target: Value, call: Call): O
   if (target.kind === 'function') {
     const { value, ref } = invoke(machine, frame, target, call, false);
     // Which argument is which parameter can't be told from such a call.
-    const callee: Outcome['callee'] = target.preset === undefined ? { kind: 'project', functions: [ref] } : { kind: 'unknown', text: ref.name };
+    const callee: Outcome['callee'] =
+      target.preset === undefined ? { kind: 'project', functions: [ref] } : { kind: 'unknown', text: ref.name };
     return { value, callee, receiver: null };
   }
-  if (target.kind === 'method') return { value: callMethod(machine, frame, target, call), callee: { kind: 'unknown', text: target.name }, receiver: null };
+  if (target.kind === 'method')
+    return {
+      value: callMethod(machine, frame, target, call),
+      callee: { kind: 'unknown', text: target.name },
+      receiver: null,
+    };
   if (target.kind === 'symbol') {
-    return { value: callSymbol(machine, frame, target.module, target.name, call), callee: { kind: 'external', module: target.module, type: null, member: target.name }, receiver: null };
+    return {
+      value: callSymbol(machine, frame, target.module, target.name, call),
+      callee: { kind: 'external', module: target.module, type: null, member: target.name },
+      receiver: null,
+    };
   }
-  if (isCallable(machine, target)) return { value: callExternal(machine, frame, target, { ...call, receiver: call.fact.callee, method: '' }), callee: calleeOf(target, ''), receiver: null };
-  if (call.fact.callee.kind === 'super' && subscribesBase(machine, frame, call)) return { value: UNKNOWN, callee: { kind: 'unknown', text: '' }, receiver: null };
-  if (call.fact.callee.kind === 'index') noteComputed(machine, frame, evaluate(machine, frame, call.fact.callee.object), call);
+  if (isCallable(machine, target))
+    return {
+      value: callExternal(machine, frame, target, { ...call, receiver: call.fact.callee, method: '' }),
+      callee: calleeOf(target, ''),
+      receiver: null,
+    };
+  if (call.fact.callee.kind === 'super' && subscribesBase(machine, frame, call))
+    return { value: UNKNOWN, callee: { kind: 'unknown', text: '' }, receiver: null };
+  if (call.fact.callee.kind === 'index')
+    noteComputed(machine, frame, evaluate(machine, frame, call.fact.callee.object), call);
   const name = call.fact.callee.kind === 'name' ? call.fact.callee.name : '';
-  if (target.kind === 'maker') return { value: callMaker(machine, frame, target, call), callee: { kind: 'unknown', text: name }, receiver: null };
+  if (target.kind === 'maker')
+    return { value: callMaker(machine, frame, target, call), callee: { kind: 'unknown', text: name }, receiver: null };
   if (target.kind === 'resolver') resolve(target, call);
-  if (target.kind === 'unknown' && target.runs !== undefined) return { value: union(...target.runs.map((fn) => invoke(machine, frame, fn, call, false).value)), callee: { kind: 'unknown', text: name }, receiver: null };
+  if (target.kind === 'unknown' && target.runs !== undefined)
+    return {
+      value: union(...target.runs.map((fn) => invoke(machine, frame, fn, call, false).value)),
+      callee: { kind: 'unknown', text: name },
+      receiver: null,
+    };
   return { value: callUnknown(machine, frame, target, call), callee: { kind: 'unknown', text: name }, receiver: null };
 }

@@ -17,18 +17,27 @@ const OF_FAILURES = new Set(['catch', 'mapErr', 'orElse']);
 const MORE_LINKS = new Set(['tap', 'spread', 'asCallback', 'nodeify']);
 
 export function isLink(method: string | null, object: Value): boolean {
-  return method !== null && (LINKS.has(method) || (MORE_LINKS.has(method) && !alternatives(object).some(({ kind }) => kind === 'symbol')));
+  return (
+    method !== null &&
+    (LINKS.has(method) || (MORE_LINKS.has(method) && !alternatives(object).some(({ kind }) => kind === 'symbol')))
+  );
 }
 
 /** `stream.subscribe({ next, error })`: who observes a stream goes on with what it gives, or when it has failed. */
 export function isObserver({ args: [observer, ...others] }: CallFact, method: string | null): boolean {
-  return method === 'subscribe' && others.length === 0 && observer?.kind === 'object' && observer.properties.some(({ name }) => name === 'next' || name === 'error');
+  return (
+    method === 'subscribe' &&
+    others.length === 0 &&
+    observer?.kind === 'object' &&
+    observer.properties.some(({ name }) => name === 'next' || name === 'error')
+  );
 }
 
 /** What a link runs when the first is done, and when it has failed. */
 function callbacksOf({ method, args }: Call): readonly (Value | undefined)[] {
   const [first] = args;
-  if (method === 'subscribe' && first?.kind === 'object') return [first.fields.get('next') ?? first.fields.get('complete'), first.fields.get('error')];
+  if (method === 'subscribe' && first?.kind === 'object')
+    return [first.fields.get('next') ?? first.fields.get('complete'), first.fields.get('error')];
   return method !== null && OF_FAILURES.has(method) ? [undefined, first] : args;
 }
 
@@ -40,7 +49,12 @@ function givenBy(method: string | null, done: Value): readonly Value[] {
 }
 
 /** Adds `first.then(…)`, `.catch(…)`, `.finally(…)`: callbacks run when the first is done or has failed, and yield what the chain yields. */
-export function runChain(machine: Machine, frame: Frame, call: Call, first: { readonly nodes: readonly Node[]; readonly value: Value }): Value {
+export function runChain(
+  machine: Machine,
+  frame: Frame,
+  call: Call,
+  first: { readonly nodes: readonly Node[]; readonly value: Value },
+): Value {
   const [onDone, onFailed] = callbacksOf(call);
   const done = awaitedValue(machine, first.value);
   const given = givenBy(call.method, done);
@@ -48,18 +62,27 @@ export function runChain(machine: Machine, frame: Frame, call: Call, first: { re
   const [rejected, instead] = runCallback(machine, frame, call, call.method === 'finally' ? undefined : onFailed, []);
   const waited = [...settledBy(frame, call.receiver), ...first.nodes];
   if (call.method === 'finally') {
-    if (waited.length + fulfilled.length > 0) pushAwaited(frame, call.fact, { kind: 'try', block: waited, handler: null, finalizer: fulfilled });
+    if (waited.length + fulfilled.length > 0)
+      pushAwaited(frame, call.fact, { kind: 'try', block: waited, handler: null, finalizer: fulfilled });
     return done;
   }
   const hasHandler = onFailed !== undefined && onFailed.kind !== 'undefined';
-  if (waited.length + fulfilled.length + rejected.length > 0) pushAwaited(frame, call.fact, { kind: 'chain', first: waited, fulfilled, rejected: hasHandler ? rejected : null });
+  if (waited.length + fulfilled.length + rejected.length > 0)
+    pushAwaited(frame, call.fact, { kind: 'chain', first: waited, fulfilled, rejected: hasHandler ? rejected : null });
   return call.method === 'then' || call.method === 'spread' ? union(value, instead) : done;
 }
 
-function runCallback(machine: Machine, frame: Frame, call: Call, callback: Value | undefined, values: readonly Value[]): [nodes: readonly Node[], value: Value] {
+function runCallback(
+  machine: Machine,
+  frame: Frame,
+  call: Call,
+  callback: Value | undefined,
+  values: readonly Value[],
+): [nodes: readonly Node[], value: Value] {
   const results: Value[] = [];
   const nodes = collect(frame, () => {
-    for (const fn of callback === undefined ? [] : alternatives(callback)) if (fn.kind === 'function') results.push(runInPlace(machine, frame, fn, call, values));
+    for (const fn of callback === undefined ? [] : alternatives(callback))
+      if (fn.kind === 'function') results.push(runInPlace(machine, frame, fn, call, values));
   });
   return [nodes, union(...results)];
 }
@@ -72,8 +95,16 @@ export function pushSettled(frame: Frame, e: Expression): void {
 function settledBy(frame: Frame, e: Expression | null): Node[] {
   if (e === null) return [];
   if (e.kind === 'array') return e.items.flatMap((item) => settledBy(frame, item));
-  if (e.kind === 'call' && e.callee.kind === 'member' && e.callee.object.kind === 'name' && e.callee.object.name === 'Promise') return e.args.flatMap((arg) => settledBy(frame, arg));
+  if (
+    e.kind === 'call' &&
+    e.callee.kind === 'member' &&
+    e.callee.object.kind === 'name' &&
+    e.callee.object.name === 'Promise'
+  )
+    return e.args.flatMap((arg) => settledBy(frame, arg));
   if (e.kind !== 'name') return [];
   const declared = definitionOf(frame.scope, e.name);
-  return declared?.kind === 'call' && declared.kept !== null ? [{ kind: 'settled', until: spanKey(spanOf(frame.file, declared.kept)) }] : [];
+  return declared?.kind === 'call' && declared.kept !== null
+    ? [{ kind: 'settled', until: spanKey(spanOf(frame.file, declared.kept)) }]
+    : [];
 }

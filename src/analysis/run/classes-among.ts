@@ -8,10 +8,16 @@ import type { Value } from '../values/values.js';
 export function classesAmong(frame: Frame, receiver: Expression | null, values: readonly Value[]): Call['among'] {
   if (values.length < 2) return undefined;
   const picked = isPicked(frame, receiver);
-  const field = picked ? PICKED : receiver?.kind === 'member' && receiver.object.kind === 'this' ? receiver.name : makerOf(frame, receiver);
+  const field = picked
+    ? PICKED
+    : receiver?.kind === 'member' && receiver.object.kind === 'this'
+      ? receiver.name
+      : makerOf(frame, receiver);
   if (field === null) return undefined;
   const classes = new Set(values.flatMap((value) => (value.kind === 'instance' ? [classKey(value.ref)] : [])));
-  return classes.size < 2 ? undefined : { field, classes: [...classes].sort().join(), ...(picked ? { isPicked: true } : {}) };
+  return classes.size < 2
+    ? undefined
+    : { field, classes: [...classes].sort().join(), ...(picked ? { isPicked: true } : {}) };
 }
 
 const PICKED = '[]';
@@ -23,11 +29,16 @@ const MAKES = /^(?:make|create|build|get|use|provide)[A-Z]/;
 function makerOf({ scope }: Frame, e: Expression | null): string | null {
   const written = e?.kind === 'name' ? definitionOf(scope, e.name) : e;
   const made = written?.kind === 'await' ? written.of : written;
-  return made?.kind === 'call' && made.args.length === 0 && made.callee.kind === 'name' && MAKES.test(made.callee.name) ? `${made.callee.name}()` : null;
+  return made?.kind === 'call' && made.args.length === 0 && made.callee.kind === 'name' && MAKES.test(made.callee.name)
+    ? `${made.callee.name}()`
+    : null;
 }
 
 /** `handlers.get(type)`, `handlers[type]`, or a variable that holds that. */
 function isPicked({ scope }: Frame, e: Expression | null): boolean {
   const made = e?.kind === 'name' ? definitionOf(scope, e.name) : e;
-  return made?.kind === 'index' || (made?.kind === 'call' && made.callee.kind === 'member' && made.callee.name === 'get' && made.args.length === 1);
+  return (
+    made?.kind === 'index' ||
+    (made?.kind === 'call' && made.callee.kind === 'member' && made.callee.name === 'get' && made.args.length === 1)
+  );
 }

@@ -3,7 +3,13 @@ import type { FunctionValue, Value } from '../values/values.js';
 
 /** The value of a function that is written in the code under way. */
 export function makeFunction(machine: Machine, { file, self, ref, scope }: Frame, id: number): FunctionValue {
-  const value: FunctionValue = { kind: 'function', file, id, self, scope: ref.name === MODULE ? (scope.ofLoop ?? null) : scope };
+  const value: FunctionValue = {
+    kind: 'function',
+    file,
+    id,
+    self,
+    scope: ref.name === MODULE ? (scope.ofLoop ?? null) : scope,
+  };
   if (value.scope !== null) noteMade(machine, value);
   return value;
 }
@@ -12,7 +18,8 @@ export function makeFunction(machine: Machine, { file, self, ref, scope }: Frame
 export function noteMade({ program, notRun }: Machine, value: FunctionValue): void {
   const fact = program.functionFact(value.file, value.id);
   const known = notRun.get(fact);
-  if (known === undefined || (known !== null && (known.scope === value.scope || knownNames(known) < knownNames(value)))) notRun.set(fact, value);
+  if (known === undefined || (known !== null && (known.scope === value.scope || knownNames(known) < knownNames(value))))
+    notRun.set(fact, value);
 }
 
 /** Notes the closures among some values: whoever has them now may run them at any time. */
@@ -23,14 +30,16 @@ export function handOver(machine: Machine, values: Iterable<Value>, depth = 0): 
     if (value.kind !== 'function' || value.scope === null) continue;
     const key = closureKey(value);
     const known = machine.handedOver.get(key);
-    if (known === undefined || (known.scope !== value.scope && knownNames(known) < knownNames(value))) machine.handedOver.set(key, value);
+    if (known === undefined || (known.scope !== value.scope && knownNames(known) < knownNames(value)))
+      machine.handedOver.set(key, value);
   }
 }
 
 /** How many of the names around a closure stand for something that is known. */
 export function knownNames({ scope }: FunctionValue): number {
   let count = 0;
-  for (let at = scope; at !== null; at = at.parent) for (const { kind } of at.names.values()) if (kind !== 'unknown' && kind !== 'undefined') count += 1;
+  for (let at = scope; at !== null; at = at.parent)
+    for (const { kind } of at.names.values()) if (kind !== 'unknown' && kind !== 'undefined') count += 1;
   return count;
 }
 
@@ -49,7 +58,8 @@ const DEEPEST = 1;
 export function closureKey({ file, id, scope, self }: FunctionValue, depth = 0): string {
   let key = self.kind === 'instance' ? `${functionKey(file, id)},${classKey(self.ref)}` : functionKey(file, id);
   const add = (value: Value): void => {
-    if (value.kind === 'function') key += depth < DEEPEST ? `,(${closureKey(value, depth + 1)})` : `,${functionKey(value.file, value.id)}`;
+    if (value.kind === 'function')
+      key += depth < DEEPEST ? `,(${closureKey(value, depth + 1)})` : `,${functionKey(value.file, value.id)}`;
   };
   const addInside = (value: Value): void => {
     if (value.kind === 'union') value.of.forEach(addInside);

@@ -24,21 +24,53 @@ interface Made {
 }
 
 /** Adds what making an instance of a class does: the initial values of its fields, and its constructor. */
-export function pushConstruction(machine: Machine, frame: Frame, made: Made, at: Extract<Expression, { kind: 'new' }>): void {
-  if (mayAct(machine, made.ref)) push(machine, frame, made, { ...at, kind: 'call', awaited: true, waited: false, discarded: false, kept: null, tagged: false });
+export function pushConstruction(
+  machine: Machine,
+  frame: Frame,
+  made: Made,
+  at: Extract<Expression, { kind: 'new' }>,
+): void {
+  if (mayAct(machine, made.ref))
+    push(machine, frame, made, {
+      ...at,
+      kind: 'call',
+      awaited: true,
+      waited: false,
+      discarded: false,
+      kept: null,
+      tagged: false,
+    });
 }
 
 /** What a constructor returns in place of the object that was made, `constructor(db) { return db.model('Order'); }`. Null: nothing, or nothing that is known. */
-export function givenByConstructor(machine: Machine, { home }: Frame, { ref: { file, id }, self, args }: Made): Value | null {
+export function givenByConstructor(
+  machine: Machine,
+  { home }: Frame,
+  { ref: { file, id }, self, args }: Made,
+): Value | null {
   const { constructorId } = machine.program.classFact({ file, id });
-  if (constructorId === null || !machine.program.functionFact(file, constructorId).body.some((step) => step.kind === 'return' && step.value !== null && step.value.kind !== 'this')) return null;
-  const { value } = runFunction(machine, { value: { kind: 'function', file, id: constructorId, self, scope: null }, args, home });
+  if (
+    constructorId === null ||
+    !machine.program
+      .functionFact(file, constructorId)
+      .body.some((step) => step.kind === 'return' && step.value !== null && step.value.kind !== 'this')
+  )
+    return null;
+  const { value } = runFunction(machine, {
+    value: { kind: 'function', file, id: constructorId, self, scope: null },
+    args,
+    home,
+  });
   return value.kind === 'unknown' || value.kind === 'undefined' ? null : value;
 }
 
 /** An object that is made just now: its lists are empty, whatever others have put into those of its class. */
 export function newInstance(machine: Machine, ref: ClassRef): InstanceValue {
-  const lists = chainOf(machine, ref).flatMap((each) => machine.program.classFact(each).fields.filter(({ isStatic, value }) => !isStatic && value?.kind === 'array' && value.items.length === 0));
+  const lists = chainOf(machine, ref).flatMap((each) =>
+    machine.program
+      .classFact(each)
+      .fields.filter(({ isStatic, value }) => !isStatic && value?.kind === 'array' && value.items.length === 0),
+  );
   for (const { name } of lists) beginList(machine.lists, fieldValue(machine, ref, name));
   return lists.length === 0 ? instanceOf(ref) : { ...instanceOf(ref), hasOwnLists: true };
 }
@@ -48,7 +80,8 @@ export function pushSuper(machine: Machine, frame: Frame, call: Call): void {
   const { classRef: ref, self } = frame;
   if (ref === null) return;
   const base = machine.program.baseOf(ref);
-  if (base?.kind === 'class' && mayAct(machine, base)) push(machine, frame, { ref: base, self, args: call.args }, call.fact);
+  if (base?.kind === 'class' && mayAct(machine, base))
+    push(machine, frame, { ref: base, self, args: call.args }, call.fact);
   frame.nodes.push(...initialised(machine, ref, self));
 }
 
@@ -57,7 +90,11 @@ export function subscribesBase(machine: Machine, frame: Frame, call: Call): bool
   const base = frame.classRef === null ? null : externalBase(machine, frame.classRef);
   const name = base === null ? '' : `${base.module}:${base.type}`;
   const subscriber = machine.catalog.subscriberCall(name, '');
-  return base !== null && subscriber !== undefined && noteSubscribers(machine, frame, subscriber, { ...base, target: madeFor(machine, name, call.args) }, call);
+  return (
+    base !== null &&
+    subscriber !== undefined &&
+    noteSubscribers(machine, frame, subscriber, { ...base, target: madeFor(machine, name, call.args) }, call)
+  );
 }
 
 /** What the arguments of a constructor of a package name: the one queue or topic that is worked with. */
@@ -71,10 +108,23 @@ function push(machine: Machine, frame: Frame, made: Made, fact: CallFact): void 
   const body = constructed(machine, frame.home, made);
   if (kindsIn(body) === NO_KINDS) return;
   const callee = makerOf(machine, made.ref);
-  pushCall(frame, fact, {
-    kind: 'call', span: spanOf(frame.file, fact), line: fact.line, caller: frame.home, callee, home: callee, detached: false, body, isGuess: false,
-    args: fact.args.map((arg) => ({ span: spanOf(frame.file, arg), parameter: null })),
-  }, false);
+  pushCall(
+    frame,
+    fact,
+    {
+      kind: 'call',
+      span: spanOf(frame.file, fact),
+      line: fact.line,
+      caller: frame.home,
+      callee,
+      home: callee,
+      detached: false,
+      body,
+      isGuess: false,
+      args: fact.args.map((arg) => ({ span: spanOf(frame.file, arg), parameter: null })),
+    },
+    false,
+  );
 }
 
 /** The constructor of a class, or the class where it has none. */
@@ -90,10 +140,18 @@ function constructed(machine: Machine, home: FunctionRef, { ref, self, args }: M
   machine.running.add(key);
   const { constructorId } = machine.program.classFact(ref);
   const base = machine.program.baseOf(ref);
-  const before = base?.kind === 'class' ? (constructorId === null ? constructed(machine, home, { ref: base, self, args }) : []) : [];
+  const before =
+    base?.kind === 'class' ? (constructorId === null ? constructed(machine, home, { ref: base, self, args }) : []) : [];
   // `super(…)` sets the fields of a class that has a constructor and a base.
   const own = constructorId !== null && base?.kind === 'class' ? [] : initialised(machine, ref, self);
-  const body = constructorId === null ? [] : runFunction(machine, { value: { kind: 'function', file: ref.file, id: constructorId, self, scope: null }, args, home }).nodes;
+  const body =
+    constructorId === null
+      ? []
+      : runFunction(machine, {
+          value: { kind: 'function', file: ref.file, id: constructorId, self, scope: null },
+          args,
+          home,
+        }).nodes;
   machine.running.delete(key);
   return [...before, ...own, ...body];
 }
@@ -106,7 +164,8 @@ function initialised(machine: Machine, ref: ClassRef, self: Value): readonly Nod
   const maker = makerOf(machine, ref);
   const frame: Frame = { ...moduleFrame(machine, ref.file), ref: maker, home: maker, classRef: ref, self };
   machine.summaries.set(key, { nodes: [], value: self, reads: false }); // a cycle ends here
-  for (const { isStatic, value } of machine.program.classFact(ref).fields) if (!isStatic && value !== null && acts(value)) evaluate(machine, frame, value);
+  for (const { isStatic, value } of machine.program.classFact(ref).fields)
+    if (!isStatic && value !== null && acts(value)) evaluate(machine, frame, value);
   machine.summaries.set(key, { nodes: frame.nodes, value: self, reads: false });
   return frame.nodes;
 }
@@ -120,7 +179,9 @@ function mayAct(machine: Machine, ref: ClassRef): boolean {
   const key = classKey(ref);
   let result = known.get(key);
   if (result === undefined) {
-    result = chainOf(machine, ref).some((each) => classActs(machine.program.classFact(each), (id) => machine.program.functionFact(each.file, id)));
+    result = chainOf(machine, ref).some((each) =>
+      classActs(machine.program.classFact(each), (id) => machine.program.functionFact(each.file, id)),
+    );
     known.set(key, result);
   }
   return result;

@@ -13,9 +13,16 @@ export function callContinuation(machine: Machine, frame: Frame, kind: 'failed' 
   return kind === 'failed' ? UNKNOWN : value;
 }
 
-function split([first = UNKNOWN, second, third]: readonly Value[]): { readonly done: readonly Value[]; readonly failed: readonly Value[] } {
+function split([first = UNKNOWN, second, third]: readonly Value[]): {
+  readonly done: readonly Value[];
+  readonly failed: readonly Value[];
+} {
   const given = alternatives(first).find((value) => value.kind === 'object');
-  if (given?.kind !== 'object') return { done: [first, ...(third === undefined ? [] : [third])], failed: second === undefined ? [] : [second] };
+  if (given?.kind !== 'object')
+    return { done: [first, ...(third === undefined ? [] : [third])], failed: second === undefined ? [] : [second] };
   const fields = [...given.fields];
-  return { done: fields.filter(([name]) => name !== 'error').map(([, field]) => field), failed: fields.filter(([name]) => name === 'error').map(([, field]) => field) };
+  return {
+    done: fields.filter(([name]) => name !== 'error').map(([, field]) => field),
+    failed: fields.filter(([name]) => name === 'error').map(([, field]) => field),
+  };
 }

@@ -19,17 +19,30 @@ const TRANSACTS = /^(?:(?:with|in|run_?in)_?)?transaction(?:al)?$/i;
 export function runDescribed(machine: Machine, frame: Frame, fact: CallFact, { args, call }: Places): void {
   const { nodes } = frame;
   if (args === call || !fact.args.some((arg) => isDescription(machine, frame.file, arg))) return;
-  const isOpened = hasKind(kindsIn(nodes, call), 'transaction') || (fact.callee.kind === 'member' && TRANSACTS.test(fact.callee.name));
+  const isOpened =
+    hasKind(kindsIn(nodes, call), 'transaction') || (fact.callee.kind === 'member' && TRANSACTS.test(fact.callee.name));
   if (!isOpened) return;
-  const transaction = transactionAt(machine, { style: 'ambient', span: spanOf(frame.file, fact), function: frame.home.name }, null);
-  const scope: Node = { kind: 'scope', transaction, ambient: 'all', holdsOthers: true, body: nodes.slice(args, call), line: fact.line };
+  const transaction = transactionAt(
+    machine,
+    { style: 'ambient', span: spanOf(frame.file, fact), function: frame.home.name },
+    null,
+  );
+  const scope: Node = {
+    kind: 'scope',
+    transaction,
+    ambient: 'all',
+    holdsOthers: true,
+    body: nodes.slice(args, call),
+    line: fact.line,
+  };
   nodes.splice(args, call - args, scope);
 }
 
 /** `Effect.gen(…)`, `Effect.tryPromise(…).pipe(…)`. */
 function isDescription(machine: Machine, file: string, e: Expression): boolean {
   if (e.kind !== 'call') return false;
-  if (e.callee.kind === 'member' && e.callee.object.kind === 'call') return isDescription(machine, file, e.callee.object);
+  if (e.callee.kind === 'member' && e.callee.object.kind === 'call')
+    return isDescription(machine, file, e.callee.object);
   const symbol = machine.program.lookup(file, dotted(e.callee) ?? '');
   return symbol?.kind === 'external' && machine.catalog.isDescriber(symbol.module);
 }

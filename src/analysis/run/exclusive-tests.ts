@@ -20,7 +20,13 @@ const known = new WeakMap<readonly Step[], readonly Step[]>();
 export function asChoices(steps: readonly Step[], bodyOf: BodyOf): readonly Step[] {
   if (steps.length < 2) return steps;
   let result = known.get(steps);
-  if (result === undefined) known.set(steps, (result = steps.some((step, index) => step.kind === 'if' && steps[index + 1]?.kind === 'if') ? joined(steps, bodyOf) : steps));
+  if (result === undefined)
+    known.set(
+      steps,
+      (result = steps.some((step, index) => step.kind === 'if' && steps[index + 1]?.kind === 'if')
+        ? joined(steps, bodyOf)
+        : steps),
+    );
   return result;
 }
 
@@ -28,7 +34,9 @@ function joined(steps: readonly Step[], bodyOf: BodyOf): readonly Step[] {
   const result: Step[] = [];
   for (let at = 0; at < steps.length;) {
     const row = rowFrom(steps.slice(at), bodyOf);
-    result.push(row.length > 1 ? row.reduceRight((next, step) => ({ ...step, otherwise: [next] })) : (steps[at] as Step));
+    result.push(
+      row.length > 1 ? row.reduceRight((next, step) => ({ ...step, otherwise: [next] })) : (steps[at] as Step),
+    );
     at += Math.max(row.length, 1);
   }
   return result;
@@ -41,7 +49,13 @@ function rowFrom(steps: readonly Step[], bodyOf: BodyOf): readonly If[] {
   let first: Test | null = null;
   for (const step of steps) {
     const test = step.kind === 'if' && step.otherwise.length === 0 ? testOf(step.test) : null;
-    if (step.kind !== 'if' || test === null || (first !== null && (test.subject !== first.subject || test.isFlag !== first.isFlag)) || constants.has(test.constant)) break;
+    if (
+      step.kind !== 'if' ||
+      test === null ||
+      (first !== null && (test.subject !== first.subject || test.isFlag !== first.isFlag)) ||
+      constants.has(test.constant)
+    )
+      break;
     row.push(step);
     constants.add(test.constant);
     first ??= test;
@@ -52,9 +66,11 @@ function rowFrom(steps: readonly Step[], bodyOf: BodyOf): readonly If[] {
 
 function testOf(test: Expression): Test | null {
   // `state === 'granted' && isNew`
-  if (test.kind === 'choice' && !test.yieldsFirst && test.arms.length === 1) return [test.first, ...test.arms].map(testOf).find((part) => part?.isFlag === false) ?? null;
+  if (test.kind === 'choice' && !test.yieldsFirst && test.arms.length === 1)
+    return [test.first, ...test.arms].map(testOf).find((part) => part?.isFlag === false) ?? null;
   if (test.kind === 'name') return { subject: test.name, constant: 'true', isFlag: true };
-  if (test.kind === 'other' && test.operator === '!' && test.parts[0]?.kind === 'name') return { subject: test.parts[0].name, constant: 'false', isFlag: true };
+  if (test.kind === 'other' && test.operator === '!' && test.parts[0]?.kind === 'name')
+    return { subject: test.parts[0].name, constant: 'false', isFlag: true };
   if (test.kind !== 'other' || (test.operator !== '===' && test.operator !== '==')) return null;
   const [left, right] = test.parts as [Expression, Expression];
   const [subject, constant] = [dotted(left), constantOf(right)];
@@ -73,7 +89,10 @@ function assigns(steps: readonly Step[], subject: string, bodyOf: BodyOf): boole
   let result = false;
   visitSteps(steps, (e) => {
     if (e.kind === 'function') result ||= assigns(bodyOf(e.id), subject, bodyOf);
-    if (e.kind === 'assign') visitExpression(e.target, (target) => { result ||= dotted(target) === subject; });
+    if (e.kind === 'assign')
+      visitExpression(e.target, (target) => {
+        result ||= dotted(target) === subject;
+      });
   });
   return result;
 }

@@ -45,29 +45,51 @@ export function callExternal(machine: Machine, frame: Frame, receiver: ExternalV
   const method = call.method as string;
   if (callWrapper(machine, frame, receiver.module, `${receiver.type}.${method}`, call)) return UNKNOWN;
   const hook = machine.catalog.hookCall(type, method);
-  if (hook !== undefined && noteHooks(machine, frame.file, hook, { args: call.args, method, at: call.fact, on: receiver }, receiver.target ?? textOf(call, [0]))) return receiver;
+  if (
+    hook !== undefined &&
+    noteHooks(
+      machine,
+      frame.file,
+      hook,
+      { args: call.args, method, at: call.fact, on: receiver },
+      receiver.target ?? textOf(call, [0]),
+    )
+  )
+    return receiver;
   const transaction = machine.catalog.transaction(type, method);
-  if (transaction !== undefined && (transaction.style !== 'statement' || controlOf(transaction, call) !== null)) return callTransaction(machine, frame, transaction, receiver, call);
+  if (transaction !== undefined && (transaction.style !== 'statement' || controlOf(transaction, call) !== null))
+    return callTransaction(machine, frame, transaction, receiver, call);
   adopt(machine, frame, receiver, call);
   noteEvent(machine, receiver, call);
   const asked = callContainer(machine, frame.file, type, call);
   if (asked !== null) return asked;
   const told = askedOfHandler(machine, frame, receiver, call);
   if (told !== null) return told;
-  const found = callInVisit(machine, frame, { receiver, call }) ?? callKeeper(machine, frame, receiver, call) ?? callFramework(machine, frame.file, receiver, call);
+  const found =
+    callInVisit(machine, frame, { receiver, call }) ??
+    callKeeper(machine, frame, receiver, call) ??
+    callFramework(machine, frame.file, receiver, call);
   if (found !== null) return found;
   const shape = machine.catalog.type(type);
-  const branch = shape?.routing === undefined ? null : noteRouting(machine, frame, { receiver, call, routing: shape.routing });
+  const branch =
+    shape?.routing === undefined ? null : noteRouting(machine, frame, { receiver, call, routing: shape.routing });
   if (branch !== null) return branch;
   if (shape?.completes !== undefined) noteCompletion(machine, frame, { receiver, call });
   if (shape?.wraps !== undefined) return callWrapped(machine, frame, { receiver, call, wraps: shape.wraps });
   const effect = machine.catalog.effect(type, method);
   if (effect !== undefined) {
     const { matcher } = effect;
-    if (matcher.commands !== undefined && !isCommandOf(machine, frame, matcher.commands, receiver, call)) return UNKNOWN;
+    if (matcher.commands !== undefined && !isCommandOf(machine, frame, matcher.commands, receiver, call))
+      return UNKNOWN;
     if (matcher.effect === 'stage') {
       frame.reads = true;
-      frame.nodes.push({ kind: 'staged', span: spanOf(frame.file, call.fact), line: call.fact.line, awaited: call.fact.awaited, orm: effect.adapter });
+      frame.nodes.push({
+        kind: 'staged',
+        span: spanOf(frame.file, call.fact),
+        line: call.fact.line,
+        awaited: call.fact.awaited,
+        orm: effect.adapter,
+      });
       return memberResult(machine, frame, receiver, call);
     }
     if ('bus' in matcher) {
@@ -85,11 +107,14 @@ export function callExternal(machine: Machine, frame: Frame, receiver: ExternalV
   pushSpelled(machine, frame, receiver, call);
   const subscriber = machine.catalog.subscriberCall(type, method);
   if (subscriber !== undefined && noteSubscribers(machine, frame, subscriber, receiver, call)) {
-    return machine.catalog.type(type)?.members[`${method}()`] === undefined ? UNKNOWN : memberResult(machine, frame, receiver, call);
+    return machine.catalog.type(type)?.members[`${method}()`] === undefined
+      ? UNKNOWN
+      : memberResult(machine, frame, receiver, call);
   }
   pushRisk(frame, call.fact, call.method);
   // A row is no package: what its methods do, only the library tells that gave it, or whoever has added them to its model.
-  if (type === 'database:Row' || receiver.isRow === true || machine.catalog.type(type)?.isOpen === true) noteDoubt(machine, frame, call, null);
+  if (type === 'database:Row' || receiver.isRow === true || machine.catalog.type(type)?.isOpen === true)
+    noteDoubt(machine, frame, call, null);
   else if (machine.catalog.isForeign(receiver.module)) {
     noteDecoration(machine, frame.file, call);
     noteDoubt(machine, frame, call, receiver.module, [receiver.type, ...storesGiven(machine, receiver)].join('.'));
@@ -100,7 +125,11 @@ export function callExternal(machine: Machine, frame: Frame, receiver: ExternalV
 
 /** Puts the variable that a call is made on into the transaction that the call names. */
 function adopt(machine: Machine, frame: Frame, receiver: ExternalValue, call: Call): void {
-  if (call.receiver?.kind !== 'name' || machine.catalog.type(`${receiver.module}:${receiver.type}`)?.adopts?.includes(call.method as string) !== true) return;
+  if (
+    call.receiver?.kind !== 'name' ||
+    machine.catalog.type(`${receiver.module}:${receiver.type}`)?.adopts?.includes(call.method as string) !== true
+  )
+    return;
   const joined = joinedTransaction(call, null) ?? joinedTransaction(call, 'session');
   if (joined === null) return;
   changeReceiver(frame, call, (known) => within(known, joined.transaction));
@@ -113,13 +142,20 @@ function memberResult(machine: Machine, frame: Frame, receiver: ExternalValue, c
   const yields = shape?.members[`${method}()`];
   if (followStream(machine, frame, call)) return carried;
   const [event] = call.args;
-  if (frame.ref.name !== MODULE && HANDLERS_FOR_LATER.test(method) && event?.kind === 'string' && shape?.endsWith?.includes(event.value) === true) runAtEnd(machine, frame, call);
+  if (
+    frame.ref.name !== MODULE &&
+    HANDLERS_FOR_LATER.test(method) &&
+    event?.kind === 'string' &&
+    shape?.endsWith?.includes(event.value) === true
+  )
+    runAtEnd(machine, frame, call);
   else if (HANDLERS_FOR_LATER.test(method)) {
     handOver(machine, call.args);
     resolveLater(machine, frame, call);
   }
   if (shape?.collectsFrom?.includes(method) === true) noteClass(machine, receiver, call.args[0]);
-  for (const { call: name, into } of shape?.collectsBy ?? []) if (name === method) noteMethods(machine, receiver, { into, args: call.args });
+  for (const { call: name, into } of shape?.collectsBy ?? [])
+    if (name === method) noteMethods(machine, receiver, { into, args: call.args });
   if (shape?.extendsMembers?.call === method) noteModelMethods(machine, shape, call.args[0]);
   if (shape?.noted?.includes(method) === true) return notedEvents(machine, receiver);
   if (shape?.plugsIn?.includes(method) === true) {
@@ -131,17 +167,27 @@ function memberResult(machine: Machine, frame: Frame, receiver: ExternalValue, c
     const base = yields === undefined || yields === 'this' ? carried : yieldValue(yields, carried, call.args);
     const own = call.args.flatMap((arg) => (arg.kind === 'object' ? [...arg.fields] : []));
     if (base === carried) return extended(machine, { ...carried, extra: new Map(carried.extra ?? []) }, own);
-    if (own.length > 0 && base.kind === 'external') return extended(machine, withMethods(machine, base, base.target, call.args), own);
+    if (own.length > 0 && base.kind === 'external')
+      return extended(machine, withMethods(machine, base, base.target, call.args), own);
   }
   if (yields === 'entity') {
     const [given = UNKNOWN] = call.args;
-    return given.kind === 'array' ? { kind: 'array', items: [createdValue(machine, frame, receiver, given.items[0] ?? UNKNOWN)] } : createdValue(machine, frame, receiver, given);
+    return given.kind === 'array'
+      ? { kind: 'array', items: [createdValue(machine, frame, receiver, given.items[0] ?? UNKNOWN)] }
+      : createdValue(machine, frame, receiver, given);
   }
   if (yields !== undefined) {
     const yielded = yieldValue(yields, carried, call.args);
-    const value = yielded.kind === 'external' && yielded !== receiver ? withMethods(machine, yielded, yielded.target, call.args) : yielded;
-    if (shape?.loads?.includes(method) === true) runLoaded(machine, frame, call.fact.args[0], [receiver, externalPackage(receiver.module)]);
-    const result = value.kind === 'external' && shape?.identityOf?.includes(method) === true ? runnerMadeAt(machine, frame, value, call.fact) : value;
+    const value =
+      yielded.kind === 'external' && yielded !== receiver
+        ? withMethods(machine, yielded, yielded.target, call.args)
+        : yielded;
+    if (shape?.loads?.includes(method) === true)
+      runLoaded(machine, frame, call.fact.args[0], [receiver, externalPackage(receiver.module)]);
+    const result =
+      value.kind === 'external' && shape?.identityOf?.includes(method) === true
+        ? runnerMadeAt(machine, frame, value, call.fact)
+        : value;
     if (shape?.becomes?.includes(method) === true) changeReceiver(frame, call, () => result);
     const sql = shape?.sqlOf?.includes(method) === true ? allTexts(call, [0]) : [];
     if (sql.length > 0 && result.kind === 'external') return { ...result, sql };
@@ -152,9 +198,26 @@ function memberResult(machine: Machine, frame: Frame, receiver: ExternalValue, c
   }
   const handle = foreignHandle(machine, receiver.module, method, true);
   if (handle !== null) return handle;
-  if (shape === undefined && !HANDLERS_FOR_LATER.test(method) && isMadeAtTop(frame, call)) return givenAtTop(machine, call, unknownOf(machine, receiver.module));
+  if (shape === undefined && !HANDLERS_FOR_LATER.test(method) && isMadeAtTop(frame, call))
+    return givenAtTop(machine, call, unknownOf(machine, receiver.module));
   const given = shape?.gives?.[method];
-  const result = HANDLERS_FOR_LATER.test(method) ? UNKNOWN : runCallbacks(machine, frame, call, given === undefined ? [] : [withIdentity(machine, frame, externalOf(given, { target: carried.target, transaction: carried.transaction }), call.fact)]);
+  const result = HANDLERS_FOR_LATER.test(method)
+    ? UNKNOWN
+    : runCallbacks(
+        machine,
+        frame,
+        call,
+        given === undefined
+          ? []
+          : [
+              withIdentity(
+                machine,
+                frame,
+                externalOf(given, { target: carried.target, transaction: carried.transaction }),
+                call.fact,
+              ),
+            ],
+      );
   if (shape?.fluent === true) return carried;
   return result.kind === 'unknown' ? unknownOf(machine, receiver.module) : result;
 }
@@ -177,7 +240,12 @@ function callOverList(machine: Machine, frame: Frame, name: string, call: Call):
   const [list, ...args] = call.args;
   const method = name.slice(name.lastIndexOf('.') + 1);
   if ((list?.kind !== 'array' && list?.kind !== 'map') || !isLoop(method)) return null;
-  return callUnknown(machine, frame, list, { ...call, args, fact: { ...call.fact, args: call.fact.args.slice(1) }, method });
+  return callUnknown(machine, frame, list, {
+    ...call,
+    args,
+    fact: { ...call.fact, args: call.fact.args.slice(1) },
+    method,
+  });
 }
 
 /** Calls a function that a package exports. */
@@ -197,11 +265,18 @@ export function callSymbol(machine: Machine, frame: Frame, module: string, name:
   if (overList !== null) return overList;
   const isWrapper = callWrapper(machine, frame, module, name, call);
   const dot = name.lastIndexOf('.');
-  const transaction = machine.catalog.transaction(`${module}:*`, name) ?? (dot > 0 ? machine.catalog.transaction(`${module}:${name.slice(0, dot)}`, name.slice(dot + 1)) : undefined);
+  const transaction =
+    machine.catalog.transaction(`${module}:*`, name) ??
+    (dot > 0 ? machine.catalog.transaction(`${module}:${name.slice(0, dot)}`, name.slice(dot + 1)) : undefined);
   if (transaction !== undefined) return callTransaction(machine, frame, transaction, externalOf(whole), call);
-  if (machine.catalog.makesDecorator(whole)) return externalOf(whole, { extra: new Map(call.args.map((arg, index) => [String(index), arg])) });
+  if (machine.catalog.makesDecorator(whole))
+    return externalOf(whole, { extra: new Map(call.args.map((arg, index) => [String(index), arg])) });
   const hook = machine.catalog.hookCall(`${module}:*`, name);
-  if (hook !== undefined && noteHooks(machine, frame.file, hook, { args: call.args, method: name, at: call.fact }, textOf(call, [0]))) return UNKNOWN;
+  if (
+    hook !== undefined &&
+    noteHooks(machine, frame.file, hook, { args: call.args, method: name, at: call.fact }, textOf(call, [0]))
+  )
+    return UNKNOWN;
   const continuation = machine.catalog.continuation(whole);
   if (continuation !== undefined) return callContinuation(machine, frame, continuation, call);
   const effect = machine.catalog.effect(`${module}:*`, name);
@@ -211,21 +286,35 @@ export function callSymbol(machine: Machine, frame: Frame, module: string, name:
   }
   const subscriber = machine.catalog.subscriberCall(`${module}:*`, name);
   const yields = machine.catalog.result(whole);
-  if (yields !== undefined && machine.catalog.type(yields)?.castBy === whole && call.args[0]?.kind === 'external') return call.args[0];
-  if (yields !== undefined && machine.catalog.type(yields)?.wraps !== undefined) return toWrapped(machine, externalOf(yields), call.args[0]);
+  if (yields !== undefined && machine.catalog.type(yields)?.castBy === whole && call.args[0]?.kind === 'external')
+    return call.args[0];
+  if (yields !== undefined && machine.catalog.type(yields)?.wraps !== undefined)
+    return toWrapped(machine, externalOf(yields), call.args[0]);
   // A queue that is made with its worker: `queue(pack, 4)`.
-  const heard = yields !== undefined && machine.catalog.isEmitter(yields) ? withIdentity(machine, frame, externalOf(yields), call.fact) : externalOf(whole);
+  const heard =
+    yields !== undefined && machine.catalog.isEmitter(yields)
+      ? withIdentity(machine, frame, externalOf(yields), call.fact)
+      : externalOf(whole);
   const isNoted = subscriber !== undefined && noteSubscribers(machine, frame, subscriber, heard, call);
   const handler = machine.catalog.handler(`${module}:*`, name);
   if (handler !== undefined) callFramework(machine, frame.file, externalOf(`${module}:*`), { ...call, method: name });
   pushRisk(frame, call.fact, call.method);
-  if (!isWrapper && machine.catalog.isForeign(module)) noteDoubt(machine, frame, call, module, name.slice(0, Math.max(0, name.lastIndexOf('.'))));
+  if (!isWrapper && machine.catalog.isForeign(module))
+    noteDoubt(machine, frame, call, module, name.slice(0, Math.max(0, name.lastIndexOf('.'))));
   // `Class.method(…)`: a static of an external class that is itself a described type, as `DataSource` in TypeORM's active record.
-  if (yields === undefined && dot > 0 && machine.catalog.effect(`${module}:${name.slice(0, dot)}`, name.slice(dot + 1)) !== undefined) {
-    return callExternal(machine, frame, externalOf(`${module}:${name.slice(0, dot)}`), { ...call, method: name.slice(dot + 1) });
+  if (
+    yields === undefined &&
+    dot > 0 &&
+    machine.catalog.effect(`${module}:${name.slice(0, dot)}`, name.slice(dot + 1)) !== undefined
+  ) {
+    return callExternal(machine, frame, externalOf(`${module}:${name.slice(0, dot)}`), {
+      ...call,
+      method: name.slice(dot + 1),
+    });
   }
   // A tag of any package, before SQL: `` sql`INSERT …` `` is that statement, for the client that it is given to.
-  if (yields === undefined && call.fact.tagged && call.args[0] !== undefined && mayBeStatement(call.args[0])) return call.args[0];
+  if (yields === undefined && call.fact.tagged && call.args[0] !== undefined && mayBeStatement(call.args[0]))
+    return call.args[0];
   const made = yields === undefined ? UNKNOWN : yieldValue(yields, null, call.args);
   const isPassedOn = (yields === 'bound' || yields?.startsWith('argument:') === true) && made.kind === 'function';
   if (isPassedOn) handOver(machine, call.args);
@@ -234,26 +323,67 @@ export function callSymbol(machine: Machine, frame: Frame, module: string, name:
     frame.nodes.push(...untilResolved(collect(frame, () => runAll(machine, frame, call, call.args))));
     return UNKNOWN;
   }
-  if (yields === undefined && !isNoted && isMadeAtTop(frame, call)) return givenAtTop(machine, call, foreignHandle(machine, module, name.slice(dot + 1), true) ?? unknownOf(machine, module));
+  if (yields === undefined && !isNoted && isMadeAtTop(frame, call))
+    return givenAtTop(
+      machine,
+      call,
+      foreignHandle(machine, module, name.slice(dot + 1), true) ?? unknownOf(machine, module),
+    );
   // `Effect.flatMap(Orders, (orders) => orders.place(order))`
   const service = call.args[0]?.kind === 'class' ? taggedService(machine, frame.file, call.args[0].ref) : null;
   // `create(options, (error, broker) => …)`
-  const value = isNoted || isPassedOn ? UNKNOWN : runCallbacks(machine, frame, call, made.kind === 'external' && made !== call.args[0] ? [UNKNOWN, made] : service === null ? [] : [service]);
+  const value =
+    isNoted || isPassedOn
+      ? UNKNOWN
+      : runCallbacks(
+          machine,
+          frame,
+          call,
+          made.kind === 'external' && made !== call.args[0] ? [UNKNOWN, made] : service === null ? [] : [service],
+        );
   if (frame.commands !== undefined) pushCommands(machine, frame, frame.commands, value, call);
   // What such a helper takes out of something of the project is of the project: `_.get(services, 'loans')`.
-  if (yields === undefined && machine.catalog.isListHelper(module) && ['object', 'array', 'instance', 'namespace'].includes(call.args[0]?.kind ?? '')) return value;
-  if (yields === undefined) return value.kind === 'unknown' ? (foreignHandle(machine, module, name.slice(dot + 1), true) ?? unknownOf(machine, module)) : value;
+  if (
+    yields === undefined &&
+    machine.catalog.isListHelper(module) &&
+    ['object', 'array', 'instance', 'namespace'].includes(call.args[0]?.kind ?? '')
+  )
+    return value;
+  if (yields === undefined)
+    return value.kind === 'unknown'
+      ? (foreignHandle(machine, module, name.slice(dot + 1), true) ?? unknownOf(machine, module))
+      : value;
 
   if (made.kind === 'function' && handler?.isWaited === true) return { ...made, isWaited: true };
-  return made.kind !== 'external' || made === call.args[0] ? made : asMadeBy(machine, frame, { made, maker: whole, call });
+  return made.kind !== 'external' || made === call.args[0]
+    ? made
+    : asMadeBy(machine, frame, { made, maker: whole, call });
 }
 
 /** What a function of a package has made, with what the call says of it: its table or queue, its SQL, its methods. */
-function asMadeBy(machine: Machine, frame: Frame, { made, maker, call }: { readonly made: ExternalValue; readonly maker: string; readonly call: Call }): Value {
+function asMadeBy(
+  machine: Machine,
+  frame: Frame,
+  { made, maker, call }: { readonly made: ExternalValue; readonly maker: string; readonly call: Call },
+): Value {
   const sql = allTexts(call, [0]);
   const paths = machine.catalog.madeFor(maker);
   const target = paths === undefined ? nameOfTarget(machine, call.args[0]) : textOf(call, paths);
-  return withIdentity(machine, frame, withMethods(machine, { ...withTypeArgs(machine, frame.file, made, call.fact.typeArgs), target, ...(call.fact.tagged && sql.length > 0 ? { sql } : {}) }, target, call.args), call.fact);
+  return withIdentity(
+    machine,
+    frame,
+    withMethods(
+      machine,
+      {
+        ...withTypeArgs(machine, frame.file, made, call.fact.typeArgs),
+        target,
+        ...(call.fact.tagged && sql.length > 0 ? { sql } : {}),
+      },
+      target,
+      call.args,
+    ),
+    call.fact,
+  );
 }
 
 /** Calls a function or method of a package that the configuration names as a wrapper; false: it names none. */
@@ -265,10 +395,23 @@ function callWrapper(machine: Machine, frame: Frame, module: string, name: strin
 }
 
 /** Whether a client is sent one of these commands, or given the class of one. Which one it is may not be known: then it may be any. */
-function isCommandOf(machine: Machine, frame: Frame, commands: readonly string[], receiver: ExternalValue, call: Call): boolean {
+function isCommandOf(
+  machine: Machine,
+  frame: Frame,
+  commands: readonly string[],
+  receiver: ExternalValue,
+  call: Call,
+): boolean {
   const [given] = call.args;
   const values = alternatives(given ?? UNKNOWN);
-  if (values.some((value) => (value.kind === 'external' && commands.includes(`${value.module}:${value.type}`)) || (value.kind === 'symbol' && commands.includes(`${value.module}:${value.name}`)))) return true;
+  if (
+    values.some(
+      (value) =>
+        (value.kind === 'external' && commands.includes(`${value.module}:${value.type}`)) ||
+        (value.kind === 'symbol' && commands.includes(`${value.module}:${value.name}`)),
+    )
+  )
+    return true;
   if (values.some((value) => value.kind === 'unknown')) noteDoubt(machine, frame, call, receiver.module);
   return false;
 }

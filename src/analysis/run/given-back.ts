@@ -22,7 +22,14 @@ function closuresIn({ body }: FunctionFact): ReadonlySet<number> {
     else if (e.kind === 'call' && e.callee.kind === 'member' && e.callee.name === 'freeze') e.args.forEach(add);
     else if (e.kind === 'name' && !names.has(e.name)) {
       names.add(e.name);
-      for (const step of steps) if (step.kind === 'declare' && step.value !== null && step.binding.kind === 'name' && step.binding.name === e.name) add(step.value);
+      for (const step of steps)
+        if (
+          step.kind === 'declare' &&
+          step.value !== null &&
+          step.binding.kind === 'name' &&
+          step.binding.name === e.name
+        )
+          add(step.value);
     }
   };
   for (const step of steps) if (step.kind === 'return' && step.value !== null) add(step.value);

@@ -6,36 +6,63 @@ import { typeValue } from '../values/typing.js';
 import { alternatives } from '../values/values.js';
 
 /** Truth of `order instanceof Order`, asked of a parameter whose type, if it has one, is known in all of its parts. */
-export function isInstance(machine: Machine, frame: Frame, { parts: [value, cls] }: Extract<Expression, { kind: 'other' }>): boolean | null {
+export function isInstance(
+  machine: Machine,
+  frame: Frame,
+  { parts: [value, cls] }: Extract<Expression, { kind: 'other' }>,
+): boolean | null {
   const index = value?.kind === 'name' ? frame.scope.parameters.get(value.name) : undefined;
-  if (value?.kind !== 'name' || cls?.kind !== 'name' || index === undefined || !isKnownType(machine, frame, index)) return null;
+  if (value?.kind !== 'name' || cls?.kind !== 'name' || index === undefined || !isKnownType(machine, frame, index))
+    return null;
   const of = evaluate(machine, frame, cls);
   if (of.kind !== 'class') return null;
-  const answers = new Set(alternatives(nameValue(machine, frame, value.name)).map((each) => {
-    if (each.kind === 'instance') return chainOf(machine, each.ref).some(({ file, id }) => file === of.ref.file && id === of.ref.id);
-    return each.kind === 'class' || each.kind === 'undefined' ? false : null;
-  }));
+  const answers = new Set(
+    alternatives(nameValue(machine, frame, value.name)).map((each) => {
+      if (each.kind === 'instance')
+        return chainOf(machine, each.ref).some(({ file, id }) => file === of.ref.file && id === of.ref.id);
+      return each.kind === 'class' || each.kind === 'undefined' ? false : null;
+    }),
+  );
   return answers.size === 1 ? ([...answers][0] ?? null) : null;
 }
 
 /** Truth of `Array.isArray(orders)`, asked of a parameter that may be one or many by its type: `Order | Order[]`. */
 export function isList(machine: Machine, frame: Frame, test: Expression): boolean | null {
-  const { callee, args: [value] } = test.kind === 'call' ? test : { callee: null, args: [] };
-  const isAsked = callee?.kind === 'member' && callee.name === 'isArray' && callee.object.kind === 'name' && callee.object.name === 'Array';
+  const {
+    callee,
+    args: [value],
+  } = test.kind === 'call' ? test : { callee: null, args: [] };
+  const isAsked =
+    callee?.kind === 'member' &&
+    callee.name === 'isArray' &&
+    callee.object.kind === 'name' &&
+    callee.object.name === 'Array';
   const index = isAsked && value?.kind === 'name' ? frame.scope.parameters.get(value.name) : undefined;
   if (value?.kind !== 'name' || index === undefined || !isOneOrMany(machine, frame, index)) return null;
-  const answers = new Set(alternatives(nameValue(machine, frame, value.name)).map(({ kind }) => (kind === 'array' ? true : kind === 'instance' ? false : null)));
+  const answers = new Set(
+    alternatives(nameValue(machine, frame, value.name)).map(({ kind }) =>
+      kind === 'array' ? true : kind === 'instance' ? false : null,
+    ),
+  );
   return answers.size === 1 ? ([...answers][0] ?? null) : null;
 }
 
 /** Of a type like `string | string[]`, the value would only tell of the list. */
 function isOneOrMany(machine: Machine, frame: Frame, index: number): boolean {
   const parts = partsOfType(machine, frame, index);
-  return parts.some(({ kind }) => kind === 'array') && parts.every((part) => part.kind === 'array' || (part.kind === 'reference' && typeValue(machine, frame.file, part).kind !== 'unknown'));
+  return (
+    parts.some(({ kind }) => kind === 'array') &&
+    parts.every(
+      (part) =>
+        part.kind === 'array' || (part.kind === 'reference' && typeValue(machine, frame.file, part).kind !== 'unknown'),
+    )
+  );
 }
 
 function isKnownType(machine: Machine, frame: Frame, index: number): boolean {
-  return partsOfType(machine, frame, index).every((part) => part.kind !== 'reference' || typeValue(machine, frame.file, part).kind !== 'unknown');
+  return partsOfType(machine, frame, index).every(
+    (part) => part.kind !== 'reference' || typeValue(machine, frame.file, part).kind !== 'unknown',
+  );
 }
 
 /** What a parameter may be, by its type; nothing: it has none. */

@@ -26,9 +26,15 @@ export function takesResult({ program }: Machine, { file, id }: FunctionValue, n
   let isWaitedFor = false;
   for (const { body } of inside) {
     visitSteps(body, (e) => {
-      if (e.kind === 'call' && e.callee.kind === 'name' && ERRORS.test(e.callee.name)) for (const arg of e.args) if (arg.kind === 'function') ofErrors.add(arg.id);
-      if (e.kind === 'object') for (const { name, value } of e.properties) if (name !== null && ERRORS.test(name) && value.kind === 'function') ofErrors.add(value.id);
-      if (e.kind === 'await') visitExpression(e.of, (part) => { isWaitedFor ||= part.kind === 'member' && part.name === next; });
+      if (e.kind === 'call' && e.callee.kind === 'name' && ERRORS.test(e.callee.name))
+        for (const arg of e.args) if (arg.kind === 'function') ofErrors.add(arg.id);
+      if (e.kind === 'object')
+        for (const { name, value } of e.properties)
+          if (name !== null && ERRORS.test(name) && value.kind === 'function') ofErrors.add(value.id);
+      if (e.kind === 'await')
+        visitExpression(e.of, (part) => {
+          isWaitedFor ||= part.kind === 'member' && part.name === next;
+        });
     });
   }
   return isWaitedFor || inside.some((fact) => fact.id !== id && fact.parameters.length > 0 && !ofErrors.has(fact.id));
@@ -42,8 +48,17 @@ function isIn(functions: readonly FunctionFact[], fact: FunctionFact, id: number
 export function interceptorsOf(machine: Machine, file: string, fact: FunctionFact): readonly Interceptor[] {
   if (machine.catalog.interceptors.length === 0) return [];
   const ofClass = fact.classId === null ? [] : machine.program.classFact({ file, id: fact.classId }).decorators;
-  const named = [fact.decorators, ofClass].flatMap((decorators) => decorators.flatMap((decorator) => namedBy(machine, file, decorator)).toReversed());
-  return isHandler(machine, file, fact) ? [...named, ...machine.catalog.interceptors.flatMap((matcher) => providedUnder(machine, file, matcher.token).flatMap((value) => methodIn(machine, value, matcher)))] : named;
+  const named = [fact.decorators, ofClass].flatMap((decorators) =>
+    decorators.flatMap((decorator) => namedBy(machine, file, decorator)).toReversed(),
+  );
+  return isHandler(machine, file, fact)
+    ? [
+        ...named,
+        ...machine.catalog.interceptors.flatMap((matcher) =>
+          providedUnder(machine, file, matcher.token).flatMap((value) => methodIn(machine, value, matcher)),
+        ),
+      ]
+    : named;
 }
 
 function isHandler(machine: Machine, file: string, { decorators }: FunctionFact): boolean {
@@ -56,7 +71,9 @@ function isHandler(machine: Machine, file: string, { decorators }: FunctionFact)
 function namedBy(machine: Machine, file: string, decorator: DecoratorFact): readonly Interceptor[] {
   return decoratorsIn(machine, file, decorator).flatMap(({ name, args }) => {
     const matcher = machine.catalog.interceptor(name);
-    return matcher === undefined ? [] : args.flatMap(alternatives).flatMap((value) => methodIn(machine, value, matcher));
+    return matcher === undefined
+      ? []
+      : args.flatMap(alternatives).flatMap((value) => methodIn(machine, value, matcher));
   });
 }
 

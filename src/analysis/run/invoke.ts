@@ -29,7 +29,14 @@ function interceptedOf({ isBare, preset, isUnseen }: FunctionValue): CallNode['i
 }
 
 /** Calls a function of the project. */
-export function invoke(machine: Machine, frame: Frame, fn: FunctionValue, call: Call, isGuess: boolean, among?: CallNode['among']): { value: Value; ref: FunctionRef } {
+export function invoke(
+  machine: Machine,
+  frame: Frame,
+  fn: FunctionValue,
+  call: Call,
+  isGuess: boolean,
+  among?: CallNode['among'],
+): { value: Value; ref: FunctionRef } {
   const fact = machine.program.functionFact(fn.file, fn.id);
   const ref = functionRef(machine, fn.file, fact);
   if (fn.isNext === true && call.args.length > 0) return { value: UNKNOWN, ref };
@@ -41,9 +48,15 @@ export function invoke(machine: Machine, frame: Frame, fn: FunctionValue, call: 
   if (call.fact.args.some(({ kind }) => kind === 'function')) handOver(machine, call.args);
   const event = eventSource(machine.program.facts(fn.file), fact);
   const isOwnBus = event !== null && (event.parameter ?? preset.length) >= preset.length;
-  if (isOwnBus) pushOwnPublish(machine, frame, ref.name, toldBy(machine, frame, event, call, fn), takesPart(machine, call));
+  if (isOwnBus)
+    pushOwnPublish(machine, frame, ref.name, toldBy(machine, frame, event, call, fn), takesPart(machine, call));
   noteOwnListener(machine, frame, call.fact, fn);
-  const summary = runFunction(machine, { value: fn, args: givenTo(fn, call.args), options: optionsOf(machine, frame, { fn, call }), home });
+  const summary = runFunction(machine, {
+    value: fn,
+    args: givenTo(fn, call.args),
+    options: optionsOf(machine, frame, { fn, call }),
+    home,
+  });
   frame.reads ||= summary.reads;
   const callback = leftOver({ fact: call.fact, args: givenTo(fn, call.args) }, fact);
   const awaited = call.fact.awaited || fn.isWaited === true || callback !== null;
@@ -52,17 +65,46 @@ export function invoke(machine: Machine, frame: Frame, fn: FunctionValue, call: 
   else {
     const span = spanOf(frame.file, call.fact);
     const { discarded, returned, taken, line } = call.fact;
-    pushCall(frame, awaited === call.fact.awaited ? call.fact : { ...call.fact, awaited, kept: null }, {
-      kind: 'call', span, line, caller: frame.home, callee: ref, home, body, isGuess, among, isOwnBus, detached: fact.isAsync && !awaited,
-      intercepted: interceptedOf(fn), isGivenChange: call.args.some(mayBeChange), isCaught: isCaught(frame.scope),
-      result: discarded ? 'dropped' : returned === true ? 'returned' : undefined, isTaken: taken,
-      args: [
-        ...preset.map(() => ({ span, parameter: null })),
-        ...call.fact.args.map((arg) => ({ span: spanOf(frame.file, arg), parameter: passedParameter(machine.program, frame.file, frame.scope, arg) })),
-      ],
-    }, fact.isAsync);
+    pushCall(
+      frame,
+      awaited === call.fact.awaited ? call.fact : { ...call.fact, awaited, kept: null },
+      {
+        kind: 'call',
+        span,
+        line,
+        caller: frame.home,
+        callee: ref,
+        home,
+        body,
+        isGuess,
+        among,
+        isOwnBus,
+        detached: fact.isAsync && !awaited,
+        intercepted: interceptedOf(fn),
+        isGivenChange: call.args.some(mayBeChange),
+        isCaught: isCaught(frame.scope),
+        result: discarded ? 'dropped' : returned === true ? 'returned' : undefined,
+        isTaken: taken,
+        args: [
+          ...preset.map(() => ({ span, parameter: null })),
+          ...call.fact.args.map((arg) => ({
+            span: spanOf(frame.file, arg),
+            parameter: passedParameter(machine.program, frame.file, frame.scope, arg),
+          })),
+        ],
+      },
+      fact.isAsync,
+    );
   }
   if (callback !== null) runCallbacks(machine, frame, { ...call, args: [callback] }, [UNKNOWN, summary.value]);
-  const value = askedResult(machine, summary.value, { file: frame.file, typeArgs: call.fact.typeArgs }, { file: fn.file, returns: fact.returns });
-  return { value: value.kind === 'unknown' ? orElse(namedResult(machine, fn, fact, givenTo(fn, call.args)), value) : value, ref };
+  const value = askedResult(
+    machine,
+    summary.value,
+    { file: frame.file, typeArgs: call.fact.typeArgs },
+    { file: fn.file, returns: fact.returns },
+  );
+  return {
+    value: value.kind === 'unknown' ? orElse(namedResult(machine, fn, fact, givenTo(fn, call.args)), value) : value,
+    ref,
+  };
 }

@@ -8,7 +8,11 @@ export function isOf({ receiver }: Call, name: string): boolean {
 }
 
 /** Where what timers give their function begins. */
-const TIMERS: ReadonlyMap<string, number> = new Map([['setTimeout', 2], ['setImmediate', 1], ['nextTick', 1]]);
+const TIMERS: ReadonlyMap<string, number> = new Map([
+  ['setTimeout', 2],
+  ['setImmediate', 1],
+  ['nextTick', 1],
+]);
 
 /** What a timer gives the function that it runs. */
 export function givenByTimer(call: Call): readonly Value[] {
@@ -36,8 +40,16 @@ const ANYTHING: readonly Value[] = [UNKNOWN, UNKNOWN, UNKNOWN, UNKNOWN];
 /** A call with the items of lists that are spread, `place(order, ...rest)`, in their places. */
 export function spreadOut(fact: CallFact, args: readonly Value[]): Pick<Call, 'fact' | 'args'> {
   if (!fact.args.some(({ kind }) => kind === 'spread')) return { fact, args };
-  const itemsAt = (arg: Value, index: number): readonly Value[] => (fact.args[index]?.kind !== 'spread' ? [arg] : arg.kind === 'array' && !(arg.items.length === 1 && arg.items[0]?.kind === 'unknown') ? arg.items : ANYTHING);
-  return { args: args.flatMap(itemsAt), fact: { ...fact, args: fact.args.flatMap((arg, index) => itemsAt(args[index] ?? UNKNOWN, index).map(() => arg)) } };
+  const itemsAt = (arg: Value, index: number): readonly Value[] =>
+    fact.args[index]?.kind !== 'spread'
+      ? [arg]
+      : arg.kind === 'array' && !(arg.items.length === 1 && arg.items[0]?.kind === 'unknown')
+        ? arg.items
+        : ANYTHING;
+  return {
+    args: args.flatMap(itemsAt),
+    fact: { ...fact, args: fact.args.flatMap((arg, index) => itemsAt(args[index] ?? UNKNOWN, index).map(() => arg)) },
+  };
 }
 
 /** What waiting for a combinator of promises gives. */

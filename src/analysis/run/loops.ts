@@ -32,7 +32,16 @@ export function runLoop(machine: Machine, outer: Frame, step: Extract<Step, { ki
     // What a round has handed over to be called later, `bus.on(name, () => listener.hear())`, has the item of that round.
     if (step.binding !== null && rounds.length > 1) bind(machine, frame, step.binding, union(...rounds));
   });
-  if (body.length > 0) frame.nodes.push({ kind: 'loop', body, rows: rowsOf(over), ...readAt(frame, step.over), hasItems: step.binding !== null, ...(isEndless(machine, frame, step) ? { isEndless: true } : {}), ...labelled(step.label) });
+  if (body.length > 0)
+    frame.nodes.push({
+      kind: 'loop',
+      body,
+      rows: rowsOf(over),
+      ...readAt(frame, step.over),
+      hasItems: step.binding !== null,
+      ...(isEndless(machine, frame, step) ? { isEndless: true } : {}),
+      ...labelled(step.label),
+    });
 }
 
 const ITERATORS = ['[Symbol.asyncIterator]', '[Symbol.iterator]'];
@@ -56,22 +65,36 @@ export function readAt({ scope }: Frame, over: Expression | null): { readonly re
 
 /** `for (;;) …` and `while (true) …` that no code in it leaves, and `while (this.isRunning) …` that goes on until somebody calls `stop()`. */
 function isEndless(machine: Machine, frame: Frame, { over, head, body }: Extract<Step, { kind: 'loop' }>): boolean {
-  if (over !== null || !head.every((part) => (part.kind === 'boolean' && part.value) || isUntilStopped(machine, frame, part))) return false;
+  if (
+    over !== null ||
+    !head.every((part) => (part.kind === 'boolean' && part.value) || isUntilStopped(machine, frame, part))
+  )
+    return false;
   return allSteps(body).every((step) => step.kind !== 'return' && !(step.kind === 'jump' && step.by === 'break'));
 }
 
-const STOPS = /^(?:stop|close|shut_?down|destroy|dispose|terminate|halt|onModuleDestroy|(?:on|before)ApplicationShutdown)/i;
+const STOPS =
+  /^(?:stop|close|shut_?down|destroy|dispose|terminate|halt|onModuleDestroy|(?:on|before)ApplicationShutdown)/i;
 
 /** Whether a condition asks for a field that a method sets by which the object is stopped. */
 function isUntilStopped(machine: Machine, { classRef }: Frame, condition: Expression): boolean {
   const asked = condition.kind === 'other' && condition.operator === '!' ? condition.parts[0] : condition;
   if (asked?.kind !== 'member' || asked.object.kind !== 'this' || classRef === null) return false;
-  const sets = (e: Expression): boolean => e.kind === 'assign' && e.target.kind === 'member' && e.target.object.kind === 'this' && e.target.name === asked.name;
-  return chainOf(machine, classRef).some(({ file, id }) => machine.program.classFact({ file, id }).methods.some(({ name, id: method }) => {
-    let isSet = false;
-    if (STOPS.test(name)) visitSteps(machine.program.functionFact(file, method).body, (e) => { isSet ||= sets(e); });
-    return isSet;
-  }));
+  const sets = (e: Expression): boolean =>
+    e.kind === 'assign' &&
+    e.target.kind === 'member' &&
+    e.target.object.kind === 'this' &&
+    e.target.name === asked.name;
+  return chainOf(machine, classRef).some(({ file, id }) =>
+    machine.program.classFact({ file, id }).methods.some(({ name, id: method }) => {
+      let isSet = false;
+      if (STOPS.test(name))
+        visitSteps(machine.program.functionFact(file, method).body, (e) => {
+          isSet ||= sets(e);
+        });
+      return isSet;
+    }),
+  );
 }
 
 /** A list of more steps than this is taken for a list of items that are alike. */
@@ -84,27 +107,46 @@ export function roundsOver(over: Value, body: readonly Step[]): readonly Value[]
   if (all.length > 1 && all.every(({ kind }) => kind === 'string') && loadsByName(body)) return all;
   if (all.length > 1 && all.length <= MOST_ITEMS && listensByName(body)) return all;
   const items = all.filter(({ kind }) => kind !== 'unknown'); // what nobody in the project gives
-  const isList = items.length > 1 && items.length <= MOST_STEPS && items.every(({ kind }) => kind === 'instance' || kind === 'function');
+  const isList =
+    items.length > 1 &&
+    items.length <= MOST_STEPS &&
+    items.every(({ kind }) => kind === 'instance' || kind === 'function');
   if (isList) return items;
   // So many handlers, `for (const { queue, handle } of workers) …`, are more than one value can stand for.
-  const isCallable = items.length > MOST_ALTERNATIVES && items.every(({ kind }) => kind === 'instance' || kind === 'function' || kind === 'object');
-  return isCallable ? all.flatMap((_, index) => (index % MOST_ALTERNATIVES === 0 ? [union(...all.slice(index, index + MOST_ALTERNATIVES))] : [])) : [union(...all)];
+  const isCallable =
+    items.length > MOST_ALTERNATIVES &&
+    items.every(({ kind }) => kind === 'instance' || kind === 'function' || kind === 'object');
+  return isCallable
+    ? all.flatMap((_, index) =>
+        index % MOST_ALTERNATIVES === 0 ? [union(...all.slice(index, index + MOST_ALTERNATIVES))] : [],
+      )
+    : [union(...all)];
 }
 
 /** Tells whether code has such a call. */
 function calling(isMeant: (call: CallFact) => boolean): (body: readonly Step[]) => boolean {
   return oncePerObject((body: readonly Step[]) => {
     let found = false;
-    visitSteps(body, (e) => { found ||= e.kind === 'call' && isMeant(e); });
+    visitSteps(body, (e) => {
+      found ||= e.kind === 'call' && isMeant(e);
+    });
     return found;
   });
 }
 
 /** Whether code loads modules by names that it is given: `` require(`./${name}`) ``. */
-const loadsByName = calling(({ callee, args }) => callee.kind === 'name' && callee.name === 'require' && args[0]?.kind === 'template');
+const loadsByName = calling(
+  ({ callee, args }) => callee.kind === 'name' && callee.name === 'require' && args[0]?.kind === 'template',
+);
 
 /** Whether code listens to events by names that it is given: `bus.on(name, forward)`. */
-const listensByName = calling(({ callee, args }) => callee.kind === 'member' && /^(?:on|once|addListener)$/.test(callee.name) && args.length > 1 && args[0]?.kind !== 'string');
+const listensByName = calling(
+  ({ callee, args }) =>
+    callee.kind === 'member' &&
+    /^(?:on|once|addListener)$/.test(callee.name) &&
+    args.length > 1 &&
+    args[0]?.kind !== 'string',
+);
 
 /** The entity or table whose rows a value holds, or what was made of them: `rows.map((row) => ({ id: row.id }))`. */
 export function rowsOf(value: Value): string | null {
@@ -116,6 +158,8 @@ export function rowsOf(value: Value): string | null {
 /** The table whose columns an object has, where they are all of one. */
 function madeOfRow(item: Value): string | null {
   const fields = item.kind === 'object' ? [...item.fields.values()].flatMap(alternatives) : [];
-  const [table = null, other] = new Set(fields.flatMap((field) => (field.kind === 'unknown' && field.column !== undefined ? [field.column] : [])));
+  const [table = null, other] = new Set(
+    fields.flatMap((field) => (field.kind === 'unknown' && field.column !== undefined ? [field.column] : [])),
+  );
   return other === undefined ? table : null;
 }

@@ -163,7 +163,10 @@ export interface Provider {
   /** Function that it stands in; null: none. */
   readonly home: FunctionFact | null;
   /** Where a container is told by a call: what that is called on, in which function, and the container that this must be; null: a decorator or an object says so. */
-  readonly container: { readonly matcher: ContainerMatcher; readonly receiver: { readonly of: Expression; readonly file: string; readonly home: FunctionFact | null } | null } | null;
+  readonly container: {
+    readonly matcher: ContainerMatcher;
+    readonly receiver: { readonly of: Expression; readonly file: string; readonly home: FunctionFact | null } | null;
+  } | null;
 }
 
 /** How a container calls a function. */
@@ -247,13 +250,24 @@ function makeRef(machine: Pick<Machine, 'program'>, file: string, fact: Function
   while (named.name === null && named.parent !== null) named = machine.program.functionFact(file, named.parent);
   const className = named.classId === null ? null : machine.program.classFact({ file, id: named.classId }).name;
   const own = named.name ?? '(anonymous)';
-  return { file, line: fact.line, span: spanOf(file, fact), className, name: className === null ? own : `${className}.${own}` };
+  return {
+    file,
+    line: fact.line,
+    span: spanOf(file, fact),
+    className,
+    name: className === null ? own : `${className}.${own}`,
+  };
 }
 
 /** The function that a closure is part of: the one around it that somebody calls by itself. */
 export function homeOf(machine: Machine, file: string, fact: FunctionFact): FunctionRef {
   let current = fact;
-  for (let around = parentOf(machine, file, current); around !== null && !isOnItsOwn(machine, file, current); around = parentOf(machine, file, current)) current = around;
+  for (
+    let around = parentOf(machine, file, current);
+    around !== null && !isOnItsOwn(machine, file, current);
+    around = parentOf(machine, file, current)
+  )
+    current = around;
   return functionRef(machine, file, current);
 }
 
@@ -264,7 +278,12 @@ function parentOf({ program }: Machine, file: string, { parent }: FunctionFact):
 /** Whether a function is a method, declared at the top, the handler of a request, or what one of these gives back. */
 function isOnItsOwn(machine: Machine, file: string, fact: FunctionFact): boolean {
   const maker = parentOf(machine, file, fact);
-  return maker === null || fact.classId !== null || isRoute(fact) || (givenBack(maker).has(fact.id) && isOnItsOwn(machine, file, maker));
+  return (
+    maker === null ||
+    fact.classId !== null ||
+    isRoute(fact) ||
+    (givenBack(maker).has(fact.id) && isOnItsOwn(machine, file, maker))
+  );
 }
 
 /** Whether a function is called by the request that it answers: `POST /orders`. */
@@ -284,13 +303,29 @@ export function memberKey(ref: ClassRef, name: string): string {
 }
 
 /** Something that opens transactions of its own, a router, or an in-process bus, where it is made: what is done through it is told apart from what is done through another. */
-export function withIdentity(machine: Machine, frame: Frame, value: ExternalValue, at: { readonly start: number; readonly end: number }): ExternalValue {
-  if (machine.catalog.isEmitter(`${value.module}:${value.type}`) || machine.catalog.type(`${value.module}:${value.type}`)?.routing !== undefined) return { ...value, madeAt: `${frame.file}:${at.start}` };
-  return machine.catalog.opensByCall(`${value.module}:${value.type}`) && value.transaction.kind === 'none' ? runnerMadeAt(machine, frame, value, at) : value;
+export function withIdentity(
+  machine: Machine,
+  frame: Frame,
+  value: ExternalValue,
+  at: { readonly start: number; readonly end: number },
+): ExternalValue {
+  if (
+    machine.catalog.isEmitter(`${value.module}:${value.type}`) ||
+    machine.catalog.type(`${value.module}:${value.type}`)?.routing !== undefined
+  )
+    return { ...value, madeAt: `${frame.file}:${at.start}` };
+  return machine.catalog.opensByCall(`${value.module}:${value.type}`) && value.transaction.kind === 'none'
+    ? runnerMadeAt(machine, frame, value, at)
+    : value;
 }
 
 /** A value with transactions of its own, whichever it has open at a moment. */
-export function runnerMadeAt(machine: Machine, frame: Frame, value: ExternalValue, at: { readonly start: number; readonly end: number }): ExternalValue {
+export function runnerMadeAt(
+  machine: Machine,
+  frame: Frame,
+  value: ExternalValue,
+  at: { readonly start: number; readonly end: number },
+): ExternalValue {
   const site = { style: 'query-runner' as const, span: spanOf(frame.file, at), function: frame.home.name };
   return { ...value, transaction: { kind: 'runner', transaction: transactionAt(machine, site, null) } };
 }

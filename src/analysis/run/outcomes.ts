@@ -18,17 +18,29 @@ const DEEPEST = 3;
 /** What an expression that is returned says: `{ isError: true }`, `failure(error)`, `new Result(false, error)`, `err(error)` of a package. Null: nothing. */
 export function outcomeOf(machine: Machine, file: string, e: Expression, depth = 0): Outcome | null {
   switch (e.kind) {
-    case 'await': case 'cast': return outcomeOf(machine, file, e.of, depth);
-    case 'boolean': return new Map([[WHOLE, e.value]]);
-    case 'name': return e.name === 'undefined' ? new Map([[WHOLE, false]]) : null;
-    case 'object': return new Map([[WHOLE, true], ...e.properties.flatMap(({ name, value }) => (name !== null && value.kind === 'boolean' ? [[name, value.value] as const] : []))]);
+    case 'await':
+    case 'cast':
+      return outcomeOf(machine, file, e.of, depth);
+    case 'boolean':
+      return new Map([[WHOLE, e.value]]);
+    case 'name':
+      return e.name === 'undefined' ? new Map([[WHOLE, false]]) : null;
+    case 'object':
+      return new Map([
+        [WHOLE, true],
+        ...e.properties.flatMap(({ name, value }) =>
+          name !== null && value.kind === 'boolean' ? [[name, value.value] as const] : [],
+        ),
+      ]);
     case 'new': {
       const name = dotted(e.callee);
       const symbol = name === null ? null : machine.program.lookup(file, name);
       return symbol?.kind === 'class' ? ofClass(machine, symbol, e.args) : null;
     }
-    case 'call': return depth >= DEEPEST ? null : ofCall(machine, file, e.callee, depth);
-    default: return null;
+    case 'call':
+      return depth >= DEEPEST ? null : ofCall(machine, file, e.callee, depth);
+    default:
+      return null;
   }
 }
 
@@ -36,23 +48,32 @@ function ofCall(machine: Machine, file: string, callee: Expression, depth: numbe
   const name = dotted(callee);
   const symbol = name === null ? null : machine.program.lookup(file, name);
   if (symbol?.kind === 'external') return ofPackage(name?.split('.').at(-1) ?? '');
-  if (symbol?.kind === 'function') return ofFunction(machine, symbol.file, machine.program.functionFact(symbol.file, symbol.id), depth);
+  if (symbol?.kind === 'function')
+    return ofFunction(machine, symbol.file, machine.program.functionFact(symbol.file, symbol.id), depth);
   const owner = callee.kind === 'member' ? dotted(callee.object) : null;
   const cls = owner === null ? null : machine.program.lookup(file, owner);
-  if (cls?.kind !== 'class' || callee.kind !== 'member') return cls?.kind === 'external' && callee.kind === 'member' ? ofPackage(callee.name) : null;
+  if (cls?.kind !== 'class' || callee.kind !== 'member')
+    return cls?.kind === 'external' && callee.kind === 'member' ? ofPackage(callee.name) : null;
   const method = methodOf(machine, cls, callee.name, true);
-  return method === null ? null : ofFunction(machine, method.file, machine.program.functionFact(method.file, method.id), depth);
+  return method === null
+    ? null
+    : ofFunction(machine, method.file, machine.program.functionFact(method.file, method.id), depth);
 }
 
 function ofPackage(name: string): Outcome | null {
   const isFailure = SAYS_FAILED.test(name);
   if (!isFailure && !SAYS_DONE.test(name)) return null;
-  return new Map([...[...FAILED].map((each) => [each, isFailure] as const), ...[...DONE].map((each) => [each, !isFailure] as const)]);
+  return new Map([
+    ...[...FAILED].map((each) => [each, isFailure] as const),
+    ...[...DONE].map((each) => [each, !isFailure] as const),
+  ]);
 }
 
 /** What a function says whichever way it ends. */
 function ofFunction(machine: Machine, file: string, { body }: FunctionFact, depth: number): Outcome | null {
-  const all = allSteps(body).flatMap((step) => (step.kind === 'return' && step.value !== null ? [outcomeOf(machine, file, step.value, depth + 1)] : []));
+  const all = allSteps(body).flatMap((step) =>
+    step.kind === 'return' && step.value !== null ? [outcomeOf(machine, file, step.value, depth + 1)] : [],
+  );
   const [first, ...rest] = all;
   if (first == null || rest.some((other) => other === null)) return null;
   return new Map([...first].filter(([name, is]) => rest.every((other) => other?.get(name) === is)));
@@ -61,7 +82,12 @@ function ofFunction(machine: Machine, file: string, { body }: FunctionFact, dept
 /** What the constructor of a class is given, and keeps, and methods that always say the same. */
 function ofClass(machine: Machine, ref: ClassRef, args: readonly Expression[]): Outcome {
   const cls = machine.program.classFact(ref);
-  const outcome = new Map([[WHOLE, true], ...cls.fields.flatMap(({ name, value, isStatic }) => (!isStatic && value?.kind === 'boolean' ? [[name, value.value] as const] : []))]);
+  const outcome = new Map([
+    [WHOLE, true],
+    ...cls.fields.flatMap(({ name, value, isStatic }) =>
+      !isStatic && value?.kind === 'boolean' ? [[name, value.value] as const] : [],
+    ),
+  ]);
   const given = new Map<string, boolean>();
   const maker = cls.constructorId === null ? null : machine.program.functionFact(ref.file, cls.constructorId);
   maker?.parameters.forEach(({ binding, isField }, index) => {
@@ -79,7 +105,9 @@ function ofClass(machine: Machine, ref: ClassRef, args: readonly Expression[]): 
   for (const { name, id } of cls.methods) {
     const [only, ...others] = machine.program.functionFact(ref.file, id).body;
     if (only?.kind !== 'return' || only.value === null || others.length > 0) continue;
-    const is = saidOf(only.value, (e) => (e.kind === 'member' && e.object.kind === 'this' ? outcome.get(e.name) : undefined));
+    const is = saidOf(only.value, (e) =>
+      e.kind === 'member' && e.object.kind === 'this' ? outcome.get(e.name) : undefined,
+    );
     if (is !== undefined) outcome.set(name, is);
   }
   return outcome;
@@ -108,7 +136,9 @@ export function questionIn(machine: Machine, frame: Frame, test: Expression): Qu
   }
   if (test.kind === 'other' && /^[!=]==?$/.test(test.operator ?? '') && test.parts[1]?.kind === 'boolean') {
     const question = questionIn(machine, frame, test.parts[0] as Expression);
-    return question === null ? null : { ...question, is: question.is === (test.parts[1].value === (test.operator?.startsWith('=') === true)) };
+    return question === null
+      ? null
+      : { ...question, is: question.is === (test.parts[1].value === (test.operator?.startsWith('=') === true)) };
   }
   // `if (await tellKnown(ship)) return;`
   const called = test.kind === 'await' && test.of.kind === 'call' ? callAt(frame.nodes, test.of) : null;

@@ -10,12 +10,19 @@ export function decoratedParameter(machine: Machine, file: string, { decorators,
     const symbol = machine.program.lookup(file, decorator.name);
     if (symbol?.kind !== 'variable') continue;
     const value = valueOfSymbol(machine, symbol);
-    const gives = value.kind === 'external' ? machine.catalog.parameterMaker(`${value.module}:${value.type}`) : undefined;
+    const gives =
+      value.kind === 'external' ? machine.catalog.parameterMaker(`${value.module}:${value.type}`) : undefined;
     const made = value.kind === 'external' ? value.extra?.get('0') : undefined;
     if (gives === undefined || made?.kind !== 'function') continue;
-    const { value: given } = runFunction(machine, { value: made, args: [UNKNOWN, externalOf(gives)], home: homeOf(machine, made.file, machine.program.functionFact(made.file, made.id)) });
+    const { value: given } = runFunction(machine, {
+      value: made,
+      args: [UNKNOWN, externalOf(gives)],
+      home: homeOf(machine, made.file, machine.program.functionFact(made.file, made.id)),
+    });
     // A handler that declares one relies on it.
-    return type?.kind === 'reference' ? union(...alternatives(given).filter(({ kind }) => kind !== 'undefined')) : given;
+    return type?.kind === 'reference'
+      ? union(...alternatives(given).filter(({ kind }) => kind !== 'undefined'))
+      : given;
   }
   return UNKNOWN;
 }

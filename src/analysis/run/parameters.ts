@@ -8,7 +8,16 @@ import { decoratedParameter } from './parameter-decorators.js';
 import { collect, pushChoice } from './steps.js';
 import { besides } from '../values/texts.js';
 import { saysNothing, typeValue } from '../values/typing.js';
-import { alternatives, mapAlternatives, orElse, UNDEFINED, union, UNKNOWN, type ExternalValue, type Value } from '../values/values.js';
+import {
+  alternatives,
+  mapAlternatives,
+  orElse,
+  UNDEFINED,
+  union,
+  UNKNOWN,
+  type ExternalValue,
+  type Value,
+} from '../values/values.js';
 
 export function bindParameter(machine: Machine, frame: Frame, parameter: ParameterFact, run: Run, index: number): void {
   const declared = (): Value => {
@@ -18,13 +27,22 @@ export function bindParameter(machine: Machine, frame: Frame, parameter: Paramet
   let value: Value;
   if (parameter.rest) value = { kind: 'array', items: restOf(run.args.slice(index)) ?? [declared()] };
   else {
-    const given = run.args[index] ?? (run.isEntry === true ? UNKNOWN : (machine.handlers.get(functionKey(run.value.file, run.value.id))?.[index] ?? UNDEFINED));
+    const given =
+      run.args[index] ??
+      (run.isEntry === true
+        ? UNKNOWN
+        : (machine.handlers.get(functionKey(run.value.file, run.value.id))?.[index] ?? UNDEFINED));
     value = orDefault(machine, frame, given, parameter.defaultValue);
-    const decorated = given.kind === 'unknown' && parameter.decorators.length > 0 ? decoratedParameter(machine, frame.file, parameter) : UNKNOWN;
+    const decorated =
+      given.kind === 'unknown' && parameter.decorators.length > 0
+        ? decoratedParameter(machine, frame.file, parameter)
+        : UNKNOWN;
     if (decorated.kind !== 'unknown') value = decorated;
     else if (given.kind === 'unknown' || value.kind === 'unknown') value = told(declared(), value);
-    else if (value.kind === 'object' && parameter.type !== null && [...value.fields.values()].some(saysNothing)) value = withFieldsOf(value, declared());
-    else if (value.kind === 'external' && parameter.type !== null && isToldByType(machine, value)) value = withDeclared(value, declared());
+    else if (value.kind === 'object' && parameter.type !== null && [...value.fields.values()].some(saysNothing))
+      value = withFieldsOf(value, declared());
+    else if (value.kind === 'external' && parameter.type !== null && isToldByType(machine, value))
+      value = withDeclared(value, declared());
   }
   bind(machine, frame, parameter.binding, value);
 }
@@ -44,18 +62,28 @@ function told(declared: Value, value: Value): Value {
 /** What is given, or else the default value; where it is not known what is given, what making that does may be done. */
 function orDefault(machine: Machine, frame: Frame, given: Value, defaultValue: Expression | null): Value {
   if (defaultValue === null || (given.kind !== 'undefined' && given.kind !== 'unknown')) return given;
-  if (given.kind === 'undefined') return asWritten(machine, frame, defaultValue, evaluate(machine, frame, defaultValue));
+  if (given.kind === 'undefined')
+    return asWritten(machine, frame, defaultValue, evaluate(machine, frame, defaultValue));
   let made: Value = UNKNOWN;
   const body = collect(frame, () => {
     made = evaluate(machine, frame, defaultValue);
   });
   if (body.length > 0) pushChoice(frame, [body, []]);
-  const isTool = TOOLS.has(made.kind) || (made.kind === 'object' && [...made.fields.values()].some(({ kind }) => TOOLS.has(kind)));
+  const isTool =
+    TOOLS.has(made.kind) || (made.kind === 'object' && [...made.fields.values()].some(({ kind }) => TOOLS.has(kind)));
   return isTool ? made : besides(made, given);
 }
 
 /** Kinds of what is there to be called, `deps = { save, notify }`: who gives another one means it to do the same. */
-const TOOLS: ReadonlySet<Value['kind']> = new Set(['external', 'instance', 'written', 'function', 'method', 'namespace', 'class']);
+const TOOLS: ReadonlySet<Value['kind']> = new Set([
+  'external',
+  'instance',
+  'written',
+  'function',
+  'method',
+  'namespace',
+  'class',
+]);
 
 /** An object of which not every field is known, with what its declared type says of the others: `rename({ manager, id })`. */
 function withFieldsOf(value: Extract<Value, { kind: 'object' }>, declared: Value): Value {

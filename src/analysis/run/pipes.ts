@@ -28,17 +28,26 @@ export function callPipe(machine: Machine, frame: Frame, fact: CallFact): Value 
     const functions = alternatives(given).filter((each): each is FunctionValue => each.kind === 'function');
     // What the first one, or an operator of the library, gives is what is to be done, `(tools) => …`; what else is a function is given the value.
     const args = index === 0 || (step.kind === 'call' && isOfPackage(machine, frame.file, step.callee)) ? [] : [value];
-    const at = index === 0 ? fact : { ...fact, start: step.start, end: step.end, line: lineAt(machine, frame.file, step.start) };
+    const at =
+      index === 0 ? fact : { ...fact, start: step.start, end: step.end, line: lineAt(machine, frame.file, step.start) };
     const call: Call = { fact: at, args, receiver: null, method: null };
-    value = functions.length === 0 ? given : union(...functions.map((fn) => runInPlace(machine, frame, fn, call, args)));
+    value =
+      functions.length === 0 ? given : union(...functions.map((fn) => runInPlace(machine, frame, fn, call, args)));
   }
-  recordCall(machine, frame, fact, { outcomes: [{ value, callee: { kind: 'unknown', text: 'pipe' }, receiver: null }], kinds: kindsIn(frame.nodes, before) });
+  recordCall(machine, frame, fact, {
+    outcomes: [{ value, callee: { kind: 'unknown', text: 'pipe' }, receiver: null }],
+    kinds: kindsIn(frame.nodes, before),
+  });
   return value;
 }
 
 /** `flow` at the top of a module makes a function, which others call. */
 function isPipe(machine: Machine, frame: Frame, callee: Expression): boolean {
-  if ((callee.kind !== 'name' && callee.kind !== 'member') || (callee.name !== 'pipe' && (callee.name !== 'flow' || frame.ref.name === MODULE))) return false;
+  if (
+    (callee.kind !== 'name' && callee.kind !== 'member') ||
+    (callee.name !== 'pipe' && (callee.name !== 'flow' || frame.ref.name === MODULE))
+  )
+    return false;
   const symbol = machine.program.lookup(frame.file, dotted(callee) ?? '');
   return symbol?.kind === 'external' && machine.catalog.isPipe(symbolKey(symbol));
 }

@@ -13,10 +13,25 @@ type Resolver = Extract<Value, { kind: 'resolver' }>;
 let resolversMade = 0;
 
 /** `new Promise((resolve) => …)`. The executor runs at once, as part of the function around it; that of Bluebird and its like, too. */
-export function newPromise(machine: Machine, frame: Frame, e: Extract<Expression, { kind: 'new' }>, args: readonly Value[]): Value {
-  const fact: CallFact = { ...e, kind: 'call', awaited: true, waited: true, discarded: false, kept: null, tagged: false };
+export function newPromise(
+  machine: Machine,
+  frame: Frame,
+  e: Extract<Expression, { kind: 'new' }>,
+  args: readonly Value[],
+): Value {
+  const fact: CallFact = {
+    ...e,
+    kind: 'call',
+    awaited: true,
+    waited: true,
+    discarded: false,
+    kept: null,
+    tagged: false,
+  };
   const resolver: Resolver = { kind: 'resolver', given: [], id: (resolversMade += 1) };
-  const body = collect(frame, () => runCallbacks(machine, frame, { fact, args, receiver: null, method: null }, [resolver, UNKNOWN]));
+  const body = collect(frame, () =>
+    runCallbacks(machine, frame, { fact, args, receiver: null, method: null }, [resolver, UNKNOWN]),
+  );
   frame.nodes.push(...untilResolved(body));
   return resolver.given.some(isThing) ? union(...resolver.given) : UNKNOWN;
 }
@@ -58,13 +73,18 @@ function keepsThing({ program }: Machine, { file, id, scope, self }: FunctionVal
   };
   const given = namesOf(program.functionFact(file, id).parameters);
   const keeps = (fact: FunctionFact, around: ReadonlySet<string>, depth: number): boolean => {
-    const declared = allSteps(fact.body).flatMap((step) => (step.kind === 'declare' && step.binding.kind === 'name' ? [step.binding.name] : []));
+    const declared = allSteps(fact.body).flatMap((step) =>
+      step.kind === 'declare' && step.binding.kind === 'name' ? [step.binding.name] : [],
+    );
     const own = new Set([...around, ...namesOf(fact.parameters), ...declared]);
     let found = false;
     visitSteps(fact.body, (e) => {
       if (e.kind === 'function' && depth < DEEPEST) found ||= keeps(program.functionFact(file, e.id), own, depth + 1);
       if (e.kind !== 'assign') return;
-      const isKept = e.target.kind === 'name' ? !own.has(e.target.name) && !isOfScope(e.target.name) : e.target.kind === 'member' && e.target.object.kind === 'this' && self.kind === 'instance';
+      const isKept =
+        e.target.kind === 'name'
+          ? !own.has(e.target.name) && !isOfScope(e.target.name)
+          : e.target.kind === 'member' && e.target.object.kind === 'this' && self.kind === 'instance';
       const from = e.value.kind === 'new' ? '' : sourceOf(e.value);
       found ||= isKept && from !== null && !given.includes(from);
     });
@@ -86,7 +106,9 @@ function sourceOf(e: Expression): string | null {
 }
 
 function seesResolver(scope: Scope | null): boolean {
-  return scope !== null && ([...scope.names.values()].some(({ kind }) => kind === 'resolver') || seesResolver(scope.parent));
+  return (
+    scope !== null && ([...scope.names.values()].some(({ kind }) => kind === 'resolver') || seesResolver(scope.parent))
+  );
 }
 
 /** What an executor starts without waiting for it resolves the promise, mostly: whoever waits for that waits for all of it. */

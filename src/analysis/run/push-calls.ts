@@ -33,11 +33,21 @@ export function asCallersSeeIt(body: readonly Node[]): readonly Node[] {
 
 /** Whether code does nothing but branch and leave: `(item) => item.id`. Paths go through it unchanged. */
 export function onlyReturns(nodes: readonly Node[]): boolean {
-  return nodes.every((node) => (node.kind === 'exit' ? node.by === 'return' : node.kind === 'choice' && node.arms.every(onlyReturns)));
+  return nodes.every((node) =>
+    node.kind === 'exit' ? node.by === 'return' : node.kind === 'choice' && node.arms.every(onlyReturns),
+  );
 }
 
 /** What settles a message that came in: when that fails, the message comes again, and whoever handles it tells again. */
-const SETTLING = new Set(['ack', 'nack', 'completeMessage', 'abandonMessage', 'deadLetterMessage', 'deferMessage', 'commitOffsets']);
+const SETTLING = new Set([
+  'ack',
+  'nack',
+  'completeMessage',
+  'abandonMessage',
+  'deadLetterMessage',
+  'deferMessage',
+  'commitOffsets',
+]);
 
 /** A call that the code says throws whatever happens: `context.throw(404)`, `rethrowDatabaseError(error)`; not `throwIfEmpty(list)`. */
 const THROWS = /^(?:re)?throw(?!.*(?:If|Unless|When|On[A-Z]))/;
@@ -53,7 +63,14 @@ export function pushRisk(frame: Frame, fact: CallFact, method: string | null): v
     frame.nodes.push({ kind: 'exit', by: 'throw' });
     return;
   }
-  if (frame.tries > 0 && fact.awaited && !SAYS_DONE.test(name) && !SAYS_FAILED.test(name) && !(method !== null && SETTLING.has(method))) frame.nodes.push(RISK);
+  if (
+    frame.tries > 0 &&
+    fact.awaited &&
+    !SAYS_DONE.test(name) &&
+    !SAYS_FAILED.test(name) &&
+    !(method !== null && SETTLING.has(method))
+  )
+    frame.nodes.push(RISK);
 }
 
 /** Adds what a call does, and whether the code waits for it. */
@@ -71,7 +88,12 @@ export function awaitedNode(node: Node): Node | undefined {
 const throwing = new WeakMap<readonly Node[], boolean>();
 
 function mayThrow(nodes: readonly Node[]): boolean {
-  return nodes.some((node) => node.kind === 'risk' || (node.kind === 'exit' && node.by === 'throw') || (node.kind === 'call' ? bodyMayThrow(node.body) : childrenOf(node).some(mayThrow)));
+  return nodes.some(
+    (node) =>
+      node.kind === 'risk' ||
+      (node.kind === 'exit' && node.by === 'throw') ||
+      (node.kind === 'call' ? bodyMayThrow(node.body) : childrenOf(node).some(mayThrow)),
+  );
 }
 
 function bodyMayThrow(body: readonly Node[]): boolean {

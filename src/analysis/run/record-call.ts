@@ -15,25 +15,42 @@ export interface Outcome {
 }
 
 /** Keeps what is known of a call for the codemods; what other runs of it did is added up. */
-export function recordCall(machine: Machine, frame: Frame, fact: CallFact, { outcomes: all, kinds }: { outcomes: readonly Outcome[]; kinds: Kinds }): void {
+export function recordCall(
+  machine: Machine,
+  frame: Frame,
+  fact: CallFact,
+  { outcomes: all, kinds }: { outcomes: readonly Outcome[]; kinds: Kinds },
+): void {
   const outcomes = all.map(asKnown);
   const previous = machine.calls.get(fact);
   const effects = addEffects(previous?.effects, kinds, frame.reads);
   const callee = calleeOf(outcomes, previous?.callee);
   if (previous !== undefined && previous.callee === callee && previous.effects === effects) return;
-  machine.calls.set(fact, { span: spanOf(frame.file, fact), awaited: fact.awaited, callee, receiver: outcomes[0]?.receiver ?? previous?.receiver ?? null, effects });
+  machine.calls.set(fact, {
+    span: spanOf(frame.file, fact),
+    awaited: fact.awaited,
+    callee,
+    receiver: outcomes[0]?.receiver ?? previous?.receiver ?? null,
+    effects,
+  });
 }
 
 /** A module of the project that can't be read is no package: nobody knows what is called there. */
 function asKnown(outcome: Outcome): Outcome {
   const { callee } = outcome;
-  return callee.kind === 'external' && isUnread(callee.module) ? { ...outcome, callee: { kind: 'unknown', text: callee.member ?? '' }, receiver: null } : outcome;
+  return callee.kind === 'external' && isUnread(callee.module)
+    ? { ...outcome, callee: { kind: 'unknown', text: callee.member ?? '' }, receiver: null }
+    : outcome;
 }
 
 /** Calls with equal effects have the same object. */
 const sharedEffects: ResolvedCall['effects'][] = [];
 
-function addEffects(before: ResolvedCall['effects'] | undefined, kinds: Kinds, reads: boolean): ResolvedCall['effects'] {
+function addEffects(
+  before: ResolvedCall['effects'] | undefined,
+  kinds: Kinds,
+  reads: boolean,
+): ResolvedCall['effects'] {
   const write = hasKind(kinds, 'write') || before?.write === true;
   const read = reads || before?.read === true;
   const publish = hasKind(kinds, 'publish') || before?.publish === true;

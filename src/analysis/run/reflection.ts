@@ -1,6 +1,14 @@
 /** What `Proxy`, `Reflect` and `Object` make of objects. */
 import { memberValue } from '../values/members.js';
-import { alternatives, mapAlternatives, union, UNKNOWN, WHOLE, type FunctionValue, type Value } from '../values/values.js';
+import {
+  alternatives,
+  mapAlternatives,
+  union,
+  UNKNOWN,
+  WHOLE,
+  type FunctionValue,
+  type Value,
+} from '../values/values.js';
 import type { Call } from './calls.js';
 import type { Frame, Machine } from './machine.js';
 import { runFunction } from './run.js';
@@ -8,13 +16,16 @@ import { runFunction } from './run.js';
 /** What a proxy stands for. Most hand on what they are asked for; one around a function may have code that is called in its place. */
 export function proxyOf(machine: Machine, frame: Frame, [target = UNKNOWN, traps]: readonly Value[]): Value {
   const [apply, get] = [functionIn(traps, 'apply'), functionIn(traps, 'get')];
-  const isCalled = target.kind === 'function' || target.kind === 'method' || target.kind === 'maker' || target.kind === 'unknown';
+  const isCalled =
+    target.kind === 'function' || target.kind === 'method' || target.kind === 'maker' || target.kind === 'unknown';
   if (apply !== null && isCalled) return { ...apply, preset: [target, UNKNOWN], isGivenList: true };
   const isEmpty = target.kind === 'unknown' || (target.kind === 'object' && target.fields.size === 0);
   if (get === null || !isEmpty) return target;
   // A client that is made when it is first used: `new Proxy({}, { get: (_, name) => connected()[name] })`.
   const { value } = runFunction(machine, { value: get, args: [target, WHOLE, UNKNOWN], home: frame.home });
-  const behind = alternatives(value).filter((each) => each !== target && ['external', 'instance', 'object', 'namespace'].includes(each.kind));
+  const behind = alternatives(value).filter(
+    (each) => each !== target && ['external', 'instance', 'object', 'namespace'].includes(each.kind),
+  );
   return behind.length === 0 ? target : union(...behind);
 }
 

@@ -13,7 +13,17 @@ import { heldAs, withHeld } from '../values/held.js';
 import { keptKey } from '../values/kept.js';
 import type { FunctionFact } from '../facts.js';
 import { endRun, isVariant, keyAtStart, keyNow, repeat, startRun } from '../values/lists.js';
-import { DEPTH_LIMIT, functionKey, functionRef, homeOf, spanOf, transactionAt, type Frame, type Machine, type Summary } from './machine.js';
+import {
+  DEPTH_LIMIT,
+  functionKey,
+  functionRef,
+  homeOf,
+  spanOf,
+  transactionAt,
+  type Frame,
+  type Machine,
+  type Summary,
+} from './machine.js';
 import type { ClassRef } from '../program/program.js';
 import { ambientScope } from '../effects/propagation.js';
 import { runSteps } from './steps.js';
@@ -40,7 +50,9 @@ export interface Run {
 /** What a run of a function does. Equal runs are done once; a run within itself does nothing. */
 export function runFunction(machine: Machine, run: Run): Summary {
   const { value, args } = run;
-  const key = shortened(`${functionKey(value.file, value.id)}${value.isBare === true ? '-' : ''}(${value.self.kind === 'object' ? value.self.id : valueKey(value.self)};${args.map((arg) => valueKey(arg)).join()})${run.isEntry === true ? '!' : ''}${run.options === undefined ? '' : [...run.options].join()}${keptKey(machine)}`);
+  const key = shortened(
+    `${functionKey(value.file, value.id)}${value.isBare === true ? '-' : ''}(${value.self.kind === 'object' ? value.self.id : valueKey(value.self)};${args.map((arg) => valueKey(arg)).join()})${run.isEntry === true ? '!' : ''}${run.options === undefined ? '' : [...run.options].join()}${keptKey(machine)}`,
+  );
   const scopes = scopesIn([value, ...args]);
   // Closures do the same as long as what they see does not change; the next entry makes others.
   const shared = scopes.length === 0 ? key : `${key}~${scopes.map(markOf).join()}`;
@@ -51,7 +63,10 @@ export function runFunction(machine: Machine, run: Run): Summary {
   // `traced('save', () => traced('tell', tell))`: the function that the inner closure calls is another one.
   const seen = value.scope === null ? '' : functionsSeenBy(value.scope);
   // What is given a closure that calls it again ends there; what calls itself with another closure each time would go on for ever.
-  const given = machine.caller !== null && isWithin(machine, machine.caller, value) ? '' : scopesIn(args).map(functionsSeenBy).join();
+  const given =
+    machine.caller !== null && isWithin(machine, machine.caller, value)
+      ? ''
+      : scopesIn(args).map(functionsSeenBy).join();
   const [current, nesting] = [`${key}~${seen}~${given}`, `${nestingKey(run)}~${seen}`];
   const nested = machine.nested.get(nesting) ?? 0;
   const isAgain = machine.running.has(current) || nested >= NESTING_LIMIT;
@@ -70,7 +85,8 @@ export function runFunction(machine: Machine, run: Run): Summary {
   const start = startRun(machine.lists);
   const done = runAround(machine, run, fact) ?? runBody(machine, run, fact);
   const lists = endRun(machine.lists, start);
-  const summary: Summary = lists === undefined ? done : { nodes: done.nodes, value: done.value, reads: done.reads, isCut: done.isCut, lists };
+  const summary: Summary =
+    lists === undefined ? done : { nodes: done.nodes, value: done.value, reads: done.reads, isCut: done.isCut, lists };
   machine.depth -= 1;
   machine.nested.set(nesting, nested);
   machine.running.delete(current);
@@ -92,7 +108,8 @@ function promisedBy(machine: Machine, file: string, { id, returns }: FunctionFac
 /** Whether a function is another one, or stands in it. */
 function isWithin({ program }: Machine, { file, id }: FunctionValue, outer: FunctionValue): boolean {
   if (file !== outer.file) return false;
-  for (let at: number | null = id; at !== null; at = program.functionFact(file, at).parent) if (at === outer.id) return true;
+  for (let at: number | null = id; at !== null; at = program.functionFact(file, at).parent)
+    if (at === outer.id) return true;
   return false;
 }
 
@@ -115,7 +132,10 @@ function functionsSeenBy(scope: Scope): string {
   const { mark } = scope.names;
   let known = functionsSeen.get(scope);
   if (known?.mark !== mark) {
-    known = { mark, keys: [...scope.names.values()].flatMap((value) => (value.kind === 'function' ? [valueKey(value)] : [])).join() };
+    known = {
+      mark,
+      keys: [...scope.names.values()].flatMap((value) => (value.kind === 'function' ? [valueKey(value)] : [])).join(),
+    };
     functionsSeen.set(scope, known);
   }
   return scope.parent === null ? known.keys : `${known.keys}<${functionsSeenBy(scope.parent)}`;
@@ -128,7 +148,10 @@ const MOST_LOST = 2;
 function recall(machine: Machine, memory: ReadonlyMap<string, Summary>, key: string): Summary | undefined {
   const latest = memory.get(key);
   const lists = latest?.lists;
-  const known = lists === undefined ? latest : (memory.get(keyNow(key, lists)) ?? (isVariant(machine.lists, key) ? undefined : latest));
+  const known =
+    lists === undefined
+      ? latest
+      : (memory.get(keyNow(key, lists)) ?? (isVariant(machine.lists, key) ? undefined : latest));
   if (known?.lists !== undefined) repeat(machine.lists, known.lists);
   if (known?.isCut === true) machine.cuts += 1;
   return known;
@@ -152,7 +175,8 @@ function scopesIn(values: readonly Value[], found: Scope[] = []): readonly Scope
     if (value.kind === 'function' && value.scope !== null) found.push(value.scope);
     if (value.kind === 'union') scopesIn(value.of, found);
     if (value.kind !== 'object') continue;
-    for (const field of value.fields.values()) if (field.kind === 'function' && field.scope !== null) found.push(field.scope);
+    for (const field of value.fields.values())
+      if (field.kind === 'function' && field.scope !== null) found.push(field.scope);
   }
   return found;
 }
@@ -162,7 +186,9 @@ const NESTING_LIMIT = 2;
 
 /** Equal for runs of one function that were given the same things to call. */
 function nestingKey({ value, args }: Run): string {
-  const callables = args.filter(({ kind }) => kind === 'function' || kind === 'instance' || kind === 'external' || kind === 'method');
+  const callables = args.filter(
+    ({ kind }) => kind === 'function' || kind === 'instance' || kind === 'external' || kind === 'method',
+  );
   return `${functionKey(value.file, value.id)}(${valueKey(value.self)};${callables.map((arg) => valueKey(arg)).join()})`;
 }
 
@@ -171,45 +197,88 @@ function runBody(machine: Machine, run: Run, fact: FunctionFact): Summary {
   machine.budget -= 1 + fact.body.length;
   if (value.scope !== null) machine.notRun.set(fact, null);
   const scope: Scope = {
-    parent: value.scope, names: new Names(), definitions: new Map(), isBoundary: run.isInline !== true, given: fact.isArrow ? undefined : run.args,
-    parameters: parameterIndexes(fact), options: run.options,
+    parent: value.scope,
+    names: new Names(),
+    definitions: new Map(),
+    isBoundary: run.isInline !== true,
+    given: fact.isArrow ? undefined : run.args,
+    parameters: parameterIndexes(fact),
+    options: run.options,
   };
   const frame: Frame = {
-    file: value.file, ref: run.isInline === true ? run.home : functionRef(machine, value.file, fact),
+    file: value.file,
+    ref: run.isInline === true ? run.home : functionRef(machine, value.file, fact),
     home: value.scope === null ? homeOf(machine, value.file, fact) : run.home,
     classRef: classAround(machine, value.file, fact),
-    self: selfOf(machine, value), scope, returns: [], nodes: [], reads: false, tries: 0, at: null, registers: false, atEnd: [], batches: [],
+    self: selfOf(machine, value),
+    scope,
+    returns: [],
+    nodes: [],
+    reads: false,
+    tries: 0,
+    at: null,
+    registers: false,
+    atEnd: [],
+    batches: [],
   };
   fact.parameters.forEach((parameter, index) => bindParameter(machine, frame, parameter, run, index));
   if (run.isEntry === true && scope.names.size > 1) tellHandlesApart(machine, frame);
   runSteps(machine, frame, fact.body);
   if (frame.batches.length > 0) moveIntoBatches(frame, fact.body);
-  if (frame.atEnd.length > 0) frame.nodes = [{ kind: 'try', block: frame.nodes, handler: null, finalizer: frame.atEnd }];
+  if (frame.atEnd.length > 0)
+    frame.nodes = [{ kind: 'try', block: frame.nodes, handler: null, finalizer: frame.atEnd }];
   const given = heldAs(machine, value.self, fact.returns) ?? either(...frame.returns);
-  const returned = given.kind === 'unknown' && fact.returns !== null ? genericResult(machine, value.file, fact, run.args) : given;
+  const returned =
+    given.kind === 'unknown' && fact.returns !== null ? genericResult(machine, value.file, fact, run.args) : given;
   const result = returned.kind === 'unknown' ? orElse(typeValue(machine, value.file, fact.returns), given) : returned;
   const nodes = withDecorators(machine, frame, fact);
-  return { nodes: value.scope === null && run.isEntry !== true ? asCallersSeeIt(nodes) : nodes, value: withHeld(machine, value.file, fact.returns, result), reads: frame.reads };
+  return {
+    nodes: value.scope === null && run.isEntry !== true ? asCallersSeeIt(nodes) : nodes,
+    value: withHeld(machine, value.file, fact.returns, result),
+    reads: frame.reads,
+  };
 }
 
-const parameterIndexes = oncePerObject(({ parameters }: FunctionFact): Scope['parameters'] => new Map(parameters.flatMap(({ binding }, index) => (binding.kind === 'name' ? [[binding.name, index] as const] : []))));
+const parameterIndexes = oncePerObject(
+  ({ parameters }: FunctionFact): Scope['parameters'] =>
+    new Map(
+      parameters.flatMap(({ binding }, index) => (binding.kind === 'name' ? [[binding.name, index] as const] : [])),
+    ),
+);
 
 /** An arrow function keeps the `super` of the method that it stands in. */
 function classAround(machine: Machine, file: string, fact: FunctionFact): ClassRef | null {
   if (fact.classId !== null) return { file, id: fact.classId };
-  return fact.isArrow && fact.parent !== null ? classAround(machine, file, machine.program.functionFact(file, fact.parent)) : null;
+  return fact.isArrow && fact.parent !== null
+    ? classAround(machine, file, machine.program.functionFact(file, fact.parent))
+    : null;
 }
 
 /** Wraps the nodes of a function whose decorator, or whose class's, opens a transaction around it. */
 function withDecorators(machine: Machine, frame: Frame, fact: FunctionFact): readonly Node[] {
-  const ofClass = fact.classId === null || fact.name === 'constructor' ? [] : machine.program.classFact({ file: frame.file, id: fact.classId }).decorators;
+  const ofClass =
+    fact.classId === null || fact.name === 'constructor'
+      ? []
+      : machine.program.classFact({ file: frame.file, id: fact.classId }).decorators;
   for (const decorator of [...fact.decorators, ...ofClass]) {
-    const applied = decoratorsIn(machine, frame.file, decorator).find(({ name }) => machine.catalog.decorator(name) !== undefined);
+    const applied = decoratorsIn(machine, frame.file, decorator).find(
+      ({ name }) => machine.catalog.decorator(name) !== undefined,
+    );
     const matcher = applied === undefined ? undefined : machine.catalog.decorator(applied.name);
     if (applied === undefined || matcher === undefined) continue;
-    const transaction = transactionAt(machine, { style: 'ambient', span: spanOf(frame.file, decorator), function: frame.ref.name }, null);
-    const body = flushedAtEnd(frame.nodes, frame.reads, matcher, { span: spanOf(frame.file, decorator), line: decorator.line });
-    return ambientScope({ kind: 'scope', transaction, ambient: matcher.joins, body, line: decorator.line }, applied.args);
+    const transaction = transactionAt(
+      machine,
+      { style: 'ambient', span: spanOf(frame.file, decorator), function: frame.ref.name },
+      null,
+    );
+    const body = flushedAtEnd(frame.nodes, frame.reads, matcher, {
+      span: spanOf(frame.file, decorator),
+      line: decorator.line,
+    });
+    return ambientScope(
+      { kind: 'scope', transaction, ambient: matcher.joins, body, line: decorator.line },
+      applied.args,
+    );
   }
   return frame.nodes;
 }

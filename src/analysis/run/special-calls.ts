@@ -10,10 +10,17 @@ export function callSpecial(machine: Machine, frame: Frame, special: SpecialFunc
   const [first, second = UNKNOWN, third = UNKNOWN] = call.args;
   const store = (event: Value, entry: Value): void => {
     const type = fieldOf(entry, 'type');
-    frame.nodes.push({ kind: 'store', ...at, event: eventOf(event), type: type.kind === 'string' ? type.value : null, transaction: first?.kind === 'external' ? first.transaction : NO_TRANSACTION });
+    frame.nodes.push({
+      kind: 'store',
+      ...at,
+      event: eventOf(event),
+      type: type.kind === 'string' ? type.value : null,
+      transaction: first?.kind === 'external' ? first.transaction : NO_TRANSACTION,
+    });
   };
   switch (special.kind) {
-    case 'event': return { kind: 'event', id: `${at.span.file}:${at.span.start}`, of: first ?? UNKNOWN };
+    case 'event':
+      return { kind: 'event', id: `${at.span.file}:${at.span.start}`, of: first ?? UNKNOWN };
     case 'guard':
       frame.nodes.push({ kind: 'guard', ...at });
       return UNKNOWN;
@@ -22,7 +29,8 @@ export function callSpecial(machine: Machine, frame: Frame, special: SpecialFunc
       return UNKNOWN;
     case 'store-all':
       if (machine.special(frame.file, 'storeAll') !== undefined) return UNKNOWN; // `store` rests on it
-      for (const entry of second.kind === 'array' && second.items.length > 0 ? second.items : [UNKNOWN]) store(fieldOf(entry, 'event'), entry);
+      for (const entry of second.kind === 'array' && second.items.length > 0 ? second.items : [UNKNOWN])
+        store(fieldOf(entry, 'event'), entry);
       return UNKNOWN;
     case 'publish':
       pushWrapperPublish(machine, frame, special.transport, special.name, call);
@@ -33,4 +41,5 @@ export function callSpecial(machine: Machine, frame: Frame, special: SpecialFunc
   }
 }
 
-const fieldOf = (value: Value, name: string): Value => (value.kind === 'object' ? (value.fields.get(name) ?? UNKNOWN) : UNKNOWN);
+const fieldOf = (value: Value, name: string): Value =>
+  value.kind === 'object' ? (value.fields.get(name) ?? UNKNOWN) : UNKNOWN;

@@ -11,7 +11,18 @@ import { callAt, outcomeOf, questionIn, type Question } from './outcomes.js';
 import { bind } from './parameters.js';
 import { filledByType, typeValue } from '../values/typing.js';
 import { emptyWrite, SENSES, withoutWrite } from './written-tests.js';
-import { Names, NOTHING, orElse, plain, THERE, truthOf, UNDEFINED, UNKNOWN, type ExternalValue, type Value } from '../values/values.js';
+import {
+  Names,
+  NOTHING,
+  orElse,
+  plain,
+  THERE,
+  truthOf,
+  UNDEFINED,
+  UNKNOWN,
+  type ExternalValue,
+  type Value,
+} from '../values/values.js';
 
 /** Runs steps in order; effects go to the frame. */
 export function runSteps(machine: Machine, frame: Frame, steps: readonly Step[]): void {
@@ -23,38 +34,60 @@ export function runSteps(machine: Machine, frame: Frame, steps: readonly Step[])
 
 function runStep(machine: Machine, frame: Frame, step: Step): void {
   switch (step.kind) {
-    case 'expression': evaluate(machine, frame, step.expression); break;
-    case 'declare': declare(machine, frame, step); break;
-    case 'if': runIf(machine, frame, step); break;
+    case 'expression':
+      evaluate(machine, frame, step.expression);
+      break;
+    case 'declare':
+      declare(machine, frame, step);
+      break;
+    case 'if':
+      runIf(machine, frame, step);
+      break;
     case 'switch': {
       evaluate(machine, frame, step.subject);
       const chosen = chosenCase(machine, frame, step);
       if (chosen !== undefined) {
-        if (chosen !== null) pushChoice(frame, [collect(frame, () => runSteps(machine, frame, fallThrough(step.cases, chosen)))], true);
+        if (chosen !== null)
+          pushChoice(frame, [collect(frame, () => runSteps(machine, frame, fallThrough(step.cases, chosen)))], true);
         break;
       }
-      const arms = step.cases.map((_, index) => collect(frame, () => runSteps(machine, frame, fallThrough(step.cases, index))));
+      const arms = step.cases.map((_, index) =>
+        collect(frame, () => runSteps(machine, frame, fallThrough(step.cases, index))),
+      );
       pushChoice(frame, step.hasDefault ? arms : [...arms, []], true);
       break;
     }
-    case 'loop': runLoop(machine, frame, step); break;
-    case 'try': runTry(machine, frame, step); break;
+    case 'loop':
+      runLoop(machine, frame, step);
+      break;
+    case 'try':
+      runTry(machine, frame, step);
+      break;
     case 'return':
       frame.returns.push(step.value === null ? UNKNOWN : evaluate(machine, frame, step.value));
       if (step.value !== null) pushSettled(frame, step.value);
-      if (!isThrow(frame.nodes.at(-1))) frame.nodes.push({ kind: 'exit', by: 'return', ...saying(machine, frame, step.value) });
+      if (!isThrow(frame.nodes.at(-1)))
+        frame.nodes.push({ kind: 'exit', by: 'return', ...saying(machine, frame, step.value) });
       break;
     case 'throw':
       if (step.value !== null) evaluate(machine, frame, step.value);
       frame.nodes.push({ kind: 'exit', by: 'throw' });
       break;
-    case 'jump': frame.nodes.push({ kind: 'exit', by: step.by, ...labelled(step.label) }); break;
-    case 'block': runBlock(machine, frame, step); break;
+    case 'jump':
+      frame.nodes.push({ kind: 'exit', by: step.by, ...labelled(step.label) });
+      break;
+    case 'block':
+      runBlock(machine, frame, step);
+      break;
   }
 }
 
 /** What a `return` says of how the function went. */
-function saying(machine: Machine, frame: Frame, value: Expression | null): Pick<Extract<Node, { kind: 'exit' }>, 'says' | 'passes'> {
+function saying(
+  machine: Machine,
+  frame: Frame,
+  value: Expression | null,
+): Pick<Extract<Node, { kind: 'exit' }>, 'says' | 'passes'> {
   if (value === null) return {};
   const says = outcomeOf(machine, frame.file, value);
   if (says !== null) return { says };
@@ -77,15 +110,25 @@ function fallThrough(cases: readonly (readonly Step[])[], from: number): readonl
 }
 
 function isEnd(step: Step | undefined): boolean {
-  return step !== undefined && (step.kind === 'jump' || step.kind === 'return' || step.kind === 'throw' || (step.kind === 'block' && isEnd(step.body.at(-1))));
+  return (
+    step !== undefined &&
+    (step.kind === 'jump' ||
+      step.kind === 'return' ||
+      step.kind === 'throw' ||
+      (step.kind === 'block' && isEnd(step.body.at(-1))))
+  );
 }
 
 function declare(machine: Machine, frame: Frame, step: Extract<Step, { kind: 'declare' }>): void {
   const given = step.value === null ? UNDEFINED : plain(evaluate(machine, frame, step.value));
   // Of something that a package exports, a declared type tells more: `const context: OrderContext = RequestContext.current`.
-  const isTypeBetter = step.type !== null && ((given.kind === 'undefined' && given !== NOTHING && step.value !== null) || given.kind === 'symbol');
+  const isTypeBetter =
+    step.type !== null &&
+    ((given.kind === 'undefined' && given !== NOTHING && step.value !== null) || given.kind === 'symbol');
   const isKnown = given.kind !== 'unknown' && !isTypeBetter;
-  let value: Value = isKnown ? filledByType(machine, frame.file, given, step.type) : orElse(typeValue(machine, frame.file, step.type), given);
+  let value: Value = isKnown
+    ? filledByType(machine, frame.file, given, step.type)
+    : orElse(typeValue(machine, frame.file, step.type), given);
   if (value.kind === 'array' && value.items.length === 0 && step.type !== null) value = { kind: 'array', items: [] };
   if (step.binding.kind === 'name' && step.value !== null) frame.scope.definitions.set(step.binding.name, step.value);
   if (step.binding.kind === 'name' || step.value === null) bind(machine, frame, step.binding, value);
@@ -102,14 +145,25 @@ function runIf(machine: Machine, frame: Frame, step: Extract<Step, { kind: 'if' 
   const otherwise = collect(frame, () => runSteps(machine, frame, step.otherwise));
   const empty = emptyWrite(machine, frame, step.test);
   if (empty !== null) pushChoice(frame, [withoutWrite(empty, then, true), withoutWrite(empty, otherwise, false)]);
-  else pushChoice(frame, then.length + otherwise.length === 0 ? [] : answered(questionIn(machine, frame, step.test), then, otherwise));
+  else
+    pushChoice(
+      frame,
+      then.length + otherwise.length === 0 ? [] : answered(questionIn(machine, frame, step.test), then, otherwise),
+    );
 }
 
 /** The arms of a test that asks how a call went, each for the ways that it can have gone there. */
-function answered(question: Question | null, then: readonly Node[], otherwise: readonly Node[]): readonly (readonly Node[])[] {
+function answered(
+  question: Question | null,
+  then: readonly Node[],
+  otherwise: readonly Node[],
+): readonly (readonly Node[])[] {
   if (question === null) return [then, otherwise];
   const { call, name, is } = question;
-  return [[{ kind: 'answered', call, name, is }, ...then], [{ kind: 'answered', call, name, is: !is }, ...otherwise]];
+  return [
+    [{ kind: 'answered', call, name, is }, ...then],
+    [{ kind: 'answered', call, name, is: !is }, ...otherwise],
+  ];
 }
 
 /** `this.transaction`, or what asks whether it is there: another method may have put it there, or not yet. */
@@ -120,7 +174,11 @@ function isOfThis(test: Expression): boolean {
 
 /** Whether a function goes no further, and gives nothing: `if (this.transaction) throw new Error('It is open.')`. */
 function refuses(step: Step | undefined): boolean {
-  return step?.kind === 'throw' || (step?.kind === 'return' && step.value === null) || (step?.kind === 'block' && refuses(step.body.at(-1)));
+  return (
+    step?.kind === 'throw' ||
+    (step?.kind === 'return' && step.value === null) ||
+    (step?.kind === 'block' && refuses(step.body.at(-1)))
+  );
 }
 
 export function collectValue(machine: Machine, frame: Frame, e: Expression): Value {
@@ -140,13 +198,22 @@ function testTruth(machine: Machine, frame: Frame, test: Expression): boolean | 
   if (test.kind === 'name') {
     const value = nameValue(machine, frame, test.name);
     // Only what is passed as a handle or callback is decided: strings and objects are data.
-    return value.kind === 'undefined' || (value.kind === 'external' && !isEntity(machine, value)) || value.kind === 'function' ? truthOf(value) : null;
+    return value.kind === 'undefined' ||
+      (value.kind === 'external' && !isEntity(machine, value)) ||
+      value.kind === 'function'
+      ? truthOf(value)
+      : null;
   }
   if (test.kind === 'member' || test.kind === 'index') {
     const value = collectValue(machine, frame, test);
-    return value.kind === 'undefined' || (value.kind === 'external' && value.transaction.kind !== 'none') ? truthOf(value) : null;
+    return value.kind === 'undefined' || (value.kind === 'external' && value.transaction.kind !== 'none')
+      ? truthOf(value)
+      : null;
   }
-  const told = test.kind === 'other' && test.operator === 'instanceof' ? isInstance(machine, frame, test) : (isList(machine, frame, test) ?? comparedConstant(machine, frame, test));
+  const told =
+    test.kind === 'other' && test.operator === 'instanceof'
+      ? isInstance(machine, frame, test)
+      : (isList(machine, frame, test) ?? comparedConstant(machine, frame, test));
   if (told !== null) return told;
   const [asked] = test.kind === 'other' && test.parts.length === 1 ? test.parts : [];
   const sense = test.kind === 'other' ? SENSES.get(test.operator ?? '') : undefined;
@@ -179,11 +246,19 @@ function runTry(machine: Machine, frame: Frame, step: Extract<Step, { kind: 'try
   frame.tries -= 1;
   const handler = step.handler === null ? null : runHandler(machine, frame, step.handler);
   const finalizer = collect(frame, () => runSteps(machine, frame, step.finalizer ?? []));
-  if (block.length + (handler?.length ?? 0) + finalizer.length > 0) frame.nodes.push({ kind: 'try', block, handler, finalizer });
+  if (block.length + (handler?.length ?? 0) + finalizer.length > 0)
+    frame.nodes.push({ kind: 'try', block, handler, finalizer });
 }
 
 function runHandler(machine: Machine, frame: Frame, steps: readonly Step[]): readonly Node[] {
-  const scope = { parent: frame.scope, names: new Names(), parameters: new Map(), definitions: new Map(), isBoundary: false, isCaught: true };
+  const scope = {
+    parent: frame.scope,
+    names: new Names(),
+    parameters: new Map(),
+    definitions: new Map(),
+    isBoundary: false,
+    isCaught: true,
+  };
   const inside: Frame = { ...frame, scope };
   const nodes = collect(inside, () => runSteps(machine, inside, steps));
   frame.reads ||= inside.reads;
@@ -202,5 +277,6 @@ export function collect(frame: Frame, work: () => void): Node[] {
 }
 
 export function pushChoice(frame: Frame, arms: readonly (readonly Node[])[], isSwitch: boolean | string = false): void {
-  if (arms.some((arm) => arm.length > 0)) frame.nodes.push({ kind: 'choice', arms, ...(typeof isSwitch === 'string' ? { label: isSwitch } : { isSwitch }) });
+  if (arms.some((arm) => arm.length > 0))
+    frame.nodes.push({ kind: 'choice', arms, ...(typeof isSwitch === 'string' ? { label: isSwitch } : { isSwitch }) });
 }

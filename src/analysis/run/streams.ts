@@ -33,9 +33,14 @@ export function isPipeline(name: string): boolean {
 /** Runs the streams of the project among the arguments, and the functions between them: `pipeline(rows, new Importer(), done)`. */
 export function runStreams(machine: Machine, frame: Frame, call: Call): void {
   for (const stream of allAlternatives(call.args)) {
-    const work = stream.kind === 'instance' || stream.kind === 'external' ? WORK.flatMap((name) => alternatives(memberValue(machine, frame, stream, `_${name}`))) : [stream];
+    const work =
+      stream.kind === 'instance' || stream.kind === 'external'
+        ? WORK.flatMap((name) => alternatives(memberValue(machine, frame, stream, `_${name}`)))
+        : [stream];
     const waited: Call = { ...call, fact: { ...call.fact, awaited: true, kept: null } };
-    for (const fn of work) if (fn.kind === 'function') frame.nodes.push(...untilCalledBack(collect(frame, () => runInPlace(machine, frame, fn, waited, []))));
+    for (const fn of work)
+      if (fn.kind === 'function')
+        frame.nodes.push(...untilCalledBack(collect(frame, () => runInPlace(machine, frame, fn, waited, []))));
   }
 }
 
@@ -47,12 +52,16 @@ function untilCalledBack(nodes: readonly Node[]): readonly Node[] {
 /** Runs what is piped into, or listens to, a stream that the function has opened: `createReadStream(file).on('data', save)`. False: the call is no such listener's. */
 export function followStream(machine: Machine, frame: Frame, call: Call): boolean {
   if (frame.ref.name === MODULE) return false;
-  if (call.method === 'pipe') runStreams(machine, frame, { ...call, args: allAlternatives(call.args).filter(({ kind }) => kind !== 'function') });
+  if (call.method === 'pipe')
+    runStreams(machine, frame, { ...call, args: allAlternatives(call.args).filter(({ kind }) => kind !== 'function') });
   const [event] = call.args;
   if ((call.method !== 'on' && call.method !== 'once') || event?.kind !== 'string') return false;
   if (!(FOR_EACH.has(event.value) || AT_END.has(event.value)) || !isOpenedIn(frame, call.receiver)) return false;
   const body = collect(frame, () => runStreams(machine, frame, call));
-  if (body.length > 0) frame.nodes.push(FOR_EACH.has(event.value) ? { kind: 'loop', body, rows: null, hasItems: true } : { kind: 'inline', body });
+  if (body.length > 0)
+    frame.nodes.push(
+      FOR_EACH.has(event.value) ? { kind: 'loop', body, rows: null, hasItems: true } : { kind: 'inline', body },
+    );
   return true;
 }
 

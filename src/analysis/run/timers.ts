@@ -11,7 +11,14 @@ import { visitSteps } from '../walk-expressions.js';
  */
 export function isOwnTask(machine: Machine, call: Call): boolean {
   const [given] = call.args;
-  return isTimer(call) && givenByTimer(call).length === 0 && given !== undefined && alternatives(given).every((value) => value.kind === 'function' && value.preset === undefined && !takesAny(machine, value));
+  return (
+    isTimer(call) &&
+    givenByTimer(call).length === 0 &&
+    given !== undefined &&
+    alternatives(given).every(
+      (value) => value.kind === 'function' && value.preset === undefined && !takesAny(machine, value),
+    )
+  );
 }
 
 function takesAny({ program }: Machine, { file, id, scope }: FunctionValue): boolean {

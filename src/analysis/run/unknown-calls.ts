@@ -22,11 +22,35 @@ import { resolveLater } from './promises.js';
 import { collect } from './steps.js';
 import { readAt, roundsOver, rowsOf } from './loops.js';
 import { typeValue } from '../values/typing.js';
-import { alternatives, externalOf, NO_TRANSACTION, NOTHING, orElse, union, UNKNOWN, type Value } from '../values/values.js';
+import {
+  alternatives,
+  externalOf,
+  NO_TRANSACTION,
+  NOTHING,
+  orElse,
+  union,
+  UNKNOWN,
+  type Value,
+} from '../values/values.js';
 import { madeOfText } from '../values/texts.js';
 import { type Call, callThrough } from './calls.js';
 
-const LOOPS = new Set(['forEach', 'map', 'filter', 'flatMap', 'some', 'every', 'find', 'findLast', 'findIndex', 'reduce', 'reduceRight', 'sort', 'mapSeries', 'each']);
+const LOOPS = new Set([
+  'forEach',
+  'map',
+  'filter',
+  'flatMap',
+  'some',
+  'every',
+  'find',
+  'findLast',
+  'findIndex',
+  'reduce',
+  'reduceRight',
+  'sort',
+  'mapSeries',
+  'each',
+]);
 
 /** Whether a call of this name goes over a list. */
 export function isLoop(method: string): boolean {
@@ -52,7 +76,8 @@ const METADATA = /^(?:get|has)(?:Own)?Metadata$/;
 /** Calls by which one asks a container. */
 const LOOK_UP = /^(?:get|resolve|inject|make)/;
 
-export const HANDLERS_FOR_LATER = /^(?:on|off|once|many)(?:Any)?$|^(?:add|prepend|prependOnce|remove)(?:Listener|EventListener|Any|Many)$/;
+export const HANDLERS_FOR_LATER =
+  /^(?:on|off|once|many)(?:Any)?$|^(?:add|prepend|prependOnce|remove)(?:Listener|EventListener|Any|Many)$/;
 
 /** A call of something that the code does not tell: callbacks still run. */
 export function callUnknown(machine: Machine, frame: Frame, object: Value, call: Call): Value {
@@ -94,37 +119,62 @@ export function callUnknown(machine: Machine, frame: Frame, object: Value, call:
   const [write] = noted;
   if (write?.kind === 'write' && isToldByCallback(call)) {
     // Whoever is called back goes on when it is done.
-    pushAwaited(frame, call.fact, { kind: 'chain', first: noted, fulfilled: collect(frame, () => runCallbacks(machine, frame, call, [failureOf(write)])), rejected: null });
+    pushAwaited(frame, call.fact, {
+      kind: 'chain',
+      first: noted,
+      fulfilled: collect(frame, () => runCallbacks(machine, frame, call, [failureOf(write)])),
+      rejected: null,
+    });
     return UNKNOWN;
   }
   frame.nodes.push(...noted);
   pushRisk(frame, call.fact, call.method);
-  if (isLoop(method) && call.args.some((arg) => arg.kind === 'function')) return runOverItems(machine, frame, valuesOf(object), call);
-  if (isOf(call, 'Promise')) return method === 'try' ? runCallbacks(machine, frame, call, call.args.slice(1)) : promiseValue(call);
+  if (isLoop(method) && call.args.some((arg) => arg.kind === 'function'))
+    return runOverItems(machine, frame, valuesOf(object), call);
+  if (isOf(call, 'Promise'))
+    return method === 'try' ? runCallbacks(machine, frame, call, call.args.slice(1)) : promiseValue(call);
   if ((isOf(call, 'JSON') && method === 'stringify') || (isOf(call, 'Buffer') && method === 'from')) {
     // An event on its way to the wire is still that event.
     return alternatives(call.args[0] ?? UNKNOWN).find((value) => value.kind === 'event') ?? UNKNOWN;
   }
   if (isOf(call, 'console') || method === 'isArray') return UNKNOWN; // they look at a function, and don't call it
   if (AFTER_COMMIT.test(method)) {
-    frame.nodes.push({ kind: 'deferred', body: collect(frame, () => runCallbacks(machine, frame, call, [])), transaction: NO_TRANSACTION });
+    frame.nodes.push({
+      kind: 'deferred',
+      body: collect(frame, () => runCallbacks(machine, frame, call, [])),
+      transaction: NO_TRANSACTION,
+    });
     return UNKNOWN;
   }
   if (frame.ref.name !== MODULE && isOwnTask(machine, call)) {
-    frame.nodes.push({ kind: 'inline', isApart: true, body: collect(frame, () => runCallbacks(machine, frame, call, [])) });
+    frame.nodes.push({
+      kind: 'inline',
+      isApart: true,
+      body: collect(frame, () => runCallbacks(machine, frame, call, [])),
+    });
     return UNKNOWN;
   }
-  const given = frame.ref.name === MODULE ? givenAtTop(machine, call, object) : runCallbacks(machine, frame, call, givenByTimer(call));
+  const given =
+    frame.ref.name === MODULE
+      ? givenAtTop(machine, call, object)
+      : runCallbacks(machine, frame, call, givenByTimer(call));
   const asked = LOOK_UP.test(method) ? askedOf(machine, frame.file, call) : UNKNOWN;
   if (asked.kind !== 'unknown') return asked;
   // `socket.broadcast.to(room).emit(…)`: what a harmless package makes is harmless. `db.from('orders').where(…).update(…)`: a query is of its store.
-  return object.kind === 'unknown' && (harmless[object.foreign ?? ''] === 'neither' || CONDITION.test(method) || (isOfPackage(object) && FINDS.test(method))) ? orElse(given, object) : given;
+  return object.kind === 'unknown' &&
+    (harmless[object.foreign ?? ''] === 'neither' ||
+      CONDITION.test(method) ||
+      (isOfPackage(object) && FINDS.test(method)))
+    ? orElse(given, object)
+    : given;
 }
 
 /** What `Object.assign` gives. */
 function assigned(machine: Machine, frame: Frame, { args, fact }: Call): Value {
   const object = merged(args.map((arg) => spreadable(machine, arg)));
-  return object.kind === 'instance' ? assignHandles(machine, frame, { object, written: fact.args[0] ?? null }, fieldsAmong(args)) : object;
+  return object.kind === 'instance'
+    ? assignHandles(machine, frame, { object, written: fact.args[0] ?? null }, fieldsAmong(args))
+    : object;
 }
 
 /** What a call gives that only reads or makes data; null: it is another one. */
@@ -133,15 +183,33 @@ function calledOfLanguage(machine: Machine, frame: Frame, object: Value, call: C
   if (method === 'apply' && isOf(call, 'Reflect')) return applied(machine, frame, call);
   const told = METADATA.test(method) && isOf(call, 'Reflect') ? underKey(machine, frame, 'any', call) : null;
   if (told !== null) return told;
-  if (/^from(?:Async)?$/.test(method) && isOf(call, 'Array') && call.args[1]?.kind === 'function') return runOverItems(machine, frame, itemsOf(call.args[0] ?? UNKNOWN), { ...call, method: 'map', args: [call.args[1]], receiver: call.fact.args[0] ?? null });
+  if (/^from(?:Async)?$/.test(method) && isOf(call, 'Array') && call.args[1]?.kind === 'function')
+    return runOverItems(machine, frame, itemsOf(call.args[0] ?? UNKNOWN), {
+      ...call,
+      method: 'map',
+      args: [call.args[1]],
+      receiver: call.fact.args[0] ?? null,
+    });
   // `Layer.succeed(Orders, Orders.of({ place }))`
   if (method === 'of' && object.kind === 'class' && call.args.length === 1) return call.args[0] ?? UNKNOWN;
   if (method === 'raw' && call.fact.tagged && isOf(call, 'String')) return call.args[0] ?? UNKNOWN;
-  return madeOfText(object, method, call.args) ?? callReflection(machine, frame, call) ?? callCollection(machine, object, call);
+  return (
+    madeOfText(object, method, call.args) ??
+    callReflection(machine, frame, call) ??
+    callCollection(machine, object, call)
+  );
 }
 
 /** What an unknown container is asked for by its type: `container.get<EntityManager>('manager')`. Data is of no interest. */
-function askedOf(machine: Machine, file: string, { fact: { typeArgs: [type, ...others] } }: Call): Value {
+function askedOf(
+  machine: Machine,
+  file: string,
+  {
+    fact: {
+      typeArgs: [type, ...others],
+    },
+  }: Call,
+): Value {
   const asked = type === undefined || others.length > 0 ? UNKNOWN : typeValue(machine, file, type);
   return asked.kind === 'external' || asked.kind === 'instance' || asked.kind === 'union' ? asked : UNKNOWN;
 }
@@ -155,16 +223,27 @@ function isAtEnd({ args: [event] }: Call): boolean {
 function applied(machine: Machine, frame: Frame, call: Call): Value {
   const [fn = UNKNOWN, ...args] = call.args;
   const inner: Call = { ...call, args, fact: { ...call.fact, args: call.fact.args.slice(1) }, method: 'apply' };
-  return union(...alternatives(fn).map((each) => (each.kind === 'function' || each.kind === 'method' ? callThrough(machine, frame, each, inner).value : UNKNOWN)));
+  return union(
+    ...alternatives(fn).map((each) =>
+      each.kind === 'function' || each.kind === 'method' ? callThrough(machine, frame, each, inner).value : UNKNOWN,
+    ),
+  );
 }
 
 /** What an unknown function makes of what it is given, as far as the package of its arguments tells: a model of a connection. */
 function madeOf(machine: Machine, frame: Frame, call: Call): Value | null {
   const [source, kit] = call.args;
   const { callee } = call.fact;
-  const loaded = callee.kind === 'call' && callee.callee.kind === 'name' && callee.callee.name === 'require' ? callee.args[0] : undefined;
-  const isOfKit = kit === undefined ? loaded !== undefined : kit.kind === 'symbol' && source?.kind === 'external' && kit.module === source.module;
-  const makes = source?.kind === 'external' && isOfKit ? machine.catalog.type(`${source.module}:${source.type}`)?.makes : undefined;
+  const loaded =
+    callee.kind === 'call' && callee.callee.kind === 'name' && callee.callee.name === 'require'
+      ? callee.args[0]
+      : undefined;
+  const isOfKit =
+    kit === undefined
+      ? loaded !== undefined
+      : kit.kind === 'symbol' && source?.kind === 'external' && kit.module === source.module;
+  const makes =
+    source?.kind === 'external' && isOfKit ? machine.catalog.type(`${source.module}:${source.type}`)?.makes : undefined;
   if (makes === undefined) return null;
   if (loaded !== undefined) runLoaded(machine, frame, loaded, call.args);
   return externalOf(makes);
@@ -173,18 +252,24 @@ function madeOf(machine: Machine, frame: Frame, call: Call): Value | null {
 function runOverItems(machine: Machine, frame: Frame, object: Value, call: Call): Value {
   if (object.kind === 'array') machine.budget -= object.items.length;
   const [callback] = call.args;
-  const rounds = roundsOver(object, callback?.kind === 'function' ? machine.program.functionFact(callback.file, callback.id).body : []);
+  const rounds = roundsOver(
+    object,
+    callback?.kind === 'function' ? machine.program.functionFact(callback.file, callback.id).body : [],
+  );
   if (rounds.length === 0) return object;
   const isFold = call.method === 'reduce' || call.method === 'reduceRight';
   const results: Value[] = [];
   const body = collect(frame, () => {
-    for (const item of rounds) results.push(runCallbacks(machine, frame, call, isFold ? [call.args[1] ?? UNKNOWN, item] : [item]));
+    for (const item of rounds)
+      results.push(runCallbacks(machine, frame, call, isFold ? [call.args[1] ?? UNKNOWN, item] : [item]));
   });
   const result = union(...results);
-  if (body.length > 0) frame.nodes.push({ kind: 'loop', body, rows: rowsOf(object), ...readAt(frame, call.receiver), hasItems: true });
+  if (body.length > 0)
+    frame.nodes.push({ kind: 'loop', body, rows: rowsOf(object), ...readAt(frame, call.receiver), hasItems: true });
   // Pairs, `names.map((name) => [name, load(name)])`, are kept apart.
   if (call.method === 'flatMap') return flattened(results);
-  if (call.method === 'map') return { kind: 'array', items: results.every(({ kind }) => kind === 'array') ? results : [result] };
+  if (call.method === 'map')
+    return { kind: 'array', items: results.every(({ kind }) => kind === 'array') ? results : [result] };
   if (isFold) return result.kind === 'unknown' ? object : result;
   return call.method === 'find' || call.method === 'findLast' ? union(...rounds) : object;
 }

@@ -5,7 +5,11 @@ import type { Frame, Machine } from './machine.js';
 import { collectValue } from './steps.js';
 
 /** Operators that ask whether there is something, and which answer means that there is. */
-export const SENSES: ReadonlyMap<string, boolean> = new Map([['!', false], ['absent', false], ['present', true]]);
+export const SENSES: ReadonlyMap<string, boolean> = new Map([
+  ['!', false],
+  ['absent', false],
+  ['present', true],
+]);
 
 /** A write, and when a test says that nothing was written. */
 interface EmptyWrite {

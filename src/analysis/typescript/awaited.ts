@@ -27,19 +27,43 @@ export function waitingOf(call: ts.Expression): Waiting {
   const discarded = isDropped && !isHeard(call);
   const isKept = declaration !== undefined && isWaitedForLater(declaration);
   const returned = from !== undefined && (isResult(from) || isHandedOn(from));
-  return { awaited, discarded, returned, taken: (discarded || returned) && !isAsGiven(call), waited: isWaited === true || isKept, kept: isKept ? (declaration.initializer ?? null) : null };
+  return {
+    awaited,
+    discarded,
+    returned,
+    taken: (discarded || returned) && !isAsGiven(call),
+    waited: isWaited === true || isKept,
+    kept: isKept ? (declaration.initializer ?? null) : null,
+  };
 }
 
 /** `hands`: variables that were looked at before, one of which holds what the other gives. */
-function climb(call: ts.Expression, hands = 0): { awaited: boolean; discarded: boolean; declaration?: ts.VariableDeclaration; isWaited?: boolean; from?: ts.Node } {
+function climb(
+  call: ts.Expression,
+  hands = 0,
+): { awaited: boolean; discarded: boolean; declaration?: ts.VariableDeclaration; isWaited?: boolean; from?: ts.Node } {
   let node: ts.Node = call;
   for (;;) {
     const parent: ts.Node = node.parent;
-    if (ts.isAwaitExpression(parent) || ts.isYieldExpression(parent)) return { awaited: true, discarded: ts.isExpressionStatement(parent.parent) || isSubscribedTo(parent.parent) || isNeverRead(parent.parent), isWaited: true, from: parent.parent };
-    if (ts.isReturnStatement(parent) || ts.isArrowFunction(parent)) return { awaited: true, discarded: false, isWaited: true, from: parent };
+    if (ts.isAwaitExpression(parent) || ts.isYieldExpression(parent))
+      return {
+        awaited: true,
+        discarded:
+          ts.isExpressionStatement(parent.parent) || isSubscribedTo(parent.parent) || isNeverRead(parent.parent),
+        isWaited: true,
+        from: parent.parent,
+      };
+    if (ts.isReturnStatement(parent) || ts.isArrowFunction(parent))
+      return { awaited: true, discarded: false, isWaited: true, from: parent };
     if (ts.isExpressionStatement(parent) || ts.isVoidExpression(parent)) return { awaited: false, discarded: true };
-    if (ts.isVariableDeclaration(parent) && parent.initializer === node && ts.isIdentifier(parent.name)) return { awaited: true, discarded: hands < MOST_HANDS && isOnlyWaitedFor(parent, parent.name.text, hands + 1), declaration: parent };
-    if (ts.isVariableDeclaration(parent) || ts.isPropertyDeclaration(parent)) return { awaited: true, discarded: false };
+    if (ts.isVariableDeclaration(parent) && parent.initializer === node && ts.isIdentifier(parent.name))
+      return {
+        awaited: true,
+        discarded: hands < MOST_HANDS && isOnlyWaitedFor(parent, parent.name.text, hands + 1),
+        declaration: parent,
+      };
+    if (ts.isVariableDeclaration(parent) || ts.isPropertyDeclaration(parent))
+      return { awaited: true, discarded: false };
     const next = passOn(node, parent);
     if (next === null) return { awaited: true, discarded: false };
     node = next;
@@ -52,15 +76,29 @@ function isAsGiven(node: ts.Node): boolean {
   const joined = joinedIn(node);
   if (joined !== null) return isAsGiven(joined);
   if (ts.isExpressionStatement(parent) || ts.isReturnStatement(parent) || ts.isArrowFunction(parent)) return true;
-  if (ts.isPropertyAccessExpression(parent)) return parent.name.text === 'pipe' && ts.isCallExpression(parent.parent) && isAsGiven(parent.parent);
-  return (ts.isParenthesizedExpression(parent) || ts.isAsExpression(parent) || ts.isNonNullExpression(parent) || ts.isAwaitExpression(parent) || ts.isVoidExpression(parent)) && isAsGiven(parent);
+  if (ts.isPropertyAccessExpression(parent))
+    return parent.name.text === 'pipe' && ts.isCallExpression(parent.parent) && isAsGiven(parent.parent);
+  return (
+    (ts.isParenthesizedExpression(parent) ||
+      ts.isAsExpression(parent) ||
+      ts.isNonNullExpression(parent) ||
+      ts.isAwaitExpression(parent) ||
+      ts.isVoidExpression(parent)) &&
+    isAsGiven(parent)
+  );
 }
 
 /** Whether a `return`, or the body of an arrow function, gives the result of something that has a name: no callback. */
 function isResult(node: ts.Node): boolean {
   if (!ts.isReturnStatement(node) && !ts.isArrowFunction(node)) return false;
   const around = ts.findAncestor(node, ts.isFunctionLike);
-  return around !== undefined && (ts.isMethodDeclaration(around) || ts.isFunctionDeclaration(around) || ts.isPropertyDeclaration(around.parent) || ts.isVariableDeclaration(around.parent));
+  return (
+    around !== undefined &&
+    (ts.isMethodDeclaration(around) ||
+      ts.isFunctionDeclaration(around) ||
+      ts.isPropertyDeclaration(around.parent) ||
+      ts.isVariableDeclaration(around.parent))
+  );
 }
 
 /** Variables that one after another hold what a function gives in the end. */
@@ -90,13 +128,24 @@ const LONGEST_SEARCH = 20_000;
 /** Whether all that happens to a variable is that somebody waits for it, and looks at nothing: `const reply = client.send(…); await lastValueFrom(reply);`. */
 function isOnlyWaitedFor(declaration: ts.VariableDeclaration, name: string, hands = 0): boolean {
   const uses = usesOf(declaration, name);
-  return uses.length > 0 && uses.every((use) => !ts.isVariableDeclaration(use.parent) && !isCalled(use) && climb(use, hands).discarded && !isHeard(use));
+  return (
+    uses.length > 0 &&
+    uses.every(
+      (use) => !ts.isVariableDeclaration(use.parent) && !isCalled(use) && climb(use, hands).discarded && !isHeard(use),
+    )
+  );
 }
 
 /** Whether what an `await` gives is a stream, which it did not wait for, and of which nobody looks at what it gives: `const reply = await client.send(…); reply.subscribe();`. */
 function isSubscribedTo(node: ts.Node): boolean {
-  if (!ts.isVariableDeclaration(node) || !ts.isIdentifier(node.name) || !node.getSourceFile().text.includes('.subscribe(', node.end)) return false;
-  const isOfStream = ({ parent }: ts.Identifier): boolean => ts.isPropertyAccessExpression(parent) && /^(?:subscribe|pipe)$/.test(parent.name.text);
+  if (
+    !ts.isVariableDeclaration(node) ||
+    !ts.isIdentifier(node.name) ||
+    !node.getSourceFile().text.includes('.subscribe(', node.end)
+  )
+    return false;
+  const isOfStream = ({ parent }: ts.Identifier): boolean =>
+    ts.isPropertyAccessExpression(parent) && /^(?:subscribe|pipe)$/.test(parent.name.text);
   return isOnlyWaitedFor(node, node.name.text) && usesOf(node, node.name.text).every(isOfStream);
 }
 
@@ -116,7 +165,12 @@ function isWaitedForLater(declaration: ts.VariableDeclaration): boolean {
   if (!ts.isIdentifier(declaration.name)) return false;
   return usesOf(declaration, declaration.name.text).some((use) => {
     const { parent } = use;
-    return ts.isAwaitExpression(parent) || (ts.isArrayLiteralExpression(parent) && ts.isCallExpression(parent.parent) && isCombinator(parent.parent.expression));
+    return (
+      ts.isAwaitExpression(parent) ||
+      (ts.isArrayLiteralExpression(parent) &&
+        ts.isCallExpression(parent.parent) &&
+        isCombinator(parent.parent.expression))
+    );
   });
 }
 
@@ -134,7 +188,8 @@ function usesOf(declaration: ts.VariableDeclaration, name: string): ts.Identifie
       next = offset < 0 ? block.end : block.pos + offset;
     }
     if (next >= node.end) return;
-    if (ts.isIdentifier(node) && node.text === name && node !== declaration.name && !isPropertyName(node)) uses.push(node);
+    if (ts.isIdentifier(node) && node.text === name && node !== declaration.name && !isPropertyName(node))
+      uses.push(node);
     ts.forEachChild(node, visit);
   };
   visit(block);
@@ -152,12 +207,34 @@ function isPropertyName(node: ts.Identifier): boolean {
 
 /** The expression whose waiting decides for `node`: a chain, a wrapper, a combinator; null when the result is used as a value. */
 function passOn(node: ts.Node, parent: ts.Node): ts.Node | null {
-  if (ts.isParenthesizedExpression(parent) || ts.isAsExpression(parent) || ts.isNonNullExpression(parent) || ts.isConditionalExpression(parent)) return parent;
-  if (ts.isBinaryExpression(parent) && parent.right === node && parent.operatorToken.kind !== ts.SyntaxKind.EqualsToken) return parent;
-  if (ts.isPropertyAccessExpression(parent) && ts.isCallExpression(parent.parent) && parent.parent.expression === parent) return parent.parent;
+  if (
+    ts.isParenthesizedExpression(parent) ||
+    ts.isAsExpression(parent) ||
+    ts.isNonNullExpression(parent) ||
+    ts.isConditionalExpression(parent)
+  )
+    return parent;
+  if (ts.isBinaryExpression(parent) && parent.right === node && parent.operatorToken.kind !== ts.SyntaxKind.EqualsToken)
+    return parent;
+  if (
+    ts.isPropertyAccessExpression(parent) &&
+    ts.isCallExpression(parent.parent) &&
+    parent.parent.expression === parent
+  )
+    return parent.parent;
   if (ts.isCallExpression(parent) && parent.expression === node) return parent; // a task that begins when it is called: `update(order)()`
-  if (ts.isCallExpression(parent) && parent.arguments.includes(node as ts.Expression) && (isWaiting(parent.expression) || (parent.arguments[0] === node && isPipe(parent.expression)))) return parent;
-  if (ts.isArrayLiteralExpression(parent) && ts.isCallExpression(parent.parent) && isCombinator(parent.parent.expression)) return parent.parent;
+  if (
+    ts.isCallExpression(parent) &&
+    parent.arguments.includes(node as ts.Expression) &&
+    (isWaiting(parent.expression) || (parent.arguments[0] === node && isPipe(parent.expression)))
+  )
+    return parent;
+  if (
+    ts.isArrayLiteralExpression(parent) &&
+    ts.isCallExpression(parent.parent) &&
+    isCombinator(parent.parent.expression)
+  )
+    return parent.parent;
   return joinedIn(node);
 }
 
@@ -165,7 +242,12 @@ function passOn(node: ts.Node, parent: ts.Node): ts.Node | null {
 function joinedIn(node: ts.Node): ts.Node | null {
   const given = ts.isArrayLiteralExpression(node.parent) ? node.parent : node;
   const { parent } = given;
-  return ts.isCallExpression(parent) && parent.expression !== given && ts.isIdentifier(parent.expression) && JOINS.has(parent.expression.text) ? parent : null;
+  return ts.isCallExpression(parent) &&
+    parent.expression !== given &&
+    ts.isIdentifier(parent.expression) &&
+    JOINS.has(parent.expression.text)
+    ? parent
+    : null;
 }
 
 function isWaiting(callee: ts.Expression): boolean {
@@ -178,5 +260,10 @@ function isPipe(callee: ts.Expression): boolean {
 }
 
 function isCombinator(callee: ts.Expression): boolean {
-  return ts.isPropertyAccessExpression(callee) && ts.isIdentifier(callee.expression) && callee.expression.text === 'Promise' && COMBINATORS.has(callee.name.text);
+  return (
+    ts.isPropertyAccessExpression(callee) &&
+    ts.isIdentifier(callee.expression) &&
+    callee.expression.text === 'Promise' &&
+    COMBINATORS.has(callee.name.text)
+  );
 }

@@ -1,7 +1,11 @@
 /** What bundlers begin their output with: webpack, ncc, esbuild, Parcel, browserify, System.register of a bundle. */
 const PROLOGUES = [
-  /^\/\*{6}\/ /m, /__webpack_require__|webpackBootstrap|webpackUniversalModuleDefinition|webpackChunk|webpackJsonp/, /^var __create = Object\.create;\s*var __defProp = Object\.defineProperty;/m,
-  /^var __getOwnPropNames = Object\.getOwnPropertyNames;\s*var __commonJS = /m, /\bparcelRequire[\w$]*\s*=/, /^\(function\(\)\{function r\(e,n,t\)\{function o\(|^\(function e\(t,n,r\)\{function s\(/,
+  /^\/\*{6}\/ /m,
+  /__webpack_require__|webpackBootstrap|webpackUniversalModuleDefinition|webpackChunk|webpackJsonp/,
+  /^var __create = Object\.create;\s*var __defProp = Object\.defineProperty;/m,
+  /^var __getOwnPropNames = Object\.getOwnPropertyNames;\s*var __commonJS = /m,
+  /\bparcelRequire[\w$]*\s*=/,
+  /^\(function\(\)\{function r\(e,n,t\)\{function o\(|^\(function e\(t,n,r\)\{function s\(/,
 ];
 const PROLOGUE_LENGTH = 3_000;
 /** Nobody writes lines of this length, one after the other. */

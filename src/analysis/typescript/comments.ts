@@ -11,10 +11,15 @@ type Alias = FileFacts['aliases'][number];
  * has that of its place in the type of the whole function.
  */
 export function declaredType(node: Declared): TypeFact | null {
-  const own = isJavaScript(node) && node.type === undefined ? typeFact(ts.isFunctionLike(node) ? ts.getJSDocReturnType(node) : ts.getJSDocType(node)) : typeFact(node.type);
+  const own =
+    isJavaScript(node) && node.type === undefined
+      ? typeFact(ts.isFunctionLike(node) ? ts.getJSDocReturnType(node) : ts.getJSDocType(node))
+      : typeFact(node.type);
   if (own !== null || !ts.isParameter(node) || node.dotDotDotToken !== undefined) return own;
   const whole = typeOfFunction(node.parent);
-  return whole === null ? null : { kind: 'parameter', name: String(node.parent.parameters.indexOf(node)), args: [whole] };
+  return whole === null
+    ? null
+    : { kind: 'parameter', name: String(node.parent.parameters.indexOf(node)), args: [whole] };
 }
 
 /** What a function is declared as: `const place: Handler = async (order) => …`, also where a call is given it, `= caught(async (order) => …)`; in JavaScript, `@type {Handler}`. */
@@ -27,8 +32,14 @@ function typeOfFunction(node: ts.SignatureDeclaration): TypeFact | null {
   const { parent } = value;
   const outer = commented === undefined ? functionGiving(value) : null;
   if (outer !== null) return ofFunction(declaredType(outer));
-  const isTyped = ts.isVariableDeclaration(parent) || ts.isPropertyDeclaration(parent) || ts.isSatisfiesExpression(parent) || ts.isAsExpression(parent);
-  const type = typeFact(commented ?? (isTyped ? (parent.type ?? (isJavaScript(value) ? ts.getJSDocType(value) : undefined)) : undefined));
+  const isTyped =
+    ts.isVariableDeclaration(parent) ||
+    ts.isPropertyDeclaration(parent) ||
+    ts.isSatisfiesExpression(parent) ||
+    ts.isAsExpression(parent);
+  const type = typeFact(
+    commented ?? (isTyped ? (parent.type ?? (isJavaScript(value) ? ts.getJSDocType(value) : undefined)) : undefined),
+  );
   return ofFunction(type);
 }
 
@@ -46,10 +57,18 @@ function functionGiving(node: ts.Node): ts.FunctionLikeDeclaration | null {
 
 /** `{ async fetch(request, env) {…} } satisfies ExportedHandler<Env>`: that of this member. */
 function typeOfMember(node: ts.SignatureDeclaration): TypeFact | null {
-  const property = ts.isMethodDeclaration(node) ? node : ts.isPropertyAssignment(node.parent) && node.parent.initializer === node ? node.parent : null;
-  if (property === null || !ts.isObjectLiteralExpression(property.parent) || !ts.isIdentifier(property.name)) return null;
+  const property = ts.isMethodDeclaration(node)
+    ? node
+    : ts.isPropertyAssignment(node.parent) && node.parent.initializer === node
+      ? node.parent
+      : null;
+  if (property === null || !ts.isObjectLiteralExpression(property.parent) || !ts.isIdentifier(property.name))
+    return null;
   const { parent } = property.parent;
-  const type = ts.isVariableDeclaration(parent) || ts.isSatisfiesExpression(parent) || ts.isAsExpression(parent) ? typeFact(parent.type) : null;
+  const type =
+    ts.isVariableDeclaration(parent) || ts.isSatisfiesExpression(parent) || ts.isAsExpression(parent)
+      ? typeFact(parent.type)
+      : null;
   return type?.kind === 'reference' ? { kind: 'member', name: property.name.text, args: [type] } : null;
 }
 
@@ -61,9 +80,17 @@ function isJavaScript({ flags }: ts.Node): boolean {
 export function typesInComments(source: ts.SourceFile): readonly Alias[] {
   if (!isJavaScript(source)) return [];
   return tagsOf(source).flatMap((tag): Alias[] => {
-    if (ts.isJSDocCallbackTag(tag) && tag.name !== undefined) return [{ name: tag.name.getText(source), type: typeOfCallback(tag.typeExpression) }];
+    if (ts.isJSDocCallbackTag(tag) && tag.name !== undefined)
+      return [{ name: tag.name.getText(source), type: typeOfCallback(tag.typeExpression) }];
     if (!ts.isJSDocTypedefTag(tag) || tag.name === undefined || tag.typeExpression === undefined) return [];
-    return [{ name: tag.name.getText(source), type: ts.isJSDocTypeExpression(tag.typeExpression) ? toType(tag.typeExpression.type) : typeOfProperties(tag.typeExpression) }];
+    return [
+      {
+        name: tag.name.getText(source),
+        type: ts.isJSDocTypeExpression(tag.typeExpression)
+          ? toType(tag.typeExpression.type)
+          : typeOfProperties(tag.typeExpression),
+      },
+    ];
   });
 }
 
@@ -82,5 +109,14 @@ function commentsBefore(node: ts.Node): readonly ts.JSDoc[] {
 }
 
 function typeOfCallback({ parameters }: ts.JSDocSignature): TypeFact {
-  return { kind: 'function', name: '', args: [OTHER, ...parameters.map((tag) => (ts.isJSDocParameterTag(tag) && tag.typeExpression !== undefined ? toType(tag.typeExpression.type) : OTHER))] };
+  return {
+    kind: 'function',
+    name: '',
+    args: [
+      OTHER,
+      ...parameters.map((tag) =>
+        ts.isJSDocParameterTag(tag) && tag.typeExpression !== undefined ? toType(tag.typeExpression.type) : OTHER,
+      ),
+    ],
+  };
 }

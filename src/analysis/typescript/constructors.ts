@@ -27,7 +27,12 @@ export function addConstructors(declared: Declared): void {
       const fact = id === null ? undefined : declared.functions[id];
       if (id === null || fact === undefined || fact.isArrow || fact.classId !== null) fields.push(fieldOf(member));
       else {
-        declared.functions[id] = { ...fact, name: fact.name ?? member.name, classId: cls.id, isStatic: member.isStatic };
+        declared.functions[id] = {
+          ...fact,
+          name: fact.name ?? member.name,
+          classId: cls.id,
+          isStatic: member.isStatic,
+        };
         methods.push({ name: member.name, id });
       }
     }
@@ -47,7 +52,20 @@ function classOf({ top, functions, classes, declarations }: Declared, name: stri
   const fact = id === null ? undefined : functions[id];
   if (id === null || fact === undefined || fact.isArrow) return null;
   const cls: ClassFact = {
-    id: classes.length, name, line: fact.line, start: fact.start, end: fact.end, isAbstract: false, typeParameters: [], base: null, baseArgs: [], interfaces: [], decorators: [], fields: [], methods: [], constructorId: id,
+    id: classes.length,
+    name,
+    line: fact.line,
+    start: fact.start,
+    end: fact.end,
+    isAbstract: false,
+    typeParameters: [],
+    base: null,
+    baseArgs: [],
+    interfaces: [],
+    decorators: [],
+    fields: [],
+    methods: [],
+    constructorId: id,
   };
   classes.push(cls);
   functions[id] = { ...fact, name: 'constructor', classId: cls.id };
@@ -78,7 +96,8 @@ function prototypesOf(top: readonly Step[]): Map<string, Prototype> {
     const owner = prototypeName(e.target.object);
     if (owner !== null && e.target.name === '__proto__') of(owner).base = prototypeOf(e.value);
     else if (owner !== null) of(owner).members.push({ name: e.target.name, value: e.value, isStatic: false });
-    else if (e.target.object.kind === 'name' && e.target.name === 'prototype') noteWhole(of(e.target.object.name), e.value);
+    else if (e.target.object.kind === 'name' && e.target.name === 'prototype')
+      noteWhole(of(e.target.object.name), e.value);
     else if (e.target.object.kind === 'name') {
       owners.push(e.target.object.name);
       statics.push({ name: e.target.name, value: e.value, isStatic: true });
@@ -92,11 +111,15 @@ function prototypesOf(top: readonly Step[]): Map<string, Prototype> {
 function noteWhole(prototype: Prototype, value: Expression): void {
   if (value.kind === 'object') prototype.members.push(...membersOf(value));
   else if (value.kind === 'new') prototype.base = value.callee;
-  else if (value.kind === 'call' && dotted(value.callee) === 'Object.create' && value.args[0] !== undefined) prototype.base = prototypeOf(value.args[0]);
+  else if (value.kind === 'call' && dotted(value.callee) === 'Object.create' && value.args[0] !== undefined)
+    prototype.base = prototypeOf(value.args[0]);
 }
 
 /** `util.inherits(Order, Base)`, `Object.setPrototypeOf(Order.prototype, Base.prototype)`, `Object.assign(Order.prototype, { place: … })`. */
-function noteCall({ callee, args: [first, ...rest] }: Extract<Expression, { kind: 'call' }>, of: (name: string) => Prototype): void {
+function noteCall(
+  { callee, args: [first, ...rest] }: Extract<Expression, { kind: 'call' }>,
+  of: (name: string) => Prototype,
+): void {
   const name = dotted(callee);
   const last = rest[0];
   if (name === null || first === undefined || last === undefined) return;
@@ -114,7 +137,10 @@ function noteCall({ callee, args: [first, ...rest] }: Extract<Expression, { kind
 
 /** What a variable of the module holds, where that is an object: `Object.assign(Order.prototype, methods)`. */
 function objectBehind(top: readonly Step[], e: Expression): Expression {
-  const step = e.kind === 'name' ? top.find((one) => one.kind === 'declare' && one.binding.kind === 'name' && one.binding.name === e.name) : undefined;
+  const step =
+    e.kind === 'name'
+      ? top.find((one) => one.kind === 'declare' && one.binding.kind === 'name' && one.binding.name === e.name)
+      : undefined;
   return step?.kind === 'declare' && step.value?.kind === 'object' ? step.value : e;
 }
 

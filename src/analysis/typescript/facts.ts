@@ -1,6 +1,16 @@
 import { ts } from '../../core/typescript.js';
 import { isDeclaration } from '../../workspace/paths.js';
-import { EXPORTED, type ClassFact, type DecoratorFact, type FieldFact, type FileFacts, type FunctionFact, type InterfaceFact, type ParameterFact, type Step } from '../facts.js';
+import {
+  EXPORTED,
+  type ClassFact,
+  type DecoratorFact,
+  type FieldFact,
+  type FileFacts,
+  type FunctionFact,
+  type InterfaceFact,
+  type ParameterFact,
+  type Step,
+} from '../facts.js';
 import { declaredType, importsInComments, typesInComments } from './comments.js';
 import { addConstructors } from './constructors.js';
 import { type Declarations, propertyName, readExpression } from './expressions.js';
@@ -13,17 +23,38 @@ import { dottedName, membersOf, toType, typeFact } from './types.js';
 export function readFacts(file: string, source: ts.SourceFile): FileFacts {
   const reader = new FileReader(source);
   const module = readModule(source);
-  for (const named of importsInComments(source)) if (!module.imports.some(({ local }) => local === named.local)) module.imports.push(named);
+  for (const named of importsInComments(source))
+    if (!module.imports.some(({ local }) => local === named.local)) module.imports.push(named);
   const types = typesOf(source);
   const top = readStatements(source.statements, reader);
   // A class within a function is known by its name, unless that means something else at the top of the file.
-  for (const [name, id] of reader.nestedClasses) if (!module.imports.some(({ local }) => local === name)) reader.declarations[name] ??= { kind: 'class', id };
+  for (const [name, id] of reader.nestedClasses)
+    if (!module.imports.some(({ local }) => local === name)) reader.declarations[name] ??= { kind: 'class', id };
   addConstructors({ top, functions: reader.functions, classes: reader.classes, declarations: reader.declarations });
   return {
-    file, ...module, top,
-    functions: reader.functions, classes: reader.classes, declarations: reader.declarations,
-    interfaces: types.flatMap(({ name, node }) => (ts.isInterfaceDeclaration(node) ? [readInterface(name, node, reader)] : [])),
-    aliases: [...types.flatMap(({ name, node }) => (ts.isTypeAliasDeclaration(node) ? [{ name, type: toType(node.type), parameters: (node.typeParameters ?? []).map((parameter) => parameter.name.text) }] : [])), ...typesInComments(source)],
+    file,
+    ...module,
+    top,
+    functions: reader.functions,
+    classes: reader.classes,
+    declarations: reader.declarations,
+    interfaces: types.flatMap(({ name, node }) =>
+      ts.isInterfaceDeclaration(node) ? [readInterface(name, node, reader)] : [],
+    ),
+    aliases: [
+      ...types.flatMap(({ name, node }) =>
+        ts.isTypeAliasDeclaration(node)
+          ? [
+              {
+                name,
+                type: toType(node.type),
+                parameters: (node.typeParameters ?? []).map((parameter) => parameter.name.text),
+              },
+            ]
+          : [],
+      ),
+      ...typesInComments(source),
+    ],
     enums: source.statements.filter(ts.isEnumDeclaration).map(readEnum),
     lineStarts: source.getLineStarts(),
   };
@@ -33,7 +64,10 @@ export function readFacts(file: string, source: ts.SourceFile): FileFacts {
 class FileReader implements Declarations {
   readonly functions: FunctionFact[] = [];
   readonly classes: ClassFact[] = [];
-  readonly declarations: Record<string, { kind: 'function' | 'class'; id: number }> = Object.create(null) as Record<string, never>;
+  readonly declarations: Record<string, { kind: 'function' | 'class'; id: number }> = Object.create(null) as Record<
+    string,
+    never
+  >;
   readonly nestedClasses = new Map<string, number>();
   private readonly enclosing: number[] = [];
   private readonly enclosingClass: number[] = [];
@@ -62,14 +96,27 @@ class FileReader implements Declarations {
     else if (isUnnamedDefault(node)) this.declarations[EXPORTED] ??= { kind: 'function', id };
     this.enclosing.push(id);
     const fact: FunctionFact = {
-      id, parent, line: this.lineOf(nameNode(node)), start: this.startBehindDecorators(node), end: node.end,
-      name: functionName(node), nameEnd: nameNode(node).end, classId: isMethod ? (this.enclosingClass.at(-1) ?? null) : null,
+      id,
+      parent,
+      line: this.lineOf(nameNode(node)),
+      start: this.startBehindDecorators(node),
+      end: node.end,
+      name: functionName(node),
+      nameEnd: nameNode(node).end,
+      classId: isMethod ? (this.enclosingClass.at(-1) ?? null) : null,
       // `this: Order` says what `this` is; nobody gives it.
-      parameters: node.parameters.filter(({ name }) => !(ts.isIdentifier(name) && name.text === 'this')).map((parameter) => this.parameterOf(parameter)),
+      parameters: node.parameters
+        .filter(({ name }) => !(ts.isIdentifier(name) && name.text === 'this'))
+        .map((parameter) => this.parameterOf(parameter)),
       body: this.bodyOf(node),
-      isAsync: hasModifier(node, ts.SyntaxKind.AsyncKeyword), isStatic: hasModifier(field ?? node, ts.SyntaxKind.StaticKeyword),
-      isAccessor: ts.isAccessor(node), isArrow: ts.isArrowFunction(node), isOfObject: isMethod && this.enclosingClass.length > 0 && ts.isObjectLiteralExpression(node.parent), hasBody: node.body !== undefined,
-      returns: declaredType(node), decorators: this.decoratorsOf(field ?? node),
+      isAsync: hasModifier(node, ts.SyntaxKind.AsyncKeyword),
+      isStatic: hasModifier(field ?? node, ts.SyntaxKind.StaticKeyword),
+      isAccessor: ts.isAccessor(node),
+      isArrow: ts.isArrowFunction(node),
+      isOfObject: isMethod && this.enclosingClass.length > 0 && ts.isObjectLiteralExpression(node.parent),
+      hasBody: node.body !== undefined,
+      returns: declaredType(node),
+      decorators: this.decoratorsOf(field ?? node),
     };
     this.enclosing.pop();
     this.functions[id] = fact;
@@ -87,7 +134,9 @@ class FileReader implements Declarations {
     const decorators = ts.canHaveDecorators(node) ? (ts.getDecorators(node) ?? []) : [];
     const last = decorators.at(-1);
     if (last === undefined) return this.startOf(node);
-    return this.startOf(node.modifiers?.find((modifier) => !ts.isDecorator(modifier) && modifier.pos >= last.end) ?? nameNode(node));
+    return this.startOf(
+      node.modifiers?.find((modifier) => !ts.isDecorator(modifier) && modifier.pos >= last.end) ?? nameNode(node),
+    );
   }
 
   private bodyOf(node: ts.FunctionLikeDeclaration): Step[] {
@@ -118,15 +167,24 @@ class FileReader implements Declarations {
         fields.push(this.fieldOf(member, name));
       }
     }
-    const heritage = (token: ts.SyntaxKind): readonly ts.ExpressionWithTypeArguments[] => node.heritageClauses?.find((clause) => clause.token === token)?.types ?? [];
+    const heritage = (token: ts.SyntaxKind): readonly ts.ExpressionWithTypeArguments[] =>
+      node.heritageClauses?.find((clause) => clause.token === token)?.types ?? [];
     const base = heritage(ts.SyntaxKind.ExtendsKeyword)[0];
     this.classes[id] = {
-      id, name: node.name?.text ?? null, line: this.lineOf(node.name ?? node), start: this.startOf(node), end: node.end,
-      isAbstract: hasModifier(node, ts.SyntaxKind.AbstractKeyword), typeParameters: (node.typeParameters ?? []).map((p) => p.name.text),
+      id,
+      name: node.name?.text ?? null,
+      line: this.lineOf(node.name ?? node),
+      start: this.startOf(node),
+      end: node.end,
+      isAbstract: hasModifier(node, ts.SyntaxKind.AbstractKeyword),
+      typeParameters: (node.typeParameters ?? []).map((p) => p.name.text),
       base: base === undefined ? null : readExpression(base.expression, this),
       baseArgs: (base?.typeArguments ?? []).flatMap((type) => typeFact(type) ?? []),
       interfaces: heritage(ts.SyntaxKind.ImplementsKeyword).flatMap((type) => typeFact(type) ?? []),
-      decorators: this.decoratorsOf(node), fields, methods, constructorId,
+      decorators: this.decoratorsOf(node),
+      fields,
+      methods,
+      constructorId,
     };
     this.enclosingClass.pop();
     return id;
@@ -134,16 +192,22 @@ class FileReader implements Declarations {
 
   private fieldOf(node: ts.PropertyDeclaration, name: string): FieldFact {
     return {
-      name, type: declaredType(node), value: node.initializer === undefined ? null : readExpression(node.initializer, this),
-      decorators: this.decoratorsOf(node), isStatic: hasModifier(node, ts.SyntaxKind.StaticKeyword),
+      name,
+      type: declaredType(node),
+      value: node.initializer === undefined ? null : readExpression(node.initializer, this),
+      decorators: this.decoratorsOf(node),
+      isStatic: hasModifier(node, ts.SyntaxKind.StaticKeyword),
     };
   }
 
   private parameterOf(node: ts.ParameterDeclaration): ParameterFact {
     return {
-      binding: readBinding(node.name, this), type: declaredType(node), rest: node.dotDotDotToken !== undefined,
+      binding: readBinding(node.name, this),
+      type: declaredType(node),
+      rest: node.dotDotDotToken !== undefined,
       defaultValue: node.initializer === undefined ? null : readExpression(node.initializer, this),
-      decorators: this.decoratorsOf(node), isField: ts.isParameterPropertyDeclaration(node, node.parent),
+      decorators: this.decoratorsOf(node),
+      isField: ts.isParameterPropertyDeclaration(node, node.parent),
     };
   }
 
@@ -154,10 +218,16 @@ class FileReader implements Declarations {
       const call = ts.isCallExpression(expression) ? expression : null;
       const name = dottedName(call?.expression ?? expression);
       if (name === null) return [];
-      return [{
-        name, isCalled: call !== null, args: (call?.arguments ?? []).map((arg) => readExpression(arg, this)),
-        start: this.startOf(decorator), end: decorator.end, line: this.lineOf(expression),
-      }];
+      return [
+        {
+          name,
+          isCalled: call !== null,
+          args: (call?.arguments ?? []).map((arg) => readExpression(arg, this)),
+          start: this.startOf(decorator),
+          end: decorator.end,
+          line: this.lineOf(expression),
+        },
+      ];
     });
   }
 }
@@ -171,7 +241,9 @@ function fieldOfClass(node: ts.FunctionLikeDeclaration): ts.PropertyDeclaration 
 
 /** `export default class { … }`, `export default function () { … }`. */
 function isUnnamedDefault(node: ts.Node): boolean {
-  return (ts.isClassDeclaration(node) || ts.isFunctionDeclaration(node)) && hasModifier(node, ts.SyntaxKind.DefaultKeyword);
+  return (
+    (ts.isClassDeclaration(node) || ts.isFunctionDeclaration(node)) && hasModifier(node, ts.SyntaxKind.DefaultKeyword)
+  );
 }
 
 function nameNode(node: ts.FunctionLikeDeclaration): ts.Node {
@@ -184,7 +256,9 @@ function hasModifier(node: ts.Node, kind: ts.SyntaxKind): boolean {
 
 function readInterface(name: string, node: ts.InterfaceDeclaration, reader: FileReader): InterfaceFact {
   return {
-    name, line: reader.lineOf(node.name), members: membersOf(node.members),
+    name,
+    line: reader.lineOf(node.name),
+    members: membersOf(node.members),
     bases: (node.heritageClauses ?? []).flatMap((clause) => clause.types.flatMap((type) => typeFact(type) ?? [])),
   };
 }
@@ -198,11 +272,23 @@ interface DeclaredType {
 /** The types of a file: those at its top and, where it only declares, those within: `Cloudflare.Env` of `declare namespace Cloudflare { interface Env {…} }`, also where `declare global` stands around it. */
 function typesOf(source: ts.SourceFile): readonly DeclaredType[] {
   const isWithin = isDeclaration(source.fileName);
-  const typesIn = (statements: readonly ts.Statement[], around: string): readonly DeclaredType[] => statements.flatMap((node): readonly DeclaredType[] => {
-    if (ts.isInterfaceDeclaration(node) || ts.isTypeAliasDeclaration(node)) return [{ name: around + node.name.text, node }];
-    if (!isWithin || !ts.isModuleDeclaration(node) || !ts.isIdentifier(node.name) || node.body === undefined || !ts.isModuleBlock(node.body)) return [];
-    return typesIn(node.body.statements, (node.flags & ts.NodeFlags.GlobalAugmentation) === 0 ? `${around}${node.name.text}.` : around);
-  });
+  const typesIn = (statements: readonly ts.Statement[], around: string): readonly DeclaredType[] =>
+    statements.flatMap((node): readonly DeclaredType[] => {
+      if (ts.isInterfaceDeclaration(node) || ts.isTypeAliasDeclaration(node))
+        return [{ name: around + node.name.text, node }];
+      if (
+        !isWithin ||
+        !ts.isModuleDeclaration(node) ||
+        !ts.isIdentifier(node.name) ||
+        node.body === undefined ||
+        !ts.isModuleBlock(node.body)
+      )
+        return [];
+      return typesIn(
+        node.body.statements,
+        (node.flags & ts.NodeFlags.GlobalAugmentation) === 0 ? `${around}${node.name.text}.` : around,
+      );
+    });
   return typesIn(source.statements, '');
 }
 
@@ -211,7 +297,17 @@ function readEnum(node: ts.EnumDeclaration): FileFacts['enums'][number] {
     name: node.name.text,
     members: node.members.flatMap((member) => {
       const name = propertyName(member.name);
-      return name === null ? [] : [{ name, value: member.initializer !== undefined && ts.isStringLiteralLike(member.initializer) ? member.initializer.text : null }];
+      return name === null
+        ? []
+        : [
+            {
+              name,
+              value:
+                member.initializer !== undefined && ts.isStringLiteralLike(member.initializer)
+                  ? member.initializer.text
+                  : null,
+            },
+          ];
     }),
   };
 }

@@ -17,7 +17,10 @@ interface FlowNode {
  */
 export function withoutFlow(text: string): string | null {
   if (!/@flow\b/.test(text.slice(0, 2_000))) return null;
-  const removeTypes = require('flow-remove-types') as (source: string, options: { all: boolean }) => { toString(): string };
+  const removeTypes = require('flow-remove-types') as (
+    source: string,
+    options: { all: boolean },
+  ) => { toString(): string };
   const { parse } = require('flow-parser') as { parse(source: string): FlowNode };
   try {
     const plain = removeTypes(text, { all: true }).toString();
@@ -39,7 +42,10 @@ function readByBoth(node: FlowNode): FlowNode['range'][] {
   if (node.type === 'ImportDeclaration') return node.importKind === 'type' ? [node.range] : [];
   const annotation = node.type === 'Identifier' || node.type === 'PropertyDefinition' ? node.typeAnnotation : null;
   const type = annotation?.typeAnnotation;
-  const found = type?.type === 'GenericTypeAnnotation' && type.typeArguments == null ? [(annotation as FlowNode).range] : [];
-  const parts = Object.values(node).flat().filter((part): part is FlowNode => typeof part === 'object' && part !== null && 'type' in part && 'range' in part);
+  const found =
+    type?.type === 'GenericTypeAnnotation' && type.typeArguments == null ? [(annotation as FlowNode).range] : [];
+  const parts = Object.values(node)
+    .flat()
+    .filter((part): part is FlowNode => typeof part === 'object' && part !== null && 'type' in part && 'range' in part);
   return [...found, ...parts.flatMap(readByBoth)];
 }

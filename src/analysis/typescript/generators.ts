@@ -8,6 +8,9 @@ export function isItem(node: ts.YieldExpression): boolean {
 }
 
 const hasResult = oncePerObject((generator: ts.Node) => {
-  const returns = (node: ts.Node): boolean => (ts.isReturnStatement(node) ? node.expression !== undefined : !ts.isFunctionLike(node) && ts.forEachChild(node, returns) === true);
+  const returns = (node: ts.Node): boolean =>
+    ts.isReturnStatement(node)
+      ? node.expression !== undefined
+      : !ts.isFunctionLike(node) && ts.forEachChild(node, returns) === true;
   return ts.forEachChild(generator, returns) === true;
 });

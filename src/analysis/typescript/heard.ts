@@ -8,7 +8,8 @@ const TELLS = /^(?:console|log|logger|debug)$/i;
 /** Whether something is done with what a call gives, in a callback of the chain that goes on with it: `ask().subscribe((reply) => save(reply))`, `ask().then(save)`. */
 export function isHeard(node: ts.Node): boolean {
   const { parent } = node;
-  if (!ts.isPropertyAccessExpression(parent) || parent.expression !== node || !ts.isCallExpression(parent.parent)) return false;
+  if (!ts.isPropertyAccessExpression(parent) || parent.expression !== node || !ts.isCallExpression(parent.parent))
+    return false;
   return hears(parent.parent, parent.name.text) || isHeard(parent.parent);
 }
 
@@ -20,7 +21,11 @@ function hears({ arguments: given }: ts.CallExpression, name: string): boolean {
 
 function looksAt(given: ts.Expression): boolean {
   if (ts.isCallExpression(given)) return ts.isIdentifier(given.expression) && hears(given, given.expression.text);
-  if (ts.isObjectLiteralExpression(given)) return given.properties.some((property) => ts.isPropertyAssignment(property) && property.name.getText() === 'next' && looksAt(property.initializer));
+  if (ts.isObjectLiteralExpression(given))
+    return given.properties.some(
+      (property) =>
+        ts.isPropertyAssignment(property) && property.name.getText() === 'next' && looksAt(property.initializer),
+    );
   if (!ts.isArrowFunction(given) && !ts.isFunctionExpression(given)) return false;
   const [first] = given.parameters;
   return first !== undefined && (!ts.isIdentifier(first.name) || isUsed(given.body, first.name.text));
@@ -37,5 +42,11 @@ function isUsed(node: ts.Node, name: string): boolean {
 function isTelling(callee: ts.Expression): boolean {
   if (!ts.isPropertyAccessExpression(callee)) return false;
   const { expression } = callee;
-  return TELLS.test(ts.isPropertyAccessExpression(expression) ? expression.name.text : ts.isIdentifier(expression) ? expression.text : '');
+  return TELLS.test(
+    ts.isPropertyAccessExpression(expression)
+      ? expression.name.text
+      : ts.isIdentifier(expression)
+        ? expression.text
+        : '',
+  );
 }

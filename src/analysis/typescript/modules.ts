@@ -14,12 +14,12 @@ export function readModule(source: ts.SourceFile): { imports: ImportFact[]; expo
     else if (ts.isVariableStatement(statement)) {
       imports.push(...statement.declarationList.declarations.flatMap(requireOf));
       exports.push(...statement.declarationList.declarations.flatMap(namedExportsOf));
-    }
-    else if (ts.isExpressionStatement(statement)) exports.push(...commonJsExportsOf(statement.expression));
+    } else if (ts.isExpressionStatement(statement)) exports.push(...commonJsExportsOf(statement.expression));
     exports.push(...declaredExportsOf(statement));
   }
   for (const statement of source.statements.flatMap(inBlocks)) {
-    if (ts.isExpressionStatement(statement)) exports.push(...commonJsExportsOf(statement.expression).map((entry) => ({ ...entry, isPerhaps: true })));
+    if (ts.isExpressionStatement(statement))
+      exports.push(...commonJsExportsOf(statement.expression).map((entry) => ({ ...entry, isPerhaps: true })));
     if (!ts.isVariableStatement(statement)) continue;
     const known = new Set(imports.map(({ local }) => local));
     imports.push(...statement.declarationList.declarations.flatMap(requireOf).filter(({ local }) => !known.has(local)));
@@ -29,7 +29,12 @@ export function readModule(source: ts.SourceFile): { imports: ImportFact[]; expo
 
 /** Statements that run on a condition: `if (isLive) { module.exports = { … }; }`. */
 function inBlocks(node: ts.Statement): readonly ts.Statement[] {
-  const own = (statement: ts.Statement | undefined): readonly ts.Statement[] => (statement === undefined ? [] : ts.isBlock(statement) ? statement.statements.flatMap((each) => [each, ...inBlocks(each)]) : [statement, ...inBlocks(statement)]);
+  const own = (statement: ts.Statement | undefined): readonly ts.Statement[] =>
+    statement === undefined
+      ? []
+      : ts.isBlock(statement)
+        ? statement.statements.flatMap((each) => [each, ...inBlocks(each)])
+        : [statement, ...inBlocks(statement)];
   if (ts.isIfStatement(node)) return [...own(node.thenStatement), ...own(node.elseStatement)];
   if (ts.isTryStatement(node)) return [...own(node.tryBlock), ...own(node.catchClause?.block)];
   return ts.isBlock(node) ? own(node) : [];
@@ -43,7 +48,10 @@ export function importsOf(node: Pick<ts.ImportDeclaration, 'moduleSpecifier' | '
   const result: ImportFact[] = name === undefined ? [] : [{ local: name.text, module, name: 'default' }];
   if (namedBindings === undefined) return result;
   if (ts.isNamespaceImport(namedBindings)) return [...result, { local: namedBindings.name.text, module, name: '*' }];
-  return [...result, ...namedBindings.elements.map((e) => ({ local: e.name.text, module, name: e.propertyName?.text ?? e.name.text }))];
+  return [
+    ...result,
+    ...namedBindings.elements.map((e) => ({ local: e.name.text, module, name: e.propertyName?.text ?? e.name.text })),
+  ];
 }
 
 function importEqualsOf(node: ts.ImportEqualsDeclaration): ImportFact[] {
@@ -61,7 +69,10 @@ function requireOf(node: ts.VariableDeclaration): ImportFact[] {
   if (!ts.isObjectBindingPattern(node.name) || required.name !== '*') return [];
   return node.name.elements.flatMap((element) => {
     if (!ts.isIdentifier(element.name)) return [];
-    const name = element.propertyName !== undefined && ts.isIdentifier(element.propertyName) ? element.propertyName.text : element.name.text;
+    const name =
+      element.propertyName !== undefined && ts.isIdentifier(element.propertyName)
+        ? element.propertyName.text
+        : element.name.text;
     return [{ local: element.name.text, module, name }];
   });
 }
@@ -74,14 +85,21 @@ function requiredExport(node: ts.Expression): { module: string; name: string } |
 }
 
 function requiredModule(node: ts.Expression): string | null {
-  return ts.isCallExpression(node) && ts.isIdentifier(node.expression) && node.expression.text === 'require' ? specifierOf(node.arguments[0]) : null;
+  return ts.isCallExpression(node) && ts.isIdentifier(node.expression) && node.expression.text === 'require'
+    ? specifierOf(node.arguments[0])
+    : null;
 }
 
 function exportsOf(node: ts.ExportDeclaration): ExportFact[] {
-  const module = node.moduleSpecifier !== undefined && ts.isStringLiteral(node.moduleSpecifier) ? node.moduleSpecifier.text : null;
+  const module =
+    node.moduleSpecifier !== undefined && ts.isStringLiteral(node.moduleSpecifier) ? node.moduleSpecifier.text : null;
   if (node.exportClause === undefined) return module === null ? [] : [{ name: '*', local: '*', module }];
   if (ts.isNamespaceExport(node.exportClause)) return [{ name: node.exportClause.name.text, local: '*', module }];
-  return node.exportClause.elements.map((e) => ({ name: e.name.text, local: e.propertyName?.text ?? e.name.text, module }));
+  return node.exportClause.elements.map((e) => ({
+    name: e.name.text,
+    local: e.propertyName?.text ?? e.name.text,
+    module,
+  }));
 }
 
 function defaultExportOf(node: ts.ExportAssignment): ExportFact[] {
@@ -95,7 +113,9 @@ function declaredExportsOf(node: ts.Statement): ExportFact[] {
   if (!modifiers.some((m) => m.kind === ts.SyntaxKind.ExportKeyword)) return [];
   const isDefault = modifiers.some((m) => m.kind === ts.SyntaxKind.DefaultKeyword);
   if (ts.isVariableStatement(node)) {
-    return node.declarationList.declarations.flatMap((d) => (ts.isIdentifier(d.name) ? [{ name: d.name.text, local: d.name.text, module: null }] : []));
+    return node.declarationList.declarations.flatMap((d) =>
+      ts.isIdentifier(d.name) ? [{ name: d.name.text, local: d.name.text, module: null }] : [],
+    );
   }
   const name = (node as ts.DeclarationStatement).name;
   if (name === undefined && isDefault) return [{ name: 'default', local: EXPORTED, module: null }];
@@ -123,7 +143,9 @@ export function isExportsName(node: ts.Expression): boolean {
 function namedExportsOf({ name, initializer }: ts.VariableDeclaration): ExportFact[] {
   const exported = initializer === undefined ? [] : commonJsExportsOf(initializer);
   if (!ts.isIdentifier(name) || exported.length === 0) return [];
-  const members = exported.filter((e) => e.name !== '*default' && e.local === `${EXPORTED}.${e.name}`).map((e) => ({ ...e, local: `${name.text}.${e.name}` }));
+  const members = exported
+    .filter((e) => e.name !== '*default' && e.local === `${EXPORTED}.${e.name}`)
+    .map((e) => ({ ...e, local: `${name.text}.${e.name}` }));
   return [...members, { name: '*default', local: name.text, module: null }];
 }
 
@@ -140,7 +162,11 @@ function commonJsExportsOf(node: ts.Expression): ExportFact[] {
     if (ts.isSpreadAssignment(p)) return spreadOf(p.expression);
     if (ts.isShorthandPropertyAssignment(p)) return [{ name: p.name.text, local: p.name.text, module: null }];
     if (p.name === undefined || !ts.isIdentifier(p.name)) return [];
-    return [ts.isPropertyAssignment(p) ? exportedAs(p.name.text, p.initializer) : { name: p.name.text, local: `${EXPORTED}.${p.name.text}`, module: null }];
+    return [
+      ts.isPropertyAssignment(p)
+        ? exportedAs(p.name.text, p.initializer)
+        : { name: p.name.text, local: `${EXPORTED}.${p.name.text}`, module: null },
+    ];
   });
 }
 

@@ -5,8 +5,14 @@ import { isDeclaration } from '../../workspace/paths.js';
 export const LARGEST_SOURCE = 1_500_000;
 
 const KINDS: Readonly<Record<string, ts.ScriptKind>> = {
-  ts: ts.ScriptKind.TS, mts: ts.ScriptKind.TS, cts: ts.ScriptKind.TS, tsx: ts.ScriptKind.TSX,
-  js: ts.ScriptKind.JS, mjs: ts.ScriptKind.JS, cjs: ts.ScriptKind.JS, jsx: ts.ScriptKind.JSX,
+  ts: ts.ScriptKind.TS,
+  mts: ts.ScriptKind.TS,
+  cts: ts.ScriptKind.TS,
+  tsx: ts.ScriptKind.TSX,
+  js: ts.ScriptKind.JS,
+  mjs: ts.ScriptKind.JS,
+  cjs: ts.ScriptKind.JS,
+  jsx: ts.ScriptKind.JSX,
 };
 
 /** Whether a file is one of those that run. */
@@ -22,12 +28,23 @@ export function parseScript(file: string, text: string): ts.SourceFile {
   const extension = file.slice(file.lastIndexOf('.') + 1);
   const kind = KINDS[extension] ?? ts.ScriptKind.TS;
   const isTyped = (kind === ts.ScriptKind.JS || kind === ts.ScriptKind.JSX) && TYPED_BY_COMMENTS.test(text);
-  return ts.createSourceFile(file, text, { languageVersion: ts.ScriptTarget.Latest, jsDocParsingMode: isTyped ? ts.JSDocParsingMode.ParseAll : ts.JSDocParsingMode.ParseNone }, true, kind);
+  return ts.createSourceFile(
+    file,
+    text,
+    {
+      languageVersion: ts.ScriptTarget.Latest,
+      jsDocParsingMode: isTyped ? ts.JSDocParsingMode.ParseAll : ts.JSDocParsingMode.ParseNone,
+    },
+    true,
+    kind,
+  );
 }
 
 /** First syntax error of a parsed file, for people; null when there is none. */
 export function syntaxErrorOf(source: ts.SourceFile): string | null {
-  const [first] = (source as ts.SourceFile & { readonly parseDiagnostics?: readonly ts.DiagnosticWithLocation[] }).parseDiagnostics ?? [];
+  const [first] =
+    (source as ts.SourceFile & { readonly parseDiagnostics?: readonly ts.DiagnosticWithLocation[] }).parseDiagnostics ??
+    [];
   if (first === undefined) return null;
   const { line } = source.getLineAndCharacterOfPosition(first.start);
   return `line ${line + 1}: ${ts.flattenDiagnosticMessageText(first.messageText, ' ')}`;

@@ -22,9 +22,15 @@ export function specifierOf(node: ts.Expression | undefined): string | null {
 function pathOf(node: ts.Expression): string | null {
   if (ts.isStringLiteralLike(node)) return node.text;
   if (ts.isIdentifier(node)) return node.text === '__dirname' ? '.' : `\${${node.text}}`;
-  if (ts.isPropertyAccessExpression(node)) return ts.isMetaProperty(node.expression) && node.name.text === 'dirname' ? '.' : `\${${node.name.text}}`;
-  if (ts.isBinaryExpression(node) && node.operatorToken.kind === ts.SyntaxKind.PlusToken) return joined([node.left, node.right], '');
-  if (ts.isTemplateExpression(node)) return node.templateSpans.reduce((text, { expression, literal }) => `${text}${pathOf(expression) ?? UNNAMED}${literal.text}`, node.head.text);
+  if (ts.isPropertyAccessExpression(node))
+    return ts.isMetaProperty(node.expression) && node.name.text === 'dirname' ? '.' : `\${${node.name.text}}`;
+  if (ts.isBinaryExpression(node) && node.operatorToken.kind === ts.SyntaxKind.PlusToken)
+    return joined([node.left, node.right], '');
+  if (ts.isTemplateExpression(node))
+    return node.templateSpans.reduce(
+      (text, { expression, literal }) => `${text}${pathOf(expression) ?? UNNAMED}${literal.text}`,
+      node.head.text,
+    );
   if (!ts.isCallExpression(node)) return null;
   const { expression: callee } = node;
   const name = ts.isPropertyAccessExpression(callee) ? callee.name.text : ts.isIdentifier(callee) ? callee.text : '';

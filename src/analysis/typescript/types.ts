@@ -40,46 +40,80 @@ function isArgument({ parent }: ts.Node): boolean {
 
 /** `K` of `Parts[K]`. */
 function keyOf(node: ts.Node): string | null {
-  return ts.isIndexedAccessTypeNode(node) && ts.isTypeReferenceNode(node.indexType) && node.indexType.typeArguments === undefined ? dottedName(node.indexType.typeName) : null;
+  return ts.isIndexedAccessTypeNode(node) &&
+    ts.isTypeReferenceNode(node.indexType) &&
+    node.indexType.typeArguments === undefined
+    ? dottedName(node.indexType.typeName)
+    : null;
 }
 
 export function toType(node: ts.TypeNode): TypeFact {
   if (ts.isTypeReferenceNode(node)) {
     const bound = isArgument(node) ? null : boundOf(node);
-    if (bound !== null && ts.isTypeReferenceNode(bound)) return { kind: 'reference', name: dottedName(bound.typeName) ?? '', args: (bound.typeArguments ?? []).map(toType) };
+    if (bound !== null && ts.isTypeReferenceNode(bound))
+      return {
+        kind: 'reference',
+        name: dottedName(bound.typeName) ?? '',
+        args: (bound.typeArguments ?? []).map(toType),
+      };
     return { kind: 'reference', name: dottedName(node.typeName) ?? '', args: (node.typeArguments ?? []).map(toType) };
   }
   if (ts.isImportTypeNode(node) && ts.isLiteralTypeNode(node.argument) && ts.isStringLiteral(node.argument.literal)) {
     const name = node.qualifier === undefined ? null : dottedName(node.qualifier);
-    return { kind: 'reference', name: name ?? '*', args: (node.typeArguments ?? []).map(toType), module: node.argument.literal.text };
+    return {
+      kind: 'reference',
+      name: name ?? '*',
+      args: (node.typeArguments ?? []).map(toType),
+      module: node.argument.literal.text,
+    };
   }
-  if (ts.isJSDocNullableType(node) || ts.isJSDocNonNullableType(node) || ts.isJSDocOptionalType(node)) return toType(node.type);
+  if (ts.isJSDocNullableType(node) || ts.isJSDocNonNullableType(node) || ts.isJSDocOptionalType(node))
+    return toType(node.type);
   if (ts.isExpressionWithTypeArguments(node)) {
     return { kind: 'reference', name: dottedName(node.expression) ?? '', args: (node.typeArguments ?? []).map(toType) };
   }
-  if (ts.isUnionTypeNode(node) || ts.isIntersectionTypeNode(node)) return { kind: 'union', name: '', args: node.types.map(toType) };
+  if (ts.isUnionTypeNode(node) || ts.isIntersectionTypeNode(node))
+    return { kind: 'union', name: '', args: node.types.map(toType) };
   if (ts.isArrayTypeNode(node)) return { kind: 'array', name: '', args: [toType(node.elementType)] };
   if (ts.isParenthesizedTypeNode(node)) return toType(node.type);
   if (ts.isTypeOperatorNode(node)) return toType(node.type);
   if (ts.isTypeLiteralNode(node)) return { kind: 'object', name: '', args: [], members: membersOf(node.members) };
   if (ts.isJSDocTypeLiteral(node)) return typeOfProperties(node);
-  if (ts.isFunctionTypeNode(node) || ts.isJSDocFunctionType(node)) return { kind: 'function', name: '', args: [node.type, ...node.parameters.map(({ type }) => type)].map((type) => typeFact(type) ?? OTHER) };
-  if (ts.isMappedTypeNode(node)) return { kind: 'object', name: '', args: [], members: [{ name: ANY_FIELD, type: typeFact(node.type), isMethod: false }] };
+  if (ts.isFunctionTypeNode(node) || ts.isJSDocFunctionType(node))
+    return {
+      kind: 'function',
+      name: '',
+      args: [node.type, ...node.parameters.map(({ type }) => type)].map((type) => typeFact(type) ?? OTHER),
+    };
+  if (ts.isMappedTypeNode(node))
+    return {
+      kind: 'object',
+      name: '',
+      args: [],
+      members: [{ name: ANY_FIELD, type: typeFact(node.type), isMethod: false }],
+    };
   if (ts.isTypeQueryNode(node)) return { kind: 'typeof', name: dottedName(node.exprName) ?? '', args: [] };
-  if (ts.isIndexedAccessTypeNode(node) && ts.isLiteralTypeNode(node.indexType) && ts.isLiteralExpression(node.indexType.literal)) {
+  if (
+    ts.isIndexedAccessTypeNode(node) &&
+    ts.isLiteralTypeNode(node.indexType) &&
+    ts.isLiteralExpression(node.indexType.literal)
+  ) {
     return { kind: 'member', name: node.indexType.literal.text, args: [toType(node.objectType)] };
   }
   const key = keyOf(node);
-  if (key !== null && ts.isIndexedAccessTypeNode(node)) return { kind: 'keyed', name: key, args: [toType(node.objectType)] };
+  if (key !== null && ts.isIndexedAccessTypeNode(node))
+    return { kind: 'keyed', name: key, args: [toType(node.objectType)] };
   return ts.isLiteralTypeNode(node) && ts.isStringLiteral(node.literal) ? { ...OTHER, name: node.literal.text } : OTHER;
 }
 
 /** Properties and methods of an interface or an object type. */
 export function membersOf(members: ts.NodeArray<ts.TypeElement>): MemberFact[] {
   return members.flatMap((member): MemberFact[] => {
-    if (ts.isIndexSignatureDeclaration(member)) return [{ name: ANY_FIELD, type: typeFact(member.type), isMethod: false }];
+    if (ts.isIndexSignatureDeclaration(member))
+      return [{ name: ANY_FIELD, type: typeFact(member.type), isMethod: false }];
     if (member.name === undefined || !(ts.isIdentifier(member.name) || ts.isStringLiteral(member.name))) return [];
-    if (ts.isMethodSignature(member)) return [{ name: member.name.text, type: typeFact(member.type), isMethod: true, ...parametersOf(member) }];
+    if (ts.isMethodSignature(member))
+      return [{ name: member.name.text, type: typeFact(member.type), isMethod: true, ...parametersOf(member) }];
     if (!ts.isPropertySignature(member)) return [];
     return [{ name: member.name.text, ...typeOfMember(member.type) }];
   });
@@ -87,7 +121,9 @@ export function membersOf(members: ts.NodeArray<ts.TypeElement>): MemberFact[] {
 
 /** A property that holds a function is as good as a method. */
 function typeOfMember(type: ts.TypeNode | undefined): Omit<MemberFact, 'name'> {
-  return type !== undefined && ts.isFunctionTypeNode(type) ? { type: typeFact(type.type), isMethod: true, ...parametersOf(type) } : { type: typeFact(type), isMethod: false };
+  return type !== undefined && ts.isFunctionTypeNode(type)
+    ? { type: typeFact(type.type), isMethod: true, ...parametersOf(type) }
+    : { type: typeFact(type), isMethod: false };
 }
 
 function parametersOf({ parameters }: ts.SignatureDeclaration): Pick<MemberFact, 'parameters'> {
@@ -96,7 +132,10 @@ function parametersOf({ parameters }: ts.SignatureDeclaration): Pick<MemberFact,
 
 /** `@property {Bus} bus` behind `@typedef {object} Deps`, `@param {Bus} deps.bus` behind `@param {object} deps`. */
 export function typeOfProperties({ jsDocPropertyTags = [], isArrayType }: ts.JSDocTypeLiteral): TypeFact {
-  const members = jsDocPropertyTags.map(({ name, typeExpression }): MemberFact => ({ name: ts.isIdentifier(name) ? name.text : name.right.text, ...typeOfMember(typeExpression?.type) }));
+  const members = jsDocPropertyTags.map(({ name, typeExpression }): MemberFact => ({
+    name: ts.isIdentifier(name) ? name.text : name.right.text,
+    ...typeOfMember(typeExpression?.type),
+  }));
   const type: TypeFact = { kind: 'object', name: '', args: [], members };
   return isArrayType ? { kind: 'array', name: '', args: [type] } : type;
 }

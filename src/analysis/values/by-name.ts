@@ -14,11 +14,20 @@ const BUDGET = 1_000;
 
 /** A member of a value, or, where that may have been given more than is known here, what is put under this name: `ctx.bus`, `const { bus } = ctx`. */
 export function memberOrHung(machine: Machine, frame: Frame, value: Value, name: string): Value {
-  const isOpen = value.kind === 'unknown' ? value.foreign === undefined : value.kind === 'object' && !value.fields.has(name) && !value.fields.has(ANY_FIELD);
+  const isOpen =
+    value.kind === 'unknown'
+      ? value.foreign === undefined
+      : value.kind === 'object' && !value.fields.has(name) && !value.fields.has(ANY_FIELD);
   const own = isOpen ? UNKNOWN : memberValue(machine, frame, value, name);
-  const mayBeDecorated = own.kind === 'unknown' && value.kind === 'external' && machine.catalog.isForeign(value.module) && namesAsked(machine).decorated.has(name);
+  const mayBeDecorated =
+    own.kind === 'unknown' &&
+    value.kind === 'external' &&
+    machine.catalog.isForeign(value.module) &&
+    namesAsked(machine).decorated.has(name);
   const found = isOpen || mayBeDecorated ? orElse(hungByName(machine, frame.file, name), own) : own;
-  return found.kind === 'unknown' && found.foreign === undefined && STORES.test(name) ? { kind: 'unknown', foreign: 'data-access' } : found;
+  return found.kind === 'unknown' && found.foreign === undefined && STORES.test(name)
+    ? { kind: 'unknown', foreign: 'data-access' }
+    : found;
 }
 
 /**
@@ -54,19 +63,37 @@ function seek(machine: Machine, name: string): Extension {
 
 /** Whether nothing that it has does anything: it stands in for what works, `{ publish: async () => {} }`. */
 function isIdle({ program }: Machine, value: Value): boolean {
-  return value.kind === 'object' && value.fields.size > 0 && [...value.fields.values()].every((field) => field.kind === 'function' && program.functionFact(field.file, field.id).body.length === 0);
+  return (
+    value.kind === 'object' &&
+    value.fields.size > 0 &&
+    [...value.fields.values()].every(
+      (field) => field.kind === 'function' && program.functionFact(field.file, field.id).body.length === 0,
+    )
+  );
 }
 
 /** The name alone says so: what is done through it is found with less confidence, and not rewritten. */
 function supposed(thing: Value): Value {
-  return thing.kind === 'external' ? { ...thing, isUncertain: true } : thing.kind === 'instance' ? { ...thing, isGuess: true } : thing;
+  return thing.kind === 'external'
+    ? { ...thing, isUncertain: true }
+    : thing.kind === 'instance'
+      ? { ...thing, isGuess: true }
+      : thing;
 }
 
 /** Whether something works for others: it is no data, and no transaction, which is another one each time. */
 function isThing(machine: Machine, value: Value): boolean {
-  if (value.kind === 'external') return value.transaction.kind === 'none' && machine.catalog.type(`${value.module}:${value.type}`)?.isEntity !== true;
+  if (value.kind === 'external')
+    return (
+      value.transaction.kind === 'none' && machine.catalog.type(`${value.module}:${value.type}`)?.isEntity !== true
+    );
   if (value.kind === 'instance') return value.transaction.kind === 'none';
-  return value.kind === 'object' && [...value.fields.values()].some((field) => alternatives(field).some(({ kind }) => kind === 'function' || kind === 'external' || kind === 'instance'));
+  return (
+    value.kind === 'object' &&
+    [...value.fields.values()].some((field) =>
+      alternatives(field).some(({ kind }) => kind === 'function' || kind === 'external' || kind === 'instance'),
+    )
+  );
 }
 
 /** The groups of functions that the project gathers from plug-ins. */
@@ -97,7 +124,8 @@ function namesAsked(machine: Machine): Names {
       noteGroupCall(machine, groups, { file: facts.file, call: e });
       const told = decoration(e);
       if (told !== null) decorated.add(told);
-      if (e.callee.kind === 'member' && (own.has(e.callee.name) || machine.catalog.isEffectName(e.callee.name))) addNames(e.callee.object, names);
+      if (e.callee.kind === 'member' && (own.has(e.callee.name) || machine.catalog.isEffectName(e.callee.name)))
+        addNames(e.callee.object, names);
     });
   }
   const found = { all: new Set([...names, ...decorated]), decorated, groups };
@@ -108,13 +136,17 @@ function namesAsked(machine: Machine): Names {
 /** Methods of the project that write or publish through what their object has, `deliver(parcel) { return this.client.send(parcel); }`, by their names. */
 function ownEffectNames({ catalog, program }: Machine): ReadonlySet<string> {
   const names = new Set<string>();
-  for (const { functions } of program.files.values()) for (const { name, classId, body } of functions) {
-    if (classId === null || name === null) continue;
-    visitSteps(body, (e) => {
-      const receiver = e.kind === 'call' && e.callee.kind === 'member' && catalog.isEffectName(e.callee.name) ? e.callee.object : null;
-      if (receiver?.kind === 'member' && receiver.object.kind === 'this') names.add(name);
-    });
-  }
+  for (const { functions } of program.files.values())
+    for (const { name, classId, body } of functions) {
+      if (classId === null || name === null) continue;
+      visitSteps(body, (e) => {
+        const receiver =
+          e.kind === 'call' && e.callee.kind === 'member' && catalog.isEffectName(e.callee.name)
+            ? e.callee.object
+            : null;
+        if (receiver?.kind === 'member' && receiver.object.kind === 'this') names.add(name);
+      });
+    }
   return names;
 }
 

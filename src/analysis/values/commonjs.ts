@@ -15,7 +15,10 @@ export function exportedLater(machine: Machine, file: string, name: string): Val
     runSteps(machine, moduleFrame(machine, file), fillersOf(machine.program.facts(file), SOME_EXPORT));
     assignedLater(machine, { file, target: SOME_EXPORT, key: looked, self: UNKNOWN });
   }
-  return machine.assigned.get(exportKey(file, name)) ?? moduleNamed(machine.assigned.get(exportKey(file, ANY_FIELD)) ?? UNKNOWN, name);
+  return (
+    machine.assigned.get(exportKey(file, name)) ??
+    moduleNamed(machine.assigned.get(exportKey(file, ANY_FIELD)) ?? UNKNOWN, name)
+  );
 }
 
 /** Key of what a module exports under a name made at run time. */
@@ -36,15 +39,23 @@ export function selfOf(machine: Machine, { file, id, self }: FunctionValue): Val
   if (self.kind !== 'unknown') return self;
   const facts = machine.program.facts(file);
   let ids = exported.get(facts);
-  if (ids === undefined) exported.set(facts, (ids = new Set(facts.top.flatMap((step) => methodsExported(facts, step)))));
+  if (ids === undefined)
+    exported.set(facts, (ids = new Set(facts.top.flatMap((step) => methodsExported(facts, step)))));
   return ids.has(id) ? ownExports(machine, file) : self;
 }
 
 function methodsExported({ functions }: FileFacts, step: Step): readonly number[] {
   if (step.kind !== 'declare' || step.binding.kind !== 'name') return [];
-  const { binding: { name }, value } = step;
+  const {
+    binding: { name },
+    value,
+  } = step;
   if (name.startsWith(`${EXPORTED}.`)) return value?.kind === 'function' ? [value.id] : [];
-  return name !== EXPORTED || value?.kind !== 'object' ? [] : value.properties.flatMap(({ value: each }) => (each.kind === 'function' && functions[each.id]?.isArrow === false ? [each.id] : []));
+  return name !== EXPORTED || value?.kind !== 'object'
+    ? []
+    : value.properties.flatMap(({ value: each }) =>
+        each.kind === 'function' && functions[each.id]?.isArrow === false ? [each.id] : [],
+      );
 }
 
 /** What a module exports beside the whole, asked for by the name of that: `routes.tell()` of `module.exports = router; module.exports.tell = …`. Null: it is no such member. */
@@ -54,7 +65,9 @@ export function besideWhole(machine: Machine, frame: Frame, e: Expression): Valu
   const module = wholesIn(program.facts(frame.file)).get(e.object.name);
   const whole = module === undefined || isLocal(frame, e.object.name) ? null : program.moduleOf(frame.file, module);
   if (whole === null || !('file' in whole) || whole.kind === 'namespace') return null;
-  const isBeside = program.facts(whole.file).exports.some(({ name, local }) => name === e.name && local === `${EXPORTED}.${name}`);
+  const isBeside = program
+    .facts(whole.file)
+    .exports.some(({ name, local }) => name === e.name && local === `${EXPORTED}.${name}`);
   return isBeside ? valueOfSymbol(machine, program.exportOf(whole.file, e.name)) : null;
 }
 
@@ -63,11 +76,20 @@ const wholes = new WeakMap<FileFacts, ReadonlyMap<string, string>>();
 /** Names that stand for all of a module, and which that is. */
 function wholesIn(facts: FileFacts): ReadonlyMap<string, string> {
   let found = wholes.get(facts);
-  if (found === undefined) wholes.set(facts, (found = new Map(facts.imports.flatMap(({ local, module, name }) => (name === '*' || name === 'default' ? [[local, module]] : [])))));
+  if (found === undefined)
+    wholes.set(
+      facts,
+      (found = new Map(
+        facts.imports.flatMap(({ local, module, name }) =>
+          name === '*' || name === 'default' ? [[local, module]] : [],
+        ),
+      )),
+    );
   return found;
 }
 
 function isLocal({ scope }: Frame, name: string): boolean {
-  for (let current: Frame['scope'] | null = scope; current !== null; current = current.parent) if (current.names.get(name) !== undefined) return true;
+  for (let current: Frame['scope'] | null = scope; current !== null; current = current.parent)
+    if (current.names.get(name) !== undefined) return true;
   return false;
 }

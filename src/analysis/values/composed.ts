@@ -34,7 +34,11 @@ function find(machine: Machine, file: string, decorator: DecoratorFact): Value {
   if (!decorator.isCalled || fn === undefined) return named;
   const frame = moduleFrame(machine, file);
   const args = decorator.args.map((arg) => evaluate(machine, frame, arg));
-  return runFunction(machine, { value: fn, args, home: homeOf(machine, fn.file, machine.program.functionFact(fn.file, fn.id)) }).value;
+  return runFunction(machine, {
+    value: fn,
+    args,
+    home: homeOf(machine, fn.file, machine.program.functionFact(fn.file, fn.id)),
+  }).value;
 }
 
 /** What is declared under a name in the project, or is a static of a class: `Tx.required`. Of a package: nothing. */
@@ -42,7 +46,8 @@ function namedValue(machine: Machine, file: string, name: string): Value {
   const symbol = machine.program.lookup(file, name);
   const dot = name.lastIndexOf('.');
   const owner = symbol === null && dot > 0 ? machine.program.lookup(file, name.slice(0, dot)) : null;
-  if (owner?.kind === 'class') return memberValue(machine, moduleFrame(machine, file), valueOfSymbol(machine, owner), name.slice(dot + 1));
+  if (owner?.kind === 'class')
+    return memberValue(machine, moduleFrame(machine, file), valueOfSymbol(machine, owner), name.slice(dot + 1));
   return symbol === null || symbol.kind === 'external' ? UNKNOWN : valueOfSymbol(machine, symbol);
 }
 
@@ -53,7 +58,17 @@ export function decoratorsIn(machine: Machine, file: string, decorator: Decorato
   const name = symbolKey(symbol);
   if (!machine.catalog.makesDecorator(name)) return [];
   const frame = moduleFrame(machine, file);
-  return parts(machine, externalOf(name, { extra: new Map(decorator.args.map((arg, index) => [String(index), asWritten(machine, frame, arg, evaluate(machine, frame, arg))])) }));
+  return parts(
+    machine,
+    externalOf(name, {
+      extra: new Map(
+        decorator.args.map((arg, index) => [
+          String(index),
+          asWritten(machine, frame, arg, evaluate(machine, frame, arg)),
+        ]),
+      ),
+    }),
+  );
 }
 
 function parts(machine: Machine, value: Value): readonly Part[] {
@@ -77,7 +92,10 @@ function appliedBy(machine: Machine, { file, id }: FunctionValue): readonly Part
   applied.set(fact, []); // a cycle ends here
   const target = fact.parameters[0]?.binding;
   const callees: Expression[] = [];
-  if (target?.kind === 'name') visitSteps(fact.body, (e) => { if (e.kind === 'call' && e.args[0]?.kind === 'name' && e.args[0].name === target.name) callees.push(e.callee); });
+  if (target?.kind === 'name')
+    visitSteps(fact.body, (e) => {
+      if (e.kind === 'call' && e.args[0]?.kind === 'name' && e.args[0].name === target.name) callees.push(e.callee);
+    });
   const result = callees.flatMap((callee) => parts(machine, valueAt(machine, file, fact, callee)));
   applied.set(fact, result);
   return result;

@@ -11,7 +11,8 @@ import { plain, TAGS, UNKNOWN, type Scope, type Value } from './values.js';
 export function asWritten(machine: Machine, frame: Frame, arg: Expression, value: Value): Value {
   if (arg.kind === 'boolean') return { kind: 'boolean', value: arg.value };
   if (value.kind !== 'string') return value;
-  if (arg.kind === 'string' || isEnumMember(machine, frame, arg)) return { kind: 'string', value: value.value, isLiteral: true, varies: value.varies };
+  if (arg.kind === 'string' || isEnumMember(machine, frame, arg))
+    return { kind: 'string', value: value.value, isLiteral: true, varies: value.varies };
   return arg.kind === 'name' ? value : plain(value);
 }
 
@@ -25,7 +26,8 @@ function givenAs(machine: Machine, frame: Frame, e: Expression): Value | null {
   if (e.kind !== 'name' || !isParameter(frame.scope, e.name)) return null;
   // Only the function around can give a parameter another value.
   const { start } = frame.ref.span;
-  if (assignersOf(machine.program.facts(frame.file), e.name).some((fact) => fact.start <= start && start < fact.end)) return null;
+  if (assignersOf(machine.program.facts(frame.file), e.name).some((fact) => fact.start <= start && start < fact.end))
+    return null;
   return nameValue(machine, frame, e.name);
 }
 
@@ -57,7 +59,12 @@ function outcomeOf(test: Expression, partIs: (part: Expression) => boolean | nul
 /** Whether a flag is set in this run, `notify`, `notify && !silent`, `options.notify !== false`; null: either. */
 export function flagOf(machine: Machine, frame: Frame, test: Expression): boolean | null {
   return outcomeOf(test, (part) => {
-    if (part.kind === 'other' && (part.operator === '===' || part.operator === '!==') && part.parts.length === 2 && part.parts[1]?.kind === 'boolean') {
+    if (
+      part.kind === 'other' &&
+      (part.operator === '===' || part.operator === '!==') &&
+      part.parts.length === 2 &&
+      part.parts[1]?.kind === 'boolean'
+    ) {
       const option = optionAt(frame.scope, part.parts[0] as Expression);
       return option === null ? null : (option === part.parts[1].value) === (part.operator === '===');
     }
@@ -89,11 +96,20 @@ function compared(machine: Machine, frame: Frame, test: Expression): boolean | n
 
 /** `process.env.NODE_ENV === 'test'`: what runs only under tests is no part of a service. */
 function asksForTests(asked: Expression, text: Expression): boolean {
-  return text.kind === 'string' && text.value === 'test' && (asked.kind === 'member' || asked.kind === 'name') && asked.name === 'NODE_ENV';
+  return (
+    text.kind === 'string' &&
+    text.value === 'test' &&
+    (asked.kind === 'member' || asked.kind === 'name') &&
+    asked.name === 'NODE_ENV'
+  );
 }
 
 /** The case that a switch over a parameter takes in this run; undefined: any, null: none. */
-export function chosenCase(machine: Machine, frame: Frame, { subject, labels }: Extract<Step, { kind: 'switch' }>): number | null | undefined {
+export function chosenCase(
+  machine: Machine,
+  frame: Frame,
+  { subject, labels }: Extract<Step, { kind: 'switch' }>,
+): number | null | undefined {
   const constant = constantOf(machine, frame, subject);
   if (constant === null) return undefined;
   const texts = labels.map((label) => (label === null ? undefined : textOf(machine, frame, label)));

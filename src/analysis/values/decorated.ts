@@ -11,12 +11,23 @@ import { chainOf } from './heritage.js';
 import { alternatives, NOTHING, THERE, UNKNOWN, type ExternalValue, type FunctionValue, type Value } from './values.js';
 
 /** What an interceptor is told of the handler that it is around: the handler and its class, each with its decorators. */
-export function toldOfHandler(machine: Machine, { file, self }: FunctionValue, fact: FunctionFact, { tells }: InterceptorMatcher): ReadonlyMap<string, Value> {
-  const own: ClassRef | null = self.kind === 'instance' ? self.ref : fact.classId === null ? null : { file, id: fact.classId };
+export function toldOfHandler(
+  machine: Machine,
+  { file, self }: FunctionValue,
+  fact: FunctionFact,
+  { tells }: InterceptorMatcher,
+): ReadonlyMap<string, Value> {
+  const own: ClassRef | null =
+    self.kind === 'instance' ? self.ref : fact.classId === null ? null : { file, id: fact.classId };
   const classes = own === null ? [] : chainOf(machine, own);
-  const ofClass = classes.flatMap((ref) => machine.program.classFact(ref).decorators.map((decorator) => ({ file: ref.file, decorator })));
+  const ofClass = classes.flatMap((ref) =>
+    machine.program.classFact(ref).decorators.map((decorator) => ({ file: ref.file, decorator })),
+  );
   return new Map<string, Value>([
-    [tells.handler, { kind: 'decorated', id: `${file}#${fact.id}`, by: fact.decorators.map((decorator) => ({ file, decorator })) }],
+    [
+      tells.handler,
+      { kind: 'decorated', id: `${file}#${fact.id}`, by: fact.decorators.map((decorator) => ({ file, decorator })) },
+    ],
     [tells.owner, { kind: 'decorated', id: `${own?.file ?? ''}#class${own?.id ?? ''}`, by: ofClass }],
   ]);
 }
@@ -36,7 +47,10 @@ export function underKey(machine: Machine, frame: Frame, asking: Asking, { args,
   const key = keyOf(program, frame, fact.args[0], args[0]);
   const on = args[1]?.kind === 'array' ? args[1].items : alternatives(args[1] ?? UNKNOWN);
   if (key === null || on.length === 0) return null;
-  const found = on.map((each) => each.kind !== 'decorated' || each.by.some(({ file, decorator }) => mayPut(program, { file, decorator }, key)));
+  const found = on.map(
+    (each) =>
+      each.kind !== 'decorated' || each.by.some(({ file, decorator }) => mayPut(program, { file, decorator }, key)),
+  );
   if (asking === 'each') return { kind: 'array', items: found.map((isThere) => (isThere ? UNKNOWN : NOTHING)) };
   const first = on[found.indexOf(true)];
   return first === undefined ? NOTHING : first.kind === 'decorated' && isSet(machine, first, key) ? THERE : null;
@@ -44,11 +58,25 @@ export function underKey(machine: Machine, frame: Frame, asking: Asking, { args,
 
 /** Whether one of the decorators says `true` under a key: `@Silent()`. */
 function isSet(machine: Machine, { by }: Extract<Value, { kind: 'decorated' }>, key: string): boolean {
-  return by.flatMap(({ file, decorator }) => decoratorsIn(machine, file, decorator)).some(({ name, args: [under, value] }) => machine.catalog.isMarker(name) && under?.kind === 'string' && `"${under.value}` === key && value?.kind === 'boolean' && value.value);
+  return by
+    .flatMap(({ file, decorator }) => decoratorsIn(machine, file, decorator))
+    .some(
+      ({ name, args: [under, value] }) =>
+        machine.catalog.isMarker(name) &&
+        under?.kind === 'string' &&
+        `"${under.value}` === key &&
+        value?.kind === 'boolean' &&
+        value.value,
+    );
 }
 
 /** The key that is asked for; null: it can't be told, or a package has made it, whose decorators may put it there. */
-function keyOf(program: Program, { file, scope }: Frame, e: Expression | undefined, value: Value | undefined): string | null {
+function keyOf(
+  program: Program,
+  { file, scope }: Frame,
+  e: Expression | undefined,
+  value: Value | undefined,
+): string | null {
   if (value?.kind === 'string' && value.varies !== true) return `"${value.value}`;
   const name = e === undefined ? null : dotted(e);
   if (e === undefined || name === null || program.lookup(file, name)?.kind === 'external') return null;

@@ -8,7 +8,16 @@ import { runFunction } from '../run/run.js';
 import { keepList } from './lists.js';
 import { constantText } from '../program/tokens.js';
 import { instanceOf } from './instances.js';
-import { alternatives, externalOf, isKnown, union, UNKNOWN, type ExternalValue, type FunctionValue, type Value } from './values.js';
+import {
+  alternatives,
+  externalOf,
+  isKnown,
+  union,
+  UNKNOWN,
+  type ExternalValue,
+  type FunctionValue,
+  type Value,
+} from './values.js';
 import { visitSteps } from '../walk-expressions.js';
 
 /** Functions that put something under a name: by assignment to a member, or by a call with the name. */
@@ -33,8 +42,16 @@ interface Extended {
 
 /** Something was put on a value of a framework's type, where the type takes it, or on anything. */
 export function noteExtension(machine: Machine, { file, type, name }: Extended, given: Value): void {
-  const value = given.kind === 'array' && given.items.length === 0 && machine.catalog.type(type)?.isOfRequest === true ? listOfRequest(machine, `${type}.${name}`) : given;
-  if ((type !== ANYTHING && machine.catalog.type(type)?.puts === undefined) || value.kind === 'unknown' || value.kind === 'undefined') return;
+  const value =
+    given.kind === 'array' && given.items.length === 0 && machine.catalog.type(type)?.isOfRequest === true
+      ? listOfRequest(machine, `${type}.${name}`)
+      : given;
+  if (
+    (type !== ANYTHING && machine.catalog.type(type)?.puts === undefined) ||
+    value.kind === 'unknown' ||
+    value.kind === 'undefined'
+  )
+    return;
   const [key, home, { values }] = [`${type}.${name}`, machine.packageOf(file), machine.extensions];
   const known = values.get(key);
   values.set(key, new Map([...(known ?? []), [home, union(known?.get(home) ?? UNKNOWN, value)]]));
@@ -62,7 +79,8 @@ export function noteDecoration(machine: Machine, file: string, { method, args }:
   const at = args[1]?.kind === 'string' && args.length > 2 ? 1 : 0;
   const [name, value, options] = [args[at], args[at + 1], args[at + 2]];
   const isMade = options?.kind === 'object' && options.fields.has('apply');
-  if (name?.kind === 'string' && value !== undefined) noteExtension(machine, { file, type: ANYTHING, name: name.value }, isMade ? madeBy(machine, value) : value);
+  if (name?.kind === 'string' && value !== undefined)
+    noteExtension(machine, { file, type: ANYTHING, name: name.value }, isMade ? madeBy(machine, value) : value);
 }
 
 /** What the package of a file puts there, or else all others. */
@@ -86,7 +104,15 @@ export function callFramework(machine: Machine, file: string, receiver: External
   const [type, method] = [`${receiver.module}:${receiver.type}`, call.method as string];
   const shape = machine.catalog.type(type);
   const handler = machine.catalog.handler(type, method);
-  if (handler !== undefined && (handler.events === undefined || handler.events.includes(textOf(call, [0]) ?? ''))) noteHandlers(machine, call.args, { given: handler.gives.map((name) => (name === null ? UNKNOWN : externalOf(name, machine.catalog.type(name)?.typed === undefined ? {} : { extra: receiver.extra }))), self: handler.self === undefined ? null : externalOf(handler.self) });
+  if (handler !== undefined && (handler.events === undefined || handler.events.includes(textOf(call, [0]) ?? '')))
+    noteHandlers(machine, call.args, {
+      given: handler.gives.map((name) =>
+        name === null
+          ? UNKNOWN
+          : externalOf(name, machine.catalog.type(name)?.typed === undefined ? {} : { extra: receiver.extra }),
+      ),
+      self: handler.self === undefined ? null : externalOf(handler.self),
+    });
   const name = shape?.puts === undefined ? null : textOf(call, [0]);
   if (name === null) return null;
   const on = shape?.puts?.[method];
@@ -113,7 +139,13 @@ function givenBy(machine: Machine, value: Value): Value {
 
 /** What a function gives that a framework calls for it: `server.decorate('request', 'bus', (request) => bus, { apply: true })`. */
 function madeBy(machine: Machine, value: Value): Value {
-  return value.kind === 'function' ? runFunction(machine, { value, args: [], home: homeOf(machine, value.file, machine.program.functionFact(value.file, value.id)) }).value : value;
+  return value.kind === 'function'
+    ? runFunction(machine, {
+        value,
+        args: [],
+        home: homeOf(machine, value.file, machine.program.functionFact(value.file, value.id)),
+      }).value
+    : value;
 }
 
 /** How a framework calls functions. */
@@ -125,15 +157,34 @@ interface Calling {
 
 function noteHandlers(machine: Machine, values: readonly Value[], calling: Calling, depth = 0): void {
   for (const value of values.flatMap(alternatives)) {
-    if (value.kind === 'function') noteHandler(machine, functionKey(value.file, value.id), machine.program.functionFact(value.file, value.id), calling);
+    if (value.kind === 'function')
+      noteHandler(
+        machine,
+        functionKey(value.file, value.id),
+        machine.program.functionFact(value.file, value.id),
+        calling,
+      );
     else if (depth < 2 && value.kind === 'array') noteHandlers(machine, value.items, calling, depth + 1);
-    else if (depth < 2 && value.kind === 'object') noteHandlers(machine, [...value.fields.values()], calling, depth + 1);
+    else if (depth < 2 && value.kind === 'object')
+      noteHandlers(machine, [...value.fields.values()], calling, depth + 1);
   }
 }
 
-function noteHandler(machine: Machine, key: string, { isArrow, classId }: FunctionFact, { given, self }: Calling): void {
+function noteHandler(
+  machine: Machine,
+  key: string,
+  { isArrow, classId }: FunctionFact,
+  { given, self }: Calling,
+): void {
   // Each plug-in has an application of its own, below that which registers it.
-  machine.handlers.set(key, given.map((each) => (each.kind === 'external' && machine.catalog.type(`${each.module}:${each.type}`)?.routing !== undefined ? { ...each, madeAt: key } : each)));
+  machine.handlers.set(
+    key,
+    given.map((each) =>
+      each.kind === 'external' && machine.catalog.type(`${each.module}:${each.type}`)?.routing !== undefined
+        ? { ...each, madeAt: key }
+        : each,
+    ),
+  );
   if (self !== null && !isArrow && classId === null) machine.owners.set(key, self);
 }
 
@@ -141,24 +192,46 @@ function noteHandler(machine: Machine, key: string, { isArrow, classId }: Functi
 function runSite(machine: Machine, { file, fact }: Site, name: string): void {
   const before = putUnder(machine, name);
   const facts = machine.program.facts(file);
-  const run = (value: FunctionValue, own: FunctionFact): Value => runFunction(machine, { value, args: machine.handlers.get(functionKey(file, own.id)) ?? [], home: homeOf(machine, file, own), isEntry: true }).value;
-  for (let at: FunctionFact | undefined = fact; at !== undefined; at = at.parent === null ? undefined : facts.functions[at.parent]) {
-    const value = closureOf(machine, file, at.id) ?? (at.parent === null || at.classId !== null ? ownFunction(file, at) : null);
+  const run = (value: FunctionValue, own: FunctionFact): Value =>
+    runFunction(machine, {
+      value,
+      args: machine.handlers.get(functionKey(file, own.id)) ?? [],
+      home: homeOf(machine, file, own),
+      isEntry: true,
+    }).value;
+  for (
+    let at: FunctionFact | undefined = fact;
+    at !== undefined;
+    at = at.parent === null ? undefined : facts.functions[at.parent]
+  ) {
+    const value =
+      closureOf(machine, file, at.id) ?? (at.parent === null || at.classId !== null ? ownFunction(file, at) : null);
     if (value?.kind !== 'function') continue;
     // `const bring = (bus) => (request, response, next) => { request.bus = bus; next(); }`
-    for (const made of alternatives(run(value, at))) if (made.kind === 'function' && made.file === file && made.id === fact.id) run(made, fact);
+    for (const made of alternatives(run(value, at)))
+      if (made.kind === 'function' && made.file === file && made.id === fact.id) run(made, fact);
     if (putUnder(machine, name) > before) return;
   }
 }
 
 /** How much is known to be put under a name. */
 function putUnder({ extensions: { values } }: Machine, name: string): number {
-  return [...values].reduce((sum, [key, extension]) => (key.endsWith(`.${name}`) ? sum + [...extension.values()].flatMap(alternatives).length : sum), 0);
+  return [...values].reduce(
+    (sum, [key, extension]) =>
+      key.endsWith(`.${name}`) ? sum + [...extension.values()].flatMap(alternatives).length : sum,
+    0,
+  );
 }
 
 function ownFunction(file: string, { id, classId, isStatic }: FunctionFact): Value {
   const ref = classId === null ? null : { file, id: classId };
-  return { kind: 'function', file, id, self: ref === null ? UNKNOWN : isStatic ? { kind: 'class', ref } : instanceOf(ref), scope: null };
+  return {
+    kind: 'function',
+    file,
+    id,
+    self: ref === null ? UNKNOWN : isStatic ? { kind: 'class', ref } : instanceOf(ref),
+    scope: null,
+  };
 }
 
 function indexOf(machine: Machine): ReadonlyMap<string, readonly Site[]> {
@@ -175,7 +248,17 @@ function makeIndex({ program, catalog }: Machine): Map<string, Site[]> {
   for (const { file, functions } of program.files.values()) {
     for (const fact of functions) {
       visitSteps(fact.body, (e) => {
-        const name = e.kind === 'call' ? namePut(catalog, e) : e.kind !== 'assign' || (DATA.has(e.value.kind) && !(e.value.kind === 'array' && e.value.items.length === 0)) ? null : e.target.kind === 'member' && e.target.object.kind !== 'this' ? e.target.name : e.target.kind === 'index' ? constantText(program, file, e.target.index) : null;
+        const name =
+          e.kind === 'call'
+            ? namePut(catalog, e)
+            : e.kind !== 'assign' ||
+                (DATA.has(e.value.kind) && !(e.value.kind === 'array' && e.value.items.length === 0))
+              ? null
+              : e.target.kind === 'member' && e.target.object.kind !== 'this'
+                ? e.target.name
+                : e.target.kind === 'index'
+                  ? constantText(program, file, e.target.index)
+                  : null;
         const sites = name === null ? undefined : index.get(name);
         if (sites === undefined && name !== null) index.set(name, [{ file, fact }]);
         else if (sites?.at(-1)?.fact !== fact) sites?.push({ file, fact });
@@ -189,7 +272,10 @@ function makeIndex({ program, catalog }: Machine): Map<string, Site[]> {
 function namePut(catalog: Catalog, call: Extract<Expression, { kind: 'call' }>): string | null {
   const { callee, args } = call;
   const [first] = args;
-  return decoration(call) ?? (callee.kind === 'member' && catalog.isPut(callee.name) && first?.kind === 'string' ? first.value : null);
+  return (
+    decoration(call) ??
+    (callee.kind === 'member' && catalog.isPut(callee.name) && first?.kind === 'string' ? first.value : null)
+  );
 }
 
 /** The name that `decorate` is given; null: it is another call. */

@@ -14,7 +14,9 @@ export function namedByFolder(machine: Machine, from: string, name: string): Val
   let index = indexes.get(machine.program);
   if (index === undefined) indexes.set(machine.program, (index = indexOf(machine)));
   // Each application has its own.
-  const found = index.get(name)?.find(({ file, folder }) => from.startsWith(file.slice(0, file.lastIndexOf(`${folder}/`))));
+  const found = index
+    .get(name)
+    ?.find(({ file, folder }) => from.startsWith(file.slice(0, file.lastIndexOf(`${folder}/`))));
   const yields = found === undefined ? undefined : machine.catalog.folders.get(found.folder);
   if (found === undefined || yields === undefined) return UNKNOWN;
   const whole = machine.program.exportOf(found.file, '*default');
@@ -27,7 +29,9 @@ export function namedByFolder(machine: Machine, from: string, name: string): Val
 function indexOf({ program, catalog }: Machine): Index {
   const index = new Map<string, { file: string; folder: string }[]>();
   for (const file of program.files.keys()) {
-    const folder = [...catalog.folders.keys()].find((each) => posix.dirname(file) === each || posix.dirname(file).endsWith(`/${each}`));
+    const folder = [...catalog.folders.keys()].find(
+      (each) => posix.dirname(file) === each || posix.dirname(file).endsWith(`/${each}`),
+    );
     const name = posix.basename(file, posix.extname(file));
     if (folder !== undefined) index.set(name, [...(index.get(name) ?? []), { file, folder }]);
   }

@@ -14,7 +14,11 @@ export function runLoaded(machine: Machine, frame: Frame, path: Expression | und
     for (const value of alternatives(valueOfSymbol(machine, whole))) {
       if (value.kind !== 'function') continue;
       machine.called.add(functionKey(value.file, value.id));
-      runFunction(machine, { value, args, home: homeOf(machine, file, machine.program.functionFact(value.file, value.id)) });
+      runFunction(machine, {
+        value,
+        args,
+        home: homeOf(machine, file, machine.program.functionFact(value.file, value.id)),
+      });
     }
   }
 }
@@ -24,15 +28,22 @@ export function loadedFolder(machine: Machine, frame: Frame, module: string, { f
   if (!machine.catalog.loadsFolders(module)) return null;
   const path = fact.args.find((arg) => !(arg.kind === 'name' && arg.name === 'module'));
   const files = filesOfFolder(machine.program, frame.file, path);
-  const exported = ({ file }: { readonly file: string }): Value => valueOfSymbol(machine, machine.program.moduleOf(frame.file, specifierOf(frame.file, file)));
-  return { kind: 'object', fields: new Map(files.map((each) => [each.name, exported(each)])), id: `folder:${frame.file}:${fact.start}` };
+  const exported = ({ file }: { readonly file: string }): Value =>
+    valueOfSymbol(machine, machine.program.moduleOf(frame.file, specifierOf(frame.file, file)));
+  return {
+    kind: 'object',
+    fields: new Map(files.map((each) => [each.name, exported(each)])),
+    id: `folder:${frame.file}:${fact.start}`,
+  };
 }
 
 /** Each module that `require(path.join(__dirname, file))` may load, where they are kept by their names: `services[name] = require(…)`. Null: it is no such call. */
 export function modulesByName(machine: Machine, from: string, e: Expression): Value | null {
   if (e.kind !== 'call' || e.callee.kind !== 'name' || e.callee.name !== 'require') return null;
   const files = filesAt(machine, from, e.args[0]);
-  return files.length === 0 ? null : union(...files.map((file) => valueOfSymbol(machine, machine.program.moduleOf(from, specifierOf(from, file)))));
+  return files.length === 0
+    ? null
+    : union(...files.map((file) => valueOfSymbol(machine, machine.program.moduleOf(from, specifierOf(from, file)))));
 }
 
 /** More of them are a folder of things, none of which is meant in particular. */
@@ -45,7 +56,12 @@ export function specifiersLike({ program }: Machine, from: string, text: string)
   const [before, after] = name.split('${}') as [string, string | undefined];
   const isLike = (file: string): boolean => {
     const own = posix.basename(file).replace(/\.[cm]?[jt]sx?$/, '');
-    return posix.dirname(file) === folder && own.length > before.length + (after ?? '').length && own.startsWith(before) && own.endsWith(after ?? '');
+    return (
+      posix.dirname(file) === folder &&
+      own.length > before.length + (after ?? '').length &&
+      own.startsWith(before) &&
+      own.endsWith(after ?? '')
+    );
   };
   const found = [...program.files.keys()].filter((file) => file !== from && isLike(file));
   return found.length > MOST_ALIKE ? [] : found.map((file) => specifierOf(from, file));
@@ -58,18 +74,28 @@ export function withThoseAlike({ program }: Machine, from: string, specifiers: r
     return module !== null && 'file' in module ? module.file : null;
   };
   const namesOf = (file: string): readonly string[] => program.facts(file).exports.map(({ name }) => name);
-  const placeOf = (file: string): string => (/\/index\.[cm]?[jt]sx?$/.test(file) ? posix.dirname(posix.dirname(file)) : posix.dirname(file));
+  const placeOf = (file: string): string =>
+    /\/index\.[cm]?[jt]sx?$/.test(file) ? posix.dirname(posix.dirname(file)) : posix.dirname(file);
   const told = specifiers.flatMap((specifier) => fileOf(specifier) ?? []);
-  const alike = [...program.files.keys()].filter((file) => file !== from && !told.includes(file) && told.some((known) => {
-    const names = namesOf(known);
-    return placeOf(file) === placeOf(known) && names.length > 0 && names.every((name) => namesOf(file).includes(name));
-  }));
+  const alike = [...program.files.keys()].filter(
+    (file) =>
+      file !== from &&
+      !told.includes(file) &&
+      told.some((known) => {
+        const names = namesOf(known);
+        return (
+          placeOf(file) === placeOf(known) && names.length > 0 && names.every((name) => namesOf(file).includes(name))
+        );
+      }),
+  );
   return alike.length > MOST_ALIKE ? specifiers : [...specifiers, ...alike.map((file) => specifierOf(from, file))];
 }
 
 /** Of modules that are kept by their names, the one that a name asks for: `services.orders` is `services/orders.js`. */
 export function moduleNamed(value: Value, name: string): Value {
-  const isCalled = (file: string): boolean => posix.basename(file).replace(/\.[cm]?[jt]sx?$/, '') === name || (/\/index\.[cm]?[jt]sx?$/.test(file) && posix.basename(posix.dirname(file)) === name);
+  const isCalled = (file: string): boolean =>
+    posix.basename(file).replace(/\.[cm]?[jt]sx?$/, '') === name ||
+    (/\/index\.[cm]?[jt]sx?$/.test(file) && posix.basename(posix.dirname(file)) === name);
   return alternatives(value).find((each) => each.kind === 'namespace' && isCalled(each.file)) ?? value;
 }
 
@@ -77,12 +103,18 @@ export function moduleNamed(value: Value, name: string): Value {
 function filesAt({ program }: Machine, from: string, path: Expression | undefined): readonly string[] {
   const folder = path === undefined ? null : folderOf(posix.dirname(from), path);
   if (folder === null) return [];
-  return [...program.files.keys()].filter((file) => file !== from && (posix.dirname(file) === folder || (posix.basename(file, posix.extname(file)) === 'index' && posix.dirname(posix.dirname(file)) === folder)));
+  return [...program.files.keys()].filter(
+    (file) =>
+      file !== from &&
+      (posix.dirname(file) === folder ||
+        (posix.basename(file, posix.extname(file)) === 'index' && posix.dirname(posix.dirname(file)) === folder)),
+  );
 }
 
 /** The folder of `path.join(__dirname, 'models', file)`, `__dirname + '/' + file`, `` `./models/${file}` ``; null: it can't be told. */
 function folderOf(here: string, e: Expression): string | null {
-  if (e.kind === 'call' && e.callee.kind === 'member' && (e.callee.name === 'join' || e.callee.name === 'resolve')) return joined(here, e.args);
+  if (e.kind === 'call' && e.callee.kind === 'member' && (e.callee.name === 'join' || e.callee.name === 'resolve'))
+    return joined(here, e.args);
   if (e.kind !== 'template') return null;
   const [first] = e.parts;
   if (first?.kind === 'name') return joined(here, e.parts);

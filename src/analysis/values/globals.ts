@@ -31,7 +31,10 @@ export function globalValue(machine: Machine, file: string, name: string): Value
   const own = `${file}#${name}`;
   const facts = machine.program.facts(file);
   const [steps, assigners] = [assignersAtTop(facts, name), assignersOf(facts, name)];
-  const sites: readonly Site[] = steps.length + assigners.length > 0 ? [...steps, ...assigners].map((at) => ({ file, at })) : (indexOf(machine.program).get(name) ?? []);
+  const sites: readonly Site[] =
+    steps.length + assigners.length > 0
+      ? [...steps, ...assigners].map((at) => ({ file, at }))
+      : (indexOf(machine.program).get(name) ?? []);
   if (sites.length === 0) return UNKNOWN;
   // A variable of the module may have the same name, `const prisma = global.prisma || …`.
   const looked = `${globalKey(name)}@${file}`;
@@ -54,7 +57,13 @@ function fill(machine: Machine, name: string): void {
 
 function run(machine: Machine, { file, at }: Site): void {
   if (!('parameters' in at)) runSteps(machine, moduleFrame(machine, file), [at]);
-  else runFunction(machine, { value: { kind: 'function', file, id: at.id, self: UNKNOWN, scope: null }, args: [], home: functionRef(machine, file, at), isEntry: true });
+  else
+    runFunction(machine, {
+      value: { kind: 'function', file, id: at.id, self: UNKNOWN, scope: null },
+      args: [],
+      home: functionRef(machine, file, at),
+      isEntry: true,
+    });
 }
 
 function indexOf(program: Program): ReadonlyMap<string, readonly Site[]> {
@@ -66,12 +75,14 @@ function indexOf(program: Program): ReadonlyMap<string, readonly Site[]> {
 /** Where globals are assigned, by their names, and where members are put into them, by the name and a dot. */
 function makeIndex(program: Program): Map<string, Site[]> {
   const index = new Map<string, Site[]>();
-  const note = (site: Site) => (e: Expression): void => {
-    if (e.kind !== 'assign') return;
-    const name = globalName(e.target) ?? filledGlobal(program, site.file, e.target);
-    const sites = name === null ? [] : (index.get(name) ?? []);
-    if (name !== null && sites.at(-1) !== site) index.set(name, [...sites, site]);
-  };
+  const note =
+    (site: Site) =>
+    (e: Expression): void => {
+      if (e.kind !== 'assign') return;
+      const name = globalName(e.target) ?? filledGlobal(program, site.file, e.target);
+      const sites = name === null ? [] : (index.get(name) ?? []);
+      if (name !== null && sites.at(-1) !== site) index.set(name, [...sites, site]);
+    };
   for (const { file, top, functions } of program.files.values()) {
     for (const step of top) visitSteps([step], note({ file, at: step }));
     for (const fact of functions) if (fact.parent === null) visitSteps(fact.body, note({ file, at: fact }));
@@ -83,6 +94,10 @@ function makeIndex(program: Program): Map<string, Site[]> {
 function filledGlobal(program: Program, file: string, target: Expression): string | null {
   if (target.kind !== 'member') return null;
   const { object } = target;
-  const name = globalName(object) ?? (object.kind === 'name' && object.name !== EXPORTED && program.lookup(file, object.name) === null ? object.name : null);
+  const name =
+    globalName(object) ??
+    (object.kind === 'name' && object.name !== EXPORTED && program.lookup(file, object.name) === null
+      ? object.name
+      : null);
   return name === null ? null : `${name}.`;
 }

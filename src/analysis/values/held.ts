@@ -14,13 +14,16 @@ const DEEPEST = 4;
 
 /** What a function gives, with what its declared type says that it holds: `Promise<Result<Order>>` is a `Result` that has an order, whoever else keeps other things in one. */
 export function withHeld(machine: Machine, file: string, returns: TypeFact | null, value: Value): Value {
-  if (returns === null || returns.args.length === 0 || !alternatives(value).some((each) => isContainer(machine, each))) return value;
-  return union(...alternatives(value).map((each) => {
-    if (!isContainer(machine, each)) return each;
-    const given = argumentsOf(machine, each, { file, type: returns }, 0);
-    const holds = given?.map((one) => typeValue(machine, one.file, one.type)) ?? [];
-    return holds.some(({ kind }) => kind !== 'unknown') ? { ...each, holds } : each;
-  }));
+  if (returns === null || returns.args.length === 0 || !alternatives(value).some((each) => isContainer(machine, each)))
+    return value;
+  return union(
+    ...alternatives(value).map((each) => {
+      if (!isContainer(machine, each)) return each;
+      const given = argumentsOf(machine, each, { file, type: returns }, 0);
+      const holds = given?.map((one) => typeValue(machine, one.file, one.type)) ?? [];
+      return holds.some(({ kind }) => kind !== 'unknown') ? { ...each, holds } : each;
+    }),
+  );
 }
 
 /** An object of a class that gives the members of its type argument by their names, with these: `new Parts<{ orders: Orders }>()`. */
@@ -36,18 +39,28 @@ export function madeToHold(machine: Machine, file: string, made: Value, typeArgs
 }
 
 function isContainer(machine: Machine, value: Value): value is InstanceValue {
-  return value.kind === 'instance' && value.holds === undefined && machine.program.classFact(value.ref).typeParameters.length > 0;
+  return (
+    value.kind === 'instance' &&
+    value.holds === undefined &&
+    machine.program.classFact(value.ref).typeParameters.length > 0
+  );
 }
 
 /** The arguments that a type gives the class of an instance; null: it is about another class. */
-function argumentsOf(machine: Machine, instance: InstanceValue, { file, type }: Written, depth: number): readonly Written[] | null {
+function argumentsOf(
+  machine: Machine,
+  instance: InstanceValue,
+  { file, type }: Written,
+  depth: number,
+): readonly Written[] | null {
   if (depth > DEEPEST) return null;
   const args = type.args.map((arg): Written => ({ file, type: arg }));
   const symbol = type.kind === 'reference' ? machine.program.lookup(file, type.name) : null;
   if (symbol?.kind === 'class' && symbol.file === instance.ref.file && symbol.id === instance.ref.id) return args;
   if (symbol?.kind === 'alias') {
     const alias = machine.program.facts(symbol.file).aliases.find(({ name }) => name === symbol.name);
-    const given = alias === undefined ? null : argumentsOf(machine, instance, { file: symbol.file, type: alias.type }, depth + 1);
+    const given =
+      alias === undefined ? null : argumentsOf(machine, instance, { file: symbol.file, type: alias.type }, depth + 1);
     return given?.map((one) => args[alias?.parameters?.indexOf(one.type.name) ?? -1] ?? one) ?? null;
   }
   for (const arg of type.kind === 'union' || type.name === 'Promise' ? args : []) {
@@ -60,8 +73,12 @@ function argumentsOf(machine: Machine, instance: InstanceValue, { file, type }: 
 /** What a container that is known to hold something has in a field, or gives by a method, whose declared type is one of its type parameters: `value: T`, `unwrap(): T`. Null: it says nothing of it. */
 export function heldAs(machine: Machine, self: Value, type: TypeFact | null): Value | null {
   if (self.kind !== 'instance' || self.holds === undefined || type === null) return null;
-  if (type.kind === 'union' || type.name === 'Promise') return type.args.map((arg) => heldAs(machine, self, arg)).find((held) => held !== null) ?? null;
-  const held = type.kind === 'reference' ? self.holds[machine.program.classFact(self.ref).typeParameters.indexOf(type.name)] : undefined;
+  if (type.kind === 'union' || type.name === 'Promise')
+    return type.args.map((arg) => heldAs(machine, self, arg)).find((held) => held !== null) ?? null;
+  const held =
+    type.kind === 'reference'
+      ? self.holds[machine.program.classFact(self.ref).typeParameters.indexOf(type.name)]
+      : undefined;
   return held === undefined || held.kind === 'unknown' ? null : held;
 }
 
@@ -69,7 +86,8 @@ export function heldAs(machine: Machine, self: Value, type: TypeFact | null): Va
 export function heldField(machine: Machine, self: InstanceValue, name: string): Value | null {
   if (self.holds === undefined) return null;
   const { fields, constructorId } = machine.program.classFact(self.ref);
-  const parameters = constructorId === null ? [] : machine.program.functionFact(self.ref.file, constructorId).parameters;
+  const parameters =
+    constructorId === null ? [] : machine.program.functionFact(self.ref.file, constructorId).parameters;
   const given = parameters.find(({ isField, binding }) => isField && binding.kind === 'name' && binding.name === name);
   return heldAs(machine, self, (given ?? fields.find((field) => field.name === name))?.type ?? null);
 }

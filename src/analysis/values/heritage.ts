@@ -43,7 +43,8 @@ function findHeritage(program: Program, ref: ClassRef): Heritage {
   let base = program.classFact(ref).base;
   while (base !== null && chain.length < 20) {
     const symbol = program.classBehind(file, base);
-    if (symbol?.kind !== 'class') return { chain, above: symbol, made: symbol === null ? { heir: chain.at(-1) as ClassRef, base } : null };
+    if (symbol?.kind !== 'class')
+      return { chain, above: symbol, made: symbol === null ? { heir: chain.at(-1) as ClassRef, base } : null };
     chain.push(symbol);
     const given = program.givenToMixin(file, base);
     base = given ?? program.classFact(symbol).base;
@@ -56,21 +57,31 @@ function findHeritage(program: Program, ref: ClassRef): Heritage {
 export function externalBase(machine: Machine, ref: ClassRef): ExternalValue | null {
   const { chain, above: base, made } = heritageOf(machine, ref);
   if (made !== null) return madeBase(machine, ref, valueOfBase(machine, made));
-  if (base?.kind === 'variable' || base?.kind === 'interface' || base?.kind === 'alias') return madeBase(machine, ref, valueOfSymbol(machine, base));
+  if (base?.kind === 'variable' || base?.kind === 'interface' || base?.kind === 'alias')
+    return madeBase(machine, ref, valueOfSymbol(machine, base));
   if (base?.kind !== 'external') return null;
   const last = chain.at(-1) as ClassRef;
-  const type = withTypeArgs(machine, last.file, externalType(machine, ...foreignBase(machine, base.module, base.name), entityOf(machine, chain)), machine.program.classFact(last).baseArgs);
+  const type = withTypeArgs(
+    machine,
+    last.file,
+    externalType(machine, ...foreignBase(machine, base.module, base.name), entityOf(machine, chain)),
+    machine.program.classFact(last).baseArgs,
+  );
   return asEntity(machine, { ...type, heir: ref }, ref);
 }
 
 /** Of a type whose heirs are entities that save themselves, the one of this class. */
 function asEntity(machine: Machine, value: ExternalValue, ref: ClassRef): ExternalValue {
-  return machine.catalog.type(`${value.module}:${value.type}`)?.isEntity === true ? { ...value, target: machine.program.classFact(ref).name, entity: ref } : value;
+  return machine.catalog.type(`${value.module}:${value.type}`)?.isEntity === true
+    ? { ...value, target: machine.program.classFact(ref).name, entity: ref }
+    : value;
 }
 
 /** A class that extends what a call has made: `const Model = mongoose.model('Order', schema); class Order extends Model`. An interface may share its name. */
 function madeBase(machine: Machine, ref: ClassRef, value: Value): ExternalValue | null {
-  const made = alternatives(value).find((one) => one.kind === 'external' || one.kind === 'symbol' || one.kind === 'class');
+  const made = alternatives(value).find(
+    (one) => one.kind === 'external' || one.kind === 'symbol' || one.kind === 'class',
+  );
   if (made === undefined) return null;
   // `compose(withViews, withSearch)(BaseModel)`
   const inner = made.kind === 'class' && made.ref !== ref ? externalBase(machine, made.ref) : null;

@@ -29,7 +29,14 @@ export function hungOn(machine: Machine, { file, id, scope }: FunctionValue, nam
   machine.variables.set(key, UNKNOWN); // a cycle ends here
   let value: Value = UNKNOWN;
   visitSteps(fillersOf(facts, owner), (e) => {
-    if (e.kind === 'assign' && e.target.kind === 'member' && e.target.name === name && e.target.object.kind === 'name' && e.target.object.name === owner) value = evaluate(machine, moduleFrame(machine, file), e.value);
+    if (
+      e.kind === 'assign' &&
+      e.target.kind === 'member' &&
+      e.target.name === name &&
+      e.target.object.kind === 'name' &&
+      e.target.object.name === owner
+    )
+      value = evaluate(machine, moduleFrame(machine, file), e.value);
   });
   machine.variables.set(key, value);
   return value;
@@ -41,8 +48,14 @@ const named = new WeakMap<FileFacts, ReadonlyMap<number, string>>();
 function nameOfFunction(facts: FileFacts, id: number): string | null {
   let names = named.get(facts);
   if (names === undefined) {
-    const held = facts.top.flatMap((step) => (step.kind === 'declare' && step.binding.kind === 'name' && step.value?.kind === 'function' ? [[step.value.id, step.binding.name] as const] : []));
-    const declared = Object.entries(facts.declarations).flatMap(([name, { kind, id: own }]) => (kind === 'function' ? [[own, name] as const] : []));
+    const held = facts.top.flatMap((step) =>
+      step.kind === 'declare' && step.binding.kind === 'name' && step.value?.kind === 'function'
+        ? [[step.value.id, step.binding.name] as const]
+        : [],
+    );
+    const declared = Object.entries(facts.declarations).flatMap(([name, { kind, id: own }]) =>
+      kind === 'function' ? [[own, name] as const] : [],
+    );
     named.set(facts, (names = new Map([...held, ...declared])));
   }
   return names.get(id) ?? null;

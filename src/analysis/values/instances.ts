@@ -20,7 +20,10 @@ function findInstances(machine: Machine, symbol: Symbol): Value {
   const chosen = self !== undefined && !standsForOthers(machine, self) ? own : all;
   const instances = chosen.slice(0, MOST_ALTERNATIVES).map((ref) => instanceOf(ref, chosen.length > 1));
   // Of a class with decorators, a container gives that very one.
-  const others = chosen === own && self !== undefined && machine.program.classFact(self).decorators.length === 0 ? all.filter((ref) => ref !== self) : chosen.slice(MOST_ALTERNATIVES);
+  const others =
+    chosen === own && self !== undefined && machine.program.classFact(self).decorators.length === 0
+      ? all.filter((ref) => ref !== self)
+      : chosen.slice(MOST_ALTERNATIVES);
   if (others.length > 0) leftOut.set(instances[0] as Value, others);
   return union(...instances);
 }
@@ -36,7 +39,11 @@ export function classesLeftOut(possible: readonly Value[]): readonly ClassRef[] 
 /** Whether a class is the base of others and no more, though it is not called abstract: nobody makes one, and a method of it does nothing, or says that it is not implemented. */
 function standsForOthers({ program }: Machine, ref: ClassRef): boolean {
   const { decorators, methods } = program.classFact(ref);
-  return decorators.length === 0 && methods.some(({ id }) => program.functionFact(ref.file, id).body.every(({ kind }) => kind === 'throw')) && !isMade(program, ref);
+  return (
+    decorators.length === 0 &&
+    methods.some(({ id }) => program.functionFact(ref.file, id).body.every(({ kind }) => kind === 'throw')) &&
+    !isMade(program, ref)
+  );
 }
 
 export function instanceOf(ref: ClassRef, isGuess = false): InstanceValue {

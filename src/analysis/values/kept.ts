@@ -45,9 +45,18 @@ export function callKeeper(machine: Machine, frame: Frame, receiver: ExternalVal
   if (keeps.run?.includes(method) === true) {
     const [value = UNKNOWN] = call.args;
     if (isMiddleware(machine, frame) && mayHoldHandle(machine.catalog, value)) machine.kept.around.set(place, value);
-    return within(machine, () => keep(machine, place, value), () => runCallbacks(machine, frame, { ...call, args: call.args.slice(1, 2) }, call.args.slice(2)));
+    return within(
+      machine,
+      () => keep(machine, place, value),
+      () => runCallbacks(machine, frame, { ...call, args: call.args.slice(1, 2) }, call.args.slice(2)),
+    );
   }
-  if (keeps.begin?.includes(method) === true) return within(machine, () => undefined, () => runCallbacks(machine, frame, call, [receiver]));
+  if (keeps.begin?.includes(method) === true)
+    return within(
+      machine,
+      () => undefined,
+      () => runCallbacks(machine, frame, call, [receiver]),
+    );
   if (keeps.get?.includes(method) === true) return keptAt(machine, receiver, nameOf(place, call.args[0]));
   if (keeps.set?.includes(method) !== true) return null;
   const [first = UNKNOWN, second] = call.args;
@@ -93,7 +102,13 @@ function keptAt(machine: Machine, receiver: ExternalValue, name: string): Value 
   if (held !== undefined) return held;
   if (!kept.known.has(name) && !kept.sought.has(name)) {
     kept.sought.add(name);
-    within(machine, () => { kept.values = NOTHING; }, () => runKeepers(machine, receiver));
+    within(
+      machine,
+      () => {
+        kept.values = NOTHING;
+      },
+      () => runKeepers(machine, receiver),
+    );
   }
   const around = kept.around.get(name);
   if (around !== undefined) return around;
@@ -104,10 +119,16 @@ function keptAt(machine: Machine, receiver: ExternalValue, name: string): Value 
 /** Whether a value is, or holds, the handle of a transaction, or may be given one later. What else is kept, an id of the request say, changes nothing. */
 function mayHoldHandle(catalog: Catalog, value: Value, depth = 0): boolean {
   return alternatives(value).some((each) => {
-    if (each.kind === 'external') return each.transaction.kind !== 'none' || (each.isUncertain && catalog.isStore(each.module)); // some caller's
+    if (each.kind === 'external')
+      return each.transaction.kind !== 'none' || (each.isUncertain && catalog.isStore(each.module)); // some caller's
     if (each.kind === 'instance') return each.transaction.kind !== 'none';
-    if (each.kind === 'map') return depth === 0 || valuesIn(each).some((inner) => mayHoldHandle(catalog, inner, depth + 1));
-    if (each.kind === 'object') return each.fields.size === 0 || (depth < 2 && [...each.fields.values()].some((inner) => mayHoldHandle(catalog, inner, depth + 1)));
+    if (each.kind === 'map')
+      return depth === 0 || valuesIn(each).some((inner) => mayHoldHandle(catalog, inner, depth + 1));
+    if (each.kind === 'object')
+      return (
+        each.fields.size === 0 ||
+        (depth < 2 && [...each.fields.values()].some((inner) => mayHoldHandle(catalog, inner, depth + 1)))
+      );
     return false;
   });
 }
@@ -118,7 +139,8 @@ function runKeepers(machine: Machine, { module, type, target }: ExternalValue): 
   const names = new Set([...(keeps?.run ?? []), ...(keeps?.set ?? [])]);
   const maker = target?.slice(0, target.lastIndexOf(':')) ?? '';
   for (const facts of machine.program.files.values()) {
-    if (facts.file === maker || facts.imports.some(({ local }) => isFrom(machine, facts, local, module, maker))) runCallers(machine, facts, names);
+    if (facts.file === maker || facts.imports.some(({ local }) => isFrom(machine, facts, local, module, maker)))
+      runCallers(machine, facts, names);
   }
 }
 
@@ -136,7 +158,13 @@ function runCallers(machine: Machine, facts: FileFacts, names: ReadonlySet<strin
   }
   for (const fact of homes) {
     const ref = fact.classId === null ? null : { file: facts.file, id: fact.classId };
-    const value: FunctionValue = { kind: 'function', file: facts.file, id: fact.id, self: ref === null ? UNKNOWN : fact.isStatic ? { kind: 'class', ref } : instanceOf(ref), scope: null };
+    const value: FunctionValue = {
+      kind: 'function',
+      file: facts.file,
+      id: fact.id,
+      self: ref === null ? UNKNOWN : fact.isStatic ? { kind: 'class', ref } : instanceOf(ref),
+      scope: null,
+    };
     runFunction(machine, { value, args: [], home: homeOf(machine, facts.file, fact), isEntry: true });
   }
 }

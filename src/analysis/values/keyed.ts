@@ -7,7 +7,10 @@ import { instanceOf } from './instances.js';
 import { alternatives, union, UNKNOWN, type FunctionValue, type Value } from './values.js';
 import { visitSteps } from '../walk-expressions.js';
 
-const indexes = new WeakMap<Program, ReadonlyMap<string, readonly { readonly file: string; readonly fact: FunctionFact }[]>>();
+const indexes = new WeakMap<
+  Program,
+  ReadonlyMap<string, readonly { readonly file: string; readonly fact: FunctionFact }[]>
+>();
 
 /** What a constant of a module stands for as the key of a member: `context[MANAGER] = manager`. Null: the key is no such constant. */
 export function constantKey({ program }: Machine, { file }: Pick<Frame, 'file'>, index: Expression): string | null {
@@ -24,12 +27,20 @@ export function keyedMember(machine: Machine, frame: Frame, ref: ClassRef, index
     machine.variables.set(name, UNKNOWN); // a cycle ends here
     for (const { file, fact } of settersOf(machine, key)) {
       const owner = fact.classId === null ? null : { file, id: fact.classId };
-      const value: FunctionValue = { kind: 'function', file, id: fact.id, self: owner === null ? UNKNOWN : fact.isStatic ? { kind: 'class', ref: owner } : instanceOf(owner), scope: null };
+      const value: FunctionValue = {
+        kind: 'function',
+        file,
+        id: fact.id,
+        self: owner === null ? UNKNOWN : fact.isStatic ? { kind: 'class', ref: owner } : instanceOf(owner),
+        scope: null,
+      };
       runFunction(machine, { value, args: [], home: homeOf(machine, file, fact), isEntry: true });
     }
   }
   const values = alternatives(machine.assigned.get(name) ?? UNKNOWN);
-  const handles = values.flatMap((value) => (value.kind === 'external' && value.transaction.kind !== 'none' ? [{ ...value, isUncertain: false }] : []));
+  const handles = values.flatMap((value) =>
+    value.kind === 'external' && value.transaction.kind !== 'none' ? [{ ...value, isUncertain: false }] : [],
+  );
   return union(...(handles.length > 0 ? handles : values));
 }
 
@@ -45,7 +56,8 @@ function makeIndex(machine: Machine): Map<string, { file: string; fact: Function
     const { file, functions } = facts;
     for (const fact of functions) {
       visitSteps(fact.body, (e) => {
-        const key = e.kind === 'assign' && e.target.kind === 'index' ? constantKey(machine, { file }, e.target.index) : null;
+        const key =
+          e.kind === 'assign' && e.target.kind === 'index' ? constantKey(machine, { file }, e.target.index) : null;
         if (key === null) return;
         const home = homeFact(facts, fact);
         const setters = index.get(key) ?? [];

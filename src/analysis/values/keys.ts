@@ -42,28 +42,52 @@ function keyWithin(value: Value, depth: number, left: Left): string {
   left.parts -= 1;
   if (left.parts < 0) return value.kind;
   switch (value.kind) {
-    case 'external': return `x:${value.module}:${value.type}:${value.target ?? ''}:${transactionKey(value.transaction)}:${value.token ?? ''}:${value.isUncertain ? 1 : 0}:${value.sql?.join('|') ?? ''}${value.madeAt ?? ''}${value.isMade === true ? '!' : ''}${value.isNew === true ? '*' : ''}${value.extra === null ? '' : fieldKeys(value.extra, depth, left)}`;
-    case 'symbol': return `s:${value.module}:${value.name}`;
-    case 'namespace': return `n:${numberOf(value.file)}`;
-    case 'class': return `c:${numberOf(value.ref.file)}:${value.ref.id}`;
-    case 'instance': return `i:${numberOf(value.ref.file)}:${value.ref.id}:${value.ref.madeAt ?? ''}:${transactionKey(value.transaction)}:${value.isGuess ? 1 : 0}${value.hasOwnLists === true ? '+' : ''}${value.isNew === true ? '*' : ''}${value.connections === undefined ? '' : `&${[...value.connections.keys()].join()}${allKeys([...value.connections.values()], depth, left)}`}${value.functions?.join() ?? ''}${value.table === undefined ? '' : `#${value.table.name}`}${value.holds === undefined ? '' : `<${allKeys(value.holds, depth, left)}>`}`;
-    case 'function': return `f:${numberOf(value.file)}:${value.id}${value.within === undefined ? '' : `@${value.within.id}`}${value.isBare === true ? '-' : ''}${value.isNext === true ? '>' : ''}${allKeys(value.preset, depth, left)}`;
-    case 'method': return `m:${innerKey(value.object, depth, left)}.${value.name}${allKeys(value.preset, depth, left)}`;
-    case 'string': return `${value.varies === true ? '~' : ''}"${value.value}${value.isLiteral === true ? '"' : ''}`;
-    case 'boolean': return `b:${value.value}`;
-    case 'template': return `t:${value.text}`;
-    case 'object': return `o:${value.isGuess === true ? '?' : ''}${numberOf(value.id)}${fieldKeys(value.fields, depth, left)}`;
-    case 'array': return `a:${value.isWhole === true && value.items.length === 0 ? '0' : itemKeys(value.items, depth, left)}`;
-    case 'map': return `map:${itemKeys([...value.declared, ...value.values, ...[...value.keyed.values()].flat()], depth, left)}`;
-    case 'enum': return `e:${numberOf(value.file)}:${value.name}`;
-    case 'event': return `v:${value.id}`;
-    case 'maker': return `=>${innerKey(value.of, depth, left)}`;
-    case 'resolver': return `r:${value.id}`;
-    case 'written': return `${value.isError === true ? '!' : ''}w:${numberOf(value.write.span.file)}:${value.write.span.start}`;
-    case 'union': return `u:${value.of.map((each) => keyWithin(each, depth, left)).join('|')}`;
-    case 'decorated': return `@${value.id}`;
-    case 'undefined': return value.otherwise === undefined ? `undefined${value.isCertain === true ? '!' : ''}` : `undefined:${innerKey(value.otherwise, depth, left)}`;
-    case 'unknown': return `?${value.foreign ?? ''}${allKeys(value.runs, depth, left)}`;
+    case 'external':
+      return `x:${value.module}:${value.type}:${value.target ?? ''}:${transactionKey(value.transaction)}:${value.token ?? ''}:${value.isUncertain ? 1 : 0}:${value.sql?.join('|') ?? ''}${value.madeAt ?? ''}${value.isMade === true ? '!' : ''}${value.isNew === true ? '*' : ''}${value.extra === null ? '' : fieldKeys(value.extra, depth, left)}`;
+    case 'symbol':
+      return `s:${value.module}:${value.name}`;
+    case 'namespace':
+      return `n:${numberOf(value.file)}`;
+    case 'class':
+      return `c:${numberOf(value.ref.file)}:${value.ref.id}`;
+    case 'instance':
+      return `i:${numberOf(value.ref.file)}:${value.ref.id}:${value.ref.madeAt ?? ''}:${transactionKey(value.transaction)}:${value.isGuess ? 1 : 0}${value.hasOwnLists === true ? '+' : ''}${value.isNew === true ? '*' : ''}${value.connections === undefined ? '' : `&${[...value.connections.keys()].join()}${allKeys([...value.connections.values()], depth, left)}`}${value.functions?.join() ?? ''}${value.table === undefined ? '' : `#${value.table.name}`}${value.holds === undefined ? '' : `<${allKeys(value.holds, depth, left)}>`}`;
+    case 'function':
+      return `f:${numberOf(value.file)}:${value.id}${value.within === undefined ? '' : `@${value.within.id}`}${value.isBare === true ? '-' : ''}${value.isNext === true ? '>' : ''}${allKeys(value.preset, depth, left)}`;
+    case 'method':
+      return `m:${innerKey(value.object, depth, left)}.${value.name}${allKeys(value.preset, depth, left)}`;
+    case 'string':
+      return `${value.varies === true ? '~' : ''}"${value.value}${value.isLiteral === true ? '"' : ''}`;
+    case 'boolean':
+      return `b:${value.value}`;
+    case 'template':
+      return `t:${value.text}`;
+    case 'object':
+      return `o:${value.isGuess === true ? '?' : ''}${numberOf(value.id)}${fieldKeys(value.fields, depth, left)}`;
+    case 'array':
+      return `a:${value.isWhole === true && value.items.length === 0 ? '0' : itemKeys(value.items, depth, left)}`;
+    case 'map':
+      return `map:${itemKeys([...value.declared, ...value.values, ...[...value.keyed.values()].flat()], depth, left)}`;
+    case 'enum':
+      return `e:${numberOf(value.file)}:${value.name}`;
+    case 'event':
+      return `v:${value.id}`;
+    case 'maker':
+      return `=>${innerKey(value.of, depth, left)}`;
+    case 'resolver':
+      return `r:${value.id}`;
+    case 'written':
+      return `${value.isError === true ? '!' : ''}w:${numberOf(value.write.span.file)}:${value.write.span.start}`;
+    case 'union':
+      return `u:${value.of.map((each) => keyWithin(each, depth, left)).join('|')}`;
+    case 'decorated':
+      return `@${value.id}`;
+    case 'undefined':
+      return value.otherwise === undefined
+        ? `undefined${value.isCertain === true ? '!' : ''}`
+        : `undefined:${innerKey(value.otherwise, depth, left)}`;
+    case 'unknown':
+      return `?${value.foreign ?? ''}${allKeys(value.runs, depth, left)}`;
   }
 }
 

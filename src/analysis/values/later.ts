@@ -21,9 +21,14 @@ export interface Place {
 export function orLater(machine: Machine, value: Value, place: Place): Value {
   const { self } = place;
   const facts = machine.program.facts(place.file);
-  const isGiven = assignersOf(facts, place.target).some(({ classId }) => self.kind !== 'instance' || classId === self.ref.id);
+  const isGiven = assignersOf(facts, place.target).some(
+    ({ classId }) => self.kind !== 'instance' || classId === self.ref.id,
+  );
   if (value.kind === 'function' && isGiven) return either(value, assignedLater(machine, place));
-  if (!mayBeStatement(value)) return (isGiven && mayBeReplaced(value, facts, place.target)) || assignersAtTop(facts, place.target).length > 0 ? varying(value) : value;
+  if (!mayBeStatement(value))
+    return (isGiven && mayBeReplaced(value, facts, place.target)) || assignersAtTop(facts, place.target).length > 0
+      ? varying(value)
+      : value;
   const later = assignedLater(machine, place);
   return isGiven || isTold(later) ? either(value, later) : value;
 }
@@ -31,7 +36,8 @@ export function orLater(machine: Machine, value: Value, place: Place): Value {
 /** A bus within the process may only stand in until a method has connected to a broker: then it is the client of that. */
 export function orBroker(machine: Machine, value: Value, place: Place): Value {
   const transportOf = (each: Value): string | null => {
-    const matcher = each.kind === 'external' ? machine.catalog.effect(`${each.module}:${each.type}`, 'publish')?.matcher : undefined;
+    const matcher =
+      each.kind === 'external' ? machine.catalog.effect(`${each.module}:${each.type}`, 'publish')?.matcher : undefined;
     return matcher !== undefined && 'bus' in matcher ? matcher.transport : null;
   };
   if (transportOf(value) !== 'in-process') return value;
@@ -47,9 +53,26 @@ export function mayBeReplaced(value: Value, facts: FileFacts, target: string): b
 export function assignedLater(machine: Machine, { file, target, key, self }: Place): Value {
   for (const fact of assignersOf(machine.program.facts(file), target)) {
     if (self.kind === 'instance' && fact.classId !== self.ref.id) continue;
-    if (self.kind === 'class' && target.startsWith('this.') && !(fact.isStatic && fact.classId === self.ref.id)) continue;
-    const value: Value = { kind: 'function', file, id: fact.id, self: (self.kind === 'class' || self.kind === 'unknown') && fact.classId !== null && !fact.isStatic ? instanceOf({ file, id: fact.classId }) : self, scope: null };
-    apart(machine.lists, () => runFunction(machine, { value, args: givenTo(machine, self, fact), home: functionRef(machine, file, fact), isEntry: true }));
+    if (self.kind === 'class' && target.startsWith('this.') && !(fact.isStatic && fact.classId === self.ref.id))
+      continue;
+    const value: Value = {
+      kind: 'function',
+      file,
+      id: fact.id,
+      self:
+        (self.kind === 'class' || self.kind === 'unknown') && fact.classId !== null && !fact.isStatic
+          ? instanceOf({ file, id: fact.classId })
+          : self,
+      scope: null,
+    };
+    apart(machine.lists, () =>
+      runFunction(machine, {
+        value,
+        args: givenTo(machine, self, fact),
+        home: functionRef(machine, file, fact),
+        isEntry: true,
+      }),
+    );
   }
   return machine.assigned.get(key) ?? UNKNOWN;
 }

@@ -28,11 +28,22 @@ interface Field {
  * `check.setNext(save).setNext(tell)`, and behind the last one comes nothing. The value itself where there is no such chain.
  */
 export function linkedValue(machine: Machine, { ref, owner, name }: Field, declared: Value): Value {
-  const kinds = alternatives(declared).filter((value): value is InstanceValue => value.kind === 'instance' && value.isGuess);
-  if (kinds.length < 2 || !kinds.some((kind) => chainOf(machine, kind.ref).some((each) => classKey(each) === classKey(owner)))) return declared;
-  const linkers = assignersOf(machine.program.facts(owner.file), `this.${name}`).filter((fact) => fact.classId === owner.id && fact.name !== 'constructor');
+  const kinds = alternatives(declared).filter(
+    (value): value is InstanceValue => value.kind === 'instance' && value.isGuess,
+  );
+  if (
+    kinds.length < 2 ||
+    !kinds.some((kind) => chainOf(machine, kind.ref).some((each) => classKey(each) === classKey(owner)))
+  )
+    return declared;
+  const linkers = assignersOf(machine.program.facts(owner.file), `this.${name}`).filter(
+    (fact) => fact.classId === owner.id && fact.name !== 'constructor',
+  );
   for (const linker of linkers) if (linker.name !== null) followLinks(machine, linker.name);
-  const next = (of: ClassRef): readonly Value[] => alternatives(machine.assigned.get(`${classKey(of)}.${name}`) ?? UNDEFINED).filter((value) => value.kind === 'instance' && !value.isGuess);
+  const next = (of: ClassRef): readonly Value[] =>
+    alternatives(machine.assigned.get(`${classKey(of)}.${name}`) ?? UNDEFINED).filter(
+      (value) => value.kind === 'instance' && !value.isGuess,
+    );
   if (![ref, ...kinds.map((kind) => kind.ref)].some((each) => next(each).length > 0)) return declared;
   return next(ref).length === 0 ? NOBODY : union(...next(ref));
 }
@@ -43,7 +54,9 @@ function followLinks(machine: Machine, method: string): void {
   followed.set(machine.program, known);
   if (known.has(method)) return;
   known.add(method);
-  apart(machine.lists, () => callsOf(machine.program, method).forEach(({ file, home, call }) => valueAt(machine, file, home, call)));
+  apart(machine.lists, () =>
+    callsOf(machine.program, method).forEach(({ file, home, call }) => valueAt(machine, file, home, call)),
+  );
 }
 
 interface Link {
@@ -55,9 +68,12 @@ interface Link {
 function callsOf(program: Program, method: string): readonly Link[] {
   const links: Link[] = [];
   for (const { file, top, functions } of program.files.values()) {
-    const note = (home: FunctionFact | null) => (e: Expression): void => {
-      if (e.kind === 'call' && e.callee.kind === 'member' && e.callee.name === method && links.length < MOST_LINKS) links.push({ file, home, call: e });
-    };
+    const note =
+      (home: FunctionFact | null) =>
+      (e: Expression): void => {
+        if (e.kind === 'call' && e.callee.kind === 'member' && e.callee.name === method && links.length < MOST_LINKS)
+          links.push({ file, home, call: e });
+      };
     visitSteps(top, note(null));
     for (const fact of functions) visitSteps(fact.body, note(fact));
   }

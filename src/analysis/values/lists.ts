@@ -56,10 +56,23 @@ export function noLists(): Lists {
 }
 
 /** Counts a list as kept by an object or a class. Gives the value. */
-export function keepList(lists: Lists, value: Value, { isEmptied = false, isOfRequest = false }: Partial<Pick<KeptList, 'isEmptied' | 'isOfRequest'>> = {}): Value {
+export function keepList(
+  lists: Lists,
+  value: Value,
+  { isEmptied = false, isOfRequest = false }: Partial<Pick<KeptList, 'isEmptied' | 'isOfRequest'>> = {},
+): Value {
   if (value.kind === 'array' && !lists.known.has(value.items)) {
     const initial = [...value.items];
-    lists.known.set(value.items, { items: value.items, ever: [...initial], isOwn: false, initial, isFilled: false, isEmptied, isOfRequest, mark: null });
+    lists.known.set(value.items, {
+      items: value.items,
+      ever: [...initial],
+      isOwn: false,
+      initial,
+      isFilled: false,
+      isEmptied,
+      isOfRequest,
+      mark: null,
+    });
   }
   return value;
 }
@@ -167,7 +180,8 @@ function put(lists: Lists, { list, values, isReset, isNew }: Put): void {
   if (!list.isOwn) {
     list.isOwn = true;
     // Who is told of events is told of them whoever was there first; events are those of whoever has put them there.
-    if (isNew === true || !list.items.some(isCallable)) list.items.splice(0, list.items.length, ...(isNew === true ? [] : list.initial));
+    if (isNew === true || !list.items.some(isCallable))
+      list.items.splice(0, list.items.length, ...(isNew === true ? [] : list.initial));
   }
   if (isReset) list.items.length = 0;
   list.isFilled ||= values.length > 0;
@@ -208,10 +222,14 @@ export function endRun(lists: Lists, { outer, from }: RunStart): ListUse | undef
 /** What a run has put into each list, at once: who calls it twice, and is called twice, would have it all four times. */
 function condensed(log: readonly Put[]): readonly Put[] {
   if (log.length < 2) return log;
-  const byList = new Map<KeptList, { readonly values: Set<Value>; readonly isReset: boolean; readonly isNew: boolean | undefined }>();
+  const byList = new Map<
+    KeptList,
+    { readonly values: Set<Value>; readonly isReset: boolean; readonly isNew: boolean | undefined }
+  >();
   for (const { list, values, isReset, isNew } of log) {
     const before = byList.get(list);
-    const all = before === undefined || isReset ? { values: new Set<Value>(), isReset, isNew: before?.isNew ?? isNew } : before;
+    const all =
+      before === undefined || isReset ? { values: new Set<Value>(), isReset, isNew: before?.isNew ?? isNew } : before;
     for (const value of values) if (all.values.size < MOST_ITEMS) all.values.add(value);
     byList.set(list, all);
   }
@@ -236,7 +254,12 @@ export function keyAtStart(key: string, { reads }: ListUse): string {
 
 /** Whether an entry has found in a list what others had put there, and there is more by now. */
 export function isStale(use: ListUse | undefined): boolean {
-  return use !== undefined && [...use.reads].some(([list, mark]) => !use.puts.some((each) => each.list === list) && !list.isOwn && mark !== markOf(list));
+  return (
+    use !== undefined &&
+    [...use.reads].some(
+      ([list, mark]) => !use.puts.some((each) => each.list === list) && !list.isOwn && mark !== markOf(list),
+    )
+  );
 }
 
 /** Whether one more run of a function is told apart from the others by lists. */

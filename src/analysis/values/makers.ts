@@ -7,7 +7,9 @@ import { valueAt } from './sites.js';
 import { alternatives, union, UNKNOWN, type FunctionValue, type Value } from './values.js';
 
 /** A function that says what it makes, or a variable that is declared as that: `const store: Store = { … }`. */
-type Maker = { readonly file: string; readonly makes: Written } & ({ readonly id: number } | { readonly object: Expression });
+type Maker = { readonly file: string; readonly makes: Written } & (
+  { readonly id: number } | { readonly object: Expression }
+);
 
 /** A type in the file that writes it. `isLater`: a function gives it that is made first, `createStore(db): () => Store`. */
 interface Written {
@@ -31,7 +33,9 @@ export function madeObjects(machine: Machine, symbol: Symbol, members: readonly 
   machine.instances.set(key, UNKNOWN);
   const makers = makersOf(machine.program, symbol);
   if (makers.length > MOST_MAKERS) return UNKNOWN;
-  const declared = makers.flatMap((maker) => ('object' in maker ? alternatives(valueAt(machine, maker.file, null, maker.object)) : []));
+  const declared = makers.flatMap((maker) =>
+    'object' in maker ? alternatives(valueAt(machine, maker.file, null, maker.object)) : [],
+  );
   machine.instances.set(key, eachOf(declared)); // a function may need one itself, or only give one of them
   const made = eachOf([...declared, ...makers.flatMap((maker) => ('id' in maker ? madeBy(machine, maker) : []))]);
   const chosen = alternatives(made).length > MOST ? UNKNOWN : made;
@@ -41,24 +45,39 @@ export function madeObjects(machine: Machine, symbol: Symbol, members: readonly 
 
 /** Several are guesses: the service runs with one of them. */
 function eachOf(values: readonly Value[]): Value {
-  const objects = alternatives(union(...values)).filter((value) => value.kind === 'object' || value.kind === 'instance');
+  const objects = alternatives(union(...values)).filter(
+    (value) => value.kind === 'object' || value.kind === 'instance',
+  );
   return union(...(objects.length < 2 ? objects : objects.map((each) => ({ ...each, isGuess: true }))));
 }
 
 function madeBy(machine: Machine, { file, id, makes }: Extract<Maker, { readonly id: number }>): readonly Value[] {
   const made = resultsOf(machine, { kind: 'function', file, id, self: UNKNOWN, scope: null });
-  return makes.isLater === true ? made.flatMap((each) => (each.kind === 'function' ? resultsOf(machine, each) : [])) : made;
+  return makes.isLater === true
+    ? made.flatMap((each) => (each.kind === 'function' ? resultsOf(machine, each) : []))
+    : made;
 }
 
 function resultsOf(machine: Machine, fn: FunctionValue): readonly Value[] {
-  return alternatives(runFunction(machine, { value: fn, args: [], home: homeOf(machine, fn.file, machine.program.functionFact(fn.file, fn.id)), isEntry: true }).value);
+  return alternatives(
+    runFunction(machine, {
+      value: fn,
+      args: [],
+      home: homeOf(machine, fn.file, machine.program.functionFact(fn.file, fn.id)),
+      isEntry: true,
+    }).value,
+  );
 }
 
 function makersOf(program: Program, symbol: Symbol): readonly Maker[] {
-  return makersIn(program).get('name' in symbol ? symbol.name : '')?.filter(({ makes: { file, type } }) => {
-    const found = symbolOf(program, file, type);
-    return found !== null && symbolKey(found) === symbolKey(symbol);
-  }) ?? [];
+  return (
+    makersIn(program)
+      .get('name' in symbol ? symbol.name : '')
+      ?.filter(({ makes: { file, type } }) => {
+        const found = symbolOf(program, file, type);
+        return found !== null && symbolKey(found) === symbolKey(symbol);
+      }) ?? []
+  );
 }
 
 /** Functions and objects at the top of modules, by the last name of the type that they give or have. */
@@ -81,19 +100,34 @@ function findMakers(program: Program): ReadonlyMap<string, readonly Maker[]> {
       if (makes !== null) note({ file, makes, id });
     }
     for (const step of top) {
-      if (step.kind === 'declare' && step.type?.kind === 'reference' && step.value?.kind === 'object') note({ file, makes: { file, type: step.type }, object: step.value });
+      if (step.kind === 'declare' && step.type?.kind === 'reference' && step.value?.kind === 'object')
+        note({ file, makes: { file, type: step.type }, object: step.value });
     }
   }
   return found;
 }
 
-function givenBy(program: Program, { file, type, isLater }: { readonly file: string; readonly type: TypeFact | null | undefined; readonly isLater?: boolean }): Written | null {
-  if (type?.kind === 'function') return isLater === true ? null : givenBy(program, { file, type: type.args[0], isLater: true });
+function givenBy(
+  program: Program,
+  {
+    file,
+    type,
+    isLater,
+  }: { readonly file: string; readonly type: TypeFact | null | undefined; readonly isLater?: boolean },
+): Written | null {
+  if (type?.kind === 'function')
+    return isLater === true ? null : givenBy(program, { file, type: type.args[0], isLater: true });
   if (type?.kind !== 'reference') return null;
-  if (type.name === 'Promise' || type.name === 'Effect.Effect') return givenBy(program, { file, type: type.args[0], ...(isLater === true ? { isLater } : {}) });
+  if (type.name === 'Promise' || type.name === 'Effect.Effect')
+    return givenBy(program, { file, type: type.args[0], ...(isLater === true ? { isLater } : {}) });
   const symbol = isLater === true ? null : symbolOf(program, file, type);
-  const alias = symbol?.kind === 'alias' ? program.facts(symbol.file).aliases.find(({ name }) => name === symbol.name)?.type : undefined;
-  return symbol?.kind === 'alias' && alias?.kind === 'function' ? givenBy(program, { file: symbol.file, type: alias }) : { file, type, ...(isLater === true ? { isLater } : {}) };
+  const alias =
+    symbol?.kind === 'alias'
+      ? program.facts(symbol.file).aliases.find(({ name }) => name === symbol.name)?.type
+      : undefined;
+  return symbol?.kind === 'alias' && alias?.kind === 'function'
+    ? givenBy(program, { file: symbol.file, type: alias })
+    : { file, type, ...(isLater === true ? { isLater } : {}) };
 }
 
 function symbolOf(program: Program, file: string, { module, name }: TypeFact): Symbol | null {

@@ -2,7 +2,17 @@ import type { Call } from '../run/calls.js';
 import { classKey, type Machine } from '../run/machine.js';
 import { handOver } from '../run/closures.js';
 import { mayBeStatement } from './texts.js';
-import { addItem, alternatives, MOST_ITEMS, OF_THE_LANGUAGE, orElse, union, UNKNOWN, varying, type Value } from './values.js';
+import {
+  addItem,
+  alternatives,
+  MOST_ITEMS,
+  OF_THE_LANGUAGE,
+  orElse,
+  union,
+  UNKNOWN,
+  varying,
+  type Value,
+} from './values.js';
 
 export type MapValue = Extract<Value, { kind: 'map' }>;
 
@@ -21,16 +31,23 @@ export function valuesIn({ declared, values, keyed }: MapValue): readonly Value[
 }
 
 /** What a call on a map yields; null: it goes through it. */
-export function callMap(machine: Machine, map: MapValue, { method, args: [key = UNKNOWN, value = UNKNOWN] }: Pick<Call, 'method' | 'args'>): Value | null {
+export function callMap(
+  machine: Machine,
+  map: MapValue,
+  { method, args: [key = UNKNOWN, value = UNKNOWN] }: Pick<Call, 'method' | 'args'>,
+): Value | null {
   const name = nameOf(key);
   switch (method) {
-    case 'get': return name === null ? held(map) : heldUnder(map, name);
+    case 'get':
+      return name === null ? held(map) : heldUnder(map, name);
     case 'set':
       handOver(machine, [value]);
       put(map, name, value);
       return map;
-    case 'forEach': return null;
-    default: return OF_THE_LANGUAGE;
+    case 'forEach':
+      return null;
+    default:
+      return OF_THE_LANGUAGE;
   }
 }
 
@@ -45,7 +62,9 @@ function heldUnder(map: MapValue, name: string): Value {
   const own = map.keyed.get(name) ?? (map.declared.some(isList) ? [{ kind: 'array' as const, items: [] }] : []);
   if (own.length > 0 && map.keyed.size < MOST_ITEMS) map.keyed.set(name, own);
   const found = [...own, ...map.values];
-  const declared = found.some(tells) ? [] : map.declared.map((value) => (value.kind === 'array' ? { ...value, items: [...value.items] } : value));
+  const declared = found.some(tells)
+    ? []
+    : map.declared.map((value) => (value.kind === 'array' ? { ...value, items: [...value.items] } : value));
   return varying(orElse(union(...found, ...declared), OF_THE_LANGUAGE));
 }
 
@@ -66,7 +85,9 @@ function put(map: MapValue, name: string | null, value: Value): void {
     return;
   }
   // Whoever does not know the key may have found what he puts there under all of them.
-  const known = new Set([...map.keyed.values()].flat().flatMap((each) => (each.kind === 'array' ? [each, ...each.items] : [each])));
+  const known = new Set(
+    [...map.keyed.values()].flat().flatMap((each) => (each.kind === 'array' ? [each, ...each.items] : [each])),
+  );
   for (const each of alternatives(value)) {
     if (each.kind !== 'array') {
       if (isThing(each)) addItem(map.values, each);
@@ -78,5 +99,12 @@ function put(map: MapValue, name: string | null, value: Value): void {
 }
 
 function isThing(value: Value): boolean {
-  return mayBeStatement(value) || value.kind === 'external' || value.kind === 'class' || value.kind === 'instance' || value.kind === 'function' || value.kind === 'object';
+  return (
+    mayBeStatement(value) ||
+    value.kind === 'external' ||
+    value.kind === 'class' ||
+    value.kind === 'instance' ||
+    value.kind === 'function' ||
+    value.kind === 'object'
+  );
 }

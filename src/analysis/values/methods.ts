@@ -11,20 +11,30 @@ import { externalOf, UNKNOWN, type ExternalValue, type Value } from './values.js
 export type Methods = Map<string, Map<string, Value>>;
 
 /** A model or a schema with the methods that the project gives it, those of the schema that it is made of among them. Of one model there are many values. */
-export function withMethods(machine: Machine, value: ExternalValue, name: string | null, made: readonly Value[] = []): ExternalValue {
+export function withMethods(
+  machine: Machine,
+  value: ExternalValue,
+  name: string | null,
+  made: readonly Value[] = [],
+): ExternalValue {
   const type = `${value.module}:${value.type}`;
   if (name === null || machine.catalog.type(type)?.collects === undefined) return value;
   const key = `${type}#${name}`;
   const methods = machine.added.get(key) ?? new Map<string, Value>();
   machine.added.set(key, methods);
   for (const given of made) {
-    if (given.kind === 'external' && given.module === value.module && given.extra !== null) for (const [method, fn] of given.extra) methods.set(method, fn);
+    if (given.kind === 'external' && given.module === value.module && given.extra !== null)
+      for (const [method, fn] of given.extra) methods.set(method, fn);
   }
   return { ...value, extra: methods };
 }
 
 /** A model with the methods that an object literal gives it; `this` in them is the model, or a row of it. */
-export function extended(machine: Machine, model: ExternalValue, own: readonly (readonly [string, Value])[]): ExternalValue {
+export function extended(
+  machine: Machine,
+  model: ExternalValue,
+  own: readonly (readonly [string, Value])[],
+): ExternalValue {
   // All that know it by its name see the same.
   const methods = [...machine.added.values()].find((each) => each === model.extra) ?? new Map(model.extra ?? []);
   const made = { ...model, extra: methods };
@@ -38,8 +48,14 @@ export function extended(machine: Machine, model: ExternalValue, own: readonly (
 }
 
 /** Notes `schema.methods.rename = …`, `schema.statics = { … }`, `Order.place = …`, `Order.prototype.cancel = …`. False: nothing of the kind. */
-export function noteMethod(machine: Machine, target: Extract<Expression, { kind: 'member' }>, value: Value, valueOf: (e: Expression) => Value): boolean {
-  if (value.kind === 'object' && [...value.fields.values()].some(({ kind }) => kind === 'function')) return noteMethods(machine, valueOf(target.object), { into: target.name, args: [value] });
+export function noteMethod(
+  machine: Machine,
+  target: Extract<Expression, { kind: 'member' }>,
+  value: Value,
+  valueOf: (e: Expression) => Value,
+): boolean {
+  if (value.kind === 'object' && [...value.fields.values()].some(({ kind }) => kind === 'function'))
+    return noteMethods(machine, valueOf(target.object), { into: target.name, args: [value] });
   if (value.kind !== 'function') return false;
   const direct = valueOf(target.object);
   if (direct.kind === 'external') return add(machine, direct, '', target.name, value);
@@ -49,9 +65,14 @@ export function noteMethod(machine: Machine, target: Extract<Expression, { kind:
 }
 
 /** Notes the methods of an object, or one that is given behind its name. False: the owner collects none there. */
-export function noteMethods(machine: Machine, owner: Value, { into, args: [first, second = UNKNOWN] }: { readonly into: string; readonly args: readonly Value[] }): boolean {
+export function noteMethods(
+  machine: Machine,
+  owner: Value,
+  { into, args: [first, second = UNKNOWN] }: { readonly into: string; readonly args: readonly Value[] },
+): boolean {
   if (owner.kind !== 'external') return false;
-  const given = first?.kind === 'string' ? [[first.value, second] as const] : first?.kind === 'object' ? [...first.fields] : [];
+  const given =
+    first?.kind === 'string' ? [[first.value, second] as const] : first?.kind === 'object' ? [...first.fields] : [];
   return given.filter(([name, fn]) => fn.kind === 'function' && add(machine, owner, into, name, fn)).length > 0;
 }
 
@@ -59,31 +80,58 @@ export function noteMethods(machine: Machine, owner: Value, { into, args: [first
 const EVERY = '*';
 
 /** Notes the methods that a call gives the models of a client. */
-export function noteModelMethods({ added }: Machine, { anyMember, extendsMembers }: TypeShape, given: Value | undefined): void {
+export function noteModelMethods(
+  { added }: Machine,
+  { anyMember, extendsMembers }: TypeShape,
+  given: Value | undefined,
+): void {
   const models = given?.kind === 'object' ? given.fields.get(extendsMembers?.property ?? '') : undefined;
   for (const [model, own] of models?.kind === 'object' ? models.fields : []) {
-    const methods = getOrMake(added, `${anyMember}#${model === extendsMembers?.all ? EVERY : model}`, () => new Map<string, Value>());
+    const methods = getOrMake(
+      added,
+      `${anyMember}#${model === extendsMembers?.all ? EVERY : model}`,
+      () => new Map<string, Value>(),
+    );
     for (const [name, fn] of own.kind === 'object' ? own.fields : []) if (fn.kind === 'function') methods.set(name, fn);
   }
 }
 
 /** Such a method of a model; undefined: it was given none of this name. */
-export function findModelMethod({ added }: Machine, { module, type, target }: ExternalValue, name: string): Value | undefined {
-  return target === null ? undefined : (added.get(`${module}:${type}#${target}`)?.get(name) ?? added.get(`${module}:${type}#${EVERY}`)?.get(name));
+export function findModelMethod(
+  { added }: Machine,
+  { module, type, target }: ExternalValue,
+  name: string,
+): Value | undefined {
+  return target === null
+    ? undefined
+    : (added.get(`${module}:${type}#${target}`)?.get(name) ?? added.get(`${module}:${type}#${EVERY}`)?.get(name));
 }
 
 /** Whether it is a model that is known by its name alone, and may have yet to be made: `mongoose.models.Order || mongoose.model('Order', schema)`. */
 export function isOnlyNamed({ catalog }: Machine, value: Value): boolean {
-  return value.kind === 'external' && value.extra?.size === 0 && value.isRow !== true && catalog.type(`${value.module}:${value.type}`)?.collects !== undefined;
+  return (
+    value.kind === 'external' &&
+    value.extra?.size === 0 &&
+    value.isRow !== true &&
+    catalog.type(`${value.module}:${value.type}`)?.collects !== undefined
+  );
 }
 
 /** Notes what a class has that a schema is given, `schema.loadClass(OrderMethods)`, and what that extends. */
 export function noteClass(machine: Machine, owner: ExternalValue, given: Value | undefined): void {
   if (given?.kind !== 'class') return;
-  for (const { file, id } of chainOf(machine, given.ref).toReversed()) for (const method of machine.program.classFact({ file, id }).methods) {
-    const { isAccessor, isStatic } = machine.program.functionFact(file, method.id);
-    if (!isAccessor) add(machine, owner, isStatic ? 'statics' : 'methods', method.name, { kind: 'function', file, id: method.id, self: UNKNOWN, scope: null });
-  }
+  for (const { file, id } of chainOf(machine, given.ref).toReversed())
+    for (const method of machine.program.classFact({ file, id }).methods) {
+      const { isAccessor, isStatic } = machine.program.functionFact(file, method.id);
+      if (!isAccessor)
+        add(machine, owner, isStatic ? 'statics' : 'methods', method.name, {
+          kind: 'function',
+          file,
+          id: method.id,
+          self: UNKNOWN,
+          scope: null,
+        });
+    }
 }
 
 function add(machine: Machine, owner: ExternalValue, through: string, name: string, value: Value): boolean {
@@ -92,9 +140,15 @@ function add(machine: Machine, owner: ExternalValue, through: string, name: stri
   if (self === undefined || methods === undefined) return false;
   const made = externalOf(self, { target: owner.target, extra: methods });
   // A method of a class that gives what it has to a schema is called on the model from then on.
-  const method = value.kind === 'function' && value.self.kind === 'unknown' && machine.program.functionFact(value.file, value.id).classId !== null ? { ...value, self: made } : asMethod(machine, value, made);
+  const method =
+    value.kind === 'function' &&
+    value.self.kind === 'unknown' &&
+    machine.program.functionFact(value.file, value.id).classId !== null
+      ? { ...value, self: made }
+      : asMethod(machine, value, made);
   methods.set(name, method);
-  if (method.kind === 'function' && method.scope === null) machine.owners.set(functionKey(method.file, method.id), method.self);
+  if (method.kind === 'function' && method.scope === null)
+    machine.owners.set(functionKey(method.file, method.id), method.self);
   handOver(machine, [method]);
   return true;
 }

@@ -26,7 +26,9 @@ function ofPort(machine: Machine, port: Symbol | null, method: string, depth: nu
   if (port?.kind !== 'interface' || fact === undefined || depth > DEEPEST) return UNKNOWN;
   const member = fact.members.find(({ name, isMethod }) => isMethod && name === method);
   if (member !== undefined) return typeValue(machine, port.file, member.type);
-  const bases = fact.bases.map(({ name }) => ofPort(machine, machine.program.lookup(port.file, name), method, depth + 1));
+  const bases = fact.bases.map(({ name }) =>
+    ofPort(machine, machine.program.lookup(port.file, name), method, depth + 1),
+  );
   return bases.find(({ kind }) => kind !== 'unknown') ?? UNKNOWN;
 }
 

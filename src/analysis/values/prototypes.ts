@@ -14,15 +14,22 @@ export function classesWith({ program }: Machine, file: string, id: number): rea
 
 function indexOf(program: Program): Map<string, ClassRef[]> {
   const index = new Map<string, ClassRef[]>();
-  const classes = [...program.files.values()].flatMap(({ file, classes: own }) => own.map(({ id, fields }) => ({ file, id, fields })));
-  for (const { file, id, fields } of classes) for (const { value, isStatic } of fields) {
-    if (value === null || isStatic) continue;
-    const add = (key: string): void => { index.set(key, [...(index.get(key) ?? []), { file, id }]); };
-    const name = dotted(value);
-    const symbol = name === null ? null : program.lookup(file, name);
-    if (symbol?.kind === 'function') add(functionKey(symbol.file, symbol.id));
-    visitExpression(value, (e) => { if (e.kind === 'function' && program.functionFact(file, e.id).isArrow) add(functionKey(file, e.id)); });
-  }
+  const classes = [...program.files.values()].flatMap(({ file, classes: own }) =>
+    own.map(({ id, fields }) => ({ file, id, fields })),
+  );
+  for (const { file, id, fields } of classes)
+    for (const { value, isStatic } of fields) {
+      if (value === null || isStatic) continue;
+      const add = (key: string): void => {
+        index.set(key, [...(index.get(key) ?? []), { file, id }]);
+      };
+      const name = dotted(value);
+      const symbol = name === null ? null : program.lookup(file, name);
+      if (symbol?.kind === 'function') add(functionKey(symbol.file, symbol.id));
+      visitExpression(value, (e) => {
+        if (e.kind === 'function' && program.functionFact(file, e.id).isArrow) add(functionKey(file, e.id));
+      });
+    }
   return index;
 }
 
@@ -30,7 +37,9 @@ function indexOf(program: Program): Map<string, ClassRef[]> {
 export function asMethod({ program }: Machine, value: Value, self: Value): Value {
   if (value.kind !== 'function') return value;
   const { isArrow, classId, isOfObject } = program.functionFact(value.file, value.id);
-  return isArrow || (classId !== null && !isOfObject) || value.self.kind === 'instance' || value.preset !== undefined ? value : withSelf(value, self);
+  return isArrow || (classId !== null && !isOfObject) || value.self.kind === 'instance' || value.preset !== undefined
+    ? value
+    : withSelf(value, self);
 }
 
 function withSelf(value: FunctionValue, self: Value): FunctionValue {

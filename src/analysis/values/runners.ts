@@ -7,5 +7,7 @@ const RUNS = ['fire', 'run', 'exec', 'execute', 'call', 'invoke'];
 /** What runs the functions that an instance of a package without an adapter is made with: `new CircuitBreaker(send)`. Null: it is made with none. */
 export function runnersOf(machine: Machine, module: string, args: readonly Value[]): ReadonlyMap<string, Value> | null {
   const given = args.flatMap(alternatives).filter(({ kind }) => kind === 'function');
-  return given.length === 0 || !machine.catalog.isForeign(module) ? null : new Map(RUNS.map((name) => [name, union(...given)]));
+  return given.length === 0 || !machine.catalog.isForeign(module)
+    ? null
+    : new Map(RUNS.map((name) => [name, union(...given)]));
 }

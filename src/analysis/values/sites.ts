@@ -43,34 +43,45 @@ interface Asked {
 
 /** What a parameter of a constructor is given wherever the class is made, or for the objects of a class below it: types that are not declared are seen there. */
 export function givenToConstructor(machine: Machine, ref: ClassRef, index: number, heir: ClassRef = ref): Value {
-  const there = heir.madeAt === undefined ? [] : constructedAt(machine.program, ref).filter(({ key }) => key === heir.madeAt);
+  const there =
+    heir.madeAt === undefined ? [] : constructedAt(machine.program, ref).filter(({ key }) => key === heir.madeAt);
   if (there.length > 0) return givenTo(machine, there, index, { depth: 0, heir: null });
   const own = givenTo(machine, handedUp(machine, ref, heir), index, { depth: 0, heir });
-  return own.kind === 'unknown' ? givenTo(machine, constructedAt(machine.program, ref), index, { depth: 0, heir: null }) : own;
+  return own.kind === 'unknown'
+    ? givenTo(machine, constructedAt(machine.program, ref), index, { depth: 0, heir: null })
+    : own;
 }
 
 /** Where the objects of a class give something to the constructor of one above it: `super('order.placed')` of the class in between, or where they are made. */
 function handedUp(machine: Machine, ref: ClassRef, heir: ClassRef): readonly Site[] {
   const chain = chainOf(machine, heir);
   const at = chain.findIndex(({ file, id }) => file === ref.file && id === ref.id);
-  const between = chain.slice(0, Math.max(at, 0)).findLast((cls) => machine.program.classFact(cls).constructorId !== null);
+  const between = chain
+    .slice(0, Math.max(at, 0))
+    .findLast((cls) => machine.program.classFact(cls).constructorId !== null);
   if (between !== undefined) return sitesIn(machine.program).get(superOf(between)) ?? [];
   return at > 0 ? constructedAt(machine.program, heir) : [];
 }
 
 /** Whether a class is made somewhere without a parameter of its constructor: that has its default value there. */
 export function isLeftOut(machine: Machine, ref: ClassRef, index: number): boolean {
-  return constructedAt(machine.program, ref).some(({ args }) => args.length <= index && !args.some(({ kind }) => kind === 'spread'));
+  return constructedAt(machine.program, ref).some(
+    ({ args }) => args.length <= index && !args.some(({ kind }) => kind === 'spread'),
+  );
 }
 
 /** Whether a class is made somewhere with something for a parameter of its constructor. */
 export function isHandedIn(machine: Machine, ref: ClassRef, index: number): boolean {
-  return constructedAt(machine.program, ref).some(({ args }) => args.length > index || args.some(({ kind }) => kind === 'spread'));
+  return constructedAt(machine.program, ref).some(
+    ({ args }) => args.length > index || args.some(({ kind }) => kind === 'spread'),
+  );
 }
 
 /** Every place where the code makes objects of a class, or of one below it. */
 export function madeAt(program: Program, ref: ClassRef): readonly { readonly file: string; readonly start: number }[] {
-  return program.concreteClasses({ kind: 'class', ...ref }).flatMap((cls) => sitesIn(program).get(symbolKey({ kind: 'class', ...cls })) ?? [])
+  return program
+    .concreteClasses({ kind: 'class', ...ref })
+    .flatMap((cls) => sitesIn(program).get(symbolKey({ kind: 'class', ...cls })) ?? [])
     .map(({ file, key }) => ({ file, start: Number(key.slice(key.lastIndexOf(':') + 1)) }));
 }
 
@@ -93,7 +104,9 @@ function constructedAt(program: Program, ref: ClassRef): readonly Site[] {
   const key = symbolKey({ kind: 'class', ...ref });
   let found = sites.get(key);
   if (found === undefined) {
-    const below = program.concreteClasses({ kind: 'class', ...ref }).filter((cls) => program.classFact(cls).constructorId === null);
+    const below = program
+      .concreteClasses({ kind: 'class', ...ref })
+      .filter((cls) => program.classFact(cls).constructorId === null);
     const keys = new Set([key, ...below.map((cls) => symbolKey({ kind: 'class', ...cls }))]);
     sites.set(key, (found = [...keys].flatMap((each) => sitesIn(program).get(each) ?? []).slice(0, MOST_SITES)));
   }
@@ -107,36 +120,72 @@ function givenTo(machine: Machine, sites: readonly Site[], index: number, asked:
 
 function argumentAt(machine: Machine, { file, home, args }: Site, index: number, asked: Asked): Value {
   const arg = args[index];
-  return arg === undefined || args.slice(0, index + 1).some(({ kind }) => kind === 'spread') ? UNKNOWN : valueAt(machine, file, home, arg, asked);
+  return arg === undefined || args.slice(0, index + 1).some(({ kind }) => kind === 'spread')
+    ? UNKNOWN
+    : valueAt(machine, file, home, arg, asked);
 }
 
 /** What an expression in a function is, or at the top of a file, as far as the names in it tell. */
-export function valueAt(machine: Machine, file: string, home: FunctionFact | null, e: Expression, asked: Asked = { depth: 0, heir: null }): Value {
+export function valueAt(
+  machine: Machine,
+  file: string,
+  home: FunctionFact | null,
+  e: Expression,
+  asked: Asked = { depth: 0, heir: null },
+): Value {
   const key = `?${file}:${e.start}:${e.end}`;
   if (machine.running.has(key)) return UNKNOWN;
   machine.running.add(key);
-  const value = apart(machine.lists, () => evaluate(machine, home === null ? moduleFrame(machine, file) : frameAt(machine, file, home, { arg: e, asked }), e));
+  const value = apart(machine.lists, () =>
+    evaluate(machine, home === null ? moduleFrame(machine, file) : frameAt(machine, file, home, { arg: e, asked }), e),
+  );
   machine.running.delete(key);
   return value.kind === 'undefined' ? UNKNOWN : value;
 }
 
 /** A frame for an expression in a function of which just the names in it, and what these are made of, are known. */
-function frameAt(machine: Machine, file: string, fact: FunctionFact, { arg, asked }: { readonly arg: Expression; readonly asked: Asked }): Frame {
+function frameAt(
+  machine: Machine,
+  file: string,
+  fact: FunctionFact,
+  { arg, asked }: { readonly arg: Expression; readonly asked: Asked },
+): Frame {
   const chain: FunctionFact[] = [fact];
-  for (let parent = fact.parent; parent !== null && chain[0]?.classId === null; parent = chain[0]?.parent ?? null) chain.unshift(machine.program.functionFact(file, parent));
+  for (let parent = fact.parent; parent !== null && chain[0]?.classId === null; parent = chain[0]?.parent ?? null)
+    chain.unshift(machine.program.functionFact(file, parent));
   const needed = namesBehind(machine, file, arg);
   const steps = chain.map(({ body }) => stepsFor(machine, file, body, needed));
   const classId = chain[0]?.classId ?? null;
-  let frame: Frame = { ...moduleFrame(machine, file), classRef: classId === null ? null : { file, id: classId }, self: classId === null ? UNKNOWN : instanceOf({ file, id: classId }) };
+  let frame: Frame = {
+    ...moduleFrame(machine, file),
+    classRef: classId === null ? null : { file, id: classId },
+    self: classId === null ? UNKNOWN : instanceOf({ file, id: classId }),
+  };
   chain.forEach((current, index) => {
-    frame = { ...frame, ref: functionRef(machine, file, current), home: homeOf(machine, file, current), scope: { parent: index === 0 ? null : frame.scope, names: new Names(), definitions: new Map(), parameters: new Map(), isBoundary: true } };
+    frame = {
+      ...frame,
+      ref: functionRef(machine, file, current),
+      home: homeOf(machine, file, current),
+      scope: {
+        parent: index === 0 ? null : frame.scope,
+        names: new Names(),
+        definitions: new Map(),
+        parameters: new Map(),
+        isBoundary: true,
+      },
+    };
     bindGiven(machine, frame, current, { needed, asked });
     runSteps(machine, frame, steps[index] ?? []);
   });
   return frame;
 }
 
-function bindGiven(machine: Machine, frame: Frame, fact: FunctionFact, { needed, asked }: { readonly needed: ReadonlySet<string>; readonly asked: Asked }): void {
+function bindGiven(
+  machine: Machine,
+  frame: Frame,
+  fact: FunctionFact,
+  { needed, asked }: { readonly needed: ReadonlySet<string>; readonly asked: Asked },
+): void {
   fact.parameters.forEach((parameter, index) => {
     const { binding } = parameter;
     if (binding.kind === 'name' && !needed.has(binding.name)) return;
@@ -149,9 +198,19 @@ function parameterOf(machine: Machine, file: string, fact: FunctionFact, index: 
   if (parameter === undefined) return UNKNOWN;
   const given = (givenByName(machine, file, fact) ?? machine.handlers.get(functionKey(file, fact.id)))?.[index];
   if (given !== undefined) return given;
-  if (fact.classId !== null) return machine.program.classFact({ file, id: fact.classId }).constructorId === fact.id ? constructorParameter(machine, { file, id: fact.classId }, index, heir ?? undefined) : typeValue(machine, file, parameter.type);
+  if (fact.classId !== null)
+    return machine.program.classFact({ file, id: fact.classId }).constructorId === fact.id
+      ? constructorParameter(machine, { file, id: fact.classId }, index, heir ?? undefined)
+      : typeValue(machine, file, parameter.type);
   const declared = typeValue(machine, file, parameter.type);
-  return declared.kind !== 'unknown' || depth >= DEEPEST ? declared : givenTo(machine, (sitesIn(machine.program).get(`function:${functionKey(file, fact.id)}`) ?? []).slice(0, MOST_SITES), index, { depth: depth + 1, heir: null });
+  return declared.kind !== 'unknown' || depth >= DEEPEST
+    ? declared
+    : givenTo(
+        machine,
+        (sitesIn(machine.program).get(`function:${functionKey(file, fact.id)}`) ?? []).slice(0, MOST_SITES),
+        index,
+        { depth: depth + 1, heir: null },
+      );
 }
 
 /** The steps of a function that say what some names are; the names that these take are added. */
@@ -171,7 +230,11 @@ function stepsFor(machine: Machine, file: string, body: readonly Step[], needed:
 
 /** Whether a step declares one of these names, gives it a value, or puts something into it. */
 function says(step: Step, names: ReadonlySet<string>): boolean {
-  if (step.kind === 'declare') return step.binding.kind === 'name' ? names.has(step.binding.name) : step.binding.kind === 'object' && step.binding.properties.some(({ binding }) => binding.kind === 'name' && names.has(binding.name));
+  if (step.kind === 'declare')
+    return step.binding.kind === 'name'
+      ? names.has(step.binding.name)
+      : step.binding.kind === 'object' &&
+          step.binding.properties.some(({ binding }) => binding.kind === 'name' && names.has(binding.name));
   if (step.kind !== 'expression' || step.expression.kind !== 'assign') return false;
   let target: Expression = step.expression.target;
   while (target.kind === 'member') target = target.object;
@@ -203,17 +266,20 @@ function sitesIn(program: Program): ReadonlyMap<string, readonly Site[]> {
 
 function indexOf(program: Program): Map<string, Site[]> {
   const index = new Map<string, Site[]>();
-  const note = (facts: FileFacts, home: FunctionFact | null) => (e: Expression): void => {
-    if (e.kind !== 'new' && e.kind !== 'call') return;
-    const called = calledBy(program, facts.file, home, e);
-    if (called === null) return;
-    const above = e.callee.kind === 'super' && home?.classId != null ? [superOf({ file: facts.file, id: home.classId })] : [];
-    for (const key of [called.key, ...above]) {
-      const list = index.get(key) ?? [];
-      list.push({ file: facts.file, home, args: called.args, key: siteKey(facts.file, e) });
-      index.set(key, list);
-    }
-  };
+  const note =
+    (facts: FileFacts, home: FunctionFact | null) =>
+    (e: Expression): void => {
+      if (e.kind !== 'new' && e.kind !== 'call') return;
+      const called = calledBy(program, facts.file, home, e);
+      if (called === null) return;
+      const above =
+        e.callee.kind === 'super' && home?.classId != null ? [superOf({ file: facts.file, id: home.classId })] : [];
+      for (const key of [called.key, ...above]) {
+        const list = index.get(key) ?? [];
+        list.push({ file: facts.file, home, args: called.args, key: siteKey(facts.file, e) });
+        index.set(key, list);
+      }
+    };
   for (const facts of program.files.values()) {
     visitSteps(facts.top, note(facts, null));
     for (const fact of facts.functions) visitSteps(fact.body, note(facts, fact));
@@ -229,16 +295,27 @@ function superOf(cls: ClassRef): string {
 }
 
 /** What a call calls or makes by its name, and with what. */
-function calledBy(program: Program, file: string, home: FunctionFact | null, { callee, args }: Extract<Expression, { kind: 'new' | 'call' }>): { readonly key: string; readonly args: readonly Expression[] } | null {
+function calledBy(
+  program: Program,
+  file: string,
+  home: FunctionFact | null,
+  { callee, args }: Extract<Expression, { kind: 'new' | 'call' }>,
+): { readonly key: string; readonly args: readonly Expression[] } | null {
   if (callee.kind === 'super') {
     const base = home?.classId == null ? null : program.baseOf({ file, id: home.classId });
     return base?.kind === 'class' ? { key: symbolKey(base), args } : null;
   }
-  if (callee.kind === 'member' && callee.name === 'call' && args[0]?.kind === 'this') return named(program, file, callee.object, args.slice(1));
+  if (callee.kind === 'member' && callee.name === 'call' && args[0]?.kind === 'this')
+    return named(program, file, callee.object, args.slice(1));
   return named(program, file, callee, args); // a function that makes objects may be called without `new`
 }
 
-function named(program: Program, file: string, callee: Expression, args: readonly Expression[]): { readonly key: string; readonly args: readonly Expression[] } | null {
+function named(
+  program: Program,
+  file: string,
+  callee: Expression,
+  args: readonly Expression[],
+): { readonly key: string; readonly args: readonly Expression[] } | null {
   const symbol = symbolOf(program, file, callee);
   if (symbol?.kind === 'class') return { key: symbolKey(symbol), args };
   return symbol?.kind === 'function' ? { key: `function:${functionKey(symbol.file, symbol.id)}`, args } : null;
@@ -249,5 +326,7 @@ function symbolOf(program: Program, file: string, e: Expression): Symbol | null 
   const name = dotted(e);
   if (name !== null) return program.lookup(file, name);
   const [specifier] = e.kind === 'call' ? e.args : [];
-  return e.kind === 'call' && e.callee.kind === 'name' && e.callee.name === 'require' && specifier?.kind === 'string' ? program.moduleOf(file, specifier.value) : null;
+  return e.kind === 'call' && e.callee.kind === 'name' && e.callee.name === 'require' && specifier?.kind === 'string'
+    ? program.moduleOf(file, specifier.value)
+    : null;
 }

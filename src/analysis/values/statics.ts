@@ -18,29 +18,48 @@ export function staticMember(machine: Machine, ref: ClassRef, name: string, fram
   const method = methodOf(machine, ref, name, true);
   if (method !== null) {
     const fn: FunctionValue = { kind: 'function', ...method, self: { kind: 'class', ref }, scope: null };
-    return machine.program.functionFact(method.file, method.id).isAccessor ? runAccessor(machine, frame, fn, [], frame.at) : fn;
+    return machine.program.functionFact(method.file, method.id).isAccessor
+      ? runAccessor(machine, frame, fn, [], frame.at)
+      : fn;
   }
   for (const cls of chainOf(machine, ref)) {
-    const field = machine.program.classFact(cls).fields.find((candidate) => candidate.isStatic && candidate.name === name);
+    const field = machine.program
+      .classFact(cls)
+      .fields.find((candidate) => candidate.isStatic && candidate.name === name);
     const value = field === undefined ? UNKNOWN : initialValue(machine, ref, { cls, field });
     const facts = machine.program.facts(cls.file);
-    const told = !isTold(value) ? staticGivenLater(machine, cls, name) : targetsOf(machine, cls, name).some((target) => assignersOf(facts, target).length > 0 && mayBeReplaced(value, facts, target)) ? varying(value) : value;
+    const told = !isTold(value)
+      ? staticGivenLater(machine, cls, name)
+      : targetsOf(machine, cls, name).some(
+            (target) => assignersOf(facts, target).length > 0 && mayBeReplaced(value, facts, target),
+          )
+        ? varying(value)
+        : value;
     if (field !== undefined || isTold(told)) return isTold(told) ? told : value;
   }
   const base = externalBase(machine, ref);
   // `Order.sequelize`
-  if (base !== null && machine.catalog.type(`${base.module}:${base.type}`)?.members[name] !== undefined) return memberValue(machine, frame, base, name);
+  if (base !== null && machine.catalog.type(`${base.module}:${base.type}`)?.members[name] !== undefined)
+    return memberValue(machine, frame, base, name);
   const className = name === 'name' ? machine.program.classFact(ref).name : null;
   return className === null ? UNKNOWN : { kind: 'string', value: className };
 }
 
 /** What a static begins with. It is made once: what is put into a list, a map or an object later on stays there. */
-function initialValue(machine: Machine, ref: ClassRef, { cls, field: { name, type, value } }: { readonly cls: ClassRef; readonly field: FieldFact }): Value {
+function initialValue(
+  machine: Machine,
+  ref: ClassRef,
+  { cls, field: { name, type, value } }: { readonly cls: ClassRef; readonly field: FieldFact },
+): Value {
   if (value === null) return typeValue(machine, cls.file, type);
   const key = staticKey(ref, name);
   if (!machine.fields.has(key)) {
     machine.fields.set(key, UNKNOWN); // a cycle ends here
-    const made = evaluate(machine, { ...moduleFrame(machine, cls.file), classRef: cls, self: { kind: 'class', ref } }, value);
+    const made = evaluate(
+      machine,
+      { ...moduleFrame(machine, cls.file), classRef: cls, self: { kind: 'class', ref } },
+      value,
+    );
     machine.fields.set(key, keepList(machine.lists, filledByType(machine, cls.file, made, type)));
   }
   return lookAt(machine.lists, machine.fields.get(key) ?? UNKNOWN);
@@ -51,7 +70,8 @@ function staticGivenLater(machine: Machine, ref: ClassRef, name: string): Value 
   const key = staticKey(ref, name);
   if (!machine.variables.has(key)) {
     machine.variables.set(key, UNKNOWN); // a cycle ends here
-    for (const target of targetsOf(machine, ref, name)) assignedLater(machine, { file: ref.file, target, key, self: { kind: 'class', ref } });
+    for (const target of targetsOf(machine, ref, name))
+      assignedLater(machine, { file: ref.file, target, key, self: { kind: 'class', ref } });
   }
   return machine.assigned.get(key) ?? UNKNOWN;
 }

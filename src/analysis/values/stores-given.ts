@@ -12,7 +12,9 @@ export function storesGiven(machine: Machine, { heir }: ExternalValue): readonly
   if (last === undefined || id === null) return [];
   const { body, parameters } = program.functionFact(last.file, id);
   const given: Expression[] = [];
-  visitSteps(body, (e) => { if (e.kind === 'call' && e.callee.kind === 'super') given.push(...e.args); });
+  visitSteps(body, (e) => {
+    if (e.kind === 'call' && e.callee.kind === 'super') given.push(...e.args);
+  });
   return parameters.flatMap(({ binding, type }) => {
     const isGiven = binding.kind === 'name' && given.some((arg) => arg.kind === 'name' && arg.name === binding.name);
     const symbol = isGiven && type?.kind === 'reference' ? program.lookup(last.file, type.name) : null;

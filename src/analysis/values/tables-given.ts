@@ -22,7 +22,9 @@ export function tableGiven({ program }: Machine, ref: ClassRef, args: readonly V
   let kept = classes.get(key);
   if (kept === undefined) classes.set(key, (kept = keptTable(program, ref)));
   const given = kept === null ? undefined : args[kept.index];
-  return kept !== null && given?.kind === 'string' && given.value !== '' ? { field: kept.field, name: given.value } : null;
+  return kept !== null && given?.kind === 'string' && given.value !== ''
+    ? { field: kept.field, name: given.value }
+    : null;
 }
 
 /** `constructor(table) { this.table = table; }`, `constructor(private readonly table: string) {}` */
@@ -34,7 +36,14 @@ function keptTable(program: Program, ref: ClassRef): Kept | null {
   const own = parameters.findIndex(({ isField }, index) => isField && TABLE.test(names[index] ?? ''));
   let kept: Kept | null = own < 0 ? null : { index: own, field: names[own] as string };
   visitSteps(body, (e) => {
-    if (e.kind !== 'assign' || e.value.kind !== 'name' || e.target.kind !== 'member' || e.target.object.kind !== 'this' || !TABLE.test(e.target.name)) return;
+    if (
+      e.kind !== 'assign' ||
+      e.value.kind !== 'name' ||
+      e.target.kind !== 'member' ||
+      e.target.object.kind !== 'this' ||
+      !TABLE.test(e.target.name)
+    )
+      return;
     const index = names.indexOf(e.value.name);
     if (index >= 0) kept = { index, field: e.target.name };
   });

@@ -17,13 +17,19 @@ export function mayBeStatement(value: Value): boolean {
 
 /** Whether a value may be a statement that changes rows. */
 export function mayBeChange(value: Value): boolean {
-  return alternatives(value).some((each) => (each.kind === 'external' ? (each.sql ?? []) : [textOf(each) ?? '']).some((text) => isStatement(text) && changesRows(text)));
+  return alternatives(value).some((each) =>
+    (each.kind === 'external' ? (each.sql ?? []) : [textOf(each) ?? '']).some(
+      (text) => isStatement(text) && changesRows(text),
+    ),
+  );
 }
 
 /** One of these values. Beside a statement, what is not known may be any other statement. */
 export function either(...values: readonly Value[]): Value {
   const all = union(...values);
-  return values.length > 1 && values.some(({ kind }) => kind === 'unknown') && mayBeStatement(all) ? union(all, ANY_TEXT) : all;
+  return values.length > 1 && values.some(({ kind }) => kind === 'unknown') && mayBeStatement(all)
+    ? union(all, ANY_TEXT)
+    : all;
 }
 
 /** The text of some parts, one after the other: a statement in each form that it may have, other texts in one. */
@@ -32,7 +38,8 @@ export function concatenated(parts: readonly Value[], separator = ''): Value {
   const known = parts.every(({ kind }) => kind === 'string');
   const whole = parts.map((part, index) => between(textOf(part) ?? '${}', index)).join('');
   if (known) return parts.some(mayVary) ? varying({ kind: 'string', value: whole }) : { kind: 'string', value: whole };
-  if (parts.every((part) => part.kind !== 'union' && part.kind !== 'external')) return { kind: 'template', text: whole };
+  if (parts.every((part) => part.kind !== 'union' && part.kind !== 'external'))
+    return { kind: 'template', text: whole };
   let forms = [''];
   parts.forEach((part, index) => {
     const texts = formsOf(part);
@@ -40,12 +47,20 @@ export function concatenated(parts: readonly Value[], separator = ''): Value {
     forms = next.length <= MOST_TEXTS ? next : forms.map((form) => `${form}${between('${}', index)}`);
   });
   const statements = [...new Set(forms)].filter(isStatement);
-  return statements.length === 0 ? { kind: 'template', text: whole } : union(...statements.map((text): Value => ({ kind: 'template', text })));
+  return statements.length === 0
+    ? { kind: 'template', text: whole }
+    : union(...statements.map((text): Value => ({ kind: 'template', text })));
 }
 
 /** What a part of a text may be; of SQL in the SQL of others, its own. */
 function formsOf(part: Value): readonly string[] {
-  return [...new Set(alternatives(part).flatMap((each) => (each.kind === 'external' && each.sql !== undefined ? each.sql : [textOf(each) ?? '${}'])))];
+  return [
+    ...new Set(
+      alternatives(part).flatMap((each) =>
+        each.kind === 'external' && each.sql !== undefined ? each.sql : [textOf(each) ?? '${}'],
+      ),
+    ),
+  ];
 }
 
 /** What becomes of parts with a `+` between: a statement, or else nothing that is known. */
@@ -64,7 +79,9 @@ export function besides(known: Value | undefined, value: Value): Value {
 export function madeOfText(value: Value, method: string | null, args: readonly Value[]): Value | null {
   if (method === 'join' && value.kind === 'array' && value.items.length > 0) {
     const [separator] = args;
-    const joined = statementOf([concatenated(value.items, separator === undefined ? ',' : textOf(separator) ?? '${}')]);
+    const joined = statementOf([
+      concatenated(value.items, separator === undefined ? ',' : (textOf(separator) ?? '${}')),
+    ]);
     return joined.kind === 'unknown' ? null : joined;
   }
   if (method !== null && SAME.has(method) && mayBeStatement(value)) return value;
@@ -74,4 +91,13 @@ export function madeOfText(value: Value, method: string | null, args: readonly V
 /** Methods that put more behind a text, or a template of SQL: `` sql`UPDATE `.append(table) ``. */
 const JOINS = new Set(['concat', 'append']);
 /** Methods that leave a text what it is to a database. */
-const SAME = new Set(['trim', 'trimStart', 'trimEnd', 'toString', 'valueOf', 'normalize', 'toLowerCase', 'toUpperCase']);
+const SAME = new Set([
+  'trim',
+  'trimStart',
+  'trimEnd',
+  'toString',
+  'valueOf',
+  'normalize',
+  'toLowerCase',
+  'toUpperCase',
+]);

@@ -1,5 +1,14 @@
 import { pickedValue } from './picked-types.js';
-import { alternatives, external, externalOf, OF_THE_LANGUAGE, UNKNOWN, union, type ExternalValue, type Value } from './values.js';
+import {
+  alternatives,
+  external,
+  externalOf,
+  OF_THE_LANGUAGE,
+  UNKNOWN,
+  union,
+  type ExternalValue,
+  type Value,
+} from './values.js';
 import { functionKey, homeOf, MODULE, transactionAt, type Machine } from '../run/machine.js';
 import { mapOf } from './maps.js';
 import { madeObjects } from './makers.js';
@@ -12,7 +21,22 @@ import { symbolKey, type Symbol } from '../program/program.js';
 import { ANY_FIELD, type FileFacts, type MemberFact, type TypeFact } from '../facts.js';
 
 /** Types that are seen through to their first argument. */
-const TRANSPARENT = new Set(['Promise', 'PromiseLike', 'Awaited', 'Readonly', 'Required', 'Partial', 'NonNullable', 'Omit', 'Pick', 'Observable', 'Ref', 'Type', 'Effect', 'Effect.Effect']);
+const TRANSPARENT = new Set([
+  'Promise',
+  'PromiseLike',
+  'Awaited',
+  'Readonly',
+  'Required',
+  'Partial',
+  'NonNullable',
+  'Omit',
+  'Pick',
+  'Observable',
+  'Ref',
+  'Type',
+  'Effect',
+  'Effect.Effect',
+]);
 /** Packages with types of those names. */
 const SEEN_THROUGH = new Set(['rxjs', 'effect']);
 /** Types that are what a function gives: `ReturnType<typeof createContext>`. */
@@ -20,7 +44,20 @@ const RESULTS = new Set(['ReturnType', 'inferAsyncReturnType']);
 const COLLECTIONS = new Set(['Array', 'ReadonlyArray', 'Set', 'Iterable', 'AsyncIterable']);
 export const MAPS = new Set(['Map', 'ReadonlyMap', 'WeakMap']);
 /** Classes of the language and of Node. */
-const LANGUAGE = new Set(['WeakSet', 'Date', 'RegExp', 'Error', 'Buffer', 'URL', 'URLSearchParams', 'FormData', 'Headers', 'Request', 'Response', 'AbortController']);
+const LANGUAGE = new Set([
+  'WeakSet',
+  'Date',
+  'RegExp',
+  'Error',
+  'Buffer',
+  'URL',
+  'URLSearchParams',
+  'FormData',
+  'Headers',
+  'Request',
+  'Response',
+  'AbortController',
+]);
 /** Types within types are looked into this far. */
 export const DEEPEST = 6;
 /** An alias is another name for a type, hardly a level of its own. */
@@ -30,25 +67,49 @@ const OF_AN_ALIAS = 0.25;
 export function typeValue(machine: Machine, file: string, type: TypeFact | null, depth = 0): Value {
   if (depth === 0 && machine.shapes.size > 0) machine.shapes.clear();
   if (type === null || depth > DEEPEST) return UNKNOWN;
-  const inner = (of: TypeFact | undefined): Value => (of === undefined ? UNKNOWN : typeValue(machine, file, of, depth + 1));
+  const inner = (of: TypeFact | undefined): Value =>
+    of === undefined ? UNKNOWN : typeValue(machine, file, of, depth + 1);
   switch (type.kind) {
-    case 'union': return union(...type.args.map(inner));
-    case 'array': return { kind: 'array', items: [inner(type.args[0])] };
-    case 'object': return objectType(machine, file, type, depth);
-    case 'typeof': return valueNamed(machine, file, type.name);
-    case 'member': return memberOfType(machine, file, type, depth);
-    case 'parameter': return given(machine, file, { fn: type.args[0], index: Number(type.name) }, depth);
-    case 'function': return maker(inner(type.args[0]));
-    case 'keyed': case 'other': return UNKNOWN;
-    case 'reference': break;
+    case 'union':
+      return union(...type.args.map(inner));
+    case 'array':
+      return { kind: 'array', items: [inner(type.args[0])] };
+    case 'object':
+      return objectType(machine, file, type, depth);
+    case 'typeof':
+      return valueNamed(machine, file, type.name);
+    case 'member':
+      return memberOfType(machine, file, type, depth);
+    case 'parameter':
+      return given(machine, file, { fn: type.args[0], index: Number(type.name) }, depth);
+    case 'function':
+      return maker(inner(type.args[0]));
+    case 'keyed':
+    case 'other':
+      return UNKNOWN;
+    case 'reference':
+      break;
   }
   const symbol = symbolOf(machine, file, type);
-  if (symbol?.kind === 'external' && machine.catalog.type(symbolKey(symbol))?.isTransparent === true) return inner(type.args[0]);
+  if (symbol?.kind === 'external' && machine.catalog.type(symbolKey(symbol))?.isTransparent === true)
+    return inner(type.args[0]);
   if (RESULTS.has(type.name)) return union(...alternatives(inner(type.args[0])).map((fn) => resultOf(machine, fn)));
   if (symbol === null || (symbol.kind === 'external' && SEEN_THROUGH.has(symbol.module))) {
-    if (TRANSPARENT.has(type.name)) return (type.name === 'Pick' ? pickedValue(machine, file, type, depth) : null) ?? inner(type.args[0]);
+    if (TRANSPARENT.has(type.name))
+      return (type.name === 'Pick' ? pickedValue(machine, file, type, depth) : null) ?? inner(type.args[0]);
     if (COLLECTIONS.has(type.name)) return { kind: 'array', items: [inner(type.args[0])] };
-    if (type.name === 'Record') return objectType(machine, file, { kind: 'object', name: type.name, args: [], members: [{ name: ANY_FIELD, type: type.args[1] ?? null, isMethod: false }] }, depth);
+    if (type.name === 'Record')
+      return objectType(
+        machine,
+        file,
+        {
+          kind: 'object',
+          name: type.name,
+          args: [],
+          members: [{ name: ANY_FIELD, type: type.args[1] ?? null, isMethod: false }],
+        },
+        depth,
+      );
     if (MAPS.has(type.name)) return mapOf(type.args.slice(1).map(inner));
     const global = symbol === null ? machine.catalog.globalType(type.name) : undefined;
     if (global !== undefined) return externalOf(global);
@@ -68,7 +129,9 @@ export function symbolOf({ program }: Machine, file: string, { module, name }: T
 function valueNamed(machine: Machine, file: string, name: string): Value {
   const symbol = machine.program.lookup(file, name);
   const dot = name.lastIndexOf('.');
-  return symbol !== null || dot < 0 ? valueOfSymbol(machine, symbol) : memberOf(machine, file, valueNamed(machine, file, name.slice(0, dot)), name.slice(dot + 1));
+  return symbol !== null || dot < 0
+    ? valueOfSymbol(machine, symbol)
+    : memberOf(machine, file, valueNamed(machine, file, name.slice(0, dot)), name.slice(dot + 1));
 }
 
 function memberOf(machine: Machine, file: string, value: Value, name: string): Value {
@@ -81,23 +144,37 @@ function memberOfType(machine: Machine, file: string, { name, args: [of] }: Type
   if (fn === undefined) return memberOf(machine, file, typeValue(machine, file, of ?? null, depth + 1), name);
   const opener = fn.kind === 'member' ? parametersOf(fn.args[0]) : undefined;
   const method = typeValue(machine, file, opener ?? null, depth + 1);
-  const matcher = method.kind === 'method' ? machine.catalog.transaction(`${method.object.module}:${method.object.type}`, method.name) : undefined;
+  const matcher =
+    method.kind === 'method'
+      ? machine.catalog.transaction(`${method.object.module}:${method.object.type}`, method.name)
+      : undefined;
   return matcher?.style === 'callback' ? externalOf(matcher.handle, { isUncertain: true }) : UNKNOWN;
 }
 
 /** What a function of a type is given: its own parameters say it, or the framework that the type comes from. */
-function given(machine: Machine, file: string, { fn, index }: { readonly fn: TypeFact | undefined; readonly index: number }, depth: number): Value {
+function given(
+  machine: Machine,
+  file: string,
+  { fn, index }: { readonly fn: TypeFact | undefined; readonly index: number },
+  depth: number,
+): Value {
   if (fn === undefined || depth > DEEPEST) return UNKNOWN;
   if (fn.kind === 'function') return typeValue(machine, file, fn.args[index + 1] ?? null, depth + 1);
   // `{ fetch(request, env) {…} } satisfies ExportedHandler<Env>`
   const [of, member] = fn.kind === 'member' ? [fn.args[0], `.${fn.name}`] : [fn, ''];
-  const inMembers = (at: string, members: readonly MemberFact[] = []): Value => typeValue(machine, at, members.find(({ name }) => name === fn.name)?.parameters?.[index] ?? null, depth + 1);
-  if (of?.kind !== 'reference') return of?.kind === 'object' && fn.kind === 'member' ? inMembers(file, of.members) : UNKNOWN;
+  const inMembers = (at: string, members: readonly MemberFact[] = []): Value =>
+    typeValue(machine, at, members.find(({ name }) => name === fn.name)?.parameters?.[index] ?? null, depth + 1);
+  if (of?.kind !== 'reference')
+    return of?.kind === 'object' && fn.kind === 'member' ? inMembers(file, of.members) : UNKNOWN;
   const symbol = symbolOf(machine, file, of);
-  if (symbol?.kind === 'interface' && fn.kind === 'member') return inMembers(symbol.file, machine.program.interfaceFact(symbol.file, symbol.name)?.members);
+  if (symbol?.kind === 'interface' && fn.kind === 'member')
+    return inMembers(symbol.file, machine.program.interfaceFact(symbol.file, symbol.name)?.members);
   if (symbol?.kind === 'alias') {
     const { type, parameters = [] } = aliasOf(machine, symbol) ?? {};
-    if (member !== '') return type === undefined ? UNKNOWN : given(machine, symbol.file, { fn: { ...fn, args: [type] }, index }, depth + 1);
+    if (member !== '')
+      return type === undefined
+        ? UNKNOWN
+        : given(machine, symbol.file, { fn: { ...fn, args: [type] }, index }, depth + 1);
     const parameter = type?.kind === 'function' ? type.args[index + 1] : undefined;
     // `type Chore<T> = (tools: T & { round: number }) => …`
     const filled = (part: TypeFact): Value => {
@@ -107,14 +184,20 @@ function given(machine: Machine, file: string, { fn, index }: { readonly fn: Typ
     };
     return parameter === undefined ? given(machine, symbol.file, { fn: type, index }, depth + 1) : filled(parameter);
   }
-  const name = symbol === null ? machine.catalog.globalType(of.name) : symbol.kind === 'external' ? symbolKey(symbol) : undefined;
+  const name =
+    symbol === null ? machine.catalog.globalType(of.name) : symbol.kind === 'external' ? symbolKey(symbol) : undefined;
   const type = name === undefined ? undefined : machine.catalog.givenTo(`${name}${member}`)[index];
   if (type === undefined) return UNKNOWN;
-  return type.startsWith('argument:') ? typeValue(machine, file, of.args[Number(type.slice('argument:'.length))] ?? null, depth + 1) : externalOf(type);
+  return type.startsWith('argument:')
+    ? typeValue(machine, file, of.args[Number(type.slice('argument:'.length))] ?? null, depth + 1)
+    : externalOf(type);
 }
 
 /** The declaration of a type alias. */
-export function aliasOf(machine: Machine, { file, name }: { readonly file: string; readonly name: string }): FileFacts['aliases'][number] | undefined {
+export function aliasOf(
+  machine: Machine,
+  { file, name }: { readonly file: string; readonly name: string },
+): FileFacts['aliases'][number] | undefined {
   return machine.program.facts(file).aliases.find((candidate) => candidate.name === name);
 }
 
@@ -132,26 +215,57 @@ function resultOf(machine: Machine, fn: Value): Value {
   const key = `=>${functionKey(fn.file, fn.id)}`;
   if (machine.running.has(key)) return UNKNOWN;
   machine.running.add(key);
-  const { value } = runFunction(machine, { value: fn, args: [], home: homeOf(machine, fn.file, machine.program.functionFact(fn.file, fn.id)), isEntry: true });
+  const { value } = runFunction(machine, {
+    value: fn,
+    args: [],
+    home: homeOf(machine, fn.file, machine.program.functionFact(fn.file, fn.id)),
+    isEntry: true,
+  });
   machine.running.delete(key);
   return value;
 }
 
 function namedType(machine: Machine, symbol: Symbol, type: TypeFact, depth: number, file: string): Value {
   switch (symbol.kind) {
-    case 'external': return portValue(machine, symbol) ?? withDeclaredRunner(machine, file, withTypeArgs(machine, file, externalType(machine, symbol.module, symbol.name, targetName(machine, file, type.args[0])), type.args, depth));
-    case 'alias': return givenByAlias(machine, symbol, { file, args: type.args }, depth) ?? once(machine, symbol, depth, aliasValue);
-    case 'class': return instancesOf(machine, symbol);
-    case 'interface': return once(machine, symbol, depth, interfaceValue);
-    case 'enum': return UNKNOWN;
-    default: return symbolValue(symbol);
+    case 'external':
+      return (
+        portValue(machine, symbol) ??
+        withDeclaredRunner(
+          machine,
+          file,
+          withTypeArgs(
+            machine,
+            file,
+            externalType(machine, symbol.module, symbol.name, targetName(machine, file, type.args[0])),
+            type.args,
+            depth,
+          ),
+        )
+      );
+    case 'alias':
+      return (
+        givenByAlias(machine, symbol, { file, args: type.args }, depth) ?? once(machine, symbol, depth, aliasValue)
+      );
+    case 'class':
+      return instancesOf(machine, symbol);
+    case 'interface':
+      return once(machine, symbol, depth, interfaceValue);
+    case 'enum':
+      return UNKNOWN;
+    default:
+      return symbolValue(symbol);
   }
 }
 
 type TypeSymbol = Extract<Symbol, { kind: 'interface' | 'alias' | 'enum' | 'variable' }>;
 
 /** Types of data may all hold each other: within one type, each is looked into once at a depth. */
-function once(machine: Machine, symbol: TypeSymbol, depth: number, valueAt: (machine: Machine, symbol: TypeSymbol, depth: number) => Value): Value {
+function once(
+  machine: Machine,
+  symbol: TypeSymbol,
+  depth: number,
+  valueAt: (machine: Machine, symbol: TypeSymbol, depth: number) => Value,
+): Value {
   const key = `${symbol.file}#${symbol.name}@${depth}`;
   const known = machine.shapes.get(key);
   if (known !== undefined) return known;
@@ -166,9 +280,15 @@ function maker(of: Value): Value {
 }
 
 /** What an alias for a function says that it gives, by its type parameter: `type Lazy<T> = () => T`. Null: it is none. */
-function givenByAlias(machine: Machine, symbol: { readonly file: string; readonly name: string }, { file, args }: { readonly file: string; readonly args: readonly TypeFact[] }, depth: number): Value | null {
+function givenByAlias(
+  machine: Machine,
+  symbol: { readonly file: string; readonly name: string },
+  { file, args }: { readonly file: string; readonly args: readonly TypeFact[] },
+  depth: number,
+): Value | null {
   const { type, parameters = [] } = aliasOf(machine, symbol) ?? {};
-  const given = type?.kind !== 'function' ? undefined : type.args[0]?.name === 'Promise' ? type.args[0].args[0] : type.args[0];
+  const given =
+    type?.kind !== 'function' ? undefined : type.args[0]?.name === 'Promise' ? type.args[0].args[0] : type.args[0];
   const of = given?.kind === 'reference' ? args[parameters.indexOf(given.name)] : undefined;
   return of === undefined ? null : maker(typeValue(machine, file, of, depth + 1));
 }
@@ -178,7 +298,11 @@ function aliasValue(machine: Machine, symbol: TypeSymbol, depth: number): Value 
   const implemented = instancesOf(machine, symbol);
   if (implemented.kind !== 'unknown') return implemented;
   const type = aliasOf(machine, symbol)?.type ?? null;
-  const made = madeObjects(machine, symbol, (type?.kind === 'union' ? type.args : [type]).flatMap((part) => part?.members ?? []));
+  const made = madeObjects(
+    machine,
+    symbol,
+    (type?.kind === 'union' ? type.args : [type]).flatMap((part) => part?.members ?? []),
+  );
   return made.kind === 'unknown' ? typeValue(machine, symbol.file, type, depth + OF_AN_ALIAS) : made;
 }
 
@@ -188,7 +312,12 @@ const MOST_OF_A_PORT = 3;
 /** A port that comes from a package: classes of the project that implement it. Null: the package is known, or nobody does but to stand in for what it has itself. */
 function portValue(machine: Machine, symbol: Extract<Symbol, { kind: 'external' }>): Value | null {
   const classes = machine.program.concreteClasses(symbol);
-  if (!machine.catalog.isForeign(symbol.module) || classes.length > MOST_OF_A_PORT || classes.every((ref) => isStandIn(machine.program, symbol, ref))) return null;
+  if (
+    !machine.catalog.isForeign(symbol.module) ||
+    classes.length > MOST_OF_A_PORT ||
+    classes.every((ref) => isStandIn(machine.program, symbol, ref))
+  )
+    return null;
   const implemented = instancesOf(machine, symbol);
   return implemented.kind === 'unknown' ? null : implemented;
 }
@@ -200,10 +329,17 @@ function interfaceValue(machine: Machine, symbol: TypeSymbol, depth: number): Va
   // Beside a class, a function may make one: `isLoud ? createVoice() : new Silence()`.
   if (implemented.kind !== 'unknown') return union(implemented, made());
   const bases = (fact?.bases ?? []).map((base) => typeValue(machine, symbol.file, base, depth + 1));
-  const own = (): Value => (fact === undefined ? UNKNOWN : objectType(machine, symbol.file, { kind: 'object', name: symbol.name, args: [], members: fact.members }, depth));
-  const objects = bases.some((base) => base.kind === 'external' && !machine.catalog.isForeign(base.module)) ? UNKNOWN : made();
+  const own = (): Value =>
+    fact === undefined
+      ? UNKNOWN
+      : objectType(machine, symbol.file, { kind: 'object', name: symbol.name, args: [], members: fact.members }, depth);
+  const objects = bases.some((base) => base.kind === 'external' && !machine.catalog.isForeign(base.module))
+    ? UNKNOWN
+    : made();
   if (objects.kind !== 'unknown') return withFields(objects, own());
-  return bases.some((base) => base.kind !== 'unknown') ? union(...bases.flatMap(alternatives).map((base) => withMembers(base, own()))) : own();
+  return bases.some((base) => base.kind !== 'unknown')
+    ? union(...bases.flatMap(alternatives).map((base) => withMembers(base, own())))
+    : own();
 }
 
 /** What an interface adds to the one that it extends: `interface SignedIn extends Context { orders: Orders }`. */
@@ -226,11 +362,20 @@ export function objectType(machine: Machine, file: string, type: TypeFact, depth
 
 /** A value of a declared type: an empty object literal will hold what that says, `{} as Record<string, Queue>`, or stands for what is made later, `new Proxy({} as PrismaClient, …)`; so will fields that say nothing themselves, `{ db: null }`. */
 export function filledByType(machine: Machine, file: string, value: Value, type: TypeFact | null): Value {
-  if (value.kind !== 'object' || type === null || (value.fields.size > 0 && ![...value.fields.values()].some(saysNothing))) return value;
+  if (
+    value.kind !== 'object' ||
+    type === null ||
+    (value.fields.size > 0 && ![...value.fields.values()].some(saysNothing))
+  )
+    return value;
   const declared = typeValue(machine, file, type);
   const isEmpty = value.fields.size === 0;
   withFields(value, declared);
-  return isEmpty && declared.kind === 'external' && machine.catalog.type(`${declared.module}:${declared.type}`) !== undefined ? declared : value;
+  return isEmpty &&
+    declared.kind === 'external' &&
+    machine.catalog.type(`${declared.module}:${declared.type}`) !== undefined
+    ? declared
+    : value;
 }
 
 /** Objects, with what their type tells of the fields that say nothing themselves. */
@@ -249,14 +394,25 @@ export function saysNothing(value: Value | undefined): boolean {
 }
 
 /** Instance of an external type under its canonical name. */
-export function externalType(machine: Machine, module: string, name: string, target: string | null = null): ExternalValue {
+export function externalType(
+  machine: Machine,
+  module: string,
+  name: string,
+  target: string | null = null,
+): ExternalValue {
   const canonical = machine.catalog.canonical(`${module}:${name}`);
   const colon = canonical.lastIndexOf(':');
   return external(canonical.slice(0, colon), canonical.slice(colon + 1), { target });
 }
 
 /** With the members that type arguments tell: `Context<{ Bindings: Env }>`, `new Hono<{ Bindings: Env }>()`. */
-export function withTypeArgs(machine: Machine, file: string, value: ExternalValue, args: readonly TypeFact[], depth = 0): ExternalValue {
+export function withTypeArgs(
+  machine: Machine,
+  file: string,
+  value: ExternalValue,
+  args: readonly TypeFact[],
+  depth = 0,
+): ExternalValue {
   const typed = machine.catalog.type(`${value.module}:${value.type}`)?.typed;
   if (typed === undefined || args.length === 0) return value;
   const extra = new Map<string, Value>();
@@ -273,7 +429,17 @@ export function withTypeArgs(machine: Machine, file: string, value: ExternalValu
 /** A query runner that is only declared: within a file, all of them count as the same. */
 function withDeclaredRunner(machine: Machine, file: string, value: ExternalValue): ExternalValue {
   if (!machine.catalog.opensByCall(`${value.module}:${value.type}`)) return value;
-  return { ...value, transaction: { kind: 'runner', transaction: transactionAt(machine, { style: 'query-runner', span: { file, start: 0, end: 0 }, function: MODULE }, null) } };
+  return {
+    ...value,
+    transaction: {
+      kind: 'runner',
+      transaction: transactionAt(
+        machine,
+        { style: 'query-runner', span: { file, start: 0, end: 0 }, function: MODULE },
+        null,
+      ),
+    },
+  };
 }
 
 function targetName(machine: Machine, file: string, type: TypeFact | undefined): string | null {
@@ -288,11 +454,17 @@ function targetName(machine: Machine, file: string, type: TypeFact | undefined):
 /** A symbol used as a value. Variables are evaluated by the caller. */
 export function symbolValue(symbol: Symbol | null): Value {
   switch (symbol?.kind) {
-    case 'class': return { kind: 'class', ref: symbol };
-    case 'function': return { kind: 'function', file: symbol.file, id: symbol.id, self: UNKNOWN, scope: null };
-    case 'namespace': return { kind: 'namespace', file: symbol.file };
-    case 'enum': return { kind: 'enum', file: symbol.file, name: symbol.name };
-    case 'external': return { kind: 'symbol', module: symbol.module, name: symbol.name };
-    default: return UNKNOWN;
+    case 'class':
+      return { kind: 'class', ref: symbol };
+    case 'function':
+      return { kind: 'function', file: symbol.file, id: symbol.id, self: UNKNOWN, scope: null };
+    case 'namespace':
+      return { kind: 'namespace', file: symbol.file };
+    case 'enum':
+      return { kind: 'enum', file: symbol.file, name: symbol.name };
+    case 'external':
+      return { kind: 'symbol', module: symbol.module, name: symbol.name };
+    default:
+      return UNKNOWN;
   }
 }

@@ -8,11 +8,20 @@ import type { Options } from './options.js';
 /** What an expression is, as far as the code tells. */
 export type Value =
   /** `foreign`: the package that it came out of, when no adapter describes that; empty: the language. */
-  | { readonly kind: 'unknown'; readonly foreign?: string; /** Of which table it is a column. */ readonly column?: string; /** Functions that a package made it of: whoever calls it runs them. */ readonly runs?: readonly FunctionValue[] }
+  | {
+      readonly kind: 'unknown';
+      readonly foreign?: string;
+      /** Of which table it is a column. */ readonly column?: string;
+      /** Functions that a package made it of: whoever calls it runs them. */ readonly runs?: readonly FunctionValue[];
+    }
   /** `otherwise`: what there is at other times; code that goes on with it runs then. `isCertain`: whatever a declared type says. */
   | { readonly kind: 'undefined'; readonly otherwise?: Value; readonly isCertain?: boolean }
   /** The handler of a request, or its class, as an interceptor is told of it: all that is asked of it is what its decorators have put there. */
-  | { readonly kind: 'decorated'; readonly id: string; readonly by: readonly { readonly file: string; readonly decorator: DecoratorFact }[] }
+  | {
+      readonly kind: 'decorated';
+      readonly id: string;
+      readonly by: readonly { readonly file: string; readonly decorator: DecoratorFact }[];
+    }
   | ExternalValue
   /** A package, or something exported by one. */
   | { readonly kind: 'symbol'; readonly module: string; readonly name: string }
@@ -20,7 +29,12 @@ export type Value =
   | { readonly kind: 'class'; readonly ref: ClassRef }
   | InstanceValue
   /** A method of an instance of a package, taken off it: `this.client.emit`. */
-  | { readonly kind: 'method'; readonly object: ExternalValue; readonly name: string; readonly preset?: readonly Value[] }
+  | {
+      readonly kind: 'method';
+      readonly object: ExternalValue;
+      readonly name: string;
+      readonly preset?: readonly Value[];
+    }
   | FunctionValue
   /** A function of which only its type is known: what it gives. */
   | { readonly kind: 'maker'; readonly of: Value }
@@ -37,10 +51,21 @@ export type Value =
   /** `isWhole`: there is nothing else in it. */
   | { readonly kind: 'array'; readonly items: Value[]; readonly isWhole?: boolean }
   /** A `Map`: what its type says that it holds, and what `set` has put there, under keys that are not known and under others. */
-  | { readonly kind: 'map'; readonly declared: readonly Value[]; readonly values: Value[]; readonly keyed: Map<string, Value[]> }
+  | {
+      readonly kind: 'map';
+      readonly declared: readonly Value[];
+      readonly values: Value[];
+      readonly keyed: Map<string, Value[]>;
+    }
   | { readonly kind: 'enum'; readonly file: string; readonly name: string }
   /** What a write gave back: its result, the number of rows in it, or whether there is any. `isError`: why it failed, if it did. `isPrepared`: it is a statement that has yet to be run. */
-  | { readonly kind: 'written'; readonly write: WriteEffect; readonly of: Value; readonly isError?: boolean; readonly isPrepared?: boolean }
+  | {
+      readonly kind: 'written';
+      readonly write: WriteEffect;
+      readonly of: Value;
+      readonly isError?: boolean;
+      readonly isPrepared?: boolean;
+    }
   /** An integration event; the id says which creation. */
   | { readonly kind: 'event'; readonly id: string; readonly of: Value }
   | { readonly kind: 'union'; readonly of: readonly Value[] };
@@ -125,7 +150,11 @@ export interface FunctionValue {
 
 /** What a function is given by a call with these arguments. */
 export function givenTo({ preset = [], isGivenList }: FunctionValue, args: readonly Value[]): readonly Value[] {
-  return isGivenList === true ? [...preset, { kind: 'array', items: [...args] }] : preset.length === 0 ? args : [...preset, ...args];
+  return isGivenList === true
+    ? [...preset, { kind: 'array', items: [...args] }]
+    : preset.length === 0
+      ? args
+      : [...preset, ...args];
 }
 
 let scopesMade = 0;
@@ -175,12 +204,29 @@ export const THERE: Value = { kind: 'boolean', value: true };
 export const WHOLE: Value = { kind: 'template', text: '${}*' };
 export const NO_TRANSACTION: TransactionRef = { kind: 'none' };
 
-export function external(module: string, type: string, more: Partial<Omit<ExternalValue, 'kind' | 'module' | 'type'>> = {}): ExternalValue {
-  return { kind: 'external', module, type, target: null, transaction: NO_TRANSACTION, token: null, extra: null, isUncertain: false, ...more };
+export function external(
+  module: string,
+  type: string,
+  more: Partial<Omit<ExternalValue, 'kind' | 'module' | 'type'>> = {},
+): ExternalValue {
+  return {
+    kind: 'external',
+    module,
+    type,
+    target: null,
+    transaction: NO_TRANSACTION,
+    token: null,
+    extra: null,
+    isUncertain: false,
+    ...more,
+  };
 }
 
 /** `module:Export` → an instance of it. */
-export function externalOf(name: string, more: Partial<Omit<ExternalValue, 'kind' | 'module' | 'type'>> = {}): ExternalValue {
+export function externalOf(
+  name: string,
+  more: Partial<Omit<ExternalValue, 'kind' | 'module' | 'type'>> = {},
+): ExternalValue {
   const colon = name.lastIndexOf(':');
   return external(name.slice(0, colon), name.slice(colon + 1), more);
 }
@@ -193,7 +239,8 @@ export function union(...values: readonly Value[]): Value {
   if (values.length < 2) return values[0] ?? UNKNOWN;
   const told: Value[] = [];
   const unknown: Value[] = [];
-  for (const value of values) for (const each of alternatives(plain(value))) (each.kind === 'unknown' ? unknown : told).push(each);
+  for (const value of values)
+    for (const each of alternatives(plain(value))) (each.kind === 'unknown' ? unknown : told).push(each);
   if (unknown.length > 0 && told.every(({ kind }) => kind === 'undefined')) return unknown[0] as Value;
   const unique = mostTelling(distinct(unknown.length > 0 || told.some(mayVary) ? told.map(varying) : told));
   const foreign = unknown.find((value) => value.kind === 'unknown' && (value.foreign ?? '') !== '');
@@ -212,7 +259,11 @@ function distinct(values: readonly Value[]): readonly Value[] {
 
 /** Whether it may stand in for what a package gives, `url ? connect(url) : { publish() {} }`: that is not to be forgotten beside it. */
 function isStub(value: Value): boolean {
-  return value.kind === 'object' && value.fields.size > 0 && [...value.fields.values()].every(({ kind }) => kind === 'function');
+  return (
+    value.kind === 'object' &&
+    value.fields.size > 0 &&
+    [...value.fields.values()].every(({ kind }) => kind === 'function')
+  );
 }
 
 /** A text of which it isn't told any more that the call itself says it. */
@@ -238,16 +289,23 @@ export function varying(value: Value): Value {
     return sure.length === 0 ? value : { ...value, fields: new Map([...value.fields, ...sure]) };
   }
   if (value.kind === 'external' && value.madeAt !== undefined) return { ...value, madeAt: undefined };
-  return value.kind === 'string' && value.varies !== true ? { kind: 'string', value: value.value, varies: true } : value;
+  return value.kind === 'string' && value.varies !== true
+    ? { kind: 'string', value: value.value, varies: true }
+    : value;
 }
 
 /** At most a dozen of these. Of many statements, one that changes rows is among them; what the code makes goes before what a declared type would allow. */
 function mostTelling(values: readonly Value[]): readonly Value[] {
   if (values.length <= MOST_ALTERNATIVES) return values;
-  const writes = (value: Value): boolean => (value.kind === 'string' && changesRows(value.value)) || (value.kind === 'template' && changesRows(value.text));
+  const writes = (value: Value): boolean =>
+    (value.kind === 'string' && changesRows(value.value)) || (value.kind === 'template' && changesRows(value.text));
   const allowed = (value: Value): boolean => value.kind === 'instance' && value.isGuess;
   const others = values.filter((value) => !writes(value));
-  return [...values.filter(writes).slice(0, 1), ...others.filter((value) => !allowed(value)), ...others.filter(allowed)].slice(0, MOST_ALTERNATIVES);
+  return [
+    ...values.filter(writes).slice(0, 1),
+    ...others.filter((value) => !allowed(value)),
+    ...others.filter(allowed),
+  ].slice(0, MOST_ALTERNATIVES);
 }
 
 /** The value, or what is known where it is not. */
@@ -303,7 +361,16 @@ export function truthOf(value: Value): boolean | null {
   if (value.kind === 'undefined') return false;
   if (value === THERE) return true;
   if (value.kind === 'string') return value.value !== '';
-  if (value.kind === 'unknown' || value.kind === 'boolean' || value.kind === 'union' || value.kind === 'array' || value.kind === 'written' || value.kind === 'event' || value.kind === 'maker') return null;
+  if (
+    value.kind === 'unknown' ||
+    value.kind === 'boolean' ||
+    value.kind === 'union' ||
+    value.kind === 'array' ||
+    value.kind === 'written' ||
+    value.kind === 'event' ||
+    value.kind === 'maker'
+  )
+    return null;
   return value.kind === 'external' && (value.isUncertain || value.isRow === true) ? null : true;
 }
 

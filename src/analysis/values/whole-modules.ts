@@ -6,16 +6,26 @@ import type { Value } from './values.js';
 export function asObject(machine: Machine, value: Value): Value {
   if (value.kind !== 'namespace') return value;
   const names = exportedNames(machine, value.file, new Set());
-  return { kind: 'object', fields: new Map([...names].map((name) => [name, valueOfSymbol(machine, machine.program.exportOf(value.file, name))])), id: `exports:${value.file}` };
+  return {
+    kind: 'object',
+    fields: new Map(
+      [...names].map((name) => [name, valueOfSymbol(machine, machine.program.exportOf(value.file, name))]),
+    ),
+    id: `exports:${value.file}`,
+  };
 }
 
 /** The names that a file exports, those of `export * from` among them. */
 function exportedNames({ program }: Pick<Machine, 'program'>, file: string, seen: Set<string>): ReadonlySet<string> {
   if (seen.has(file)) return new Set();
   seen.add(file);
-  return new Set(program.facts(file).exports.flatMap(({ name, module }) => {
-    if (name !== '*') return name === '*default' ? [] : [name];
-    const from = module === null ? null : program.moduleOf(file, module);
-    return from?.kind === 'namespace' ? [...exportedNames({ program }, from.file, seen)].filter((each) => each !== 'default') : [];
-  }));
+  return new Set(
+    program.facts(file).exports.flatMap(({ name, module }) => {
+      if (name !== '*') return name === '*default' ? [] : [name];
+      const from = module === null ? null : program.moduleOf(file, module);
+      return from?.kind === 'namespace'
+        ? [...exportedNames({ program }, from.file, seen)].filter((each) => each !== 'default')
+        : [];
+    }),
+  );
 }

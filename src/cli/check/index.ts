@@ -8,7 +8,14 @@ import { outboxProblems } from '../../outboxes/check.js';
 import { outboxRules } from '../../outboxes/rules.js';
 import { codeRules } from '../../plan/code-rules.js';
 import { filesNotRead, notReadProblems } from '../../plan/not-read.js';
-import { compareWithBaseline, newFaults, toAccepted, toBaseline, withoutFaults, type KeyedProblem } from '../../plan/ratchet.js';
+import {
+  compareWithBaseline,
+  newFaults,
+  toAccepted,
+  toBaseline,
+  withoutFaults,
+  type KeyedProblem,
+} from '../../plan/ratchet.js';
 import { count } from '../../report/figures.js';
 import { baselineFile, parseAcceptedFaults, parseBaseline, writeBaseline } from '../../workspace/baseline.js';
 import { changedSince, fileAt, hasRevision, isRepository } from '../../workspace/git.js';
@@ -30,24 +37,41 @@ export interface Part {
 /** `outboxify check`: the ratchet over the code, and with `--db` the tables. With `--db` it needs no project. */
 export async function runCheck(options: CheckOptions): Promise<ExitCode> {
   if (options.updateBaseline === true && options.base !== undefined) {
-    throw new UsageError("'--base' reads the baseline of another revision; '--update-baseline' writes the one of this one.", { code: 'conflicting-flags', hint: 'Give one of the two.' });
+    throw new UsageError(
+      "'--base' reads the baseline of another revision; '--update-baseline' writes the one of this one.",
+      { code: 'conflicting-flags', hint: 'Give one of the two.' },
+    );
   }
-  if (options.db === undefined && options.probe === true) throw new UsageError("'--probe' needs a database to try.", { code: 'no-database-url', hint: "Give one with '--db <url>': a scratch database that the migrations have been run on." });
+  if (options.db === undefined && options.probe === true)
+    throw new UsageError("'--probe' needs a database to try.", {
+      code: 'no-database-url',
+      hint: "Give one with '--db <url>': a scratch database that the migrations have been run on.",
+    });
   const opened = await openContext(options);
   // Beside the address of a database, a folder that only happens to be the current one is not gone through.
-  const isHere = typeof options.db !== 'string' || options.updateBaseline === true || ['package.json', 'tsconfig.json', 'outboxify.json'].some((file) => opened.workspace.read(file) !== null) || (await isRepository(opened.cwd));
+  const isHere =
+    typeof options.db !== 'string' ||
+    options.updateBaseline === true ||
+    ['package.json', 'tsconfig.json', 'outboxify.json'].some((file) => opened.workspace.read(file) !== null) ||
+    (await isRepository(opened.cwd));
   const context = isHere ? opened : { ...opened, workspace: memoryWorkspace({}) };
   const hasProject = isProject(context.workspace);
   const hasOnlyTables = !hasProject && hasTables(context.workspace);
   const parts: Part[] = [];
-  if (hasProject || (options.db === undefined && !hasOnlyTables) || options.updateBaseline === true) parts.push(await checkCode(context, options));
+  if (hasProject || (options.db === undefined && !hasOnlyTables) || options.updateBaseline === true)
+    parts.push(await checkCode(context, options));
   if (options.db !== undefined) parts.push(await checkTables(context, { ...options, db: options.db }));
   else if (hasProject || hasOnlyTables) parts.push(await checkHistory(context, options.base));
   const problems = parts.flatMap((part) => part.problems);
   const checked = [...new Set(parts.flatMap((part) => part.checked))];
   // SQL that makes no table of ours is no reason to call the folder clean.
   if (checked.length === 0 && problems.length === 0 && !isPhpProject(context.workspace)) assertProject(context);
-  context.out.print(renderProblems({ problems, checked }, { format: options.format ?? 'pretty', style: context.out.style }).replace(/\n$/, ''));
+  context.out.print(
+    renderProblems({ problems, checked }, { format: options.format ?? 'pretty', style: context.out.style }).replace(
+      /\n$/,
+      '',
+    ),
+  );
   return problems.some(({ severity }) => severity === 'error') ? exitCode.findings : exitCode.ok;
 }
 
@@ -60,7 +84,14 @@ async function checkCode(context: CommandContext, options: CheckOptions): Promis
   const handlers = withoutFaults(facts.handlers, faults);
   if (options.updateBaseline !== true) {
     const baseline = await readBaseline(context, options.base);
-    return { problems: [...compareWithBaseline(handlers, parseBaseline(baseline), filesNotRead(result)), ...newFaults(faults, parseAcceptedFaults(baseline)), ...notRead], checked };
+    return {
+      problems: [
+        ...compareWithBaseline(handlers, parseBaseline(baseline), filesNotRead(result)),
+        ...newFaults(faults, parseAcceptedFaults(baseline)),
+        ...notRead,
+      ],
+      checked,
+    };
   }
   const broken = notRead.find(({ severity }) => severity === 'error');
   if (broken !== undefined) throw incompleteBaseline(broken);
@@ -69,21 +100,34 @@ async function checkCode(context: CommandContext, options: CheckOptions): Promis
   const legacy = entries.filter(({ stage }) => stage === 'legacy').length;
   const others = faults.length === 0 ? '' : ` and ${count(faults.length, 'fault')} of outboxes`;
   const accepted = `${count(legacy, 'dual write')}${others} ${legacy + faults.length === 1 ? 'is' : 'are'} accepted`;
-  context.out.note(outcome === 'written' ? `Wrote ${baselineFile}: ${accepted}.` : `${baselineFile} is current: ${accepted}.`);
+  context.out.note(
+    outcome === 'written' ? `Wrote ${baselineFile}: ${accepted}.` : `${baselineFile} is current: ${accepted}.`,
+  );
   return { problems: notRead, checked };
 }
 
 /** What it accepted in a file that does not parse just now would come back as new. */
 function incompleteBaseline({ file, line, message }: Problem): ToolError {
   return new ToolError(`The baseline can't be written: '${file}' was not read. ${message}`, {
-    code: 'file-not-read', hint: "Mend the file, or name it under 'exclude' in outboxify.json, and run the command again.", file, line,
+    code: 'file-not-read',
+    hint: "Mend the file, or name it under 'exclude' in outboxify.json, and run the command again.",
+    file,
+    line,
   });
 }
 
 async function readBaseline({ cwd, workspace }: CommandContext, base: string | undefined): Promise<string | null> {
   if (base === undefined) return workspace.read(baselineFile);
-  if (!(await isRepository(cwd))) throw new UsageError(`'--base ${base}' needs a git repository.`, { code: 'not-a-repository', hint: 'Run the check in the work tree of one.' });
-  if (!(await hasRevision(cwd, base))) throw new UsageError(`'${base}' is no revision of this repository.`, { code: 'unknown-revision', hint: 'Fetch it first: a shallow clone has one commit only.' });
+  if (!(await isRepository(cwd)))
+    throw new UsageError(`'--base ${base}' needs a git repository.`, {
+      code: 'not-a-repository',
+      hint: 'Run the check in the work tree of one.',
+    });
+  if (!(await hasRevision(cwd, base)))
+    throw new UsageError(`'${base}' is no revision of this repository.`, {
+      code: 'unknown-revision',
+      hint: 'Fetch it first: a shallow clone has one commit only.',
+    });
   return fileAt(cwd, base, baselineFile);
 }
 
@@ -92,8 +136,17 @@ async function checkHistory({ cwd, workspace, config }: CommandContext, base: st
   const services = resolveServices(workspace, config);
   const played = historyProblems(workspace, config.tables, services);
   const problems = [...modelProblems(workspace, config.tables), ...(played ?? [])];
-  const find = (files: Workspace): readonly Problem[] => [...modelProblems(files, config.tables), ...(historyProblems(files, config.tables, services) ?? [])];
-  const named = base === undefined || problems.length === 0 ? problems : nameChange(problems, { workspace, before: await changedSince(cwd, base), find });
+  const find = (files: Workspace): readonly Problem[] => [
+    ...modelProblems(files, config.tables),
+    ...(historyProblems(files, config.tables, services) ?? []),
+  ];
+  const named =
+    base === undefined || problems.length === 0
+      ? problems
+      : nameChange(problems, { workspace, before: await changedSince(cwd, base), find });
   // Two services may have the same fault in tables of the same name.
-  return { problems: named.map((problem) => ({ ...problem, key: problem.file })), checked: played === null ? [] : historyRules.map(({ id }) => id) };
+  return {
+    problems: named.map((problem) => ({ ...problem, key: problem.file })),
+    checked: played === null ? [] : historyRules.map(({ id }) => id),
+  };
 }

@@ -21,11 +21,18 @@ export interface CheckResult {
 }
 
 /** The result of a check in the format that was asked for. */
-export function renderProblems(result: CheckResult, { format, style }: { readonly format: Format; readonly style: TextStyle }): string {
+export function renderProblems(
+  result: CheckResult,
+  { format, style }: { readonly format: Format; readonly style: TextStyle },
+): string {
   const tool = { name: 'outboxify', version: version() };
   switch (format) {
     case 'json':
-      return JSON.stringify({ schemaVersion: 1, tool, problems: result.problems.map(toJson), checked: result.checked }, null, 2);
+      return JSON.stringify(
+        { schemaVersion: 1, tool, problems: result.problems.map(toJson), checked: result.checked },
+        null,
+        2,
+      );
     case 'sarif':
       return renderSarif({ tool, annotations: result.problems.map(toAnnotation), rules: rulesOf(result.checked) });
     case 'github':
@@ -44,32 +51,59 @@ function toJson({ rule, severity, subject, object, file, line, message, fix }: P
 function toAnnotation(problem: CheckResult['problems'][number]): Annotation {
   const { rule, severity, file, line, object, message, fix, key, handler } = problem;
   return {
-    rule, level: severity, subject: handler ?? object, steps: [],
+    rule,
+    level: severity,
+    subject: handler ?? object,
+    steps: [],
     place: file === '' ? null : { file, line },
     message: `${message}\nFix: ${fix}`,
-    fingerprint: createHash('sha256').update([rule, object, key ?? ''].join('\0')).digest('hex').slice(0, 16),
+    fingerprint: createHash('sha256')
+      .update([rule, object, key ?? ''].join('\0'))
+      .digest('hex')
+      .slice(0, 16),
   };
 }
 
 function rulesOf(checked: readonly string[]): readonly RuleText[] {
-  const code = codeRules.map(({ id, title, problem, solution }): RuleText => ({ id, title, problem, pain: '', cure: solution }));
-  const paged = (rules: readonly { readonly id: string; readonly title: string }[], room: string): RuleText[] => rules.filter(({ id }) => checked.includes(id)).map(({ id, title }) => {
-    const { problem, solution } = readRulePage(id, room);
-    return { id, title, problem, pain: '', cure: solution };
-  });
-  return [...code.filter(({ id }) => checked.includes(id)), ...paged(outboxRules, 'outboxes'), ...paged(schemaRules, 'schema')];
+  const code = codeRules.map(({ id, title, problem, solution }): RuleText => ({
+    id,
+    title,
+    problem,
+    pain: '',
+    cure: solution,
+  }));
+  const paged = (rules: readonly { readonly id: string; readonly title: string }[], room: string): RuleText[] =>
+    rules
+      .filter(({ id }) => checked.includes(id))
+      .map(({ id, title }) => {
+        const { problem, solution } = readRulePage(id, room);
+        return { id, title, problem, pain: '', cure: solution };
+      });
+  return [
+    ...code.filter(({ id }) => checked.includes(id)),
+    ...paged(outboxRules, 'outboxes'),
+    ...paged(schemaRules, 'schema'),
+  ];
 }
 
 function toText({ problems, checked }: CheckResult, style: TextStyle): string {
   const blocks = problems.map(({ rule, severity, file, line, object, message, fix }) => {
     const mark = severity === 'error' ? style.red('error') : style.yellow('warning');
     const place = file === '' ? object : `${file}:${line}`;
-    return [`${mark}  ${style.bold(printable(place))}  ${rule}`, `  ${printable(message)}`, ...fix.split('\n').map((part) => `  ${style.dim('fix')}  ${printable(part)}`), ''].join('\n');
+    return [
+      `${mark}  ${style.bold(printable(place))}  ${rule}`,
+      `  ${printable(message)}`,
+      ...fix.split('\n').map((part) => `  ${style.dim('fix')}  ${printable(part)}`),
+      '',
+    ].join('\n');
   });
   const errors = problems.filter(({ severity }) => severity === 'error').length;
   const warnings = problems.length - errors;
   const figures = [count(errors, 'error'), count(warnings, 'warning')].join(', ');
-  return [...blocks, `${problems.length === 0 ? 'No problem' : figures}; ${count(checked.length, 'rule')} checked.`].join('\n');
+  return [
+    ...blocks,
+    `${problems.length === 0 ? 'No problem' : figures}; ${count(checked.length, 'rule')} checked.`,
+  ].join('\n');
 }
 
 function count(number: number, one: string): string {

@@ -11,11 +11,21 @@ import type { CheckOptions } from '../options.js';
 import type { Part } from './index.js';
 
 /** The tables of a database, and with `--probe` how they do. Only those that the service's code uses: one that publishes and never subscribes has no inbox. */
-export async function checkTables(context: CommandContext, options: CheckOptions & { readonly db: string | true }): Promise<Part> {
+export async function checkTables(
+  context: CommandContext,
+  options: CheckOptions & { readonly db: string | true },
+): Promise<Part> {
   const { db, service: name } = options;
-  const { url, tables, service } = databaseTarget(context, { ...(name === undefined ? {} : { service: name }), ...(db === true ? {} : { db }) });
-  const read = (file: string): string | null => (service === null ? null : context.workspace.read(joinPath(service.outbox, file)));
-  const used: readonly TableRole[] = [...(read('store.ts') !== null ? ['outbox' as const] : []), ...(read('inbox.ts') !== null ? ['inbox' as const] : [])];
+  const { url, tables, service } = databaseTarget(context, {
+    ...(name === undefined ? {} : { service: name }),
+    ...(db === true ? {} : { db }),
+  });
+  const read = (file: string): string | null =>
+    service === null ? null : context.workspace.read(joinPath(service.outbox, file));
+  const used: readonly TableRole[] = [
+    ...(read('store.ts') !== null ? ['outbox' as const] : []),
+    ...(read('inbox.ts') !== null ? ['inbox' as const] : []),
+  ];
   const roles = used.length > 0 ? used : (['outbox', 'inbox'] as const);
   const result = await checkUrl(url, tables, roles);
   if (options.probe !== true) return result;
@@ -29,5 +39,8 @@ export async function checkTables(context: CommandContext, options: CheckOptions
   const relay = (isMysql ? null : read('relay/rows.ts')) ?? template('relay/rows.ts');
   const statements = ownStatements(relay, read('rows.ts') ?? template(isMysql ? 'rows.mysql.ts' : 'rows.ts'));
   const problems = await probeUrl(url, { tables, roles, statements, isScratch: options.scratch === true });
-  return { problems: [...result.problems, ...problems], checked: [...result.checked, ...probeRules.map(({ id }) => id)] };
+  return {
+    problems: [...result.problems, ...problems],
+    checked: [...result.checked, ...probeRules.map(({ id }) => id)],
+  };
 }

@@ -23,13 +23,18 @@ export const mark = '# Written by `outboxify ci`; run it again to renew it.';
 const pinned: Readonly<Record<string, string>> = {
   'actions/checkout': 'actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2',
   'actions/setup-node': 'actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0',
-  'github/codeql-action/upload-sarif': 'github/codeql-action/upload-sarif@5d4e8d1aca955e8d8589aabd499c5cae939e33c7 # v4.31.9',
+  'github/codeql-action/upload-sarif':
+    'github/codeql-action/upload-sarif@5d4e8d1aca955e8d8589aabd499c5cae939e33c7 # v4.31.9',
 };
 
 /** Reads off the style of the workflows that are there. */
 export function workflowStyle(texts: readonly string[]): WorkflowStyle {
   const all = texts.join('\n');
-  const actions = new Map([...all.matchAll(/^\s*-?\s*uses:\s*['"]?([\w.-]+\/[\w./-]+)(@[\w.]+)['"]?([ \t]*#[^\n]*)?/gm)].map(([, name = '', version = '', note = '']) => [name, `${name}${version}${note.replace(/[ \t]+$/, '')}`]));
+  const actions = new Map(
+    [...all.matchAll(/^\s*-?\s*uses:\s*['"]?([\w.-]+\/[\w./-]+)(@[\w.]+)['"]?([ \t]*#[^\n]*)?/gm)].map(
+      ([, name = '', version = '', note = '']) => [name, `${name}${version}${note.replace(/[ \t]+$/, '')}`],
+    ),
+  );
   const count = (pattern: RegExp): number => [...all.matchAll(pattern)].length;
   const [, node = ''] = /^\s*node-version:\s*['"]?(\d+(?:\.\d+)*)(?:\.x)?['"]?\s*$/m.exec(all) ?? [];
   return {
@@ -53,10 +58,14 @@ export function databaseFlag(variable: string): string {
 }
 
 /** The workflow: the check on each pull request, its findings in the code view, and a comment that says how to mend them. */
-export function workflowText({ runner, actions, nodeVersion, quote }: WorkflowStyle, { version, secret }: WorkflowInput): string {
+export function workflowText(
+  { runner, actions, nodeVersion, quote }: WorkflowStyle,
+  { version, secret }: WorkflowInput,
+): string {
   const use = (name: string): string => actions.get(name) ?? pinned[name] ?? name;
   const text = (value: string): string => `${quote}${value}${quote}`;
-  const run = (format: string): string => `npx --yes outboxify@${version} check --base "origin/$BASE" --format ${format}${secret === null ? '' : databaseFlag('DATABASE_URL')}`;
+  const run = (format: string): string =>
+    `npx --yes outboxify@${version} check --base "origin/$BASE" --format ${format}${secret === null ? '' : databaseFlag('DATABASE_URL')}`;
   const database = secret === null ? [] : [`      DATABASE_URL: \${{ secrets.${secret} }}`];
   return [
     mark,

@@ -15,19 +15,34 @@ export async function runCi(options: CiOptions): Promise<ExitCode> {
   const { cwd, workspace, out } = await openContext(options);
   const provider = options.provider ?? detect(workspace, cwd);
   const input = { version: version(), secret: checkedSecret(options.secret) };
-  const [file, after] = provider === 'github'
-    ? [workflowFile, workflowText(workflowStyle(workflowsIn(workspace, cwd)), input)]
-    : [templateFile, templateText(templateStyle(workspace.read('.gitlab-ci.yml') ?? ''), input)];
+  const [file, after] =
+    provider === 'github'
+      ? [workflowFile, workflowText(workflowStyle(workflowsIn(workspace, cwd)), input)]
+      : [templateFile, templateText(templateStyle(workspace.read('.gitlab-ci.yml') ?? ''), input)];
   const before = workspace.read(file);
   const isForeign = before !== null && !before.startsWith(mark);
   const outcome: ChangeOutcome = isForeign
-    ? { outcome: 'refused', reasons: [{ code: 'file-exists', message: `'${file}' exists, and its first line does not say that 'outboxify ci' has written it. Move it away, or add the steps by hand: they are printed without '--write' in an empty folder.` }], files: [], patch: '' }
-    : (options.write === true ? diskSink(cwd) : dryRunSink(cwd)).apply(before === after ? [] : [{ file, before, after }]);
+    ? {
+        outcome: 'refused',
+        reasons: [
+          {
+            code: 'file-exists',
+            message: `'${file}' exists, and its first line does not say that 'outboxify ci' has written it. Move it away, or add the steps by hand: they are printed without '--write' in an empty folder.`,
+          },
+        ],
+        files: [],
+        patch: '',
+      }
+    : (options.write === true ? diskSink(cwd) : dryRunSink(cwd)).apply(
+        before === after ? [] : [{ file, before, after }],
+      );
   if (options.format === 'json') out.print(JSON.stringify(outcome, null, 2));
   else print(outcome, out.print);
   if (outcome.outcome === 'dry-run') out.note("Run it again with '--write' to have this file.");
-  if (outcome.outcome === 'written' && provider === 'gitlab') out.note(`Next: add to .gitlab-ci.yml:\n  include:\n    - local: ${templateFile}`);
-  if (outcome.outcome === 'written') out.note("Next: 'outboxify check --update-baseline', and commit both: the check fails on what is new.");
+  if (outcome.outcome === 'written' && provider === 'gitlab')
+    out.note(`Next: add to .gitlab-ci.yml:\n  include:\n    - local: ${templateFile}`);
+  if (outcome.outcome === 'written')
+    out.note("Next: 'outboxify check --update-baseline', and commit both: the check fails on what is new.");
   return isForeign ? exitCode.findings : exitCode.ok;
 }
 
@@ -35,23 +50,37 @@ function print(outcome: ChangeOutcome, line: (text: string) => void): void {
   if (outcome.outcome === 'dry-run') line(outcome.patch.replace(/\n$/, ''));
   else if (outcome.outcome === 'nothing-to-do') line('The file is there and current; nothing to do.');
   for (const { path, change } of outcome.outcome === 'written' ? outcome.files : []) line(`${change}  ${path}`);
-  if (outcome.outcome === 'refused') for (const { code, message } of outcome.reasons) line(`Nothing is written.\n  ${code}  ${message}`);
+  if (outcome.outcome === 'refused')
+    for (const { code, message } of outcome.reasons) line(`Nothing is written.\n  ${code}  ${message}`);
 }
 
 function detect(workspace: Workspace, cwd: string): 'github' | 'gitlab' {
   const isGitlab = workspace.read('.gitlab-ci.yml') !== null;
   const isGithub = listFolder(cwd, '.github').length > 0 || listFolder(cwd, '.github/workflows').length > 0;
   if (isGitlab !== isGithub) return isGitlab ? 'gitlab' : 'github';
-  throw new UsageError(isGitlab ? 'The project has both GitHub workflows and a .gitlab-ci.yml.' : 'The project has neither .github nor .gitlab-ci.yml.', { code: 'provider-needed', hint: "Say which with '--provider github' or '--provider gitlab'." });
+  throw new UsageError(
+    isGitlab
+      ? 'The project has both GitHub workflows and a .gitlab-ci.yml.'
+      : 'The project has neither .github nor .gitlab-ci.yml.',
+    { code: 'provider-needed', hint: "Say which with '--provider github' or '--provider gitlab'." },
+  );
 }
 
 function workflowsIn(workspace: Workspace, cwd: string): string[] {
-  return listFolder(cwd, '.github/workflows').filter((file) => /\.ya?ml$/.test(file) && file !== workflowFile).flatMap((file) => workspace.read(file) ?? []);
+  return listFolder(cwd, '.github/workflows')
+    .filter((file) => /\.ya?ml$/.test(file) && file !== workflowFile)
+    .flatMap((file) => workspace.read(file) ?? []);
 }
 
 /** The name of a secret, never its value. */
 function checkedSecret(name: string | undefined): string | null {
   if (name === undefined) return null;
   if (/^[A-Za-z_][A-Za-z0-9_]*$/.test(name)) return name;
-  throw new UsageError("What '--secret' names is the name of a secret or variable, such as DATABASE_URL, never its value.", { code: 'bad-secret-name', hint: 'Keep the connection string in the settings of the repository, and give its name here.' });
+  throw new UsageError(
+    "What '--secret' names is the name of a secret or variable, such as DATABASE_URL, never its value.",
+    {
+      code: 'bad-secret-name',
+      hint: 'Keep the connection string in the settings of the repository, and give its name here.',
+    },
+  );
 }

@@ -17,11 +17,14 @@ export async function runExplain(options: ExplainOptions): Promise<ExitCode> {
   const { out, workspace, config } = context;
   const rule = findRule(options.subject);
   if (rule) {
-    out.print(options.format === 'json' ? JSON.stringify({ schemaVersion: 1, rule }, null, 2) : ruleText(rule, out.style));
+    out.print(
+      options.format === 'json' ? JSON.stringify({ schemaVersion: 1, rule }, null, 2) : ruleText(rule, out.style),
+    );
     return exitCode.ok;
   }
   // A rule that is misspelt has nothing to do with the folder.
-  if (!isProject(workspace) && nearestNames(options.subject, ruleIds()).length > 0) throw unknownSubject({ findings: [], safe: [], subscribers: [] }, options.subject);
+  if (!isProject(workspace) && nearestNames(options.subject, ruleIds()).length > 0)
+    throw unknownSubject({ findings: [], safe: [], subscribers: [] }, options.subject);
   assertProject(context);
   assertServices(context);
   const { analyse } = await import('../../analysis/analyse.js');
@@ -43,13 +46,28 @@ function toJson({ findings, safe, subscribers }: Subject, preview: PreviewOf): o
   };
 }
 
-function printSubject({ findings, safe, subscribers }: Subject, { context, preview, result }: { readonly context: CommandContext; readonly preview: PreviewOf; readonly result: ScanResult }): void {
+function printSubject(
+  { findings, safe, subscribers }: Subject,
+  {
+    context,
+    preview,
+    result,
+  }: { readonly context: CommandContext; readonly preview: PreviewOf; readonly result: ScanResult },
+): void {
   const { style } = context.out;
   const handlers = result.findings.map(({ handler }) => handler);
   const parts = [
-    ...findings.map((finding) => findingText(finding, { style, rewrite: preview(finding), subject: handlerSubject(finding.handler, finding.id, handlers) })),
+    ...findings.map((finding) =>
+      findingText(finding, {
+        style,
+        rewrite: preview(finding),
+        subject: handlerSubject(finding.handler, finding.id, handlers),
+      }),
+    ),
     ...safe.map((publish) => safeText(publish, style)),
-    ...subscribers.map((subscriber) => subscriberText(subscriber, subscriberSubject(subscriber, result.subscribers), style)),
+    ...subscribers.map((subscriber) =>
+      subscriberText(subscriber, subscriberSubject(subscriber, result.subscribers), style),
+    ),
   ];
   context.out.print(parts.join('\n\n'));
 }

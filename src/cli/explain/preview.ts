@@ -19,7 +19,10 @@ export type PreviewOf = (finding: Finding) => Preview;
  * Asks the rewrite for each finding that is shown. Where the tables' code is not there yet, the answer is what the
  * rewrite would do once it is, with that as a reason. Loaded here, so that a plain scan need not wait for it.
  */
-export async function createPreview(analysis: Analysis, { workspace, config }: Pick<CommandContext, 'workspace' | 'config'>): Promise<PreviewOf> {
+export async function createPreview(
+  analysis: Analysis,
+  { workspace, config }: Pick<CommandContext, 'workspace' | 'config'>,
+): Promise<PreviewOf> {
   const { previewRewrite } = await import('../../rewrite/execute.js');
   const services = resolveServices(workspace, config);
   const complete: Config = { ...config, services };
@@ -42,18 +45,29 @@ export async function createPreview(analysis: Analysis, { workspace, config }: P
 }
 
 /** Asks for each subscriber whether its inbox can be put in. Where the inbox's code is not there yet, the answer is as if it were. */
-export async function createInboxPreview(analysis: Analysis, { workspace, config }: Pick<CommandContext, 'workspace' | 'config'>): Promise<(subscriber: Subscriber) => RewriteVerdict> {
+export async function createInboxPreview(
+  analysis: Analysis,
+  { workspace, config }: Pick<CommandContext, 'workspace' | 'config'>,
+): Promise<(subscriber: Subscriber) => RewriteVerdict> {
   const { previewInbox } = await import('../../rewrite/execute.js');
   const services = resolveServices(workspace, config);
-  const missing = services.map(({ outbox }) => joinPath(outbox, 'inbox.ts')).filter((file) => workspace.read(file) === null);
-  const withInbox = overlay(workspace, new Map(missing.map((file) => [file, 'export async function isFirstDelivery() {}\n'])));
+  const missing = services
+    .map(({ outbox }) => joinPath(outbox, 'inbox.ts'))
+    .filter((file) => workspace.read(file) === null);
+  const withInbox = overlay(
+    workspace,
+    new Map(missing.map((file) => [file, 'export async function isFirstDelivery() {}\n'])),
+  );
   return (subscriber) => previewInbox({ analysis, workspace: withInbox, config: { ...config, services } }, subscriber);
 }
 
 async function addOutbox(workspace: Workspace, { services, tables }: Config): Promise<Workspace> {
   const missing = services.filter(({ orm, outbox }) => orm === 'typeorm' && workspace.read(storeOf(outbox)) === null);
   if (missing.length === 0) return workspace;
-  const [{ renderOutboxFiles }, { codeStyleOf }] = await Promise.all([import('../../templates/place.js'), import('../../templates/code-style.js')]);
+  const [{ renderOutboxFiles }, { codeStyleOf }] = await Promise.all([
+    import('../../templates/place.js'),
+    import('../../templates/code-style.js'),
+  ]);
   const files = missing.flatMap((service) => renderOutboxFiles(service, tables, codeStyleOf(workspace, service)));
   return overlay(workspace, new Map(files.map(({ file, content }) => [file, content])));
 }

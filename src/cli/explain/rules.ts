@@ -9,7 +9,8 @@ import { schemaRules } from '../../schema/rules.js';
 /** A rule, reason or stage that `explain` knows by its id. */
 export interface ExplainedRule {
   readonly id: string;
-  readonly group: 'finding' | 'safe publish' | 'stage' | 'refusal of a rewrite' | 'gate that is not met' | 'rule of check';
+  readonly group:
+    'finding' | 'safe publish' | 'stage' | 'refusal of a rewrite' | 'gate that is not met' | 'rule of check';
   readonly text: string;
   readonly pain: string | null;
   readonly cure: string | null;
@@ -28,22 +29,40 @@ export function ruleIds(): readonly string[] {
 }
 
 /** Rules that have a page of their own, and the room it is in. */
-const pagedRules = [...schemaRules.map(({ id, title }) => ({ id, title, room: 'schema' })), ...outboxRules.map(({ id, title }) => ({ id, title, room: 'outboxes' }))];
+const pagedRules = [
+  ...schemaRules.map(({ id, title }) => ({ id, title, room: 'schema' })),
+  ...outboxRules.map(({ id, title }) => ({ id, title, room: 'outboxes' })),
+];
 
 function allRules(): readonly ExplainedRule[] {
   return [
-    ...Object.values(findingRules).map(({ id, problem, pain, cure }): ExplainedRule => ({ id, group: 'finding', text: problem, pain, cure })),
+    ...Object.values(findingRules).map(({ id, problem, pain, cure }): ExplainedRule => ({
+      id,
+      group: 'finding',
+      text: problem,
+      pain,
+      cure,
+    })),
     ...plain('safe publish', safeReasons),
     ...plain('stage', stageTexts),
     ...plain('refusal of a rewrite', refusalReasons),
     ...plain('gate that is not met', gateReasons),
-    ...codeRules.map(({ id, title, problem, solution }): ExplainedRule => ({ id, group: 'rule of check', text: `${title}.`, pain: problem, cure: solution.replaceAll('`', "'") })),
+    ...codeRules.map(({ id, title, problem, solution }): ExplainedRule => ({
+      id,
+      group: 'rule of check',
+      text: `${title}.`,
+      pain: problem,
+      cure: solution.replaceAll('`', "'"),
+    })),
   ];
 }
 
 /** A page without its code fences, below a heading. */
 function indented(text: string): string {
-  return text.replace(/^```\w*\n?/gm, '').replaceAll(/\n+/g, '\n  ').trim();
+  return text
+    .replace(/^```\w*\n?/gm, '')
+    .replaceAll(/\n+/g, '\n  ')
+    .trim();
 }
 
 function plain(group: ExplainedRule['group'], texts: Readonly<Record<string, string>>): readonly ExplainedRule[] {

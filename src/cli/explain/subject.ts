@@ -19,8 +19,14 @@ type Source = Pick<ScanResult, 'findings' | 'safe' | 'subscribers'>;
 export function findSubject(source: Source, asked: string): Subject {
   const byId = source.findings.filter(({ id }) => id === asked.toLowerCase());
   if (byId.length > 0) return { findings: byId, safe: [], subscribers: [] };
-  for (const found of [placed(source, asked), named(source, (name, file) => name === asked || `${file}#${name}` === asked)]) if (!isEmpty(found)) return found;
-  const byPrefix = /^[0-9a-f]{4,}$/i.test(asked) ? source.findings.filter(({ id }) => id.startsWith(asked.toLowerCase())) : [];
+  for (const found of [
+    placed(source, asked),
+    named(source, (name, file) => name === asked || `${file}#${name}` === asked),
+  ])
+    if (!isEmpty(found)) return found;
+  const byPrefix = /^[0-9a-f]{4,}$/i.test(asked)
+    ? source.findings.filter(({ id }) => id.startsWith(asked.toLowerCase()))
+    : [];
   if (byPrefix.length > 0) return { findings: byPrefix, safe: [], subscribers: [] };
   const partly = named(source, (name) => name.split('.').at(-1) === asked);
   if (!isEmpty(partly)) return partly;

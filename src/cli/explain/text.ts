@@ -56,7 +56,11 @@ export function safeText({ file, line, bus, destination, reason, handler }: Safe
 }
 
 /** Whether a message that comes twice is processed twice. */
-export function subscriberText({ file, line, name, bus, destination, inbox, writes }: Subscriber, subject: string, style: TextStyle): string {
+export function subscriberText(
+  { file, line, name, bus, destination, inbox, writes }: Subscriber,
+  subject: string,
+  style: TextStyle,
+): string {
   const title = printable(name);
   const withoutInbox = writes
     ? `Without an inbox, a message that comes twice is processed twice. 'outboxify inbox ${subject} --write' gives it one.`
@@ -75,7 +79,9 @@ function witnessLines({ witness, stage }: Finding, style: TextStyle): readonly s
     const where = style.dim(`${printable(file)}:${line}`);
     const shown = pad(cut(printable(text), 76), Math.min(width, 76));
     if (role !== 'crash') return `${number}  ${shown}  ${where}`;
-    return stage === 'legacy' ? style.red(`${number}  ✗ ${printable(text)}`) : style.green(`${number}  ✓ ${printable(text)}`);
+    return stage === 'legacy'
+      ? style.red(`${number}  ✗ ${printable(text)}`)
+      : style.green(`${number}  ✓ ${printable(text)}`);
   });
 }
 
@@ -85,7 +91,10 @@ function rewriteSection({ stage }: Finding, { rewrite, subject, style }: Finding
   const reasons = rewrite.reasons.map(({ code, message }) => `${code}: ${printable(message)}`);
   if (!rewrite.possible) return section(`Why '${command}' can't do it`, reasons, style);
   const lines = [`'${command}' prints this patch once it is proved, and writes it with --write.`, ...reasons];
-  return [section('What the rewrite would do', lines, style), ...(rewrite.patch === '' ? [] : [rewrite.patch.trimEnd()])].join('\n\n');
+  return [
+    section('What the rewrite would do', lines, style),
+    ...(rewrite.patch === '' ? [] : [rewrite.patch.trimEnd()]),
+  ].join('\n\n');
 }
 
 function section(title: string, lines: readonly string[], style: TextStyle): string {

@@ -46,11 +46,17 @@ function findSubscriber(subscribers: readonly Subscriber[], subject: string): Su
     const [first, second] = found;
     if (first === undefined) continue;
     if (second === undefined || (second.file === first.file && second.span.start === first.span.start)) return first;
-    throw new UsageError(`'${subject}' is the name of several subscribers: ${distinct(first, second)} and ${distinct(second, first)}.`, { code: 'ambiguous-subscriber', hint: `Name one as '${distinct(first, second)}'.` });
+    throw new UsageError(
+      `'${subject}' is the name of several subscribers: ${distinct(first, second)} and ${distinct(second, first)}.`,
+      { code: 'ambiguous-subscriber', hint: `Name one as '${distinct(first, second)}'.` },
+    );
   }
   const near = nearestNames(subject, [...new Set(subscribers.map(({ name }) => name))]);
   const meant = near.length > 0 ? `Did you mean ${near.map((name) => `'${name}'`).join(' or ')}? ` : '';
-  throw new UsageError(`No subscriber is called '${subject}'.`, { code: 'unknown-subscriber', hint: `${meant}'outboxify scan --format json' lists them.` });
+  throw new UsageError(`No subscriber is called '${subject}'.`, {
+    code: 'unknown-subscriber',
+    hint: `${meant}'outboxify scan --format json' lists them.`,
+  });
 }
 
 /** What tells a subscriber from another: its file and name, or what it subscribes to, or its line. */

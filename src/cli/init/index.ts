@@ -36,7 +36,13 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
   assertManifest(workspace);
   const services = detectServices(workspace).map((service) => withMigrations(service, workspace));
   const config: Config = { ...kept, services };
-  diskSink(root).apply([{ file, before, after: `${JSON.stringify({ $schema: './node_modules/outboxify/schemas/config.schema.json', ...config }, null, 2)}\n` }]);
+  diskSink(root).apply([
+    {
+      file,
+      before,
+      after: `${JSON.stringify({ $schema: './node_modules/outboxify/schemas/config.schema.json', ...config }, null, 2)}\n`,
+    },
+  ]);
   const { analyse } = await import('../../analysis/analyse.js');
   const { unresolved, stacks } = analyse(openWorkspace(root, config), config).result;
   if (options.format === 'json') {
@@ -54,7 +60,9 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
 function withMigrations(service: ServiceConfig, workspace: Workspace): ServiceConfig {
   if (service.migrations !== null || service.database === 'mongodb') return service;
   const chosen = chooseTool(toolProject(workspace, service), { wanted: null, directory: null });
-  return 'code' in chosen ? service : { ...service, migrations: { tool: chosen.tool.id, directory: chosen.found.directory } };
+  return 'code' in chosen
+    ? service
+    : { ...service, migrations: { tool: chosen.tool.id, directory: chosen.found.directory } };
 }
 
 function messengerNote({ name }: ServiceConfig): string {
@@ -66,14 +74,23 @@ function assertManifest(workspace: Workspace): void {
   const broken = brokenManifests(workspace).find(({ file }) => file === 'package.json');
   if (broken === undefined) return;
   const line = Number(/\d+$/.exec(broken.message)?.[0] ?? 1);
-  throw new ToolError(`'package.json' (line ${line}) is not JSON, so the stack of the project can't be told.`, { code: 'manifest-not-json', hint: 'Mend it, and run the command again.', file: 'package.json', line });
+  throw new ToolError(`'package.json' (line ${line}) is not JSON, so the stack of the project can't be told.`, {
+    code: 'manifest-not-json',
+    hint: 'Mend it, and run the command again.',
+    file: 'package.json',
+    line,
+  });
 }
 
-function printServices(services: readonly ServiceConfig[], { out, file, stacks }: { readonly out: Ui; readonly file: string; readonly stacks: StacksSeen }): void {
+function printServices(
+  services: readonly ServiceConfig[],
+  { out, file, stacks }: { readonly out: Ui; readonly file: string; readonly stacks: StacksSeen },
+): void {
   const { style } = out;
   for (const service of services) {
     out.print(`${style.bold(service.name)}  ${style.dim(service.root)}`);
-    for (const [label, value] of facts(service)) out.print(`  ${label.padEnd(12)}${value ?? style.yellow('not found')}`);
+    for (const [label, value] of facts(service))
+      out.print(`  ${label.padEnd(12)}${value ?? style.yellow('not found')}`);
   }
   out.print(`\nWrote ${file}.`);
   for (const stack of stacks.unsupported) out.note(stackSentence(stack, stacks.supported));
@@ -83,10 +100,16 @@ function printServices(services: readonly ServiceConfig[], { out, file, stacks }
 }
 
 /** Calls that only the project's people can name. */
-function suggestWrappers(unresolved: readonly Unresolved[], { out, file }: { readonly out: Ui; readonly file: string }): void {
+function suggestWrappers(
+  unresolved: readonly Unresolved[],
+  { out, file }: { readonly out: Ui; readonly file: string },
+): void {
   if (unresolved.length === 0) return;
-  out.print(`${count(unresolved.length, 'call')} may publish or write and can't be resolved. If they are wrappers of your own, name them under 'publishers' or 'writers' in ${file}:`);
-  for (const call of unresolved.slice(0, 5)) out.print(`  ${printable(`${call.file}:${call.line}`)}  ${printable(call.text)}`);
+  out.print(
+    `${count(unresolved.length, 'call')} may publish or write and can't be resolved. If they are wrappers of your own, name them under 'publishers' or 'writers' in ${file}:`,
+  );
+  for (const call of unresolved.slice(0, 5))
+    out.print(`  ${printable(`${call.file}:${call.line}`)}  ${printable(call.text)}`);
 }
 
 function facts(service: ServiceConfig): readonly (readonly [label: string, value: string | null])[] {

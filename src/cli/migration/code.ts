@@ -13,26 +13,53 @@ import type { Workspace } from '../../workspace/workspace.js';
 import type { MigrationRequest } from './plan.js';
 
 /** With these, the compiler takes the generated code beside files in JavaScript, as CommonJS or as ES modules, as the package.json says. */
-export const besideJavaScript = { module: 'nodenext', allowJs: true, skipLibCheck: true, rootDir: '.', outDir: 'dist' } as const;
+export const besideJavaScript = {
+  module: 'nodenext',
+  allowJs: true,
+  skipLibCheck: true,
+  rootDir: '.',
+  outDir: 'dist',
+} as const;
 
 /** The way out for a service in JavaScript. */
 export const addTypeScript = `To have it, give the service its first file in TypeScript, the packages typescript and @types/node, and a tsconfig.json with ${JSON.stringify({ compilerOptions: besideJavaScript })}: the rest can stay as it is, and runs from dist`;
 
 /** The code that stores events or turns copies away, or why the table comes without it. */
-export function codeBeside({ workspace, config: { tables }, service, role }: MigrationRequest, { dialect, project }: { readonly dialect: NonNullable<ServiceConfig['database']>; readonly project: ToolProject }): readonly NewFile[] | Reason {
-  const why = service.orm === null ? 'it is not known through what the service reaches its database'
-    : !hasCodeFor(service) ? `it is not written for ${service.orm} yet`
-    : service.orm === 'typeorm' && isBefore03(project) ? 'it is written for TypeORM 0.3 and later'
-    : !project.isTypeScript ? `it is written in TypeScript, and the service in JavaScript. ${addTypeScript}` : null;
+export function codeBeside(
+  { workspace, config: { tables }, service, role }: MigrationRequest,
+  { dialect, project }: { readonly dialect: NonNullable<ServiceConfig['database']>; readonly project: ToolProject },
+): readonly NewFile[] | Reason {
+  const why =
+    service.orm === null
+      ? 'it is not known through what the service reaches its database'
+      : !hasCodeFor(service)
+        ? `it is not written for ${service.orm} yet`
+        : service.orm === 'typeorm' && isBefore03(project)
+          ? 'it is written for TypeORM 0.3 and later'
+          : !project.isTypeScript
+            ? `it is written in TypeScript, and the service in JavaScript. ${addTypeScript}`
+            : null;
   if (why !== null) {
     return { code: 'table-only', message: `This is the table without the code that works with the ${role}: ${why}.` };
   }
-  return (role === 'outbox' ? renderOutboxFiles : renderInboxFiles)({ ...service, database: dialect }, tables, codeStyleOf(workspace, service));
+  return (role === 'outbox' ? renderOutboxFiles : renderInboxFiles)(
+    { ...service, database: dialect },
+    tables,
+    codeStyleOf(workspace, service),
+  );
 }
 
 /** What stood there before the table had a column for the trace context knows nothing of it. */
-export function withoutTrace({ workspace, service }: Pick<MigrationRequest, 'workspace' | 'service'>, files: readonly Change[]): Reason[] {
-  const older = files.filter(({ file, after }) => after?.includes('traceparent') === true && workspace.read(file)?.includes('traceparent') === false).map(({ file }) => file);
+export function withoutTrace(
+  { workspace, service }: Pick<MigrationRequest, 'workspace' | 'service'>,
+  files: readonly Change[],
+): Reason[] {
+  const older = files
+    .filter(
+      ({ file, after }) =>
+        after?.includes('traceparent') === true && workspace.read(file)?.includes('traceparent') === false,
+    )
+    .map(({ file }) => file);
   if (older.length === 0) return [];
   const recorded = readGenerated(workspace, service)?.files;
   const relay = joinPath(service.outbox, 'relay');
@@ -40,7 +67,12 @@ export function withoutTrace({ workspace, service }: Pick<MigrationRequest, 'wor
   const advice = older.every((file) => recorded?.has(path.posix.relative(service.outbox, file)))
     ? `To have it stored and sent, run 'outboxify update --service ${service.name} --write' when this is written: your edits stay.`
     : `To have it stored, move ${older.length === 1 ? 'it' : 'them'} away${hasRelay ? `, and '${relay}' as well` : ''}; run this again${hasRelay ? ", then 'outboxify relay --write'" : ''}, and take over what you had changed.`;
-  return [{ code: 'code-without-trace', message: `${older.map((file) => `'${file}'`).join(', ')} ${older.length === 1 ? 'was' : 'were'} written without the trace context. ${advice}` }];
+  return [
+    {
+      code: 'code-without-trace',
+      message: `${older.map((file) => `'${file}'`).join(', ')} ${older.length === 1 ? 'was' : 'were'} written without the trace context. ${advice}`,
+    },
+  ];
 }
 
 /**
@@ -52,20 +84,35 @@ export function withNewNames(workspace: Pick<Workspace, 'read'>, change: Change)
   if (present === null || change.after === null) return change;
   const constant = /^(const (outbox|inbox) = (['"]))(.*)(\3;?\r?)$/gm;
   const names = new Map([...change.after.matchAll(constant)].map(([, , role, , name]) => [role, name]));
-  const after = present.replace(constant, (line, head: string, role: string, _quote: string, name: string, tail: string) => (names.get(role) === name ? line : `${head}${names.get(role) ?? name}${tail}`));
+  const after = present.replace(
+    constant,
+    (line, head: string, role: string, _quote: string, name: string, tail: string) =>
+      names.get(role) === name ? line : `${head}${names.get(role) ?? name}${tail}`,
+  );
   return after === present ? change : { ...change, before: present, after };
 }
 
 /** Code that a rewrite or a person has changed since is in the way as well: it may not be what the migration needs. */
 export function inTheWay(workspace: Workspace, { file, before, after }: Change): Reason[] {
   const present = before === null ? workspace.read(file) : null;
-  if (present === null || present.replaceAll('\r\n', '\n') === after || (isShared(file) && exportsAll(present, after ?? ''))) return [];
-  return [{ code: 'file-exists', message: `'${file}' exists and is not what would be written. Move it away, or name another directory as 'outbox' of the service in outboxify.json.` }];
+  if (
+    present === null ||
+    present.replaceAll('\r\n', '\n') === after ||
+    (isShared(file) && exportsAll(present, after ?? ''))
+  )
+    return [];
+  return [
+    {
+      code: 'file-exists',
+      message: `'${file}' exists and is not what would be written. Move it away, or name another directory as 'outbox' of the service in outboxify.json.`,
+    },
+  ];
 }
 
 /** Whether a file has every export of another: then the code that imports it works, however the project has formatted or changed it. */
 function exportsAll(present: string, wanted: string): boolean {
-  const namesOf = (text: string): readonly (string | undefined)[] => [...text.matchAll(/^export (?:async )?(?:function|const|interface|type|class) (\w+)/gm)].map(([, name]) => name);
+  const namesOf = (text: string): readonly (string | undefined)[] =>
+    [...text.matchAll(/^export (?:async )?(?:function|const|interface|type|class) (\w+)/gm)].map(([, name]) => name);
   const names = namesOf(present);
   return namesOf(wanted).every((name) => names.includes(name));
 }

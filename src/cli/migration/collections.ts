@@ -1,7 +1,15 @@
 import { UsageError } from '../../core/errors.js';
 import type { Reason } from '../../core/outcome.js';
 import { toolProject } from '../../migrations/choose.js';
-import { collectionStatements, createsCollection, findMigrateMongo, migrateMongoStyle, writeCreation, writeMigrateMongo, type NewCollection } from '../../migrations/mongodb.js';
+import {
+  collectionStatements,
+  createsCollection,
+  findMigrateMongo,
+  migrateMongoStyle,
+  writeCreation,
+  writeMigrateMongo,
+  type NewCollection,
+} from '../../migrations/mongodb.js';
 import { scriptStyle } from '../../migrations/script.js';
 import { tableName } from '../../schema/identifiers.js';
 import type { TableRole } from '../../schema/tables.js';
@@ -23,39 +31,88 @@ const notes: Readonly<Record<TableRole, NewCollection['notes']>> = {
 };
 
 /** What the flags of tables can't say of a collection. */
-const flags = { schema: '--schema', columns: '--columns', partialIndex: '--partial-index', partitions: '--partitions', storage: '--storage', traceparent: '--traceparent', concurrently: '--concurrently', tool: '--tool', database: '--database', db: '--db' } as const;
+const flags = {
+  schema: '--schema',
+  columns: '--columns',
+  partialIndex: '--partial-index',
+  partitions: '--partitions',
+  storage: '--storage',
+  traceparent: '--traceparent',
+  concurrently: '--concurrently',
+  tool: '--tool',
+  database: '--database',
+  db: '--db',
+} as const;
 
 export function assertForCollections(options: MigrationOptions): void {
-  const given = (Object.keys(flags) as (keyof typeof flags)[]).find((flag) => options[flag] !== undefined && options[flag] !== false);
+  const given = (Object.keys(flags) as (keyof typeof flags)[]).find(
+    (flag) => options[flag] !== undefined && options[flag] !== false,
+  );
   if (given === undefined) return;
-  throw new UsageError(`'${flags[given]}' has no meaning for a collection of MongoDB.`, { code: 'option-not-possible', hint: "Leave it out; '--table', '--index', '--key', '--two-columns' and '--name' work." });
+  throw new UsageError(`'${flags[given]}' has no meaning for a collection of MongoDB.`, {
+    code: 'option-not-possible',
+    hint: "Leave it out; '--table', '--index', '--key', '--two-columns' and '--name' work.",
+  });
 }
 
-const severalDatabases: Reason = { code: 'several-databases', message: "The code names several databases. Outbox and inbox are in the one of the connection string: where that is not meant, name another in 'database.ts'." };
+const severalDatabases: Reason = {
+  code: 'several-databases',
+  message:
+    "The code names several databases. Outbox and inbox are in the one of the connection string: where that is not meant, name another in 'database.ts'.",
+};
 
 /** The collection with its indexes, by migrate-mongo where the project has it, else by a function beside the code; and the code of the step. */
 export function planCollection(request: MigrationRequest): MigrationPlan {
-  const { workspace, config: { tables }, service, role, now } = request;
+  const {
+    workspace,
+    config: { tables },
+    service,
+    role,
+    now,
+  } = request;
   tableName(tables, role);
   const project = toolProject(workspace, service);
   const found = findMigrateMongo(project);
-  const style = found === null ? scriptStyle({ directory: service.outbox, files: [] }, project) : migrateMongoStyle(found, project);
-  const creation = { title: request.name ?? `create ${tables[role]}`, now, notes: notes[role], ...collectionStatements(tables, role, style) };
+  const style =
+    found === null ? scriptStyle({ directory: service.outbox, files: [] }, project) : migrateMongoStyle(found, project);
+  const creation = {
+    title: request.name ?? `create ${tables[role]}`,
+    now,
+    notes: notes[role],
+    ...collectionStatements(tables, role, style),
+  };
   const isThere = found?.files.some((source) => createsCollection(source, tables[role])) === true;
   const through = service.orm === 'mongoose' ? service.orm : 'mongodb';
-  const written = isThere ? [] : [found === null ? writeCreation(creation, { role, directory: service.outbox, through }, style) : writeMigrateMongo(creation, found, project)];
+  const written = isThere
+    ? []
+    : [
+        found === null
+          ? writeCreation(creation, { role, directory: service.outbox, through }, style)
+          : writeMigrateMongo(creation, found, project),
+      ];
 
   const code = codeBeside(request, { dialect: 'mongodb', project });
   // Outbox and inbox have to be where the service's own collections are.
   const [database, other] = databasesOf(request);
-  const inDatabase = (text: string): string => (database === undefined || other !== undefined ? text : text.replaceAll('client.db()', () => `client.db(${database})`));
-  const changes = [...written, ...('code' in code ? [] : code)].map(({ file, content }) => withNewNames(workspace, { file, before: null, after: inDatabase(content) }));
+  const inDatabase = (text: string): string =>
+    database === undefined || other !== undefined
+      ? text
+      : text.replaceAll('client.db()', () => `client.db(${database})`);
+  const changes = [...written, ...('code' in code ? [] : code)].map(({ file, content }) =>
+    withNewNames(workspace, { file, before: null, after: inDatabase(content) }),
+  );
   const isNew = ({ file, before }: Change): boolean => before !== null || workspace.read(file) === null;
   return {
     refusals: isThere ? [] : changes.flatMap((change) => inTheWay(workspace, change)),
     changes: changes.filter(isNew),
-    followUps: [...(other === undefined || changes.length === 0 ? [] : [severalDatabases]), ...('code' in code ? [code] : [])],
-    command: found === null ? `call 'create${role === 'outbox' ? 'Outbox' : 'Inbox'}' of ${written[0]?.file ?? service.outbox} when the service starts` : 'migrate-mongo up',
+    followUps: [
+      ...(other === undefined || changes.length === 0 ? [] : [severalDatabases]),
+      ...('code' in code ? [code] : []),
+    ],
+    command:
+      found === null
+        ? `call 'create${role === 'outbox' ? 'Outbox' : 'Inbox'}' of ${written[0]?.file ?? service.outbox} when the service starts`
+        : 'migrate-mongo up',
     isThere,
     // Without the name of the database: that is the service's own, and stays when newer templates come.
     code: 'code' in code ? [] : code,
@@ -66,7 +123,15 @@ export function planCollection(request: MigrationRequest): MigrationPlan {
 /** How the code of the service names its databases: the literals of `client.db('shop')`. None: it uses the one of the address. */
 function databasesOf({ workspace, service }: Pick<MigrationRequest, 'workspace' | 'service'>): readonly string[] {
   if (service.orm !== 'mongodb') return [];
-  const own = workspace.files().filter((file) => isInFolder(file, service.root) && !isInFolder(file, service.outbox) && !isOfTests(file) && /\.[cm]?[jt]sx?$/.test(file));
+  const own = workspace
+    .files()
+    .filter(
+      (file) =>
+        isInFolder(file, service.root) &&
+        !isInFolder(file, service.outbox) &&
+        !isOfTests(file) &&
+        /\.[cm]?[jt]sx?$/.test(file),
+    );
   const named = own.flatMap((file) => [...(workspace.read(file) ?? '').matchAll(/\.db\(\s*((['"])([\w-]+)\2)/g)]);
   return [...new Map(named.map(([, literal = '', , name = '']) => [name, literal])).values()];
 }

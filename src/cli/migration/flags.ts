@@ -8,37 +8,84 @@ import type { MigrationOptions } from '../options.js';
 
 /** What the flags say of the tables for good: all that the other commands have to know, too. Empty: as configured. */
 export function flaggedTables(options: MigrationOptions, tables: TablesConfig): Partial<TablesConfig> {
-  const { table: role, tableName, schema, key, index, columns, twoColumns, partialIndex, partitions, traceparent, storage } = options;
+  const {
+    table: role,
+    tableName,
+    schema,
+    key,
+    index,
+    columns,
+    twoColumns,
+    partialIndex,
+    partitions,
+    traceparent,
+    storage,
+  } = options;
   const given = {
     ...(tableName === undefined ? {} : { [role]: tableName }),
     ...(schema === undefined ? {} : { schema }),
     ...(key === undefined ? {} : { [`${role}Key`]: key }),
-    ...(storage === undefined ? {} : { storage: { ...tables.storage, [role]: { ...tables.storage?.[role], ...storage } } }),
-    ...(role === 'inbox' ? {} : {
-      ...(index === undefined ? {} : { outboxIndex: index }),
-      ...(columns === undefined ? {} : { columns }),
-      ...(twoColumns === undefined ? {} : { twoColumns }),
-      ...(partialIndex === undefined ? {} : { partialIndex }),
-      ...(partitions === undefined ? {} : { partitions }),
-      ...(traceparent === undefined ? {} : { traceparent }),
-    }),
+    ...(storage === undefined
+      ? {}
+      : { storage: { ...tables.storage, [role]: { ...tables.storage?.[role], ...storage } } }),
+    ...(role === 'inbox'
+      ? {}
+      : {
+          ...(index === undefined ? {} : { outboxIndex: index }),
+          ...(columns === undefined ? {} : { columns }),
+          ...(twoColumns === undefined ? {} : { twoColumns }),
+          ...(partialIndex === undefined ? {} : { partialIndex }),
+          ...(partitions === undefined ? {} : { partitions }),
+          ...(traceparent === undefined ? {} : { traceparent }),
+        }),
   };
   return differing(given, tables);
 }
 
 /** What is not so in others. */
 export function differing(given: Partial<TablesConfig>, tables: TablesConfig): Partial<TablesConfig> {
-  return Object.fromEntries(Object.entries(given).filter(([name, value]) => JSON.stringify(value) !== JSON.stringify(tables[name as keyof TablesConfig])));
+  return Object.fromEntries(
+    Object.entries(given).filter(
+      ([name, value]) => JSON.stringify(value) !== JSON.stringify(tables[name as keyof TablesConfig]),
+    ),
+  );
 }
 
 /** Keeps the answers for the other commands: relay, check and ops read the configuration. */
-export function keepAnswers({ workspace, config, configFile }: Pick<CommandContext, 'workspace' | 'config' | 'configFile'>, answers: Answers): { readonly changes: readonly Change[]; readonly followUps: readonly Reason[] } {
+export function keepAnswers(
+  { workspace, config, configFile }: Pick<CommandContext, 'workspace' | 'config' | 'configFile'>,
+  answers: Answers,
+): { readonly changes: readonly Change[]; readonly followUps: readonly Reason[] } {
   const { tables, database } = answers;
   if (Object.keys(tables).length === 0 && database === null) return { changes: [], followUps: [] };
   const before = workspace.read(configFile);
   // One that was named and is not among the project's files is somewhere else.
-  if (before !== null || configFile === configFileName) return { changes: [changeConfig(configFile, before, answers, config.services.map(({ name }) => name))], followUps: [] };
-  const fields = Object.entries(tables).map(([name, value]) => `"${name}": ${JSON.stringify(value)}`).join(', ');
-  const places = [...(fields === '' ? [] : [`${fields} to 'tables'`]), ...(database === null ? [] : [`"database": "${database.name}" to the service '${database.service}'`])];
-  return { changes: [], followUps: [{ code: 'keep-in-config', message: `Add ${places.join(', and ')} in '${configFile}': the other commands read it there.` }] };
+  if (before !== null || configFile === configFileName)
+    return {
+      changes: [
+        changeConfig(
+          configFile,
+          before,
+          answers,
+          config.services.map(({ name }) => name),
+        ),
+      ],
+      followUps: [],
+    };
+  const fields = Object.entries(tables)
+    .map(([name, value]) => `"${name}": ${JSON.stringify(value)}`)
+    .join(', ');
+  const places = [
+    ...(fields === '' ? [] : [`${fields} to 'tables'`]),
+    ...(database === null ? [] : [`"database": "${database.name}" to the service '${database.service}'`]),
+  ];
+  return {
+    changes: [],
+    followUps: [
+      {
+        code: 'keep-in-config',
+        message: `Add ${places.join(', and ')} in '${configFile}': the other commands read it there.`,
+      },
+    ],
+  };
 }

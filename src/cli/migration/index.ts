@@ -30,7 +30,13 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
   const known = tablesOf(context.config, readGenerated(context.workspace, service));
   const flagged = flaggedTables(options, known);
   const tables = { ...known, ...flagged };
-  const live = options.db === undefined ? null : await withConnection(options.db, async (connection) => ({ dialect: connection.dialect, table: await introspect(connection, tables, options.table) }));
+  const live =
+    options.db === undefined
+      ? null
+      : await withConnection(options.db, async (connection) => ({
+          dialect: connection.dialect,
+          table: await introspect(connection, tables, options.table),
+        }));
   const request: MigrationRequest = {
     workspace: context.workspace,
     config: { ...context.config, tables },
@@ -45,16 +51,31 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
   };
   const plan = options.tests === false ? planMigration(request) : withTests(request, planMigration(request));
   const toKeep = Object.keys(flagged).length === 0 ? {} : differing(tables, context.config.tables);
-  const refusals = [...plan.refusals, ...wouldRename(context, service, toKeep), ...wouldMove(flagged, (role) => planMigration({ ...request, role, live: null, config: context.config }).isThere)];
+  const refusals = [
+    ...plan.refusals,
+    ...wouldRename(context, service, toKeep),
+    ...wouldMove(flagged, (role) => planMigration({ ...request, role, live: null, config: context.config }).isThere),
+  ];
   const kept = keepAnswers(context, {
     tables: toKeep,
-    database: options.database === undefined || options.database === service.database ? null : { service: service.name, name: options.database, among: [...new Set([...resolveServices(context.workspace, context.config), service])] },
+    database:
+      options.database === undefined || options.database === service.database
+        ? null
+        : {
+            service: service.name,
+            name: options.database,
+            among: [...new Set([...resolveServices(context.workspace, context.config), service])],
+          },
   });
   const sink = options.write === true ? diskSink(context.cwd) : dryRunSink(context.cwd);
   const records = options.write === true ? await recordCode(request, plan) : [];
-  const outcome: ChangeOutcome = refusals.length > 0
-    ? { outcome: 'refused', reasons: refusals, files: [], patch: '' }
-    : { ...sink.apply(await formatNewChanges(context.workspace, [...plan.changes, ...kept.changes, ...records])), reasons: [...plan.followUps, ...ownSchema(flagged), ...kept.followUps] };
+  const outcome: ChangeOutcome =
+    refusals.length > 0
+      ? { outcome: 'refused', reasons: refusals, files: [], patch: '' }
+      : {
+          ...sink.apply(await formatNewChanges(context.workspace, [...plan.changes, ...kept.changes, ...records])),
+          reasons: [...plan.followUps, ...ownSchema(flagged), ...kept.followUps],
+        };
   report(context, { options, service, outcome, next: nextSteps(options.table, plan, service) });
   return outcome.outcome === 'refused' ? exitCode.findings : exitCode.ok;
 }
@@ -62,43 +83,87 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
 /** With a test of the code, for the user's own database; one that is there stays. */
 function withTests({ workspace, config, service, role }: MigrationRequest, plan: MigrationPlan): MigrationPlan {
   if (plan.code.length === 0) return plan;
-  const tests = renderTests(workspace, { ...service, database: plan.database }, { role, tables: config.tables, style: codeStyleOf(workspace, service) });
-  const added = tests.filter(({ file }) => workspace.read(file) === null).map(({ file, content }): Change => ({ file, before: null, after: content }));
+  const tests = renderTests(
+    workspace,
+    { ...service, database: plan.database },
+    { role, tables: config.tables, style: codeStyleOf(workspace, service) },
+  );
+  const added = tests
+    .filter(({ file }) => workspace.read(file) === null)
+    .map(({ file, content }): Change => ({ file, before: null, after: content }));
   return { ...plan, changes: [...plan.changes, ...added], code: [...plan.code, ...tests] };
 }
 
 /** Later templates are merged with what the service makes of this code. */
-async function recordCode({ workspace, config: { tables }, service }: MigrationRequest, { code, database }: MigrationPlan): Promise<readonly Change[]> {
+async function recordCode(
+  { workspace, config: { tables }, service }: MigrationRequest,
+  { code, database }: MigrationPlan,
+): Promise<readonly Change[]> {
   if (code.length === 0) return [];
-  return [writeGenerated(workspace, service, recordFiles(workspace, { ...service, database }, { files: await formatNewFiles(workspace, code), tables }))];
+  return [
+    writeGenerated(
+      workspace,
+      service,
+      recordFiles(workspace, { ...service, database }, { files: await formatNewFiles(workspace, code), tables }),
+    ),
+  ];
 }
 
 /** The schema is that of both tables: a new one would make every command look for those that are there where they are not. */
 function wouldMove({ schema }: Partial<TablesConfig>, isThere: (role: TableRole) => boolean): Reason[] {
   const there = schema === undefined ? [] : (['outbox', 'inbox'] as const).filter(isThere);
-  return there.length === 0 ? [] : [{ code: 'other-schema', message: `The ${there.join(' and the ')} would have to move to '${String(schema)}', and no migration is written for that. Move what is there by hand (ALTER TABLE … SET SCHEMA), and name the schema under 'tables' in outboxify.json.` }];
+  return there.length === 0
+    ? []
+    : [
+        {
+          code: 'other-schema',
+          message: `The ${there.join(' and the ')} would have to move to '${String(schema)}', and no migration is written for that. Move what is there by hand (ALTER TABLE … SET SCHEMA), and name the schema under 'tables' in outboxify.json.`,
+        },
+      ];
 }
 
 /** The tables of a configuration are those of all its services: code that another one has would be brought to names that its database does not have. */
-function wouldRename({ workspace }: CommandContext, { name, root }: ServiceConfig, changed: Partial<TablesConfig>): Reason[] {
+function wouldRename(
+  { workspace }: CommandContext,
+  { name, root }: ServiceConfig,
+  changed: Partial<TablesConfig>,
+): Reason[] {
   if (Object.keys(changed).length === 0) return [];
-  const others = workspace.files().filter((file) => path.posix.basename(file) === recordName && !isInFolder(file, root)).map((file) => `'${path.posix.dirname(file)}'`);
+  const others = workspace
+    .files()
+    .filter((file) => path.posix.basename(file) === recordName && !isInFolder(file, root))
+    .map((file) => `'${path.posix.dirname(file)}'`);
   if (others.length === 0) return [];
-  return [{ code: 'tables-of-others', message: `'tables' in outboxify.json is about all services, and the code in ${others.join(', ')} would have to change with that of '${name}'. Give '${name}' a configuration of its own: run this with '--cwd ${root}', without '--service'.` }];
+  return [
+    {
+      code: 'tables-of-others',
+      message: `'tables' in outboxify.json is about all services, and the code in ${others.join(', ')} would have to change with that of '${name}'. Give '${name}' a configuration of its own: run this with '--cwd ${root}', without '--service'.`,
+    },
+  ];
 }
 
 /** Who migrates need not be allowed to make schemas, not even to ask for one that is there. */
 function ownSchema({ schema }: Partial<TablesConfig>): Reason[] {
-  return schema == null ? [] : [{ code: 'schema-needed', message: `The migration does not create '${schema}': make it first if it is not there (CREATE SCHEMA ${schema}).` }];
+  return schema == null
+    ? []
+    : [
+        {
+          code: 'schema-needed',
+          message: `The migration does not create '${schema}': make it first if it is not there (CREATE SCHEMA ${schema}).`,
+        },
+      ];
 }
 
 function checkedName(name: string | undefined): string | null {
   if (name === undefined) return null;
   if (/^[A-Za-z][A-Za-z0-9 _-]*$/.test(name) && name.length <= 80) return name;
-  throw new UsageError(`'${name}' can't be the name of a migration: letters, digits, spaces, '-' and '_' are allowed, a letter first.`, {
-    code: 'bad-migration-name',
-    hint: "Give a name such as '--name create-outbox'.",
-  });
+  throw new UsageError(
+    `'${name}' can't be the name of a migration: letters, digits, spaces, '-' and '_' are allowed, a letter first.`,
+    {
+      code: 'bad-migration-name',
+      hint: "Give a name such as '--name create-outbox'.",
+    },
+  );
 }
 
 function chooseService({ workspace, config }: CommandContext, name: string | undefined): ServiceConfig {
@@ -106,7 +171,11 @@ function chooseService({ workspace, config }: CommandContext, name: string | und
   if (name !== undefined) return serviceNamed(workspace, services, name);
   const writing = services.filter(({ orm }) => orm !== null);
   const [service, second] = writing.length > 0 ? writing : services;
-  if (service === undefined || second !== undefined) throw new UsageError('The project has several services with a database.', { code: 'service-needed', hint: nameOne(services) });
+  if (service === undefined || second !== undefined)
+    throw new UsageError('The project has several services with a database.', {
+      code: 'service-needed',
+      hint: nameOne(services),
+    });
   return service;
 }
 
@@ -146,10 +215,16 @@ function printReasons(reasons: readonly Reason[], print: (text: string) => void)
   for (const { code, message } of reasons) print(`  ${code}  ${message}`);
 }
 
-function nextSteps(table: MigrationOptions['table'], { command, followUps }: MigrationPlan, { orm, database, outbox }: ServiceConfig): string {
+function nextSteps(
+  table: MigrationOptions['table'],
+  { command, followUps }: MigrationPlan,
+  { orm, database, outbox }: ServiceConfig,
+): string {
   const check = "'outboxify check --db <url>'";
-  if (followUps.some(({ code }) => code === 'table-only')) return `Next: ${command}${database === 'mongodb' ? '' : `, then ${check}`}.`;
+  if (followUps.some(({ code }) => code === 'table-only'))
+    return `Next: ${command}${database === 'mongodb' ? '' : `, then ${check}`}.`;
   // Codemods are written for TypeORM.
-  if (orm !== 'typeorm') return `Next: ${command}, ${database === 'mongodb' ? '' : `${check}, `}then ${table === 'outbox' ? `call 'store' of ${outbox}/store.ts in the transaction that saves, and name the type in routes.ts` : `ask 'isFirstDelivery' of ${outbox}/inbox.ts first in each subscriber's transaction`}.`;
+  if (orm !== 'typeorm')
+    return `Next: ${command}, ${database === 'mongodb' ? '' : `${check}, `}then ${table === 'outbox' ? `call 'store' of ${outbox}/store.ts in the transaction that saves, and name the type in routes.ts` : `ask 'isFirstDelivery' of ${outbox}/inbox.ts first in each subscriber's transaction`}.`;
   return `Next: ${command}, ${check}, then ${table === 'outbox' ? "'outboxify rewrite <handler> --to dual-publish'" : "'outboxify inbox <subscriber>'"}.`;
 }

@@ -56,40 +56,80 @@ export interface MigrationPlan {
  * already is left alone; of the code beside it, what is missing is written.
  */
 export function planMigration(request: MigrationRequest): MigrationPlan {
-  const { workspace, config: { tables }, service, role } = request;
+  const {
+    workspace,
+    config: { tables },
+    service,
+    role,
+  } = request;
   if (service.database === 'mongodb') return planCollection(request);
   tableName(tables, role);
   const project = toolProject(workspace, service);
   const configured = service.migrations?.tool ?? (service.orm === 'typeorm' ? service.orm : null);
   const wanted = request.tool ?? configured;
-  const chosen = chooseTool(project, { wanted, directory: wanted === configured ? (service.migrations?.directory ?? null) : null });
+  const chosen = chooseTool(project, {
+    wanted,
+    directory: wanted === configured ? (service.migrations?.directory ?? null) : null,
+  });
   if ('code' in chosen) return refused(chosen);
   const { tool, found } = chosen;
-  const dialect = chooseDatabase(project, { wanted: request.database ?? found.database ?? null, detected: service.database ?? (tool.databases.length === 1 ? (tool.databases[0] ?? null) : null) });
+  const dialect = chooseDatabase(project, {
+    wanted: request.database ?? found.database ?? null,
+    detected: service.database ?? (tool.databases.length === 1 ? (tool.databases[0] ?? null) : null),
+  });
   if (typeof dialect !== 'string') return refused(dialect);
-  if (!tool.databases.includes(dialect)) return refused({ code: 'unsupported-database', message: `Migrations of ${tool.title} are not written for ${dialect}.` });
+  if (!tool.databases.includes(dialect))
+    return refused({
+      code: 'unsupported-database',
+      message: `Migrations of ${tool.title} are not written for ${dialect}.`,
+    });
 
   const code = codeBeside(request, { dialect, project });
   const files = 'code' in code ? [] : code.map(({ file, content }): Change => ({ file, before: null, after: content }));
   const beside = { code: 'code' in code ? [] : code, database: dialect };
   const isNew = ({ file, before }: Change): boolean => before !== null || workspace.read(file) === null;
   const present = presentTable(request, found, dialect);
-  if (present.kind === 'unknown') return { refusals: [], changes: files.filter(isNew), followUps: [notCompared(tables[role], present.why)], command: tool.command, isThere: true, ...beside };
+  if (present.kind === 'unknown')
+    return {
+      refusals: [],
+      changes: files.filter(isNew),
+      followUps: [notCompared(tables[role], present.why)],
+      command: tool.command,
+      isThere: true,
+      ...beside,
+    };
   const live = present.kind === 'known' ? present.table : null;
 
   const creation = migrationOf(request, dialect);
   const impossible = refusedOptions(creation.table, tool, { ...request, live });
   if (impossible.length > 0) return refused(...impossible);
-  const upgrade = live === null ? null : planUpgrade(request, { live, table: creation.table, tool, files: found.files });
+  const upgrade =
+    live === null ? null : planUpgrade(request, { live, table: creation.table, tool, files: found.files });
   if (upgrade !== null && upgrade.refusals.length > 0) return refused(...upgrade.refusals);
   const written = writeAll(tool, upgrade?.migrations ?? [creation], found, project);
-  const model = (upgrade === null ? tool.model?.(creation, found, project) : undefined) ?? { refusals: [], changes: [], followUps: [] };
-  const changes = [...written, ...model.changes, ...(upgrade === null ? files.map((file) => withNewNames(workspace, file)) : files)];
+  const model = (upgrade === null ? tool.model?.(creation, found, project) : undefined) ?? {
+    refusals: [],
+    changes: [],
+    followUps: [],
+  };
+  const changes = [
+    ...written,
+    ...model.changes,
+    ...(upgrade === null ? files.map((file) => withNewNames(workspace, file)) : files),
+  ];
   return {
     // Beside a table that is there, the code may have come further.
-    refusals: [...(upgrade === null ? changes : written).flatMap((change) => inTheWay(workspace, change)), ...model.refusals],
+    refusals: [
+      ...(upgrade === null ? changes : written).flatMap((change) => inTheWay(workspace, change)),
+      ...model.refusals,
+    ],
     changes: changes.filter(isNew),
-    followUps: [...(upgrade ?? model).followUps, ...(upgrade === null ? rotation(creation.table) : []), ...('code' in code ? [code] : []), ...withoutTrace(request, files)],
+    followUps: [
+      ...(upgrade ?? model).followUps,
+      ...(upgrade === null ? rotation(creation.table) : []),
+      ...('code' in code ? [code] : []),
+      ...withoutTrace(request, files),
+    ],
     command: tool.command,
     isThere: live !== null,
     ...beside,
@@ -97,27 +137,53 @@ export function planMigration(request: MigrationRequest): MigrationPlan {
 }
 
 /** The table as the database has it that was asked, or else as the project's migrations leave it. */
-function presentTable({ workspace, config, live, role }: MigrationRequest, { files }: FoundTool, dialect: Dialect): PlayedTable {
+function presentTable(
+  { workspace, config, live, role }: MigrationRequest,
+  { files }: FoundTool,
+  dialect: Dialect,
+): PlayedTable {
   if (live !== null && isLive(live)) return { kind: 'known', table: live };
   const maker = files.find((source) => createsTable(source, config.tables[role]));
-  return maker === undefined ? { kind: 'gone' } : playedTable(workspace, { tables: config.tables, role, dialect, services: config.services, maker: maker.file });
+  return maker === undefined
+    ? { kind: 'gone' }
+    : playedTable(workspace, { tables: config.tables, role, dialect, services: config.services, maker: maker.file });
 }
 
 /** Partitions that are made by a procedure need somebody to call it. */
 function rotation({ options: { dialect, schema, name, partitions } }: NewTable): Reason[] {
   if (partitions !== 'procedure') return [];
   const call = `CALL ${qualifiedFor(dialect, schema, rotationOf(name))}(${dialect === 'postgresql' ? '' : '14'})`;
-  return [{ code: 'schedule-rotation', message: `Have '${call}' run once a day, by ${dialect === 'postgresql' ? 'pg_cron' : 'an event of the database'} or a cron job: it makes the partitions of the next days and drops old ones in which nothing waits.` }];
+  return [
+    {
+      code: 'schedule-rotation',
+      message: `Have '${call}' run once a day, by ${dialect === 'postgresql' ? 'pg_cron' : 'an event of the database'} or a cron job: it makes the partitions of the next days and drops old ones in which nothing waits.`,
+    },
+  ];
 }
 
 function notCompared(name: string, why: string): Reason {
-  return { code: 'table-not-compared', message: `A migration makes '${name}' already. What it is like is not known: ${why}. With '--db <url>', it is compared as a database has it.` };
+  return {
+    code: 'table-not-compared',
+    message: `A migration makes '${name}' already. What it is like is not known: ${why}. With '--db <url>', it is compared as a database has it.`,
+  };
 }
 
 /** The files of several migrations: each comes after the one before. */
-function writeAll(tool: MigrationTool, migrations: readonly NewMigration[], found: FoundTool, project: ToolProject): readonly Change[] {
+function writeAll(
+  tool: MigrationTool,
+  migrations: readonly NewMigration[],
+  found: FoundTool,
+  project: ToolProject,
+): readonly Change[] {
   const written: NewFile[] = [];
-  for (const migration of migrations) written.push(...tool.write(migration, { ...found, files: [...found.files, ...written.map(({ file, content }) => ({ file, text: content }))] }, project));
+  for (const migration of migrations)
+    written.push(
+      ...tool.write(
+        migration,
+        { ...found, files: [...found.files, ...written.map(({ file, content }) => ({ file, text: content }))] },
+        project,
+      ),
+    );
   return written.map(({ file, content }) => ({ file, before: null, after: content }));
 }
 
@@ -142,5 +208,13 @@ const vacuumed = 'The index serves the relay; vacuum has to keep up with rows th
 function migrationOf({ config: { tables }, role, name, now }: MigrationRequest, dialect: Dialect): NewMigration {
   const table = newTable(tables, role, dialect);
   const { up, down } = notes[role];
-  return { title: name ?? `create ${tables[role]}`, now, up: createStatements(table.spec, table.options), down: dropStatements(table.options), notes: { up: role === 'outbox' && dialect === 'postgresql' ? vacuumed : up, down }, table, isTransactional: true };
+  return {
+    title: name ?? `create ${tables[role]}`,
+    now,
+    up: createStatements(table.spec, table.options),
+    down: dropStatements(table.options),
+    notes: { up: role === 'outbox' && dialect === 'postgresql' ? vacuumed : up, down },
+    table,
+    isTransactional: true,
+  };
 }

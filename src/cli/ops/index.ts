@@ -47,9 +47,15 @@ export async function runOps(options: OpsOptions): Promise<ExitCode> {
   // Once: a second Ctrl-C ends the process at once, and the batch that runs is rolled back.
   if (isWriting) process.once('SIGINT', stop);
   try {
-    const run = (connection: DatabaseConnection): Promise<ExitCode> => actions[options.action]({
-      context, options, connection: forUsualColumns(connection, tables), tables, service: service?.name ?? '', signal: interrupt.signal,
-    });
+    const run = (connection: DatabaseConnection): Promise<ExitCode> =>
+      actions[options.action]({
+        context,
+        options,
+        connection: forUsualColumns(connection, tables),
+        tables,
+        service: service?.name ?? '',
+        signal: interrupt.signal,
+      });
     const code = await withConnection(url, run, { isWriting });
     return interrupt.signal.aborted ? exitCode.cancelled : code;
   } finally {
@@ -62,12 +68,19 @@ const batchSize = { usual: 1000, most: 10_000 } as const;
 
 function assertBatch({ batch }: OpsOptions): void {
   if (batch === undefined || batch <= batchSize.most) return;
-  throw new UsageError(`A batch can't have ${batch} rows: ${batchSize.most} at most.`, { code: 'batch-too-large', hint: `Give '--batch' up to ${batchSize.most}; without it, ${batchSize.usual}.` });
+  throw new UsageError(`A batch can't have ${batch} rows: ${batchSize.most} at most.`, {
+    code: 'batch-too-large',
+    hint: `Give '--batch' up to ${batchSize.most}; without it, ${batchSize.usual}.`,
+  });
 }
 
 /** How an action changes rows, and tells of it. */
 export function batchOptions({ context, options, signal }: OpsRun, done: string): BatchOptions {
-  return { batch: options.batch ?? batchSize.usual, signal, onBatch: (rows) => context.out.progress(`${rows} ${done}`) };
+  return {
+    batch: options.batch ?? batchSize.usual,
+    signal,
+    onBatch: (rows) => context.out.progress(`${rows} ${done}`),
+  };
 }
 
 /** What became of an action that changes rows. */
@@ -78,7 +91,11 @@ export function outcomeOf({ options, signal }: OpsRun): 'dry-run' | 'done' | 'in
 
 /** Said behind the result of a run that was stopped, or that has changed nothing yet. */
 export function noteOutcome(run: OpsRun, verb: string): void {
-  const notes = { 'dry-run': `Run it again with '--write' to ${verb} them.`, done: null, interrupted: 'Stopped between two batches; run it again to go on.' };
+  const notes = {
+    'dry-run': `Run it again with '--write' to ${verb} them.`,
+    done: null,
+    interrupted: 'Stopped between two batches; run it again to go on.',
+  };
   const note = notes[outcomeOf(run)];
   if (note !== null) run.context.out.note(note);
 }

@@ -15,9 +15,13 @@ export async function runLag({ context, options, connection, tables }: OpsRun): 
   }
   const { outbox, inbox } = figures;
   if (outbox !== null) {
-    out.print(`pending  ${countText(outbox.pending)}${outbox.oldestPendingSeconds === null ? '' : `, the oldest for ${durationText(outbox.oldestPendingSeconds)}`}`);
+    out.print(
+      `pending  ${countText(outbox.pending)}${outbox.oldestPendingSeconds === null ? '' : `, the oldest for ${durationText(outbox.oldestPendingSeconds)}`}`,
+    );
     out.print(`failed   ${countText(outbox.failed)}`);
-    out.print(`sent     ${countText(outbox.sent)}${outbox.cutOver.count === 0 ? '' : `, of these ${countText(outbox.cutOver)} by the cut-over`}`);
+    out.print(
+      `sent     ${countText(outbox.sent)}${outbox.cutOver.count === 0 ? '' : `, of these ${countText(outbox.cutOver)} by the cut-over`}`,
+    );
     for (const { type, pending, failed, oldestPendingSeconds } of outbox.types) {
       const age = oldestPendingSeconds === null ? '' : `, the oldest for ${durationText(oldestPendingSeconds)}`;
       out.print(`  ${printable(type)}  ${pending} pending${age}${failed === 0 ? '' : `, ${failed} failed`}`);

@@ -1,7 +1,15 @@
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { printable } from '../../report/text.js';
 import { withConnection, type DatabaseConnection } from '../../schema/connection.js';
-import { compareParity, readEvents, readSightings, type ConsumerParity, type Sighting, type StoredEvent, type TypeParity } from '../../schema/operations/parity.js';
+import {
+  compareParity,
+  readEvents,
+  readSightings,
+  type ConsumerParity,
+  type Sighting,
+  type StoredEvent,
+  type TypeParity,
+} from '../../schema/operations/parity.js';
 import { findTable, requireTable } from '../../schema/operations/table.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { OpsRun } from './index.js';
@@ -11,19 +19,30 @@ const usual = { days: 7, limit: 100_000 } as const;
 
 /** `ops parity`: whether each event reached each consumer by both paths, the legacy publish and the relay. It is what `outbox-only` rests on. */
 export async function runParity(run: OpsRun): Promise<ExitCode> {
-  const { context: { out }, options, connection, tables } = run;
+  const {
+    context: { out },
+    options,
+    connection,
+    tables,
+  } = run;
   const window = { days: options.days ?? usual.days, type: options.type ?? null, limit: options.limit ?? usual.limit };
   const { until, events, isCapped } = await readEvents(await requireTable(connection, tables, 'outbox'), window);
   const { sightings, inboxes } = await readInboxes(run, events);
   const relayed = await readTypesForRelay(run);
-  const types = compareParity(events, sightings).map((parity) => ({ ...parity, paths: relayed.includes(parity.type) ? 1 : 2 }));
+  const types = compareParity(events, sightings).map((parity) => ({
+    ...parity,
+    paths: relayed.includes(parity.type) ? 1 : 2,
+  }));
   if (options.format === 'json') {
     out.print(JSON.stringify({ action: 'parity', until, isCapped, inboxes, types }, null, 2));
   } else {
     out.print(types.length === 0 ? `No events in the last ${window.days} days.` : types.flatMap(typeLines).join('\n'));
-    out.note(`Looked at up to ${until}, in ${inboxes.length === 0 ? 'no inbox: none is there' : `the inbox of ${inboxes.map((address) => `'${address}'`).join(', ')}`}; '--inbox-db <url>' names more.`);
+    out.note(
+      `Looked at up to ${until}, in ${inboxes.length === 0 ? 'no inbox: none is there' : `the inbox of ${inboxes.map((address) => `'${address}'`).join(', ')}`}; '--inbox-db <url>' names more.`,
+    );
     if (isCapped) out.note(`Only the newest ${window.limit} are looked at; '--limit <n>' takes more.`);
-    if (types.some(({ paths, consumers }) => paths === 2 && consumers.some(({ once }) => once > 0))) out.note('An event that came once was lost on one of the two paths; the inbox does not know on which.');
+    if (types.some(({ paths, consumers }) => paths === 2 && consumers.some(({ once }) => once > 0)))
+      out.note('An event that came once was lost on one of the two paths; the inbox does not know on which.');
   }
   // Nothing to look at proves nothing.
   return types.length > 0 && types.every(isWhole) ? exitCode.ok : exitCode.findings;
@@ -33,7 +52,10 @@ export async function runParity(run: OpsRun): Promise<ExitCode> {
  * Subscribers may have databases of their own: those that are named, else those of the services whose variable is set. Not these
  * where the outbox was named: the variables may be of another environment.
  */
-async function readInboxes({ context, options, connection, tables }: OpsRun, events: readonly StoredEvent[]): Promise<{ readonly sightings: readonly Sighting[]; readonly inboxes: readonly string[] }> {
+async function readInboxes(
+  { context, options, connection, tables }: OpsRun,
+  events: readonly StoredEvent[],
+): Promise<{ readonly sightings: readonly Sighting[]; readonly inboxes: readonly string[] }> {
   const sightings: Sighting[] = [];
   const inboxes: string[] = [];
   const read = async (database: DatabaseConnection): Promise<void> => {
@@ -43,7 +65,12 @@ async function readInboxes({ context, options, connection, tables }: OpsRun, eve
     sightings.push(...(await readSightings(inbox, events)));
   };
   await read(connection);
-  const ofServices = options.db === undefined ? resolveServices(context.workspace, context.config).map(({ databaseUrlEnv }) => process.env[databaseUrlEnv] ?? '') : [];
+  const ofServices =
+    options.db === undefined
+      ? resolveServices(context.workspace, context.config).map(
+          ({ databaseUrlEnv }) => process.env[databaseUrlEnv] ?? '',
+        )
+      : [];
   for (const url of new Set(options.inboxDb ?? ofServices)) if (url !== '') await withConnection(url, read);
   return { sightings, inboxes };
 }
@@ -52,14 +79,29 @@ async function readInboxes({ context, options, connection, tables }: OpsRun, eve
 type ExpectedParity = TypeParity & { readonly paths: number };
 
 function isWhole({ pending, failed, consumers, paths }: ExpectedParity): boolean {
-  return pending + failed === 0 && consumers.length > 0 && consumers.every(({ once, never }) => never === 0 && (once === 0 || paths === 1));
+  return (
+    pending + failed === 0 &&
+    consumers.length > 0 &&
+    consumers.every(({ once, never }) => never === 0 && (once === 0 || paths === 1))
+  );
 }
 
-function typeLines({ type, since, stored, sent, pending, failed, consumers, paths }: ExpectedParity): readonly string[] {
+function typeLines({
+  type,
+  since,
+  stored,
+  sent,
+  pending,
+  failed,
+  consumers,
+  paths,
+}: ExpectedParity): readonly string[] {
   const waiting = [pending === 0 ? '' : `, ${pending} pending`, failed === 0 ? '' : `, ${failed} failed`].join('');
   return [
     `${printable(type)}  ${stored} stored since ${since}, ${sent} sent${waiting}`,
-    ...(consumers.length === 0 ? ['  no inbox has received it'] : consumers.map(paths === 1 ? relayedLine : consumerLine)),
+    ...(consumers.length === 0
+      ? ['  no inbox has received it']
+      : consumers.map(paths === 1 ? relayedLine : consumerLine)),
   ];
 }
 

@@ -6,21 +6,37 @@ import { batchOptions, noteOutcome, outcomeOf, type OpsRun } from './index.js';
 
 /** `ops purge`: deletes sent outbox rows, or inbox rows that no message can come back for. */
 export async function runPurge(run: OpsRun): Promise<ExitCode> {
-  const { context: { out }, options, connection, tables } = run;
+  const {
+    context: { out },
+    options,
+    connection,
+    tables,
+  } = run;
   const role = options.table ?? 'outbox';
   const days = role === 'outbox' ? outboxRetention(options.days) : inboxRetention(options.days, options);
   const table = await requireTable(connection, tables, role);
   const count = role === 'outbox' ? countSentOutbox : countOldInbox;
   const purge = role === 'outbox' ? purgeOutbox : purgeInbox;
-  const { rows, isCapped, partitions } = options.write === true ? await purge(table, days, batchOptions(run, 'rows deleted')) : await count(table, days);
+  const { rows, isCapped, partitions } =
+    options.write === true ? await purge(table, days, batchOptions(run, 'rows deleted')) : await count(table, days);
   out.progress(null);
   if (options.format === 'json') {
-    out.print(JSON.stringify({ action: 'purge', outcome: outcomeOf(run), table: role, days, rows, isCapped, partitions }, null, 2));
+    out.print(
+      JSON.stringify(
+        { action: 'purge', outcome: outcomeOf(run), table: role, days, rows, isCapped, partitions },
+        null,
+        2,
+      ),
+    );
     return exitCode.ok;
   }
   const what = role === 'outbox' ? `sent rows older than ${days} days` : `inbox rows not seen for ${days} days`;
   const whole = partitions.length === 0 ? '' : `, with the partitions ${partitions.join(', ')}`;
-  out.print(options.write === true ? `${rows} ${what} are deleted${whole}.` : `${rows}${isCapped ? ' or more' : ''} ${what} would be deleted${whole}.`);
+  out.print(
+    options.write === true
+      ? `${rows} ${what} are deleted${whole}.`
+      : `${rows}${isCapped ? ' or more' : ''} ${what} would be deleted${whole}.`,
+  );
   noteOutcome(run, 'delete');
   return exitCode.ok;
 }

@@ -6,16 +6,26 @@ import { batchOptions, noteOutcome, outcomeOf, type OpsRun } from './index.js';
 
 /** `ops retry <id…> | --type | --all`: failed messages become pending again, with all their attempts. */
 export async function runRetry(run: OpsRun): Promise<ExitCode> {
-  const { context: { out }, options } = run;
+  const {
+    context: { out },
+    options,
+  } = run;
   const selection = selectionOf(options);
   const table = await requireTable(run.connection, run.tables, 'outbox');
   const { count, unknownIds } = await countRetryable(table, selection);
-  const rows = options.write === true ? await retryFailed(table, selection, batchOptions(run, 'messages are pending again')) : count;
+  const rows =
+    options.write === true
+      ? await retryFailed(table, selection, batchOptions(run, 'messages are pending again'))
+      : count;
   out.progress(null);
   if (options.format === 'json') {
     out.print(JSON.stringify({ action: 'retry', outcome: outcomeOf(run), rows, unknownIds }, null, 2));
   } else {
-    out.print(options.write === true ? `${rows} failed messages are pending again.` : `${rows} failed messages would become pending.`);
+    out.print(
+      options.write === true
+        ? `${rows} failed messages are pending again.`
+        : `${rows} failed messages would become pending.`,
+    );
     for (const id of unknownIds) out.print(`  '${id}' is no failed message`);
     noteOutcome(run, 'change');
   }
@@ -25,14 +35,24 @@ export async function runRetry(run: OpsRun): Promise<ExitCode> {
 /** Refuses what can't be the id of a message. */
 export function assertUuid(id: string): void {
   if (/^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i.test(id)) return;
-  throw new UsageError(`'${id}' is not the id of a message: a UUID is expected.`, { code: 'bad-id', hint: "'outboxify ops failed' lists the ids." });
+  throw new UsageError(`'${id}' is not the id of a message: a UUID is expected.`, {
+    code: 'bad-id',
+    hint: "'outboxify ops failed' lists the ids.",
+  });
 }
 
 function selectionOf({ ids, type, all }: OpsRun['options']): RetrySelection {
   if (ids.length === 0 && type === undefined && all !== true) {
-    throw new UsageError('Nothing is named that is to be retried.', { code: 'nothing-selected', hint: "Give ids, '--type <message-type>' or '--all'; 'outboxify ops failed' lists the messages." });
+    throw new UsageError('Nothing is named that is to be retried.', {
+      code: 'nothing-selected',
+      hint: "Give ids, '--type <message-type>' or '--all'; 'outboxify ops failed' lists the messages.",
+    });
   }
   ids.forEach(assertUuid);
-  if (ids.length > 0 && all === true) throw new UsageError("Ids and '--all' contradict each other.", { code: 'contradiction', hint: 'Give one of the two.' });
+  if (ids.length > 0 && all === true)
+    throw new UsageError("Ids and '--all' contradict each other.", {
+      code: 'contradiction',
+      hint: 'Give one of the two.',
+    });
   return { ids: ids.length === 0 ? null : ids, type: type ?? null };
 }

@@ -11,11 +11,15 @@ export async function runShow({ context: { out }, options, connection, tables }:
   const id = idOf(options.ids);
   const inbox = await findTable(connection, tables, 'inbox');
   // The database of a subscriber may have the inbox alone.
-  const outbox = inbox === null ? await requireTable(connection, tables, 'outbox') : await findTable(connection, tables, 'outbox');
+  const outbox =
+    inbox === null ? await requireTable(connection, tables, 'outbox') : await findTable(connection, tables, 'outbox');
   const message = outbox === null ? null : await readMessage(outbox, id);
   const receipts = inbox === null ? [] : await readReceipts(inbox, id);
   if (message === null && receipts.length === 0) {
-    throw new UsageError(`Neither table has the event '${id}'.`, { code: 'unknown-event', hint: 'It was never committed here, or is purged. A subscriber with a database of its own has its inbox there.' });
+    throw new UsageError(`Neither table has the event '${id}'.`, {
+      code: 'unknown-event',
+      hint: 'It was never committed here, or is purged. A subscriber with a database of its own has its inbox there.',
+    });
   }
   out.print(options.format === 'json' ? toJson(message, receipts) : toText(message, receipts));
   return exitCode.ok;
@@ -23,15 +27,28 @@ export async function runShow({ context: { out }, options, connection, tables }:
 
 function idOf(ids: readonly string[]): string {
   const [id, more] = ids;
-  if (id === undefined || more !== undefined) throw new UsageError(`${ids.length} ids are given; 'show' takes one.`, { code: 'one-id-needed', hint: "'outboxify ops failed' lists ids; each event carries its own as 'eventId'." });
+  if (id === undefined || more !== undefined)
+    throw new UsageError(`${ids.length} ids are given; 'show' takes one.`, {
+      code: 'one-id-needed',
+      hint: "'outboxify ops failed' lists ids; each event carries its own as 'eventId'.",
+    });
   assertUuid(id);
   return id;
 }
 
 /** The payload goes in as it is stored: parsed and printed again, its long numbers would be others. */
 function toJson(message: StoredMessage | null, receipts: readonly Receipt[]): string {
-  const text = JSON.stringify({ action: 'show', outbox: message && { ...message, payload: null }, inbox: receipts }, null, 2);
-  return message === null ? text : text.replace('"payload": null', () => `"payload": ${isJson(message.payload) ? message.payload : JSON.stringify(message.payload)}`);
+  const text = JSON.stringify(
+    { action: 'show', outbox: message && { ...message, payload: null }, inbox: receipts },
+    null,
+    2,
+  );
+  return message === null
+    ? text
+    : text.replace(
+        '"payload": null',
+        () => `"payload": ${isJson(message.payload) ? message.payload : JSON.stringify(message.payload)}`,
+      );
 }
 
 function isJson(text: string): boolean {
@@ -44,14 +61,20 @@ function isJson(text: string): boolean {
 }
 
 function toText(message: StoredMessage | null, receipts: readonly Receipt[]): string {
-  const lines = message === null ? ['outbox    no row of it'] : [
-    `event     ${message.id}  ${printable(message.type)}  ${printable(message.aggregateType)} ${printable(message.aggregateId)}`,
-    `status    ${printable(message.status)}, ${message.attempts} failed attempts${message.status === 'pending' ? `, due at ${message.availableAt}` : ''}`,
-    `stored    ${message.occurredAt}`,
-    ...(message.sentAt === null ? [] : [`sent      ${message.sentAt}`]),
-    ...(message.lastError === null ? [] : [`error     ${printable(message.lastError)}`]),
-    `payload   ${printable(message.payload)}`,
-  ];
-  const received = receipts.map(({ consumer, processedAt, duplicates }) => `inbox     ${printable(consumer)}  ${processedAt}, ${duplicates} copies turned away`);
+  const lines =
+    message === null
+      ? ['outbox    no row of it']
+      : [
+          `event     ${message.id}  ${printable(message.type)}  ${printable(message.aggregateType)} ${printable(message.aggregateId)}`,
+          `status    ${printable(message.status)}, ${message.attempts} failed attempts${message.status === 'pending' ? `, due at ${message.availableAt}` : ''}`,
+          `stored    ${message.occurredAt}`,
+          ...(message.sentAt === null ? [] : [`sent      ${message.sentAt}`]),
+          ...(message.lastError === null ? [] : [`error     ${printable(message.lastError)}`]),
+          `payload   ${printable(message.payload)}`,
+        ];
+  const received = receipts.map(
+    ({ consumer, processedAt, duplicates }) =>
+      `inbox     ${printable(consumer)}  ${processedAt}, ${duplicates} copies turned away`,
+  );
   return [...lines, ...(received.length === 0 ? ['inbox     no consumer has it here'] : received)].join('\n');
 }

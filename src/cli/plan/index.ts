@@ -18,11 +18,20 @@ export async function runPlan(options: PlanOptions): Promise<ExitCode> {
   const context = await openContext(options);
   const { workspace, cwd } = context;
   const file = options.output === undefined ? planFile : toProjectPath(cwd, options.output);
-  if (!/\.(md|markdown)$/i.test(file)) throw new UsageError(`The plan is written in Markdown, and '${file}' does not end in '.md'.`, { code: 'bad-plan-file', hint: `Name a file such as '--output ${planFile}'.` });
+  if (!/\.(md|markdown)$/i.test(file))
+    throw new UsageError(`The plan is written in Markdown, and '${file}' does not end in '.md'.`, {
+      code: 'bad-plan-file',
+      hint: `Name a file such as '--output ${planFile}'.`,
+    });
   const { analysis, facts } = await readProject(context);
   noteNotRead(context, analysis);
   const [rewriteOf, inboxOf] = [await createPreview(analysis, context), await createInboxPreview(analysis, context)];
-  const blocks = checklist({ facts, rewriteOf, inboxOf, hasBaseline: parseBaseline(workspace.read(baselineFile)) !== null });
+  const blocks = checklist({
+    facts,
+    rewriteOf,
+    inboxOf,
+    hasBaseline: parseBaseline(workspace.read(baselineFile)) !== null,
+  });
   const before = workspace.read(file);
   const after = mergeDocument(before, blocks, { title: 'Outbox migration', file });
   const outcome = (options.dryRun === true ? dryRunSink : diskSink)(cwd).apply([{ file, before, after }]);

@@ -21,10 +21,20 @@ export interface Delivery {
 }
 
 /** `relay --cdc` and `relay --switch`: Debezium's connector in the relay's place. */
-export async function runConnector(context: CommandContext, options: RelayOptions, { service, routes, open }: Delivery): Promise<ExitCode> {
+export async function runConnector(
+  context: CommandContext,
+  options: RelayOptions,
+  { service, routes, open }: Delivery,
+): Promise<ExitCode> {
   const reasons = [...open, ...connectorReasons(service, routes)];
-  if (options.switch !== undefined) return runSwitch(context, { ...options, switch: options.switch }, { service, open: options.switch === 'cdc' ? reasons : open });
-  const outcome = reasons.length > 0 && !options.force ? refused(reasons) : await write(context, options, { service, routes });
+  if (options.switch !== undefined)
+    return runSwitch(
+      context,
+      { ...options, switch: options.switch },
+      { service, open: options.switch === 'cdc' ? reasons : open },
+    );
+  const outcome =
+    reasons.length > 0 && !options.force ? refused(reasons) : await write(context, options, { service, routes });
   print(context, options, { outcome, service, passed: options.force ? reasons : [] });
   return outcome.outcome === 'refused' ? exitCode.findings : exitCode.ok;
 }
@@ -38,47 +48,99 @@ const mayBeKafka: readonly (string | null)[] = ['kafka', 'unknown', 'unresolved'
 /** The connector writes to Kafka, and nowhere else. */
 function connectorReasons(service: ServiceConfig, routes: readonly RouteEntry[]): readonly Reason[] {
   const hasKafka = service.buses.some((bus) => kafkaBuses.includes(bus));
-  const elsewhere = routes.filter(({ transport }) => (transport === 'nest' ? !hasKafka : !mayBeKafka.includes(transport)));
-  const special = routes.flatMap(({ type, transport, settings = [] }) => (transport === 'kafka' && settings.length > 0 ? [{ type, settings }] : []));
+  const elsewhere = routes.filter(({ transport }) =>
+    transport === 'nest' ? !hasKafka : !mayBeKafka.includes(transport),
+  );
+  const special = routes.flatMap(({ type, transport, settings = [] }) =>
+    transport === 'kafka' && settings.length > 0 ? [{ type, settings }] : [],
+  );
   // https://kafka.apache.org/documentation/#topicconfigs: letters, digits, '.', '_' and '-', at most 249 of them.
-  const misnamed = routes.flatMap(({ type, destination }) => (/^[\w.-]{1,249}$/.test(destination ?? type) ? [] : [{ type, topic: destination ?? type }]));
+  const misnamed = routes.flatMap(({ type, destination }) =>
+    /^[\w.-]{1,249}$/.test(destination ?? type) ? [] : [{ type, topic: destination ?? type }],
+  );
   return [
-    ...misnamed.map(({ type, topic }) => ({ code: 'topic-name', message: `'${type}' goes to the topic '${topic}', and Kafka has no topic of that name: it takes letters, digits, '.', '_' and '-'. Correct it in routes.ts.` })),
-    ...elsewhere.map(({ type }) => ({ code: 'route-not-kafka', message: `'${type}' does not go to Kafka, and Debezium's connector writes nowhere else: keep the relay, or move its subscribers first.` })),
-    ...special.map(({ type, settings }) => ({ code: 'route-special', message: `The route of '${type}' has ${settings.map((name) => `'${name}'`).join(', ')}, which the connector does not know: its key is the id of the aggregate, and its headers are the same for all.` })),
+    ...misnamed.map(({ type, topic }) => ({
+      code: 'topic-name',
+      message: `'${type}' goes to the topic '${topic}', and Kafka has no topic of that name: it takes letters, digits, '.', '_' and '-'. Correct it in routes.ts.`,
+    })),
+    ...elsewhere.map(({ type }) => ({
+      code: 'route-not-kafka',
+      message: `'${type}' does not go to Kafka, and Debezium's connector writes nowhere else: keep the relay, or move its subscribers first.`,
+    })),
+    ...special.map(({ type, settings }) => ({
+      code: 'route-special',
+      message: `The route of '${type}' has ${settings.map((name) => `'${name}'`).join(', ')}, which the connector does not know: its key is the id of the aggregate, and its headers are the same for all.`,
+    })),
   ];
 }
 
-async function write({ cwd, workspace, config }: CommandContext, { rows = 'keep', write: isWriting = false }: RelayOptions, { service, routes }: Omit<Delivery, 'open'>): Promise<ChangeOutcome> {
+async function write(
+  { cwd, workspace, config }: CommandContext,
+  { rows = 'keep', write: isWriting = false }: RelayOptions,
+  { service, routes }: Omit<Delivery, 'open'>,
+): Promise<ChangeOutcome> {
   if (rows === 'delete' && service.database !== 'postgresql') {
-    throw new UsageError(`A trigger of ${service.database ?? 'this database'} can't delete from its own table.`, { code: 'rows-not-deletable', hint: "Leave '--rows' out, and delete old rows from time to time." });
+    throw new UsageError(`A trigger of ${service.database ?? 'this database'} can't delete from its own table.`, {
+      code: 'rows-not-deletable',
+      hint: "Leave '--rows' out, and delete old rows from time to time.",
+    });
   }
   const topics = new Map(routes.map(({ type, destination }) => [type, destination ?? type]));
-  const files = await formatNewFiles(workspace, renderConnectorFiles(service, { tables: tablesOf(config, readGenerated(workspace, service)), topics, rows }));
+  const files = await formatNewFiles(
+    workspace,
+    renderConnectorFiles(service, { tables: tablesOf(config, readGenerated(workspace, service)), topics, rows }),
+  );
   const changes = files.map(({ file, content }): Change => ({ file, before: workspace.read(file), after: content }));
-  const different = changes.filter(({ file, before, after }) => before !== null && !isSameCode(file, before, after ?? ''));
-  if (different.length > 0) return refused(different.map(({ file }) => ({ code: 'file-exists', message: `'${file}' exists and differs: move your changes aside, or delete the file to have it written afresh.` })));
-  return (isWriting ? diskSink(cwd) : dryRunSink(cwd)).apply(await formatNewChanges(workspace, changes.filter(({ before }) => before === null)));
+  const different = changes.filter(
+    ({ file, before, after }) => before !== null && !isSameCode(file, before, after ?? ''),
+  );
+  if (different.length > 0)
+    return refused(
+      different.map(({ file }) => ({
+        code: 'file-exists',
+        message: `'${file}' exists and differs: move your changes aside, or delete the file to have it written afresh.`,
+      })),
+    );
+  return (isWriting ? diskSink(cwd) : dryRunSink(cwd)).apply(
+    await formatNewChanges(
+      workspace,
+      changes.filter(({ before }) => before === null),
+    ),
+  );
 }
 
 function refused(reasons: readonly Reason[]): ChangeOutcome {
   return { outcome: 'refused', reasons, files: [], patch: '' };
 }
 
-function print({ out }: CommandContext, options: RelayOptions, { outcome, service, passed }: { readonly outcome: ChangeOutcome; readonly service: ServiceConfig; readonly passed: readonly Reason[] }): void {
-  if (options.format === 'json') return out.print(JSON.stringify({ ...outcome, reasons: [...outcome.reasons, ...passed] }, null, 2));
+function print(
+  { out }: CommandContext,
+  options: RelayOptions,
+  {
+    outcome,
+    service,
+    passed,
+  }: { readonly outcome: ChangeOutcome; readonly service: ServiceConfig; readonly passed: readonly Reason[] },
+): void {
+  if (options.format === 'json')
+    return out.print(JSON.stringify({ ...outcome, reasons: [...outcome.reasons, ...passed] }, null, 2));
   for (const { message } of passed) out.note(`Passed over (${options.force ?? ''}): ${message}`);
-  if (outcome.outcome === 'refused') return out.print(['Nothing is written.', ...outcome.reasons.map(({ code, message }) => `  ${code}  ${message}`)].join('\n'));
+  if (outcome.outcome === 'refused')
+    return out.print(
+      ['Nothing is written.', ...outcome.reasons.map(({ code, message }) => `  ${code}  ${message}`)].join('\n'),
+    );
   if (outcome.outcome === 'nothing-to-do') out.print('The connector is there already; nothing to do.');
   else if (outcome.outcome === 'dry-run') out.print(outcome.patch);
   else for (const { path, change } of outcome.files) out.print(`${change}  ${path}`);
   const { connector, variables } = connectorNames(service);
-  out.note([
-    ...(outcome.outcome === 'dry-run' ? ["Run it again with '--write' to have these files."] : []),
-    'Before the connector starts for the first time:',
-    '  1. run outbox-connector.sql on the database of the service, and give the new user a password',
-    `  2. give Kafka Connect the config provider 'env' and the variables ${variables}_…; no secret is in the files`,
-    `  3. create the connector '${connector}', while the relay still runs: curl -X POST -H 'content-type: application/json' --data @outbox-connector.json <kafka connect>/connectors`,
-    `  4. outboxify relay --switch cdc --service ${service.name}${(service.database ?? 'postgresql') === 'postgresql' ? '' : ' --connect <kafka connect>'}   says when the relay may stop`,
-  ].join('\n'));
+  out.note(
+    [
+      ...(outcome.outcome === 'dry-run' ? ["Run it again with '--write' to have these files."] : []),
+      'Before the connector starts for the first time:',
+      '  1. run outbox-connector.sql on the database of the service, and give the new user a password',
+      `  2. give Kafka Connect the config provider 'env' and the variables ${variables}_…; no secret is in the files`,
+      `  3. create the connector '${connector}', while the relay still runs: curl -X POST -H 'content-type: application/json' --data @outbox-connector.json <kafka connect>/connectors`,
+      `  4. outboxify relay --switch cdc --service ${service.name}${(service.database ?? 'postgresql') === 'postgresql' ? '' : ' --connect <kafka connect>'}   says when the relay may stop`,
+    ].join('\n'),
+  );
 }

@@ -10,17 +10,33 @@ import type { RouteEntry } from '../../templates/routes.js';
  */
 export function relayGate(routes: readonly RouteEntry[], subscribers: readonly Subscriber[]): readonly Reason[] {
   if (routes.length === 0) {
-    return [{ code: 'no-routes', message: "routes.ts has no entry: bring a handler to dual-publish first, with 'outboxify rewrite <handler> --to dual-publish --write', or write down by hand where each type that you store goes; '--transport <name>' writes the relay and the types of such routes." }];
+    return [
+      {
+        code: 'no-routes',
+        message:
+          "routes.ts has no entry: bring a handler to dual-publish first, with 'outboxify rewrite <handler> --to dual-publish --write', or write down by hand where each type that you store goes; '--transport <name>' writes the relay and the types of such routes.",
+      },
+    ];
   }
-  const unresolved = routes.filter((route) => route.transport === 'unresolved').map((route): Reason => {
-    return { code: 'unresolved-route', message: `The route of '${route.type}' is not resolved: say in routes.ts where the legacy publish sends it.` };
-  });
-  const unguarded = subscribers.filter((subscriber) => !subscriber.inbox && routes.some((route) => isSubscribed(subscriber, route)));
+  const unresolved = routes
+    .filter((route) => route.transport === 'unresolved')
+    .map((route): Reason => {
+      return {
+        code: 'unresolved-route',
+        message: `The route of '${route.type}' is not resolved: say in routes.ts where the legacy publish sends it.`,
+      };
+    });
+  const unguarded = subscribers.filter(
+    (subscriber) => !subscriber.inbox && routes.some((route) => isSubscribed(subscriber, route)),
+  );
   return [...unresolved, ...unguarded.map((subscriber) => toReason(subscriber, subscribers))];
 }
 
 function toReason(subscriber: Subscriber, all: readonly Subscriber[]): Reason {
-  const what = subscriber.destination === null ? 'and the code does not tell what it subscribes to' : `and can get an event of routes.ts through '${subscriber.destination}'`;
+  const what =
+    subscriber.destination === null
+      ? 'and the code does not tell what it subscribes to'
+      : `and can get an event of routes.ts through '${subscriber.destination}'`;
   const [beside] = /^\.\.(?:\/\.\.)*/.exec(subscriber.file) ?? [];
   return {
     code: 'subscriber-without-inbox',

@@ -49,23 +49,49 @@ export interface Generated {
 }
 
 /** The relay's files for the publishers that it needs. */
-export async function generateRelay(context: CommandContext, { service: given, routes, module, transport = [], leader }: Wanted): Promise<Generated> {
+export async function generateRelay(
+  context: CommandContext,
+  { service: given, routes, module, transport = [], leader }: Wanted,
+): Promise<Generated> {
   const { workspace, config } = context;
   const known = readGenerated(workspace, given);
   const service = { ...given, ...known?.stack };
   const tables = tablesOf(config, known);
-  const [routesFile, publishersFile] = [joinPath(service.outbox, 'routes.ts'), joinPath(service.outbox, 'relay/publishers.ts')];
+  const [routesFile, publishersFile] = [
+    joinPath(service.outbox, 'routes.ts'),
+    joinPath(service.outbox, 'relay/publishers.ts'),
+  ];
   const own = workspace.read(publishersFile);
-  const packages = new Set(findManifests(workspace).filter(({ root }) => isInFolder(service.root, root)).flatMap(({ dependencies }) => [...dependencies]));
-  const transports = chooseTransports({ routes, asked: transport, present: own === null ? [] : publishersIn(own), packages });
+  const packages = new Set(
+    findManifests(workspace)
+      .filter(({ root }) => isInFolder(service.root, root))
+      .flatMap(({ dependencies }) => [...dependencies]),
+  );
+  const transports = chooseTransports({
+    routes,
+    asked: transport,
+    present: own === null ? [] : publishersIn(own),
+    packages,
+  });
   const style = codeStyleOf(workspace, service);
-  const leading = chooseLeaders(leadersIn(workspace.read(joinPath(service.outbox, 'relay/leader.ts')) ?? ''), leader, packages);
-  const plan = { style, transports, leaders: leading, appModule: appModuleFor(context, { service, module: module ?? known?.module ?? undefined, transports }) };
+  const leading = chooseLeaders(
+    leadersIn(workspace.read(joinPath(service.outbox, 'relay/leader.ts')) ?? ''),
+    leader,
+    packages,
+  );
+  const plan = {
+    style,
+    transports,
+    leaders: leading,
+    appModule: appModuleFor(context, { service, module: module ?? known?.module ?? undefined, transports }),
+  };
 
   const rendered = [...renderRelayFiles(service, tables, plan), ...renderDeploymentFiles(workspace, service)];
   const formatted = await formatNewFiles(workspace, rendered);
   const files = formatted.map(({ file, content }): Change => ({ file, before: workspace.read(file), after: content }));
-  const replaced = files.filter((change) => isToReplace(change, known?.files.get(path.posix.relative(service.outbox, change.file))));
+  const replaced = files.filter((change) =>
+    isToReplace(change, known?.files.get(path.posix.relative(service.outbox, change.file))),
+  );
   const routesText = workspace.read(routesFile) ?? '';
   const fresh = rendered.find(({ file }) => file === publishersFile)?.content ?? '';
   // Without its export, it is another file that happens to have this name.
@@ -73,44 +99,129 @@ export async function generateRelay(context: CommandContext, { service: given, r
   const extended = own === null ? null : withPublishers(own, transports, fresh);
   const lines = isOwn && extended === null ? linesOfPublishers(own, transports, fresh) : null;
   const additions: readonly Change[] = [
-    { file: routesFile, before: routesText, after: withRouteTypes(routesText, transports.map((name) => publishers[name].transport), adapt(readTemplate('outbox/routes.ts'), style)) },
+    {
+      file: routesFile,
+      before: routesText,
+      after: withRouteTypes(
+        routesText,
+        transports.map((name) => publishers[name].transport),
+        adapt(readTemplate('outbox/routes.ts'), style),
+      ),
+    },
     ...(extended === null ? [] : [{ file: publishersFile, before: own, after: extended }]),
     ...replaced.filter(({ file }) => file !== publishersFile),
   ];
   const driver = plan.appModule === null ? relayDriver(service) : null;
-  const types = [...routeTransports(known?.files.get('routes.ts') ?? ''), ...transports.map((name) => publishers[name].transport)];
-  const afresh = [{ file: routesFile, content: renderRoutes(style, types) }, ...(extended === null && lines === null ? [] : [{ file: publishersFile, content: fresh }]), ...rendered.filter(({ file }) => file !== publishersFile && replaced.some((change) => change.file === file))];
+  const types = [
+    ...routeTransports(known?.files.get('routes.ts') ?? ''),
+    ...transports.map((name) => publishers[name].transport),
+  ];
+  const afresh = [
+    { file: routesFile, content: renderRoutes(style, types) },
+    ...(extended === null && lines === null ? [] : [{ file: publishersFile, content: fresh }]),
+    ...rendered.filter(({ file }) => file !== publishersFile && replaced.some((change) => change.file === file)),
+  ];
   const led = leading.find((name) => leaders[name].server === leader);
-  const needed = [...(led === undefined ? [] : [leaders[led].client]), ...transports.flatMap((name) => publishers[name].packages), ...(driver === null ? [] : [driver])];
+  const needed = [
+    ...(led === undefined ? [] : [leaders[led].client]),
+    ...transports.flatMap((name) => publishers[name].packages),
+    ...(driver === null ? [] : [driver]),
+  ];
   return {
-    files: files.filter((change) => !replaced.includes(change) && ((extended === null && lines === null) || change.file !== publishersFile)),
-    additions: await formatChanges(workspace, additions.filter(({ before, after }) => before !== after).map((change) => ({ ...change, after: withLineEndsOf(change.before, change.after ?? '') }))),
-    byHand: lines === null ? [] : [{ code: 'publisher-by-hand', message: `'${publishersFile}' has no list of publishers to add to. Add by hand, the last of it to what createPublishers answers:\n${[...lines.imports, ...lines.entries].join('\n')}` }],
-    steps: stepsFor({ settings: settingsIn(extended ?? fresh), missing: needed.filter((name) => !packages.has(name)), isEmpty: routes.length === 0, leader, variable: plan.appModule === null ? service.databaseUrlEnv : null }),
-    generated: recordFiles(workspace, service, { files: formatted, tables, extended: await formatNewFiles(workspace, afresh), module: plan.appModule === null ? null : `${plan.appModule.file}#${plan.appModule.name}` }),
+    files: files.filter(
+      (change) =>
+        !replaced.includes(change) && ((extended === null && lines === null) || change.file !== publishersFile),
+    ),
+    additions: await formatChanges(
+      workspace,
+      additions
+        .filter(({ before, after }) => before !== after)
+        .map((change) => ({ ...change, after: withLineEndsOf(change.before, change.after ?? '') })),
+    ),
+    byHand:
+      lines === null
+        ? []
+        : [
+            {
+              code: 'publisher-by-hand',
+              message: `'${publishersFile}' has no list of publishers to add to. Add by hand, the last of it to what createPublishers answers:\n${[...lines.imports, ...lines.entries].join('\n')}`,
+            },
+          ],
+    steps: stepsFor({
+      settings: settingsIn(extended ?? fresh),
+      missing: needed.filter((name) => !packages.has(name)),
+      isEmpty: routes.length === 0,
+      leader,
+      variable: plan.appModule === null ? service.databaseUrlEnv : null,
+    }),
+    generated: recordFiles(workspace, service, {
+      files: formatted,
+      tables,
+      extended: await formatNewFiles(workspace, afresh),
+      module: plan.appModule === null ? null : `${plan.appModule.file}#${plan.appModule.name}`,
+    }),
   };
 }
 
 /** A file that is as it was written, and would be written otherwise now. */
 function isToReplace({ file, before, after }: Change, written: string | undefined): boolean {
-  return before !== null && written !== undefined && isSameCode(file, before, written) && !isSameCode(file, before, after ?? '');
+  return (
+    before !== null &&
+    written !== undefined &&
+    isSameCode(file, before, written) &&
+    !isSameCode(file, before, after ?? '')
+  );
 }
 
-function stepsFor({ settings, missing, isEmpty, leader, variable }: { readonly settings: readonly string[]; readonly missing: readonly string[]; readonly isEmpty: boolean; readonly leader: LeaderServer | undefined; readonly variable: string | null }): readonly string[] {
+function stepsFor({
+  settings,
+  missing,
+  isEmpty,
+  leader,
+  variable,
+}: {
+  readonly settings: readonly string[];
+  readonly missing: readonly string[];
+  readonly isEmpty: boolean;
+  readonly leader: LeaderServer | undefined;
+  readonly variable: string | null;
+}): readonly string[] {
   return [
     ...(isEmpty ? ['say in routes.ts where each type of message goes'] : []),
     ...(missing.length > 0 ? [`add what the relay works with to the dependencies: ${missing.join(', ')}`] : []),
     ...(variable === null ? [] : [`set ${variable} as the service has it: the relay opens that database`]),
-    ...(settings.length > 0 ? [`set ${settings.join(' and ')}; relay/publishers.ts has the place for passwords, certificates and the like`] : []),
-    ...(leader === undefined ? [] : [`set OUTBOX_LEADER=${leader}, and OUTBOX_LEADER_URL to its address, for every relay`]),
+    ...(settings.length > 0
+      ? [`set ${settings.join(' and ')}; relay/publishers.ts has the place for passwords, certificates and the like`]
+      : []),
+    ...(leader === undefined
+      ? []
+      : [`set OUTBOX_LEADER=${leader}, and OUTBOX_LEADER_URL to its address, for every relay`]),
   ];
 }
 
 /** The clients of Nest are the application's; a relay that needs none of it, and finds no TypeORM there, stands by itself: null. */
-function appModuleFor(context: CommandContext, { service, module, transports }: { readonly service: ServiceConfig; readonly module: string | undefined; readonly transports: readonly RelayTransport[] }): AppModule | null {
-  const isAlone = module === undefined && !transports.includes('nest') && (service.orm !== 'typeorm' || findAppModule(context.workspace, service) === null);
+function appModuleFor(
+  context: CommandContext,
+  {
+    service,
+    module,
+    transports,
+  }: {
+    readonly service: ServiceConfig;
+    readonly module: string | undefined;
+    readonly transports: readonly RelayTransport[];
+  },
+): AppModule | null {
+  const isAlone =
+    module === undefined &&
+    !transports.includes('nest') &&
+    (service.orm !== 'typeorm' || findAppModule(context.workspace, service) === null);
   if (isAlone) return null;
-  if (service.orm !== 'typeorm') throw new ToolError(`There is no relay for '${service.name}': its routes lead through clients of Nest, and it uses ${service.orm ?? 'no known ORM'}.`, { code: 'unsupported-stack', hint: 'Inside an application of Nest, the relay is written for TypeORM.' });
+  if (service.orm !== 'typeorm')
+    throw new ToolError(
+      `There is no relay for '${service.name}': its routes lead through clients of Nest, and it uses ${service.orm ?? 'no known ORM'}.`,
+      { code: 'unsupported-stack', hint: 'Inside an application of Nest, the relay is written for TypeORM.' },
+    );
   return appModuleOf(context, service, module);
 }
 
@@ -122,7 +233,10 @@ function appModuleOf({ workspace }: CommandContext, service: ServiceConfig, name
     const [file = '', name = 'AppModule'] = named.split('#');
     if (workspace.read(file) !== null && file.endsWith('.ts')) return { file, name };
   }
-  const what = named === undefined ? `The root module of '${service.name}' was not found` : `'${named}' is not a TypeScript file of the project`;
+  const what =
+    named === undefined
+      ? `The root module of '${service.name}' was not found`
+      : `'${named}' is not a TypeScript file of the project`;
   throw new UsageError(`${what}; the relay's process starts it for its database and broker clients.`, {
     code: 'app-module-missing',
     hint: "Name it with '--module <file>#<class>', such as '--module src/app.module.ts#AppModule'.",

@@ -33,27 +33,51 @@ export async function runRelay(options: RelayOptions): Promise<ExitCode> {
   if (isConnector) return runConnector(context, options, await deliveryOf(context, service));
   const routes = routesOf(context, service);
   // Who names a transport can have the types of its routes first, and write them down then.
-  const reasons = (await gate(context, routes)).filter(({ code }) => code !== 'no-routes' || options.transport === undefined);
+  const reasons = (await gate(context, routes)).filter(
+    ({ code }) => code !== 'no-routes' || options.transport === undefined,
+  );
   const { module, transport, leader } = options;
   const open = [...(options.force === undefined ? reasons : []), ...(await olderCode(context, service))];
-  const generated = open.length > 0 ? null : await generateRelay(context, { service, routes, module, transport, leader });
+  const generated =
+    open.length > 0 ? null : await generateRelay(context, { service, routes, module, transport, leader });
   const outcome = generated === null ? refused(open) : await apply(context, options, { service, ...generated });
-  report(context, options, { outcome, service, passed: options.force ? reasons : [], steps: generated?.steps ?? [], hasModule: (generated?.generated.module ?? null) !== null });
+  report(context, options, {
+    outcome,
+    service,
+    passed: options.force ? reasons : [],
+    steps: generated?.steps ?? [],
+    hasModule: (generated?.generated.module ?? null) !== null,
+  });
   return outcome.outcome === 'refused' ? exitCode.findings : exitCode.ok;
 }
 
 /** A connector needs nothing of the service but its table. */
-function chooseService({ workspace, config }: CommandContext, name: string | undefined, isConnector: boolean): ServiceConfig {
+function chooseService(
+  { workspace, config }: CommandContext,
+  name: string | undefined,
+  isConnector: boolean,
+): ServiceConfig {
   const services = resolveServices(workspace, config);
   const publishing = services.filter((service) => workspace.read(joinPath(service.outbox, 'routes.ts')) !== null);
-  const candidates = name !== undefined ? [serviceNamed(workspace, services, name)] : publishing.length > 0 ? publishing : services;
+  const candidates =
+    name !== undefined ? [serviceNamed(workspace, services, name)] : publishing.length > 0 ? publishing : services;
   const [service, second] = candidates;
-  if (service === undefined || second !== undefined) throw new UsageError('Several services can have a relay.', { code: 'service-needed', hint: nameOne(candidates) });
-  if ((!hasCodeFor(service) && !isConnector) || service.database === 'sqlite' || (service.database === 'mongodb' && isConnector)) {
-    throw new ToolError(`There is no ${isConnector ? 'connector' : 'relay'} for the service '${service.name}': it uses ${service.orm ?? 'no known ORM'} on ${service.database ?? 'an unknown database'}.`, {
-      code: 'unsupported-stack',
-      hint: isConnector ? 'It is written for PostgreSQL, MySQL and MariaDB.' : 'The relay is written for TypeORM, MikroORM, Prisma, Sequelize, Drizzle, Kysely, Knex, pg and mysql2, on PostgreSQL, MySQL and MariaDB, and for MongoDB.',
-    });
+  if (service === undefined || second !== undefined)
+    throw new UsageError('Several services can have a relay.', { code: 'service-needed', hint: nameOne(candidates) });
+  if (
+    (!hasCodeFor(service) && !isConnector) ||
+    service.database === 'sqlite' ||
+    (service.database === 'mongodb' && isConnector)
+  ) {
+    throw new ToolError(
+      `There is no ${isConnector ? 'connector' : 'relay'} for the service '${service.name}': it uses ${service.orm ?? 'no known ORM'} on ${service.database ?? 'an unknown database'}.`,
+      {
+        code: 'unsupported-stack',
+        hint: isConnector
+          ? 'It is written for PostgreSQL, MySQL and MariaDB.'
+          : 'The relay is written for TypeORM, MikroORM, Prisma, Sequelize, Drizzle, Kysely, Knex, pg and mysql2, on PostgreSQL, MySQL and MariaDB, and for MongoDB.',
+      },
+    );
   }
   return service;
 }
@@ -64,13 +88,19 @@ function routesOf({ workspace }: CommandContext, service: ServiceConfig): readon
   if (text === null) {
     throw new ToolError(`The service '${service.name}' has no '${file}'.`, {
       code: 'outbox-missing',
-      hint: toolProject(workspace, service).isTypeScript ? "Run 'outboxify migration outbox --write', then bring a handler to dual-publish." : `The code of the outbox is written in TypeScript, and the service in JavaScript. ${addTypeScript}.`,
+      hint: toolProject(workspace, service).isTypeScript
+        ? "Run 'outboxify migration outbox --write', then bring a handler to dual-publish."
+        : `The code of the outbox is written in TypeScript, and the service in JavaScript. ${addTypeScript}.`,
       file,
     });
   }
   const routes = readRoutes(text);
   if (routes === null) {
-    throw new ToolError(`'${file}' exports no object 'routes'.`, { code: 'routes-unreadable', hint: "Write the whitelist as 'export const routes = { … } satisfies Record<string, Route>;'.", file });
+    throw new ToolError(`'${file}' exports no object 'routes'.`, {
+      code: 'routes-unreadable',
+      hint: "Write the whitelist as 'export const routes = { … } satisfies Record<string, Route>;'.",
+      file,
+    });
   }
   return routes;
 }
@@ -90,25 +120,48 @@ async function subscribersBeside({ cwd, workspace: { surroundings } }: CommandCo
   if (surroundings === null) return [];
   const { workspace, config } = await openContext({ cwd: path.join(cwd, surroundings.root), quiet: true });
   const { result } = analyse(workspace, config);
-  return result.subscribers.filter(({ file }) => !isInFolder(file, surroundings.project)).map((subscriber) => ({ ...subscriber, file: joinPath(surroundings.root, subscriber.file) }));
+  return result.subscribers
+    .filter(({ file }) => !isInFolder(file, surroundings.project))
+    .map((subscriber) => ({ ...subscriber, file: joinPath(surroundings.root, subscriber.file) }));
 }
 
 /** A relay of today beside the files of an older outbox, or half of it, might not even compile. */
 async function olderCode(context: CommandContext, service: ServiceConfig): Promise<readonly Reason[]> {
   const known = readGenerated(context.workspace, service);
   if (known === null || (await planUpdate(context, service, known)).changes.length === 0) return [];
-  return [{ code: 'older-code', message: `The generated code of '${service.name}' is older than the templates. Bring it up to date first, your edits stay: outboxify update --service ${service.name} --write` }];
+  return [
+    {
+      code: 'older-code',
+      message: `The generated code of '${service.name}' is older than the templates. Bring it up to date first, your edits stay: outboxify update --service ${service.name} --write`,
+    },
+  ];
 }
 
-async function apply({ cwd, workspace }: CommandContext, { write = false }: RelayOptions, { service, files, additions, generated, byHand }: Generated & { readonly service: ServiceConfig }): Promise<ChangeOutcome> {
+async function apply(
+  { cwd, workspace }: CommandContext,
+  { write = false }: RelayOptions,
+  { service, files, additions, generated, byHand }: Generated & { readonly service: ServiceConfig },
+): Promise<ChangeOutcome> {
   // The record has what is there as it would be written today, whatever was edited since.
-  const different = files.filter(({ file, before, after }) => before !== null && !isSameCode(file, generated.files.get(path.posix.relative(service.outbox, file)) ?? '', after ?? ''));
+  const different = files.filter(
+    ({ file, before, after }) =>
+      before !== null &&
+      !isSameCode(file, generated.files.get(path.posix.relative(service.outbox, file)) ?? '', after ?? ''),
+  );
   if (different.length > 0) {
-    return refused(different.map(({ file }) => ({ code: 'file-exists', message: `'${file}' exists and differs: move your changes aside, or delete the file to have it written afresh.` })));
+    return refused(
+      different.map(({ file }) => ({
+        code: 'file-exists',
+        message: `'${file}' exists and differs: move your changes aside, or delete the file to have it written afresh.`,
+      })),
+    );
   }
   const changes = [...files.filter(({ before }) => before === null), ...additions];
   const records = write ? [writeGenerated(workspace, service, generated)] : [];
-  return { ...(write ? diskSink(cwd) : dryRunSink(cwd)).apply(await formatNewChanges(workspace, [...changes, ...records])), reasons: byHand };
+  return {
+    ...(write ? diskSink(cwd) : dryRunSink(cwd)).apply(await formatNewChanges(workspace, [...changes, ...records])),
+    reasons: byHand,
+  };
 }
 
 function refused(reasons: readonly Reason[]): ChangeOutcome {

@@ -17,7 +17,11 @@ export interface RelayResult {
 }
 
 /** Prints it: JSON, or text with what to do next. */
-export function report({ out }: CommandContext, options: RelayOptions, { outcome, service, passed, steps, hasModule }: RelayResult): void {
+export function report(
+  { out }: CommandContext,
+  options: RelayOptions,
+  { outcome, service, passed, steps, hasModule }: RelayResult,
+): void {
   if (options.format === 'json') {
     out.print(JSON.stringify({ ...outcome, reasons: [...outcome.reasons, ...passed] }, null, 2));
     return;
@@ -40,8 +44,13 @@ function nextSteps({ outcome, service, steps, hasModule }: Omit<RelayResult, 'pa
   const numbered = [
     ...steps,
     ...(service.database === 'mongodb'
-      ? ['set OUTBOX_CUT_OVER_AT to the instant at which the last subscriber had its inbox: the relay does not start without it, and publishes nothing older']
-      : [`outboxify ops cut-over --service ${service.name} --write   marks what the legacy publish has delivered, and prints the instant`, 'set OUTBOX_CUT_OVER_AT to that instant; without it the relay does not start']),
+      ? [
+          'set OUTBOX_CUT_OVER_AT to the instant at which the last subscriber had its inbox: the relay does not start without it, and publishes nothing older',
+        ]
+      : [
+          `outboxify ops cut-over --service ${service.name} --write   marks what the legacy publish has delivered, and prints the instant`,
+          'set OUTBOX_CUT_OVER_AT to that instant; without it the relay does not start',
+        ]),
     `start it: as a process of its own (units in ${joinPath(service.root, 'deploy')})${hasModule ? ", or with RelayModule in the application's module" : ''}`,
   ].map((step, index) => `  ${index + 1}. ${step}`);
   return [...lines, 'Before the relay starts for the first time:', ...numbered].join('\n');

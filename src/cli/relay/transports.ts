@@ -15,7 +15,8 @@ interface Signs {
 
 /** The publishers for the routes that are there, those that are asked for, and those that the relay has; Nest's where nothing tells. */
 export function chooseTransports({ routes, asked, present, packages }: Signs): readonly RelayTransport[] {
-  const isInstalled = (transport: RelayTransport): boolean => publishers[transport].packages.some((name) => packages.has(name));
+  const isInstalled = (transport: RelayTransport): boolean =>
+    publishers[transport].packages.some((name) => packages.has(name));
   const chosen = new Set([...present, ...asked.map((name) => toTransport(name, isInstalled))]);
   for (const { transport } of routes) {
     const able = relayTransports.filter((name) => publishers[name].transport === transport);
@@ -26,8 +27,13 @@ export function chooseTransports({ routes, asked, present, packages }: Signs): r
 }
 
 function toTransport(name: string, isInstalled: (transport: RelayTransport) => boolean): RelayTransport {
-  const able = relayTransports.filter((transport) => [transport, ...publishers[transport].packages, publishers[transport].transport].includes(name));
+  const able = relayTransports.filter((transport) =>
+    [transport, ...publishers[transport].packages, publishers[transport].transport].includes(name),
+  );
   const found = able.find((transport) => transport === name) ?? able.find(isInstalled) ?? able[0];
   if (found !== undefined) return found;
-  throw new UsageError(`'${name}' is no transport of the relay.`, { code: 'unknown-transport', hint: `There are ${relayTransports.join(', ')}. Another one is a class of your own in 'relay/publishers.ts'.` });
+  throw new UsageError(`'${name}' is no transport of the relay.`, {
+    code: 'unknown-transport',
+    hint: `There are ${relayTransports.join(', ')}. Another one is a class of your own in 'relay/publishers.ts'.`,
+  });
 }

@@ -4,7 +4,17 @@ import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import type { Prepared } from '../../rewrite/execute.js';
 import { prepareUndo, proveUndo } from '../../rewrite/undo/verify-undo.js';
 import { recordUndo, type UndoSubject } from '../../rewrite/undo/undo.js';
-import { commit, createBranch, currentBranch, hasGh, isDirty, isRepository, openPullRequest, push, pushRemote } from '../../workspace/git.js';
+import {
+  commit,
+  createBranch,
+  currentBranch,
+  hasGh,
+  isDirty,
+  isRepository,
+  openPullRequest,
+  push,
+  pushRemote,
+} from '../../workspace/git.js';
 import { diskSink, dryRunSink, type Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
 import type { ChangeOptions } from '../options.js';
@@ -20,10 +30,17 @@ export interface ChangeSubject extends UndoSubject {
 const uncheckedTypes = 'Types were not checked: the dependencies are not installed. Compile before you commit.';
 
 /** Writes a proved rewrite, or prints it, and commits it where that is asked for. */
-export async function finishChange(context: CommandContext, options: ChangeOptions, prepared: Prepared, about: ChangeSubject): Promise<ExitCode> {
+export async function finishChange(
+  context: CommandContext,
+  options: ChangeOptions,
+  prepared: Prepared,
+  about: ChangeSubject,
+): Promise<ExitCode> {
   if (prepared.reasons.length > 0) return report(context, options, { outcome: refused(prepared.reasons), notes: [] });
   const writes = options.write === true || wantsCommit(options);
-  const changes = writes ? [...prepared.changes, recordUndo(context.workspace, about, prepared.changes)] : prepared.changes;
+  const changes = writes
+    ? [...prepared.changes, recordUndo(context.workspace, about, prepared.changes)]
+    : prepared.changes;
   if (wantsCommit(options)) await prepareCommit(context, options, changes);
   const outcome = (writes ? diskSink(context.cwd) : dryRunSink(context.cwd)).apply(changes);
   const notes = [...prepared.followUps, ...(prepared.typesChecked ? [] : [uncheckedTypes])];
@@ -32,7 +49,12 @@ export async function finishChange(context: CommandContext, options: ChangeOptio
 }
 
 /** Takes the last rewrite of a handler or subscriber back. */
-export async function undoChange(context: CommandContext, options: ChangeOptions, wanted: string, stages: readonly string[]): Promise<ExitCode> {
+export async function undoChange(
+  context: CommandContext,
+  options: ChangeOptions,
+  wanted: string,
+  stages: readonly string[],
+): Promise<ExitCode> {
   const plan = prepareUndo(context.workspace, wanted, stages);
   const { record, changes } = plan;
   const proof = proveUndo(context.workspace, context.config, plan);
@@ -54,24 +76,55 @@ function refused(reasons: readonly Reason[]): ChangeOutcome {
   return { outcome: 'refused', reasons, files: [], patch: '' };
 }
 
-async function prepareCommit({ cwd }: CommandContext, options: ChangeOptions, changes: readonly Change[]): Promise<void> {
-  if (!(await isRepository(cwd))) throw new ToolError('The project is not in a git repository, so there is nothing to commit to.', { code: 'not-a-repository', hint: "Use '--write' alone." });
+async function prepareCommit(
+  { cwd }: CommandContext,
+  options: ChangeOptions,
+  changes: readonly Change[],
+): Promise<void> {
+  if (!(await isRepository(cwd)))
+    throw new ToolError('The project is not in a git repository, so there is nothing to commit to.', {
+      code: 'not-a-repository',
+      hint: "Use '--write' alone.",
+    });
   const files = changes.map(({ file }) => file);
   if (options.allowDirty !== true && (await isDirty(cwd))) {
-    throw new ToolError('The work tree has changes that are not committed.', { code: 'dirty-work-tree', hint: "Commit them first, or pass '--allow-dirty' (only the rewritten files are committed)." });
+    throw new ToolError('The work tree has changes that are not committed.', {
+      code: 'dirty-work-tree',
+      hint: "Commit them first, or pass '--allow-dirty' (only the rewritten files are committed).",
+    });
   }
   if (await isDirty(cwd, files)) {
-    throw new ToolError('A file that the rewrite changes has other changes that are not committed.', { code: 'dirty-file', hint: 'Commit them first: the commit of a rewrite holds nothing else.', file: files[0] ?? '' });
+    throw new ToolError('A file that the rewrite changes has other changes that are not committed.', {
+      code: 'dirty-file',
+      hint: 'Commit them first: the commit of a rewrite holds nothing else.',
+      file: files[0] ?? '',
+    });
   }
-  if (options.pr === true && options.branch === undefined && ['main', 'master', 'develop'].includes((await currentBranch(cwd)) ?? '')) {
-    throw new UsageError('A pull request needs a branch of its own.', { code: 'branch-needed', hint: "Name one with '--branch <name>'." });
+  if (
+    options.pr === true &&
+    options.branch === undefined &&
+    ['main', 'master', 'develop'].includes((await currentBranch(cwd)) ?? '')
+  ) {
+    throw new UsageError('A pull request needs a branch of its own.', {
+      code: 'branch-needed',
+      hint: "Name one with '--branch <name>'.",
+    });
   }
   if (options.branch !== undefined) await createBranch(cwd, options.branch);
 }
 
-async function commitChange({ cwd }: CommandContext, options: ChangeOptions, changes: readonly Change[], about: ChangeSubject): Promise<readonly string[]> {
+async function commitChange(
+  { cwd }: CommandContext,
+  options: ChangeOptions,
+  changes: readonly Change[],
+  about: ChangeSubject,
+): Promise<readonly string[]> {
   const body = about.force === undefined ? '' : `\n\nGate passed by hand: ${about.force}`;
-  const hash = await commit(cwd, changes.map(({ file }) => file), `${about.subject}${body}`);
+  const hash = await commit(
+    cwd,
+    changes.map(({ file }) => file),
+    `${about.subject}${body}`,
+  );
   const notes = [`Committed ${hash.slice(0, 9)}: ${about.subject}`];
   if (options.pr === true) notes.push(await pullRequest(cwd, (await currentBranch(cwd)) ?? options.branch ?? 'HEAD'));
   return notes;
@@ -81,15 +134,26 @@ async function commitChange({ cwd }: CommandContext, options: ChangeOptions, cha
 async function pullRequest(cwd: string, branch: string): Promise<string> {
   const remote = await pushRemote(cwd);
   const missing = remote === null ? 'no remote can be told' : (await hasGh(cwd)) ? null : "'gh' is not installed";
-  if (remote === null || missing !== null) return `No pull request was opened: ${missing ?? ''}. Open it with: git push --set-upstream ${remote ?? 'origin'} ${branch} && gh pr create --fill`;
+  if (remote === null || missing !== null)
+    return `No pull request was opened: ${missing ?? ''}. Open it with: git push --set-upstream ${remote ?? 'origin'} ${branch} && gh pr create --fill`;
   await push(cwd, remote, branch);
   return `Pull request: ${await openPullRequest(cwd, branch)}`;
 }
 
-function report({ out }: CommandContext, options: ChangeOptions, { outcome, notes }: { readonly outcome: ChangeOutcome; readonly notes: readonly string[] }): ExitCode {
+function report(
+  { out }: CommandContext,
+  options: ChangeOptions,
+  { outcome, notes }: { readonly outcome: ChangeOutcome; readonly notes: readonly string[] },
+): ExitCode {
   const code = outcome.outcome === 'refused' ? exitCode.findings : exitCode.ok;
   if (options.format === 'json') {
-    out.print(JSON.stringify({ outcome: outcome.outcome, reasons: outcome.reasons, files: outcome.files, patch: outcome.patch }, null, 2));
+    out.print(
+      JSON.stringify(
+        { outcome: outcome.outcome, reasons: outcome.reasons, files: outcome.files, patch: outcome.patch },
+        null,
+        2,
+      ),
+    );
     return code;
   }
   for (const { code: id, message } of outcome.reasons) out.print(`Refused (${id}): ${message}`);

@@ -16,9 +16,19 @@ import { gateReasons, refusedBy } from './gate.js';
 /** `outboxify rewrite <handler> --to <stage>` */
 export async function runRewrite(options: RewriteOptions): Promise<ExitCode> {
   const context = await openContext(options);
-  if (options.undo === true) return undoChange(context, options, options.handler, options.to === undefined ? ['outbox-only', 'dual-publish'] : [options.to]);
+  if (options.undo === true)
+    return undoChange(
+      context,
+      options,
+      options.handler,
+      options.to === undefined ? ['outbox-only', 'dual-publish'] : [options.to],
+    );
   const { to } = options;
-  if (to === undefined) throw new UsageError(`The stage for '${options.handler}' is missing.`, { code: 'stage-missing', hint: "Add '--to dual-publish' or '--to outbox-only'." });
+  if (to === undefined)
+    throw new UsageError(`The stage for '${options.handler}' is missing.`, {
+      code: 'stage-missing',
+      hint: "Add '--to dual-publish' or '--to outbox-only'.",
+    });
   assertProject(context);
   assertServices(context);
   const { workspace, config, out } = context;
@@ -27,15 +37,28 @@ export async function runRewrite(options: RewriteOptions): Promise<ExitCode> {
   const finding = findHandler(analysis.result.findings, options.handler);
   const findings = findingsOfHandler(analysis, finding) ?? [finding];
   // A gate is no matter where no codemod is: that is refused below, with what to do by hand.
-  const closed = options.force === undefined && findings.every(hasCodemod) ? await gateReasons(context, options, { analysis, finding, to }) : [];
-  const prepared = closed.length > 0 ? refusedBy(closed) : await prepareRewrite({ workspace, config, analysis }, findings, to, { ...options, gate: [] });
+  const closed =
+    options.force === undefined && findings.every(hasCodemod)
+      ? await gateReasons(context, options, { analysis, finding, to })
+      : [];
+  const prepared =
+    closed.length > 0
+      ? refusedBy(closed)
+      : await prepareRewrite({ workspace, config, analysis }, findings, to, { ...options, gate: [] });
   out.progress(null);
   return finishChange(context, options, prepared, {
     name: finding.handler.name,
     file: finding.handler.file,
     destination: null,
     stage: to,
-    id: handlerSubject(finding.handler, finding.id, analysis.result.findings.map(({ handler }) => handler)) === finding.id ? finding.id : null,
+    id:
+      handlerSubject(
+        finding.handler,
+        finding.id,
+        analysis.result.findings.map(({ handler }) => handler),
+      ) === finding.id
+        ? finding.id
+        : null,
     subject: `outbox: ${to} ${finding.handler.name} (${findings.map(eventOf).join(', ')})`,
     force: options.force,
   });
@@ -54,16 +77,24 @@ function findHandler(findings: readonly Finding[], subject: string): Finding {
     const found = findings.filter(isMatch);
     const [first] = found;
     if (first === undefined) continue;
-    const other = found.find(({ handler }) => handler.file !== first.handler.file || handler.span.start !== first.handler.span.start);
+    const other = found.find(
+      ({ handler }) => handler.file !== first.handler.file || handler.span.start !== first.handler.span.start,
+    );
     if (other === undefined) return first;
     const all = findings.map(({ handler }) => handler);
     const names = [first, other].map(({ id, handler }) => handlerSubject(handler, id, all));
-    throw new UsageError(`'${subject}' is the name of several handlers: ${[first, other].map(({ handler }, index) => `${names[index] ?? ''} (${handler.file}:${handler.line})`).join(' and ')}.`, {
-      code: 'ambiguous-handler',
-      hint: `Name one as '${names[0] ?? ''}'.`,
-    });
+    throw new UsageError(
+      `'${subject}' is the name of several handlers: ${[first, other].map(({ handler }, index) => `${names[index] ?? ''} (${handler.file}:${handler.line})`).join(' and ')}.`,
+      {
+        code: 'ambiguous-handler',
+        hint: `Name one as '${names[0] ?? ''}'.`,
+      },
+    );
   }
   const near = nearestNames(subject, [...new Set(findings.map(({ handler }) => handler.name))]);
   const meant = near.length > 0 ? `Did you mean ${near.map((name) => `'${name}'`).join(' or ')}? ` : '';
-  throw new UsageError(`No handler with a dual write is called '${subject}'.`, { code: 'unknown-handler', hint: `${meant}'outboxify scan' lists them.` });
+  throw new UsageError(`No handler with a dual write is called '${subject}'.`, {
+    code: 'unknown-handler',
+    hint: `${meant}'outboxify scan' lists them.`,
+  });
 }

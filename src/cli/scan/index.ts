@@ -40,12 +40,17 @@ export async function runScan(options: ScanOptions): Promise<ExitCode> {
 /** With the time that the user has waited: listing the files and loading the code is part of it. */
 function timed(analysis: Analysis, started: number): Analysis {
   const { result } = analysis;
-  return { ...analysis, result: { ...result, stats: { ...result.stats, milliseconds: Math.round(performance.now() - started) } } };
+  return {
+    ...analysis,
+    result: { ...result, stats: { ...result.stats, milliseconds: Math.round(performance.now() - started) } },
+  };
 }
 
 /** Handlers that already store their event are no reason to fail: the relay delivers what a crash would lose. Nor are events that stay in the process, nor guesses. */
 export function exitCodeOf({ findings }: ScanResult): ExitCode {
-  return findings.some((finding) => finding.stage === 'legacy' && isForOutbox(finding)) ? exitCode.findings : exitCode.ok;
+  return findings.some((finding) => finding.stage === 'legacy' && isForOutbox(finding))
+    ? exitCode.findings
+    : exitCode.ok;
 }
 
 /** A path of the command line must match a file that is looked at. */
@@ -59,7 +64,10 @@ function findPath({ cwd, workspace }: CommandContext, given: string): string {
 }
 
 /** A path in the project or out of it: the user has named it, and a report is no code. */
-function writeReport({ cwd, out }: CommandContext, { file, text }: { readonly file: string; readonly text: string }): void {
+function writeReport(
+  { cwd, out }: CommandContext,
+  { file, text }: { readonly file: string; readonly text: string },
+): void {
   writeReportFile(path.resolve(cwd, file), text);
   out.note(`Wrote ${file}.`);
 }

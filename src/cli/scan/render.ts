@@ -25,10 +25,19 @@ export async function render(analysis: Analysis, { format, context, urlOf }: Ren
       const { renderPretty } = await import('../../report/pretty.js');
       const { hasCodemod } = await import('../../rewrite/supported.js');
       const { style, hasLinks } = context.out;
-      return renderPretty(result, { style, read: (file) => context.workspace.read(file), hasCodemod, urlOf: hasLinks ? urlOf : undefined, width: process.stdout.columns || undefined });
+      return renderPretty(result, {
+        style,
+        read: (file) => context.workspace.read(file),
+        hasCodemod,
+        urlOf: hasLinks ? urlOf : undefined,
+        width: process.stdout.columns || undefined,
+      });
     }
     case 'json':
-      return (await import('../../report/json.js')).renderJson(result, { tool, rewriteOf: await createPreview(analysis, context) });
+      return (await import('../../report/json.js')).renderJson(result, {
+        tool,
+        rewriteOf: await createPreview(analysis, context),
+      });
     case 'markdown':
       return (await import('../../report/markdown.js')).renderMarkdown(result);
     case 'html':
@@ -40,16 +49,30 @@ export async function render(analysis: Analysis, { format, context, urlOf }: Ren
 
 /** Those that the project has made itself: what outboxify has written is no news. */
 function handmadeOutboxes(analysis: Analysis, { workspace, config }: CommandContext): readonly OutboxSeen[] {
-  const folders = outboxFolders(workspace, config).filter((outbox) => workspace.read(generatedFile({ outbox })) !== null);
-  return findOutboxes(analysis, workspace).filter(({ inserts, relays, guards }) => ![...inserts, ...relays, ...guards].some(({ file }) => folders.some((folder) => isInFolder(file, folder))));
+  const folders = outboxFolders(workspace, config).filter(
+    (outbox) => workspace.read(generatedFile({ outbox })) !== null,
+  );
+  return findOutboxes(analysis, workspace).filter(
+    ({ inserts, relays, guards }) =>
+      ![...inserts, ...relays, ...guards].some(({ file }) => folders.some((folder) => isInFolder(file, folder))),
+  );
 }
 
-async function renderAnnotations({ result }: Analysis, options: { readonly format: 'sarif' | 'github' | 'gitlab'; readonly tool: { name: string; version: string } }): Promise<string> {
+async function renderAnnotations(
+  { result }: Analysis,
+  options: { readonly format: 'sarif' | 'github' | 'gitlab'; readonly tool: { name: string; version: string } },
+): Promise<string> {
   const { toAnnotations, scanRules } = await import('../../report/annotation.js');
   const annotations = toAnnotations(result);
   switch (options.format) {
     case 'sarif':
-      return (await import('../../report/sarif.js')).renderSarif({ tool: options.tool, annotations, rules: scanRules, skipped: result.skipped, unread: result.unread });
+      return (await import('../../report/sarif.js')).renderSarif({
+        tool: options.tool,
+        annotations,
+        rules: scanRules,
+        skipped: result.skipped,
+        unread: result.unread,
+      });
     case 'github':
       return (await import('../../report/github.js')).renderGithub(annotations);
     case 'gitlab':

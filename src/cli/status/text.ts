@@ -19,7 +19,11 @@ export function statusText(progress: Progress, style: TextStyle): string {
     ...(unknown === undefined ? [] : [style.bold('database'), ...figureLines(unknown), '']),
     ...handlerLines(facts, style),
     counts(facts.handlers),
-    next === undefined ? (facts.handlers.every(({ stage }) => stage === 'outbox-only') ? 'Nothing is left to do here.' : noStep) : `Next: ${commandLine(next.targets[0])}`,
+    next === undefined
+      ? facts.handlers.every(({ stage }) => stage === 'outbox-only')
+        ? 'Nothing is left to do here.'
+        : noStep
+      : `Next: ${commandLine(next.targets[0])}`,
   ].join('\n');
 }
 
@@ -28,12 +32,26 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
   const figures = facts.figures.get(name);
   const cutOver = cutOverOf(facts, name);
   return [
-    ...(service.handlers.length === 0 ? [] : [
-      line('outbox', table(service.outbox)),
-      line('relay', service.hasRelay ? `${service.config.outbox}/relay` : 'no code yet'),
-      line('cut-over', cutOver === null ? 'not done' : `${String(cutOver.details['instant'] ?? cutOver.recordedAt)}, by ${printable(cutOver.by)}`),
-    ]),
-    ...(service.subscribers.length === 0 ? [] : [line('inbox', `${table(service.inbox)}; ${service.subscribers.filter(({ inbox }) => inbox).length} of ${service.subscribers.length} subscribers go through it`)]),
+    ...(service.handlers.length === 0
+      ? []
+      : [
+          line('outbox', table(service.outbox)),
+          line('relay', service.hasRelay ? `${service.config.outbox}/relay` : 'no code yet'),
+          line(
+            'cut-over',
+            cutOver === null
+              ? 'not done'
+              : `${String(cutOver.details['instant'] ?? cutOver.recordedAt)}, by ${printable(cutOver.by)}`,
+          ),
+        ]),
+    ...(service.subscribers.length === 0
+      ? []
+      : [
+          line(
+            'inbox',
+            `${table(service.inbox)}; ${service.subscribers.filter(({ inbox }) => inbox).length} of ${service.subscribers.length} subscribers go through it`,
+          ),
+        ]),
     ...(figures === undefined ? [] : figureLines(figures)),
   ];
 }
@@ -44,11 +62,23 @@ function table({ migration, hasCode }: ServiceFacts['outbox']): string {
 }
 
 function figureLines({ outbox, inbox }: Figures): readonly string[] {
-  const waiting = outbox === null || outbox.oldestPendingSeconds === null ? '' : `, the oldest for ${durationText(outbox.oldestPendingSeconds)}`;
+  const waiting =
+    outbox === null || outbox.oldestPendingSeconds === null
+      ? ''
+      : `, the oldest for ${durationText(outbox.oldestPendingSeconds)}`;
   return [
-    line('rows', outbox === null ? 'no outbox table in the database' : `${outbox.pending.count} pending${waiting}, ${outbox.failed.count} failed, ${outbox.sent.count} sent (${outbox.cutOver.count} by the cut-over)`),
-    ...(outbox === null || outbox.failed.count === 0 ? [] : [line('', "'outboxify ops failed' says why they failed, 'outboxify explain failed-rows' what to do")]),
-    ...(inbox?.consumers ?? []).map(({ consumer, messages, duplicates }) => line('consumer', `${printable(consumer)}: ${messages} messages, ${duplicates} copies turned away`)),
+    line(
+      'rows',
+      outbox === null
+        ? 'no outbox table in the database'
+        : `${outbox.pending.count} pending${waiting}, ${outbox.failed.count} failed, ${outbox.sent.count} sent (${outbox.cutOver.count} by the cut-over)`,
+    ),
+    ...(outbox === null || outbox.failed.count === 0
+      ? []
+      : [line('', "'outboxify ops failed' says why they failed, 'outboxify explain failed-rows' what to do")]),
+    ...(inbox?.consumers ?? []).map(({ consumer, messages, duplicates }) =>
+      line('consumer', `${printable(consumer)}: ${messages} messages, ${duplicates} copies turned away`),
+    ),
   ];
 }
 
@@ -79,15 +109,30 @@ export function toJsonStatus(progress: Progress): object {
     schemaVersion: 1,
     tool: { name: 'outboxify', version: version() },
     services: facts.services.map(({ config, outbox, inbox, hasRelay }) => ({
-      name: config.name, root: config.root, outbox, inbox, relay: hasRelay,
+      name: config.name,
+      root: config.root,
+      outbox,
+      inbox,
+      relay: hasRelay,
       cutOver: cutOverOf(facts, config.name)?.details['instant'] ?? null,
       figures: facts.figures.get(config.name) ?? null,
     })),
     ...(facts.figures.has('') ? { database: facts.figures.get('') } : {}),
     handlers: facts.handlers.map((handler) => ({
-      file: handler.file, line: handler.line, name: handler.name, entry: handler.entry, service: handler.service, stage: handler.stage, kind: handler.kind, events: handler.events,
+      file: handler.file,
+      line: handler.line,
+      name: handler.name,
+      entry: handler.entry,
+      service: handler.service,
+      stage: handler.stage,
+      kind: handler.kind,
+      events: handler.events,
       gates: nextGates(handler, facts).map(({ id, reasons }) => ({ id, met: reasons.length === 0, reasons })),
     })),
-    next: nextSteps(progress).map(({ id, title, targets }) => ({ step: id, title, commands: targets.map(commandLine) })),
+    next: nextSteps(progress).map(({ id, title, targets }) => ({
+      step: id,
+      title,
+      commands: targets.map(commandLine),
+    })),
   };
 }

@@ -19,11 +19,18 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
   const services = chooseServices(context, options.service);
   const moved = movedRecords(context);
   const plans = [];
-  for (const { service, generated } of services) plans.push({ service, ...(await planUpdate(context, service, generated)) });
+  for (const { service, generated } of services)
+    plans.push({ service, ...(await planUpdate(context, service, generated)) });
   // The records come last: of an update that is cut off, the next one knows what it still has to do.
-  const records = options.write === true ? plans.map(({ service, generated }): Change => writeGenerated(workspace, service, generated)) : [];
+  const records =
+    options.write === true
+      ? plans.map(({ service, generated }): Change => writeGenerated(workspace, service, generated))
+      : [];
   const sink = options.write === true ? diskSink(context.cwd) : dryRunSink(context.cwd);
-  const outcome = { ...sink.apply([...plans.flatMap(({ changes }) => changes), ...records]), reasons: [...plans.flatMap(({ reasons }) => reasons), ...moved] };
+  const outcome = {
+    ...sink.apply([...plans.flatMap(({ changes }) => changes), ...records]),
+    reasons: [...plans.flatMap(({ reasons }) => reasons), ...moved],
+  };
   report(context, options, outcome);
   return outcome.reasons.some(({ code }) => code === 'conflict') ? exitCode.findings : exitCode.ok;
 }
@@ -32,20 +39,29 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
 function movedRecords({ workspace, config }: Pick<CommandContext, 'workspace' | 'config'>): readonly Reason[] {
   const known = resolveServices(workspace, config).map(generatedFile);
   const moved = workspace.files().filter((file) => path.posix.basename(file) === recordName && !known.includes(file));
-  return moved.map((file) => ({ code: 'moved', message: `'${path.posix.dirname(file)}' has generated code, and is the outbox folder of no service: name it as 'outbox' of its service in outboxify.json to have it updated.` }));
+  return moved.map((file) => ({
+    code: 'moved',
+    message: `'${path.posix.dirname(file)}' has generated code, and is the outbox folder of no service: name it as 'outbox' of its service in outboxify.json to have it updated.`,
+  }));
 }
 
-function chooseServices({ workspace, config }: CommandContext, name: string | undefined): readonly { readonly service: ServiceConfig; readonly generated: NonNullable<ReturnType<typeof readGenerated>> }[] {
+function chooseServices(
+  { workspace, config }: CommandContext,
+  name: string | undefined,
+): readonly { readonly service: ServiceConfig; readonly generated: NonNullable<ReturnType<typeof readGenerated>> }[] {
   const all = resolveServices(workspace, config);
   const found = (name === undefined ? all : [serviceNamed(workspace, all, name)]).flatMap((service) => {
     const generated = readGenerated(workspace, service);
     return generated === null ? [] : [{ service, generated }];
   });
   if (found.length > 0 || (name === undefined && movedRecords({ workspace, config }).length > 0)) return found;
-  throw new ToolError(`${name === undefined ? 'No service' : `'${name}'`} has generated code that outboxify has a record of.`, {
-    code: 'nothing-generated',
-    hint: "'outboxify migration' and 'outboxify relay' keep one with '--write', also of files that are there just as they would be written.",
-  });
+  throw new ToolError(
+    `${name === undefined ? 'No service' : `'${name}'`} has generated code that outboxify has a record of.`,
+    {
+      code: 'nothing-generated',
+      hint: "'outboxify migration' and 'outboxify relay' keep one with '--write', also of files that are there just as they would be written.",
+    },
+  );
 }
 
 function report({ out }: CommandContext, { format }: UpdateOptions, outcome: ChangeOutcome): void {

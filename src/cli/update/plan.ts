@@ -40,21 +40,49 @@ interface Step {
 }
 
 /** Merges what a service has made of its generated code with the templates of today. */
-export async function planUpdate(context: Pick<CommandContext, 'workspace' | 'config'>, service: ServiceConfig, generated: GeneratedCode): Promise<UpdatePlan> {
+export async function planUpdate(
+  context: Pick<CommandContext, 'workspace' | 'config'>,
+  service: ServiceConfig,
+  generated: GeneratedCode,
+): Promise<UpdatePlan> {
   const { workspace } = context;
-  const rendered = new Map((await formatNewFiles(workspace, renderAgain(context, service, generated))).map(({ file, content }) => [file, content]));
+  const rendered = new Map(
+    (await formatNewFiles(workspace, renderAgain(context, service, generated))).map(({ file, content }) => [
+      file,
+      content,
+    ]),
+  );
   const recorded = new Map([...generated.files].map(([name, text]) => [joinPath(service.outbox, name), text]));
-  const [changes, files, notes]: [Change[], Map<string, string>, { readonly file: string; readonly note: Step['note'] }[]] = [[], new Map(), []];
+  const [changes, files, notes]: [
+    Change[],
+    Map<string, string>,
+    { readonly file: string; readonly note: Step['note'] }[],
+  ] = [[], new Map(), []];
   const conflicts: Reason[] = [];
   for (const file of [...new Set([...rendered.keys(), ...recorded.keys()])].sort()) {
     const before = workspace.read(file);
-    const { after, base, note } = await bringUp(workspace, { file, base: recorded.get(file) ?? null, yours: before === null ? null : withLf(before), theirs: rendered.get(file) ?? null });
-    if (after !== undefined) changes.push({ file, before, after: after === null ? null : withLineEndsOf(before, after) });
+    const { after, base, note } = await bringUp(workspace, {
+      file,
+      base: recorded.get(file) ?? null,
+      yours: before === null ? null : withLf(before),
+      theirs: rendered.get(file) ?? null,
+    });
+    if (after !== undefined)
+      changes.push({ file, before, after: after === null ? null : withLineEndsOf(before, after) });
     if (base !== undefined) files.set(path.posix.relative(service.outbox, file), base);
     if (note !== undefined) notes.push({ file, note });
-    conflicts.push(...conflictLines(after ?? before ?? '').map((line) => ({ code: 'conflict', message: `${file}:${line} was changed by you and by the template. Keep what you need of both, and take the markers out.` })));
+    conflicts.push(
+      ...conflictLines(after ?? before ?? '').map((line) => ({
+        code: 'conflict',
+        message: `${file}:${line} was changed by you and by the template. Keep what you need of both, and take the markers out.`,
+      })),
+    );
   }
-  return { changes: await formatNewChanges(workspace, changes), generated: { ...generated, tables: tablesOf(context.config, generated), files }, reasons: [...conflicts, ...toReasons(notes)] };
+  return {
+    changes: await formatNewChanges(workspace, changes),
+    generated: { ...generated, tables: tablesOf(context.config, generated), files },
+    reasons: [...conflicts, ...toReasons(notes)],
+  };
 }
 
 async function bringUp(workspace: Workspace, { file, base, yours, theirs }: States): Promise<Step> {
@@ -71,21 +99,39 @@ async function bringUp(workspace: Workspace, { file, base, yours, theirs }: Stat
   if (base === null) return { note: 'not-recorded' };
   if (isSame(base, theirs) || conflictLines(yours).length > 0) return { base };
   if (isSame(yours, base)) return { after: theirs, base: theirs };
-  return { after: mergeTexts({ base: await formattedLike(workspace, { file, text: base, yours }), yours, theirs, label: `outboxify ${version()}` }), base: theirs };
+  return {
+    after: mergeTexts({
+      base: await formattedLike(workspace, { file, text: base, yours }),
+      yours,
+      theirs,
+      label: `outboxify ${version()}`,
+    }),
+    base: theirs,
+  };
 }
 
 /** A text as the project's formatter writes it today, if it has written the file of the service, too: what it alone has changed is no edit. */
-async function formattedLike(workspace: Workspace, { file, text, yours }: { readonly file: string; readonly text: string; readonly yours: string }): Promise<string> {
-  const [formatted, own] = await formatNewFiles(workspace, [{ file, content: text }, { file, content: yours }]);
+async function formattedLike(
+  workspace: Workspace,
+  { file, text, yours }: { readonly file: string; readonly text: string; readonly yours: string },
+): Promise<string> {
+  const [formatted, own] = await formatNewFiles(workspace, [
+    { file, content: text },
+    { file, content: yours },
+  ]);
   return own?.content === yours ? (formatted?.content ?? text) : text;
 }
 
 const explanations: Readonly<Record<NonNullable<Step['note']>, string>> = {
-  deleted: "has been deleted or moved, and its template has changed since. 'outboxify relay' or 'outboxify migration' writes it afresh; where the whole folder has moved, name it as 'outbox' of the service in outboxify.json.",
+  deleted:
+    "has been deleted or moved, and its template has changed since. 'outboxify relay' or 'outboxify migration' writes it afresh; where the whole folder has moved, name it as 'outbox' of the service in outboxify.json.",
   'not-recorded': 'was written or replaced by somebody else, and differs from the template. It is left as it is.',
-  'not-needed': 'is not part of the generated code any more. It has edits of yours, so it stays: delete it when nothing needs it.',
+  'not-needed':
+    'is not part of the generated code any more. It has edits of yours, so it stays: delete it when nothing needs it.',
 };
 
 function toReasons(notes: readonly { readonly file: string; readonly note: Step['note'] }[]): readonly Reason[] {
-  return notes.flatMap(({ file, note }) => (note === undefined ? [] : [{ code: note, message: `'${file}' ${explanations[note]}` }]));
+  return notes.flatMap(({ file, note }) =>
+    note === undefined ? [] : [{ code: note, message: `'${file}' ${explanations[note]}` }],
+  );
 }

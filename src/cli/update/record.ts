@@ -16,14 +16,20 @@ interface Written {
 }
 
 /** The record of a service with the files that are new, or there just as they would be. What somebody else wrote is not ours to update. */
-export function recordFiles(workspace: Pick<Workspace, 'read'>, service: ServiceConfig, { files, tables, extended = [], module }: Written): GeneratedCode {
+export function recordFiles(
+  workspace: Pick<Workspace, 'read'>,
+  service: ServiceConfig,
+  { files, tables, extended = [], module }: Written,
+): GeneratedCode {
   const known = readGenerated(workspace, service);
   const nameOf = (file: string): string => path.posix.relative(service.outbox, file);
   const ours = files.filter(({ file, content }) => {
     const present = workspace.read(file);
     return present === null || isSameCode(file, present, content);
   });
-  const texts = [...ours, ...extended.filter(({ file }) => known?.files.has(nameOf(file)) === true)].map(({ file, content }) => [nameOf(file), content] as const);
+  const texts = [...ours, ...extended.filter(({ file }) => known?.files.has(nameOf(file)) === true)].map(
+    ({ file, content }) => [nameOf(file), content] as const,
+  );
   return {
     stack: { orm: service.orm, database: service.database },
     tables,

@@ -17,39 +17,67 @@ import type { CommandContext } from '../context.js';
 type Project = Pick<CommandContext, 'workspace' | 'config'>;
 
 /** All that a service was given, as it would be written today, for the same database, module and transports. */
-export function renderAgain({ workspace, config }: Project, given: ServiceConfig, generated: GeneratedCode): readonly NewFile[] {
+export function renderAgain(
+  { workspace, config }: Project,
+  given: ServiceConfig,
+  generated: GeneratedCode,
+): readonly NewFile[] {
   const { stack, module, files } = generated;
   const tables = tablesOf(config, generated);
   const service = { ...given, ...stack };
   const style = codeStyleOf(workspace, service);
   const textOf = (name: string): string => files.get(name) ?? '';
   const [file = '', name = ''] = module?.split('#') ?? [];
-  const relay = { style, transports: publishersIn(textOf('relay/publishers.ts')), leaders: leadersIn(textOf('relay/leader.ts')), appModule: module === null ? null : { file, name } };
+  const relay = {
+    style,
+    transports: publishersIn(textOf('relay/publishers.ts')),
+    leaders: leadersIn(textOf('relay/leader.ts')),
+    appModule: module === null ? null : { file, name },
+  };
   // Handlers and subscribers import these two by name, so every template has them.
   const tests = (['outbox', 'inbox'] as const).flatMap((role) => {
     const at = testAmong(files.keys(), role);
     const written = at === undefined ? [] : renderTests(workspace, service, { role, tables, style, at });
     // Without their runner, or under one that is not known, they stay as they are.
-    return written.length > 0 || at === undefined ? written : [at, joinPath(at, '../test-database.ts')].map((name) => ({ file: joinPath(service.outbox, name), content: textOf(name) }));
+    return written.length > 0 || at === undefined
+      ? written
+      : [at, joinPath(at, '../test-database.ts')].map((name) => ({
+          file: joinPath(service.outbox, name),
+          content: textOf(name),
+        }));
   });
   const rendered = [
     ...tests,
     ...(files.has('store.ts') ? renderOutboxFiles(service, tables, style) : []),
     ...(files.has('inbox.ts') ? renderInboxFiles(service, tables, style) : []),
-    ...([...files.keys()].some((key) => key.startsWith('relay/')) ? [...renderRelayFiles(service, tables, relay), ...renderDeploymentFiles(workspace, service)] : []),
-    ...(files.has('routes.ts') ? [{ file: joinPath(service.outbox, 'routes.ts'), content: renderRoutes(style, routeTransports(textOf('routes.ts'))) }] : []),
+    ...([...files.keys()].some((key) => key.startsWith('relay/'))
+      ? [...renderRelayFiles(service, tables, relay), ...renderDeploymentFiles(workspace, service)]
+      : []),
+    ...(files.has('routes.ts')
+      ? [
+          {
+            file: joinPath(service.outbox, 'routes.ts'),
+            content: renderRoutes(style, routeTransports(textOf('routes.ts'))),
+          },
+        ]
+      : []),
   ];
   return [...new Map(rendered.map((each) => [each.file, each])).values()];
 }
 
 /** Names of services whose code was written from other templates than those of today. */
 export function olderServices(project: Project): readonly string[] {
-  return resolveServices(project.workspace, project.config).filter((service) => {
-    const generated = readGenerated(project.workspace, service);
-    return generated !== null && renderAgain(project, service, generated).some(({ file, content }) => {
-      const base = generated.files.get(path.posix.relative(service.outbox, file));
-      // Other files than code are told apart from their format by a formatter alone, and that takes its time.
-      return base !== undefined && file.endsWith('.ts') && !isSameCode(file, base, content);
-    });
-  }).map(({ name }) => name);
+  return resolveServices(project.workspace, project.config)
+    .filter((service) => {
+      const generated = readGenerated(project.workspace, service);
+      return (
+        generated !== null &&
+        renderAgain(project, service, generated).some(({ file, content }) => {
+          const base = generated.files.get(path.posix.relative(service.outbox, file));
+          // Other files than code are told apart from their format by a formatter alone, and that takes its time.
+          return base !== undefined && file.endsWith('.ts') && !isSameCode(file, base, content);
+        })
+      );
+    })
+    .map(({ name }) => name);
 }

@@ -11,10 +11,14 @@ import { readProgress } from '../progress.js';
 
 /** `outboxify` alone: asks what to do next on a terminal; elsewhere it says what is next, and asks nothing. */
 export async function runWizard(options: WizardOptions): Promise<ExitCode> {
-  const flags = [...(options.cwd === undefined ? [] : ['--cwd', options.cwd]), ...(options.config === undefined ? [] : ['--config', options.config])];
+  const flags = [
+    ...(options.cwd === undefined ? [] : ['--cwd', options.cwd]),
+    ...(options.config === undefined ? [] : ['--config', options.config]),
+  ];
   const context = await openContext(options);
   const first = await readProject(context);
-  if (!context.out.isTerminal || options.format === 'json') return sayNext(options, { context, steps: nextSteps(await readProgress(context, first)), flags });
+  if (!context.out.isTerminal || options.format === 'json')
+    return sayNext(options, { context, steps: nextSteps(await readProgress(context, first)), flags });
   context.out.print(figuresSentence(countFigures(first.analysis.result)));
   const { terminalAsker } = await import('../../wizard/ask.js');
   await lead({
@@ -27,7 +31,9 @@ export async function runWizard(options: WizardOptions): Promise<ExitCode> {
       await runCommandLine(['node', 'outboxify', ...args]);
     },
     missingUrl: (name) => {
-      const variable = resolveServices(context.workspace, context.config).find((service) => service.name === name)?.databaseUrlEnv ?? 'DATABASE_URL';
+      const variable =
+        resolveServices(context.workspace, context.config).find((service) => service.name === name)?.databaseUrlEnv ??
+        'DATABASE_URL';
       return process.env[variable] ? null : variable;
     },
   });
@@ -47,9 +53,19 @@ interface Next {
 }
 
 function sayNext({ format }: WizardOptions, { context: { out }, steps, flags }: Next): ExitCode {
-  const commands = (step: Step): readonly string[] => step.targets.map(({ args }) => commandLine({ args: [...args, ...flags] }));
+  const commands = (step: Step): readonly string[] =>
+    step.targets.map(({ args }) => commandLine({ args: [...args, ...flags] }));
   if (format === 'json') {
-    out.print(JSON.stringify({ schemaVersion: 1, next: steps.map((step) => ({ step: step.id, title: step.title, commands: commands(step) })) }, null, 2));
+    out.print(
+      JSON.stringify(
+        {
+          schemaVersion: 1,
+          next: steps.map((step) => ({ step: step.id, title: step.title, commands: commands(step) })),
+        },
+        null,
+        2,
+      ),
+    );
     return exitCode.ok;
   }
   const [next] = steps;

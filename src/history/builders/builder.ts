@@ -21,10 +21,12 @@ export type Builder = Readonly<Record<string, (call: Call) => readonly PlacedCha
 
 /** `'outbox'`, `'messaging.outbox'`, `{ schema, tableName }`. */
 export function tableArg(value: Value | undefined): TableName {
-  if (value?.kind === 'fields') return { schema: textOrNull(field(value, 'schema')), name: toText(field(value, 'tableName', 'name')) };
+  if (value?.kind === 'fields')
+    return { schema: textOrNull(field(value, 'schema')), name: toText(field(value, 'tableName', 'name')) };
   if (value?.kind === 'made') return tableArg(value.args[0]);
   // The table as it was asked for: `await queryRunner.getTable('outbox')`.
-  if (value?.kind === 'chain' && value.links.at(-1)?.name === 'getTable') return tableArg(value.links.at(-1)?.args?.[0]);
+  if (value?.kind === 'chain' && value.links.at(-1)?.name === 'getTable')
+    return tableArg(value.links.at(-1)?.args?.[0]);
   const [first = '', second] = toText(value).split('.');
   return second === undefined ? { schema: null, name: first } : { schema: first, name: second };
 }
@@ -38,12 +40,42 @@ export function defaultIn(value: Value | undefined): Pick<Column, 'default'> {
   if (value.kind === 'plain') return { default: String(value.value) };
   const raw = rawText(value);
   // `knex.fn.now()`.
-  return raw !== null ? { default: raw } : value.kind === 'chain' && value.links.at(-1)?.name === 'now' ? { default: 'now()' } : {};
+  return raw !== null
+    ? { default: raw }
+    : value.kind === 'chain' && value.links.at(-1)?.name === 'now'
+      ? { default: 'now()' }
+      : {};
 }
 
 /** A foreign key, by what becomes of a row when the one that it refers to is deleted. */
-export function foreignKey(table: TableName, { columns, references, onDelete = 'NO ACTION', name }: { readonly columns: readonly string[]; readonly references: string; readonly onDelete?: string | undefined; readonly name?: string | undefined }): Change {
-  return { kind: 'set-beside', table, beside: { foreignKeys: [{ name: name ?? [table.name, ...columns, 'fkey'].join('_'), columns: columns.map((column) => column.toLowerCase()), references, onDelete: onDelete.toUpperCase() }] } };
+export function foreignKey(
+  table: TableName,
+  {
+    columns,
+    references,
+    onDelete = 'NO ACTION',
+    name,
+  }: {
+    readonly columns: readonly string[];
+    readonly references: string;
+    readonly onDelete?: string | undefined;
+    readonly name?: string | undefined;
+  },
+): Change {
+  return {
+    kind: 'set-beside',
+    table,
+    beside: {
+      foreignKeys: [
+        {
+          name: name ?? [table.name, ...columns, 'fkey'].join('_'),
+          columns: columns.map((column) => column.toLowerCase()),
+          references,
+          onDelete: onDelete.toUpperCase(),
+        },
+      ],
+    },
+  };
 }
 
 /** What SQL says that a builder has been given in words: conditions, kinds of keys, constraints. */

@@ -11,7 +11,10 @@ const builders: readonly { readonly isOne: RegExp; readonly builder: Builder }[]
   { isOne: /^<\?php[^]*\b(?:Illuminate\\|Schema::|Blueprint\b)/, builder: laravelBuilder },
   { isOne: /^<\?php/, builder: phpSchemaBuilder },
   { isOne: /\bpgm\b|node-pg-migrate/, builder: nodePgMigrateBuilder },
-  { isOne: /\bQueryRunner\b|\bMigrationInterface\b|\bnew\s+Table(?:Index|Column|Unique)?\s*\(/, builder: typeormBuilder },
+  {
+    isOne: /\bQueryRunner\b|\bMigrationInterface\b|\bnew\s+Table(?:Index|Column|Unique)?\s*\(/,
+    builder: typeormBuilder,
+  },
   { isOne: /query_?interface|\bSequelize\b|\bDataTypes?\b|db-migrate|\bdbm\b|\b_meta\b/i, builder: sequelizeBuilder },
   { isOne: /\bkysely\b|\bdb\s*\.\s*schema\b|\.execute\(\s*\)/i, builder: kyselyBuilder },
   { isOne: /\bknex\b/i, builder: knexBuilder },

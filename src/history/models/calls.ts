@@ -6,7 +6,17 @@ import { NotRead } from '../sql/cursor.js';
 import { predicateOf } from '../sql/definitions.js';
 import { rawText } from '../script/evaluate.js';
 import { call, type Module, type Runner } from '../script/run.js';
-import { chainOf, field, flag, textField, toText, toTexts, type Chain, type Made, type Value } from '../script/values.js';
+import {
+  chainOf,
+  field,
+  flag,
+  textField,
+  toText,
+  toTexts,
+  type Chain,
+  type Made,
+  type Value,
+} from '../script/values.js';
 import { isLeftAlone } from './classes.js';
 import { columnsBy, keysBy, snake, type Declared, type Properties } from './declared.js';
 
@@ -15,10 +25,18 @@ type Found = Omit<Declared, 'file' | 'line'>;
 /** Tables that a script declares by calls: Drizzle, Sequelize, entity schemas of TypeORM and MikroORM. */
 export function declaredByCalls(runner: Runner, module: Module, chains: readonly Chain[]): Declared[] {
   const { file } = module.facts;
-  const made = [...module.scope.names.values()].filter((value): value is Made => value.kind === 'made' && value.name === 'EntitySchema');
+  const made = [...module.scope.names.values()].filter(
+    (value): value is Made => value.kind === 'made' && value.name === 'EntitySchema',
+  );
   return [
-    ...chains.flatMap((chain) => tried(() => drizzleTable(runner, chain) ?? sequelizeModel(chain) ?? definedEntity(runner, chain)).map((found) => ({ ...found, file, line: chain.links.at(0)?.line ?? 1 }))),
-    ...made.flatMap((value) => tried(() => entitySchema(value.args[0])).map((found) => ({ ...found, file, line: value.line }))),
+    ...chains.flatMap((chain) =>
+      tried(() => drizzleTable(runner, chain) ?? sequelizeModel(chain) ?? definedEntity(runner, chain)).map(
+        (found) => ({ ...found, file, line: chain.links.at(0)?.line ?? 1 }),
+      ),
+    ),
+    ...made.flatMap((value) =>
+      tried(() => entitySchema(value.args[0])).map((found) => ({ ...found, file, line: value.line })),
+    ),
   ];
 }
 
@@ -37,24 +55,43 @@ const textOrNull = (value: Value | undefined): string | null => (value?.kind ===
 
 /** `pgTable('outbox', { … }, (t) => [index('relay').on(t.status, t.occurredAt)])`, also by a creator or a schema. */
 function drizzleTable(runner: Runner, { links }: Chain): Found | null {
-  const link = links.findLast(({ name, args }) => args !== null && (/^(?:(?:pg|mysql|sqlite|singlestore)?Table(?:Creator)?|table)$/.test(name) || args.length > 1) && args[0]?.kind === 'text');
+  const link = links.findLast(
+    ({ name, args }) =>
+      args !== null &&
+      (/^(?:(?:pg|mysql|sqlite|singlestore)?Table(?:Creator)?|table)$/.test(name) || args.length > 1) &&
+      args[0]?.kind === 'text',
+  );
   const maker = links[0];
   if (link?.args == null || !/^(?:pg|mysql|sqlite|singlestore)(?:Table|Schema)/.test(maker?.name ?? '')) return null;
   const [name, columns, more] = link.args;
-  const creator = maker !== link && maker?.args?.[0]?.kind === 'closure' ? call(runner, maker.args[0], [name as Value]) : name;
+  const creator =
+    maker !== link && maker?.args?.[0]?.kind === 'closure' ? call(runner, maker.args[0], [name as Value]) : name;
   const own = columns?.kind === 'closure' ? call(runner, columns, [chainOf('column')]) : columns;
   if (own?.kind !== 'fields') throw new NotRead();
-  const properties: Properties = new Map([...own.fields].map(([key, column]) => [key, nameOfColumn(column) ?? snake(key)]));
+  const properties: Properties = new Map(
+    [...own.fields].map(([key, column]) => [key, nameOfColumn(column) ?? snake(key)]),
+  );
   const single = [...own.fields].flatMap(([key, column]): Index[] => {
     const calls = column.kind === 'chain' ? column.links : [];
     const isPrimary = linkOf(calls, 'primaryKey') !== undefined;
-    return isPrimary || linkOf(calls, 'unique') !== undefined ? [indexOf(null, keysBy(properties, [key]), { isUnique: true, isPrimary })] : [];
+    return isPrimary || linkOf(calls, 'unique') !== undefined
+      ? [indexOf(null, keysBy(properties, [key]), { isUnique: true, isPrimary })]
+      : [];
   });
-  const handed: Value = { kind: 'fields', isOpen: false, fields: new Map([...properties].map(([key, column]) => [key, chainOf(`column ${column}`)])) };
+  const handed: Value = {
+    kind: 'fields',
+    isOpen: false,
+    fields: new Map([...properties].map(([key, column]) => [key, chainOf(`column ${column}`)])),
+  };
   const extra = more?.kind === 'closure' ? call(runner, more, [handed]) : undefined;
   const listed = extra?.kind === 'list' ? extra.items : extra?.kind === 'fields' ? [...extra.fields.values()] : [];
   const schema = maker?.name.endsWith('Schema') === true ? textOrNull(maker.args?.[0]) : null;
-  return { table: { schema, name: toText(creator) }, orm: 'Drizzle', columns: columnsBy(properties), indexes: [...single, ...listed.flatMap(drizzleIndex)] };
+  return {
+    table: { schema, name: toText(creator) },
+    orm: 'Drizzle',
+    columns: columnsBy(properties),
+    indexes: [...single, ...listed.flatMap(drizzleIndex)],
+  };
 }
 
 /** `varchar('status', { length: 16 })`: a column may say its name. */
@@ -70,13 +107,24 @@ function drizzleIndex(value: Value): Index[] {
   if (first.name === 'primaryKey') {
     const [options] = first.args;
     const columns = options?.kind === 'fields' ? field(options, 'columns') : undefined;
-    return [indexOf(null, (columns?.kind === 'list' ? columns.items : first.args).map(drizzleKey), { isUnique: true, isPrimary: true })];
+    return [
+      indexOf(null, (columns?.kind === 'list' ? columns.items : first.args).map(drizzleKey), {
+        isUnique: true,
+        isPrimary: true,
+      }),
+    ];
   }
   if (!/^(?:index|uniqueIndex|unique)$/.test(first.name)) return [];
   const using = linkOf(links, 'using');
   const keys = linkOf(links, 'on', 'onOnly')?.args ?? using?.args?.slice(1) ?? [];
   const where = linkOf(links, 'where')?.args?.[0];
-  return [indexOf(textOrNull(first.args[0]), keys.map(drizzleKey), { isUnique: first.name !== 'index', method: textOrNull(using?.args?.[0]) ?? 'btree', predicate: where === undefined ? null : predicateOf(rawText(where) ?? '(computed)') })];
+  return [
+    indexOf(textOrNull(first.args[0]), keys.map(drizzleKey), {
+      isUnique: first.name !== 'index',
+      method: textOrNull(using?.args?.[0]) ?? 'btree',
+      predicate: where === undefined ? null : predicateOf(rawText(where) ?? '(computed)'),
+    }),
+  ];
 }
 
 /** A column as it was handed to the callback, with its order. */
@@ -85,7 +133,14 @@ function drizzleKey(value: Value): Key {
   const links = value.kind === 'chain' ? value.links : [];
   const isDescending = linkOf(links, 'desc') !== undefined;
   const nulls = linkOf(links, 'nullsFirst', 'nullsLast')?.name;
-  return { column, text: column ?? '(expression)', isDescending, nullsFirst: nulls === undefined ? isDescending : nulls === 'nullsFirst', collation: null, prefix: null };
+  return {
+    column,
+    text: column ?? '(expression)',
+    isDescending,
+    nullsFirst: nulls === undefined ? isDescending : nulls === 'nullsFirst',
+    collation: null,
+    prefix: null,
+  };
 }
 
 /** `sequelize.define('Outbox', { … }, { tableName, indexes })`, `Outbox.init({ … }, { … })`. */
@@ -94,14 +149,31 @@ function sequelizeModel({ links }: Chain): Found | null {
   if (link?.args == null) return null;
   const [attributes, options] = link.name === 'define' ? link.args.slice(1) : link.args;
   if (attributes?.kind !== 'fields' || options?.kind !== 'fields') return null;
-  const name = textField({ ...options, isOpen: false }, 'tableName') ?? (link.name === 'define' ? textOrNull(link.args[0]) : null);
+  const name =
+    textField({ ...options, isOpen: false }, 'tableName') ?? (link.name === 'define' ? textOrNull(link.args[0]) : null);
   if (name === null) return null;
   const { columns, indexes } = attributesIn(attributes, 'postgresql');
-  const properties: Properties = new Map([...attributes.fields.keys()].map((key, at) => [key, snake(columns[at]?.name === key.toLowerCase() ? key : (columns[at]?.name ?? key))]));
+  const properties: Properties = new Map(
+    [...attributes.fields.keys()].map((key, at) => [
+      key,
+      snake(columns[at]?.name === key.toLowerCase() ? key : (columns[at]?.name ?? key)),
+    ]),
+  );
   const listed = options.fields.get('indexes');
   const table = { schema: textOrNull(options.fields.get('schema')), name };
-  const byColumn = ({ keys, ...index }: Index): Index => ({ ...index, keys: keys.map((key) => ({ ...key, column: properties.get(key.text) ?? snake(key.text) })) });
-  return { table, orm: 'Sequelize', columns: columnsBy(properties), indexes: [...indexes, ...(listed?.kind === 'list' ? listed.items.map((each) => indexIn(table, each, undefined, 'postgresql')) : [])].map(byColumn) };
+  const byColumn = ({ keys, ...index }: Index): Index => ({
+    ...index,
+    keys: keys.map((key) => ({ ...key, column: properties.get(key.text) ?? snake(key.text) })),
+  });
+  return {
+    table,
+    orm: 'Sequelize',
+    columns: columnsBy(properties),
+    indexes: [
+      ...indexes,
+      ...(listed?.kind === 'list' ? listed.items.map((each) => indexIn(table, each, undefined, 'postgresql')) : []),
+    ].map(byColumn),
+  };
 }
 
 /** `defineEntity({ tableName, properties, indexes })` of MikroORM. */
@@ -119,18 +191,48 @@ function entitySchema(options: Value | undefined): Found | null {
   const own = field(options, 'columns', 'properties');
   const name = textField(options, 'tableName') ?? textField(options, 'name');
   if (own?.kind !== 'fields' || name === undefined) return null;
-  const says = (column: Value, ...names: readonly string[]): boolean => (column.kind === 'fields' ? names.some((each) => column.fields.has(each) && flag(column, each) === true) : column.kind === 'chain' && linkOf(column.links, ...names) !== undefined);
-  const nameOf = (key: string, column: Value): string => (column.kind === 'fields' ? textOrNull(column.fields.get('name') ?? column.fields.get('fieldName')) : column.kind === 'chain' ? textOrNull(linkOf(column.links, 'fieldName', 'name')?.args?.[0]) : null) ?? snake(key);
+  const says = (column: Value, ...names: readonly string[]): boolean =>
+    column.kind === 'fields'
+      ? names.some((each) => column.fields.has(each) && flag(column, each) === true)
+      : column.kind === 'chain' && linkOf(column.links, ...names) !== undefined;
+  const nameOf = (key: string, column: Value): string =>
+    (column.kind === 'fields'
+      ? textOrNull(column.fields.get('name') ?? column.fields.get('fieldName'))
+      : column.kind === 'chain'
+        ? textOrNull(linkOf(column.links, 'fieldName', 'name')?.args?.[0])
+        : null) ?? snake(key);
   const properties: Properties = new Map([...own.fields].map(([key, column]) => [key, nameOf(key, column)]));
   const primary = [...own.fields].filter(([, column]) => says(column, 'primary')).map(([key]) => key);
-  const unique = [...own.fields].filter(([, column]) => says(column, 'unique')).map(([key]) => indexOf(null, keysBy(properties, [key]), { isUnique: true }));
-  const listed = (list: Value | undefined, isUnique: boolean): Index[] => (list?.kind !== 'list' ? [] : list.items.map((each) => {
-    const where = textOrNull(field(each, 'where'));
-    return indexOf(textOrNull(field(each, 'name')), keysBy(properties, toTexts(field(each, 'columns', 'properties'))), { isUnique: isUnique || flag(each, 'unique') === true, predicate: where === null ? null : predicateOf(where) });
-  }));
+  const unique = [...own.fields]
+    .filter(([, column]) => says(column, 'unique'))
+    .map(([key]) => indexOf(null, keysBy(properties, [key]), { isUnique: true }));
+  const listed = (list: Value | undefined, isUnique: boolean): Index[] =>
+    list?.kind !== 'list'
+      ? []
+      : list.items.map((each) => {
+          const where = textOrNull(field(each, 'where'));
+          return indexOf(
+            textOrNull(field(each, 'name')),
+            keysBy(properties, toTexts(field(each, 'columns', 'properties'))),
+            {
+              isUnique: isUnique || flag(each, 'unique') === true,
+              predicate: where === null ? null : predicateOf(where),
+            },
+          );
+        });
   return {
-    table: { schema: textOrNull(field(options, 'schema')), name }, orm: field(options, 'columns') === undefined ? 'MikroORM' : 'TypeORM', columns: columnsBy(properties), isPartial: options !== undefined && isLeftAlone([options]),
-    indexes: [...(primary.length === 0 ? [] : [indexOf(null, keysBy(properties, primary), { isUnique: true, isPrimary: true })]), ...unique, ...listed(field(options, 'indices', 'indexes'), false), ...listed(field(options, 'uniques'), true)],
+    table: { schema: textOrNull(field(options, 'schema')), name },
+    orm: field(options, 'columns') === undefined ? 'MikroORM' : 'TypeORM',
+    columns: columnsBy(properties),
+    isPartial: options !== undefined && isLeftAlone([options]),
+    indexes: [
+      ...(primary.length === 0
+        ? []
+        : [indexOf(null, keysBy(properties, primary), { isUnique: true, isPrimary: true })]),
+      ...unique,
+      ...listed(field(options, 'indices', 'indexes'), false),
+      ...listed(field(options, 'uniques'), true),
+    ],
   };
 }
 

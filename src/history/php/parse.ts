@@ -1,4 +1,13 @@
-import type { ClassFact, DecoratorFact, Expression, FieldFact, FileFacts, FunctionFact, ParameterFact, Step } from '../../analysis/facts.js';
+import type {
+  ClassFact,
+  DecoratorFact,
+  Expression,
+  FieldFact,
+  FileFacts,
+  FunctionFact,
+  ParameterFact,
+  Step,
+} from '../../analysis/facts.js';
 import { lineAt } from '../script/lines.js';
 import { tokensOf, type PhpToken } from './tokens.js';
 
@@ -8,7 +17,17 @@ export function readPhp(file: string, text: string): FileFacts {
   const parser = new Parser(tokensOf(text), lineStarts);
   parser.readFile();
   return {
-    file, imports: [], exports: [], interfaces: [], aliases: [], enums: [], declarations: {}, top: [], functions: parser.functions, classes: parser.classes, lineStarts,
+    file,
+    imports: [],
+    exports: [],
+    interfaces: [],
+    aliases: [],
+    enums: [],
+    declarations: {},
+    top: [],
+    functions: parser.functions,
+    classes: parser.classes,
+    lineStarts,
   };
 }
 
@@ -21,7 +40,10 @@ class Parser {
   private at = 0;
   private parent: number | null = null;
 
-  constructor(private readonly tokens: readonly PhpToken[], private readonly lineStarts: readonly number[]) {}
+  constructor(
+    private readonly tokens: readonly PhpToken[],
+    private readonly lineStarts: readonly number[],
+  ) {}
 
   readFile(): void {
     let decorators: DecoratorFact[] = [];
@@ -80,7 +102,14 @@ class Parser {
     while (this.at < this.tokens.length && !this.accept(']')) {
       const name = this.next();
       const args = this.is('(') ? this.readArguments() : [];
-      found.push({ name: name.text.split('\\').at(-1) ?? '', isCalled: true, args, start: name.start, end: this.endOf(), line: this.lineOf(name.start) });
+      found.push({
+        name: name.text.split('\\').at(-1) ?? '',
+        isCalled: true,
+        args,
+        start: name.start,
+        end: this.endOf(),
+        line: this.lineOf(name.start),
+      });
       this.accept(',');
     }
     return found;
@@ -103,10 +132,29 @@ class Parser {
         own = [];
       }
     }
-    this.classes[id] = { id, name: name?.text ?? null, line: this.lineOf(name?.start ?? start), start, end: this.endOf(), isAbstract: false, typeParameters: [], base: null, baseArgs: [], interfaces: [], decorators, fields, methods, constructorId: null };
+    this.classes[id] = {
+      id,
+      name: name?.text ?? null,
+      line: this.lineOf(name?.start ?? start),
+      start,
+      end: this.endOf(),
+      isAbstract: false,
+      typeParameters: [],
+      base: null,
+      baseArgs: [],
+      interfaces: [],
+      decorators,
+      fields,
+      methods,
+      constructorId: null,
+    };
   }
 
-  private readMember(decorators: readonly DecoratorFact[], fields: FieldFact[], methods: { name: string; id: number }[]): void {
+  private readMember(
+    decorators: readonly DecoratorFact[],
+    fields: FieldFact[],
+    methods: { name: string; id: number }[],
+  ): void {
     while (MODIFIERS.test(this.peek()?.text ?? '')) this.at += 1;
     if (this.accept('function')) {
       this.accept('&');
@@ -117,11 +165,20 @@ class Parser {
       return;
     }
     const isConstant = this.accept('const');
-    while (this.at < this.tokens.length && !this.is(';') && !this.is('=') && !this.is('}') && this.peek()?.kind !== 'variable' && !(isConstant && this.is('=', 1))) this.at += 1;
+    while (
+      this.at < this.tokens.length &&
+      !this.is(';') &&
+      !this.is('=') &&
+      !this.is('}') &&
+      this.peek()?.kind !== 'variable' &&
+      !(isConstant && this.is('=', 1))
+    )
+      this.at += 1;
     if (this.is('}')) return;
     const name = this.next();
     const value = this.accept('=') ? this.readExpression() : null;
-    if (name.kind === 'variable' || isConstant) fields.push({ name: name.text, type: null, value, decorators, isStatic: isConstant });
+    if (name.kind === 'variable' || isConstant)
+      fields.push({ name: name.text, type: null, value, decorators, isStatic: isConstant });
     while (this.at < this.tokens.length && !this.accept(';') && !this.is('}')) {
       if (this.is('{')) {
         this.skipGroup();
@@ -139,7 +196,8 @@ class Parser {
     for (this.at += 1; this.at < this.tokens.length && !this.is(')');) {
       if (this.is('#[')) decorators = this.readAttributes();
       else if (this.peek()?.kind === 'variable') {
-        if (decorators.length > 0) found.push({ name: this.next().text, type: null, value: null, decorators, isStatic: false });
+        if (decorators.length > 0)
+          found.push({ name: this.next().text, type: null, value: null, decorators, isStatic: false });
         else this.at += 1;
         decorators = [];
       } else if ((this.peek()?.text ?? '') in CLOSING) this.skipGroup();
@@ -160,9 +218,32 @@ class Parser {
     if (this.accept('use') && this.is('(')) this.skipGroup();
     while (this.at < this.tokens.length && !this.is('{') && !this.is('=>') && !this.is(';')) this.at += 1;
     const hasBody = !this.accept(';');
-    const body = !hasBody ? [] : this.accept('=>') ? [{ kind: 'return', value: this.readExpression() } as const] : this.readBlock();
+    const body = !hasBody
+      ? []
+      : this.accept('=>')
+        ? [{ kind: 'return', value: this.readExpression() } as const]
+        : this.readBlock();
     this.parent = parent;
-    this.functions[id] = { id, name, parent, parameters, body, start, end: this.endOf(), nameEnd: this.endOf(), line: this.lineOf(start), classId: null, isAsync: false, isStatic: false, isAccessor: false, isOfObject: false, isArrow: true, hasBody, returns: null, decorators: [] };
+    this.functions[id] = {
+      id,
+      name,
+      parent,
+      parameters,
+      body,
+      start,
+      end: this.endOf(),
+      nameEnd: this.endOf(),
+      line: this.lineOf(start),
+      classId: null,
+      isAsync: false,
+      isStatic: false,
+      isAccessor: false,
+      isOfObject: false,
+      isArrow: true,
+      hasBody,
+      returns: null,
+      decorators: [],
+    };
     return id;
   }
 
@@ -170,7 +251,15 @@ class Parser {
     const found: ParameterFact[] = [];
     for (this.at += 1; this.at < this.tokens.length && !this.accept(')');) {
       const token = this.peek();
-      if (token?.kind === 'variable') found.push({ binding: { kind: 'name', name: token.text }, type: null, defaultValue: null, rest: false, decorators: [], isField: false });
+      if (token?.kind === 'variable')
+        found.push({
+          binding: { kind: 'name', name: token.text },
+          type: null,
+          defaultValue: null,
+          rest: false,
+          decorators: [],
+          isField: false,
+        });
       if (token?.kind === 'sign' && token.text in CLOSING) this.skipGroup();
       else this.at += 1;
     }
@@ -229,9 +318,27 @@ class Parser {
     const first = this.readOperand();
     const parts = [first];
     while (this.accept('.')) parts.push(this.readOperand());
-    const left: Expression = parts.length === 1 ? first : { kind: 'template', text: '', parts, start, end: this.endOf() };
-    if (this.accept('=')) return { kind: 'assign', target: left, value: this.readExpression(), start, end: this.endOf() };
-    const operator = ['===', '!==', '==', '!=', '&&', '||', '??', '+', '-', '*', '<', '>', 'and', 'or', 'instanceof'].find((sign) => this.accept(sign));
+    const left: Expression =
+      parts.length === 1 ? first : { kind: 'template', text: '', parts, start, end: this.endOf() };
+    if (this.accept('='))
+      return { kind: 'assign', target: left, value: this.readExpression(), start, end: this.endOf() };
+    const operator = [
+      '===',
+      '!==',
+      '==',
+      '!=',
+      '&&',
+      '||',
+      '??',
+      '+',
+      '-',
+      '*',
+      '<',
+      '>',
+      'and',
+      'or',
+      'instanceof',
+    ].find((sign) => this.accept(sign));
     if (operator === undefined) return left;
     const right = this.readExpression();
     return { kind: 'other', operator, parts: [left, right], start, end: this.endOf() };
@@ -242,10 +349,30 @@ class Parser {
     const start = this.peek()?.start ?? 0;
     let value = this.readPrimary();
     for (;;) {
-      if (this.accept('->') || this.accept('?->') || this.accept('::')) value = { kind: 'member', object: value, name: this.is('{') ? (this.skipGroup(), '') : this.next().text, start, end: this.endOf() };
+      if (this.accept('->') || this.accept('?->') || this.accept('::'))
+        value = {
+          kind: 'member',
+          object: value,
+          name: this.is('{') ? (this.skipGroup(), '') : this.next().text,
+          start,
+          end: this.endOf(),
+        };
       else if (this.is('(')) {
         const line = this.lineOf(value.kind === 'member' ? value.end - value.name.length : start);
-        value = { kind: 'call', callee: value, args: this.readArguments(), typeArgs: [], line, awaited: false, waited: false, discarded: true, kept: null, tagged: false, start, end: this.endOf() };
+        value = {
+          kind: 'call',
+          callee: value,
+          args: this.readArguments(),
+          typeArgs: [],
+          line,
+          awaited: false,
+          waited: false,
+          discarded: true,
+          kept: null,
+          tagged: false,
+          start,
+          end: this.endOf(),
+        };
       } else if (this.is('[')) {
         this.skipGroup();
         value = { kind: 'other', parts: [value], start, end: this.endOf() };
@@ -256,24 +383,55 @@ class Parser {
   private readPrimary(): Expression {
     const token = this.next();
     const range = { start: token.start, end: token.end };
-    if (token.kind === 'variable') return token.text === 'this' ? { ...range, kind: 'this' } : { ...range, kind: 'name', name: token.text };
+    if (token.kind === 'variable')
+      return token.text === 'this' ? { ...range, kind: 'this' } : { ...range, kind: 'name', name: token.text };
     if (token.kind === 'number') return { ...range, kind: 'number', value: Number(token.text) };
-    if (token.kind === 'text') return token.parts.every(({ isName }) => !isName) ? { ...range, kind: 'string', value: token.text } : { ...range, kind: 'template', text: '', parts: token.parts.map(({ isName, text }) => (isName ? { ...range, kind: 'name', name: text } : { ...range, kind: 'string', value: text })) };
+    if (token.kind === 'text')
+      return token.parts.every(({ isName }) => !isName)
+        ? { ...range, kind: 'string', value: token.text }
+        : {
+            ...range,
+            kind: 'template',
+            text: '',
+            parts: token.parts.map(({ isName, text }) =>
+              isName ? { ...range, kind: 'name', name: text } : { ...range, kind: 'string', value: text },
+            ),
+          };
     if (token.text === '[') return this.readArray(range.start, ']');
     const word = token.text.toLowerCase();
     if (word === 'array' && this.accept('(')) return this.readArray(range.start, ')');
-    if (word === 'function' || word === 'fn' || (word === 'static' && (this.accept('function') || this.accept('fn')))) return { kind: 'function', id: this.readFunction(null, token.start), start: token.start, end: this.endOf() };
+    if (word === 'function' || word === 'fn' || (word === 'static' && (this.accept('function') || this.accept('fn'))))
+      return { kind: 'function', id: this.readFunction(null, token.start), start: token.start, end: this.endOf() };
     if (word === 'new') {
       const name = this.next();
-      return { kind: 'new', callee: { kind: 'name', name: name.text, start: name.start, end: name.end }, args: this.is('(') ? this.readArguments() : [], typeArgs: [], line: this.lineOf(token.start), start: token.start, end: this.endOf() };
+      return {
+        kind: 'new',
+        callee: { kind: 'name', name: name.text, start: name.start, end: name.end },
+        args: this.is('(') ? this.readArguments() : [],
+        typeArgs: [],
+        line: this.lineOf(token.start),
+        start: token.start,
+        end: this.endOf(),
+      };
     }
     if (token.text === '(') {
       const inner = this.readExpression();
       this.accept(')');
       return inner;
     }
-    if (token.text === '!' || token.text === '-' || token.text === '&') return { kind: 'other', operator: token.text, parts: [this.readOperand()], start: token.start, end: this.endOf() };
-    return { ...range, kind: 'name', name: /^(?:true|false|null)$/.test(word) ? word : (token.text.split('\\').at(-1) ?? '') };
+    if (token.text === '!' || token.text === '-' || token.text === '&')
+      return {
+        kind: 'other',
+        operator: token.text,
+        parts: [this.readOperand()],
+        start: token.start,
+        end: this.endOf(),
+      };
+    return {
+      ...range,
+      kind: 'name',
+      name: /^(?:true|false|null)$/.test(word) ? word : (token.text.split('\\').at(-1) ?? ''),
+    };
   }
 
   private readArguments(): Expression[] {
@@ -296,10 +454,13 @@ class Parser {
     const properties: { name: string; value: Expression }[] = [];
     while (this.at < this.tokens.length && !this.accept(close)) {
       const item = this.readExpression();
-      if (this.accept('=>')) properties.push({ name: item.kind === 'string' ? item.value : '[]', value: this.readExpression() });
+      if (this.accept('=>'))
+        properties.push({ name: item.kind === 'string' ? item.value : '[]', value: this.readExpression() });
       else items.push(item);
       if (!this.accept(',') && !this.is(close)) this.at += 1;
     }
-    return properties.length > 0 ? { kind: 'object', properties, start, end: this.endOf() } : { kind: 'array', items, start, end: this.endOf() };
+    return properties.length > 0
+      ? { kind: 'object', properties, start, end: this.endOf() }
+      : { kind: 'array', items, start, end: this.endOf() };
   }
 }

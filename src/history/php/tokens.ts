@@ -9,7 +9,8 @@ export interface PhpToken {
   readonly parts: readonly { readonly text: string; readonly isName: boolean }[];
 }
 
-const pattern = /(?<space>\s+|\/\/[^\n]*|#(?!\[)[^\n]*|\/\*[^]*?\*\/)|<<<[ \t]*(?<quote>['"]?)(?<tag>\w+)\k<quote>\r?\n(?<body>[^]*?)\n[ \t]*\k<tag>\b|(?<single>'(?:[^'\\]|\\[^])*')|(?<double>"(?:[^"\\]|\\[^])*")|\$(?<variable>\w+)|(?<number>\d[\d_.]*)|(?<word>\\?[A-Za-z_][\w\\]*)|(?<sign>#\[|\?->|->|::|=>|===|!==|==|!=|&&|\|\||\?\?|[^])/gu;
+const pattern =
+  /(?<space>\s+|\/\/[^\n]*|#(?!\[)[^\n]*|\/\*[^]*?\*\/)|<<<[ \t]*(?<quote>['"]?)(?<tag>\w+)\k<quote>\r?\n(?<body>[^]*?)\n[ \t]*\k<tag>\b|(?<single>'(?:[^'\\]|\\[^])*')|(?<double>"(?:[^"\\]|\\[^])*")|\$(?<variable>\w+)|(?<number>\d[\d_.]*)|(?<word>\\?[A-Za-z_][\w\\]*)|(?<sign>#\[|\?->|->|::|=>|===|!==|==|!=|&&|\|\||\?\?|[^])/gu;
 
 export function tokensOf(text: string): readonly PhpToken[] {
   const start = text.indexOf('<?php') + 5;
@@ -22,7 +23,8 @@ export function tokensOf(text: string): readonly PhpToken[] {
     const { single, double, body } = groups;
     if (single !== undefined) return [textOf(range, single.slice(1, -1).replace(/\\(['\\])/g, '$1'), false)];
     if (double !== undefined) return [textOf(range, unescaped(double.slice(1, -1)), true)];
-    if (body !== undefined) return [textOf({ ...range, start: range.start + match[0].indexOf('\n') + 1 }, body, groups['quote'] !== "'")];
+    if (body !== undefined)
+      return [textOf({ ...range, start: range.start + match[0].indexOf('\n') + 1 }, body, groups['quote'] !== "'")];
     return [{ ...range, kind: 'sign', text: match[0], parts: [] }];
   });
 }
@@ -32,6 +34,10 @@ const unescaped = (text: string): string => text.replace(/\\([^])/g, (_, letter:
 
 /** In a text with double quotes, variables are filled in. */
 function textOf(range: { readonly start: number; readonly end: number }, text: string, isFilled: boolean): PhpToken {
-  const parts = isFilled ? text.split(/(\{\$[^}]*\}|\$\w+)/).map((part, index) => ({ text: index % 2 === 0 ? part : part.replace(/[{}$]/g, ''), isName: index % 2 === 1 })) : [];
+  const parts = isFilled
+    ? text
+        .split(/(\{\$[^}]*\}|\$\w+)/)
+        .map((part, index) => ({ text: index % 2 === 0 ? part : part.replace(/[{}$]/g, ''), isName: index % 2 === 1 }))
+    : [];
   return { ...range, kind: 'text', text, parts: parts.some(({ isName }) => isName) ? parts : [] };
 }

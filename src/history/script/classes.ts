@@ -26,7 +26,9 @@ function classNamed(runner: Runner, name: string, module: Module): Own | undefin
   if (imported === undefined || from === null) return undefined;
   const exported = from.facts.exports.find((each) => each.name === imported.name);
   if (exported?.module != null) return classNamed(runner, exported.local, from);
-  const fact = from.facts.classes.find((each) => each.name === (exported?.local ?? imported.name)) ?? (imported.name === 'default' ? from.facts.classes[0] : undefined);
+  const fact =
+    from.facts.classes.find((each) => each.name === (exported?.local ?? imported.name)) ??
+    (imported.name === 'default' ? from.facts.classes[0] : undefined);
   return fact === undefined ? undefined : { fact, module: from };
 }
 

@@ -26,16 +26,21 @@ interface Place {
 const textOf = (text: string, { file, line }: Place): Value => ({ kind: 'text', text, file, line, isOneLine: true });
 
 /** Paths that are put together, and files that are read; null: the call is something else. */
-export function ofFiles(runner: Runner, { name, args, ...at }: { readonly name: string; readonly args: readonly Value[] } & Place): Value | null {
+export function ofFiles(
+  runner: Runner,
+  { name, args, ...at }: { readonly name: string; readonly args: readonly Value[] } & Place,
+): Value | null {
   const { files } = runner.shared;
   const texts = args.flatMap((arg) => (arg.kind === 'text' ? [arg.text] : []));
   const [first] = texts;
   const isKnown = args[0]?.kind === 'text' && first !== undefined && !first.includes('${');
-  if (/^(?:join|resolve|normalize)$/.test(name)) return isKnown && texts.length === args.length ? textOf(joinPath(...texts), at) : null;
+  if (/^(?:join|resolve|normalize)$/.test(name))
+    return isKnown && texts.length === args.length ? textOf(joinPath(...texts), at) : null;
   if (name === 'dirname') return isKnown ? textOf(path.posix.dirname(first), at) : null;
   if (name === 'fileURLToPath') return args[0] ?? null;
   if (name === 'cwd') return textOf('.', at);
-  if (/^readdir(?:Sync)?$/.test(name)) return isKnown ? { kind: 'list', items: files.list(joinPath(first)).map((file) => textOf(file, at)) } : null;
+  if (/^readdir(?:Sync)?$/.test(name))
+    return isKnown ? { kind: 'list', items: files.list(joinPath(first)).map((file) => textOf(file, at)) } : null;
   if (!/^(?:readFile(?:Sync)?|file_get_contents)$/.test(name)) return null;
   const text = isKnown ? files.read(joinPath(first)) : null;
   const value: Value = text === null ? { kind: 'unknown', text: '', isFile: true } : textOf(text, at);
@@ -45,5 +50,7 @@ export function ofFiles(runner: Runner, { name, args, ...at }: { readonly name: 
 
 /** `new URL('./x.sql', import.meta.url)`. */
 export function urlOf([file, base]: readonly Value[], at: Place): Value | null {
-  return file?.kind === 'text' && base?.kind === 'text' ? textOf(joinPath(path.posix.dirname(base.text), file.text), at) : null;
+  return file?.kind === 'text' && base?.kind === 'text'
+    ? textOf(joinPath(path.posix.dirname(base.text), file.text), at)
+    : null;
 }

@@ -24,14 +24,39 @@ function ofText(runner: Runner, object: Text, name: string, args: readonly Value
   const [first, second] = args;
   const given = (next: string): Text => ({ ...object, text: next });
   switch (name) {
-    case 'trim': case 'toString': case 'trimEnd': case 'trimStart': return given(text.trim());
-    case 'toLowerCase': return given(text.toLowerCase());
-    case 'toUpperCase': return given(text.toUpperCase());
-    case 'concat': return given(text + args.map((arg) => inText(arg, arg.kind)).join(''));
-    case 'replace': case 'replaceAll': return first?.kind === 'text' && second?.kind === 'text' ? given(name === 'replace' ? text.replace(first.text, () => second.text) : text.replaceAll(first.text, () => second.text)) : null;
-    case 'split': return { kind: 'list', items: split(object, first?.kind === 'text' ? first.text : ';').map((part) => ({ ...object, ...part, line: object.isOneLine === true ? line : part.line })) };
-    case 'then': return first?.kind === 'closure' ? call(runner, first, [object]) : null;
-    default: return null;
+    case 'trim':
+    case 'toString':
+    case 'trimEnd':
+    case 'trimStart':
+      return given(text.trim());
+    case 'toLowerCase':
+      return given(text.toLowerCase());
+    case 'toUpperCase':
+      return given(text.toUpperCase());
+    case 'concat':
+      return given(text + args.map((arg) => inText(arg, arg.kind)).join(''));
+    case 'replace':
+    case 'replaceAll':
+      return first?.kind === 'text' && second?.kind === 'text'
+        ? given(
+            name === 'replace'
+              ? text.replace(first.text, () => second.text)
+              : text.replaceAll(first.text, () => second.text),
+          )
+        : null;
+    case 'split':
+      return {
+        kind: 'list',
+        items: split(object, first?.kind === 'text' ? first.text : ';').map((part) => ({
+          ...object,
+          ...part,
+          line: object.isOneLine === true ? line : part.line,
+        })),
+      };
+    case 'then':
+      return first?.kind === 'closure' ? call(runner, first, [object]) : null;
+    default:
+      return null;
   }
 }
 
@@ -49,20 +74,40 @@ function ofList(runner: Runner, object: List, name: string, args: readonly Value
   const [callback] = args;
   if (name === 'join') {
     const first = object.items.find((item) => item.kind === 'text');
-    return { kind: 'text', text: object.items.map((item) => inText(item, item.kind)).join(callback?.kind === 'text' ? callback.text : ','), line: first?.line ?? 1, ...(first?.file === undefined ? {} : { file: first.file }) };
+    return {
+      kind: 'text',
+      text: object.items.map((item) => inText(item, item.kind)).join(callback?.kind === 'text' ? callback.text : ','),
+      line: first?.line ?? 1,
+      ...(first?.file === undefined ? {} : { file: first.file }),
+    };
   }
-  if (name === 'concat') return { kind: 'list', items: [...object.items, ...args.flatMap((arg) => (arg.kind === 'list' ? arg.items : [arg]))] };
+  if (name === 'concat')
+    return {
+      kind: 'list',
+      items: [...object.items, ...args.flatMap((arg) => (arg.kind === 'list' ? arg.items : [arg]))],
+    };
   // What a filter leaves out is not told: empty parts of a text mostly.
   if (/^(?:filter|flat|slice|sort|values)$/.test(name)) return object;
   if (name === 'reverse') return { kind: 'list', items: object.items.toReversed() };
   if (callback?.kind !== 'closure') return null;
-  if (/^(?:map|forEach|flatMap)$/.test(name)) return { kind: 'list', items: object.items.map((item, index) => call(runner, callback, [item, { kind: 'plain', value: index }])) };
-  return name === 'reduce' ? object.items.reduce<Value>((before, item) => call(runner, callback, [before, item]), args[1] ?? { kind: 'plain', value: null }) : null;
+  if (/^(?:map|forEach|flatMap)$/.test(name))
+    return {
+      kind: 'list',
+      items: object.items.map((item, index) => call(runner, callback, [item, { kind: 'plain', value: index }])),
+    };
+  return name === 'reduce'
+    ? object.items.reduce<Value>(
+        (before, item) => call(runner, callback, [before, item]),
+        args[1] ?? { kind: 'plain', value: null },
+      )
+    : null;
 }
 
 function ofObject({ fields }: Extract<Value, { readonly kind: 'fields' }>, name: string): Value | null {
   const key = (text: string): Text => ({ kind: 'text', text, line: 1 });
   if (name === 'keys') return { kind: 'list', items: [...fields.keys()].map(key) };
   if (name === 'values') return { kind: 'list', items: [...fields.values()] };
-  return name === 'entries' ? { kind: 'list', items: [...fields].map(([text, value]) => ({ kind: 'list', items: [key(text), value] })) } : null;
+  return name === 'entries'
+    ? { kind: 'list', items: [...fields].map(([text, value]) => ({ kind: 'list', items: [key(text), value] })) }
+    : null;
 }

@@ -41,7 +41,15 @@ export interface Shared {
   here: string;
 }
 
-export const newShared = (files: ProjectFiles = noFiles, main = ''): Shared => ({ calls: 0, modules: new Map(), files, self: [], main, line: 1, here: main });
+export const newShared = (files: ProjectFiles = noFiles, main = ''): Shared => ({
+  calls: 0,
+  modules: new Map(),
+  files,
+  self: [],
+  main,
+  line: 1,
+  here: main,
+});
 
 const DEEPEST = 12;
 const MOST_CALLS = 5000;
@@ -52,7 +60,9 @@ export function call(runner: Runner, { fact, module, scope }: Closure, args: rea
   runner.shared.calls += 1;
   runner.depth += 1;
   const inner: Scope = { names: new Map(), parent: scope };
-  fact.parameters.forEach(({ binding }, index) => bind(binding, binding.isRest === true ? { kind: 'list', items: args.slice(index) } : args[index], inner));
+  fact.parameters.forEach(({ binding }, index) =>
+    bind(binding, binding.isRest === true ? { kind: 'list', items: args.slice(index) } : args[index], inner),
+  );
   const result = runSteps(runner, fact.body, { module, scope: inner });
   runner.depth -= 1;
   return result ?? unknown();
@@ -74,27 +84,49 @@ export function runSteps(runner: Runner, steps: readonly Step[], frame: Frame): 
 
 function runStep(runner: Runner, step: Step, frame: Frame): Value | null {
   const value = (e: Expression): Value => evaluate(runner, e, frame);
-  const inner = (steps: readonly Step[]): Value | null => runSteps(runner, steps, { ...frame, scope: { names: new Map(), parent: frame.scope } });
+  const inner = (steps: readonly Step[]): Value | null =>
+    runSteps(runner, steps, { ...frame, scope: { names: new Map(), parent: frame.scope } });
   switch (step.kind) {
-    case 'expression': value(step.expression); return null;
-    case 'declare': declare(step.binding, step.value === null ? undefined : value(step.value), frame); return null;
-    case 'return': return step.value === null ? unknown() : value(step.value);
-    case 'if': return runIf(runner, step, frame, inner);
-    case 'loop': runLoop(runner, step, frame); return null;
-    case 'try': inner(step.block); if (step.finalizer !== null) inner(step.finalizer); return null;
-    case 'switch': for (const steps of chosenCases(runner, step, frame)) inner(steps); return null;
-    case 'block': return inner(step.body);
-    default: return null;
+    case 'expression':
+      value(step.expression);
+      return null;
+    case 'declare':
+      declare(step.binding, step.value === null ? undefined : value(step.value), frame);
+      return null;
+    case 'return':
+      return step.value === null ? unknown() : value(step.value);
+    case 'if':
+      return runIf(runner, step, frame, inner);
+    case 'loop':
+      runLoop(runner, step, frame);
+      return null;
+    case 'try':
+      inner(step.block);
+      if (step.finalizer !== null) inner(step.finalizer);
+      return null;
+    case 'switch':
+      for (const steps of chosenCases(runner, step, frame)) inner(steps);
+      return null;
+    case 'block':
+      return inner(step.body);
+    default:
+      return null;
   }
 }
 
 /** A function that is hoisted, and what another module gives, are found by their facts. */
 function declare(binding: BindingFact, value: Value | undefined, { module, scope }: Frame): void {
-  if (value === undefined && binding.kind === 'name' && module.facts.declarations[binding.name]?.kind === 'function') return;
+  if (value === undefined && binding.kind === 'name' && module.facts.declarations[binding.name]?.kind === 'function')
+    return;
   if (value?.kind !== 'chain' || value.root !== 'require') bind(binding, value, scope);
 }
 
-function runIf(runner: Runner, { test, then, otherwise }: Extract<Step, { readonly kind: 'if' }>, frame: Frame, inner: (steps: readonly Step[]) => Value | null): Value | null {
+function runIf(
+  runner: Runner,
+  { test, then, otherwise }: Extract<Step, { readonly kind: 'if' }>,
+  frame: Frame,
+  inner: (steps: readonly Step[]) => Value | null,
+): Value | null {
   const asked = runner.ask(test, frame.module, gotBy(test, frame.scope));
   const answer = asked === 'unknown' || isConstant(test, frame) ? (truthOf(runner, test, frame) ?? asked) : asked;
   if (typeof answer === 'boolean') return inner(answer ? then : otherwise);
@@ -137,14 +169,22 @@ function gotBy(test: Expression, scope: Scope): string {
 }
 
 /** Where the cases are databases, that of the one in use; else any may be taken. */
-function chosenCases(runner: Runner, { labels, cases }: Extract<Step, { readonly kind: 'switch' }>, { module }: Frame): readonly (readonly Step[])[] {
+function chosenCases(
+  runner: Runner,
+  { labels, cases }: Extract<Step, { readonly kind: 'switch' }>,
+  { module }: Frame,
+): readonly (readonly Step[])[] {
   const answers = labels.map((label) => (label === null ? null : runner.ask(label, module)));
   if (!answers.some((answer) => typeof answer === 'boolean')) return cases;
   const taken = answers.indexOf(true);
   return cases.slice(taken < 0 ? answers.indexOf(null) : taken).slice(0, taken < 0 && !answers.includes(null) ? 0 : 1);
 }
 
-function runLoop(runner: Runner, { binding, over, head, body }: Extract<Step, { readonly kind: 'loop' }>, frame: Frame): void {
+function runLoop(
+  runner: Runner,
+  { binding, over, head, body }: Extract<Step, { readonly kind: 'loop' }>,
+  frame: Frame,
+): void {
   const list = over === null ? null : evaluate(runner, over, frame);
   for (const e of head) evaluate(runner, e, frame);
   const items = list?.kind === 'list' ? list.items : [unknown()];
@@ -159,8 +199,12 @@ function runLoop(runner: Runner, { binding, over, head, body }: Extract<Step, { 
 export function bind(binding: BindingFact, value: Value | undefined, scope: Scope): void {
   if (binding.kind === 'name') scope.names.set(binding.name, value ?? chainOf(binding.name));
   else if (binding.kind === 'object') {
-    for (const { key, binding: inner } of binding.properties) bind(inner, key !== null && value?.kind === 'fields' ? value.fields.get(key) : undefined, scope);
-  } else binding.items.forEach((item, index) => item !== null && bind(item, value?.kind === 'list' ? value.items[index] : undefined, scope));
+    for (const { key, binding: inner } of binding.properties)
+      bind(inner, key !== null && value?.kind === 'fields' ? value.fields.get(key) : undefined, scope);
+  } else
+    binding.items.forEach(
+      (item, index) => item !== null && bind(item, value?.kind === 'list' ? value.items[index] : undefined, scope),
+    );
 }
 
 export function closureOf(fact: FunctionFact, { module, scope }: Frame): Closure {

@@ -4,14 +4,28 @@ import type { Module } from './run.js';
 
 /** What an expression of a migration comes to, as far as the code alone tells. */
 export type Value =
-  | { readonly kind: 'text'; readonly text: string; /** Line that it begins in. */ readonly line: number; /** The file that the line is one of. */ readonly file?: string; /** Its line breaks are none of the file. */ readonly isOneLine?: boolean }
+  | {
+      readonly kind: 'text';
+      readonly text: string;
+      /** Line that it begins in. */ readonly line: number;
+      /** The file that the line is one of. */ readonly file?: string;
+      /** Its line breaks are none of the file. */ readonly isOneLine?: boolean;
+    }
   | { readonly kind: 'plain'; readonly value: number | boolean | null }
   | { readonly kind: 'list'; readonly items: readonly Value[] }
-  | { readonly kind: 'fields'; readonly fields: ReadonlyMap<string, Value>; /** Whether something unknown is mixed in. */ readonly isOpen: boolean }
+  | {
+      readonly kind: 'fields';
+      readonly fields: ReadonlyMap<string, Value>;
+      /** Whether something unknown is mixed in. */ readonly isOpen: boolean;
+    }
   | Made
   | Closure
   | Chain
-  | { readonly kind: 'unknown'; readonly text: string; /** It is what a file has that can't be told. */ readonly isFile?: boolean };
+  | {
+      readonly kind: 'unknown';
+      readonly text: string;
+      /** It is what a file has that can't be told. */ readonly isFile?: boolean;
+    };
 
 /** `new TableIndex({ … })`. */
 export interface Made {
@@ -63,7 +77,11 @@ export function toTexts(value: Value | undefined): string[] {
 }
 
 export function isNothing(value: Value | undefined): boolean {
-  return value === undefined || (value.kind === 'plain' && value.value === null) || (value.kind === 'chain' && value.root === 'undefined');
+  return (
+    value === undefined ||
+    (value.kind === 'plain' && value.value === null) ||
+    (value.kind === 'chain' && value.root === 'undefined')
+  );
 }
 
 /** The field of an object; undefined: it has none. An object that something unknown is mixed into has no field that is known to be missing. */
@@ -92,18 +110,27 @@ export function flag(value: Value | undefined, ...names: readonly string[]): boo
 /** Texts that a call is given as they are, in a list, or as the `text` or `sql` of an object. */
 export function rawTexts(value: Value): readonly Extract<Value, { readonly kind: 'text' }>[] {
   if (value.kind === 'list') return value.items.flatMap(rawTexts);
-  if (value.kind === 'fields') return [...value.fields].flatMap(([name, inner]) => (/^(?:text|sql|query|statement)$/.test(name) && inner.kind === 'text' ? [inner] : []));
+  if (value.kind === 'fields')
+    return [...value.fields].flatMap(([name, inner]) =>
+      /^(?:text|sql|query|statement)$/.test(name) && inner.kind === 'text' ? [inner] : [],
+    );
   return value.kind === 'text' ? [value] : [];
 }
 
 /** Every text in a value, also those inside of others. */
 export function textsIn(value: Value): readonly Extract<Value, { readonly kind: 'text' }>[] {
   switch (value.kind) {
-    case 'text': return [value];
-    case 'list': return value.items.flatMap(textsIn);
-    case 'fields': return [...value.fields.values()].flatMap(textsIn);
-    case 'made': return value.args.flatMap(textsIn);
-    case 'chain': return value.links.flatMap(({ args }) => (args ?? []).flatMap(textsIn));
-    default: return [];
+    case 'text':
+      return [value];
+    case 'list':
+      return value.items.flatMap(textsIn);
+    case 'fields':
+      return [...value.fields.values()].flatMap(textsIn);
+    case 'made':
+      return value.args.flatMap(textsIn);
+    case 'chain':
+      return value.links.flatMap(({ args }) => (args ?? []).flatMap(textsIn));
+    default:
+      return [];
   }
 }

@@ -10,7 +10,9 @@ export function readAlter(c: Cursor): readonly Change[] {
   if (c.accept('index')) return readAlterIndex(c);
   if (c.accept('type')) {
     const { name } = c.table();
-    return c.accept('add', 'value') ? [{ kind: 'define', what: 'enum', name, labels: textsIn(c.text()).slice(0, 1), isMore: true }] : [];
+    return c.accept('add', 'value')
+      ? [{ kind: 'define', what: 'enum', name, labels: textsIn(c.text()).slice(0, 1), isMore: true }]
+      : [];
   }
   c.oneOf('online', 'ignore');
   if (!c.accept('table') && !c.accept('view') && !c.accept('materialized', 'view')) return [];
@@ -41,7 +43,10 @@ function readAction(c: Cursor, table: TableName): Change[] {
   if (c.accept('set', 'unlogged')) return [{ kind: 'set-table', table, persistence: 'unlogged' }];
   if (c.accept('set', 'logged')) return [{ kind: 'set-table', table, persistence: 'permanent' }];
   if (c.accept('set', 'schema')) return [{ kind: 'rename-table', table, to: { schema: c.name(), name: table.name } }];
-  if (c.accept('convert', 'to')) return [{ kind: 'change-column', table, name: '*', change: { collation: tableOptions(c.text()).collation ?? null } }];
+  if (c.accept('convert', 'to'))
+    return [
+      { kind: 'change-column', table, name: '*', change: { collation: tableOptions(c.text()).collation ?? null } },
+    ];
   const { engine } = tableOptions(c.text());
   return engine === undefined ? [] : [{ kind: 'set-table', table, engine }];
 }
@@ -51,17 +56,32 @@ export function tableOptions(text: string): { readonly engine?: string; readonly
   const engine = /\bengine\s*=?\s*['"]?(\w+)/i.exec(text)?.[1];
   const collation = /\bcollate\s*=?\s*['"]?(\w+)/i.exec(text)?.[1];
   const charset = /\b(?:charset|character\s+set)\s*=?\s*['"]?(\w+)/i.exec(text)?.[1];
-  const sorted = collation ?? (charset === undefined ? undefined : charset === 'binary' ? 'binary' : `${charset} by default`);
+  const sorted =
+    collation ?? (charset === undefined ? undefined : charset === 'binary' ? 'binary' : `${charset} by default`);
   return { ...(engine === undefined ? {} : { engine }), ...(sorted === undefined ? {} : { collation: sorted }) };
 }
 
 function readAdd(c: Cursor, table: TableName): Change[] {
-  const adopted = /^(?:constraint\s+(["`]?)([\w$]+)\1\s+)?(unique|primary\s+key)\s+using\s+index\s+(["`]?)([\w$]+)\4/i.exec(c.text());
-  if (adopted !== null) return [{ kind: 'adopt-index', table, index: adopted[5] ?? '', name: adopted[2] ?? null, isPrimary: /^p/i.test(adopted[3] ?? ''), isDeferrable: /(?<!not\s)\bdeferrable\b/i.test(c.text()) }];
+  const adopted =
+    /^(?:constraint\s+(["`]?)([\w$]+)\1\s+)?(unique|primary\s+key)\s+using\s+index\s+(["`]?)([\w$]+)\4/i.exec(c.text());
+  if (adopted !== null)
+    return [
+      {
+        kind: 'adopt-index',
+        table,
+        index: adopted[5] ?? '',
+        name: adopted[2] ?? null,
+        isPrimary: /^p/i.test(adopted[3] ?? ''),
+        isDeferrable: /(?<!not\s)\bdeferrable\b/i.test(c.text()),
+      },
+    ];
   const written = c.text();
   if (/^partition\b/i.test(written)) return partitionsIn(written, table);
   const index = readTableIndex(c);
-  if (index !== undefined) return index === null ? [{ kind: 'set-beside', table, beside: constraintsIn(written, table) }] : [{ kind: 'add-index', table, index, isLenient: false }];
+  if (index !== undefined)
+    return index === null
+      ? [{ kind: 'set-beside', table, beside: constraintsIn(written, table) }]
+      : [{ kind: 'add-index', table, index, isLenient: false }];
   c.accept('column');
   c.accept('if', 'not', 'exists');
   const parts = c.is('(') ? c.group() : [c];
@@ -69,7 +89,10 @@ function readAdd(c: Cursor, table: TableName): Change[] {
     const own = part.text();
     const read = readColumn(part);
     const beside = constraintsIn(own, table, read.column.name);
-    return [{ kind: 'add-column', table, ...read }, ...(Object.keys(beside).length === 0 ? [] : [{ kind: 'set-beside', table, beside } as const])];
+    return [
+      { kind: 'add-column', table, ...read },
+      ...(Object.keys(beside).length === 0 ? [] : [{ kind: 'set-beside', table, beside } as const]),
+    ];
   });
 }
 
@@ -106,7 +129,13 @@ function readRename(c: Cursor, table: TableName): Change[] {
 function readAlterColumn(c: Cursor, table: TableName): Change[] {
   if (c.accept('index')) {
     const name = c.name();
-    return [{ kind: 'change-index', index: { table, name }, change: { isVisible: c.accept('visible') || c.accept('not', 'ignored') } }];
+    return [
+      {
+        kind: 'change-index',
+        index: { table, name },
+        change: { isVisible: c.accept('visible') || c.accept('not', 'ignored') },
+      },
+    ];
   }
   if (c.accept('constraint')) return [];
   c.accept('column');

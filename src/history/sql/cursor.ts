@@ -9,7 +9,11 @@ export class NotRead extends Error {}
 export class Cursor {
   private at = 0;
 
-  constructor(private readonly tokens: readonly Token[], readonly source: string, readonly dialect: Dialect) {}
+  constructor(
+    private readonly tokens: readonly Token[],
+    readonly source: string,
+    readonly dialect: Dialect,
+  ) {}
 
   /** Where in the source it begins. */
   get start(): number {
@@ -64,7 +68,13 @@ export class Cursor {
   name(): string {
     const token = this.skip();
     const next = this.peek();
-    if (token === undefined || token.kind === 'hole' || (token.kind !== 'word' && token.kind !== 'name') || (next?.kind === 'hole' && next.start === token.end)) throw new NotRead();
+    if (
+      token === undefined ||
+      token.kind === 'hole' ||
+      (token.kind !== 'word' && token.kind !== 'name') ||
+      (next?.kind === 'hole' && next.start === token.end)
+    )
+      throw new NotRead();
     return token.kind === 'word' && this.dialect === 'postgresql' ? token.text.toLowerCase() : token.text;
   }
 
@@ -110,7 +120,9 @@ export class Cursor {
   /** What was passed over since that position. */
   since(position: number): string {
     const [first, last] = [this.tokens[position], this.tokens[this.at - 1]];
-    return first === undefined || last === undefined || this.at <= position ? '' : this.source.slice(first.start, last.end);
+    return first === undefined || last === undefined || this.at <= position
+      ? ''
+      : this.source.slice(first.start, last.end);
   }
 
   /** As it is written, from here to the end. */

@@ -3,7 +3,31 @@ import { NotRead, type Cursor } from './cursor.js';
 import { readType } from './types.js';
 
 /** What may follow the type of a column. */
-const CONSTRAINTS = ['constraint', 'not', 'null', 'default', 'primary', 'unique', 'key', 'references', 'check', 'collate', 'character', 'charset', 'generated', 'as', 'auto_increment', 'autoincrement', 'on', 'comment', 'first', 'after', 'using', 'deferrable', 'invisible'];
+const CONSTRAINTS = [
+  'constraint',
+  'not',
+  'null',
+  'default',
+  'primary',
+  'unique',
+  'key',
+  'references',
+  'check',
+  'collate',
+  'character',
+  'charset',
+  'generated',
+  'as',
+  'auto_increment',
+  'autoincrement',
+  'on',
+  'comment',
+  'first',
+  'after',
+  'using',
+  'deferrable',
+  'invisible',
+];
 
 /** `name type …`, with the keys that it declares for itself. */
 export function readColumn(c: Cursor): { readonly column: Column; readonly indexes: readonly Index[] } {
@@ -15,7 +39,10 @@ export function readColumn(c: Cursor): { readonly column: Column; readonly index
 }
 
 /** What stands behind the type of a column. */
-export function readAttributes(c: Cursor, start: Column): { readonly column: Column; readonly indexes: readonly Index[] } {
+export function readAttributes(
+  c: Cursor,
+  start: Column,
+): { readonly column: Column; readonly indexes: readonly Index[] } {
   let column = start;
   let name: string | null = null;
   const indexes: Index[] = [];
@@ -31,18 +58,32 @@ export function readAttributes(c: Cursor, start: Column): { readonly column: Col
       add({ isPrimary: true });
       // SQLite lets a primary key be NULL, unless it is the number of the row.
       const isRowId = c.dialect === 'sqlite' && column.type === 'integer';
-      column = { ...column, notNull: column.notNull || c.dialect !== 'sqlite' || isRowId, ...(isRowId ? { default: 'rowid' } : {}) };
+      column = {
+        ...column,
+        notNull: column.notNull || c.dialect !== 'sqlite' || isRowId,
+        ...(isRowId ? { default: 'rowid' } : {}),
+      };
     } else if (c.accept('unique')) {
       c.accept('key');
       add({ nullsNotDistinct: c.accept('nulls', 'not', 'distinct') });
-    } else if (c.accept('deferrable')) indexes.splice(-1, 1, ...indexes.slice(-1).map((index) => ({ ...index, isDeferrable: true })));
+    } else if (c.accept('deferrable'))
+      indexes.splice(-1, 1, ...indexes.slice(-1).map((index) => ({ ...index, isDeferrable: true })));
     else if (c.accept('collate')) column = { ...column, collation: collationName(c) };
     else if (c.accept('character', 'set') || c.accept('charset')) {
       const charset = c.name().toLowerCase();
-      column = { ...column, collation: column.collation ?? (charset === 'binary' ? 'binary' : `${charset} by default`) };
-    } else if (c.accept('on', 'update', 'current_timestamp') || c.accept('on', 'update', 'now') || c.accept('on', 'update', 'localtimestamp')) column = { ...column, isSetOnUpdate: true };
+      column = {
+        ...column,
+        collation: column.collation ?? (charset === 'binary' ? 'binary' : `${charset} by default`),
+      };
+    } else if (
+      c.accept('on', 'update', 'current_timestamp') ||
+      c.accept('on', 'update', 'now') ||
+      c.accept('on', 'update', 'localtimestamp')
+    )
+      column = { ...column, isSetOnUpdate: true };
     else if (c.accept('default')) column = { ...column, default: readDefault(c) };
-    else if (c.oneOf('generated', 'auto_increment', 'autoincrement') !== null) column = { ...column, default: 'generated' };
+    else if (c.oneOf('generated', 'auto_increment', 'autoincrement') !== null)
+      column = { ...column, default: 'generated' };
     else if (c.is('(')) c.group();
     else c.skip();
   }
@@ -69,7 +110,8 @@ export function readDefault(c: Cursor): string | null {
 /** A value, a call, or something in brackets, with its casts. */
 function skipValue(c: Cursor): void {
   if (c.is('(')) c.group();
-  else if ((c.oneOf('interval', 'timestamp', 'date', '-') ?? c.skip()?.kind) !== undefined && c.peek()?.kind === 'text') c.skip();
+  else if ((c.oneOf('interval', 'timestamp', 'date', '-') ?? c.skip()?.kind) !== undefined && c.peek()?.kind === 'text')
+    c.skip();
   while (c.is('(') || c.is('::') || c.is('.')) {
     if (c.is('(')) c.group();
     else {
@@ -81,10 +123,24 @@ function skipValue(c: Cursor): void {
 
 /** A constraint or index among the columns of a table, or behind ADD; null: it is neither (CHECK, FOREIGN KEY …), undefined: it is a column. */
 export function readTableIndex(c: Cursor): Index | null | undefined {
-  let name = c.accept('constraint') ? (c.is('unique') || c.is('primary') || c.is('check') || c.is('foreign') ? null : c.name()) : null;
+  let name = c.accept('constraint')
+    ? c.is('unique') || c.is('primary') || c.is('check') || c.is('foreign')
+      ? null
+      : c.name()
+    : null;
   const isPrimary = c.is('primary', 'key');
   if (c.accept('exclude')) return readExclusion(c, name);
-  if (c.accept('check') || c.accept('foreign', 'key') || c.accept('like') || c.accept('period') || c.accept('fulltext') || c.accept('spatial') || c.accept('partition') || c.accept('vector')) return null;
+  if (
+    c.accept('check') ||
+    c.accept('foreign', 'key') ||
+    c.accept('like') ||
+    c.accept('period') ||
+    c.accept('fulltext') ||
+    c.accept('spatial') ||
+    c.accept('partition') ||
+    c.accept('vector')
+  )
+    return null;
   const isUnique = isPrimary || c.is('unique');
   const isPlain = !isUnique && (c.dialect === 'mysql' || c.dialect === 'mariadb') && (c.is('index') || c.is('key'));
   if (!isUnique && !isPlain) return undefined;
@@ -104,7 +160,9 @@ export function readTableIndex(c: Cursor): Index | null | undefined {
 function readExclusion(c: Cursor, name: string | null): Index | null {
   const method = c.accept('using') ? c.name().toLowerCase() : 'btree';
   const parts = c.group();
-  return parts.every((part) => /\bwith\s*=$/i.test(part.text())) ? indexOf(name, parts.map(readKey), { isConstraint: true, method, ...readIndexOptions(c) }) : null;
+  return parts.every((part) => /\bwith\s*=$/i.test(part.text()))
+    ? indexOf(name, parts.map(readKey), { isConstraint: true, method, ...readIndexOptions(c) })
+    : null;
 }
 
 /** What may stand behind the keys. */
@@ -132,11 +190,21 @@ export function readKey(c: Cursor): Key {
   const first = c.peek();
   const next = c.peek(1);
   if (first?.kind === 'hole') throw new NotRead();
-  const isColumn = (first?.kind === 'word' || first?.kind === 'name') && !(next?.text === '(' && !/^\(\s*\d+\s*\)/.test(text.slice(next.start - first.start))) && !(next?.kind === 'sign' && next.text !== '(');
+  const isColumn =
+    (first?.kind === 'word' || first?.kind === 'name') &&
+    !(next?.text === '(' && !/^\(\s*\d+\s*\)/.test(text.slice(next.start - first.start))) &&
+    !(next?.kind === 'sign' && next.text !== '(');
   const column = isColumn ? c.name() : null;
   const prefix = column !== null && c.is('(') ? Number(c.group()[0]?.text()) : null;
   if (column === null) c.skipTo('collate', 'asc', 'desc', 'nulls');
-  let key: Key = { column: column?.toLowerCase() ?? null, text: column ?? text, isDescending: false, nullsFirst: false, collation: null, prefix };
+  let key: Key = {
+    column: column?.toLowerCase() ?? null,
+    text: column ?? text,
+    isDescending: false,
+    nullsFirst: false,
+    collation: null,
+    prefix,
+  };
   while (!c.isDone) {
     if (c.accept('collate')) key = { ...key, collation: collationName(c) };
     else if (c.accept('desc')) key = { ...key, isDescending: true, nullsFirst: true };
@@ -149,6 +217,17 @@ export function readKey(c: Cursor): Key {
 
 /** A condition as PostgreSQL writes it, as far as the rules look at it. */
 export function predicateOf(written: string): string {
-  const plain = written.replace(/["`[\]](\w+)["`[\]]/g, '$1').replace(/\s+/g, ' ').replace(/\s*(<>|!=|=)\s*/g, ' $1 ').replaceAll(' != ', ' <> ').trim().replace(/^\((.*)\)$/, '$1').replace(/::(?:text|character varying|varchar)\b/g, '');
-  return plain.replace(/^(\(?)status\b/i, '$1status').replace(/\bstatus\s+in\s*\(([^)]*)\)/gi, 'status = ANY (ARRAY[$1])').replace(/\bstatus\s+not\s+in\s*\(([^)]*)\)/gi, 'status <> ALL (ARRAY[$1])').replace(/^status\s+is\s+not\s+null$/i, 'status IS NOT NULL');
+  const plain = written
+    .replace(/["`[\]](\w+)["`[\]]/g, '$1')
+    .replace(/\s+/g, ' ')
+    .replace(/\s*(<>|!=|=)\s*/g, ' $1 ')
+    .replaceAll(' != ', ' <> ')
+    .trim()
+    .replace(/^\((.*)\)$/, '$1')
+    .replace(/::(?:text|character varying|varchar)\b/g, '');
+  return plain
+    .replace(/^(\(?)status\b/i, '$1status')
+    .replace(/\bstatus\s+in\s*\(([^)]*)\)/gi, 'status = ANY (ARRAY[$1])')
+    .replace(/\bstatus\s+not\s+in\s*\(([^)]*)\)/gi, 'status <> ALL (ARRAY[$1])')
+    .replace(/^status\s+is\s+not\s+null$/i, 'status IS NOT NULL');
 }

@@ -1,6 +1,15 @@
 import type { LiveTable } from '../../schema/live.js';
 import type { Dialect } from '../../schema/tables.js';
-import { columnOf, indexOf, tableOf, type Change, type Column, type Index, type Pattern, type TableName } from '../changes.js';
+import {
+  columnOf,
+  indexOf,
+  tableOf,
+  type Change,
+  type Column,
+  type Index,
+  type Pattern,
+  type TableName,
+} from '../changes.js';
 import { withBeside, nothingBeside, type Beside } from '../beside.js';
 import { readAlter, tableOptions } from './alter.js';
 import { boundOf, constraintsIn, partitionsIn, readCreateBeside, readDropBeside, tableBeside } from './beside.js';
@@ -17,13 +26,23 @@ export function readStatement(statement: Statement, source: string, dialect: Dia
     if (c.accept('create')) return readCreate(c);
     if (c.accept('alter')) return readAlter(c);
     if (c.accept('drop')) return readDrop(c);
-    if (c.accept('rename', 'table')) return c.parts().map((part) => ({ kind: 'rename-table', table: part.table(), to: (part.accept('to'), part.table()) }));
+    if (c.accept('rename', 'table'))
+      return c
+        .parts()
+        .map((part) => ({ kind: 'rename-table', table: part.table(), to: (part.accept('to'), part.table()) }));
     if (c.accept('set', 'search_path')) return readSearchPath(c);
     if (c.accept('use')) return [{ kind: 'use-schema', schema: c.name() }];
     return readRoutine(c, statement, readStatement);
   } catch (error) {
     if (!(error instanceof NotRead)) throw error;
-    return [{ kind: 'unknown', table: null, text: statement.text, why: 'its SQL is put together at run time, or is none that is known' }];
+    return [
+      {
+        kind: 'unknown',
+        table: null,
+        text: statement.text,
+        why: 'its SQL is put together at run time, or is none that is known',
+      },
+    ];
   }
 }
 
@@ -48,13 +67,22 @@ function readCreate(c: Cursor): readonly Change[] {
   c.skipTo('view', 'domain', 'collation', 'as', '(');
   if (c.accept('view')) return readView(c, isMaterialized ? 'materialized view' : 'view');
   if (c.accept('domain')) return readDomain(c);
-  return c.accept('collation') && /deterministic\s*=\s*'?(?:false|off|0)/i.test(c.text()) ? [{ kind: 'define', what: 'loose-collation', name: (c.accept('if', 'not', 'exists'), c.table().name) }] : [];
+  return c.accept('collation') && /deterministic\s*=\s*'?(?:false|off|0)/i.test(c.text())
+    ? [{ kind: 'define', what: 'loose-collation', name: (c.accept('if', 'not', 'exists'), c.table().name) }]
+    : [];
 }
 
 function readDomain(c: Cursor): Change[] {
   const { name } = c.table();
   c.accept('as');
-  return [{ kind: 'define', what: 'domain', name, column: readAttributes(c, columnOf('', { ...readType(c), default: null })).column }];
+  return [
+    {
+      kind: 'define',
+      what: 'domain',
+      name,
+      column: readAttributes(c, columnOf('', { ...readType(c), default: null })).column,
+    },
+  ];
 }
 
 /** `SELECT * FROM table`, and nothing more: the columns are the table's. */
@@ -70,14 +98,40 @@ function readView(c: Cursor, kind: LiveTable['kind']): Change[] {
   c.skipTo('as');
   c.skip();
   const from = selectedFrom(c);
-  return [{ kind: 'create-table', table, isLenient: false, made: tableOf({ kind }), like: from === null ? null : { table: from, withIndexes: false, withNotNull: true } }];
+  return [
+    {
+      kind: 'create-table',
+      table,
+      isLenient: false,
+      made: tableOf({ kind }),
+      like: from === null ? null : { table: from, withIndexes: false, withNotNull: true },
+    },
+  ];
 }
 
 function readTable(c: Cursor, persistence: LiveTable['persistence']): Change[] {
   const isLenient = c.accept('if', 'not', 'exists');
   const table = c.table();
-  if (c.accept('partition', 'of')) return [{ kind: 'create-partition', of: c.table(), table, isUnlogged: persistence === 'unlogged', bound: boundOf(c.text()) }];
-  if (c.accept('like')) return [{ kind: 'create-table', table, isLenient, made: tableOf({ persistence }), like: { table: c.table(), withIndexes: true, withNotNull: true, withDefaults: true } }];
+  if (c.accept('partition', 'of'))
+    return [
+      {
+        kind: 'create-partition',
+        of: c.table(),
+        table,
+        isUnlogged: persistence === 'unlogged',
+        bound: boundOf(c.text()),
+      },
+    ];
+  if (c.accept('like'))
+    return [
+      {
+        kind: 'create-table',
+        table,
+        isLenient,
+        made: tableOf({ persistence }),
+        like: { table: c.table(), withIndexes: true, withNotNull: true, withDefaults: true },
+      },
+    ];
   const isMysql = c.dialect === 'mysql' || c.dialect === 'mariadb';
   const columns: Column[] = [];
   const indexes: Index[] = [];
@@ -88,7 +142,12 @@ function readTable(c: Cursor, persistence: LiveTable['persistence']): Change[] {
       const written = part.text();
       if (part.accept('like')) {
         const from = part.table();
-        like = { table: from, withIndexes: /including\s+(?:all|indexes)\b/i.test(part.text()) && !/excluding\s+indexes/i.test(part.text()), withNotNull: true, withDefaults: /including\s+(?:all|defaults)\b/i.test(part.text()) };
+        like = {
+          table: from,
+          withIndexes: /including\s+(?:all|indexes)\b/i.test(part.text()) && !/excluding\s+indexes/i.test(part.text()),
+          withNotNull: true,
+          withDefaults: /including\s+(?:all|defaults)\b/i.test(part.text()),
+        };
         continue;
       }
       const index = readTableIndex(part);
@@ -113,18 +172,33 @@ function readTable(c: Cursor, persistence: LiveTable['persistence']): Change[] {
   c.accept('as');
   if (c.is('(') || c.is('select')) {
     const from = selectedFrom(c.is('(') ? (c.skip(), c) : c);
-    if (from === null) return [{ kind: 'unknown', table, text: c.source.slice(c.start, c.end), why: 'it is made from a query' }];
+    if (from === null)
+      return [{ kind: 'unknown', table, text: c.source.slice(c.start, c.end), why: 'it is made from a query' }];
     like = { table: from, withIndexes: false, withNotNull: isMysql };
   }
   const keys = indexes.filter(({ isPrimary }) => isPrimary).flatMap((index) => index.keys.map(({ column }) => column));
   const isStrict = c.dialect !== 'sqlite' || /\bwithout\s+rowid\b/i.test(c.text());
-  return [{
-    kind: 'create-table', table, isLenient, like,
-    made: tableOf({
-      persistence, engine, collation, indexes, partitionKey, beside, kind: partitionKey.length > 0 ? 'partitioned table' : 'table',
-      columns: columns.map((column) => (isStrict && keys.includes(column.name) ? { ...column, notNull: true } : column)),
-    }),
-  }, ...parts];
+  return [
+    {
+      kind: 'create-table',
+      table,
+      isLenient,
+      like,
+      made: tableOf({
+        persistence,
+        engine,
+        collation,
+        indexes,
+        partitionKey,
+        beside,
+        kind: partitionKey.length > 0 ? 'partitioned table' : 'table',
+        columns: columns.map((column) =>
+          isStrict && keys.includes(column.name) ? { ...column, notNull: true } : column,
+        ),
+      }),
+    },
+    ...parts,
+  ];
 }
 
 /** A table that has the columns of others, and none of their keys. */
@@ -132,7 +206,11 @@ function heirOf(c: Cursor, table: TableName, parents: string): Change[] {
   const names = parents.split(',').map((parent) => parent.replace(/"/g, '').trim().split('.'));
   return [
     { kind: 'unknown', table, text: c.source.slice(c.start, c.end), why: 'it inherits from another table' },
-    ...names.map((parts): Change => ({ kind: 'set-beside', table: { schema: parts.length > 1 ? (parts[0] ?? null) : null, name: parts.at(-1) ?? '' }, beside: { heirs: [table.name] } })),
+    ...names.map((parts): Change => ({
+      kind: 'set-beside',
+      table: { schema: parts.length > 1 ? (parts[0] ?? null) : null, name: parts.at(-1) ?? '' },
+      beside: { heirs: [table.name] },
+    })),
   ];
 }
 
@@ -148,13 +226,28 @@ function readIndex(c: Cursor, isUnique: boolean): Change[] {
   const keys = c.group().map(readKey);
   const isMysql = c.dialect === 'mysql' || c.dialect === 'mariadb';
   // InnoDB makes a btree of whatever is asked for. An index on ONLY the parent is not valid before each partition has its own.
-  return [{ kind: 'add-index', table, isLenient, isConcurrent, index: indexOf(name, keys, { isUnique, isConstraint: isUnique && isMysql, method: isMysql ? 'btree' : method, isValid: !isOnly, ...readIndexOptions(c) }) }];
+  return [
+    {
+      kind: 'add-index',
+      table,
+      isLenient,
+      isConcurrent,
+      index: indexOf(name, keys, {
+        isUnique,
+        isConstraint: isUnique && isMysql,
+        method: isMysql ? 'btree' : method,
+        isValid: !isOnly,
+        ...readIndexOptions(c),
+      }),
+    },
+  ];
 }
 
 function readDrop(c: Cursor): readonly Change[] {
   const beside = readDropBeside(c);
   if (beside !== null) return beside;
-  const kind = c.oneOf('table', 'index', 'schema', 'view', 'database') ?? (c.accept('materialized', 'view') ? 'view' : null);
+  const kind =
+    c.oneOf('table', 'index', 'schema', 'view', 'database') ?? (c.accept('materialized', 'view') ? 'view' : null);
   if (kind === null) return [];
   const isConcurrent = c.accept('concurrently');
   c.accept('if', 'exists');
@@ -162,6 +255,10 @@ function readDrop(c: Cursor): readonly Change[] {
   return c.parts().map((part): Change => {
     const named = part.table();
     if (kind !== 'index') return { kind: 'drop-table', table: named };
-    return { kind: 'drop-index', isConcurrent, index: { name: named.name, schema: named.schema, table: part.accept('on') ? part.table() : null } };
+    return {
+      kind: 'drop-index',
+      isConcurrent,
+      index: { name: named.name, schema: named.schema, table: part.accept('on') ? part.table() : null },
+    };
   });
 }

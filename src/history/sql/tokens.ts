@@ -25,11 +25,17 @@ const shared = {
   sign: String.raw`::|<>|!=|<=|>=|[\d.]*\d|[^]`,
 };
 
-const patterns = { strict: pattern(String.raw`'(?:[^']|'')*'`), escaped: pattern(String.raw`'(?:[^'\\]|\\[^]|'')*'`, '|#[^\\n]*') };
+const patterns = {
+  strict: pattern(String.raw`'(?:[^']|'')*'`),
+  escaped: pattern(String.raw`'(?:[^'\\]|\\[^]|'')*'`, '|#[^\\n]*'),
+};
 
 function pattern(text: string, comment = ''): RegExp {
   const { space, block, hole, name, word, sign } = shared;
-  return new RegExp(String.raw`(?<space>${space}${comment})|(?<block>${block})|(?<text>[eE]'(?:[^'\\]|\\[^]|'')*'|${text})|(?<hole>${hole})|(?<name>${name})|(?<word>${word})|(?<sign>${sign})`, 'gimu');
+  return new RegExp(
+    String.raw`(?<space>${space}${comment})|(?<block>${block})|(?<text>[eE]'(?:[^'\\]|\\[^]|'')*'|${text})|(?<hole>${hole})|(?<name>${name})|(?<word>${word})|(?<sign>${sign})`,
+    'gimu',
+  );
 }
 
 /** The statements of a text. A `;` in the body of a trigger or a procedure ends none. */
@@ -51,7 +57,8 @@ export function statementsOf(text: string, dialect: Dialect): readonly Statement
     }
     if (isRoutine(tokens)) depth += word === 'begin' || word === 'case' ? 1 : word === 'end' && depth > 0 ? -1 : 0;
     // `END IF` ends no block, and has just been taken for the end of one.
-    if (depth >= 0 && /^(?:if|loop|while|repeat)$/.test(word) && isWord(tokens.at(-1), 'end') && isRoutine(tokens)) depth += 1;
+    if (depth >= 0 && /^(?:if|loop|while|repeat)$/.test(word) && isWord(tokens.at(-1), 'end') && isRoutine(tokens))
+      depth += 1;
     tokens.push(token);
     if (token.kind === 'block' && tokens.length === 1 && /^\s*delimiter/i.test(token.text)) close(token.end);
   }
@@ -60,7 +67,12 @@ export function statementsOf(text: string, dialect: Dialect): readonly Statement
 }
 
 function isRoutine(tokens: readonly Token[]): boolean {
-  return isWord(tokens[0], 'create') && tokens.slice(1, 9).some((token) => token.kind === 'word' && /^(?:trigger|procedure|function|event)$/i.test(token.text));
+  return (
+    isWord(tokens[0], 'create') &&
+    tokens
+      .slice(1, 9)
+      .some((token) => token.kind === 'word' && /^(?:trigger|procedure|function|event)$/i.test(token.text))
+  );
 }
 
 function isWord(token: Token | undefined, word: string): boolean {
@@ -71,9 +83,15 @@ function* tokensOf(text: string, dialect: Dialect): Generator<Token> {
   const isMysql = dialect === 'mysql' || dialect === 'mariadb';
   for (const { 0: whole, index: start, groups = {} } of text.matchAll(isMysql ? patterns.escaped : patterns.strict)) {
     if (groups['space'] !== undefined) continue;
-    const kind = (['block', 'text', 'hole', 'name', 'word'] as const).find((each) => groups[each] !== undefined) ?? 'sign';
+    const kind =
+      (['block', 'text', 'hole', 'name', 'word'] as const).find((each) => groups[each] !== undefined) ?? 'sign';
     const plain = kind === 'name' ? unquoted(whole) : whole;
-    yield { kind: kind === 'name' && plain.includes('${') ? 'hole' : kind, text: plain, start, end: start + whole.length };
+    yield {
+      kind: kind === 'name' && plain.includes('${') ? 'hole' : kind,
+      text: plain,
+      start,
+      end: start + whole.length,
+    };
   }
 }
 

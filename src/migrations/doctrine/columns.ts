@@ -15,11 +15,22 @@ export interface DoctrineColumn {
   readonly collation: readonly [charset: string, collation: string] | null;
 }
 
-export function doctrineColumns({ spec, options: { dialect } }: NewTable, types: DoctrineTypes): readonly DoctrineColumn[] {
+export function doctrineColumns(
+  { spec, options: { dialect } }: NewTable,
+  types: DoctrineTypes,
+): readonly DoctrineColumn[] {
   return spec.columns.map((column): DoctrineColumn => {
     const type = types.of(column);
     const isKey = spec.primaryKey.columns.includes(column.name);
-    return { name: column.name, property: column.property, type, isKey, isNullable: column.nullable, default: defaultOf(column, type), collation: isKey ? collationOf(column, dialect) : null };
+    return {
+      name: column.name,
+      property: column.property,
+      type,
+      isKey,
+      isNullable: column.nullable,
+      default: defaultOf(column, type),
+      collation: isKey ? collationOf(column, dialect) : null,
+    };
   });
 }
 

@@ -32,13 +32,30 @@ export interface EntityStyle {
 /** Text of the class. It maps just what the migration made, so that the next diff finds nothing to do. */
 export function entityText(input: EntityInput, { opening, indent, isTyped }: EntityStyle): string {
   const { table, columns, kind, uuidClass } = input;
-  const imports = [...(kind === 'xml' ? [] : ['Doctrine\\ORM\\Mapping as ORM']), ...(uuidClass === null ? [] : [uuidClass])];
+  const imports = [
+    ...(kind === 'xml' ? [] : ['Doctrine\\ORM\\Mapping as ORM']),
+    ...(uuidClass === null ? [] : [uuidClass]),
+  ];
   const members = [...columns.map((column) => property(column, input, isTyped)), constructor(columns, isTyped)];
   return [
-    `${opening}namespace ${input.namespace};`, '', ...imports.map((each) => `use ${each};`), ...(imports.length > 0 ? [''] : []),
-    ...classHead(input), `class ${entityClasses[table.spec.role]}`, '{',
-    members.map((lines) => lines.map((line) => (line === '' ? '' : line.replace(/^(?: {4})*/, (spaces) => indent.repeat(spaces.length / 4 + 1)))).join('\n')).join('\n\n'),
-    '}', '',
+    `${opening}namespace ${input.namespace};`,
+    '',
+    ...imports.map((each) => `use ${each};`),
+    ...(imports.length > 0 ? [''] : []),
+    ...classHead(input),
+    `class ${entityClasses[table.spec.role]}`,
+    '{',
+    members
+      .map((lines) =>
+        lines
+          .map((line) =>
+            line === '' ? '' : line.replace(/^(?: {4})*/, (spaces) => indent.repeat(spaces.length / 4 + 1)),
+          )
+          .join('\n'),
+      )
+      .join('\n\n'),
+    '}',
+    '',
   ].join('\n');
 }
 
@@ -50,12 +67,28 @@ function classHead({ table: { spec, options }, kind }: EntityInput): readonly st
   if (kind === 'xml') return ['/**', ` * ${purpose[spec.role]}`, ' */'];
   if (kind === 'attributes') {
     return [
-      '/**', ` * ${words}`, ' */', '#[ORM\\Entity]', `#[ORM\\Table(name: ${quoted(name)}${schema === null ? '' : `, schema: ${quoted(schema)}`})]`,
-      ...(index === null ? [] : [`#[ORM\\Index(name: ${quoted(mappedName(index))}, columns: [${keys.map(quoted).join(', ')}])]`]),
+      '/**',
+      ` * ${words}`,
+      ' */',
+      '#[ORM\\Entity]',
+      `#[ORM\\Table(name: ${quoted(name)}${schema === null ? '' : `, schema: ${quoted(schema)}`})]`,
+      ...(index === null
+        ? []
+        : [`#[ORM\\Index(name: ${quoted(mappedName(index))}, columns: [${keys.map(quoted).join(', ')}])]`]),
     ];
   }
-  const indexes = index === null ? '' : `, indexes={@ORM\\Index(name="${mappedName(index)}", columns={${keys.map((key) => `"${key}"`).join(', ')}})}`;
-  return ['/**', ` * ${words}`, ' *', ' * @ORM\\Entity', ` * @ORM\\Table(name="${name}"${schema === null ? '' : `, schema="${schema}"`}${indexes})`, ' */'];
+  const indexes =
+    index === null
+      ? ''
+      : `, indexes={@ORM\\Index(name="${mappedName(index)}", columns={${keys.map((key) => `"${key}"`).join(', ')}})}`;
+  return [
+    '/**',
+    ` * ${words}`,
+    ' *',
+    ' * @ORM\\Entity',
+    ` * @ORM\\Table(name="${name}"${schema === null ? '' : `, schema="${schema}"`}${indexes})`,
+    ' */',
+  ];
 }
 
 /** Types that Doctrine takes from the property's own. */
@@ -63,33 +96,76 @@ const inferred: readonly string[] = ['string', 'integer', 'datetime_immutable'];
 
 function property(column: DoctrineColumn, { kind, isUnderscored }: EntityInput, isTyped: boolean): readonly string[] {
   const { name, property: own, type, isKey, isNullable, default: fallback, collation } = column;
-  const settings: readonly (readonly [string, string | number | boolean | Readonly<Record<string, string | number>>])[] = [
-    ...(name === (isUnderscored ? own.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`) : own) ? [] : [['name', name] as const]),
+  const settings: readonly (readonly [
+    string,
+    string | number | boolean | Readonly<Record<string, string | number>>,
+  ])[] = [
+    ...(name === (isUnderscored ? own.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`) : own)
+      ? []
+      : [['name', name] as const]),
     ...(kind === 'attributes' && inferred.includes(type.name) ? [] : [['type', type.name] as const]),
     ...(type.length === null ? [] : [['length', type.length] as const]),
     ...(isNullable ? [['nullable', true] as const] : []),
-    ...(fallback === null && collation === null ? [] : [['options', { ...(fallback === null ? {} : { default: fallback }), ...(collation === null ? {} : { charset: collation[0], collation: collation[1] }) }] as const]),
+    ...(fallback === null && collation === null
+      ? []
+      : [
+          [
+            'options',
+            {
+              ...(fallback === null ? {} : { default: fallback }),
+              ...(collation === null ? {} : { charset: collation[0], collation: collation[1] }),
+            },
+          ] as const,
+        ]),
   ];
-  const documented = type.php === 'array' ? `array<string, mixed>${isNullable ? '|null' : ''}` : isTyped ? null : `${type.php}${isNullable ? '|null' : ''}`;
-  const start = typeof fallback === 'number' ? ` = ${fallback}` : fallback !== null && fallback !== 'CURRENT_TIMESTAMP' ? ` = ${quoted(fallback)}` : isNullable && isTyped ? ' = null' : '';
+  const documented =
+    type.php === 'array'
+      ? `array<string, mixed>${isNullable ? '|null' : ''}`
+      : isTyped
+        ? null
+        : `${type.php}${isNullable ? '|null' : ''}`;
+  const start =
+    typeof fallback === 'number'
+      ? ` = ${fallback}`
+      : fallback !== null && fallback !== 'CURRENT_TIMESTAMP'
+        ? ` = ${quoted(fallback)}`
+        : isNullable && isTyped
+          ? ' = null'
+          : '';
   const declaration = `public ${isTyped ? `${isNullable ? '?' : ''}${type.php} ` : ''}$${own}${start};`;
   if (kind === 'annotations') {
     const text = settings.map(([key, value]) => `${key}=${annotated(value)}`).join(', ');
-    return ['/**', ...(documented === null ? [] : [` * @var ${documented}`, ' *']), ...(isKey ? [' * @ORM\\Id'] : []), ` * @ORM\\Column(${text})`, ' */', declaration];
+    return [
+      '/**',
+      ...(documented === null ? [] : [` * @var ${documented}`, ' *']),
+      ...(isKey ? [' * @ORM\\Id'] : []),
+      ` * @ORM\\Column(${text})`,
+      ' */',
+      declaration,
+    ];
   }
   const text = settings.map(([key, value]) => `${key}: ${attributed(value)}`).join(', ');
-  const mapped = kind === 'xml' ? [] : [...(isKey ? ['#[ORM\\Id]'] : []), `#[ORM\\Column${text === '' ? '' : `(${text})`}]`];
+  const mapped =
+    kind === 'xml' ? [] : [...(isKey ? ['#[ORM\\Id]'] : []), `#[ORM\\Column${text === '' ? '' : `(${text})`}]`];
   return [...(documented === null ? [] : [`/** @var ${documented} */`]), ...mapped, declaration];
 }
 
 function attributed(value: string | number | boolean | Readonly<Record<string, string | number>>): string {
   if (typeof value === 'string') return quoted(value);
-  return typeof value === 'object' ? `[${Object.entries(value).map(([key, item]) => `${quoted(key)} => ${attributed(item)}`).join(', ')}]` : String(value);
+  return typeof value === 'object'
+    ? `[${Object.entries(value)
+        .map(([key, item]) => `${quoted(key)} => ${attributed(item)}`)
+        .join(', ')}]`
+    : String(value);
 }
 
 function annotated(value: string | number | boolean | Readonly<Record<string, string | number>>): string {
   if (typeof value === 'string') return `"${value}"`;
-  return typeof value === 'object' ? `{${Object.entries(value).map(([key, item]) => `"${key}": ${annotated(item)}`).join(', ')}}` : String(value);
+  return typeof value === 'object'
+    ? `{${Object.entries(value)
+        .map(([key, item]) => `"${key}": ${annotated(item)}`)
+        .join(', ')}}`
+    : String(value);
 }
 
 /** What has no default has to be given; times that the database would set are PHP's, as Doctrine names every column when it inserts. */
@@ -97,11 +173,15 @@ function constructor(columns: readonly DoctrineColumn[], isTyped: boolean): read
   const given = columns.filter(({ isNullable, default: fallback }) => !isNullable && fallback === null);
   const times = columns.filter(({ default: fallback }) => fallback === 'CURRENT_TIMESTAMP');
   return [
-    ...given.filter(({ type }) => type.php === 'array').flatMap(({ property: own }) => [`/** @param array<string, mixed> $${own} */`]),
+    ...given
+      .filter(({ type }) => type.php === 'array')
+      .flatMap(({ property: own }) => [`/** @param array<string, mixed> $${own} */`]),
     `public function __construct(${given.map(({ property: own, type }) => `${isTyped || type.php !== 'array' ? `${type.php} ` : 'array '}$${own}`).join(', ')})`,
     '{',
     ...given.map(({ property: own }) => `    $this->${own} = $${own};`),
-    ...(times.length === 0 ? [] : [`    ${times.map(({ property: own }) => `$this->${own} = `).join('')}new \\DateTimeImmutable();`]),
+    ...(times.length === 0
+      ? []
+      : [`    ${times.map(({ property: own }) => `$this->${own} = `).join('')}new \\DateTimeImmutable();`]),
     '}',
   ];
 }

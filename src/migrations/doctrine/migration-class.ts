@@ -35,7 +35,9 @@ export function classStyleOf(files: readonly MigrationSource[], dbal: number): C
 }
 
 /** Names that PHP's own `instanceof` takes in any case: DBAL has written them in several. */
-const platforms: Readonly<Record<Dialect, { readonly title: string; readonly name: string; readonly className: string }>> = {
+const platforms: Readonly<
+  Record<Dialect, { readonly title: string; readonly name: string; readonly className: string }>
+> = {
   postgresql: { title: 'PostgreSQL', name: 'postgresql', className: 'PostgreSQLPlatform' },
   mysql: { title: 'MySQL', name: 'mysql', className: 'MySQLPlatform' },
   mariadb: { title: 'MariaDB', name: 'mysql', className: 'MariaDBPlatform' },
@@ -62,11 +64,26 @@ interface Body {
 export function classText(input: ClassInput, style: ClassStyle): string {
   const { indent, base, asksForName } = style;
   const { className: platform, name, title } = platforms[input.dialect];
-  const method = (head: string, lines: readonly string[]): string => [`${indent}${head}`, `${indent}{`, ...lines.map((line) => (line === '' ? '' : `${indent}${indent}${line}`)), `${indent}}`].join('\n');
+  const method = (head: string, lines: readonly string[]): string =>
+    [
+      `${indent}${head}`,
+      `${indent}{`,
+      ...lines.map((line) => (line === '' ? '' : `${indent}${indent}${line}`)),
+      `${indent}}`,
+    ].join('\n');
   const found = `$this->connection->getDatabasePlatform()${asksForName ? `->getName() !== '${name}'` : ` instanceof ${platform}`}`;
   const check = `$this->abortIf(${asksForName ? found : `!${found}`}, 'This migration is written for ${title}.');`;
-  const body = ({ note, statements }: Body): readonly string[] => [check, '', `// ${note}`, ...statements.flatMap((statement) => addSql(statement, style))];
-  const imports = [...(asksForName ? [] : [`Doctrine\\DBAL\\Platforms\\${platform}`]), 'Doctrine\\DBAL\\Schema\\Schema', ...(base.includes('\\') && !base.startsWith('\\') ? [base] : [])];
+  const body = ({ note, statements }: Body): readonly string[] => [
+    check,
+    '',
+    `// ${note}`,
+    ...statements.flatMap((statement) => addSql(statement, style)),
+  ];
+  const imports = [
+    ...(asksForName ? [] : [`Doctrine\\DBAL\\Platforms\\${platform}`]),
+    'Doctrine\\DBAL\\Schema\\Schema',
+    ...(base.includes('\\') && !base.startsWith('\\') ? [base] : []),
+  ];
   const methods = [
     method('public function getDescription(): string', [`return ${quoted(input.description)};`]),
     ...(input.isTransactional ? [] : [method('public function isTransactional(): bool', ['return false;'])]),
@@ -74,9 +91,15 @@ export function classText(input: ClassInput, style: ClassStyle): string {
     method('public function down(Schema $schema): void', body(input.down)),
   ];
   return [
-    `${style.opening}namespace ${input.namespace};`, '',
-    ...imports.toSorted((a, b) => (a.toLowerCase() < b.toLowerCase() ? -1 : 1)).map((each) => `use ${each};`), '',
-    `${style.isFinal ? 'final ' : ''}class ${input.className} extends ${base.startsWith('\\') ? base : (base.split('\\').at(-1) ?? base)}`, '{', methods.join('\n\n'), '}', '',
+    `${style.opening}namespace ${input.namespace};`,
+    '',
+    ...imports.toSorted((a, b) => (a.toLowerCase() < b.toLowerCase() ? -1 : 1)).map((each) => `use ${each};`),
+    '',
+    `${style.isFinal ? 'final ' : ''}class ${input.className} extends ${base.startsWith('\\') ? base : (base.split('\\').at(-1) ?? base)}`,
+    '{',
+    methods.join('\n\n'),
+    '}',
+    '',
   ].join('\n');
 }
 
@@ -84,6 +107,14 @@ export function classText(input: ClassInput, style: ClassStyle): string {
 function addSql(statement: string, { isQuoted, indent }: ClassStyle): readonly string[] {
   const lines = statement.split('\n').map((line) => line.replace(/^ {2}/, indent));
   if (lines.length === 1) return [`$this->addSql(${quoted(statement)});`];
-  if (isQuoted && !statement.includes('--')) return [`$this->addSql(${quoted(statement.replace(/\(\n\s*/, '(').replace(/\n\)/, ')').replace(/\n\s*/g, ' '))});`];
+  if (isQuoted && !statement.includes('--'))
+    return [
+      `$this->addSql(${quoted(
+        statement
+          .replace(/\(\n\s*/, '(')
+          .replace(/\n\)/, ')')
+          .replace(/\n\s*/g, ' '),
+      )});`,
+    ];
   return ["$this->addSql(<<<'SQL'", ...lines.map((line) => `${indent}${line}`), 'SQL);'];
 }

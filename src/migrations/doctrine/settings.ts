@@ -18,14 +18,24 @@ export interface MigrationSettings {
 }
 
 export function migrationSettings(project: ToolProject): MigrationSettings {
-  const { file, content } = bundleSettings(project, 'doctrine_migrations') ?? ownSettings(project) ?? { file: joinPath(project.root, 'migrations.php'), content: {} };
-  const { migrations_paths: paths, dir_name: directory, namespace, migrations_directory: ownDirectory, migrations_namespace: ownNamespace, organize_migrations: organized } = content;
+  const { file, content } = bundleSettings(project, 'doctrine_migrations') ??
+    ownSettings(project) ?? { file: joinPath(project.root, 'migrations.php'), content: {} };
+  const {
+    migrations_paths: paths,
+    dir_name: directory,
+    namespace,
+    migrations_directory: ownDirectory,
+    migrations_namespace: ownNamespace,
+    organize_migrations: organized,
+  } = content;
   // The single pair is what version 2 has.
   const pairs = [...Object.entries(toObject(paths)), [namespace ?? ownNamespace, directory ?? ownDirectory] as const];
   return {
     rooms: pairs.flatMap(([name, folder]) => {
       const place = typeof folder === 'string' ? projectPath(project, folder, file) : null;
-      return typeof name !== 'string' || place === null ? [] : [{ namespace: name.replaceAll('\\\\', '\\'), directory: place }];
+      return typeof name !== 'string' || place === null
+        ? []
+        : [{ namespace: name.replaceAll('\\\\', '\\'), directory: place }];
     }),
     isTransactional: content['transactional'] !== false,
     folderFor(now) {
@@ -42,22 +52,43 @@ interface Settings {
 }
 
 /** What the YAML files of Symfony's configuration say under a key, those for one environment aside. */
-export function bundleSettings({ workspace, root }: ToolProject, key: 'doctrine' | 'doctrine_migrations'): Settings | null {
-  const files = workspace.files().filter((file) => isInFolder(file, root) && /(?:^|\/)config\/(?:packages\/)?[\w-]+\.ya?ml$/.test(file));
+export function bundleSettings(
+  { workspace, root }: ToolProject,
+  key: 'doctrine' | 'doctrine_migrations',
+): Settings | null {
+  const files = workspace
+    .files()
+    .filter((file) => isInFolder(file, root) && /(?:^|\/)config\/(?:packages\/)?[\w-]+\.ya?ml$/.test(file));
   for (const file of files) {
     const text = workspace.read(file) ?? '';
     if (new RegExp(`^${key}:`, 'm').test(text)) return { file, content: toObject(parseYaml(text)[key]) };
   }
-  const scripts = workspace.files().filter((file) => isInFolder(file, root) && file.endsWith(`config/packages/${key}.php`));
+  const scripts = workspace
+    .files()
+    .filter((file) => isInFolder(file, root) && file.endsWith(`config/packages/${key}.php`));
   return scripts.map((file) => ({ file, content: phpSettings(workspace.read(file) ?? '') }))[0] ?? null;
 }
 
 /** Without Symfony: `migrations.php`, `.yml`, `.yaml` or `.json`. */
 function ownSettings({ workspace, root }: ToolProject): Settings | null {
-  for (const name of ['migrations.php', 'migrations.yml', 'migrations.yaml', 'migrations.json', 'config/migrations.php']) {
+  for (const name of [
+    'migrations.php',
+    'migrations.yml',
+    'migrations.yaml',
+    'migrations.json',
+    'config/migrations.php',
+  ]) {
     const file = joinPath(root, name);
     const text = workspace.read(file);
-    if (text !== null) return { file, content: name.endsWith('.php') ? phpSettings(text) : name.endsWith('.json') ? toObject(parseLooseJson(text)) : parseYaml(text) };
+    if (text !== null)
+      return {
+        file,
+        content: name.endsWith('.php')
+          ? phpSettings(text)
+          : name.endsWith('.json')
+            ? toObject(parseLooseJson(text))
+            : parseYaml(text),
+      };
   }
   return null;
 }
@@ -65,10 +96,19 @@ function ownSettings({ workspace, root }: ToolProject): Settings | null {
 /** The texts of a PHP array that matter here: code is not run. */
 function phpSettings(text: string): JsonObject {
   const list = /['"]migrations_paths['"]\s*=>\s*(?:\[|array\()([^\])]*)/.exec(text)?.[1] ?? '';
-  const pairs = [...list.matchAll(/['"]([\w\\]+)['"]\s*=>\s*(?:__DIR__\s*\.\s*)?['"]([^'"]+)['"]/g)].map(([, namespace = '', folder = '']) => [namespace, folder.replace(/^\/(?=\w)/, './')]);
-  const calls = [...text.matchAll(/->migrationsPath\(\s*['"]([\w\\]+)['"]\s*,\s*['"]([^'"]+)['"]/g)].map(([, namespace = '', folder = '']) => [namespace, folder]);
-  const value = (key: string): string | undefined => new RegExp(`['"]${key}['"]\\s*=>\\s*['"]?([\\w-]+)`).exec(text)?.[1];
-  return { migrations_paths: Object.fromEntries([...pairs, ...calls]), transactional: value('transactional') !== 'false', organize_migrations: value('organize_migrations') };
+  const pairs = [...list.matchAll(/['"]([\w\\]+)['"]\s*=>\s*(?:__DIR__\s*\.\s*)?['"]([^'"]+)['"]/g)].map(
+    ([, namespace = '', folder = '']) => [namespace, folder.replace(/^\/(?=\w)/, './')],
+  );
+  const calls = [...text.matchAll(/->migrationsPath\(\s*['"]([\w\\]+)['"]\s*,\s*['"]([^'"]+)['"]/g)].map(
+    ([, namespace = '', folder = '']) => [namespace, folder],
+  );
+  const value = (key: string): string | undefined =>
+    new RegExp(`['"]${key}['"]\\s*=>\\s*['"]?([\\w-]+)`).exec(text)?.[1];
+  return {
+    migrations_paths: Object.fromEntries([...pairs, ...calls]),
+    transactional: value('transactional') !== 'false',
+    organize_migrations: value('organize_migrations'),
+  };
 }
 
 function parseYaml(text: string): JsonObject {

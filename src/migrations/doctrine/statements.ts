@@ -16,11 +16,18 @@ export function mappedName(name: string): string {
 const isPlain = (name: string): boolean => name === name.toLowerCase();
 
 /** What `doctrine:migrations:diff` would write for the entity; each may have several lines. */
-export function doctrineStatements(table: NewTable, columns: readonly DoctrineColumn[], hasComments: boolean): { readonly up: readonly string[]; readonly down: readonly string[] } {
+export function doctrineStatements(
+  table: NewTable,
+  columns: readonly DoctrineColumn[],
+  hasComments: boolean,
+): { readonly up: readonly string[]; readonly down: readonly string[] } {
   const { spec, options } = table;
   const { dialect } = options;
-  const name = [...(options.schema === null ? [] : [options.schema]), options.name].map((part) => sqlName(part, dialect)).join('.');
-  const commentOf = ({ type }: DoctrineColumn): string | null => (hasComments && type.commented.includes(dialect) ? `(DC2Type:${type.name})` : null);
+  const name = [...(options.schema === null ? [] : [options.schema]), options.name]
+    .map((part) => sqlName(part, dialect))
+    .join('.');
+  const commentOf = ({ type }: DoctrineColumn): string | null =>
+    hasComments && type.commented.includes(dialect) ? `(DC2Type:${type.name})` : null;
   const lines = columns.map((column) => {
     const comment = commentOf(column);
     const text = declaration(column, dialect);
@@ -29,19 +36,35 @@ export function doctrineStatements(table: NewTable, columns: readonly DoctrineCo
     return dialect === 'sqlite' ? `${text}, --${comment}` : `${text} COMMENT '${comment}',`;
   });
   const index = indexName(spec, options.name);
-  const comments = dialect === 'postgresql' ? columns.flatMap((column) => (commentOf(column) === null ? [] : [`COMMENT ON COLUMN ${name}.${column.name} IS '${commentOf(column)}'`])) : [];
+  const comments =
+    dialect === 'postgresql'
+      ? columns.flatMap((column) =>
+          commentOf(column) === null ? [] : [`COMMENT ON COLUMN ${name}.${column.name} IS '${commentOf(column)}'`],
+        )
+      : [];
   return {
     up: [
       `CREATE TABLE ${name} (\n${[...lines, `PRIMARY KEY (${spec.primaryKey.columns.join(', ')})`].map((line) => `  ${line}`).join('\n')}\n)${dialect === 'postgresql' ? storageText(spec, options) : dialect === 'sqlite' ? '' : ' ENGINE=InnoDB'}`,
-      ...(index === null ? [] : [`CREATE INDEX ${sqlName(index, dialect)} ON ${name} (${indexColumns(spec, options).join(', ')})`]),
+      ...(index === null
+        ? []
+        : [`CREATE INDEX ${sqlName(index, dialect)} ON ${name} (${indexColumns(spec, options).join(', ')})`]),
       ...comments,
     ],
     down: [`DROP TABLE ${name}`],
   };
 }
 
-function declaration({ name, type, isNullable, default: fallback, collation }: DoctrineColumn, dialect: Dialect): string {
-  const value = fallback === null ? (isNullable ? ' DEFAULT NULL' : '') : ` DEFAULT ${typeof fallback === 'number' || fallback === 'CURRENT_TIMESTAMP' ? fallback : `'${fallback}'`}`;
-  const [charset, order] = collation === null ? ['', ''] : [` CHARACTER SET ${collation[0]}`, ` COLLATE ${collation[1]}`];
+function declaration(
+  { name, type, isNullable, default: fallback, collation }: DoctrineColumn,
+  dialect: Dialect,
+): string {
+  const value =
+    fallback === null
+      ? isNullable
+        ? ' DEFAULT NULL'
+        : ''
+      : ` DEFAULT ${typeof fallback === 'number' || fallback === 'CURRENT_TIMESTAMP' ? fallback : `'${fallback}'`}`;
+  const [charset, order] =
+    collation === null ? ['', ''] : [` CHARACTER SET ${collation[0]}`, ` COLLATE ${collation[1]}`];
   return `${name} ${type.sql[dialect]}${charset}${value}${isNullable ? '' : ' NOT NULL'}${order}`;
 }

@@ -26,11 +26,28 @@ export interface DoctrineTypes {
 }
 
 const everywhere: readonly Dialect[] = ['postgresql', 'mysql', 'mariadb', 'sqlite'];
-const sql = (postgresql: string, mysql: string, sqlite: string, mariadb = mysql): PerDatabase => ({ postgresql, mysql, mariadb, sqlite });
+const sql = (postgresql: string, mysql: string, sqlite: string, mariadb = mysql): PerDatabase => ({
+  postgresql,
+  mysql,
+  mariadb,
+  sqlite,
+});
 
 const plain: Readonly<Record<string, DoctrineType>> = {
-  jsonb: { name: 'json', length: null, php: 'array', sql: sql('JSON', 'JSON', 'CLOB'), commented: ['mariadb', 'sqlite'] },
-  'timestamp with time zone': { name: 'datetime_immutable', length: null, php: '\\DateTimeImmutable', sql: sql('TIMESTAMP(0) WITHOUT TIME ZONE', 'DATETIME', 'DATETIME'), commented: everywhere },
+  jsonb: {
+    name: 'json',
+    length: null,
+    php: 'array',
+    sql: sql('JSON', 'JSON', 'CLOB'),
+    commented: ['mariadb', 'sqlite'],
+  },
+  'timestamp with time zone': {
+    name: 'datetime_immutable',
+    length: null,
+    php: '\\DateTimeImmutable',
+    sql: sql('TIMESTAMP(0) WITHOUT TIME ZONE', 'DATETIME', 'DATETIME'),
+    commented: everywhere,
+  },
   integer: { name: 'integer', length: null, php: 'int', sql: sql('INT', 'INT', 'INTEGER'), commented: [] },
   text: { name: 'text', length: null, php: 'string', sql: sql('TEXT', 'LONGTEXT', 'CLOB'), commented: [] },
 };
@@ -43,11 +60,20 @@ export function doctrineTypes(project: ToolProject, dialect: Dialect): DoctrineT
   const hasPlainJson = major > 3 || (major === 3 && minor >= 7);
   return {
     uuidClass: uuid.uuidClass,
-    hasComments: major < 4 && toObject(toObject(bundleSettings(project, 'doctrine')?.content)['dbal'])['disable_type_comments'] !== true,
+    hasComments:
+      major < 4 &&
+      toObject(toObject(bundleSettings(project, 'doctrine')?.content)['dbal'])['disable_type_comments'] !== true,
     of({ type: { postgresql } }) {
       if (postgresql === 'uuid') return uuid.type;
       const length = Number(/^character varying\((\d+)\)$/.exec(postgresql)?.[1] ?? 0);
-      if (length > 0) return { name: 'string', length, php: 'string', sql: sql(`VARCHAR(${length})`, `VARCHAR(${length})`, `VARCHAR(${length})`), commented: [] };
+      if (length > 0)
+        return {
+          name: 'string',
+          length,
+          php: 'string',
+          sql: sql(`VARCHAR(${length})`, `VARCHAR(${length})`, `VARCHAR(${length})`),
+          commented: [],
+        };
       const type = plain[postgresql];
       if (type === undefined) throw new Error(`no type of Doctrine for '${postgresql}'`);
       return type.name === 'json' && !hasPlainJson ? { ...type, sql: { ...type.sql, mariadb: 'LONGTEXT' } } : type;
@@ -56,7 +82,10 @@ export function doctrineTypes(project: ToolProject, dialect: Dialect): DoctrineT
 }
 
 /** ORM 3 runs on DBAL 3 and 4: new projects have the later one. */
-export function dbalVersion({ workspace, root }: Pick<ToolProject, 'workspace' | 'root'>): readonly [major: number, minor: number] {
+export function dbalVersion({
+  workspace,
+  root,
+}: Pick<ToolProject, 'workspace' | 'root'>): readonly [major: number, minor: number] {
   const orm = composerVersion(workspace, root, 'doctrine/orm');
   return composerVersion(workspace, root, 'doctrine/dbal') ?? (orm !== null && orm[0] < 3 ? [3, 10] : [4, 0]);
 }
@@ -73,14 +102,37 @@ const text = sql('UUID', 'CHAR(36)', 'CHAR(36)');
 function uuidType(project: ToolProject, dialect: Dialect): UuidType | Reason {
   const { dependencies } = project;
   const isMysql = dialect === 'mysql' || dialect === 'mariadb';
-  const type = (name: string, php: string, given: PerDatabase, commented = everywhere): DoctrineType => ({ name, length: null, php, sql: given, commented });
-  if (dependencies.has('symfony/uid')) return { uuidClass: 'Symfony\\Component\\Uid\\Uuid', type: type('uuid', 'Uuid', bytes) };
+  const type = (name: string, php: string, given: PerDatabase, commented = everywhere): DoctrineType => ({
+    name,
+    length: null,
+    php,
+    sql: given,
+    commented,
+  });
+  if (dependencies.has('symfony/uid'))
+    return { uuidClass: 'Symfony\\Component\\Uid\\Uuid', type: type('uuid', 'Uuid', bytes) };
   if (dependencies.has('ramsey/uuid-doctrine')) {
     const wanted = isMysql ? 'UuidBinaryType' : 'UuidType';
-    const registered = Object.entries(toObject(toObject(bundleSettings(project, 'doctrine')?.content['dbal'])['types'])).find(([, value]) => String(typeof value === 'string' ? value : toObject(value)['class']).endsWith(`\\${wanted}`));
-    if (registered !== undefined) return { uuidClass: 'Ramsey\\Uuid\\UuidInterface', type: type(registered[0], 'UuidInterface', isMysql ? bytes : text) };
-    if (isMysql) return { code: 'uuid-type', message: "Ids are kept as their 16 bytes, and no type of Doctrine's settings does that. Add 'uuid_binary: Ramsey\\Uuid\\Doctrine\\UuidBinaryType' to 'doctrine.dbal.types'." };
+    const registered = Object.entries(
+      toObject(toObject(bundleSettings(project, 'doctrine')?.content['dbal'])['types']),
+    ).find(([, value]) => String(typeof value === 'string' ? value : toObject(value)['class']).endsWith(`\\${wanted}`));
+    if (registered !== undefined)
+      return {
+        uuidClass: 'Ramsey\\Uuid\\UuidInterface',
+        type: type(registered[0], 'UuidInterface', isMysql ? bytes : text),
+      };
+    if (isMysql)
+      return {
+        code: 'uuid-type',
+        message:
+          "Ids are kept as their 16 bytes, and no type of Doctrine's settings does that. Add 'uuid_binary: Ramsey\\Uuid\\Doctrine\\UuidBinaryType' to 'doctrine.dbal.types'.",
+      };
   }
-  if (isMysql) return { code: 'uuid-type', message: "Ids are kept as their 16 bytes, and Doctrine's own type 'guid' keeps texts there, which count as different when just their case is. Run 'composer require symfony/uid' first." };
+  if (isMysql)
+    return {
+      code: 'uuid-type',
+      message:
+        "Ids are kept as their 16 bytes, and Doctrine's own type 'guid' keeps texts there, which count as different when just their case is. Run 'composer require symfony/uid' first.",
+    };
   return { uuidClass: null, type: type('guid', 'string', text, ['sqlite']) };
 }

@@ -30,8 +30,11 @@ export const drizzleTool: MigrationTool = {
   find(project) {
     if (!project.dependencies.has('drizzle-kit') && !project.dependencies.has('drizzle-orm')) return null;
     const config = readConfig(project);
-    const journal = project.workspace.files().find((file) => isInFolder(file, project.root) && file.endsWith('/meta/_journal.json'));
-    const directory = config?.out ?? (journal === undefined ? joinPath(project.root, 'drizzle') : joinPath(journal, '../..'));
+    const journal = project.workspace
+      .files()
+      .find((file) => isInFolder(file, project.root) && file.endsWith('/meta/_journal.json'));
+    const directory =
+      config?.out ?? (journal === undefined ? joinPath(project.root, 'drizzle') : joinPath(journal, '../..'));
     return { directory, files: sourcesIn(project.workspace, directory, isOne), database: config?.database ?? null };
   },
   write(migration, found, project) {
@@ -59,10 +62,18 @@ function planOf(migration: NewMigration, found: FoundTool, project: ToolProject)
   if (obstacle !== null || config?.schema == null) return obstacle ?? { code: 'no-drizzle-config', message: '' };
   // pgSchema('public') throws: a table without a schema is in it.
   const schema = options.schema === 'public' ? null : options.schema;
-  if (schema !== null && options.dialect !== 'postgresql') return { code: 'schema-not-supported', message: `Drizzle's tables have a schema on PostgreSQL only; 'tables' in outboxify.json names '${schema}'.` };
+  if (schema !== null && options.dialect !== 'postgresql')
+    return {
+      code: 'schema-not-supported',
+      message: `Drizzle's tables have a schema on PostgreSQL only; 'tables' in outboxify.json names '${schema}'.`,
+    };
   const table: NewTable = { spec: withBytes(migration.table.spec), options: { ...options, schema } };
   const files = schemaFiles(workspace, config.schema);
-  const byKit: Reason = { code: 'run-drizzle-kit', message: "Run 'drizzle-kit push', or 'drizzle-kit generate' and 'drizzle-kit migrate': the table is in the schema, and the migration is drizzle-kit's to write." };
+  const byKit: Reason = {
+    code: 'run-drizzle-kit',
+    message:
+      "Run 'drizzle-kit push', or 'drizzle-kit generate' and 'drizzle-kit migrate': the table is in the schema, and the migration is drizzle-kit's to write.",
+  };
   const isDeclared = new RegExp(String.raw`[tT]able\w*\s*\(\s*['"\x60]${options.name.replaceAll('$', '\\$')}['"\x60]`);
   if (files.some(({ text }) => isDeclared.test(text))) return { schema: [], migration: null, followUps: [byKit] };
   const place = placeFor(workspace, config.schema, options.name);
@@ -70,7 +81,9 @@ function planOf(migration: NewMigration, found: FoundTool, project: ToolProject)
   const changes = schemaChanges(workspace, table, place, files);
   if ('code' in changes) return changes;
   const journal = recordOf(workspace, found.directory);
-  return journal === null ? { schema: changes, migration: null, followUps: [byKit] } : { schema: changes, migration: withRecord({ ...migration, table }, found, journal), followUps: [] };
+  return journal === null
+    ? { schema: changes, migration: null, followUps: [byKit] }
+    : { schema: changes, migration: withRecord({ ...migration, table }, found, journal), followUps: [] };
 }
 
 /** What drizzle-kit keeps beside the migrations. */
@@ -86,27 +99,48 @@ function recordOf(workspace: Workspace, directory: string): DrizzleRecord | null
   const file = joinPath(directory, 'meta/_journal.json');
   const text = workspace.read(file);
   const { entries } = toObject(parseLooseJson(text ?? ''));
-  const last = workspace.files().filter((each) => path.posix.dirname(each) === joinPath(directory, 'meta') && each.endsWith('_snapshot.json')).sort().at(-1);
+  const last = workspace
+    .files()
+    .filter((each) => path.posix.dirname(each) === joinPath(directory, 'meta') && each.endsWith('_snapshot.json'))
+    .sort()
+    .at(-1);
   const snapshot = toObject(parseLooseJson((last === undefined ? null : workspace.read(last)) ?? ''));
   if (text === null || knownVersions[String(snapshot['dialect'])] !== snapshot['version']) return null;
   return { file, text, entries: Array.isArray(entries) ? entries.map(toObject) : [], snapshot };
 }
 
-function withRecord(migration: NewMigration, found: FoundTool, { file, text, entries, snapshot }: DrizzleRecord): NonNullable<DrizzlePlan['migration']> {
+function withRecord(
+  migration: NewMigration,
+  found: FoundTool,
+  { file, text, entries, snapshot }: DrizzleRecord,
+): NonNullable<DrizzlePlan['migration']> {
   const last = entries.at(-1);
   // A migration is run when it is younger than the last one that ran.
   const when = Math.max(migration.now, Number(last?.['when'] ?? 0) + 1);
-  const tag = nextName(found.files, migration, { prefix: '', version: 'number', width: 4, separator: '_', words: 'snake' }).split('/').at(-1) ?? '';
+  const tag =
+    nextName(found.files, migration, { prefix: '', version: 'number', width: 4, separator: '_', words: 'snake' })
+      .split('/')
+      .at(-1) ?? '';
   const breakpoints = last?.['breakpoints'] !== false;
   const { schema } = migration.table.options;
   const isNewSchema = schema !== null && toObject(snapshot['schemas'])[schema] === undefined;
-  const statements = [...(isNewSchema ? [`CREATE SCHEMA IF NOT EXISTS "${schema}"`] : []), ...createStatements(migration.table.spec, migration.table.options)];
+  const statements = [
+    ...(isNewSchema ? [`CREATE SCHEMA IF NOT EXISTS "${schema}"`] : []),
+    ...createStatements(migration.table.spec, migration.table.options),
+  ];
   const entry = { idx: Number(last?.['idx'] ?? -1) + 1, version: snapshot['version'], when, tag, breakpoints };
   return {
-    sql: { file: joinPath(found.directory, `${tag}.sql`), content: `-- ${migration.notes.up}\n${statements.map((statement) => `${statement};`).join(breakpoints ? '--> statement-breakpoint\n' : '\n')}\n` },
+    sql: {
+      file: joinPath(found.directory, `${tag}.sql`),
+      content: `-- ${migration.notes.up}\n${statements.map((statement) => `${statement};`).join(breakpoints ? '--> statement-breakpoint\n' : '\n')}\n`,
+    },
     record: [
       { file, before: text, after: editJson(text, ['entries', entries.length], entry, { isInsertion: true }) },
-      { file: joinPath(found.directory, `meta/${/^\d*/.exec(tag)?.[0] ?? ''}_snapshot.json`), before: null, after: JSON.stringify(nextSnapshot(snapshot, migration.table, when), null, 2) },
+      {
+        file: joinPath(found.directory, `meta/${/^\d*/.exec(tag)?.[0] ?? ''}_snapshot.json`),
+        before: null,
+        after: JSON.stringify(nextSnapshot(snapshot, migration.table, when), null, 2),
+      },
     ],
   };
 }

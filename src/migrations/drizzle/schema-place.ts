@@ -23,7 +23,10 @@ const handsOn = /^export\s+\*\s+from\s+(['"])(\.[^'"]*)\1/m;
 
 /** The files that drizzle-kit reads for these paths of its configuration: files, folders and globs. */
 export function schemaFiles(workspace: Workspace, paths: readonly string[]): readonly MigrationSource[] {
-  return workspace.files().filter((file) => isScript(file) && paths.some((each) => isRead(each, file))).map((file) => ({ file, text: workspace.read(file) ?? '' }));
+  return workspace
+    .files()
+    .filter((file) => isScript(file) && paths.some((each) => isRead(each, file)))
+    .map((file) => ({ file, text: workspace.read(file) ?? '' }));
 }
 
 /** Of a folder, drizzle-kit reads the files that lie directly in it. */
@@ -36,14 +39,22 @@ export function placeFor(workspace: Workspace, paths: readonly string[], table: 
   const files = schemaFiles(workspace, paths);
   const [largest] = files.filter(declaresTables).sort((a, b) => b.text.length - a.text.length);
   const [only] = files;
-  if (only === undefined) return { code: 'no-drizzle-schema', message: `No schema file was found at ${paths.map((each) => `'${each}'`).join(', ')}, where the configuration of Drizzle looks for it.` };
+  if (only === undefined)
+    return {
+      code: 'no-drizzle-schema',
+      message: `No schema file was found at ${paths.map((each) => `'${each}'`).join(', ')}, where the configuration of Drizzle looks for it.`,
+    };
   if (largest === undefined) return besideHandedOn(workspace, files, table);
   const isListed = paths.every((each) => workspace.files().includes(each));
   if (isListed) return { file: largest.file, isNew: false, barrel: null, like: largest };
   const folder = path.posix.dirname(largest.file);
   const neighbours = files.filter(({ file }) => path.posix.dirname(file) === folder);
   const file = joinPath(folder, `${fileWords(table, neighbours)}${endingOf(neighbours.filter(declaresTables))}`);
-  if (!paths.some((each) => isRead(each, file))) return { code: 'schema-pattern', message: `A new file '${file}' would not be read by Drizzle, whose configuration looks at ${paths.map((each) => `'${each}'`).join(', ')}. Let it take such a file in.` };
+  if (!paths.some((each) => isRead(each, file)))
+    return {
+      code: 'schema-pattern',
+      message: `A new file '${file}' would not be read by Drizzle, whose configuration looks at ${paths.map((each) => `'${each}'`).join(', ')}. Let it take such a file in.`,
+    };
   return { file, isNew: workspace.read(file) === null, barrel: barrelIn(workspace, folder), like: largest };
 }
 
@@ -51,29 +62,53 @@ export function placeFor(workspace: Workspace, paths: readonly string[], table: 
 function besideHandedOn(workspace: Workspace, files: readonly MigrationSource[], table: string): SchemaPlace | Reason {
   for (const barrel of files) {
     const target = handsOn.exec(barrel.text)?.[2];
-    const base = target === undefined ? null : joinPath(path.posix.dirname(barrel.file), target.replace(/\.[cm]?js$/, ''));
-    const like = base === null ? undefined : workspace.files().find((file) => isScript(file) && (file.replace(/\.[cm]?[jt]s$/, '') === base || isInFolder(file, base)));
+    const base =
+      target === undefined ? null : joinPath(path.posix.dirname(barrel.file), target.replace(/\.[cm]?js$/, ''));
+    const like =
+      base === null
+        ? undefined
+        : workspace
+            .files()
+            .find((file) => isScript(file) && (file.replace(/\.[cm]?[jt]s$/, '') === base || isInFolder(file, base)));
     if (like === undefined) continue;
     const neighbours = [{ file: like, text: workspace.read(like) ?? '' }];
     const file = joinPath(path.posix.dirname(like), `${fileWords(table, neighbours)}${endingOf(neighbours)}`);
     return { file, isNew: workspace.read(file) === null, barrel: barrel.file, like: neighbours[0] ?? barrel };
   }
-  return { code: 'no-drizzle-schema', message: `No table was found in ${files.map(({ file }) => `'${file}'`).join(', ')}, so it is not known where this one belongs.` };
+  return {
+    code: 'no-drizzle-schema',
+    message: `No table was found in ${files.map(({ file }) => `'${file}'`).join(', ')}, so it is not known where this one belongs.`,
+  };
 }
 
 function barrelIn(workspace: Workspace, folder: string): string | null {
-  return ['index.ts', 'index.js', 'index.mts', 'index.mjs'].map((name) => joinPath(folder, name)).find((file) => handsOn.test(workspace.read(file) ?? '')) ?? null;
+  return (
+    ['index.ts', 'index.js', 'index.mts', 'index.mjs']
+      .map((name) => joinPath(folder, name))
+      .find((file) => handsOn.test(workspace.read(file) ?? '')) ?? null
+  );
 }
 
 function fileWords(table: string, neighbours: readonly MigrationSource[]): string {
   const names = neighbours.map(({ file }) => path.posix.basename(file).split('.')[0] ?? '');
   if (names.some((name) => name.includes('_'))) return toWords(table, 'snake');
   if (names.some((name) => name.includes('-'))) return toWords(table, 'kebab');
-  return toWords(table, names.every((name) => /^[A-Z]/.test(name)) ? 'pascal' : names.some((name) => /[a-z][A-Z]/.test(name)) ? 'camel' : 'kebab');
+  return toWords(
+    table,
+    names.every((name) => /^[A-Z]/.test(name))
+      ? 'pascal'
+      : names.some((name) => /[a-z][A-Z]/.test(name))
+        ? 'camel'
+        : 'kebab',
+  );
 }
 
 /** `.schema.ts` where most of the neighbours end so. */
 function endingOf(neighbours: readonly MigrationSource[]): string {
   const endings = neighbours.map(({ file }) => path.posix.basename(file).replace(/^[^.]*/, ''));
-  return endings.sort((a, b) => endings.filter((each) => each === b).length - endings.filter((each) => each === a).length)[0] ?? '.ts';
+  return (
+    endings.sort(
+      (a, b) => endings.filter((each) => each === b).length - endings.filter((each) => each === a).length,
+    )[0] ?? '.ts'
+  );
 }

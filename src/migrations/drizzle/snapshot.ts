@@ -12,8 +12,15 @@ export function nextSnapshot(last: JsonObject, table: NewTable, now: number): Js
   const { dialect, schema, name } = table.options;
   const entry = dialect === 'postgresql' ? postgresTable(table) : otherTable(table);
   const key = dialect === 'postgresql' ? `${schema ?? 'public'}.${name}` : name;
-  const schemas = dialect !== 'postgresql' || schema === null ? {} : { schemas: { ...toObject(last['schemas']), [schema]: schema } };
-  return { ...last, id: idAfter(String(last['id']), name, now), prevId: last['id'], tables: { ...toObject(last['tables']), [key]: entry }, ...schemas };
+  const schemas =
+    dialect !== 'postgresql' || schema === null ? {} : { schemas: { ...toObject(last['schemas']), [schema]: schema } };
+  return {
+    ...last,
+    id: idAfter(String(last['id']), name, now),
+    prevId: last['id'],
+    tables: { ...toObject(last['tables']), [key]: entry },
+    ...schemas,
+  };
 }
 
 /** An id that nobody else has, and that is the same in a dry run. */
@@ -46,16 +53,34 @@ function keyed(name: string | null, rest: JsonObject): JsonObject {
 
 function postgresTable(table: NewTable): JsonObject {
   const { spec, options } = table;
-  const columns = indexColumns(spec, options).map((expression) => ({ expression, isExpression: false, asc: true, nulls: 'last' }));
+  const columns = indexColumns(spec, options).map((expression) => ({
+    expression,
+    isExpression: false,
+    asc: true,
+    nulls: 'last',
+  }));
   const predicate = indexPredicate(spec, options);
   return {
     name: options.name,
     schema: options.schema ?? '',
     columns: columnEntries(table),
-    indexes: keyed(indexName(spec, options.name), { columns, isUnique: false, ...(predicate === null ? {} : { where: predicate }), concurrently: false, method: 'btree', with: {} }),
+    indexes: keyed(indexName(spec, options.name), {
+      columns,
+      isUnique: false,
+      ...(predicate === null ? {} : { where: predicate }),
+      concurrently: false,
+      method: 'btree',
+      with: {},
+    }),
     foreignKeys: {},
-    compositePrimaryKeys: spec.primaryKey.columns.length === 1 ? {} : keyed(keyName(spec, options.name), { columns: spec.primaryKey.columns }),
-    uniqueConstraints: {}, policies: {}, checkConstraints: {}, isRLSEnabled: false,
+    compositePrimaryKeys:
+      spec.primaryKey.columns.length === 1
+        ? {}
+        : keyed(keyName(spec, options.name), { columns: spec.primaryKey.columns }),
+    uniqueConstraints: {},
+    policies: {},
+    checkConstraints: {},
+    isRLSEnabled: false,
   };
 }
 
@@ -63,7 +88,9 @@ function otherTable(table: NewTable): JsonObject {
   const { spec, options } = table;
   const { columns } = spec.primaryKey;
   const isSqlite = options.dialect === 'sqlite';
-  const key = isSqlite ? keyName(spec, options.name) : `${options.name}_${columns.join('_')}${columns.length === 1 ? '' : '_pk'}`;
+  const key = isSqlite
+    ? keyName(spec, options.name)
+    : `${options.name}_${columns.join('_')}${columns.length === 1 ? '' : '_pk'}`;
   return {
     name: options.name,
     columns: columnEntries(table),

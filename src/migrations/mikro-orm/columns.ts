@@ -18,12 +18,29 @@ export interface OrmColumn {
 
 export type OrmType = 'uuid' | 'string' | 'json' | 'datetime' | 'integer' | 'text' | 'blob';
 
-const languages: Readonly<Record<OrmType, string>> = { uuid: 'string', string: 'string', json: 'object', datetime: 'Date', integer: 'number', text: 'string', blob: 'Buffer' };
+const languages: Readonly<Record<OrmType, string>> = {
+  uuid: 'string',
+  string: 'string',
+  json: 'object',
+  datetime: 'Date',
+  integer: 'number',
+  text: 'string',
+  blob: 'Buffer',
+};
 
 /** The database's name of a type as MikroORM reads it back, with the collation apart. */
-export function columnTypeOf({ type }: ColumnSpec, { dialect }: NewTable['options']): { readonly name: string; readonly collation: string | null } {
+export function columnTypeOf(
+  { type }: ColumnSpec,
+  { dialect }: NewTable['options'],
+): { readonly name: string; readonly collation: string | null } {
   const [name = '', collation = null] = type[dialect].split(/ CHARACTER SET \w+ COLLATE /);
-  return { name: name.replace('character varying', 'varchar').replace('timestamp with time zone', 'timestamptz(6)').replace(/^integer$/, dialect === 'sqlite' ? 'integer' : 'int'), collation };
+  return {
+    name: name
+      .replace('character varying', 'varchar')
+      .replace('timestamp with time zone', 'timestamptz(6)')
+      .replace(/^integer$/, dialect === 'sqlite' ? 'integer' : 'int'),
+    collation,
+  };
 }
 
 export function ormType(columnType: string): OrmType {
@@ -49,7 +66,13 @@ export function ormColumn({ spec, options }: NewTable, column: ColumnSpec, versi
       ...(collation !== null && version.hasCollations ? [['collation', collation] as const] : []),
       ...(spec.primaryKey.columns.includes(column.name) ? [['primary', true] as const] : []),
       ...(column.nullable ? [['nullable', true] as const] : []),
-      ...(fallback === undefined ? [] : [isExpression ? ['defaultRaw', fallback] as const : ['default', fallback.startsWith("'") ? fallback.slice(1, -1) : Number(fallback)] as const]),
+      ...(fallback === undefined
+        ? []
+        : [
+            isExpression
+              ? (['defaultRaw', fallback] as const)
+              : (['default', fallback.startsWith("'") ? fallback.slice(1, -1) : Number(fallback)] as const),
+          ]),
       // SQLite gives an expression back without its brackets, and MikroORM 6 takes that for a change.
       ...(isExpression && options.dialect === 'sqlite' ? [['ignoreSchemaChanges', ['default']] as const] : []),
     ],

@@ -13,11 +13,14 @@ export interface OrmConfig extends MigrationSource {
   readonly setting: Setting;
 }
 
-const setsUp = /\bdefineConfig\s*\(|\bMikroORM\s*\.\s*init\w*\s*[<(]|\bMikroOrmModule\s*\.\s*forRoot|\bMikroOrmModuleOptions\b|:\s*Options\b|\bsatisfies\s+Options\b/;
+const setsUp =
+  /\bdefineConfig\s*\(|\bMikroORM\s*\.\s*init\w*\s*[<(]|\bMikroOrmModule\s*\.\s*forRoot|\bMikroOrmModuleOptions\b|:\s*Options\b|\bsatisfies\s+Options\b/;
 
 /** Its usual name counts first; files of tests set up something else. */
 export function readConfig({ workspace, root }: ToolProject): OrmConfig | null {
-  const files = workspace.files().filter((file) => isInFolder(file, root) && /\.[cm]?[jt]s$/.test(file) && !isOfTests(file));
+  const files = workspace
+    .files()
+    .filter((file) => isInFolder(file, root) && /\.[cm]?[jt]s$/.test(file) && !isOfTests(file));
   const isUsual = (file: string): boolean => /(?:^|\/)mikro-?orm(?:\.config)?\.[cm]?[jt]s$/i.test(file);
   for (const file of [...files.filter(isUsual), ...files.filter((each) => !isUsual(each))]) {
     const text = workspace.read(file) ?? '';
@@ -29,7 +32,14 @@ export function readConfig({ workspace, root }: ToolProject): OrmConfig | null {
   return null;
 }
 
-const drivers: readonly (readonly [string, Dialect])[] = [['@mikro-orm/postgresql', 'postgresql'], ['@mikro-orm/mariadb', 'mariadb'], ['@mikro-orm/mysql', 'mysql'], ['@mikro-orm/sqlite', 'sqlite'], ['@mikro-orm/better-sqlite', 'sqlite'], ['@mikro-orm/libsql', 'sqlite']];
+const drivers: readonly (readonly [string, Dialect])[] = [
+  ['@mikro-orm/postgresql', 'postgresql'],
+  ['@mikro-orm/mariadb', 'mariadb'],
+  ['@mikro-orm/mysql', 'mysql'],
+  ['@mikro-orm/sqlite', 'sqlite'],
+  ['@mikro-orm/better-sqlite', 'sqlite'],
+  ['@mikro-orm/libsql', 'sqlite'],
+];
 
 /** The database of the one driver package. */
 export function databaseOf({ dependencies }: ToolProject): Dialect | null {
@@ -41,13 +51,16 @@ export function databaseOf({ dependencies }: ToolProject): Dialect | null {
 export function versionOf({ workspace, root, dependencies }: ToolProject): OrmVersion {
   // Only the major version of a range counts: `^7.0.0` gets the newest 7.
   const asked = [...dependencies].find(([name, range]) => name.startsWith('@mikro-orm/') && /\d/.test(range))?.[1];
-  const [major = '7', minor = '99'] = /(\d+)(?:\.(\d+)\.\d+$)?/.exec(installed(workspace, root) ?? /\d+/.exec(asked ?? '')?.[0] ?? '')?.slice(1) ?? [];
+  const [major = '7', minor = '99'] =
+    /(\d+)(?:\.(\d+)\.\d+$)?/.exec(installed(workspace, root) ?? /\d+/.exec(asked ?? '')?.[0] ?? '')?.slice(1) ?? [];
   return { major: Number(major), hasCollations: Number(major) > 7 || (Number(major) === 7 && Number(minor) >= 1) };
 }
 
 function installed(workspace: Workspace, root: string): string | null {
   for (let folder = root; ; folder = joinPath(folder, '..')) {
-    const version = toObject(parseLooseJson(workspace.read(joinPath(folder, 'node_modules/@mikro-orm/core/package.json')) ?? ''))['version'];
+    const version = toObject(
+      parseLooseJson(workspace.read(joinPath(folder, 'node_modules/@mikro-orm/core/package.json')) ?? ''),
+    )['version'];
     if (typeof version === 'string') return version;
     if (folder === '.' || folder.startsWith('..')) return null;
   }

@@ -10,37 +10,76 @@ export interface EntityForm {
   readonly module: string;
 }
 
-export const entityClasses: Readonly<Record<TableSpec['role'], string>> = { outbox: 'OutboxMessage', inbox: 'InboxMessage' };
+export const entityClasses: Readonly<Record<TableSpec['role'], string>> = {
+  outbox: 'OutboxMessage',
+  inbox: 'InboxMessage',
+};
 
-const purpose: Readonly<Record<TableSpec['role'], string>> = { outbox: 'An event that waits for the relay, or was published', inbox: 'A message that a consumer has processed' };
+const purpose: Readonly<Record<TableSpec['role'], string>> = {
+  outbox: 'An event that waits for the relay, or was published',
+  inbox: 'A message that a consumer has processed',
+};
 
 /** Text of the entity. It says what the migration made, so that MikroORM's own diff finds nothing to do. */
-export function entityText(table: NewTable, form: EntityForm, { style, version }: { readonly style: ScriptStyle; readonly version: OrmVersion }): string {
+export function entityText(
+  table: NewTable,
+  form: EntityForm,
+  { style, version }: { readonly style: ScriptStyle; readonly version: OrmVersion },
+): string {
   const { spec, options } = table;
   const { quote, end, indent, isEsm, isTypeScript } = style;
   const columns = spec.columns.map((column) => ormColumn(table, column, version));
   const index = indexName(spec, options.name);
-  const properties = indexColumns(spec, options).map((name) => quote(spec.columns.find((column) => column.name === name)?.property ?? name)).join(', ');
+  const properties = indexColumns(spec, options)
+    .map((name) => quote(spec.columns.find((column) => column.name === name)?.property ?? name))
+    .join(', ');
   const indexText = index === null ? null : `{ name: ${quote(index)}, properties: [${properties}] }`;
   const place = `tableName: ${quote(options.name)}${options.schema === null ? '' : `, schema: ${quote(options.schema)}`}`;
   const name = entityClasses[spec.role];
-  const comment = ['/**', ` * ${purpose[spec.role]}. Declared so that MikroORM's diff leaves table, key and index as they are;`, ' * rows are written by SQL, never through this entity.', ' */'];
-  const names = form.kind === 'decorators' ? ['Entity', ...(indexText === null ? [] : ['Index']), 'PrimaryKey', 'Property'] : [form.kind === 'define' ? 'defineEntity' : 'EntitySchema'];
-  const head = isEsm ? `import { ${names.join(', ')} } from ${quote(form.module)}${end}` : `const { ${names.join(', ')} } = require(${quote(form.module)})${end}`;
+  const comment = [
+    '/**',
+    ` * ${purpose[spec.role]}. Declared so that MikroORM's diff leaves table, key and index as they are;`,
+    ' * rows are written by SQL, never through this entity.',
+    ' */',
+  ];
+  const names =
+    form.kind === 'decorators'
+      ? ['Entity', ...(indexText === null ? [] : ['Index']), 'PrimaryKey', 'Property']
+      : [form.kind === 'define' ? 'defineEntity' : 'EntitySchema'];
+  const head = isEsm
+    ? `import { ${names.join(', ')} } from ${quote(form.module)}${end}`
+    : `const { ${names.join(', ')} } = require(${quote(form.module)})${end}`;
   const isTyped = isTypeScript && form.kind === 'schema';
-  const body = form.kind === 'decorators'
-    ? [`@Entity({ ${place} })`, ...(indexText === null ? [] : [`@Index(${indexText})`]), `export class ${name} {`, columns.map((column) => decorated(column, style)).join('\n\n'), '}']
-    : [
-      ...(isTyped ? [`export interface ${name} {`, ...columns.map((column) => `${indent}${column.property}: ${languageType(column)}${end}`), '}', ''] : []),
-      `${isEsm ? 'export ' : ''}const ${name} = ${form.kind === 'define' ? 'defineEntity' : `new EntitySchema${isTyped ? `<${name}>` : ''}`}({`,
-      `${indent}name: ${quote(name)},`,
-      `${indent}${place},`,
-      ...(indexText === null ? [] : [`${indent}indexes: [${indexText}],`]),
-      `${indent}properties: ${form.kind === 'define' ? '(p) => ({' : '{'}`,
-      ...columns.map((column) => `${indent}${indent}${column.property}: ${form.kind === 'define' ? chained(column, quote) : `{ ${optionsText(column, quote)} }`},`),
-      `${indent}${form.kind === 'define' ? '})' : '}'},`,
-      `})${end}`,
-    ];
+  const body =
+    form.kind === 'decorators'
+      ? [
+          `@Entity({ ${place} })`,
+          ...(indexText === null ? [] : [`@Index(${indexText})`]),
+          `export class ${name} {`,
+          columns.map((column) => decorated(column, style)).join('\n\n'),
+          '}',
+        ]
+      : [
+          ...(isTyped
+            ? [
+                `export interface ${name} {`,
+                ...columns.map((column) => `${indent}${column.property}: ${languageType(column)}${end}`),
+                '}',
+                '',
+              ]
+            : []),
+          `${isEsm ? 'export ' : ''}const ${name} = ${form.kind === 'define' ? 'defineEntity' : `new EntitySchema${isTyped ? `<${name}>` : ''}`}({`,
+          `${indent}name: ${quote(name)},`,
+          `${indent}${place},`,
+          ...(indexText === null ? [] : [`${indent}indexes: [${indexText}],`]),
+          `${indent}properties: ${form.kind === 'define' ? '(p) => ({' : '{'}`,
+          ...columns.map(
+            (column) =>
+              `${indent}${indent}${column.property}: ${form.kind === 'define' ? chained(column, quote) : `{ ${optionsText(column, quote)} }`},`,
+          ),
+          `${indent}${form.kind === 'define' ? '})' : '}'},`,
+          `})${end}`,
+        ];
   return [head, '', ...comment, ...body, ...(isEsm ? [] : ['', `module.exports = { ${name} }${end}`]), ''].join('\n');
 }
 

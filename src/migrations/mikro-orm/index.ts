@@ -13,7 +13,8 @@ import { entityClasses, entityText, type EntityForm } from './entity.js';
 import { migrationFile } from './script.js';
 import { withTable } from './snapshot.js';
 
-const isOne = ({ file, text }: MigrationSource): boolean => /\.[cm]?[jt]s$/.test(file) && /\bextends\s+Migration\b/.test(text);
+const isOne = ({ file, text }: MigrationSource): boolean =>
+  /\.[cm]?[jt]s$/.test(file) && /\bextends\s+Migration\b/.test(text);
 
 /** MikroORM: a class per migration, an entity that its diff compares the table with, and the snapshot where there is one. */
 export const mikroOrmTool: MigrationTool = {
@@ -28,7 +29,13 @@ export const mikroOrmTool: MigrationTool = {
   },
   write(migration, found, project) {
     const table = tableFor(migration.table, versionOf(project));
-    return [migrationFile({ ...migration, table, up: createStatements(table.spec, table.options) }, found, scriptStyle(found, project))];
+    return [
+      migrationFile(
+        { ...migration, table, up: createStatements(table.spec, table.options) },
+        found,
+        scriptStyle(found, project),
+      ),
+    ];
   },
   model(migration, found, project): ModelPlan {
     const refusals = refusalsFor(migration, found, project);
@@ -40,8 +47,16 @@ export const mikroOrmTool: MigrationTool = {
     const className = entityClasses[table.spec.role];
     const file = entityPath(entities, className, { folder: project.outbox, extension: style.extension });
     const registered = registration(project.workspace, readConfig(project), { className, file, root: project.root });
-    const entity: Change = { file, before: null, after: entityText(table, entities.at(-1)?.form ?? usualForm(project, version), { style, version }) };
-    const snapshots = snapshotsIn(found, project).map(({ file: name, text }): Change => ({ file: name, before: text, after: withTable(text, table) }));
+    const entity: Change = {
+      file,
+      before: null,
+      after: entityText(table, entities.at(-1)?.form ?? usualForm(project, version), { style, version }),
+    };
+    const snapshots = snapshotsIn(found, project).map(({ file: name, text }): Change => ({
+      file: name,
+      before: text,
+      after: withTable(text, table),
+    }));
     return { refusals: [], changes: [entity, ...registered.changes, ...snapshots], followUps: registered.followUps };
   },
 };
@@ -55,21 +70,47 @@ function tableFor({ spec, options }: NewTable, version: OrmVersion): NewTable {
 function directoryIn(project: ToolProject): string | null {
   const config = readConfig(project);
   if (config === null) return null;
-  const named = ['pathTs', 'path'].map((name) => pathOf(settingOf(config.setting, 'migrations', name), config, project.root));
+  const named = ['pathTs', 'path'].map((name) =>
+    pathOf(settingOf(config.setting, 'migrations', name), config, project.root),
+  );
   return named.find((each) => each !== null && !/(?:^|\/)(?:dist|build)(?:\/|$)/.test(each)) ?? null;
 }
 
-function refusalsFor({ table: { options } }: NewMigration, { files }: FoundTool, project: ToolProject): readonly Reason[] {
+function refusalsFor(
+  { table: { options } }: NewMigration,
+  { files }: FoundTool,
+  project: ToolProject,
+): readonly Reason[] {
   const config = readConfig(project);
-  const at = (...names: readonly string[]): ReturnType<typeof settingOf> => (config === null ? { kind: 'missing' } : settingOf(config.setting, ...names));
+  const at = (...names: readonly string[]): ReturnType<typeof settingOf> =>
+    config === null ? { kind: 'missing' } : settingOf(config.setting, ...names);
   const schema = at('schema');
   return [
     ...(files.length === 0 && at('migrations', 'path').kind === 'computed' && at('migrations', 'pathTs').kind !== 'text'
-      ? [{ code: 'mikro-orm-config-computed', message: `'${config?.file ?? ''}' puts the folder of the migrations together when it runs, and outboxify runs none of your code. Write it as a plain text, or name it under 'migrations' of the service in outboxify.json.` }] : []),
+      ? [
+          {
+            code: 'mikro-orm-config-computed',
+            message: `'${config?.file ?? ''}' puts the folder of the migrations together when it runs, and outboxify runs none of your code. Write it as a plain text, or name it under 'migrations' of the service in outboxify.json.`,
+          },
+        ]
+      : []),
     ...(schema.kind === 'text' && options.schema === null && schema.text !== 'public'
-      ? [{ code: 'schema-configured', message: `'${config?.file ?? ''}' has all entities in the schema '${schema.text}': name it under 'tables' in outboxify.json, too.` }] : []),
+      ? [
+          {
+            code: 'schema-configured',
+            message: `'${config?.file ?? ''}' has all entities in the schema '${schema.text}': name it under 'tables' in outboxify.json, too.`,
+          },
+        ]
+      : []),
     ...(versionOf(project).major < 6 && options.dialect === 'sqlite'
-      ? [{ code: 'unsupported-database', message: 'MikroORM 5 takes the default of a time on SQLite for a change whenever it compares, and would make the table anew each time. MikroORM 6 can be told not to.' }] : []),
+      ? [
+          {
+            code: 'unsupported-database',
+            message:
+              'MikroORM 5 takes the default of a time on SQLite for a change whenever it compares, and would make the table anew each time. MikroORM 6 can be told not to.',
+          },
+        ]
+      : []),
   ];
 }
 
@@ -81,5 +122,10 @@ function usualForm({ isTypeScript }: ToolProject, { major }: OrmVersion): Entity
 
 /** One for each database that migrations were made on. */
 function snapshotsIn({ directory }: FoundTool, { workspace }: ToolProject): readonly MigrationSource[] {
-  return workspace.files().filter((file) => file.startsWith(`${directory}/`) && /^\.snapshot-[^/]*\.json$/.test(file.slice(directory.length + 1))).map((file) => ({ file, text: workspace.read(file) ?? '' }));
+  return workspace
+    .files()
+    .filter(
+      (file) => file.startsWith(`${directory}/`) && /^\.snapshot-[^/]*\.json$/.test(file.slice(directory.length + 1)),
+    )
+    .map((file) => ({ file, text: workspace.read(file) ?? '' }));
 }

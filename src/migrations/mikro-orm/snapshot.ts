@@ -14,7 +14,10 @@ export function withTable(text: string, table: NewTable): string {
   const isSorted = all.every((other, index) => index === 0 || keyOf(all[index - 1] ?? {}) <= keyOf(other));
   const next = isSorted ? all.findIndex((other) => keyOf(other) > keyOf(entry)) : -1;
   const namespaces = toStrings(snapshot['namespaces']);
-  const named = place === null || namespaces.includes(place) ? text : editJson(text, ['namespaces', namespaces.length], place, { isInsertion: true });
+  const named =
+    place === null || namespaces.includes(place)
+      ? text
+      : editJson(text, ['namespaces', namespaces.length], place, { isInsertion: true });
   return editJson(named, ['tables', next === -1 ? all.length : next], entry, { isInsertion: true });
 }
 
@@ -22,10 +25,17 @@ const keyOf = (table: JsonObject): string => `${String(table['schema'] ?? '')}.$
 
 /** Minor versions have come to know more of a table: what the others don't have is left out. */
 function shaped(entry: JsonObject, example: JsonObject | undefined): JsonObject {
-  if (example === undefined || !('nativeEnums' in example || 'comment' in example || 'triggers' in example)) return entry;
+  if (example === undefined || !('nativeEnums' in example || 'comment' in example || 'triggers' in example))
+    return entry;
   const [column] = Object.values(toObject(example['columns'])).map(toObject);
-  const only = (value: JsonObject, known: JsonObject): JsonObject => Object.fromEntries(Object.entries(value).filter(([name]) => name in known || name === 'ignoreSchemaChanges'));
-  const columns = Object.fromEntries(Object.entries(toObject(entry['columns'])).map(([name, value]) => [name, column === undefined ? value : only(toObject(value), column)]));
+  const only = (value: JsonObject, known: JsonObject): JsonObject =>
+    Object.fromEntries(Object.entries(value).filter(([name]) => name in known || name === 'ignoreSchemaChanges'));
+  const columns = Object.fromEntries(
+    Object.entries(toObject(entry['columns'])).map(([name, value]) => [
+      name,
+      column === undefined ? value : only(toObject(value), column),
+    ]),
+  );
   return { ...only(entry, example), columns };
 }
 
@@ -35,7 +45,13 @@ function tableEntry(table: NewTable, schema: string | null, major: number): Json
   const entries = Object.fromEntries(columns.map((column) => [column.name, columnEntry(table, column, major)]));
   const name = { name: options.name, ...(schema === null ? {} : { schema }) };
   const more = { 5: {}, 6: { nativeEnums: {} }, 7: { comment: null } }[major] ?? {};
-  const rest = { indexes: indexEntries(table, major), checks: [], ...(major === 7 ? { triggers: [] } : {}), foreignKeys: {}, ...more };
+  const rest = {
+    indexes: indexEntries(table, major),
+    checks: [],
+    ...(major === 7 ? { triggers: [] } : {}),
+    foreignKeys: {},
+    ...more,
+  };
   return major === 7 ? { ...name, columns: entries, ...rest } : { columns: entries, ...name, ...rest };
 }
 
@@ -46,10 +62,15 @@ function indexEntries({ spec, options }: NewTable, major: number): readonly Json
     const names = { keyName, columnNames, composite: columnNames.length > 1 };
     const last = { primary: isKey, unique: isKey };
     if (major === 5) return { ...names, ...last };
-    return major === 6 ? { ...names, constraint: isKey, ...last } : { columnNames, composite: names.composite, constraint: isKey, keyName, ...last };
+    return major === 6
+      ? { ...names, constraint: isKey, ...last }
+      : { columnNames, composite: names.composite, constraint: isKey, keyName, ...last };
   };
   const index = indexName(spec, options.name);
-  const all = [...(index === null ? [] : [entry(index, indexColumns(spec, options), false)]), entry(keys[options.dialect] ?? 'PRIMARY', columns, true)];
+  const all = [
+    ...(index === null ? [] : [entry(index, indexColumns(spec, options), false)]),
+    entry(keys[options.dialect] ?? 'PRIMARY', columns, true),
+  ];
   return major === 7 ? all.sort((a, b) => (String(a['keyName']) < String(b['keyName']) ? -1 : 1)) : all;
 }
 
@@ -59,14 +80,36 @@ function columnEntry(table: NewTable, column: ColumnSpec, major: number): JsonOb
   const given = ormType(type);
   const fallback = column.default?.[dialect] ?? null;
   const length = /\((\d+)\)/.exec(type)?.[1];
-  const entry = { name: column.name, type, unsigned: false, autoincrement: false, primary: major > 5 && table.spec.primaryKey.columns.includes(column.name), nullable: column.nullable };
+  const entry = {
+    name: column.name,
+    type,
+    unsigned: false,
+    autoincrement: false,
+    primary: major > 5 && table.spec.primaryKey.columns.includes(column.name),
+    nullable: column.nullable,
+  };
   const size = length === undefined || (type.includes('binary') && major !== 6) ? null : Number(length);
   const value = fallback === null ? null : fallback.replace('CURRENT_TIMESTAMP', 'current_timestamp');
   const mappedType = type.includes('binary') ? 'unknown' : given;
   // Version 5 knows the length of a text only where the entity has it as an option of its own; ours are part of the type.
-  if (major === 5) return { ...entry, ...(size === null || given === 'string' ? {} : { length: size }), ...(value === null ? {} : { default: value }), mappedType };
+  if (major === 5)
+    return {
+      ...entry,
+      ...(size === null || given === 'string' ? {} : { length: size }),
+      ...(value === null ? {} : { default: value }),
+      mappedType,
+    };
   return {
-    ...entry, unique: false, length: size, precision: null, scale: null, default: value, comment: null, ...(major === 7 ? { collation } : {}), enumItems: [], mappedType,
+    ...entry,
+    unique: false,
+    length: size,
+    precision: null,
+    scale: null,
+    default: value,
+    comment: null,
+    ...(major === 7 ? { collation } : {}),
+    enumItems: [],
+    mappedType,
     ...(dialect === 'sqlite' && fallback !== null && /^\(/.test(fallback) ? { ignoreSchemaChanges: ['default'] } : {}),
   };
 }

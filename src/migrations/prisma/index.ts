@@ -18,7 +18,8 @@ export const prismaTool: MigrationTool = {
   title: 'Prisma',
   databases: ['postgresql', 'mysql', 'mariadb', 'sqlite'],
   options: {
-    'partial-index': 'Prisma does not see a partial index before version 7, and its next migration would make another of the same name',
+    'partial-index':
+      'Prisma does not see a partial index before version 7, and its next migration would make another of the same name',
     partitions: true,
     upgrade: "Prisma writes changes of a table itself: change the model, and run 'prisma migrate dev'",
   },
@@ -26,27 +27,48 @@ export const prismaTool: MigrationTool = {
   usual: ({ root }) => joinPath(root, 'prisma/migrations'),
   find(project) {
     const [schema] = readSchemas(project);
-    if (schema === undefined || !['prisma', '@prisma/client'].some((name) => project.dependencies.has(name))) return null;
-    return { directory: schema.migrations, files: sourcesIn(project.workspace, schema.migrations, ({ file }) => path.posix.basename(file) === 'migration.sql'), database: databaseOf(schema, project) };
+    if (schema === undefined || !['prisma', '@prisma/client'].some((name) => project.dependencies.has(name)))
+      return null;
+    return {
+      directory: schema.migrations,
+      files: sourcesIn(
+        project.workspace,
+        schema.migrations,
+        ({ file }) => path.posix.basename(file) === 'migration.sql',
+      ),
+      database: databaseOf(schema, project),
+    };
   },
   write(migration, { directory, files }, { workspace }) {
     const { down, notes, table } = migration;
     const { dialect } = table.options;
     const up = dialect === 'sqlite' ? createStatements(asPrismaHasIt(table.spec), table.options) : migration.up;
     const folders = files.map(({ file, text }) => ({ file: path.posix.dirname(file), text }));
-    const folder = joinPath(directory, nextName(folders, migration, { prefix: '', version: 'date', width: 0, separator: '_', words: 'snake' }));
-    const keepsDown = workspace.files().some((file) => file.startsWith(`${directory}/`) && path.posix.basename(file) === 'down.sql');
+    const folder = joinPath(
+      directory,
+      nextName(folders, migration, { prefix: '', version: 'date', width: 0, separator: '_', words: 'snake' }),
+    );
+    const keepsDown = workspace
+      .files()
+      .some((file) => file.startsWith(`${directory}/`) && path.posix.basename(file) === 'down.sql');
     const lock = joinPath(directory, 'migration_lock.toml');
     return [
-      { file: joinPath(folder, 'migration.sql'), content: `-- ${notes.up}\n${statements(up)}${keepsDown ? '' : undoComment(down)}` },
+      {
+        file: joinPath(folder, 'migration.sql'),
+        content: `-- ${notes.up}\n${statements(up)}${keepsDown ? '' : undoComment(down)}`,
+      },
       ...(keepsDown ? [{ file: joinPath(folder, 'down.sql'), content: `-- ${notes.down}\n${statements(down)}` }] : []),
-      ...(workspace.read(lock) === null ? [{ file: lock, content: `provider = "${dialect === 'mariadb' ? 'mysql' : dialect}"\n` }] : []),
+      ...(workspace.read(lock) === null
+        ? [{ file: lock, content: `provider = "${dialect === 'mariadb' ? 'mysql' : dialect}"\n` }]
+        : []),
     ];
   },
   model({ table }, { files }, project) {
     const [schema, other] = readSchemas(project);
-    const refusal = schema === undefined || other !== undefined ? notOne(project, [schema, other]) : cannotSay(schema, table);
-    if (schema === undefined || refusal !== null) return { refusals: refusal === null ? [] : [refusal], changes: [], followUps: [] };
+    const refusal =
+      schema === undefined || other !== undefined ? notOne(project, [schema, other]) : cannotSay(schema, table);
+    if (schema === undefined || refusal !== null)
+      return { refusals: refusal === null ? [] : [refusal], changes: [], followUps: [] };
     return addModel(schema, { ...table, spec: asPrismaHasIt(table.spec) }, files.length > 0);
   },
 };
@@ -58,19 +80,51 @@ function databaseOf({ provider }: PrismaSchema, project: ToolProject): Dialect |
 
 function notOne({ root }: ToolProject, schemas: readonly (PrismaSchema | undefined)[]): Reason {
   const files = schemas.flatMap((schema) => (schema === undefined ? [] : [`'${schema.main.file}'`]));
-  if (files.length === 0) return { code: 'no-prisma-schema', message: `No schema of Prisma with a datasource was found for '${root}'.` };
-  return { code: 'several-prisma-schemas', message: `Several schemas of Prisma have a datasource: ${files.join(', ')}. Name one in prisma.config.ts, or as 'prisma.schema' in package.json.` };
+  if (files.length === 0)
+    return { code: 'no-prisma-schema', message: `No schema of Prisma with a datasource was found for '${root}'.` };
+  return {
+    code: 'several-prisma-schemas',
+    message: `Several schemas of Prisma have a datasource: ${files.join(', ')}. Name one in prisma.config.ts, or as 'prisma.schema' in package.json.`,
+  };
 }
 
 /** What the schema has to know before it can have the table. */
-function cannotSay({ main, provider, schemas, models }: PrismaSchema, { options: { dialect, schema, name, partitions } }: NewTable): Reason | null {
+function cannotSay(
+  { main, provider, schemas, models }: PrismaSchema,
+  { options: { dialect, schema, name, partitions } }: NewTable,
+): Reason | null {
   const known = models.find(({ table }) => table === name);
-  if (!dialectsOf(provider).includes(dialect)) return { code: 'unsupported-database', message: `The datasource of '${main.file}' is for '${provider ?? 'an unknown provider'}', the migration for ${dialect}.` };
-  if (known !== undefined) return { code: 'model-exists', message: `'${known.file}' has a model for the table '${name}': ${known.name}. Move it away, or give the table another name in outboxify.json.` };
-  if (partitions === 'pg_partman') return { code: 'option-not-possible', message: "'--partitions pg_partman' can't be carried out: it keeps a table beside the outbox that Prisma's next migration would drop. Take '--partitions procedure'." };
-  if (schema !== null && dialect !== 'postgresql') return { code: 'no-schemas', message: `Prisma knows no schemas on ${dialect}: take 'tables.schema' out of outboxify.json.` };
-  if (schema !== null && schemas?.includes(schema) !== true) return { code: 'schema-not-listed', message: `Prisma leaves the schema '${schema}' alone until the datasource of '${main.file}' lists it: schemas = ["public", "${schema}"].` };
-  if (schema === null && schemas !== null) return { code: 'schema-needed', message: `The datasource of '${main.file}' lists schemas, so each model names its own: give that of the tables as 'tables.schema' in outboxify.json.` };
+  if (!dialectsOf(provider).includes(dialect))
+    return {
+      code: 'unsupported-database',
+      message: `The datasource of '${main.file}' is for '${provider ?? 'an unknown provider'}', the migration for ${dialect}.`,
+    };
+  if (known !== undefined)
+    return {
+      code: 'model-exists',
+      message: `'${known.file}' has a model for the table '${name}': ${known.name}. Move it away, or give the table another name in outboxify.json.`,
+    };
+  if (partitions === 'pg_partman')
+    return {
+      code: 'option-not-possible',
+      message:
+        "'--partitions pg_partman' can't be carried out: it keeps a table beside the outbox that Prisma's next migration would drop. Take '--partitions procedure'.",
+    };
+  if (schema !== null && dialect !== 'postgresql')
+    return {
+      code: 'no-schemas',
+      message: `Prisma knows no schemas on ${dialect}: take 'tables.schema' out of outboxify.json.`,
+    };
+  if (schema !== null && schemas?.includes(schema) !== true)
+    return {
+      code: 'schema-not-listed',
+      message: `Prisma leaves the schema '${schema}' alone until the datasource of '${main.file}' lists it: schemas = ["public", "${schema}"].`,
+    };
+  if (schema === null && schemas !== null)
+    return {
+      code: 'schema-needed',
+      message: `The datasource of '${main.file}' lists schemas, so each model names its own: give that of the tables as 'tables.schema' in outboxify.json.`,
+    };
   return null;
 }
 
@@ -81,7 +135,15 @@ function addModel(schema: PrismaSchema, table: NewTable, hasMigrations: boolean)
   return {
     refusals: [],
     changes: [files.length > 1 ? newFile(schema, table, model) : append(main.file, main.text, model)],
-    followUps: hasMigrations || models.length === 0 ? [] : [{ code: 'no-history', message: `There are models, and no migrations in '${schema.migrations}'. Where 'prisma db push' makes the tables, the model is enough: leave the migration out. Else make the first migration of what is there, then run this again.` }],
+    followUps:
+      hasMigrations || models.length === 0
+        ? []
+        : [
+            {
+              code: 'no-history',
+              message: `There are models, and no migrations in '${schema.migrations}'. Where 'prisma db push' makes the tables, the model is enough: leave the migration out. Else make the first migration of what is there, then run this again.`,
+            },
+          ],
   };
 }
 
@@ -98,5 +160,7 @@ function append(file: string, before: string, model: string): Change {
 
 function freeName({ models }: PrismaSchema, { options: { name } }: NewTable, naming: ModelNaming): string {
   const own = naming.models === 'snake' ? name : toWords(name, 'pascal');
-  return models.some((model) => model.name === own) ? `${own}${naming.models === 'snake' ? '_messages' : 'Messages'}` : own;
+  return models.some((model) => model.name === own)
+    ? `${own}${naming.models === 'snake' ? '_messages' : 'Messages'}`
+    : own;
 }

@@ -23,16 +23,28 @@ export function namingOf({ models }: PrismaSchema): ModelNaming {
 function typeOf({ type }: ColumnSpec, dialect: Dialect): readonly [type: string, native: string | null] {
   const { name, size } = parseType(type[dialect]);
   switch (name) {
-    case 'uuid': return ['String', '@db.Uuid'];
-    case 'binary': return ['Bytes', `@db.Binary(${size})`];
-    case 'blob': return ['Bytes', null];
-    case 'character varying': case 'varchar': return ['String', `@db.VarChar(${size})`];
-    case 'json': case 'jsonb': return ['Json', null];
-    case 'timestamp with time zone': return ['DateTime', '@db.Timestamptz(6)'];
-    case 'datetime': return ['DateTime', size === null ? null : `@db.DateTime(${size})`];
-    case 'int': case 'integer': return ['Int', null];
+    case 'uuid':
+      return ['String', '@db.Uuid'];
+    case 'binary':
+      return ['Bytes', `@db.Binary(${size})`];
+    case 'blob':
+      return ['Bytes', null];
+    case 'character varying':
+    case 'varchar':
+      return ['String', `@db.VarChar(${size})`];
+    case 'json':
+    case 'jsonb':
+      return ['Json', null];
+    case 'timestamp with time zone':
+      return ['DateTime', '@db.Timestamptz(6)'];
+    case 'datetime':
+      return ['DateTime', size === null ? null : `@db.DateTime(${size})`];
+    case 'int':
+    case 'integer':
+      return ['Int', null];
     // On MySQL, a String without an attribute is varchar(191).
-    default: return ['String', dialect === 'mysql' || dialect === 'mariadb' ? '@db.Text' : null];
+    default:
+      return ['String', dialect === 'mysql' || dialect === 'mariadb' ? '@db.Text' : null];
   }
 }
 
@@ -45,8 +57,11 @@ function defaultOf(expression: string): string {
 /** The model of a table, aligned as `prisma format` does it. */
 export function modelText(name: string, { spec, options }: NewTable, naming: ModelNaming): string {
   const { dialect } = options;
-  const fields = new Map(spec.columns.map((column) => [column.name, naming.fields === 'snake' ? column.name : column.property]));
-  const list = (columns: readonly string[]): string => `[${columns.map((column) => fields.get(column) ?? column).join(', ')}]`;
+  const fields = new Map(
+    spec.columns.map((column) => [column.name, naming.fields === 'snake' ? column.name : column.property]),
+  );
+  const list = (columns: readonly string[]): string =>
+    `[${columns.map((column) => fields.get(column) ?? column).join(', ')}]`;
   // SQLite keeps no name of a primary key, and MySQL has one for all.
   const key = dialect === 'postgresql' ? `map: "${keyName(spec, options.name)}"` : '';
   const [only, second] = spec.primaryKey.columns;
@@ -72,7 +87,9 @@ export function modelText(name: string, { spec, options }: NewTable, naming: Mod
   return [
     `/// ${purpose[spec.role]}. Declared so that \`prisma migrate\` leaves table, key and index as they are.`,
     `model ${name} {`,
-    ...rows.map(([field = '', type = '', attributes = '']) => `  ${field.padEnd(width(0))} ${type.padEnd(width(1))} ${attributes}`.trimEnd()),
+    ...rows.map(([field = '', type = '', attributes = '']) =>
+      `  ${field.padEnd(width(0))} ${type.padEnd(width(1))} ${attributes}`.trimEnd(),
+    ),
     ...(blocks.length === 0 ? [] : ['', ...blocks.map((block) => `  ${block}`)]),
     '}',
     '',
@@ -86,8 +103,14 @@ export function modelText(name: string, { spec, options }: NewTable, naming: Mod
 export function asPrismaHasIt(spec: TableSpec): TableSpec {
   return {
     ...spec,
-    columns: spec.columns.map((column) => (column.name.endsWith('_at') ? {
-      ...column, type: { ...column.type, sqlite: 'datetime' }, default: column.default === null ? null : { ...column.default, sqlite: 'CURRENT_TIMESTAMP' },
-    } : column)),
+    columns: spec.columns.map((column) =>
+      column.name.endsWith('_at')
+        ? {
+            ...column,
+            type: { ...column.type, sqlite: 'datetime' },
+            default: column.default === null ? null : { ...column.default, sqlite: 'CURRENT_TIMESTAMP' },
+          }
+        : column,
+    ),
   };
 }

@@ -29,13 +29,19 @@ export interface PrismaModel {
 /** Every schema that may be the service's: one, unless nothing tells which. Those of the whole project count where the service has none. */
 export function readSchemas(project: ToolProject): readonly PrismaSchema[] {
   const { workspace, root } = project;
-  const all = workspace.files().filter((file) => file.endsWith('.prisma')).map((file) => ({ file, text: workspace.read(file) ?? '' }));
+  const all = workspace
+    .files()
+    .filter((file) => file.endsWith('.prisma'))
+    .map((file) => ({ file, text: workspace.read(file) ?? '' }));
   const mains = all.filter(({ text }) => datasourceIn(text) !== null);
   const own = mains.filter(({ file }) => isInFolder(file, root));
   const configured = settings(project);
   const named = mains.filter(({ file }) => configured.schema !== null && isInFolder(file, configured.schema));
   return (named.length > 0 ? named : own.length > 0 ? own : mains).map((main) => {
-    const folder = configured.schema !== null && isInFolder(main.file, configured.schema) && configured.schema !== main.file ? configured.schema : path.posix.dirname(main.file);
+    const folder =
+      configured.schema !== null && isInFolder(main.file, configured.schema) && configured.schema !== main.file
+        ? configured.schema
+        : path.posix.dirname(main.file);
     const beside = all.filter((each) => each !== main && isInFolder(each.file, folder) && !mains.includes(each));
     return describe(main, [main, ...beside], configured.migrations ?? joinPath(main.file, '../migrations'));
   });
@@ -45,7 +51,9 @@ function describe(main: MigrationSource, files: readonly MigrationSource[], migr
   const datasource = datasourceIn(main.text) ?? '';
   const listed = /\bschemas\s*=\s*\[([^\]]*)\]/.exec(datasource)?.[1];
   return {
-    main, files, migrations,
+    main,
+    files,
+    migrations,
     provider: providerIn(datasource),
     schemas: listed === undefined ? null : [...listed.matchAll(/"([^"]+)"/g)].map(([, name = '']) => name),
     models: files.flatMap(modelsIn),
@@ -54,7 +62,8 @@ function describe(main: MigrationSource, files: readonly MigrationSource[], migr
 
 function modelsIn({ file, text }: MigrationSource): PrismaModel[] {
   return [...text.matchAll(/^[ \t]*(?:model|view)\s+(\w+)\s*\{([^]*?)^[ \t]*\}/gm)].map(([, name = '', body = '']) => ({
-    name, file,
+    name,
+    file,
     table: /@@map\(\s*(?:name\s*:\s*)?"([^"]+)"/.exec(body)?.[1] ?? name,
     fields: [...body.matchAll(/^\s*([a-z]\w*)\s+\w/gm)].map(([, field = '']) => field),
   }));
@@ -66,7 +75,9 @@ function settings(project: ToolProject): { readonly schema: string | null; reado
   const config = firstFile(project, /^prisma\.config\.[cm]?[jt]s$/) ?? firstFile(project, /^prisma\.[cm]?[jt]s$/);
   const folder = config === null ? root : path.posix.dirname(config.file).replace(/(?:^|\/)\.config$/, '') || '.';
   const inConfig = (pattern: RegExp): string | null => pathIn(pattern.exec(config?.text ?? '')?.[1] ?? '', folder);
-  const inManifest = toObject(toObject(parseLooseJson(workspace.read(joinPath(root, 'package.json')) ?? ''))['prisma'])['schema'];
+  const inManifest = toObject(toObject(parseLooseJson(workspace.read(joinPath(root, 'package.json')) ?? ''))['prisma'])[
+    'schema'
+  ];
   return {
     schema: inConfig(/\bschema\s*:\s*([^\n]+)/) ?? (typeof inManifest === 'string' ? joinPath(root, inManifest) : null),
     migrations: inConfig(/\bmigrations\s*:\s*\{[^}]*?\bpath\s*:\s*([^\n]+)/),
@@ -75,7 +86,10 @@ function settings(project: ToolProject): { readonly schema: string | null; reado
 
 /** `'prisma/schema'` or `path.join('prisma', 'schema')`; null where it is computed. */
 function pathIn(expression: string, folder: string): string | null {
-  const value = /^(?:(?:path\.)?(?:join|resolve)\(\s*)?((?:(?:__dirname|import\.meta\.dirname)\s*,\s*)?(?:["'][^"']*["']\s*,?\s*)+)/.exec(expression)?.[1];
+  const value =
+    /^(?:(?:path\.)?(?:join|resolve)\(\s*)?((?:(?:__dirname|import\.meta\.dirname)\s*,\s*)?(?:["'][^"']*["']\s*,?\s*)+)/.exec(
+      expression,
+    )?.[1];
   const parts = [...(value ?? '').matchAll(/["']([^"']*)["']/g)].map(([, part = '']) => part);
   return parts.length === 0 ? null : joinPath(folder, ...parts);
 }

@@ -5,7 +5,11 @@ import type { Workspace } from '../../workspace/workspace.js';
 import { matches } from '../glob.js';
 
 /** What its owner has to do in the data source for a new entity and migration. */
-export function connectionFollowUps(workspace: Workspace, root: string, entity: { readonly className: string; readonly file: string }): readonly Reason[] {
+export function connectionFollowUps(
+  workspace: Workspace,
+  root: string,
+  entity: { readonly className: string; readonly file: string },
+): readonly Reason[] {
   const texts = readDataSourceTexts(workspace, root);
   const registration = findEntityRegistration(texts, root, entity.file);
   const listed = findListedMigrations(texts);
@@ -14,13 +18,26 @@ export function connectionFollowUps(workspace: Workspace, root: string, entity: 
   const register: Readonly<Record<EntityRegistration['kind'], (file: string) => string>> = {
     matched: () => '',
     listed: (file) => `Add '${entity.className}' to the entities of '${file}': with it, ${known}`,
-    computed: (file) => `'${file}' computes its list of entities: see that '${entity.className}' is in it, and ${known}`,
-    'for-feature': (file) => `'${file}' loads the entities of TypeOrmModule.forFeature: add '${entity.className}' to one, and ${known}`,
+    computed: (file) =>
+      `'${file}' computes its list of entities: see that '${entity.className}' is in it, and ${known}`,
+    'for-feature': (file) =>
+      `'${file}' loads the entities of TypeOrmModule.forFeature: add '${entity.className}' to one, and ${known}`,
   };
   return [
-    ...(registration.kind === 'matched' ? [] : [{ code: 'register-entity', message: register[registration.kind](registration.file) }]),
-    ...(synchronizing === undefined ? [] : [{ code: 'synchronize', message: `'${synchronizing}' has 'synchronize: true': TypeORM would make the table from the entity when the service starts, and the migration would then fail. Turn it off, or run the migration first.` }]),
-    ...(listed === null ? [] : [{ code: 'register-migration', message: `Add the migration to the list in '${listed}'.` }]),
+    ...(registration.kind === 'matched'
+      ? []
+      : [{ code: 'register-entity', message: register[registration.kind](registration.file) }]),
+    ...(synchronizing === undefined
+      ? []
+      : [
+          {
+            code: 'synchronize',
+            message: `'${synchronizing}' has 'synchronize: true': TypeORM would make the table from the entity when the service starts, and the migration would then fail. Turn it off, or run the migration first.`,
+          },
+        ]),
+    ...(listed === null
+      ? []
+      : [{ code: 'register-migration', message: `Add the migration to the list in '${listed}'.` }]),
   ];
 }
 
@@ -35,12 +52,17 @@ type EntityRegistration =
   /** The file lists classes, or patterns that do not match. */
   | { readonly kind: 'listed'; readonly file: string };
 
-function findEntityRegistration(texts: readonly DataSourceText[], root: string, entityFile: string): EntityRegistration {
+function findEntityRegistration(
+  texts: readonly DataSourceText[],
+  root: string,
+  entityFile: string,
+): EntityRegistration {
   let answer: EntityRegistration = { kind: 'matched' };
   for (const source of texts) {
     const list = /\bentities\s*:\s*\[([\s\S]*?)\](?=\s*[,}\n])/.exec(source.text)?.[1];
     if (list !== undefined) {
-      if (patternsOf(list, source, root).some((pattern) => matches(pattern.replace(/\.js$/, '.{js,ts}'), entityFile))) return { kind: 'matched' };
+      if (patternsOf(list, source, root).some((pattern) => matches(pattern.replace(/\.js$/, '.{js,ts}'), entityFile)))
+        return { kind: 'matched' };
       answer = { kind: splitItems(list).some(isComputed) ? 'computed' : 'listed', file: source.file };
     } else if (/\bautoLoadEntities\s*:\s*true\b/.test(source.text) && answer.kind === 'matched') {
       answer = { kind: 'for-feature', file: source.file };
@@ -53,7 +75,9 @@ function findEntityRegistration(texts: readonly DataSourceText[], root: string, 
 function findListedMigrations(texts: readonly DataSourceText[]): string | null {
   const lists = texts.flatMap(({ file, text }) => {
     const list = /\bmigrations\s*:\s*\[([\s\S]*?)\](?=\s*[,}\n])/.exec(text)?.[1];
-    return list === undefined || list.trim() === '' ? [] : [{ file, hasPattern: /['"`]/.test(list) || splitItems(list).some(isComputed) }];
+    return list === undefined || list.trim() === ''
+      ? []
+      : [{ file, hasPattern: /['"`]/.test(list) || splitItems(list).some(isComputed) }];
   });
   return lists.some(({ hasPattern }) => hasPattern) ? null : (lists[0]?.file ?? null);
 }
@@ -66,7 +90,9 @@ function isComputed(item: string): boolean {
 /** Patterns of an `entities` list, relative to the project root. `join(__dirname, '**', '*.entity.ts')` is one. */
 function patternsOf(list: string, source: DataSourceText, root: string): string[] {
   return splitItems(list).flatMap((item) => {
-    const parts = [...item.matchAll(/'([^']*)'|"([^"]*)"|`([^`]*)`/g)].map((match) => (match[1] ?? match[2] ?? match[3] ?? '').replace(/^\$\{[^}]*\}/, ''));
+    const parts = [...item.matchAll(/'([^']*)'|"([^"]*)"|`([^`]*)`/g)].map((match) =>
+      (match[1] ?? match[2] ?? match[3] ?? '').replace(/^\$\{[^}]*\}/, ''),
+    );
     if (parts.length === 0) return [];
     const pattern = /\b(?:join|resolve)\s*\(/.test(item) ? parts.join('/') : parts.join('');
     const isBeside = /__dirname|import\.meta|dirname\(/.test(item);

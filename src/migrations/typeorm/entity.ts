@@ -23,7 +23,12 @@ export function entityText(table: NewTable, style: EntityStyle): string {
 }
 
 function comment(role: TableRole): string[] {
-  return ['/**', ` * ${purpose[role]}. Declared so that \`migration:generate\` leaves table, key and index as they are;`, ' * rows are written by SQL, never through this entity.', ' */'];
+  return [
+    '/**',
+    ` * ${purpose[role]}. Declared so that \`migration:generate\` leaves table, key and index as they are;`,
+    ' * rows are written by SQL, never through this entity.',
+    ' */',
+  ];
 }
 
 function classLines(table: NewTable, style: EntityStyle): string[] {
@@ -31,14 +36,23 @@ function classLines(table: NewTable, style: EntityStyle): string[] {
   const index = indexOf(table);
   const columns = spec.columns.map((column) => {
     const isPrimary = spec.primaryKey.columns.includes(column.name);
-    return [`  @${isPrimary ? 'PrimaryColumn' : 'Column'}({ ${columnOptions(table, column, style).join(', ')} })`, `  ${column.property}!: ${propertyType(column, options.dialect)}${column.nullable ? ' | null' : ''};`].join('\n');
+    return [
+      `  @${isPrimary ? 'PrimaryColumn' : 'Column'}({ ${columnOptions(table, column, style).join(', ')} })`,
+      `  ${column.property}!: ${propertyType(column, options.dialect)}${column.nullable ? ' | null' : ''};`,
+    ].join('\n');
   });
   return [
-    `import { ${['Column', 'Entity', ...(index === null ? [] : ['Index']), 'PrimaryColumn'].join(', ')} } from 'typeorm';`, '',
+    `import { ${['Column', 'Entity', ...(index === null ? [] : ['Index']), 'PrimaryColumn'].join(', ')} } from 'typeorm';`,
+    '',
     ...comment(spec.role),
     `@Entity({ name: '${options.name}'${place(table)} })`,
-    ...(index === null ? [] : [`@Index('${index.name}', ${index.columns}${index.where === null ? '' : `, { ${index.where} }`})`]),
-    `export class ${entityNames[spec.role].className} {`, columns.join('\n\n'), '}', '',
+    ...(index === null
+      ? []
+      : [`@Index('${index.name}', ${index.columns}${index.where === null ? '' : `, { ${index.where} }`})`]),
+    `export class ${entityNames[spec.role].className} {`,
+    columns.join('\n\n'),
+    '}',
+    '',
   ];
 }
 
@@ -46,15 +60,29 @@ function schemaLines(table: NewTable, style: EntityStyle): string[] {
   const { spec, options } = table;
   const { className } = entityNames[spec.role];
   const index = indexOf(table);
-  const columns = spec.columns.map((column) => `    ${column.property}: { ${[...columnOptions(table, column, style), ...(spec.primaryKey.columns.includes(column.name) ? ['primary: true'] : [])].join(', ')} },`);
+  const columns = spec.columns.map(
+    (column) =>
+      `    ${column.property}: { ${[...columnOptions(table, column, style), ...(spec.primaryKey.columns.includes(column.name) ? ['primary: true'] : [])].join(', ')} },`,
+  );
   return [
-    style.language === 'esm' ? "import { EntitySchema } from 'typeorm';" : "const { EntitySchema } = require('typeorm');", '',
+    style.language === 'esm'
+      ? "import { EntitySchema } from 'typeorm';"
+      : "const { EntitySchema } = require('typeorm');",
+    '',
     ...comment(spec.role),
     `${style.language === 'esm' ? `export const ${className}` : 'module.exports'} = new EntitySchema({`,
-    `  name: '${className}',`, `  tableName: '${options.name}'${place(table)},`,
-    '  columns: {', ...columns, '  },',
-    ...(index === null ? [] : [`  indices: [{ name: '${index.name}', columns: ${index.columns}${index.where === null ? '' : `, ${index.where}`} }],`]),
-    '});', '',
+    `  name: '${className}',`,
+    `  tableName: '${options.name}'${place(table)},`,
+    '  columns: {',
+    ...columns,
+    '  },',
+    ...(index === null
+      ? []
+      : [
+          `  indices: [{ name: '${index.name}', columns: ${index.columns}${index.where === null ? '' : `, ${index.where}`} }],`,
+        ]),
+    '});',
+    '',
   ];
 }
 
@@ -63,31 +91,53 @@ function place({ options: { schema, dialect } }: NewTable): string {
   return schema === null ? '' : `, ${dialect === 'postgresql' ? 'schema' : 'database'}: '${schema}'`;
 }
 
-function indexOf({ spec, options }: NewTable): { readonly name: string; readonly columns: string; readonly where: string | null } | null {
+function indexOf({
+  spec,
+  options,
+}: NewTable): { readonly name: string; readonly columns: string; readonly where: string | null } | null {
   const properties = new Map(spec.columns.map(({ name, property }) => [name, property]));
   const name = indexName(spec, options.name);
   const predicate = indexPredicate(spec, options);
   const columns = indexColumns(spec, options).map((column) => `'${properties.get(column) ?? column}'`);
-  return name === null ? null : { name, columns: `[${columns.join(', ')}]`, where: predicate === null ? null : `where: ${JSON.stringify(predicate)}` };
+  return name === null
+    ? null
+    : {
+        name,
+        columns: `[${columns.join(', ')}]`,
+        where: predicate === null ? null : `where: ${JSON.stringify(predicate)}`,
+      };
 }
 
-function columnOptions({ spec, options: { name, dialect } }: NewTable, column: ColumnSpec, { namesKeys }: EntityStyle): string[] {
+function columnOptions(
+  { spec, options: { name, dialect } }: NewTable,
+  column: ColumnSpec,
+  { namesKeys }: EntityStyle,
+): string[] {
   return [
     ...(column.name === column.property ? [] : [`name: '${column.name}'`]),
     typeOptions(column, dialect),
-    ...(namesKeys && spec.primaryKey.columns.includes(column.name) && dialect === 'postgresql' ? [`primaryKeyConstraintName: '${keyName(spec, name)}'`] : []),
+    ...(namesKeys && spec.primaryKey.columns.includes(column.name) && dialect === 'postgresql'
+      ? [`primaryKeyConstraintName: '${keyName(spec, name)}'`]
+      : []),
     ...(column.nullable ? ['nullable: true'] : []),
     ...(column.default === null ? [] : [`default: ${defaultText(column.default[dialect])}`]),
   ];
 }
 
 /** What TypeORM calls the types that it has other names for. */
-const typeNames: Readonly<Record<string, string>> = { 'character varying': 'varchar', 'timestamp with time zone': 'timestamptz' };
+const typeNames: Readonly<Record<string, string>> = {
+  'character varying': 'varchar',
+  'timestamp with time zone': 'timestamptz',
+};
 
 function typeOptions({ type }: ColumnSpec, dialect: Dialect): string {
   const { name, size, charset, collation } = parseType(type[dialect]);
   const typeName = name === 'integer' && dialect === 'postgresql' ? 'int' : (typeNames[name] ?? name);
-  return [`type: '${typeName}'`, ...(size === null ? [] : [`${name === 'datetime' ? 'precision' : 'length'}: ${size}`]), ...(charset === null ? [] : [`charset: '${charset}', collation: '${collation ?? ''}'`])].join(', ');
+  return [
+    `type: '${typeName}'`,
+    ...(size === null ? [] : [`${name === 'datetime' ? 'precision' : 'length'}: ${size}`]),
+    ...(charset === null ? [] : [`charset: '${charset}', collation: '${collation ?? ''}'`]),
+  ].join(', ');
 }
 
 function propertyType({ type }: ColumnSpec, dialect: Dialect): string {

@@ -19,25 +19,47 @@ export const typeormTool: MigrationTool = {
   title: 'TypeORM',
   databases: ['postgresql', 'mysql', 'mariadb', 'sqlite'],
   options: { 'partial-index': true, concurrently: true, upgrade: true },
-  outsideTransaction: "Run it with 'typeorm migration:run --transaction each': where all new migrations are one transaction, TypeORM refuses one that needs none. Its way back is 'typeorm migration:revert --transaction none'.",
+  outsideTransaction:
+    "Run it with 'typeorm migration:run --transaction each': where all new migrations are one transaction, TypeORM refuses one that needs none. Its way back is 'typeorm migration:revert --transaction none'.",
   command: 'typeorm migration:run',
   usual: ({ root }) => joinPath(root, 'src/migrations'),
   find(project) {
     const { workspace, root, dependencies } = project;
     if (!ormPackages.typeorm.some((name) => dependencies.has(name))) return null;
-    return foundIn(project, detectMigrationDirectory(workspace, { root, texts: readDataSourceTexts(workspace, root) }), isOne, 'src/migrations');
+    return foundIn(
+      project,
+      detectMigrationDirectory(workspace, { root, texts: readDataSourceTexts(workspace, root) }),
+      isOne,
+      'src/migrations',
+    );
   },
   write(migration, { directory, files }, { workspace, root, isTypeScript, isEsm }) {
-    const style = migrationStyleOf(files.filter(isOne), { quotes: codeStyleOf(workspace, { root }).quotes, isTypeScript, isEsm });
+    const style = migrationStyleOf(files.filter(isOne), {
+      quotes: codeStyleOf(workspace, { root }).quotes,
+      isTypeScript,
+      isEsm,
+    });
     // After every existing one, also after one from the future: a later run must not find it out of order.
     const time = Math.max(migration.now, style.latest + 1);
-    return [{ file: joinPath(directory, migrationFileName(migration.title, time, style)), content: migrationText({ ...migration, now: time }, style) }];
+    return [
+      {
+        file: joinPath(directory, migrationFileName(migration.title, time, style)),
+        content: migrationText({ ...migration, now: time }, style),
+      },
+    ];
   },
   model({ table }, _, project) {
     const { workspace, root, outbox, isTypeScript, isEsm } = project;
     const { className, file: name } = entityNames[table.spec.role];
     const file = joinPath(outbox, `${name}${isTypeScript ? '.ts' : '.js'}`);
-    const entity = adapt(entityText(table, { language: isTypeScript ? 'ts' : isEsm ? 'esm' : 'cjs', namesKeys: !isBefore03(project) }), codeStyleOf(workspace, { root }));
-    return { refusals: [], changes: [{ file, before: null, after: entity }], followUps: connectionFollowUps(workspace, root, { className, file }) };
+    const entity = adapt(
+      entityText(table, { language: isTypeScript ? 'ts' : isEsm ? 'esm' : 'cjs', namesKeys: !isBefore03(project) }),
+      codeStyleOf(workspace, { root }),
+    );
+    return {
+      refusals: [],
+      changes: [{ file, before: null, after: entity }],
+      followUps: connectionFollowUps(workspace, root, { className, file }),
+    };
   },
 };

@@ -4,7 +4,10 @@ import type { NewMigration } from '../tool.js';
 import type { MigrationStyle } from './style.js';
 
 /** Text of a migration class, in the project's own style. TypeORM takes the order of migrations from the class name. */
-export function migrationText({ title, now, up, down, notes, isTransactional }: NewMigration, style: MigrationStyle): string {
+export function migrationText(
+  { title, now, up, down, notes, isTransactional }: NewMigration,
+  style: MigrationStyle,
+): string {
   const className = `${toWords(title, 'pascal')}${now}`;
   const isTypeScript = style.extension === '.ts';
   const { indent } = style;
@@ -12,7 +15,9 @@ export function migrationText({ title, now, up, down, notes, isTransactional }: 
   const method = (name: 'up' | 'down', note: string, statements: readonly string[]): string[] => [
     `${indent}${isTypeScript && style.hasPublic ? 'public ' : ''}async ${name}(queryRunner${isTypeScript ? ': QueryRunner' : ''})${isTypeScript ? ': Promise<void>' : ''} {`,
     `${indent}${indent}// ${note}`,
-    ...statements.map((statement) => `${indent}${indent}await queryRunner.query(${sqlLiteral(statement, style, 2)})${end}`),
+    ...statements.map(
+      (statement) => `${indent}${indent}await queryRunner.query(${sqlLiteral(statement, style, 2)})${end}`,
+    ),
     `${indent}}`,
   ];
   return [
@@ -33,8 +38,11 @@ function importLine(style: MigrationStyle, end: string): string {
 }
 
 function classHead(className: string, { extension, module, isDefaultExport }: MigrationStyle): string {
-  if (extension === '.ts') return `export ${isDefaultExport ? 'default ' : ''}class ${className} implements MigrationInterface`;
-  return module === 'cjs' ? `module.exports = class ${className}` : `export ${isDefaultExport ? 'default ' : ''}class ${className}`;
+  if (extension === '.ts')
+    return `export ${isDefaultExport ? 'default ' : ''}class ${className} implements MigrationInterface`;
+  return module === 'cjs'
+    ? `module.exports = class ${className}`
+    : `export ${isDefaultExport ? 'default ' : ''}class ${className}`;
 }
 
 function quoted(text: string, { quotes }: Pick<MigrationStyle, 'quotes'>): string {

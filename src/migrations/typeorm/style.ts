@@ -43,8 +43,17 @@ export function migrationStyleOf(files: readonly MigrationSource[], around: Code
   const newest = [...files].sort((a, b) => timeOf(a) - timeOf(b)).at(-1);
   if (newest === undefined) {
     return {
-      extension: around.isTypeScript ? '.ts' : '.js', module: around.isTypeScript || around.isEsm ? 'esm' : 'cjs', fileName: usual,
-      indent: '  ', quotes: around.quotes, semicolons: true, importLine: null, hasNameProperty: true, hasPublic: true, isDefaultExport: false, latest: 0,
+      extension: around.isTypeScript ? '.ts' : '.js',
+      module: around.isTypeScript || around.isEsm ? 'esm' : 'cjs',
+      fileName: usual,
+      indent: '  ',
+      quotes: around.quotes,
+      semicolons: true,
+      importLine: null,
+      hasNameProperty: true,
+      hasPublic: true,
+      isDefaultExport: false,
+      latest: 0,
     };
   }
   const { text } = newest;
@@ -57,7 +66,10 @@ export function migrationStyleOf(files: readonly MigrationSource[], around: Code
     indent: /^([ \t]+)\S/m.exec(text)?.[1] ?? '  ',
     quotes: count(/(?:from|=)\s+"/g) > count(/(?:from|=)\s+'/g) ? 'double' : 'single',
     semicolons: !/\bfrom\s+['"]typeorm['"]\s*$/m.test(text),
-    importLine: /^import\s[^;\n]*\bMigrationInterface\b[^;\n]*\bQueryRunner\b[^;\n]*\bfrom\s+['"]typeorm['"];?\s*$/m.exec(onlyNames(text))?.[0].trim() ?? null,
+    importLine:
+      /^import\s[^;\n]*\bMigrationInterface\b[^;\n]*\bQueryRunner\b[^;\n]*\bfrom\s+['"]typeorm['"];?\s*$/m
+        .exec(onlyNames(text))?.[0]
+        .trim() ?? null,
     hasNameProperty: /^\s*(?:public\s+|readonly\s+)*name\s*=/m.test(text),
     hasPublic: /\bpublic\s+(?:async\s+)?up\b/.test(text),
     isDefaultExport: /\bexport\s+default\s+class\b/.test(text),
@@ -67,7 +79,12 @@ export function migrationStyleOf(files: readonly MigrationSource[], around: Code
 
 /** An import that brings other names, too, is not taken over as it stands. */
 function onlyNames(text: string): string {
-  const names = /import\s+(?:type\s+)?\{([^}]*)\}\s*from\s+['"]typeorm['"]/.exec(text)?.[1]?.split(',').map((name) => name.replace(/\btype\b/, '').trim()).filter(Boolean) ?? [];
+  const names =
+    /import\s+(?:type\s+)?\{([^}]*)\}\s*from\s+['"]typeorm['"]/
+      .exec(text)?.[1]
+      ?.split(',')
+      .map((name) => name.replace(/\btype\b/, '').trim())
+      .filter(Boolean) ?? [];
   return names.every((name) => name === 'MigrationInterface' || name === 'QueryRunner') ? text : '';
 }
 
@@ -90,8 +107,14 @@ function fileNameStyle(files: readonly MigrationSource[]): FileNameStyle | null 
     const last = /^(.*\D)([-_.]?)(\d{13,14})$/.exec(name);
     const [, a = '', b = '', c = ''] = first ?? last ?? [];
     if (first === null && last === null) continue;
-    const [time, separator, words] = first === null ? [c, /[-_.]$/.exec(a)?.[0] ?? b, a.replace(/[-_.]$/, '')] : [a, b, c];
-    return { timeFirst: first !== null, separator, words: wordStyle(words), time: time.length === 14 ? 'date' : 'milliseconds' };
+    const [time, separator, words] =
+      first === null ? [c, /[-_.]$/.exec(a)?.[0] ?? b, a.replace(/[-_.]$/, '')] : [a, b, c];
+    return {
+      timeFirst: first !== null,
+      separator,
+      words: wordStyle(words),
+      time: time.length === 14 ? 'date' : 'milliseconds',
+    };
   }
   return null;
 }
@@ -104,7 +127,11 @@ function wordStyle(words: string): FileNameStyle['words'] {
 }
 
 /** File name without its folder: `1746000000000-create-outbox.ts`. */
-export function migrationFileName(name: string, time: number, { fileName, extension }: Pick<MigrationStyle, 'fileName' | 'extension'>): string {
+export function migrationFileName(
+  name: string,
+  time: number,
+  { fileName, extension }: Pick<MigrationStyle, 'fileName' | 'extension'>,
+): string {
   const stamp = fileName.time === 'date' ? new Date(time).toISOString().replace(/\D/g, '').slice(0, 14) : String(time);
   const words = toWords(name, fileName.words);
   return `${fileName.timeFirst ? `${stamp}${fileName.separator}${words}` : `${words}${fileName.separator}${stamp}`}${extension}`;

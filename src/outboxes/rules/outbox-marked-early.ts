@@ -8,11 +8,15 @@ export const outboxMarkedEarly: OutboxRule = {
   id: 'outbox-marked-early',
   title: 'A row is marked as sent before the broker has the event',
   severity: 'error',
-  find: ({ statements, units, polls }) => polls.flatMap(({ table, relay }) => {
-    if (relay === null) return [];
-    const marks = statements.filter(({ verb, table: of, set }) => verb === 'update' && of === table.name && [...set].some(([column, value]) => isDone(column, value)));
-    return faultsIn(relay, marks, units);
-  }),
+  find: ({ statements, units, polls }) =>
+    polls.flatMap(({ table, relay }) => {
+      if (relay === null) return [];
+      const marks = statements.filter(
+        ({ verb, table: of, set }) =>
+          verb === 'update' && of === table.name && [...set].some(([column, value]) => isDone(column, value)),
+      );
+      return faultsIn(relay, marks, units);
+    }),
 };
 
 function faultsIn(relay: Unit, marks: readonly Statement[], units: Units): CodeFault[] {
@@ -27,13 +31,17 @@ function faultsIn(relay: Unit, marks: readonly Statement[], units: Units): CodeF
   if (!before && (publish.awaited || isConfirmed(calls))) return [];
   const [mark] = before ? marking.slice(-1) : marking.filter(({ span }) => span.start >= publish.span.end);
   if (mark === undefined) return [];
-  return [{
-    file: mark.span.file, line: lineOf(mark, units), subject: 'outbox',
-    message: before
-      ? 'The row is marked as sent here, and published after that: when the process stops in between, the event is lost, and the row says that it was sent.'
-      : 'The row is marked as sent here, and nobody waits for the publish before: when the broker refuses the event or the connection breaks, it is lost, and the row says that it was sent.',
-    fix: 'Wait for the confirmation of the broker, then mark the row. A crash in between publishes twice, which the inbox catches.',
-  }];
+  return [
+    {
+      file: mark.span.file,
+      line: lineOf(mark, units),
+      subject: 'outbox',
+      message: before
+        ? 'The row is marked as sent here, and published after that: when the process stops in between, the event is lost, and the row says that it was sent.'
+        : 'The row is marked as sent here, and nobody waits for the publish before: when the broker refuses the event or the connection breaks, it is lost, and the row says that it was sent.',
+      fix: 'Wait for the confirmation of the broker, then mark the row. A crash in between publishes twice, which the inbox catches.',
+    },
+  ];
 }
 
 function isInside({ span }: ResolvedCall, around: ResolvedCall): boolean {

@@ -5,16 +5,22 @@ export const outboxPollCursor: OutboxRule = {
   id: 'outbox-poll-cursor',
   title: 'A relay that remembers how far it has read skips rows',
   severity: 'error',
-  find: ({ polls }) => polls.flatMap(({ statement, table }) => {
-    const { compared, file, line } = statement;
-    const cursor = [...compared].find(([column, value]) => value === '>' && isCounter(column))?.[0];
-    if (cursor === undefined || [...compared.keys()].some(isState)) return [];
-    return [{
-      file, line, subject: 'outbox',
-      message: `This reads the rows of '${table.title}' whose '${cursor}' is above the last one. That is given when the row is inserted, not when it is committed: a transaction that commits late is below the checkpoint, and its event is never published.`,
-      fix: "Find pending rows by their state (status = 'pending'), not by a checkpoint.",
-    }];
-  }),
+  find: ({ polls }) =>
+    polls.flatMap(({ statement, table }) => {
+      const { compared, file, line } = statement;
+      const cursor = [...compared].find(([column, value]) => value === '>' && isCounter(column))?.[0];
+      if (cursor === undefined || [...compared.keys()].some(isState)) return [];
+      return [
+        {
+          file,
+          line,
+          subject: 'outbox',
+          message: `This reads the rows of '${table.title}' whose '${cursor}' is above the last one. That is given when the row is inserted, not when it is committed: a transaction that commits late is below the checkpoint, and its event is never published.`,
+          fix: "Find pending rows by their state (status = 'pending'), not by a checkpoint.",
+        },
+      ];
+    }),
 };
 
-const isCounter = (column: string): boolean => /^(?:id|seq|sequence|sequence_(?:no|number|id)|position|global_position|offset|serial)$/.test(column);
+const isCounter = (column: string): boolean =>
+  /^(?:id|seq|sequence|sequence_(?:no|number|id)|position|global_position|offset|serial)$/.test(column);

@@ -5,9 +5,18 @@ export const outboxPollOrder: OutboxRule = {
   id: 'outbox-poll-order',
   title: 'A relay publishes in no order',
   severity: 'error',
-  find: (model) => model.polls.flatMap(({ statement, table }) => (statement.order === null || statement.order.length > 0 ? [] : [{
-    file: statement.file, line: statement.line, subject: 'outbox',
-    message: `This read of '${table.title}' has no order: the database gives the rows as it likes, so that events of one aggregate overtake each other, and a row can wait for ever behind newer ones.`,
-    fix: `Order by the time of the event, then by its id: ${wordsFor('order', statement, model)}`,
-  }])),
+  find: (model) =>
+    model.polls.flatMap(({ statement, table }) =>
+      statement.order === null || statement.order.length > 0
+        ? []
+        : [
+            {
+              file: statement.file,
+              line: statement.line,
+              subject: 'outbox',
+              message: `This read of '${table.title}' has no order: the database gives the rows as it likes, so that events of one aggregate overtake each other, and a row can wait for ever behind newer ones.`,
+              fix: `Order by the time of the event, then by its id: ${wordsFor('order', statement, model)}`,
+            },
+          ],
+    ),
 };

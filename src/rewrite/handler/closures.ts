@@ -23,20 +23,32 @@ export interface Moved {
  */
 export function guardClosures(fn: FunctionNode, file: string, moved: Moved): void {
   const start = moved.list.statements[moved.first]?.getStart() ?? 0;
-  const runs = [...moved.list.statements.slice(moved.first).filter((statement) => statement.end <= moved.end), ...moved.messages];
+  const runs = [
+    ...moved.list.statements.slice(moved.first).filter((statement) => statement.end <= moved.end),
+    ...moved.messages,
+  ];
   const used = new Set(runs.flatMap((node) => [...referencedNames(node)]));
   const outside: { readonly name: string; readonly node: ts.Node; readonly names: ReadonlySet<string> }[] = [];
   walk(fn, (node) => {
     if (node.getStart() >= start && node.getEnd() <= moved.end) return false;
     if (moved.messages.some((message) => message === node)) return false;
     const { name } = ts.isFunctionDeclaration(node) || ts.isVariableDeclaration(node) ? node : { name: undefined };
-    const holder = name === undefined || (ts.isVariableDeclaration(node) && (node.initializer === undefined || !holdsFunction(node.initializer))) ? null : name;
-    if (holder !== null && holder !== undefined) for (const bound of bindingNames(holder)) outside.push({ name: bound, node, names: referencedNames(node) });
+    const holder =
+      name === undefined ||
+      (ts.isVariableDeclaration(node) && (node.initializer === undefined || !holdsFunction(node.initializer)))
+        ? null
+        : name;
+    if (holder !== null && holder !== undefined)
+      for (const bound of bindingNames(holder)) outside.push({ name: bound, node, names: referencedNames(node) });
     return true;
   });
   for (const { node } of reached(outside, used)) {
     const name = movedName(node, moved);
-    if (name !== null) refuse('declaration-in-span', `'${short(node)}' (${file}:${lineOf(node)}) uses '${name}', which moves into the transaction, and is used there: it would not see that variable. Hand '${name}' to it as an argument.`);
+    if (name !== null)
+      refuse(
+        'declaration-in-span',
+        `'${short(node)}' (${file}:${lineOf(node)}) uses '${name}', which moves into the transaction, and is used there: it would not see that variable. Hand '${name}' to it as an argument.`,
+      );
   }
   guardSameVariables(file, moved);
 }
@@ -44,11 +56,20 @@ export function guardClosures(fn: FunctionNode, file: string, moved: Moved): voi
 /** The same for messages that move into a transaction that is there: what its statement declares is set behind it. */
 export function guardClosuresBehind(code: HandlerCode, list: StatementList, transaction: ts.Statement): void {
   const last = Math.max(...code.publishes.map(({ statement }) => statementIndex(list, statement)));
-  guardClosures(code.fn, code.file, { list, first: list.statements.indexOf(transaction), last, end: transaction.getEnd(), messages: code.publishes.map(({ message }) => message.node) });
+  guardClosures(code.fn, code.file, {
+    list,
+    first: list.statements.indexOf(transaction),
+    last,
+    end: transaction.getEnd(),
+    messages: code.publishes.map(({ message }) => message.node),
+  });
 }
 
 /** The functions that the code uses, and those that they use. */
-function reached<T extends { readonly name: string; readonly names: ReadonlySet<string> }>(outside: readonly T[], used: ReadonlySet<string>): readonly T[] {
+function reached<T extends { readonly name: string; readonly names: ReadonlySet<string> }>(
+  outside: readonly T[],
+  used: ReadonlySet<string>,
+): readonly T[] {
   const names = new Set(used);
   const found = new Set<T>();
   for (let size = -1; size < found.size;) {
@@ -91,8 +112,16 @@ function guardSameVariables(file: string, { list, messages }: Moved): void {
       if (!ts.isIdentifier(node) || !(isReference(node) || ts.isShorthandPropertyAssignment(node.parent))) return;
       const declaration = findVariable(node, node.text) ?? declaredFunction(node, list);
       const isInside = declaration !== null && declaration.pos >= message.pos && declaration.end <= message.end;
-      const isBetween = declaration !== null && declaration.pos >= list.pos && declaration.end <= list.end && !list.statements.some((statement) => isTopLevel(declaration, statement));
-      if (isBetween && !isInside) refuse('declaration-in-span', `'${node.text}' of the message (${file}:${lineOf(node)}) is declared in a block around the publish, which the event leaves. Declare it before that block.`);
+      const isBetween =
+        declaration !== null &&
+        declaration.pos >= list.pos &&
+        declaration.end <= list.end &&
+        !list.statements.some((statement) => isTopLevel(declaration, statement));
+      if (isBetween && !isInside)
+        refuse(
+          'declaration-in-span',
+          `'${node.text}' of the message (${file}:${lineOf(node)}) is declared in a block around the publish, which the event leaves. Declare it before that block.`,
+        );
     };
     visit(message);
     walk(message, visit);
@@ -108,7 +137,10 @@ function isTopLevel(declaration: ts.Node, statement: ts.Statement): boolean {
 function declaredFunction(name: ts.Identifier, list: StatementList): ts.Node | null {
   for (let scope: ts.Node = name; scope !== list.parent && scope.parent !== undefined; scope = scope.parent) {
     if (!ts.isBlock(scope) && !ts.isCaseOrDefaultClause(scope)) continue;
-    const found = scope.statements.find((statement) => (ts.isFunctionDeclaration(statement) || ts.isClassDeclaration(statement)) && statement.name?.text === name.text);
+    const found = scope.statements.find(
+      (statement) =>
+        (ts.isFunctionDeclaration(statement) || ts.isClassDeclaration(statement)) && statement.name?.text === name.text,
+    );
     if (found !== undefined) return found;
   }
   return null;

@@ -46,7 +46,15 @@ export function guardFailures(code: HandlerCode, region: Region, context: Codemo
   const calls = callsAround(code, context);
   const [write] = code.writes;
   const from = behindWrite(write.call, region.list);
-  const place = { file: code.file, calls, from, countsThrow: false, countsAwaits: false, context, seen: new Set<string>() };
+  const place = {
+    file: code.file,
+    calls,
+    from,
+    countsThrow: false,
+    countsAwaits: false,
+    context,
+    seen: new Set<string>(),
+  };
   const inRegion = region.list.statements.slice(region.first, region.last + 1);
   for (const statement of inRegion) report(code.file, failureIn(statement, { ...place, to: Infinity, publish: null }));
   if (region.publishesFirst) return;
@@ -54,23 +62,46 @@ export function guardFailures(code: HandlerCode, region: Region, context: Codemo
 }
 
 /** Guards: nothing fails on purpose between the end of the transaction and a publish, and nothing in its message. */
-export function guardFailuresBehind(code: HandlerCode, transaction: { readonly list: Region['list']; readonly statement: ts.Statement }, context: CodemodContext): void {
+export function guardFailuresBehind(
+  code: HandlerCode,
+  transaction: { readonly list: Region['list']; readonly statement: ts.Statement },
+  context: CodemodContext,
+): void {
   const last = transaction.list.statements.indexOf(transaction.statement);
-  for (const site of code.publishes) guardBefore(code, { list: transaction.list, last, from: transaction.statement.getEnd() }, site, context);
+  for (const site of code.publishes)
+    guardBefore(code, { list: transaction.list, last, from: transaction.statement.getEnd() }, site, context);
   for (const site of code.publishes) guardNoQuery(code.file, site, context);
 }
 
 /** The message moves into the transaction. A query in it would not see what that has written, and would wait for a second connection while it holds one. */
 function guardNoQuery(file: string, { message: { node } }: PublishSite, { analysis }: CodemodContext): void {
   if (!analysis.callsIn(spanOf(file, node)).some(usesDatabase)) return;
-  refuse('mixed-transactions', `The message '${short(node)}' (${file}:${lineOf(node)}) uses the database behind the commit. Made before it, it would do so on another connection. Read what it needs in the transaction, through its manager.`);
+  refuse(
+    'mixed-transactions',
+    `The message '${short(node)}' (${file}:${lineOf(node)}) uses the database behind the commit. Made before it, it would do so on another connection. Read what it needs in the transaction, through its manager.`,
+  );
 }
 
-function guardBefore(code: HandlerCode, at: { readonly list: Region['list']; readonly last: number; readonly from: number }, site: PublishSite, context: CodemodContext): void {
-  const place = { file: code.file, calls: callsAround(code, context), from: at.from, countsThrow: false, countsAwaits: true, publish: site.statement, context, seen: new Set<string>() };
+function guardBefore(
+  code: HandlerCode,
+  at: { readonly list: Region['list']; readonly last: number; readonly from: number },
+  site: PublishSite,
+  context: CodemodContext,
+): void {
+  const place = {
+    file: code.file,
+    calls: callsAround(code, context),
+    from: at.from,
+    countsThrow: false,
+    countsAwaits: true,
+    publish: site.statement,
+    context,
+    seen: new Set<string>(),
+  };
   const between = at.list.statements.slice(at.last + 1, statementIndex(at.list, site.statement) + 1);
   for (const statement of between) report(code.file, failureIn(statement, { ...place, to: site.statement.getStart() }));
-  for (const node of site.condition === null ? [site.message.node] : [site.message.node, site.condition]) report(code.file, failureIn(node, { ...place, to: Infinity }));
+  for (const node of site.condition === null ? [site.message.node] : [site.message.node, site.condition])
+    report(code.file, failureIn(node, { ...place, to: Infinity }));
 }
 
 function callsAround(code: HandlerCode, context: CodemodContext): readonly ResolvedCall[] {
@@ -79,19 +110,37 @@ function callsAround(code: HandlerCode, context: CodemodContext): readonly Resol
 
 function report(file: string, failure: Failure | null): void {
   if (failure === null) return;
-  refuse('exit-in-span', `'${short(failure.node)}' (${file}:${lineOf(failure.node)}) stands behind a write and may fail: ${failure.cause}. Today the write is kept then; in a transaction it would be taken back, or the event stored without its publish. Call it before the write.`);
+  refuse(
+    'exit-in-span',
+    `'${short(failure.node)}' (${file}:${lineOf(failure.node)}) stands behind a write and may fail: ${failure.cause}. Today the write is kept then; in a transaction it would be taken back, or the event stored without its publish. Call it before the write.`,
+  );
 }
 
 /** A failure behind the first write of a function; null: there is none. */
-export function failureBehindWrite(file: string, fn: { readonly body: ts.Node; readonly calls: readonly ResolvedCall[]; readonly write: ts.Node }, context: CodemodContext): { readonly line: number; readonly cause: string } | null {
-  const found = failureIn(fn.body, { file, calls: fn.calls, from: behindWrite(fn.write, fn.body), to: Infinity, countsThrow: true, countsAwaits: false, publish: null, context, seen: new Set() });
+export function failureBehindWrite(
+  file: string,
+  fn: { readonly body: ts.Node; readonly calls: readonly ResolvedCall[]; readonly write: ts.Node },
+  context: CodemodContext,
+): { readonly line: number; readonly cause: string } | null {
+  const found = failureIn(fn.body, {
+    file,
+    calls: fn.calls,
+    from: behindWrite(fn.write, fn.body),
+    to: Infinity,
+    countsThrow: true,
+    countsAwaits: false,
+    publish: null,
+    context,
+    seen: new Set(),
+  });
   return found === null ? null : { line: lineOf(found.node), cause: found.cause };
 }
 
 /** Where 'behind the write' begins: in a loop, its next round is behind the write, too. */
 function behindWrite(write: ts.Node, root: ts.Node): number {
   let from = write.getEnd();
-  for (let node = write.parent; node !== root && node !== undefined; node = node.parent) if (ts.isIterationStatement(node, false)) from = node.getStart();
+  for (let node = write.parent; node !== root && node !== undefined; node = node.parent)
+    if (ts.isIterationStatement(node, false)) from = node.getStart();
   return from;
 }
 
@@ -117,10 +166,11 @@ function failureInTry(node: ts.TryStatement, place: Place): Failure | null {
   const clause = node.catchClause;
   const isAroundPublish = publish !== null && publish.pos >= node.tryBlock.pos && publish.end <= node.tryBlock.end;
   let passesOn = clause === undefined;
-  if (clause !== undefined) walk(clause.block, (inner) => {
-    if (ts.isThrowStatement(inner)) passesOn = true;
-    return !ts.isFunctionLike(inner);
-  });
+  if (clause !== undefined)
+    walk(clause.block, (inner) => {
+      if (ts.isThrowStatement(inner)) passesOn = true;
+      return !ts.isFunctionLike(inner);
+    });
   const inside = passesOn || isAroundPublish ? failureIn(node.tryBlock, place) : null;
   if (inside !== null) return inside;
   for (const block of passesOn ? [node.finallyBlock] : [clause?.block, node.finallyBlock]) {
@@ -132,28 +182,48 @@ function failureInTry(node: ts.TryStatement, place: Place): Failure | null {
 
 /** Whether a function is handed to the call around it, which most likely calls it on the spot. */
 function isArgument(node: ts.Node): boolean {
-  return ts.isCallExpression(node.parent) && node.parent.arguments.some((argument) => argument === node) && !/\.(?:then|catch|finally|subscribe|on|once|pipe)$|^(?:setTimeout|setImmediate|queueMicrotask)$/.test(node.parent.expression.getText());
+  return (
+    ts.isCallExpression(node.parent) &&
+    node.parent.arguments.some((argument) => argument === node) &&
+    !/\.(?:then|catch|finally|subscribe|on|once|pipe)$|^(?:setTimeout|setImmediate|queueMicrotask)$/.test(
+      node.parent.expression.getText(),
+    )
+  );
 }
 
 function failureOf(node: ts.Node, place: Place): Failure | null {
   if (ts.isThrowStatement(node)) {
     const around = ts.findAncestor(node, isFunctionNode);
-    return place.countsThrow || (around !== undefined && isArgument(around)) ? { node, cause: `'${short(node)}' (${place.file}:${lineOf(node)})` } : null;
+    return place.countsThrow || (around !== undefined && isArgument(around))
+      ? { node, cause: `'${short(node)}' (${place.file}:${lineOf(node)})` }
+      : null;
   }
   if (ts.isNewExpression(node)) return constructorFailure(node, place);
-  if (ts.isAwaitExpression(node) && place.countsAwaits && waitsElsewhere(node, place)) return { node, cause: 'it waits for something other than the database' };
+  if (ts.isAwaitExpression(node) && place.countsAwaits && waitsElsewhere(node, place))
+    return { node, cause: 'it waits for something other than the database' };
   if (!ts.isCallExpression(node) || isLogging(node)) return null;
   const text = node.expression.getText();
   if (text === 'JSON.parse') return { node, cause: `'JSON.parse' fails on text that is no JSON` };
-  if (/\.(?:find\w*|getOne|get)OrFail$/.test(text)) return { node, cause: `'${text.replace(/^.*\./s, '')}' fails where there is no row` };
-  if (place.countsAwaits && text.endsWith('.query') && !isToldSql(node.arguments[0])) return { node, cause: 'what its SQL does can not be told' };
+  if (/\.(?:find\w*|getOne|get)OrFail$/.test(text))
+    return { node, cause: `'${text.replace(/^.*\./s, '')}' fails where there is no row` };
+  if (place.countsAwaits && text.endsWith('.query') && !isToldSql(node.arguments[0]))
+    return { node, cause: 'what its SQL does can not be told' };
   const call = place.calls.find(({ span }) => span.start === node.getStart() && span.end === node.getEnd());
   if (call?.effects.publish === true) return null;
   if (call?.callee.kind === 'project') return calledFailure(node, call.callee.functions, place);
   const callee = unwrap(node.expression);
   const declaration = ts.isIdentifier(callee) ? findVariable(callee, callee.text) : null;
-  const value = declaration !== null && ts.isVariableDeclaration(declaration) && declaration.initializer !== undefined ? unwrap(declaration.initializer) : null;
-  if (value === null || !isFunctionNode(value) || value.body === undefined || place.seen.has(`${place.file}:${value.pos}`)) return null;
+  const value =
+    declaration !== null && ts.isVariableDeclaration(declaration) && declaration.initializer !== undefined
+      ? unwrap(declaration.initializer)
+      : null;
+  if (
+    value === null ||
+    !isFunctionNode(value) ||
+    value.body === undefined ||
+    place.seen.has(`${place.file}:${value.pos}`)
+  )
+    return null;
   place.seen.add(`${place.file}:${value.pos}`);
   const inner = failureIn(value.body, { ...place, from: 0, to: Infinity, countsThrow: true, publish: null });
   return inner === null ? null : { node, cause: inner.cause };
@@ -178,7 +248,17 @@ function calledFailure(node: ts.Node, functions: readonly FunctionRef[], place: 
     const fn = source === null ? null : findFunction(source, ref.span);
     place.seen.add(key);
     if (fn?.body === undefined) continue;
-    const inner = failureIn(fn.body, { file: ref.file, calls: place.context.analysis.callsIn(ref.span), from: 0, to: Infinity, countsThrow: true, countsAwaits: false, publish: null, context: place.context, seen: place.seen });
+    const inner = failureIn(fn.body, {
+      file: ref.file,
+      calls: place.context.analysis.callsIn(ref.span),
+      from: 0,
+      to: Infinity,
+      countsThrow: true,
+      countsAwaits: false,
+      publish: null,
+      context: place.context,
+      seen: place.seen,
+    });
     if (inner !== null) return { node, cause: inner.cause };
   }
   return null;
@@ -190,6 +270,16 @@ function constructorFailure(node: ts.NewExpression, place: Place): Failure | nul
   if (declared === null || !ts.isClassDeclaration(declared.node)) return null;
   const made = declared.node.members.find(ts.isConstructorDeclaration);
   if (made?.body === undefined) return null;
-  const inner = failureIn(made.body, { file: declared.file, calls: [], from: 0, to: Infinity, countsThrow: true, countsAwaits: false, publish: null, context: place.context, seen: place.seen });
+  const inner = failureIn(made.body, {
+    file: declared.file,
+    calls: [],
+    from: 0,
+    to: Infinity,
+    countsThrow: true,
+    countsAwaits: false,
+    publish: null,
+    context: place.context,
+    seen: place.seen,
+  });
   return inner === null ? null : { node, cause: inner.cause };
 }

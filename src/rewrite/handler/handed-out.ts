@@ -32,16 +32,30 @@ export function preparations(fn: FunctionNode, gone: readonly ts.Statement[]): r
 
 function isPreparation(fn: FunctionNode, { declarationList }: ts.VariableStatement, gone: readonly ts.Node[]): boolean {
   const [declaration] = declarationList.declarations;
-  if (declaration?.initializer === undefined || declarationList.declarations.length > 1 || !ts.isIdentifier(declaration.name)) return false;
+  if (
+    declaration?.initializer === undefined ||
+    declarationList.declarations.length > 1 ||
+    !ts.isIdentifier(declaration.name)
+  )
+    return false;
   const { text } = declaration.name;
-  return onlyEncodes(declaration.initializer) && gone.some((statement) => mentions(statement, text, [])) && !mentions(fn, text, [...gone, declaration]);
+  return (
+    onlyEncodes(declaration.initializer) &&
+    gone.some((statement) => mentions(statement, text, [])) &&
+    !mentions(fn, text, [...gone, declaration])
+  );
 }
 
 /** `JSON.stringify(event)`, `Buffer.from(body)`, `order.region`: computing it has no effect. */
 function onlyEncodes(value: ts.Expression): boolean {
   const node = unwrap(value);
   if (!ts.isCallExpression(node)) return isPlain(node);
-  return /^(?:JSON\.stringify|Buffer\.from)$/.test(node.expression.getText()) && node.arguments.every((argument) => ts.isIdentifier(argument) || ts.isStringLiteralLike(argument) || onlyEncodes(argument));
+  return (
+    /^(?:JSON\.stringify|Buffer\.from)$/.test(node.expression.getText()) &&
+    node.arguments.every(
+      (argument) => ts.isIdentifier(argument) || ts.isStringLiteralLike(argument) || onlyEncodes(argument),
+    )
+  );
 }
 
 /** Names, literals, and reads of fields. */
@@ -59,7 +73,11 @@ export function removeHandedOut(edits: EditSet, { file, fn, gone, events }: Hand
     const declaration = findVariable(event, event.text);
     if (declaration === null || ts.isParameter(declaration)) continue;
     const holder = ts.isBindingElement(declaration) ? declaration.parent.parent : declaration;
-    if (!ts.isVariableDeclaration(holder) || (holder.initializer !== undefined && mentions(fn, event.text, [...gone, holder]))) continue;
+    if (
+      !ts.isVariableDeclaration(holder) ||
+      (holder.initializer !== undefined && mentions(fn, event.text, [...gone, holder]))
+    )
+      continue;
     byHolder.set(holder, (byHolder.get(holder) ?? new Set(onlyForGone(fn, holder, gone))).add(event.text));
   }
   for (const [holder, names] of byHolder) {
@@ -70,10 +88,17 @@ export function removeHandedOut(edits: EditSet, { file, fn, gone, events }: Hand
 }
 
 /** What is handed out beside the event, and used by nothing but the statements that go. */
-function onlyForGone(fn: FunctionNode, { name, initializer }: ts.VariableDeclaration, gone: readonly ts.Node[]): readonly string[] {
+function onlyForGone(
+  fn: FunctionNode,
+  { name, initializer }: ts.VariableDeclaration,
+  gone: readonly ts.Node[],
+): readonly string[] {
   if (!ts.isObjectBindingPattern(name) || initializer === undefined) return [];
-  return name.elements.flatMap(({ name: element }) => (ts.isIdentifier(element) ? [element.text] : []))
-    .filter((text) => gone.some((statement) => mentions(statement, text, [])) && !mentions(fn, text, [...gone, initializer]));
+  return name.elements
+    .flatMap(({ name: element }) => (ts.isIdentifier(element) ? [element.text] : []))
+    .filter(
+      (text) => gone.some((statement) => mentions(statement, text, [])) && !mentions(fn, text, [...gone, initializer]),
+    );
 }
 
 /** The transaction gives back the rest. */
@@ -101,20 +126,41 @@ function dropVariable(edits: EditSet, file: string, transaction: ts.Expression, 
   const last = callbackReturn(transaction);
   if (last === null) return;
   for (const statement of ts.isBlock(last.parent) ? last.parent.statements : []) {
-    const declaration = ts.isVariableStatement(statement) && statement.declarationList.declarations.length === 1 ? statement.declarationList.declarations[0] : undefined;
-    if (declaration?.initializer === undefined || !ts.isIdentifier(declaration.name) || declaration.name.text !== name || mentions(last.parent, name, [declaration, last])) continue;
-    if (ts.isAwaitExpression(unwrap(declaration.initializer))) edits.replace(file, { start: statement.getStart(), end: declaration.initializer.getStart() }, '');
+    const declaration =
+      ts.isVariableStatement(statement) && statement.declarationList.declarations.length === 1
+        ? statement.declarationList.declarations[0]
+        : undefined;
+    if (
+      declaration?.initializer === undefined ||
+      !ts.isIdentifier(declaration.name) ||
+      declaration.name.text !== name ||
+      mentions(last.parent, name, [declaration, last])
+    )
+      continue;
+    if (ts.isAwaitExpression(unwrap(declaration.initializer)))
+      edits.replace(file, { start: statement.getStart(), end: declaration.initializer.getStart() }, '');
   }
 }
 
 /** The transaction gives nothing back; it leaves with `return` where it left with `return null`. */
-function dropResult(edits: EditSet, file: string, { initializer, parent }: ts.VariableDeclaration, last: ts.ReturnStatement): void {
+function dropResult(
+  edits: EditSet,
+  file: string,
+  { initializer, parent }: ts.VariableDeclaration,
+  last: ts.ReturnStatement,
+): void {
   const statement = parent.parent;
-  if (initializer === undefined || !ts.isVariableStatement(statement) || statement.declarationList.declarations.length > 1) return;
+  if (
+    initializer === undefined ||
+    !ts.isVariableStatement(statement) ||
+    statement.declarationList.declarations.length > 1
+  )
+    return;
   edits.replace(file, { start: statement.getStart(), end: initializer.getStart() }, '');
   edits.replace(file, lineRange(edits.open(file).text, last), '');
   walk(last.parent, (node) => {
-    if (ts.isReturnStatement(node) && node.expression?.kind === ts.SyntaxKind.NullKeyword) edits.replace(file, { start: node.getStart() + 'return'.length, end: node.expression.getEnd() }, '');
+    if (ts.isReturnStatement(node) && node.expression?.kind === ts.SyntaxKind.NullKeyword)
+      edits.replace(file, { start: node.getStart() + 'return'.length, end: node.expression.getEnd() }, '');
     return !ts.isFunctionLike(node);
   });
 }
@@ -123,11 +169,22 @@ function dropResult(edits: EditSet, file: string, { initializer, parent }: ts.Va
 function keepInside(edits: EditSet, file: string, fn: FunctionNode, holder: ts.VariableDeclaration): void {
   const assignments: ts.BinaryExpression[] = [];
   walk(fn, (node) => {
-    if (ts.isBinaryExpression(node) && node.operatorToken.kind === ts.SyntaxKind.EqualsToken && node.left.getText() === holder.name.getText()) assignments.push(node);
+    if (
+      ts.isBinaryExpression(node) &&
+      node.operatorToken.kind === ts.SyntaxKind.EqualsToken &&
+      node.left.getText() === holder.name.getText()
+    )
+      assignments.push(node);
   });
   const [assignment] = assignments;
   const statement = holder.parent.parent;
-  if (assignment === undefined || assignments.length > 1 || !ts.isVariableStatement(statement) || statement.declarationList.declarations.length > 1) return;
+  if (
+    assignment === undefined ||
+    assignments.length > 1 ||
+    !ts.isVariableStatement(statement) ||
+    statement.declarationList.declarations.length > 1
+  )
+    return;
   edits.replace(file, lineRange(edits.open(file).text, statement), '');
   edits.insert(file, assignment.getStart(), 'const ');
 }
@@ -137,7 +194,12 @@ function callbackReturn(initializer: ts.Expression): ts.ReturnStatement | null {
   const value = unwrap(initializer);
   const call = ts.isAwaitExpression(value) ? unwrap(value.expression) : value;
   const callback = ts.isCallExpression(call) ? call.arguments[call.arguments.length - 1] : undefined;
-  if (callback === undefined || !(ts.isArrowFunction(callback) || ts.isFunctionExpression(callback)) || !ts.isBlock(callback.body)) return null;
+  if (
+    callback === undefined ||
+    !(ts.isArrowFunction(callback) || ts.isFunctionExpression(callback)) ||
+    !ts.isBlock(callback.body)
+  )
+    return null;
   const last = callback.body.statements[callback.body.statements.length - 1];
   return last !== undefined && ts.isReturnStatement(last) ? last : null;
 }

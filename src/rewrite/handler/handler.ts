@@ -4,7 +4,14 @@ import { findCall, findFunction, isAsync, lineOf, type FunctionNode } from '../s
 import type { Finding, Write } from '../../core/finding.js';
 import type { CodemodContext, HandlerFindings } from '../codemod.js';
 import { EditSet } from '../source/edits.js';
-import { eventName, aggregateOf, routeEntry, type Aggregate, type AggregateSource, type EventName } from '../message/event.js';
+import {
+  eventName,
+  aggregateOf,
+  routeEntry,
+  type Aggregate,
+  type AggregateSource,
+  type EventName,
+} from '../message/event.js';
 import { specifierOf } from '../source/imports.js';
 import { guardUnchangedBehind } from './later-change.js';
 import { guardOneDataSource } from '../transaction/owner.js';
@@ -31,7 +38,11 @@ export interface HandlerCode {
   readonly publishes: readonly [PublishSite, ...PublishSite[]];
 }
 
-export function readHandler(findings: HandlerFindings, context: CodemodContext, allowed: ReadPublishOptions = { inTransactionCallback: false, messageBefore: false, conditional: false }): HandlerCode {
+export function readHandler(
+  findings: HandlerFindings,
+  context: CodemodContext,
+  allowed: ReadPublishOptions = { inTransactionCallback: false, messageBefore: false, conditional: false },
+): HandlerCode {
   const [{ handler }] = findings;
   guardCodemod(findings);
   guardOutbox(context);
@@ -40,15 +51,27 @@ export function readHandler(findings: HandlerFindings, context: CodemodContext, 
   const edits = new EditSet(context.workspace, context.analysis);
   const { file, name } = handler;
   const fn = findFunction(edits.open(file).source, handler.span);
-  if (fn === null || fn.body === undefined) refuse('publish-not-found', `The function '${name}' (${file}:${handler.line}) could not be found again.`);
-  if ((ts.isMethodDeclaration(fn) || ts.isFunctionDeclaration(fn)) && fn.asteriskToken !== undefined) refuse('generator', `'${name}' (${file}:${handler.line}) is a generator: its caller decides when the next statement runs.`);
-  if (!isAsync(fn)) refuse('not-async', `'${name}' (${file}:${handler.line}) is not async, so it can not await a transaction. Make it async, with an 'await' before each write.`);
+  if (fn === null || fn.body === undefined)
+    refuse('publish-not-found', `The function '${name}' (${file}:${handler.line}) could not be found again.`);
+  if ((ts.isMethodDeclaration(fn) || ts.isFunctionDeclaration(fn)) && fn.asteriskToken !== undefined)
+    refuse(
+      'generator',
+      `'${name}' (${file}:${handler.line}) is a generator: its caller decides when the next statement runs.`,
+    );
+  if (!isAsync(fn))
+    refuse(
+      'not-async',
+      `'${name}' (${file}:${handler.line}) is not async, so it can not await a transaction. Make it async, with an 'await' before each write.`,
+    );
   const writes = handlerWrites(edits, findings, fn);
   guardOneEach(findings);
   // Findings go by where the publish is: through a helper, that may be another order.
-  const [first, ...rest] = uniqueBy(findings, callSite).map((finding) => readPublish(edits, fn, finding, context, allowed)).sort((a, b) => a.call.getStart() - b.call.getStart());
+  const [first, ...rest] = uniqueBy(findings, callSite)
+    .map((finding) => readPublish(edits, fn, finding, context, allowed))
+    .sort((a, b) => a.call.getStart() - b.call.getStart());
   const [write, ...otherWrites] = writes;
-  if (first === undefined || write === undefined) refuse('publish-not-found', `Write or publish of '${name}' (${file}:${handler.line}) could not be found again.`);
+  if (first === undefined || write === undefined)
+    refuse('publish-not-found', `Write or publish of '${name}' (${file}:${handler.line}) could not be found again.`);
   return { edits, file, name, fn, writes: [write, ...otherWrites], publishes: [first, ...rest] };
 }
 
@@ -60,39 +83,67 @@ function callSite({ publish }: Finding): string {
 /** Guards: one call publishes one message. Of a helper that publishes to two places, the relay would know one. */
 function guardOneEach(findings: HandlerFindings): void {
   for (const one of findings) {
-    const other = findings.find((each) => callSite(each) === callSite(one) && (each.publish.file !== one.publish.file || each.publish.span.start !== one.publish.span.start));
+    const other = findings.find(
+      (each) =>
+        callSite(each) === callSite(one) &&
+        (each.publish.file !== one.publish.file || each.publish.span.start !== one.publish.span.start),
+    );
     if (other === undefined) continue;
-    refuse('route-conflict', `What '${one.handler.name}' calls in line ${one.publish.path[0]?.line ?? one.publish.line} publishes in ${one.publish.file}:${one.publish.line} and in ${other.publish.file}:${other.publish.line}, and an event in the outbox goes to one place. Call a function for each, with an event of its own.`);
+    refuse(
+      'route-conflict',
+      `What '${one.handler.name}' calls in line ${one.publish.path[0]?.line ?? one.publish.line} publishes in ${one.publish.file}:${one.publish.line} and in ${other.publish.file}:${other.publish.line}, and an event in the outbox goes to one place. Call a function for each, with an event of its own.`,
+    );
   }
 }
 
 function guardCodemod(findings: HandlerFindings): void {
   const [{ handler }] = findings;
-  if (isJavaScript(handler.file)) refuse('no-codemod', `'${handler.file}' is JavaScript; the outbox code and the codemods are TypeScript.`);
+  if (isJavaScript(handler.file))
+    refuse('no-codemod', `'${handler.file}' is JavaScript; the outbox code and the codemods are TypeScript.`);
   const other = findings.flatMap(({ writes }) => writes).find((write) => !isRewritable(write));
-  if (other !== undefined) refuse('no-codemod', `A write of '${handler.name}' (${other.file}:${other.line}) goes through '${other.orm}', which no codemod knows. Store the event by hand, with 'store' in the transaction of the write.`);
+  if (other !== undefined)
+    refuse(
+      'no-codemod',
+      `A write of '${handler.name}' (${other.file}:${other.line}) goes through '${other.orm}', which no codemod knows. Store the event by hand, with 'store' in the transaction of the write.`,
+    );
 }
 
 function guardOutbox({ workspace, service }: CodemodContext): void {
   if (workspace.read(`${service.outbox}/store.ts`) !== null) return;
-  refuse('no-outbox', `'${service.outbox}/store.ts' is missing: there is no outbox to store the event in. Run 'outboxify migration outbox --write'.`);
+  refuse(
+    'no-outbox',
+    `'${service.outbox}/store.ts' is missing: there is no outbox to store the event in. Run 'outboxify migration outbox --write'.`,
+  );
 }
 
 function guardTypeOrm({ workspace, service }: CodemodContext): void {
   const version = projectOf(workspace).dependency(service.root, 'typeorm');
-  if (version !== null && /^[\^~]?0\.[12]\./.test(version)) refuse('typeorm-too-old', `'${service.root}' uses TypeORM '${version}'; the rewrite needs 'manager.withRepository', which came with 0.3.`);
+  if (version !== null && /^[\^~]?0\.[12]\./.test(version))
+    refuse(
+      'typeorm-too-old',
+      `'${service.root}' uses TypeORM '${version}'; the rewrite needs 'manager.withRepository', which came with 0.3.`,
+    );
 }
 
 function handlerWrites(edits: EditSet, findings: HandlerFindings, fn: FunctionNode): readonly HandlerWrite[] {
   const [{ handler }] = findings;
   const { source } = edits.open(handler.file);
-  const all = uniqueBy(findings.flatMap(({ writes }) => writes), (write) => JSON.stringify([write.span, write.path.map(({ span }) => span)]));
-  return all.map((write) => {
-    const span = write.path[0]?.span ?? write.span;
-    const call = span.file === handler.file ? findCall(source, span) : null;
-    if (call === null || call.pos < fn.pos || call.end > fn.end) refuse('helper-unresolved', `The call that leads to the write in ${write.file}:${write.line} could not be found in '${handler.name}'.`);
-    return { write, call };
-  }).sort((a, b) => a.call.getStart() - b.call.getStart());
+  const all = uniqueBy(
+    findings.flatMap(({ writes }) => writes),
+    (write) => JSON.stringify([write.span, write.path.map(({ span }) => span)]),
+  );
+  return all
+    .map((write) => {
+      const span = write.path[0]?.span ?? write.span;
+      const call = span.file === handler.file ? findCall(source, span) : null;
+      if (call === null || call.pos < fn.pos || call.end > fn.end)
+        refuse(
+          'helper-unresolved',
+          `The call that leads to the write in ${write.file}:${write.line} could not be found in '${handler.name}'.`,
+        );
+      return { write, call };
+    })
+    .sort((a, b) => a.call.getStart() - b.call.getStart());
 }
 
 export function uniqueBy<T>(items: readonly T[], key: (item: T) => string): readonly T[] {
@@ -125,10 +176,19 @@ export function planEvents(code: HandlerCode, context: CodemodContext): readonly
     const variable = freeName(name.variables, taken);
     taken.add(variable);
     routes.push({ type: name.type, fields: routeEntry(site.finding, site.options, context) });
-    return { site, name, variable, aggregate: aggregateOf(sources, { file: code.file, message: site.message, type: name.type, variable }, context) };
+    return {
+      site,
+      name,
+      variable,
+      aggregate: aggregateOf(sources, { file: code.file, message: site.message, type: name.type, variable }, context),
+    };
   };
   const [first, ...rest] = code.publishes;
-  if (rest.length > 0 && context.event !== null) refuse('several-publishes', `'${code.name}' publishes ${code.publishes.length} events, and '--event' gives one name.`);
+  if (rest.length > 0 && context.event !== null)
+    refuse(
+      'several-publishes',
+      `'${code.name}' publishes ${code.publishes.length} events, and '--event' gives one name.`,
+    );
   const events = [plan(first), ...rest.map(plan)] as const;
   addRoutes(code.edits, `${context.service.outbox}/routes.ts`, routes);
   return [events[0], ...events.slice(1)];
@@ -136,7 +196,12 @@ export function planEvents(code: HandlerCode, context: CodemodContext): readonly
 
 /** What to say of events whose aggregate has no id that the code tells. */
 export function aggregateNotes(events: readonly PlannedEvent[]): readonly string[] {
-  return events.filter(({ aggregate }) => aggregate.id === null).map(({ name, aggregate }) => `'${name.type}' is stored under its own id, as nothing tells that of its ${aggregate.type}: '--aggregate-id <expression>' names it, for a relay that keeps the order of each aggregate.`);
+  return events
+    .filter(({ aggregate }) => aggregate.id === null)
+    .map(
+      ({ name, aggregate }) =>
+        `'${name.type}' is stored under its own id, as nothing tells that of its ${aggregate.type}: '--aggregate-id <expression>' names it, for a relay that keeps the order of each aggregate.`,
+    );
 }
 
 function aggregateSources(code: HandlerCode, context: CodemodContext): readonly AggregateSource[] {
@@ -147,7 +212,12 @@ function aggregateSources(code: HandlerCode, context: CodemodContext): readonly 
 function returnsEntity(write: Write, call: ts.CallExpression, context: CodemodContext): boolean {
   if (write.path.length === 0) return write.operation === 'save';
   const span = write.path[0]?.span;
-  const resolved = span === undefined ? undefined : context.analysis.callsIn({ file: span.file, start: call.getStart(), end: call.getEnd() }).find((candidate) => candidate.span.start === span.start && candidate.span.end === span.end);
+  const resolved =
+    span === undefined
+      ? undefined
+      : context.analysis
+          .callsIn({ file: span.file, start: call.getStart(), end: call.getEnd() })
+          .find((candidate) => candidate.span.start === span.start && candidate.span.end === span.end);
   if (resolved?.callee.kind !== 'project') return false;
   return resolved.callee.functions.every((ref) => {
     const source = context.analysis.sourceFile(ref.file);
@@ -157,14 +227,29 @@ function returnsEntity(write: Write, call: ts.CallExpression, context: CodemodCo
 }
 
 /** Makes `store` and `integrationEvent` of the service importable in the handler's file. */
-export function importOutbox(code: HandlerCode, context: CodemodContext): { readonly store: string; readonly integrationEvent: string } {
+export function importOutbox(
+  code: HandlerCode,
+  context: CodemodContext,
+): { readonly store: string; readonly integrationEvent: string } {
   const { edits, file } = code;
   const { source } = edits.open(file);
-  for (const [name, module] of [['integrationEvent', 'integration-event.ts'], ['store', 'store.ts']] as const) {
+  for (const [name, module] of [
+    ['integrationEvent', 'integration-event.ts'],
+    ['store', 'store.ts'],
+  ] as const) {
     const bound = projectOf(context.workspace).moduleOf(file, name);
-    const isOther = bound === null || projectOf(context.workspace).resolve(bound, file) !== `${context.service.outbox}/${module}`;
-    if (isOther && takenNames(code.fn).has(name)) refuse('name-taken', `'${name}' means something else in ${file}. Rename it there: the rewrite calls the outbox's '${name}'.`);
-    edits.need(file, name, specifierOf(projectOf(context.workspace), file, `${context.service.outbox}/${module}`, source));
+    const isOther =
+      bound === null || projectOf(context.workspace).resolve(bound, file) !== `${context.service.outbox}/${module}`;
+    if (isOther && takenNames(code.fn).has(name))
+      refuse(
+        'name-taken',
+        `'${name}' means something else in ${file}. Rename it there: the rewrite calls the outbox's '${name}'.`,
+      );
+    edits.need(
+      file,
+      name,
+      specifierOf(projectOf(context.workspace), file, `${context.service.outbox}/${module}`, source),
+    );
   }
   return { store: 'store', integrationEvent: 'integrationEvent' };
 }

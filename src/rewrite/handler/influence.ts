@@ -1,7 +1,14 @@
 import { ts } from '../../core/typescript.js';
 import { unwrap, walk, type FunctionNode } from '../source/ast.js';
 import { isLogging, type PublishSite } from '../message/publish.js';
-import { assignedNames, bindingNames, declaredNames, findVariable, isReference, referencedNames } from '../source/scope.js';
+import {
+  assignedNames,
+  bindingNames,
+  declaredNames,
+  findVariable,
+  isReference,
+  referencedNames,
+} from '../source/scope.js';
 
 export interface Copied {
   /** Names that writes start from: they are what a row came through, not what it is. */
@@ -14,24 +21,48 @@ export interface Copied {
  * nothing; nor does setting a field that the message does not read, or, where the event has `copied` its fields before the
  * statement runs, any field of an object that it only took fields of.
  */
-export function messageChange(fn: FunctionNode, publishes: readonly PublishSite[], copied: Copied | null = null): (statement: ts.Statement) => boolean {
-  const sources = publishes.flatMap(({ message, condition }) => [message.node, ...(condition === null ? [] : [condition])]);
-  const rest = publishes.flatMap(({ call, message }) => call.arguments.filter((argument) => message.node.pos < argument.pos || message.node.end > argument.end));
+export function messageChange(
+  fn: FunctionNode,
+  publishes: readonly PublishSite[],
+  copied: Copied | null = null,
+): (statement: ts.Statement) => boolean {
+  const sources = publishes.flatMap(({ message, condition }) => [
+    message.node,
+    ...(condition === null ? [] : [condition]),
+  ]);
+  const rest = publishes.flatMap(({ call, message }) =>
+    call.arguments.filter((argument) => message.node.pos < argument.pos || message.node.end > argument.end),
+  );
   const restNames = rest.flatMap((node) => [...referencedNames(node)]).filter((name) => name !== 'this');
   const assigned = assignedNames(fn);
   // Nobody but an assignment changes a text, a number or a boolean.
   const isFixed = (name: string): boolean => isPlainParameter(sources[0] ?? fn, name) && !assigned.has(name);
-  const direct = new Set([...sources.flatMap((node) => [...referencedNames(node)]), ...restNames].filter((name) => !isFixed(name)));
+  const direct = new Set(
+    [...sources.flatMap((node) => [...referencedNames(node)]), ...restNames].filter((name) => !isFixed(name)),
+  );
   const links = sharedObjects(fn);
-  const names = new Set([...closure(direct, links)].filter((name) => direct.has(name) || copied === null || !copied.handles.includes(name)));
+  const names = new Set(
+    [...closure(direct, links)].filter((name) => direct.has(name) || copied === null || !copied.handles.includes(name)),
+  );
   const isOtherField = (statement: ts.Statement): boolean => {
     const set = setField(statement);
-    if (set === null || !takesFields(sources, set, copied === null ? set.field : null) || !takesFields(rest, set, set.field)) return false;
+    if (
+      set === null ||
+      !takesFields(sources, set, copied === null ? set.field : null) ||
+      !takesFields(rest, set, set.field)
+    )
+      return false;
     const others = new Set([...direct].filter((name) => name !== set.object));
     // The assignment itself makes the object hold the value: that makes it no other name for it.
-    return !closure(others, links.filter(({ node }) => node !== set.node)).has(set.object);
+    return !closure(
+      others,
+      links.filter(({ node }) => node !== set.node),
+    ).has(set.object);
   };
-  return (statement) => (onlyReads(statement) ? declaredNames(statement).some((name) => direct.has(name)) : affects(statement, names) && !isOtherField(statement));
+  return (statement) =>
+    onlyReads(statement)
+      ? declaredNames(statement).some((name) => direct.has(name))
+      : affects(statement, names) && !isOtherField(statement);
 }
 
 /** `this` links nothing: every repository and client hangs on it. */
@@ -40,7 +71,8 @@ function closure(roots: ReadonlySet<string>, links: readonly Link[]): ReadonlySe
   for (let size = -1; size !== names.size;) {
     size = names.size;
     for (const { left, right } of links) {
-      if (left.some((name) => names.has(name))) right.filter((name) => name !== 'this').forEach((name) => names.add(name));
+      if (left.some((name) => names.has(name)))
+        right.filter((name) => name !== 'this').forEach((name) => names.add(name));
       if (right.some((name) => name !== 'this' && names.has(name))) left.forEach((name) => names.add(name));
     }
   }
@@ -63,7 +95,13 @@ interface FieldOf {
 function setField(statement: ts.Statement): FieldOf | null {
   if (!ts.isExpressionStatement(statement) || !ts.isBinaryExpression(statement.expression)) return null;
   const { left, operatorToken, right } = statement.expression;
-  if (operatorToken.kind !== ts.SyntaxKind.EqualsToken || !ts.isPropertyAccessExpression(left) || !ts.isIdentifier(left.expression) || !onlyReads(right)) return null;
+  if (
+    operatorToken.kind !== ts.SyntaxKind.EqualsToken ||
+    !ts.isPropertyAccessExpression(left) ||
+    !ts.isIdentifier(left.expression) ||
+    !onlyReads(right)
+  )
+    return null;
   return { node: statement.expression, object: left.expression.text, field: left.name.text };
 }
 
@@ -88,11 +126,17 @@ function sharedObjects(fn: FunctionNode): readonly Link[] {
   const links: Link[] = [];
   const add = (node: ts.Node, left: readonly string[], value: ts.Expression): void => {
     if (!mayShare(value)) return;
-    links.push({ node, left, right: [...referencedNames(value)].filter((name) => !isClassName(value, name) && !isPlainParameter(value, name)) });
+    links.push({
+      node,
+      left,
+      right: [...referencedNames(value)].filter((name) => !isClassName(value, name) && !isPlainParameter(value, name)),
+    });
   };
   walk(fn, (node) => {
-    if (ts.isVariableDeclaration(node) && node.initializer !== undefined) add(node, bindingNames(node.name), node.initializer);
-    if (ts.isBinaryExpression(node) && node.operatorToken.kind === ts.SyntaxKind.EqualsToken) add(node, [...referencedNames(node.left)], node.right);
+    if (ts.isVariableDeclaration(node) && node.initializer !== undefined)
+      add(node, bindingNames(node.name), node.initializer);
+    if (ts.isBinaryExpression(node) && node.operatorToken.kind === ts.SyntaxKind.EqualsToken)
+      add(node, [...referencedNames(node.left)], node.right);
   });
   return links;
 }
@@ -101,7 +145,11 @@ function sharedObjects(fn: FunctionNode): readonly Link[] {
 function isPlainParameter(at: ts.Node, name: string): boolean {
   const declaration = findVariable(at, name);
   const kind = declaration !== null && ts.isParameter(declaration) ? declaration.type?.kind : undefined;
-  return kind === ts.SyntaxKind.StringKeyword || kind === ts.SyntaxKind.NumberKeyword || kind === ts.SyntaxKind.BooleanKeyword;
+  return (
+    kind === ts.SyntaxKind.StringKeyword ||
+    kind === ts.SyntaxKind.NumberKeyword ||
+    kind === ts.SyntaxKind.BooleanKeyword
+  );
 }
 
 /** An entity class that a write names is no object that the message is made from. */
@@ -112,7 +160,14 @@ function isClassName(at: ts.Node, name: string): boolean {
 /** A text, a number or a comparison holds no object. A function is looked at where it is called. */
 function mayShare(value: ts.Expression): boolean {
   const inner = unwrap(value);
-  return !(ts.isLiteralExpression(inner) || ts.isTemplateExpression(inner) || ts.isArrowFunction(inner) || ts.isFunctionExpression(inner) || ts.isPrefixUnaryExpression(inner) || ts.isTypeOfExpression(inner));
+  return !(
+    ts.isLiteralExpression(inner) ||
+    ts.isTemplateExpression(inner) ||
+    ts.isArrowFunction(inner) ||
+    ts.isFunctionExpression(inner) ||
+    ts.isPrefixUnaryExpression(inner) ||
+    ts.isTypeOfExpression(inner)
+  );
 }
 
 /** Whether a statement may change what one of these names stands for, or gives it its value. Logging does not. */
@@ -132,10 +187,25 @@ function isPlainLogging(statement: ts.Statement): boolean {
 function onlyReads(root: ts.Node): boolean {
   let reads = true;
   const visit = (node: ts.Node): void => {
-    const isAssignment = ts.isBinaryExpression(node) && node.operatorToken.kind >= ts.SyntaxKind.FirstAssignment && node.operatorToken.kind <= ts.SyntaxKind.LastAssignment;
-    const isStep = (ts.isPrefixUnaryExpression(node) || ts.isPostfixUnaryExpression(node)) && (node.operator === ts.SyntaxKind.PlusPlusToken || node.operator === ts.SyntaxKind.MinusMinusToken);
+    const isAssignment =
+      ts.isBinaryExpression(node) &&
+      node.operatorToken.kind >= ts.SyntaxKind.FirstAssignment &&
+      node.operatorToken.kind <= ts.SyntaxKind.LastAssignment;
+    const isStep =
+      (ts.isPrefixUnaryExpression(node) || ts.isPostfixUnaryExpression(node)) &&
+      (node.operator === ts.SyntaxKind.PlusPlusToken || node.operator === ts.SyntaxKind.MinusMinusToken);
     const isCall = ts.isCallExpression(node) && node.expression.getText() !== 'JSON.stringify';
-    if (isAssignment || isStep || isCall || ts.isNewExpression(node) || ts.isTaggedTemplateExpression(node) || ts.isDeleteExpression(node) || ts.isAwaitExpression(node) || ts.isYieldExpression(node)) reads = false;
+    if (
+      isAssignment ||
+      isStep ||
+      isCall ||
+      ts.isNewExpression(node) ||
+      ts.isTaggedTemplateExpression(node) ||
+      ts.isDeleteExpression(node) ||
+      ts.isAwaitExpression(node) ||
+      ts.isYieldExpression(node)
+    )
+      reads = false;
   };
   visit(root);
   walk(root, visit);
@@ -144,7 +214,11 @@ function onlyReads(root: ts.Node): boolean {
 
 /** Names in a node, and in the functions of the file that it calls, by name, at any depth. */
 function touchedNames(node: ts.Node, seen: Set<ts.Node>): ReadonlySet<string> {
-  const names = new Set<string>([...referencedNames(node), ...assignedNames(node), ...(ts.isStatement(node) ? declaredNames(node) : [])]);
+  const names = new Set<string>([
+    ...referencedNames(node),
+    ...assignedNames(node),
+    ...(ts.isStatement(node) ? declaredNames(node) : []),
+  ]);
   for (const name of [...names]) {
     for (const fn of functionsNamed(node.getSourceFile(), name)) {
       if (seen.has(fn)) continue;
@@ -167,7 +241,13 @@ function functionsNamed(source: ts.SourceFile, name: string): readonly ts.Node[]
     };
     walk(source, (node) => {
       if (ts.isFunctionDeclaration(node) && node.name !== undefined) add(node.name.text, node.body);
-      if (ts.isVariableDeclaration(node) && ts.isIdentifier(node.name) && node.initializer !== undefined && (ts.isArrowFunction(node.initializer) || ts.isFunctionExpression(node.initializer))) add(node.name.text, node.initializer.body);
+      if (
+        ts.isVariableDeclaration(node) &&
+        ts.isIdentifier(node.name) &&
+        node.initializer !== undefined &&
+        (ts.isArrowFunction(node.initializer) || ts.isFunctionExpression(node.initializer))
+      )
+        add(node.name.text, node.initializer.body);
     });
     known = found;
     functionsOf.set(source, known);

@@ -25,7 +25,11 @@ export function buildLine(code: HandlerCode, event: PlannedEvent, indent: string
 }
 
 /** The two statements that make and store an event, each line indented. */
-export function eventLines(code: HandlerCode, event: PlannedEvent, how: { readonly indent: string; readonly manager: string; readonly keyword?: string }): string {
+export function eventLines(
+  code: HandlerCode,
+  event: PlannedEvent,
+  how: { readonly indent: string; readonly manager: string; readonly keyword?: string },
+): string {
   const { style } = code.edits.open(code.file);
   return `${how.indent}${buildLine(code, event, how.indent, how.keyword)}${style.eol}${storeLines(style, how.indent, { ...event, manager: how.manager })}`;
 }
@@ -37,7 +41,8 @@ export function publishText(code: HandlerCode, event: PlannedEvent, indent: stri
   const { statement, message } = event.site;
   const full = text.slice(statement.getStart(), statement.getEnd());
   const offset = statement.getStart();
-  const replaced = full.slice(0, message.node.getStart() - offset) + event.variable + full.slice(message.node.getEnd() - offset);
+  const replaced =
+    full.slice(0, message.node.getStart() - offset) + event.variable + full.slice(message.node.getEnd() - offset);
   return reindent(replaced, indentAt(text, offset), indent);
 }
 
@@ -45,7 +50,10 @@ export function publishText(code: HandlerCode, event: PlannedEvent, indent: stri
 export function guardJoined(code: HandlerCode, handle: string): void {
   for (const { call, write } of code.writes) {
     if (!mentionsHandle(call, handle, 0)) {
-      refuse('transaction-shape', `'${short(call)}' (${code.file}:${lineOf(call)}) stands in a transaction and is not given '${handle}', so it can not be told whether '${write.target ?? 'the row'}' is written in it.`);
+      refuse(
+        'transaction-shape',
+        `'${short(call)}' (${code.file}:${lineOf(call)}) stands in a transaction and is not given '${handle}', so it can not be told whether '${write.target ?? 'the row'}' is written in it.`,
+      );
     }
   }
 }
@@ -57,12 +65,21 @@ export function mentionsHandle(node: ts.Node, handle: string, depth = 0): boolea
   if (depth > 3) return false;
   return [...names].some((name) => {
     const declaration = findVariable(node, name);
-    return declaration !== null && ts.isVariableDeclaration(declaration) && declaration.initializer !== undefined && !isData(unwrap(declaration.initializer)) && mentionsHandle(declaration.initializer, handle, depth + 1);
+    return (
+      declaration !== null &&
+      ts.isVariableDeclaration(declaration) &&
+      declaration.initializer !== undefined &&
+      !isData(unwrap(declaration.initializer)) &&
+      mentionsHandle(declaration.initializer, handle, depth + 1)
+    );
   });
 }
 
 function isData(value: ts.Expression): boolean {
-  return ts.isAwaitExpression(value) || (ts.isCallExpression(value) && /\.(?:create|merge|map)$/.test(value.expression.getText()));
+  return (
+    ts.isAwaitExpression(value) ||
+    (ts.isCallExpression(value) && /\.(?:create|merge|map)$/.test(value.expression.getText()))
+  );
 }
 
 /** Guards for a publish that moves: it is a plain statement of the list, and all but its message means the same outside. */
@@ -70,21 +87,40 @@ export function guardMovable(code: HandlerCode, site: PublishSite, list: Stateme
   const at = `${code.file}:${lineOf(site.statement)}`;
   if (site.list !== list) {
     const inLoop = ts.findAncestor(site.statement, (node) => node === list || ts.isIterationStatement(node, false));
-    if (inLoop !== undefined && inLoop !== list) refuse('publish-in-loop', `The publish (${at}) is in a loop; moved behind the commit it would have to repeat there. Store one event with the whole list.`);
-    refuse('conditional-publish', `The publish (${at}) is in a branch or a 'try' of its own. Decide before the transaction whether there is an event, or rewrite this handler by hand.`);
+    if (inLoop !== undefined && inLoop !== list)
+      refuse(
+        'publish-in-loop',
+        `The publish (${at}) is in a loop; moved behind the commit it would have to repeat there. Store one event with the whole list.`,
+      );
+    refuse(
+      'conditional-publish',
+      `The publish (${at}) is in a branch or a 'try' of its own. Decide before the transaction whether there is an event, or rewrite this handler by hand.`,
+    );
   }
   const declared = new Set<string>();
-  for (const statement of list.statements) if (ts.isVariableStatement(statement)) for (const declaration of statement.declarationList.declarations) walk(declaration.name.parent, (node) => {
-    if (ts.isIdentifier(node) && node.parent === declaration) declared.add(node.text);
-  });
+  for (const statement of list.statements)
+    if (ts.isVariableStatement(statement))
+      for (const declaration of statement.declarationList.declarations)
+        walk(declaration.name.parent, (node) => {
+          if (ts.isIdentifier(node) && node.parent === declaration) declared.add(node.text);
+        });
   const rest = new Set<string>();
   walk(site.statement, (node) => {
     if (node === site.message.node) return false;
-    if (ts.isIdentifier(node) && declared.has(node.text) && !(ts.isPropertyAccessExpression(node.parent) && node.parent.name === node)) rest.add(node.text);
+    if (
+      ts.isIdentifier(node) &&
+      declared.has(node.text) &&
+      !(ts.isPropertyAccessExpression(node.parent) && node.parent.name === node)
+    )
+      rest.add(node.text);
     return true;
   });
   const [name] = rest;
-  if (name !== undefined) refuse('no-sound-place', `The publish (${at}) uses '${name}', which exists only in the transaction. Declare it outside.`);
+  if (name !== undefined)
+    refuse(
+      'no-sound-place',
+      `The publish (${at}) uses '${name}', which exists only in the transaction. Declare it outside.`,
+    );
   guardLater(code.fn, list.statements.slice(statementIndex(list, site.statement) + 1), code.writes, code.publishes);
 }
 
@@ -94,7 +130,11 @@ export function guardNoEarlyExit(list: StatementList, file: string): void {
   for (const statement of list.statements) {
     const visit = (node: ts.Node): boolean => {
       if (ts.isFunctionLike(node)) return false;
-      if (ts.isReturnStatement(node) && node !== last) refuse('exit-in-span', `A 'return' (${file}:${lineOf(node)}) leaves the transaction early; there would be a commit without an event. Decide before the transaction.`);
+      if (ts.isReturnStatement(node) && node !== last)
+        refuse(
+          'exit-in-span',
+          `A 'return' (${file}:${lineOf(node)}) leaves the transaction early; there would be a commit without an event. Decide before the transaction.`,
+        );
       return true;
     };
     if (visit(statement)) walk(statement, visit);
@@ -104,7 +144,9 @@ export function guardNoEarlyExit(list: StatementList, file: string): void {
 /** Whether a statement is `await x.commitTransaction()` and the like: a call of one method on one receiver. */
 export function isCallOn(statement: ts.Statement, receiver: string, method: string): boolean {
   if (!ts.isExpressionStatement(statement)) return false;
-  const expression = ts.isAwaitExpression(statement.expression) ? unwrap(statement.expression.expression) : unwrap(statement.expression);
+  const expression = ts.isAwaitExpression(statement.expression)
+    ? unwrap(statement.expression.expression)
+    : unwrap(statement.expression);
   return ts.isCallExpression(expression) && expression.expression.getText() === `${receiver}.${method}`;
 }
 
@@ -122,7 +164,11 @@ export function lineRange(text: string, statement: ts.Statement): { readonly sta
 /** Index of the statement of `list` around a publish; refuses when the list does not hold it. */
 export function publishIndex(code: HandlerCode, list: StatementList, site: PublishSite): number {
   const index = statementIndex(list, site.statement);
-  if (index === -1) refuse('no-sound-place', `The publish (${code.file}:${lineOf(site.statement)}) and the transaction have no block in common.`);
+  if (index === -1)
+    refuse(
+      'no-sound-place',
+      `The publish (${code.file}:${lineOf(site.statement)}) and the transaction have no block in common.`,
+    );
   return index;
 }
 

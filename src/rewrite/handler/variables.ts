@@ -18,13 +18,20 @@ export function regionVariables(region: Region, moved: readonly ts.Node[], fn: F
   const declared = new Set<string>();
   for (const statement of inside) {
     if (ts.isFunctionDeclaration(statement) || ts.isClassDeclaration(statement) || ts.isEnumDeclaration(statement)) {
-      refuse('declaration-in-span', `'${short(statement)}' (line ${lineOf(statement)}) is declared between the write and the publish. Move it before the write.`);
+      refuse(
+        'declaration-in-span',
+        `'${short(statement)}' (line ${lineOf(statement)}) is declared between the write and the publish. Move it before the write.`,
+      );
     }
     if (!ts.isVariableStatement(statement)) continue;
     for (const name of declaredNames(statement)) {
       declared.add(name);
       if (!used.has(name)) continue;
-      if (assignedBehind.has(name)) refuse('declaration-in-span', `'${name}' (line ${lineOf(statement)}) is declared between the write and the publish and assigned behind it. Make it a constant.`);
+      if (assignedBehind.has(name))
+        refuse(
+          'declaration-in-span',
+          `'${name}' (line ${lineOf(statement)}) is declared between the write and the publish and assigned behind it. Make it a constant.`,
+        );
       result.push(name);
     }
   }
@@ -38,7 +45,8 @@ export function namesIn(statement: ts.Statement, moved: readonly ts.Node[]): rea
   const names: string[] = [];
   const visit = (node: ts.Node): boolean => {
     if (moved.includes(node)) return false;
-    if (ts.isIdentifier(node) && (isReference(node) || ts.isShorthandPropertyAssignment(node.parent))) names.push(node.text);
+    if (ts.isIdentifier(node) && (isReference(node) || ts.isShorthandPropertyAssignment(node.parent)))
+      names.push(node.text);
     return true;
   };
   if (visit(statement)) walk(statement, visit);
@@ -51,7 +59,10 @@ function guardVar(inside: readonly ts.Statement[]): void {
     const visit = (node: ts.Node): boolean => {
       if (ts.isFunctionLike(node)) return false;
       if (ts.isVariableDeclarationList(node) && (node.flags & (ts.NodeFlags.Let | ts.NodeFlags.Const)) === 0) {
-        refuse('declaration-in-span', `'${short(node)}' (line ${lineOf(node)}) declares a 'var' between the write and the publish. Make it a constant.`);
+        refuse(
+          'declaration-in-span',
+          `'${short(node)}' (line ${lineOf(node)}) declares a 'var' between the write and the publish. Make it a constant.`,
+        );
       }
       return true;
     };
@@ -63,10 +74,15 @@ function guardVar(inside: readonly ts.Statement[]): void {
 function guardAssignments(inside: readonly ts.Statement[], fn: FunctionNode): void {
   for (const statement of inside) {
     const local = new Set<string>();
-    for (const other of inside) walk(other, (node) => {
-      if (ts.isVariableDeclaration(node)) for (const name of bindingNames(node.name)) local.add(name);
-    });
+    for (const other of inside)
+      walk(other, (node) => {
+        if (ts.isVariableDeclaration(node)) for (const name of bindingNames(node.name)) local.add(name);
+      });
     const outer = [...assignedNames(statement)].find((name) => !local.has(name));
-    if (outer !== undefined) refuse('reassigned-variable', `'${outer}' is assigned in line ${lineOf(statement)}, between the write and the publish, and lives outside (in the function of line ${lineOf(fn)}). Make it a constant that is declared there.`);
+    if (outer !== undefined)
+      refuse(
+        'reassigned-variable',
+        `'${outer}' is assigned in line ${lineOf(statement)}, between the write and the publish, and lives outside (in the function of line ${lineOf(fn)}). Make it a constant that is declared there.`,
+      );
   }
 }

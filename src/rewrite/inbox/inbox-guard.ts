@@ -27,11 +27,19 @@ export function guardText(code: SubscriberCode, delivery: Delivery, { indent, ma
   if (columns(line + (leave.split(style.eol)[0] ?? '')) <= style.width) return line + leave;
   const name = freeName(['isFirst', 'isNew'], takenNames(code.fn));
   const declaration = `${indent}const ${name} = ${call}${style.semicolon}`;
-  const broken = [`${indent}const ${name} = await isFirstDelivery(`, ...args.map((argument, index) => `${indent}${style.indent}${argument}${index < 2 ? ',' : style.trailingComma}`), `${indent})${style.semicolon}`];
+  const broken = [
+    `${indent}const ${name} = await isFirstDelivery(`,
+    ...args.map((argument, index) => `${indent}${style.indent}${argument}${index < 2 ? ',' : style.trailingComma}`),
+    `${indent})${style.semicolon}`,
+  ];
   return `${columns(declaration) <= style.width ? declaration : broken.join(style.eol)}${style.eol}${indent}if (!${name}) ${leave}`;
 }
 
-function block(exit: readonly string[], indent: string, style: { readonly eol: string; readonly indent: string }): string {
+function block(
+  exit: readonly string[],
+  indent: string,
+  style: { readonly eol: string; readonly indent: string },
+): string {
   const [only] = exit;
   if (only !== undefined && exit.length === 1) return only;
   return `{${style.eol}${exit.map((statement) => `${indent}${style.indent}${statement}${style.eol}`).join('')}${indent}}`;
@@ -42,7 +50,13 @@ export function importInbox(code: SubscriberCode, context: CodemodContext): void
   const { edits, file } = code;
   const { source } = edits.open(file);
   const specifier = specifierOf(projectOf(context.workspace), file, `${context.service.outbox}/inbox.ts`, source);
-  const imported = source.statements.some((statement) => ts.isImportDeclaration(statement) && ts.isStringLiteral(statement.moduleSpecifier) && statement.moduleSpecifier.text === specifier);
-  if (!imported && moduleNames(source).has('isFirstDelivery')) refuse('subscriber-shape', `'${file}' has an 'isFirstDelivery' of its own. Rename it.`);
+  const imported = source.statements.some(
+    (statement) =>
+      ts.isImportDeclaration(statement) &&
+      ts.isStringLiteral(statement.moduleSpecifier) &&
+      statement.moduleSpecifier.text === specifier,
+  );
+  if (!imported && moduleNames(source).has('isFirstDelivery'))
+    refuse('subscriber-shape', `'${file}' has an 'isFirstDelivery' of its own. Rename it.`);
   edits.need(file, 'isFirstDelivery', specifier);
 }

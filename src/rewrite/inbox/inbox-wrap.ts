@@ -19,7 +19,12 @@ import { transactionBinder } from '../transaction/transaction-binder.js';
 import { acknowledgements, acknowledges, guardHandles, isLogStatement, returnsIn, type Work } from './work.js';
 
 /** Wraps the work of a subscriber in one new transaction that asks the inbox first. */
-export function wrapWork(code: SubscriberCode, delivery: Delivery, work: Work, context: CodemodContext): readonly string[] {
+export function wrapWork(
+  code: SubscriberCode,
+  delivery: Delivery,
+  work: Work,
+  context: CodemodContext,
+): readonly string[] {
   const roots = work.list.statements.slice(work.first, work.last + 1);
   const removed = guardExits(code, delivery, work, roots);
   guardMessage(code, delivery, work);
@@ -28,8 +33,24 @@ export function wrapWork(code: SubscriberCode, delivery: Delivery, work: Work, c
   guardCalledFailures(code, roots, context);
   const { edits, file, fn } = code;
   const manager = freeName(['manager', 'entityManager', 'transactionManager'], takenNames(fn));
-  const owner = findOwner(edits, file, methodAround(fn), code.calls.filter(({ call, node }) => call.callee.kind !== 'project' && usesDatabase(call) && roots.some((root) => root.pos <= node.pos && root.end >= node.end)), context);
-  enlist(edits, { file, fn, roots, returnIsAwaited: true, removed }, { binder: transactionBinder(manager), handDown: new HandDown(edits, context), manager }, context);
+  const owner = findOwner(
+    edits,
+    file,
+    methodAround(fn),
+    code.calls.filter(
+      ({ call, node }) =>
+        call.callee.kind !== 'project' &&
+        usesDatabase(call) &&
+        roots.some((root) => root.pos <= node.pos && root.end >= node.end),
+    ),
+    context,
+  );
+  enlist(
+    edits,
+    { file, fn, roots, returnIsAwaited: true, removed },
+    { binder: transactionBinder(manager), handDown: new HandDown(edits, context), manager },
+    context,
+  );
   unwrapReturn(code, work);
   emit(code, delivery, work, { owner: owner.expression, manager, removed });
   return owner.followUps;
@@ -46,7 +67,12 @@ function methodAround(fn: FunctionNode): FunctionNode {
   return ts.isMethodDeclaration(node) ? node : fn;
 }
 
-function emit(code: SubscriberCode, delivery: Delivery, work: Work, how: { readonly owner: string; readonly manager: string; readonly removed: readonly ts.Statement[] }): void {
+function emit(
+  code: SubscriberCode,
+  delivery: Delivery,
+  work: Work,
+  how: { readonly owner: string; readonly manager: string; readonly removed: readonly ts.Statement[] },
+): void {
   const { edits, file } = code;
   const { text, style } = edits.open(file);
   const start = work.list.statements[work.first]?.getStart() ?? 0;
@@ -64,7 +90,11 @@ function emit(code: SubscriberCode, delivery: Delivery, work: Work, how: { reado
     edits.replace(file, { start: inline.getStart(), end: inline.getEnd() }, message);
   }
   const guard = guardText(code, delivery, { indent: inner, manager: how.manager, exit: [`return${style.semicolon}`] });
-  edits.insert(file, start, `await ${how.owner}.transaction(async (${how.manager}) => {${style.eol}${guard}${style.eol}${style.eol}${inner}`);
+  edits.insert(
+    file,
+    start,
+    `await ${how.owner}.transaction(async (${how.manager}) => {${style.eol}${guard}${style.eol}${style.eol}${inner}`,
+  );
   edits.insert(file, end, `${style.eol}${indent}})${style.semicolon}`);
 }
 
@@ -89,43 +119,90 @@ function unwrapReturn(code: SubscriberCode, work: Work): void {
 function guardMessage(code: SubscriberCode, { message, declaration, inline }: Delivery, work: Work): void {
   if (inline !== null) return;
   const start = work.list.statements[work.first]?.getStart() ?? 0;
-  if (declaration !== null && declaration.getStart() >= start) refuse('subscriber-shape', `'${message}' (${code.file}:${lineOf(declaration)}) is declared in the middle of the work. Read the message before it.`);
+  if (declaration !== null && declaration.getStart() >= start)
+    refuse(
+      'subscriber-shape',
+      `'${message}' (${code.file}:${lineOf(declaration)}) is declared in the middle of the work. Read the message before it.`,
+    );
   walk(code.body, (node) => {
-    if (ts.isBinaryExpression(node) && node.operatorToken.kind === ts.SyntaxKind.EqualsToken && ts.isIdentifier(node.left) && node.left.text === message && node.parent !== declaration) {
-      refuse('reassigned-variable', `'${message}' gets another value (${code.file}:${lineOf(node)}), so it may no longer be the message with its eventId. Give that value a name of its own.`);
+    if (
+      ts.isBinaryExpression(node) &&
+      node.operatorToken.kind === ts.SyntaxKind.EqualsToken &&
+      ts.isIdentifier(node.left) &&
+      node.left.text === message &&
+      node.parent !== declaration
+    ) {
+      refuse(
+        'reassigned-variable',
+        `'${message}' gets another value (${code.file}:${lineOf(node)}), so it may no longer be the message with its eventId. Give that value a name of its own.`,
+      );
     }
   });
 }
 
 /** Guards: leaving the work early does in the callback what it did before. */
-function guardExits(code: SubscriberCode, delivery: Delivery, work: Work, roots: readonly ts.Statement[]): ts.Statement[] {
+function guardExits(
+  code: SubscriberCode,
+  delivery: Delivery,
+  work: Work,
+  roots: readonly ts.Statement[],
+): ts.Statement[] {
   const isLast = (node: ts.ReturnStatement): boolean => node === roots[roots.length - 1];
-  const behind = work.behind.filter((statement) => !isLogStatement(statement) && !(ts.isReturnStatement(statement) && statement.expression === undefined));
+  const behind = work.behind.filter(
+    (statement) =>
+      !isLogStatement(statement) && !(ts.isReturnStatement(statement) && statement.expression === undefined),
+  );
   const dropped: ts.Statement[] = [];
   for (const root of roots) {
-    for (const exit of returnsIn(root)) if (!isLast(exit) && behind.length > 0) dropped.push(...guardReturn(code, delivery, behind, exit));
+    for (const exit of returnsIn(root))
+      if (!isLast(exit) && behind.length > 0) dropped.push(...guardReturn(code, delivery, behind, exit));
     guardThrow(code, root);
   }
-  const kept = roots.filter((root) => !dropped.some((statement) => statement.pos >= root.pos && statement.end <= root.end));
+  const kept = roots.filter(
+    (root) => !dropped.some((statement) => statement.pos >= root.pos && statement.end <= root.end),
+  );
   guardHandles(code, delivery, kept);
   for (const root of roots.filter((candidate) => !kept.includes(candidate))) {
-    const left = acknowledgements(delivery, root).find((call) => !dropped.some((statement) => statement.pos <= call.pos && statement.end >= call.end));
+    const left = acknowledgements(delivery, root).find(
+      (call) => !dropped.some((statement) => statement.pos <= call.pos && statement.end >= call.end),
+    );
     if (left !== undefined) guardHandles(code, delivery, [left]);
   }
   return dropped;
 }
 
 /** A branch that acknowledges and returns: the acknowledgement behind the transaction does the same, so the one in the branch goes. */
-function guardReturn(code: SubscriberCode, delivery: Delivery, behind: readonly ts.Statement[], exit: ts.ReturnStatement): readonly ts.Statement[] {
+function guardReturn(
+  code: SubscriberCode,
+  delivery: Delivery,
+  behind: readonly ts.Statement[],
+  exit: ts.ReturnStatement,
+): readonly ts.Statement[] {
   const [first] = behind;
-  const own = ts.isBlock(exit.parent) ? exit.parent.statements.filter((statement) => statement.end <= exit.pos && acknowledges(delivery, statement)) : [];
+  const own = ts.isBlock(exit.parent)
+    ? exit.parent.statements.filter((statement) => statement.end <= exit.pos && acknowledges(delivery, statement))
+    : [];
   const [only] = own;
-  if (first !== undefined && behind.length === 1 && only !== undefined && own.length === 1 && exit.expression === undefined && plain(first) === plain(only)) return own;
-  refuse('exit-in-span', `A 'return' (${code.file}:${lineOf(exit)}) leaves the work early and passes over '${first === undefined ? '' : short(first)}', which would run behind the transaction in any case. Decide before the work, or let every path end with the same acknowledgement.`);
+  if (
+    first !== undefined &&
+    behind.length === 1 &&
+    only !== undefined &&
+    own.length === 1 &&
+    exit.expression === undefined &&
+    plain(first) === plain(only)
+  )
+    return own;
+  refuse(
+    'exit-in-span',
+    `A 'return' (${code.file}:${lineOf(exit)}) leaves the work early and passes over '${first === undefined ? '' : short(first)}', which would run behind the transaction in any case. Decide before the work, or let every path end with the same acknowledgement.`,
+  );
 }
 
 function plain(statement: ts.Statement): string {
-  return statement.getText().replace(/^await\s+/, '').replace(/;$/, '');
+  return statement
+    .getText()
+    .replace(/^await\s+/, '')
+    .replace(/;$/, '');
 }
 
 /** A `throw` behind a write keeps the write today, and would take it back in the transaction. */
@@ -133,8 +210,16 @@ function guardThrow(code: SubscriberCode, root: ts.Statement): void {
   const first = code.calls.find(({ call }) => call.effects.write);
   const visit = (node: ts.Node): boolean => {
     if (ts.isFunctionLike(node)) return false;
-    if (ts.isThrowStatement(node) && first !== undefined && node.getStart() > first.node.getStart() && ts.findAncestor(node, ts.isCatchClause) === undefined) {
-      refuse('exit-in-span', `A 'throw' (${code.file}:${lineOf(node)}) stands behind a write; in the transaction it would take the write back. Decide before the write.`);
+    if (
+      ts.isThrowStatement(node) &&
+      first !== undefined &&
+      node.getStart() > first.node.getStart() &&
+      ts.findAncestor(node, ts.isCatchClause) === undefined
+    ) {
+      refuse(
+        'exit-in-span',
+        `A 'throw' (${code.file}:${lineOf(node)}) stands behind a write; in the transaction it would take the write back. Decide before the write.`,
+      );
     }
     return true;
   };
@@ -142,11 +227,22 @@ function guardThrow(code: SubscriberCode, root: ts.Statement): void {
 }
 
 /** So does a call that fails on purpose. */
-function guardCalledFailures({ file, calls }: SubscriberCode, roots: readonly ts.Statement[], context: CodemodContext): void {
+function guardCalledFailures(
+  { file, calls }: SubscriberCode,
+  roots: readonly ts.Statement[],
+  context: CodemodContext,
+): void {
   const write = calls.find(({ call }) => call.effects.write)?.node;
   for (const body of roots) {
-    const failure = write === undefined ? null : failureBehindWrite(file, { body, calls: calls.map(({ call }) => call), write }, context);
-    if (failure !== null) refuse('exit-in-span', `The work may fail behind a write (${file}:${failure.line}): ${failure.cause}. In the transaction that would take the write back. Decide before the write.`);
+    const failure =
+      write === undefined
+        ? null
+        : failureBehindWrite(file, { body, calls: calls.map(({ call }) => call), write }, context);
+    if (failure !== null)
+      refuse(
+        'exit-in-span',
+        `The work may fail behind a write (${file}:${failure.line}): ${failure.cause}. In the transaction that would take the write back. Decide before the write.`,
+      );
   }
 }
 
@@ -155,6 +251,10 @@ function guardNames(code: SubscriberCode, work: Work, roots: readonly ts.Stateme
   const declared = new Set(roots.flatMap(declaredNames));
   for (const statement of work.behind) {
     const name = [...referencedNames(statement)].find((candidate) => declared.has(candidate));
-    if (name !== undefined) refuse('declaration-in-span', `'${name}' is declared in the work and used behind it (${code.file}:${lineOf(statement)}), where the transaction is over and a duplicate has none. Move that statement before the acknowledgement.`);
+    if (name !== undefined)
+      refuse(
+        'declaration-in-span',
+        `'${name}' is declared in the work and used behind it (${code.file}:${lineOf(statement)}), where the transaction is over and a duplicate has none. Move that statement before the acknowledgement.`,
+      );
   }
 }

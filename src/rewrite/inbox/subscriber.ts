@@ -42,34 +42,77 @@ export function readSubscriber(subscriber: Subscriber, context: CodemodContext):
   const { file, name, line } = subscriber;
   const at = `${file}:${line}`;
   if (subscriber.inbox) refuse('already-there', `'${name}' (${at}) goes through the inbox already.`);
-  if (!subscriber.writes) refuse('no-write', `No write to the database is found in '${name}' (${at}), so an inbox record would have nothing to commit with. If a second delivery does harm, make its effect idempotent by hand.`);
+  if (!subscriber.writes)
+    refuse(
+      'no-write',
+      `No write to the database is found in '${name}' (${at}), so an inbox record would have nothing to commit with. If a second delivery does harm, make its effect idempotent by hand.`,
+    );
   const { root } = context.service;
-  if (root !== '.' && !file.startsWith(`${root}/`)) refuse('subscriber-shape', `'${name}' (${at}) belongs to no service, so it can not be told whose database and inbox it would use. Ask the inbox in the functions of the services that it calls, by hand.`);
+  if (root !== '.' && !file.startsWith(`${root}/`))
+    refuse(
+      'subscriber-shape',
+      `'${name}' (${at}) belongs to no service, so it can not be told whose database and inbox it would use. Ask the inbox in the functions of the services that it calls, by hand.`,
+    );
   if (context.workspace.read(`${context.service.outbox}/inbox.ts`) === null) {
-    refuse('no-inbox', `'${context.service.outbox}/inbox.ts' is missing: there is no inbox to ask. Run 'outboxify migration inbox --write'.`);
+    refuse(
+      'no-inbox',
+      `'${context.service.outbox}/inbox.ts' is missing: there is no inbox to ask. Run 'outboxify migration inbox --write'.`,
+    );
   }
   const version = projectOf(context.workspace).dependency(context.service.root, 'typeorm');
-  if (version !== null && /^[\^~]?0\.[12]\./.test(version)) refuse('typeorm-too-old', `'${context.service.root}' uses TypeORM '${version}'; the rewrite needs 'manager.withRepository', which came with 0.3.`);
+  if (version !== null && /^[\^~]?0\.[12]\./.test(version))
+    refuse(
+      'typeorm-too-old',
+      `'${context.service.root}' uses TypeORM '${version}'; the rewrite needs 'manager.withRepository', which came with 0.3.`,
+    );
   const edits = new EditSet(context.workspace, context.analysis);
   const fn = findFunction(edits.open(file).source, subscriber.span);
   if (fn?.body === undefined) refuse('subscriber-shape', `The function '${name}' (${at}) could not be found again.`);
-  if (!ts.isBlock(fn.body)) refuse('subscriber-shape', `'${name}' (${at}) is one expression. Give it a body in braces, and await the work in it.`);
-  if ((ts.isMethodDeclaration(fn) || ts.isFunctionDeclaration(fn) || ts.isFunctionExpression(fn)) && fn.asteriskToken !== undefined) refuse('generator', `'${name}' (${at}) is a generator: its caller decides when the next statement runs.`);
-  if (!isAsync(fn)) refuse('not-async', `'${name}' (${at}) is not async, so it can not await a transaction. Make it async, with an 'await' before each write.`);
+  if (!ts.isBlock(fn.body))
+    refuse(
+      'subscriber-shape',
+      `'${name}' (${at}) is one expression. Give it a body in braces, and await the work in it.`,
+    );
+  if (
+    (ts.isMethodDeclaration(fn) || ts.isFunctionDeclaration(fn) || ts.isFunctionExpression(fn)) &&
+    fn.asteriskToken !== undefined
+  )
+    refuse('generator', `'${name}' (${at}) is a generator: its caller decides when the next statement runs.`);
+  if (!isAsync(fn))
+    refuse(
+      'not-async',
+      `'${name}' (${at}) is not async, so it can not await a transaction. Make it async, with an 'await' before each write.`,
+    );
   const calls = callsOf(edits, { file, fn, roots: [fn.body], returnIsAwaited: true }, context);
-  return { edits, file, name, fn, body: fn.body, consumer: consumerName(subscriber, context), calls, callsIn: (span) => context.analysis.callsIn(span) };
+  return {
+    edits,
+    file,
+    name,
+    fn,
+    body: fn.body,
+    consumer: consumerName(subscriber, context),
+    calls,
+    callsIn: (span) => context.analysis.callsIn(span),
+  };
 }
 
 /** `payments.PaymentsController.onOrderPlaced`; with the destination behind it where one function has several subscribers. */
 function consumerName(subscriber: Subscriber, context: CodemodContext): string {
   const name = `${context.service.name}.${subscriber.name}`;
   const prefix = context.service.root === '.' ? '' : `${context.service.root}/`;
-  const others = context.analysis.result.subscribers.filter((other) => other.name === subscriber.name && other.file.startsWith(prefix)
-    && (other.file !== subscriber.file || other.span.start !== subscriber.span.start));
+  const others = context.analysis.result.subscribers.filter(
+    (other) =>
+      other.name === subscriber.name &&
+      other.file.startsWith(prefix) &&
+      (other.file !== subscriber.file || other.span.start !== subscriber.span.start),
+  );
   const hasName = /^[\w$.]+$/.test(subscriber.name);
   if (others.length === 0 && hasName) return name;
   if (subscriber.destination === null || others.some(({ destination }) => destination === subscriber.destination)) {
-    refuse('subscriber-shape', `'${subscriber.name}' (${subscriber.file}:${subscriber.line}) has ${hasName ? `the name of another subscriber (${others[0]?.file ?? ''}:${others[0]?.line ?? 0})` : 'no name'}, so its inbox records could be mixed up with those of others. Give it a function with a name of its own.`);
+    refuse(
+      'subscriber-shape',
+      `'${subscriber.name}' (${subscriber.file}:${subscriber.line}) has ${hasName ? `the name of another subscriber (${others[0]?.file ?? ''}:${others[0]?.line ?? 0})` : 'no name'}, so its inbox records could be mixed up with those of others. Give it a function with a name of its own.`,
+    );
   }
   return hasName ? `${name}.${subscriber.destination}` : `${context.service.name}.${subscriber.destination}`;
 }
@@ -87,7 +130,9 @@ export function withDerived(fn: FunctionNode, handles: readonly string[]): Reado
   const all = new Set(handles);
   walk(fn, (node) => {
     if (!ts.isVariableDeclaration(node) || !ts.isIdentifier(node.name) || node.initializer === undefined) return;
-    const made = /^(?:await\s+)?([\w$]+)\s*\.\s*(getChannelRef|getMessage|getConsumer|getMessage|getContext)\s*\(/.exec(node.initializer.getText());
+    const made = /^(?:await\s+)?([\w$]+)\s*\.\s*(getChannelRef|getMessage|getConsumer|getMessage|getContext)\s*\(/.exec(
+      node.initializer.getText(),
+    );
     if (made !== null && all.has(made[1] ?? '')) all.add(node.name.text);
   });
   return all;

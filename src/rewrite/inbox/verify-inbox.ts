@@ -17,7 +17,8 @@ export function unjoinedCall(analysis: Analysis, subscriber: Subscriber): string
   for (const call of analysis.callsIn({ file: subscriber.file, start: scope.getStart(), end: scope.getEnd() })) {
     if (!usesDatabase(call) || call.effects.transaction || call.span.start < check.getEnd()) continue;
     const node = findCall(source, call.span);
-    if (node !== null && !mentionsHandle(node, handle)) return `'${short(node)}' (${subscriber.file}:${lineOf(node)}) would not take part in the transaction of '${handle}'`;
+    if (node !== null && !mentionsHandle(node, handle))
+      return `'${short(node)}' (${subscriber.file}:${lineOf(node)}) would not take part in the transaction of '${handle}'`;
   }
   return null;
 }

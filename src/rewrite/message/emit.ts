@@ -2,13 +2,28 @@ import type { Aggregate, EventName } from './event.js';
 import { quoted, type TextStyle } from '../source/style.js';
 
 /** `const orderPlaced = integrationEvent(…)`, then `await store(…)`. */
-export function storeLines(style: TextStyle, indent: string, event: { readonly variable: string; readonly name: EventName; readonly aggregate: Aggregate; readonly manager: string }): string {
+export function storeLines(
+  style: TextStyle,
+  indent: string,
+  event: {
+    readonly variable: string;
+    readonly name: EventName;
+    readonly aggregate: Aggregate;
+    readonly manager: string;
+  },
+): string {
   const { variable, name, aggregate, manager } = event;
-  const fields = [`type: ${quoted(style, name.type)}`, `aggregateType: ${quoted(style, aggregate.type)}`, `aggregateId: ${aggregate.id ?? `${variable}.eventId`}`];
+  const fields = [
+    `type: ${quoted(style, name.type)}`,
+    `aggregateType: ${quoted(style, aggregate.type)}`,
+    `aggregateId: ${aggregate.id ?? `${variable}.eventId`}`,
+  ];
   const head = `await store(${manager}, ${variable}, {`;
   const line = `${indent}${head} ${fields.join(', ')} })${style.semicolon}`;
   if (columns(line) <= style.width) return line;
-  const broken = fields.map((field, index) => `${indent}${style.indent}${field}${index < fields.length - 1 ? ',' : style.trailingComma}`);
+  const broken = fields.map(
+    (field, index) => `${indent}${style.indent}${field}${index < fields.length - 1 ? ',' : style.trailingComma}`,
+  );
   return [`${indent}${head}`, ...broken, `${indent}})${style.semicolon}`].join(style.eol);
 }
 

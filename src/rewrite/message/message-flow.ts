@@ -13,7 +13,12 @@ import { guardNotWithheld } from './withheld.js';
  * Guards: on the way from the handler down to the publish, every function passes the message on, always and as it is. One that picks
  * fields out of it, or wraps it, would publish something else than what is stored.
  */
-export function guardMessageFlow(finding: Finding, call: ts.CallExpression, message: ts.Expression, context: CodemodContext): void {
+export function guardMessageFlow(
+  finding: Finding,
+  call: ts.CallExpression,
+  message: ts.Expression,
+  context: CodemodContext,
+): void {
   let index = call.arguments.findIndex((argument) => argument.pos <= message.pos && argument.end >= message.end);
   for (const publisher of publishersOf(finding, context)) {
     const { file, fn, next } = publisher;
@@ -32,8 +37,16 @@ function guardUses(finding: Finding, call: ts.CallExpression, fn: FunctionNode, 
   if (fn.body === undefined) return built(finding, call);
   walk(fn.body, (node) => {
     if (ts.isCallExpression(node) && isLogging(node)) return false;
-    const isUse = ts.isIdentifier(node) && node.text === name && (isReference(node) || ts.isShorthandPropertyAssignment(node.parent));
-    if (isUse && ts.findAncestor(node, (ancestor) => (ancestor === fn ? 'quit' : ts.isObjectLiteralExpression(ancestor))) !== undefined) built(finding, call);
+    const isUse =
+      ts.isIdentifier(node) &&
+      node.text === name &&
+      (isReference(node) || ts.isShorthandPropertyAssignment(node.parent));
+    if (
+      isUse &&
+      ts.findAncestor(node, (ancestor) => (ancestor === fn ? 'quit' : ts.isObjectLiteralExpression(ancestor))) !==
+        undefined
+    )
+      built(finding, call);
     return true;
   });
 }
@@ -58,7 +71,9 @@ function throughVariable(node: ts.Identifier, name: string, depth: number): bool
     if (!ts.isBlock(scope)) continue;
     for (const statement of scope.statements) {
       if (!ts.isVariableStatement(statement)) continue;
-      const declaration = statement.declarationList.declarations.find((candidate) => candidate.name.getText() === node.text);
+      const declaration = statement.declarationList.declarations.find(
+        (candidate) => candidate.name.getText() === node.text,
+      );
       if (declaration?.initializer !== undefined) return mentions(declaration.initializer, name, depth + 1);
     }
   }
@@ -66,5 +81,8 @@ function throughVariable(node: ts.Identifier, name: string, depth: number): bool
 }
 
 function built(finding: Finding, call: ts.CallExpression): never {
-  refuse('message-built-elsewhere', `'${short(call)}' (${finding.handler.file}:${lineOf(call)}) does not publish its argument as it is: the message is made in ${finding.publish.file}:${finding.publish.line} or on the way there. Let it take the finished event, and build the event in '${finding.handler.name}'.`);
+  refuse(
+    'message-built-elsewhere',
+    `'${short(call)}' (${finding.handler.file}:${lineOf(call)}) does not publish its argument as it is: the message is made in ${finding.publish.file}:${finding.publish.line} or on the way there. Let it take the finished event, and build the event in '${finding.handler.name}'.`,
+  );
 }

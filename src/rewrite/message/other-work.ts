@@ -27,11 +27,18 @@ const SETTLES = /^(?:Promise\.)?(?:resolve|reject)$/;
 /** Guards: a legacy publish, its arguments and the functions that it goes through only publish. Whatever else they do would go away with the call. */
 export function guardNoOtherWork(finding: Finding, call: ts.CallExpression, context: CodemodContext): void {
   const { span } = finding.publish;
-  const modules = new Set(context.analysis.callsIn(span).flatMap(({ callee, effects }) => (callee.kind === 'external' && effects.publish ? callee.module : [])));
+  const modules = new Set(
+    context.analysis
+      .callsIn(span)
+      .flatMap(({ callee, effects }) => (callee.kind === 'external' && effects.publish ? callee.module : [])),
+  );
   const guard = (code: Declared<ts.Node>, next: ts.CallExpression): void => {
     const work = workIn(code, { context, modules, next, seen: new Set() });
     if (work === undefined) return;
-    refuse('publisher-does-more', `'${short(call)}' does more than to publish ('${short(work.node)}', ${work.file}:${lineOf(work.node)}), and that would go away with it. Move that into a statement of '${finding.handler.name}', or to where the service starts; or remove the call by hand.`);
+    refuse(
+      'publisher-does-more',
+      `'${short(call)}' does more than to publish ('${short(work.node)}', ${work.file}:${lineOf(work.node)}), and that would go away with it. Move that into a statement of '${finding.handler.name}', or to where the service starts; or remove the call by hand.`,
+    );
   };
   guard({ file: finding.handler.file, node: call }, call);
   for (const publisher of publishersOf(finding, context)) {
@@ -46,7 +53,8 @@ function workIn({ file, node: root }: Declared<ts.Node>, search: Search): Declar
   walk(root, (node) => {
     if (found !== undefined || ts.isCatchClause(node) || (ts.isCallExpression(node) && isLogging(node))) return false;
     if (isAssignment(node) && isOfState(node, root)) found = { file, node };
-    else if (ts.isCallExpression(node) && !(search.next !== null && isInside(search.next, node))) found = workOfCall({ file, node }, search);
+    else if (ts.isCallExpression(node) && !(search.next !== null && isInside(search.next, node)))
+      found = workOfCall({ file, node }, search);
     return true;
   });
   return found;
@@ -60,11 +68,25 @@ function isOfState(assignment: ts.Node, fn: ts.Node): boolean {
 
 function workOfCall(call: Declared<ts.CallExpression>, search: Search): Declared<ts.Node> | undefined {
   const { file, node } = call;
-  const { context: { analysis }, modules, seen } = search;
-  const { callee, effects } = analysis.callsIn(spanOf(file, node)).find(({ span }) => span.end === node.end && span.start === node.getStart()) ?? {};
+  const {
+    context: { analysis },
+    modules,
+    seen,
+  } = search;
+  const { callee, effects } =
+    analysis.callsIn(spanOf(file, node)).find(({ span }) => span.end === node.end && span.start === node.getStart()) ??
+    {};
   if (effects?.write === true || effects?.publish === true) return call;
-  if (callee?.kind === 'external' && (callee.module === 'rxjs' || (modules.has(callee.module) && (OF_PUBLISHING.test(callee.member ?? '') || closesOwn(node))))) return undefined;
-  if (callee?.kind !== 'project') return isEncoding(node) || SETTLES.test(node.expression.getText()) || isForItsValue(node, search) ? undefined : call;
+  if (
+    callee?.kind === 'external' &&
+    (callee.module === 'rxjs' ||
+      (modules.has(callee.module) && (OF_PUBLISHING.test(callee.member ?? '') || closesOwn(node))))
+  )
+    return undefined;
+  if (callee?.kind !== 'project')
+    return isEncoding(node) || SETTLES.test(node.expression.getText()) || isForItsValue(node, search)
+      ? undefined
+      : call;
   for (const { span } of callee.functions) {
     if (seen.has(`${span.file}:${span.start}`)) continue;
     seen.add(`${span.file}:${span.start}`);
@@ -85,5 +107,11 @@ function closesOwn(call: ts.CallExpression): boolean {
 
 /** `const queue = config.get('QUEUE')`, `{ timestamp: Date.now() }`. */
 function isForItsValue({ parent }: ts.CallExpression, { next }: Search): boolean {
-  return parent === next || ts.isVariableDeclaration(parent) || ts.isPropertyAssignment(parent) || ts.isTemplateSpan(parent) || ts.isPropertyAccessExpression(parent);
+  return (
+    parent === next ||
+    ts.isVariableDeclaration(parent) ||
+    ts.isPropertyAssignment(parent) ||
+    ts.isTemplateSpan(parent) ||
+    ts.isPropertyAccessExpression(parent)
+  );
 }

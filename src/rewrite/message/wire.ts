@@ -18,28 +18,43 @@ export function guardWire({ publish }: Finding, file: string, message: Message, 
   const encoding = publish.message?.encoding ?? 'plain';
   const at = `${file}:${lineOf(message.node)}`;
   if (publish.bus === 'golevelup-rabbitmq' && encoding !== 'plain') {
-    refuse('message-not-object', `The message '${short(message.node)}' (${at}) is turned into text, and AmqpConnection makes JSON of that text once more: the relay would send the object. Publish the object itself, at its subscribers too.`);
+    refuse(
+      'message-not-object',
+      `The message '${short(message.node)}' (${at}) is turned into text, and AmqpConnection makes JSON of that text once more: the relay would send the object. Publish the object itself, at its subscribers too.`,
+    );
   }
   if (publish.route.transport !== 'nest') return;
   if (encoding === 'json-buffer') {
-    refuse('message-not-object', `The message '${short(message.node)}' (${at}) is turned into bytes before Nest's client encodes it: the relay would send the object. Publish the object itself.`);
+    refuse(
+      'message-not-object',
+      `The message '${short(message.node)}' (${at}) is turned into bytes before Nest's client encodes it: the relay would send the object. Publish the object itself.`,
+    );
   }
   if (encoding !== 'plain' || !isKafka(publish.file, context)) return;
   const fields = fieldsOf(file, message.shape, context);
   const envelope = fields.find(({ name }) => name === 'key' || name === 'value');
   if (envelope !== undefined) {
-    refuse('message-wrapped', `The message (${at}) has a field '${envelope.name}', so Nest's client for Kafka takes it for a record of Kafka and drops the fields beside it, the eventId too. Publish 'JSON.stringify(…)' of the message, or rename the field, at its subscribers too.`);
+    refuse(
+      'message-wrapped',
+      `The message (${at}) has a field '${envelope.name}', so Nest's client for Kafka takes it for a record of Kafka and drops the fields beside it, the eventId too. Publish 'JSON.stringify(…)' of the message, or rename the field, at its subscribers too.`,
+    );
   }
   const text = fields.find(({ name }) => name === 'toString');
   if (text !== undefined) {
-    refuse('message-class', `'${short(message.shape)}' (${at}) has a 'toString' (${text.file}:${lineOf(text.node)}), and that is what Nest's client for Kafka sends: without the eventId. Remove it, and let the client encode the fields.`);
+    refuse(
+      'message-class',
+      `'${short(message.shape)}' (${at}) has a 'toString' (${text.file}:${lineOf(text.node)}), and that is what Nest's client for Kafka sends: without the eventId. Remove it, and let the client encode the fields.`,
+    );
   }
 }
 
 /** Whether the client may be one for Kafka, which looks into the message. */
 function isKafka(file: string, { workspace, service }: CodemodContext): boolean {
   const project = projectOf(workspace);
-  return /\bClientKafka(?:Proxy)?\b/.test(workspace.read(file) ?? '') || project.filesMentioning('Transport.KAFKA', service.root).length > 0;
+  return (
+    /\bClientKafka(?:Proxy)?\b/.test(workspace.read(file) ?? '') ||
+    project.filesMentioning('Transport.KAFKA', service.root).length > 0
+  );
 }
 
 /** Fields and methods of the message, those that its class inherits included. */
@@ -47,7 +62,9 @@ function fieldsOf(file: string, shape: Message['shape'], context: CodemodContext
   if (ts.isNewExpression(shape)) return membersOf(file, shape.expression.getText(), context, 0);
   return shape.properties.flatMap((property) => {
     if (ts.isSpreadAssignment(property)) return spreadFields(file, property, context);
-    return property.name === undefined ? [] : [{ name: property.name.getText().replace(/['"]/g, ''), file, node: property }];
+    return property.name === undefined
+      ? []
+      : [{ name: property.name.getText().replace(/['"]/g, ''), file, node: property }];
   });
 }
 
@@ -64,8 +81,16 @@ function membersOf(file: string, className: string, context: CodemodContext, dep
   if (declared === null || depth > 5) return [];
   const { node } = declared;
   const members: readonly (ts.ClassElement | ts.TypeElement)[] = node.members;
-  const parameters = members.flatMap((member) => (ts.isConstructorDeclaration(member) ? member.parameters.filter((parameter) => ts.isParameterPropertyDeclaration(parameter, member)) : []));
-  const own = [...members, ...parameters].flatMap((member) => (member.name === undefined ? [] : [{ name: member.name.getText(), file: declared.file, node: member }]));
-  const base = node.heritageClauses?.find(({ token }) => token === ts.SyntaxKind.ExtendsKeyword)?.types[0]?.expression.getText();
+  const parameters = members.flatMap((member) =>
+    ts.isConstructorDeclaration(member)
+      ? member.parameters.filter((parameter) => ts.isParameterPropertyDeclaration(parameter, member))
+      : [],
+  );
+  const own = [...members, ...parameters].flatMap((member) =>
+    member.name === undefined ? [] : [{ name: member.name.getText(), file: declared.file, node: member }],
+  );
+  const base = node.heritageClauses
+    ?.find(({ token }) => token === ts.SyntaxKind.ExtendsKeyword)
+    ?.types[0]?.expression.getText();
   return base === undefined ? own : [...own, ...membersOf(declared.file, base, context, depth + 1)];
 }

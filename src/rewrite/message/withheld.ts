@@ -5,7 +5,11 @@ import { functionLabel, lineOf, walk, type FunctionNode } from '../source/ast.js
 import type { Declared } from '../source/project.js';
 import { short } from './message.js';
 
-const CHOICES = new Set([ts.SyntaxKind.AmpersandAmpersandToken, ts.SyntaxKind.BarBarToken, ts.SyntaxKind.QuestionQuestionToken]);
+const CHOICES = new Set([
+  ts.SyntaxKind.AmpersandAmpersandToken,
+  ts.SyntaxKind.BarBarToken,
+  ts.SyntaxKind.QuestionQuestionToken,
+]);
 /** What runs its callback later, or any number of times. */
 const NOT_AT_ONCE = /^set(?:Timeout|Interval)$|\.(?:forEach|map|flatMap|on|once)$/;
 
@@ -13,7 +17,10 @@ const NOT_AT_ONCE = /^set(?:Timeout|Interval)$|\.(?:forEach|map|flatMap|on|once)
 export function guardNotWithheld(fn: FunctionNode, { file, node: call }: Declared<ts.CallExpression>): void {
   const cause = ts.isOptionalChain(call) ? call : (branchAround(fn, call) ?? exitBefore(fn, call));
   if (cause === undefined) return;
-  refuse('conditional-publish', `'${functionLabel(fn)}' does not always publish once and at once ('${short(cause)}', ${file}:${lineOf(cause)}), and the event would be stored in any case. Decide in the handler whether to publish, and throw only where the broker can't be reached.`);
+  refuse(
+    'conditional-publish',
+    `'${functionLabel(fn)}' does not always publish once and at once ('${short(cause)}', ${file}:${lineOf(cause)}), and the event would be stored in any case. Decide in the handler whether to publish, and throw only where the broker can't be reached.`,
+  );
 }
 
 function branchAround(fn: FunctionNode, call: ts.Node): ts.Node | undefined {
@@ -22,7 +29,11 @@ function branchAround(fn: FunctionNode, call: ts.Node): ts.Node | undefined {
 
 function isBranch(node: ts.Node): boolean {
   const { parent } = node;
-  if (ts.isIfStatement(parent)) return node !== parent.expression && !endsInThrow(node === parent.thenStatement ? parent.elseStatement : parent.thenStatement);
+  if (ts.isIfStatement(parent))
+    return (
+      node !== parent.expression &&
+      !endsInThrow(node === parent.thenStatement ? parent.elseStatement : parent.thenStatement)
+    );
   if (ts.isConditionalExpression(parent)) return node !== parent.condition;
   if (ts.isBinaryExpression(parent)) return node === parent.right && CHOICES.has(parent.operatorToken.kind);
   if (ts.isForOfStatement(parent) || ts.isForInStatement(parent)) return node === parent.statement;
@@ -31,7 +42,10 @@ function isBranch(node: ts.Node): boolean {
 }
 
 function endsInThrow(statement: ts.Statement | undefined): boolean {
-  return statement !== undefined && (ts.isBlock(statement) ? endsInThrow(statement.statements.at(-1)) : ts.isThrowStatement(statement));
+  return (
+    statement !== undefined &&
+    (ts.isBlock(statement) ? endsInThrow(statement.statements.at(-1)) : ts.isThrowStatement(statement))
+  );
 }
 
 /** A `return` before the call, in its function or one around it, that reports no failure; or a `throw` for what the function is given. */
@@ -40,8 +54,15 @@ function exitBefore(fn: FunctionNode, call: ts.Node): ts.Node | undefined {
   let found: ts.Node | undefined;
   walk(fn, (node) => {
     const isBefore = node.end <= call.pos;
-    if (isBefore && ts.isReturnStatement(node) && !/^(?:Promise\.)?reject\(/.test(node.expression?.getText() ?? '')) found ??= node;
-    if (isBefore && ts.isIfStatement(node) && endsInThrow(node.thenStatement) && given.some((name) => referencedNames(node.expression).has(name))) found ??= node;
+    if (isBefore && ts.isReturnStatement(node) && !/^(?:Promise\.)?reject\(/.test(node.expression?.getText() ?? ''))
+      found ??= node;
+    if (
+      isBefore &&
+      ts.isIfStatement(node) &&
+      endsInThrow(node.thenStatement) &&
+      given.some((name) => referencedNames(node.expression).has(name))
+    )
+      found ??= node;
     return !(isBefore && ts.isFunctionLike(node));
   });
   return found;

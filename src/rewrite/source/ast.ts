@@ -2,11 +2,23 @@ import { ts } from '../../core/typescript.js';
 import type { Span } from '../../core/place.js';
 
 /** A function that has a body of statements. */
-export type FunctionNode = ts.MethodDeclaration | ts.FunctionDeclaration | ts.FunctionExpression | ts.ArrowFunction | ts.ConstructorDeclaration | ts.AccessorDeclaration;
+export type FunctionNode =
+  | ts.MethodDeclaration
+  | ts.FunctionDeclaration
+  | ts.FunctionExpression
+  | ts.ArrowFunction
+  | ts.ConstructorDeclaration
+  | ts.AccessorDeclaration;
 
 export function isFunctionNode(node: ts.Node): node is FunctionNode {
-  return ts.isMethodDeclaration(node) || ts.isFunctionDeclaration(node) || ts.isFunctionExpression(node) || ts.isArrowFunction(node)
-    || ts.isConstructorDeclaration(node) || ts.isAccessor(node);
+  return (
+    ts.isMethodDeclaration(node) ||
+    ts.isFunctionDeclaration(node) ||
+    ts.isFunctionExpression(node) ||
+    ts.isArrowFunction(node) ||
+    ts.isConstructorDeclaration(node) ||
+    ts.isAccessor(node)
+  );
 }
 
 /** The span of a node without its leading comments. */
@@ -30,7 +42,10 @@ function childAround(node: ts.Node, range: { readonly start: number; readonly en
 }
 
 /** The innermost function around a range, decorators and name included. */
-export function findFunction(root: ts.SourceFile, range: { readonly start: number; readonly end: number }): FunctionNode | null {
+export function findFunction(
+  root: ts.SourceFile,
+  range: { readonly start: number; readonly end: number },
+): FunctionNode | null {
   let found: FunctionNode | null = null;
   for (let node: ts.Node | null = root; node !== null; node = childAround(node, range)) {
     if (isFunctionNode(node)) found = node;
@@ -39,7 +54,10 @@ export function findFunction(root: ts.SourceFile, range: { readonly start: numbe
 }
 
 /** The call expression of exactly this range. */
-export function findCall(root: ts.SourceFile, range: { readonly start: number; readonly end: number }): ts.CallExpression | null {
+export function findCall(
+  root: ts.SourceFile,
+  range: { readonly start: number; readonly end: number },
+): ts.CallExpression | null {
   let node = findNode(root, range);
   while (node !== null && !ts.isCallExpression(node)) {
     const inner: ts.Node | null = childAround(node, range);
@@ -82,13 +100,22 @@ export function lineOf(node: ts.Node): number {
 }
 
 export function isAsync(node: FunctionNode): boolean {
-  return ts.canHaveModifiers(node) && (ts.getModifiers(node) ?? []).some((modifier) => modifier.kind === ts.SyntaxKind.AsyncKeyword);
+  return (
+    ts.canHaveModifiers(node) &&
+    (ts.getModifiers(node) ?? []).some((modifier) => modifier.kind === ts.SyntaxKind.AsyncKeyword)
+  );
 }
 
 /** An expression without parentheses, casts and non-null marks around it. */
 export function unwrap(node: ts.Expression): ts.Expression {
   let inner = node;
-  while (ts.isParenthesizedExpression(inner) || ts.isAsExpression(inner) || ts.isSatisfiesExpression(inner) || ts.isNonNullExpression(inner)) inner = inner.expression;
+  while (
+    ts.isParenthesizedExpression(inner) ||
+    ts.isAsExpression(inner) ||
+    ts.isSatisfiesExpression(inner) ||
+    ts.isNonNullExpression(inner)
+  )
+    inner = inner.expression;
   return inner;
 }
 
@@ -116,25 +143,43 @@ export function isDiscarded({ parent }: ts.CallExpression): boolean {
 
 /** Whether a `try` of the same function is around a node. */
 export function isInTry(node: ts.Node): boolean {
-  return ts.findAncestor(node, (around) => (ts.isFunctionLike(around) ? 'quit' : ts.isTryStatement(around))) !== undefined;
+  return (
+    ts.findAncestor(node, (around) => (ts.isFunctionLike(around) ? 'quit' : ts.isTryStatement(around))) !== undefined
+  );
 }
 
 /** `a = b`, `a += b`, `a++`, `delete a.b`. */
 export function isAssignment(node: ts.Node): boolean {
-  if (ts.isBinaryExpression(node)) return node.operatorToken.kind >= ts.SyntaxKind.FirstAssignment && node.operatorToken.kind <= ts.SyntaxKind.LastAssignment;
-  if (ts.isPrefixUnaryExpression(node)) return node.operator === ts.SyntaxKind.PlusPlusToken || node.operator === ts.SyntaxKind.MinusMinusToken;
+  if (ts.isBinaryExpression(node))
+    return (
+      node.operatorToken.kind >= ts.SyntaxKind.FirstAssignment &&
+      node.operatorToken.kind <= ts.SyntaxKind.LastAssignment
+    );
+  if (ts.isPrefixUnaryExpression(node))
+    return node.operator === ts.SyntaxKind.PlusPlusToken || node.operator === ts.SyntaxKind.MinusMinusToken;
   return ts.isPostfixUnaryExpression(node) || ts.isDeleteExpression(node);
 }
 
 /** Whether an expression may do more than to look at variables. */
 export function hasEffect(expression: ts.Expression): boolean {
-  return findIn(expression, (node) => ts.isCallOrNewExpression(node) || ts.isTaggedTemplateExpression(node) || ts.isAwaitExpression(node) || isAssignment(node)) !== undefined;
+  return (
+    findIn(
+      expression,
+      (node) =>
+        ts.isCallOrNewExpression(node) ||
+        ts.isTaggedTemplateExpression(node) ||
+        ts.isAwaitExpression(node) ||
+        isAssignment(node),
+    ) !== undefined
+  );
 }
 
 /** Decorator names of a declaration. */
 export function decoratorNames(node: ts.Node): readonly string[] {
   return decoratorsOf(node).map((decorator) => {
-    const expression = ts.isCallExpression(decorator.expression) ? decorator.expression.expression : decorator.expression;
+    const expression = ts.isCallExpression(decorator.expression)
+      ? decorator.expression.expression
+      : decorator.expression;
     return ts.isPropertyAccessExpression(expression) ? expression.name.text : expression.getText();
   });
 }

@@ -6,7 +6,13 @@ import { ts } from '../../core/typescript.js';
 /** The options of a tsconfig, for a run that writes nothing. */
 export function compilerOptions(tsconfig: string): ts.CompilerOptions {
   const own = { noEmit: true, incremental: false, composite: false };
-  return ts.getParsedCommandLineOfConfigFile(tsconfig, own, { ...ts.sys, readDirectory: () => [], onUnRecoverableConfigFileDiagnostic: () => undefined })?.options ?? own;
+  return (
+    ts.getParsedCommandLineOfConfigFile(tsconfig, own, {
+      ...ts.sys,
+      readDirectory: () => [],
+      onUnRecoverableConfigFileDiagnostic: () => undefined,
+    })?.options ?? own
+  );
 }
 
 /** Typings are most of a program, and the same before and after a rewrite and for the next one: they are parsed once. */
@@ -16,11 +22,15 @@ const parsed = new Map<string, ts.SourceFile>();
 export function programOf(texts: ReadonlyMap<string, string>, options: ts.CompilerOptions): ts.Program {
   // Only who proves a rewrite waits for the typings of the language.
   const { getLibFiles, libFolderInMemoryPath } = createRequire(import.meta.url)('@ts-morph/common') as typeof Common;
-  const inMemory = new Map([...getLibFiles().map(({ fileName, text }) => [path.resolve(libFolderInMemoryPath, fileName), text] as const), ...texts]);
+  const inMemory = new Map([
+    ...getLibFiles().map(({ fileName, text }) => [path.resolve(libFolderInMemoryPath, fileName), text] as const),
+    ...texts,
+  ]);
   const readFile = (file: string): string | undefined => inMemory.get(path.resolve(file)) ?? ts.sys.readFile(file);
   const settings = ts.createDocumentRegistry().getKeyForCompilationSettings(options);
   const host: ts.CompilerHost = {
-    ...ts.createCompilerHost(options), readFile,
+    ...ts.createCompilerHost(options),
+    readFile,
     jsDocParsingMode: ts.JSDocParsingMode.ParseForTypeErrors,
     fileExists: (file) => inMemory.has(path.resolve(file)) || ts.sys.fileExists(file),
     getDefaultLibLocation: () => libFolderInMemoryPath,

@@ -12,8 +12,28 @@ interface Prettier {
 }
 
 /** Configurations that are code: reading them would run the project's own code. */
-const codeConfigs = ['.prettierrc.js', '.prettierrc.cjs', '.prettierrc.mjs', '.prettierrc.ts', '.prettierrc.cts', '.prettierrc.mts', 'prettier.config.js', 'prettier.config.cjs', 'prettier.config.mjs', 'prettier.config.ts', 'prettier.config.cts', 'prettier.config.mts'];
-const dataConfigs = ['.prettierrc', '.prettierrc.json', '.prettierrc.yaml', '.prettierrc.yml', '.prettierrc.json5', '.prettierrc.toml'];
+const codeConfigs = [
+  '.prettierrc.js',
+  '.prettierrc.cjs',
+  '.prettierrc.mjs',
+  '.prettierrc.ts',
+  '.prettierrc.cts',
+  '.prettierrc.mts',
+  'prettier.config.js',
+  'prettier.config.cjs',
+  'prettier.config.mjs',
+  'prettier.config.ts',
+  'prettier.config.cts',
+  'prettier.config.mts',
+];
+const dataConfigs = [
+  '.prettierrc',
+  '.prettierrc.json',
+  '.prettierrc.yaml',
+  '.prettierrc.yml',
+  '.prettierrc.json5',
+  '.prettierrc.toml',
+];
 
 /**
  * Formats changed files with the project's own Prettier, if it has one whose configuration is data. A file that was not
@@ -52,8 +72,15 @@ export async function formatNewFiles(workspace: Workspace, files: readonly NewFi
 
 /** The changes with their new files formatted, and with CRLF where the sources beside them have it. */
 export async function formatNewChanges(workspace: Workspace, changes: readonly Change[]): Promise<readonly Change[]> {
-  const added = changes.flatMap(({ file, before, after }): readonly NewFile[] => (before === null && after !== null ? [{ file, content: after }] : []));
-  const formatted = new Map((await formatNewFiles(workspace, added)).map(({ file, content }) => [file, hasCrlf(workspace, file) ? content.replace(/\r?\n/g, '\r\n') : content]));
+  const added = changes.flatMap(({ file, before, after }): readonly NewFile[] =>
+    before === null && after !== null ? [{ file, content: after }] : [],
+  );
+  const formatted = new Map(
+    (await formatNewFiles(workspace, added)).map(({ file, content }) => [
+      file,
+      hasCrlf(workspace, file) ? content.replace(/\r?\n/g, '\r\n') : content,
+    ]),
+  );
   return changes.map((change) => ({ ...change, after: formatted.get(change.file) ?? change.after }));
 }
 
@@ -63,8 +90,12 @@ const sampleSize = 20;
 /** Whether most sources in the nearest folder that has some end their lines with CRLF. */
 function hasCrlf(workspace: Workspace, file: string): boolean {
   for (const directory of directoriesUp(file)) {
-    const sources = workspace.files().filter((other) => other.startsWith(directory) && /\.[cm]?[jt]s$/.test(other)).slice(0, sampleSize);
-    if (sources.length > 0) return sources.filter((source) => workspace.read(source)?.includes('\r\n')).length * 2 > sources.length;
+    const sources = workspace
+      .files()
+      .filter((other) => other.startsWith(directory) && /\.[cm]?[jt]s$/.test(other))
+      .slice(0, sampleSize);
+    if (sources.length > 0)
+      return sources.filter((source) => workspace.read(source)?.includes('\r\n')).length * 2 > sources.length;
   }
   return false;
 }
@@ -82,7 +113,11 @@ function hasDataConfig(workspace: Workspace, file: string): boolean {
   for (const directory of directoriesUp(file)) {
     if (codeConfigs.some((name) => workspace.read(`${directory}${name}`) !== null)) return false;
     if (dataConfigs.some((name) => workspace.read(`${directory}${name}`) !== null)) return true;
-    if (typeof property(parseJson(workspace.read(`${directory}package.json`)), 'prettier') === 'object' && property(parseJson(workspace.read(`${directory}package.json`)), 'prettier') !== null) return true;
+    if (
+      typeof property(parseJson(workspace.read(`${directory}package.json`)), 'prettier') === 'object' &&
+      property(parseJson(workspace.read(`${directory}package.json`)), 'prettier') !== null
+    )
+      return true;
   }
   return false;
 }

@@ -23,11 +23,17 @@ function addImports(edits: EditSet, file: string, needed: readonly NeededImport[
   const modules = new Map<string, string[]>();
   const taken = moduleNames(source);
   for (const { name, module } of needed) {
-    const same = declarations.filter((declaration) => ts.isStringLiteral(declaration.moduleSpecifier) && declaration.moduleSpecifier.text === module);
+    const same = declarations.filter(
+      (declaration) => ts.isStringLiteral(declaration.moduleSpecifier) && declaration.moduleSpecifier.text === module,
+    );
     if (same.some((declaration) => importsValue(declaration, name))) continue;
     // A manager is only ever a parameter's type; the others are needed when the code runs.
     if (name === 'EntityManager' && same.some((declaration) => importsAsType(declaration, name))) continue;
-    if (taken.has(name)) refuse('name-taken', `'${name}' means something else in ${file}. Rename it there: the rewrite needs the '${name}' of '${module}'.`);
+    if (taken.has(name))
+      refuse(
+        'name-taken',
+        `'${name}' means something else in ${file}. Rename it there: the rewrite needs the '${name}' of '${module}'.`,
+      );
     const names = modules.get(module) ?? [];
     if (!names.includes(name)) names.push(name);
     modules.set(module, names);
@@ -36,34 +42,65 @@ function addImports(edits: EditSet, file: string, needed: readonly NeededImport[
   const like = last === undefined ? style : importStyle(style, last);
   const added: string[] = [];
   for (const [module, names] of modules) {
-    const open = declarations.find((declaration) => ts.isStringLiteral(declaration.moduleSpecifier) && declaration.moduleSpecifier.text === module && takesNames(declaration));
+    const open = declarations.find(
+      (declaration) =>
+        ts.isStringLiteral(declaration.moduleSpecifier) &&
+        declaration.moduleSpecifier.text === module &&
+        takesNames(declaration),
+    );
     if (open !== undefined) extend(edits, file, open, names);
     else added.push(`import { ${names.join(', ')} } from ${quoted(like, module)}${like.semicolon}`);
   }
   if (added.length === 0) return;
-  if (last !== undefined) edits.insert(file, ts.getTrailingCommentRanges(text, last.getEnd())?.at(-1)?.end ?? last.getEnd(), added.map((line) => `${style.eol}${line}`).join(''));
-  else edits.insert(file, source.statements[0]?.getStart() ?? text.length, added.map((line) => `${line}${style.eol}`).join('') + style.eol);
+  if (last !== undefined)
+    edits.insert(
+      file,
+      ts.getTrailingCommentRanges(text, last.getEnd())?.at(-1)?.end ?? last.getEnd(),
+      added.map((line) => `${style.eol}${line}`).join(''),
+    );
+  else
+    edits.insert(
+      file,
+      source.statements[0]?.getStart() ?? text.length,
+      added.map((line) => `${line}${style.eol}`).join('') + style.eol,
+    );
 }
 
 /** Quotes and semicolon as the import before has them: the rest of a file may be written otherwise. */
 function importStyle(style: TextStyle, last: ts.ImportDeclaration): TextStyle {
-  return { ...style, quote: last.moduleSpecifier.getText().startsWith('"') ? '"' : "'", semicolon: last.getText().endsWith(';') ? ';' : '' };
+  return {
+    ...style,
+    quote: last.moduleSpecifier.getText().startsWith('"') ? '"' : "'",
+    semicolon: last.getText().endsWith(';') ? ';' : '',
+  };
 }
 
 function importsValue(declaration: ts.ImportDeclaration, name: string): boolean {
   const bindings = declaration.importClause?.namedBindings;
-  if (declaration.importClause?.isTypeOnly === true || bindings === undefined || !ts.isNamedImports(bindings)) return false;
-  return bindings.elements.some((element) => element.name.text === name && element.propertyName === undefined && !element.isTypeOnly);
+  if (declaration.importClause?.isTypeOnly === true || bindings === undefined || !ts.isNamedImports(bindings))
+    return false;
+  return bindings.elements.some(
+    (element) => element.name.text === name && element.propertyName === undefined && !element.isTypeOnly,
+  );
 }
 
 function importsAsType(declaration: ts.ImportDeclaration, name: string): boolean {
   const bindings = declaration.importClause?.namedBindings;
-  return bindings !== undefined && ts.isNamedImports(bindings) && bindings.elements.some((element) => element.name.text === name);
+  return (
+    bindings !== undefined &&
+    ts.isNamedImports(bindings) &&
+    bindings.elements.some((element) => element.name.text === name)
+  );
 }
 
 function takesNames(declaration: ts.ImportDeclaration): boolean {
   const clause = declaration.importClause;
-  return clause !== undefined && !clause.isTypeOnly && clause.namedBindings !== undefined && ts.isNamedImports(clause.namedBindings);
+  return (
+    clause !== undefined &&
+    !clause.isTypeOnly &&
+    clause.namedBindings !== undefined &&
+    ts.isNamedImports(clause.namedBindings)
+  );
 }
 
 function extend(edits: EditSet, file: string, declaration: ts.ImportDeclaration, names: readonly string[]): void {
@@ -106,7 +143,12 @@ export function specifierOf(project: Project, from: string, to: string, source: 
   const relative = relativeSpecifier(from, to, source);
   if (!relative.startsWith('../../')) return relative;
   for (const statement of source.statements) {
-    if (!ts.isImportDeclaration(statement) || !ts.isStringLiteral(statement.moduleSpecifier) || statement.moduleSpecifier.text.startsWith('.')) continue;
+    if (
+      !ts.isImportDeclaration(statement) ||
+      !ts.isStringLiteral(statement.moduleSpecifier) ||
+      statement.moduleSpecifier.text.startsWith('.')
+    )
+      continue;
     const used = statement.moduleSpecifier.text;
     const file = project.resolve(used, from);
     const rest = file === null ? null : sharedEnd(used, file);
@@ -125,7 +167,12 @@ function sharedEnd(specifier: string, file: string): { readonly path: string; re
   const stem = file.slice(0, file.length - extension.length).split('/');
   const words = specifier.split('/');
   let shared = 0;
-  while (shared < words.length - 1 && shared < stem.length && words[words.length - 1 - shared] === stem[stem.length - 1 - shared]) shared += 1;
+  while (
+    shared < words.length - 1 &&
+    shared < stem.length &&
+    words[words.length - 1 - shared] === stem[stem.length - 1 - shared]
+  )
+    shared += 1;
   return shared === 0 ? null : { path: stem.slice(stem.length - shared).join('/'), extension };
 }
 
@@ -141,6 +188,10 @@ function relativeSpecifier(from: string, to: string, source: ts.SourceFile): str
 
 /** Whether the file writes `./x.js` in its relative imports, as NodeNext asks for. */
 function usesExtensions(source: ts.SourceFile): boolean {
-  return source.statements.some((statement) => ts.isImportDeclaration(statement) && ts.isStringLiteral(statement.moduleSpecifier)
-    && /^\.{1,2}\/.*\.js$/.test(statement.moduleSpecifier.text));
+  return source.statements.some(
+    (statement) =>
+      ts.isImportDeclaration(statement) &&
+      ts.isStringLiteral(statement.moduleSpecifier) &&
+      /^\.{1,2}\/.*\.js$/.test(statement.moduleSpecifier.text),
+  );
 }

@@ -6,10 +6,15 @@ import { parse } from './edits.js';
 /** Names of the functions and methods that a file calls less often after a change. What they are called on may change, and so may their order. */
 export function lostCalls({ file, before, after }: Change): readonly string[] {
   const counts = new Map<string, number>();
-  const add = (text: string | null, step: number): void => walk(parse(file, text ?? ''), (node) => {
-    const callee = !ts.isCallExpression(node) ? null : ts.isPropertyAccessExpression(node.expression) ? node.expression.name : node.expression;
-    if (callee !== null && ts.isMemberName(callee)) counts.set(callee.text, (counts.get(callee.text) ?? 0) + step);
-  });
+  const add = (text: string | null, step: number): void =>
+    walk(parse(file, text ?? ''), (node) => {
+      const callee = !ts.isCallExpression(node)
+        ? null
+        : ts.isPropertyAccessExpression(node.expression)
+          ? node.expression.name
+          : node.expression;
+      if (callee !== null && ts.isMemberName(callee)) counts.set(callee.text, (counts.get(callee.text) ?? 0) + step);
+    });
   add(before, 1);
   add(after, -1);
   return [...counts].flatMap(([name, count]) => (count > 0 ? name : []));

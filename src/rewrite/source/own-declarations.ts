@@ -15,20 +15,34 @@ export interface Going {
 type Declaration = ts.ClassElement | ts.Statement;
 
 /** Declarations that nobody can see but this file, and that nothing in it needs without the code that goes: private members, and what the module does not export. */
-export function declarationsOnlyFor({ file, source, gone, kept }: Going, { workspace }: CodemodContext): readonly Declaration[] {
+export function declarationsOnlyFor(
+  { file, source, gone, kept }: Going,
+  { workspace }: CodemodContext,
+): readonly Declaration[] {
   const owners = new Set(gone.flatMap((node) => enclosingClass(node) ?? []));
-  const own = [...source.statements, ...[...owners].flatMap(({ members }) => [...members])].flatMap((node): readonly { readonly node: Declaration; readonly name: string }[] => {
-    const name = ownName(node);
-    return name === null || kept.has(name) ? [] : [{ node, name }];
-  });
+  const own = [...source.statements, ...[...owners].flatMap(({ members }) => [...members])].flatMap(
+    (node): readonly { readonly node: Declaration; readonly name: string }[] => {
+      const name = ownName(node);
+      return name === null || kept.has(name) ? [] : [{ node, name }];
+    },
+  );
   const found = new Set<Declaration>();
   // What one of them used may have been for it alone, too.
   for (let before = -1; before !== found.size;) {
     before = found.size;
     for (const { node, name } of own) {
       const without = [...gone, ...found];
-      if (found.has(node) || !without.some((other) => names(other, name, [])) || names(source, name, [...without, node])) continue;
-      if (!ts.isClassElement(node) || !isNamedElsewhere(projectOf(workspace), file, { owner: enclosingClass(node)?.name?.text ?? '', name })) found.add(node);
+      if (
+        found.has(node) ||
+        !without.some((other) => names(other, name, [])) ||
+        names(source, name, [...without, node])
+      )
+        continue;
+      if (
+        !ts.isClassElement(node) ||
+        !isNamedElsewhere(projectOf(workspace), file, { owner: enclosingClass(node)?.name?.text ?? '', name })
+      )
+        found.add(node);
     }
   }
   return [...found];
@@ -39,14 +53,23 @@ function ownName(node: ts.Node): string | null {
   const modifiers = ts.canHaveModifiers(node) ? (ts.getModifiers(node) ?? []) : [];
   const has = (kind: ts.SyntaxKind): boolean => modifiers.some((modifier) => modifier.kind === kind);
   if (ts.isMethodDeclaration(node) || ts.isPropertyDeclaration(node)) {
-    const isPrivate = ts.isPrivateIdentifier(node.name) || (ts.isIdentifier(node.name) && has(ts.SyntaxKind.PrivateKeyword));
-    const isInert = ts.isMethodDeclaration(node) ? decoratorNames(node).length === 0 : decoratorNames(node).every((name) => name === 'Inject') && isHarmless(node.initializer);
+    const isPrivate =
+      ts.isPrivateIdentifier(node.name) || (ts.isIdentifier(node.name) && has(ts.SyntaxKind.PrivateKeyword));
+    const isInert = ts.isMethodDeclaration(node)
+      ? decoratorNames(node).length === 0
+      : decoratorNames(node).every((name) => name === 'Inject') && isHarmless(node.initializer);
     return isPrivate && isInert ? node.name.getText() : null;
   }
   if (has(ts.SyntaxKind.ExportKeyword) || has(ts.SyntaxKind.DeclareKeyword)) return null;
-  if (ts.isFunctionDeclaration(node) || ts.isInterfaceDeclaration(node) || ts.isTypeAliasDeclaration(node)) return node.name?.text ?? null;
+  if (ts.isFunctionDeclaration(node) || ts.isInterfaceDeclaration(node) || ts.isTypeAliasDeclaration(node))
+    return node.name?.text ?? null;
   const [declaration, second] = ts.isVariableStatement(node) ? node.declarationList.declarations : [];
-  return declaration !== undefined && second === undefined && ts.isIdentifier(declaration.name) && isHarmless(declaration.initializer) ? declaration.name.text : null;
+  return declaration !== undefined &&
+    second === undefined &&
+    ts.isIdentifier(declaration.name) &&
+    isHarmless(declaration.initializer)
+    ? declaration.name.text
+    : null;
 }
 
 /** Whether making a value does nothing else. */
@@ -55,9 +78,26 @@ function isHarmless(value: ts.Expression | undefined): boolean {
   const visit = (node: ts.Node): boolean => {
     if (isFunctionNode(node)) return false;
     const isLogger = ts.isNewExpression(node) && node.expression.getText() === 'Logger';
-    const isUpdate = (ts.isPrefixUnaryExpression(node) && node.operator >= ts.SyntaxKind.PlusPlusToken && node.operator <= ts.SyntaxKind.MinusMinusToken) || ts.isPostfixUnaryExpression(node);
-    const isAssignment = ts.isBinaryExpression(node) && node.operatorToken.kind >= ts.SyntaxKind.FirstAssignment && node.operatorToken.kind <= ts.SyntaxKind.LastAssignment;
-    if (ts.isCallExpression(node) || (ts.isNewExpression(node) && !isLogger) || ts.isTaggedTemplateExpression(node) || ts.isAwaitExpression(node) || ts.isDeleteExpression(node) || ts.isClassExpression(node) || isUpdate || isAssignment) isHarmless = false;
+    const isUpdate =
+      (ts.isPrefixUnaryExpression(node) &&
+        node.operator >= ts.SyntaxKind.PlusPlusToken &&
+        node.operator <= ts.SyntaxKind.MinusMinusToken) ||
+      ts.isPostfixUnaryExpression(node);
+    const isAssignment =
+      ts.isBinaryExpression(node) &&
+      node.operatorToken.kind >= ts.SyntaxKind.FirstAssignment &&
+      node.operatorToken.kind <= ts.SyntaxKind.LastAssignment;
+    if (
+      ts.isCallExpression(node) ||
+      (ts.isNewExpression(node) && !isLogger) ||
+      ts.isTaggedTemplateExpression(node) ||
+      ts.isAwaitExpression(node) ||
+      ts.isDeleteExpression(node) ||
+      ts.isClassExpression(node) ||
+      isUpdate ||
+      isAssignment
+    )
+      isHarmless = false;
     return true;
   };
   if (value !== undefined && visit(value)) walk(value, visit);
@@ -77,9 +117,15 @@ function names(root: ts.Node, name: string, without: readonly ts.Node[]): boolea
 }
 
 /** Tests get at private members: `service['announce']`, `jest.spyOn(service as any, 'announce')`. */
-function isNamedElsewhere(project: Project, file: string, { owner, name }: { readonly owner: string; readonly name: string }): boolean {
+function isNamedElsewhere(
+  project: Project,
+  file: string,
+  { owner, name }: { readonly owner: string; readonly name: string },
+): boolean {
   if (name.startsWith('#')) return false;
-  const byText = new RegExp(String.raw`['"\x60]${name.replaceAll('$', String.raw`\$`)}['"\x60]|\bany\)\??\.${name.replaceAll('$', String.raw`\$`)}\b`);
+  const byText = new RegExp(
+    String.raw`['"\x60]${name.replaceAll('$', String.raw`\$`)}['"\x60]|\bany\)\??\.${name.replaceAll('$', String.raw`\$`)}\b`,
+  );
   return project.filesMentioning(name).some((other) => {
     const text = other === file ? '' : (project.workspace.read(other) ?? '');
     return byText.test(text) || (owner !== '' && text.includes(owner) && text.includes(`.${name}`));

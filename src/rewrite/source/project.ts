@@ -43,31 +43,53 @@ export class Project {
     const source = this.source(file);
     if (source === null || depth > 8) return null;
     for (const statement of source.statements) {
-      if ((ts.isClassDeclaration(statement) || ts.isInterfaceDeclaration(statement)) && statement.name?.text === name) return { file, node: statement };
+      if ((ts.isClassDeclaration(statement) || ts.isInterfaceDeclaration(statement)) && statement.name?.text === name)
+        return { file, node: statement };
     }
     for (const statement of source.statements) {
-      const found = ts.isImportDeclaration(statement) ? this.imported(file, statement, name, depth)
-        : ts.isExportDeclaration(statement) ? this.reexported(file, statement, name, depth) : null;
+      const found = ts.isImportDeclaration(statement)
+        ? this.imported(file, statement, name, depth)
+        : ts.isExportDeclaration(statement)
+          ? this.reexported(file, statement, name, depth)
+          : null;
       if (found !== null) return found;
     }
     return null;
   }
 
-  private imported(file: string, statement: ts.ImportDeclaration, name: string, depth: number): Declared<TypeDeclaration> | null {
+  private imported(
+    file: string,
+    statement: ts.ImportDeclaration,
+    name: string,
+    depth: number,
+  ): Declared<TypeDeclaration> | null {
     const bindings = statement.importClause?.namedBindings;
-    if (bindings === undefined || !ts.isNamedImports(bindings) || !ts.isStringLiteral(statement.moduleSpecifier)) return null;
+    if (bindings === undefined || !ts.isNamedImports(bindings) || !ts.isStringLiteral(statement.moduleSpecifier))
+      return null;
     const element = bindings.elements.find((candidate) => candidate.name.text === name);
     const target = element === undefined ? null : this.resolve(statement.moduleSpecifier.text, file);
-    return target === null || element === undefined ? null : this.findType(target, (element.propertyName ?? element.name).text, depth + 1);
+    return target === null || element === undefined
+      ? null
+      : this.findType(target, (element.propertyName ?? element.name).text, depth + 1);
   }
 
-  private reexported(file: string, statement: ts.ExportDeclaration, name: string, depth: number): Declared<TypeDeclaration> | null {
+  private reexported(
+    file: string,
+    statement: ts.ExportDeclaration,
+    name: string,
+    depth: number,
+  ): Declared<TypeDeclaration> | null {
     if (statement.moduleSpecifier === undefined || !ts.isStringLiteral(statement.moduleSpecifier)) return null;
     const clause = statement.exportClause;
-    const element = clause !== undefined && ts.isNamedExports(clause) ? clause.elements.find((candidate) => candidate.name.text === name) : undefined;
+    const element =
+      clause !== undefined && ts.isNamedExports(clause)
+        ? clause.elements.find((candidate) => candidate.name.text === name)
+        : undefined;
     if (clause !== undefined && element === undefined) return null;
     const target = this.resolve(statement.moduleSpecifier.text, file);
-    return target === null ? null : this.findType(target, element === undefined ? name : (element.propertyName ?? element.name).text, depth + 1);
+    return target === null
+      ? null
+      : this.findType(target, element === undefined ? name : (element.propertyName ?? element.name).text, depth + 1);
   }
 
   /** Module that a name is imported from; null when it is declared in the file or is a global. */
@@ -76,7 +98,10 @@ export class Project {
       if (!ts.isImportDeclaration(statement) || !ts.isStringLiteral(statement.moduleSpecifier)) continue;
       const clause = statement.importClause;
       const bindings = clause?.namedBindings;
-      const named = bindings !== undefined && ts.isNamedImports(bindings) && bindings.elements.some((element) => element.name.text === name);
+      const named =
+        bindings !== undefined &&
+        ts.isNamedImports(bindings) &&
+        bindings.elements.some((element) => element.name.text === name);
       const namespace = bindings !== undefined && ts.isNamespaceImport(bindings) && bindings.name.text === name;
       if (named || namespace || clause?.name?.text === name) return statement.moduleSpecifier.text;
     }
@@ -97,7 +122,9 @@ export class Project {
   /** Source files below a folder whose text contains a string. */
   filesMentioning(text: string, root = '.'): readonly string[] {
     const prefix = root === '.' || root === '' ? '' : `${root}/`;
-    return this.workspace.files().filter((file) => file.startsWith(prefix) && isSource(file) && (this.text(file)?.includes(text) ?? false));
+    return this.workspace
+      .files()
+      .filter((file) => file.startsWith(prefix) && isSource(file) && (this.text(file)?.includes(text) ?? false));
   }
 
   /** Version range of a dependency in the nearest manifest that has it; null when none has. */
@@ -131,5 +158,8 @@ export function isSource(file: string): boolean {
 
 /** Whether a file is a test by its name or folder. */
 export function isTestFile(file: string): boolean {
-  return /(?:^|\/)(?:tests?|__tests__|__mocks__|e2e|spec)\//.test(file) || /\.(?:spec|test|e2e-spec|mock)\.[cm]?[jt]sx?$/.test(file);
+  return (
+    /(?:^|\/)(?:tests?|__tests__|__mocks__|e2e|spec)\//.test(file) ||
+    /\.(?:spec|test|e2e-spec|mock)\.[cm]?[jt]sx?$/.test(file)
+  );
 }

@@ -16,8 +16,11 @@ interface Members {
 export function guardReserved(file: string, literal: ts.ObjectLiteralExpression, context: CodemodContext): void {
   for (const property of literal.properties) {
     if (ts.isSpreadAssignment(property)) guardSpread(file, property, context);
-    const isTime = (ts.isPropertyAssignment(property) || ts.isShorthandPropertyAssignment(property)) && property.name.getText().replace(/['"]/g, '') === 'occurredAt';
-    if (isTime && isNoTime(file, ts.isPropertyAssignment(property) ? property.initializer : property.name, context)) refuseTime(property.getText(), `${file}:${lineOf(property)}`);
+    const isTime =
+      (ts.isPropertyAssignment(property) || ts.isShorthandPropertyAssignment(property)) &&
+      property.name.getText().replace(/['"]/g, '') === 'occurredAt';
+    if (isTime && isNoTime(file, ts.isPropertyAssignment(property) ? property.initializer : property.name, context))
+      refuseTime(property.getText(), `${file}:${lineOf(property)}`);
   }
 }
 
@@ -27,19 +30,28 @@ function guardSpread(file: string, spread: ts.SpreadAssignment, context: Codemod
   for (const member of held?.members ?? []) {
     if (!ts.isPropertySignature(member) && !ts.isPropertyDeclaration(member)) continue;
     const name = member.name.getText();
-    if (name === 'eventId') refuse('message-has-event-id', `The message (${at}) takes over '${spread.getText()}', which brings an 'eventId' of its own (${held?.file ?? file}:${lineOf(member)}); the event's would replace it. Write down the fields that subscribers need.`);
-    if (name === 'occurredAt' && member.type !== undefined && !isTimeText(member.type.getText())) refuseTime(spread.getText(), at);
+    if (name === 'eventId')
+      refuse(
+        'message-has-event-id',
+        `The message (${at}) takes over '${spread.getText()}', which brings an 'eventId' of its own (${held?.file ?? file}:${lineOf(member)}); the event's would replace it. Write down the fields that subscribers need.`,
+      );
+    if (name === 'occurredAt' && member.type !== undefined && !isTimeText(member.type.getText()))
+      refuseTime(spread.getText(), at);
   }
 }
 
 /** Guards: a message class has no `occurredAt` of another type. */
 export function guardReservedMember(file: string, member: ts.ClassElement | ts.ParameterDeclaration): void {
   const type = ts.isPropertyDeclaration(member) || ts.isParameter(member) ? member.type : undefined;
-  if (member.name?.getText() === 'occurredAt' && type !== undefined && !isTimeText(type.getText())) refuseTime(member.getText(), `${file}:${lineOf(member)}`);
+  if (member.name?.getText() === 'occurredAt' && type !== undefined && !isTimeText(type.getText()))
+    refuseTime(member.getText(), `${file}:${lineOf(member)}`);
 }
 
 function refuseTime(text: string, at: string): never {
-  refuse('message-has-event-id', `'${text}' (${at}) gives the message an 'occurredAt' that is neither a Date nor a string, and the event's time goes by this name. Rename that field, or make it a Date.`);
+  refuse(
+    'message-has-event-id',
+    `'${text}' (${at}) gives the message an 'occurredAt' that is neither a Date nor a string, and the event's time goes by this name. Rename that field, or make it a Date.`,
+  );
 }
 
 function isTimeText(text: string): boolean {
@@ -48,8 +60,17 @@ function isTimeText(text: string): boolean {
 
 function isNoTime(file: string, node: ts.Expression, context: CodemodContext): boolean {
   const value = unwrap(node);
-  if (ts.isNumericLiteral(value) || ts.isPrefixUnaryExpression(value) || ts.isObjectLiteralExpression(value) || ts.isArrayLiteralExpression(value)) return true;
-  if (ts.isCallExpression(value)) return /^(?:Date\.now|Date\.parse|Date\.UTC|Number|Math\.\w+|performance\.now)$|\.(?:getTime|valueOf)$/.test(value.expression.getText());
+  if (
+    ts.isNumericLiteral(value) ||
+    ts.isPrefixUnaryExpression(value) ||
+    ts.isObjectLiteralExpression(value) ||
+    ts.isArrayLiteralExpression(value)
+  )
+    return true;
+  if (ts.isCallExpression(value))
+    return /^(?:Date\.now|Date\.parse|Date\.UTC|Number|Math\.\w+|performance\.now)$|\.(?:getTime|valueOf)$/.test(
+      value.expression.getText(),
+    );
   const type = typeText(file, value, context);
   return type !== null && !isTimeText(type);
 }
@@ -62,9 +83,16 @@ function typeText(file: string, node: ts.Expression, context: CodemodContext): s
     return declaration.initializer !== undefined && isNoTime(file, declaration.initializer, context) ? 'number' : null;
   }
   if (!ts.isPropertyAccessExpression(node)) return null;
-  if (node.expression.kind === ts.SyntaxKind.ThisKeyword) return propertyOf(enclosingClass(node), node.name.text)?.type?.getText() ?? null;
-  const member = membersOf(file, node.expression, context)?.members.find((candidate) => (ts.isPropertySignature(candidate) || ts.isPropertyDeclaration(candidate)) && candidate.name.getText() === node.name.text);
-  return member !== undefined && (ts.isPropertySignature(member) || ts.isPropertyDeclaration(member)) ? (member.type?.getText() ?? null) : null;
+  if (node.expression.kind === ts.SyntaxKind.ThisKeyword)
+    return propertyOf(enclosingClass(node), node.name.text)?.type?.getText() ?? null;
+  const member = membersOf(file, node.expression, context)?.members.find(
+    (candidate) =>
+      (ts.isPropertySignature(candidate) || ts.isPropertyDeclaration(candidate)) &&
+      candidate.name.getText() === node.name.text,
+  );
+  return member !== undefined && (ts.isPropertySignature(member) || ts.isPropertyDeclaration(member))
+    ? (member.type?.getText() ?? null)
+    : null;
 }
 
 /** What a variable, or the rest of one that is taken apart, is declared to hold. */
@@ -73,11 +101,34 @@ function membersOf(file: string, node: ts.Expression, context: CodemodContext): 
   const declaration = ts.isIdentifier(value) ? findVariable(value, value.text) : null;
   if (declaration === null) return null;
   if (ts.isBindingElement(declaration)) {
-    const owner = ts.findAncestor(declaration, (ancestor) => ts.isVariableDeclaration(ancestor) || ts.isParameter(ancestor));
-    if (declaration.dotDotDotToken === undefined || owner === undefined || !(ts.isVariableDeclaration(owner) || ts.isParameter(owner))) return null;
-    const held = owner.type !== undefined ? membersOfType(file, owner.type, context) : owner.initializer === undefined ? null : membersOf(file, owner.initializer, context);
-    const taken = declaration.parent.elements.map((element) => (ts.isBindingElement(element) ? (element.propertyName ?? element.name).getText() : ''));
-    return held === null ? null : { file: held.file, members: held.members.filter((member) => !(ts.isClassElement(member) || ts.isTypeElement(member)) || !taken.includes(member.name?.getText() ?? '')) };
+    const owner = ts.findAncestor(
+      declaration,
+      (ancestor) => ts.isVariableDeclaration(ancestor) || ts.isParameter(ancestor),
+    );
+    if (
+      declaration.dotDotDotToken === undefined ||
+      owner === undefined ||
+      !(ts.isVariableDeclaration(owner) || ts.isParameter(owner))
+    )
+      return null;
+    const held =
+      owner.type !== undefined
+        ? membersOfType(file, owner.type, context)
+        : owner.initializer === undefined
+          ? null
+          : membersOf(file, owner.initializer, context);
+    const taken = declaration.parent.elements.map((element) =>
+      ts.isBindingElement(element) ? (element.propertyName ?? element.name).getText() : '',
+    );
+    return held === null
+      ? null
+      : {
+          file: held.file,
+          members: held.members.filter(
+            (member) =>
+              !(ts.isClassElement(member) || ts.isTypeElement(member)) || !taken.includes(member.name?.getText() ?? ''),
+          ),
+        };
   }
   return declaration.type === undefined ? null : membersOfType(file, declaration.type, context);
 }

@@ -25,11 +25,17 @@ function tokensOf(text: string): readonly string[] {
     const children = node.getChildren(source).filter((child) => !ts.isJSDoc(child)); // it is in the white space before a token as well
     if (children.length > 0) {
       const tokens = children.flatMap(read);
-      return ts.isParenthesizedExpression(node) || node.kind === ts.SyntaxKind.SyntaxList ? tokens : ['<', ...tokens, '>'];
+      return ts.isParenthesizedExpression(node) || node.kind === ts.SyntaxKind.SyntaxList
+        ? tokens
+        : ['<', ...tokens, '>'];
     }
     if (node.kind === ts.SyntaxKind.SyntaxList) return [];
     const comment = text.slice(node.getFullStart(), node.getStart(source)).replace(/\s+/g, ' ').trim();
-    const token = isSpare(node, source) ? '' : ts.isStringLiteral(node) ? JSON.stringify(node.text) : node.getText(source);
+    const token = isSpare(node, source)
+      ? ''
+      : ts.isStringLiteral(node)
+        ? JSON.stringify(node.text)
+        : node.getText(source);
     return [comment, token].filter((part) => part !== '');
   };
   return read(source);
@@ -39,11 +45,16 @@ function tokensOf(text: string): readonly string[] {
 function isSpare(node: ts.Node, source: ts.SourceFile): boolean {
   const { parent } = node;
   switch (node.kind) {
-    case ts.SyntaxKind.SemicolonToken: return true;
+    case ts.SyntaxKind.SemicolonToken:
+      return true;
     case ts.SyntaxKind.OpenParenToken:
-    case ts.SyntaxKind.CloseParenToken: return ts.isParenthesizedExpression(parent) || ts.isArrowFunction(parent);
-    case ts.SyntaxKind.CommaToken: return /^,\s*(?:\/\/.*\s*)*[)\]}>]/.test(source.text.slice(node.getStart(source)));
-    case ts.SyntaxKind.BarToken: return ts.isUnionTypeNode(parent) && node.end <= (parent.types[0]?.getStart(source) ?? 0);
-    default: return false;
+    case ts.SyntaxKind.CloseParenToken:
+      return ts.isParenthesizedExpression(parent) || ts.isArrowFunction(parent);
+    case ts.SyntaxKind.CommaToken:
+      return /^,\s*(?:\/\/.*\s*)*[)\]}>]/.test(source.text.slice(node.getStart(source)));
+    case ts.SyntaxKind.BarToken:
+      return ts.isUnionTypeNode(parent) && node.end <= (parent.types[0]?.getStart(source) ?? 0);
+    default:
+      return false;
   }
 }

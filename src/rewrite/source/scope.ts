@@ -14,8 +14,15 @@ export function isReference(node: ts.Identifier): boolean {
   if (ts.isPropertyAssignment(parent)) return parent.initializer === node;
   if (ts.isBindingElement(parent)) return parent.initializer === node;
   if (ts.isVariableDeclaration(parent) || ts.isParameter(parent)) return parent.initializer === node;
-  if (ts.isTypeReferenceNode(parent) || ts.isQualifiedName(parent) || ts.isLabeledStatement(parent) || ts.isBreakOrContinueStatement(parent)) return false;
-  if (ts.isMethodDeclaration(parent) || ts.isPropertyDeclaration(parent) || ts.isFunctionDeclaration(parent)) return false;
+  if (
+    ts.isTypeReferenceNode(parent) ||
+    ts.isQualifiedName(parent) ||
+    ts.isLabeledStatement(parent) ||
+    ts.isBreakOrContinueStatement(parent)
+  )
+    return false;
+  if (ts.isMethodDeclaration(parent) || ts.isPropertyDeclaration(parent) || ts.isFunctionDeclaration(parent))
+    return false;
   return true;
 }
 
@@ -35,21 +42,31 @@ export function referencedNames(root: ts.Node): ReadonlySet<string> {
 export function takenNames(fn: ts.Node): ReadonlySet<string> {
   const names = new Set<string>([...referencedNames(fn), ...moduleNames(fn.getSourceFile())]);
   walk(fn, (node) => {
-    if ((ts.isVariableDeclaration(node) || ts.isParameter(node) || ts.isBindingElement(node))) for (const name of bindingNames(node.name)) names.add(name);
-    if ((ts.isFunctionDeclaration(node) || ts.isClassDeclaration(node)) && node.name !== undefined) names.add(node.name.text);
+    if (ts.isVariableDeclaration(node) || ts.isParameter(node) || ts.isBindingElement(node))
+      for (const name of bindingNames(node.name)) names.add(name);
+    if ((ts.isFunctionDeclaration(node) || ts.isClassDeclaration(node)) && node.name !== undefined)
+      names.add(node.name.text);
   });
   return names;
 }
 
 /** Names that a statement declares: variables, patterns included, functions and classes. */
 export function declaredNames(statement: ts.Statement): readonly string[] {
-  if (ts.isVariableStatement(statement)) return statement.declarationList.declarations.flatMap(({ name }) => bindingNames(name));
-  return (ts.isFunctionDeclaration(statement) || ts.isClassDeclaration(statement)) && statement.name !== undefined ? [statement.name.text] : [];
+  if (ts.isVariableStatement(statement))
+    return statement.declarationList.declarations.flatMap(({ name }) => bindingNames(name));
+  return (ts.isFunctionDeclaration(statement) || ts.isClassDeclaration(statement)) && statement.name !== undefined
+    ? [statement.name.text]
+    : [];
 }
 
 function importedNames({ importClause: clause }: ts.ImportDeclaration): readonly string[] {
   const bindings = clause?.namedBindings;
-  const named = bindings === undefined ? [] : ts.isNamespaceImport(bindings) ? [bindings.name] : bindings.elements.map((element) => element.name);
+  const named =
+    bindings === undefined
+      ? []
+      : ts.isNamespaceImport(bindings)
+        ? [bindings.name]
+        : bindings.elements.map((element) => element.name);
   return [...(clause?.name === undefined ? [] : [clause.name]), ...named].map((name) => name.text);
 }
 
@@ -61,8 +78,14 @@ export function moduleNames(source: ts.SourceFile): ReadonlySet<string> {
       importedNames(statement).forEach((name) => names.add(name));
     } else if (ts.isVariableStatement(statement)) {
       declaredNames(statement).forEach((name) => names.add(name));
-    } else if ((ts.isFunctionDeclaration(statement) || ts.isClassDeclaration(statement) || ts.isInterfaceDeclaration(statement)
-      || ts.isTypeAliasDeclaration(statement) || ts.isEnumDeclaration(statement)) && statement.name !== undefined) {
+    } else if (
+      (ts.isFunctionDeclaration(statement) ||
+        ts.isClassDeclaration(statement) ||
+        ts.isInterfaceDeclaration(statement) ||
+        ts.isTypeAliasDeclaration(statement) ||
+        ts.isEnumDeclaration(statement)) &&
+      statement.name !== undefined
+    ) {
       names.add(statement.name.text);
     }
   }
@@ -80,7 +103,10 @@ export function freeName(candidates: readonly string[], taken: ReadonlySet<strin
 }
 
 /** The nearest declaration of a variable, seen from a node inside the function. Null: not declared in it. */
-export function findVariable(from: ts.Node, name: string): ts.VariableDeclaration | ts.ParameterDeclaration | ts.BindingElement | null {
+export function findVariable(
+  from: ts.Node,
+  name: string,
+): ts.VariableDeclaration | ts.ParameterDeclaration | ts.BindingElement | null {
   for (let scope: ts.Node | undefined = from; scope !== undefined; scope = scope.parent) {
     const declared = declaredIn(scope, name);
     if (declared !== null) return declared;
@@ -88,7 +114,10 @@ export function findVariable(from: ts.Node, name: string): ts.VariableDeclaratio
   return null;
 }
 
-function declaredIn(scope: ts.Node, name: string): ts.VariableDeclaration | ts.ParameterDeclaration | ts.BindingElement | null {
+function declaredIn(
+  scope: ts.Node,
+  name: string,
+): ts.VariableDeclaration | ts.ParameterDeclaration | ts.BindingElement | null {
   if (isFunctionNode(scope)) {
     for (const parameter of scope.parameters) {
       const found = declares(parameter, name);
@@ -98,8 +127,13 @@ function declaredIn(scope: ts.Node, name: string): ts.VariableDeclaration | ts.P
   }
   const lists: ts.VariableDeclarationList[] = [];
   if (ts.isBlock(scope) || ts.isCaseOrDefaultClause(scope) || ts.isSourceFile(scope)) {
-    for (const statement of scope.statements) if (ts.isVariableStatement(statement)) lists.push(statement.declarationList);
-  } else if ((ts.isForOfStatement(scope) || ts.isForInStatement(scope) || ts.isForStatement(scope)) && scope.initializer !== undefined && ts.isVariableDeclarationList(scope.initializer)) {
+    for (const statement of scope.statements)
+      if (ts.isVariableStatement(statement)) lists.push(statement.declarationList);
+  } else if (
+    (ts.isForOfStatement(scope) || ts.isForInStatement(scope) || ts.isForStatement(scope)) &&
+    scope.initializer !== undefined &&
+    ts.isVariableDeclarationList(scope.initializer)
+  ) {
     lists.push(scope.initializer);
   }
   for (const list of lists) {
@@ -111,7 +145,10 @@ function declaredIn(scope: ts.Node, name: string): ts.VariableDeclaration | ts.P
   return null;
 }
 
-function declares<T extends ts.VariableDeclaration | ts.ParameterDeclaration>(declaration: T, name: string): T | ts.BindingElement | null {
+function declares<T extends ts.VariableDeclaration | ts.ParameterDeclaration>(
+  declaration: T,
+  name: string,
+): T | ts.BindingElement | null {
   if (ts.isIdentifier(declaration.name)) return declaration.name.text === name ? declaration : null;
   let found: ts.BindingElement | null = null;
   walk(declaration.name, (node) => {
@@ -124,14 +161,24 @@ function declares<T extends ts.VariableDeclaration | ts.ParameterDeclaration>(de
 export function assignedNames(root: ts.Node): ReadonlySet<string> {
   const names = new Set<string>();
   const visit = (node: ts.Node): void => {
-    if (ts.isBinaryExpression(node) && node.operatorToken.kind >= ts.SyntaxKind.FirstAssignment && node.operatorToken.kind <= ts.SyntaxKind.LastAssignment) {
+    if (
+      ts.isBinaryExpression(node) &&
+      node.operatorToken.kind >= ts.SyntaxKind.FirstAssignment &&
+      node.operatorToken.kind <= ts.SyntaxKind.LastAssignment
+    ) {
       const target = node.left;
       if (ts.isIdentifier(target)) names.add(target.text);
-      else if (ts.isObjectLiteralExpression(target) || ts.isArrayLiteralExpression(target)) for (const name of referencedNames(target)) names.add(name);
+      else if (ts.isObjectLiteralExpression(target) || ts.isArrayLiteralExpression(target))
+        for (const name of referencedNames(target)) names.add(name);
     }
-    if ((ts.isPrefixUnaryExpression(node) || ts.isPostfixUnaryExpression(node)) && ts.isIdentifier(node.operand)
-      && (node.operator === ts.SyntaxKind.PlusPlusToken || node.operator === ts.SyntaxKind.MinusMinusToken)) names.add(node.operand.text);
-    if ((ts.isForOfStatement(node) || ts.isForInStatement(node)) && ts.isIdentifier(node.initializer)) names.add(node.initializer.text);
+    if (
+      (ts.isPrefixUnaryExpression(node) || ts.isPostfixUnaryExpression(node)) &&
+      ts.isIdentifier(node.operand) &&
+      (node.operator === ts.SyntaxKind.PlusPlusToken || node.operator === ts.SyntaxKind.MinusMinusToken)
+    )
+      names.add(node.operand.text);
+    if ((ts.isForOfStatement(node) || ts.isForInStatement(node)) && ts.isIdentifier(node.initializer))
+      names.add(node.initializer.text);
   };
   visit(root);
   walk(root, visit);

@@ -59,7 +59,10 @@ function indentOf(lines: readonly string[]): string {
 export function printWidth(workspace: Workspace, file: string): number {
   for (const directory of directoriesUp(file)) {
     const manifest = parseJson(workspace.read(`${directory}package.json`));
-    const configured = parseJson(workspace.read(`${directory}.prettierrc`)) ?? parseJson(workspace.read(`${directory}.prettierrc.json`)) ?? property(manifest, 'prettier');
+    const configured =
+      parseJson(workspace.read(`${directory}.prettierrc`)) ??
+      parseJson(workspace.read(`${directory}.prettierrc.json`)) ??
+      property(manifest, 'prettier');
     if (configured === null) continue;
     const width = property(configured, 'printWidth');
     return typeof width === 'number' ? width : 80;
@@ -84,12 +87,18 @@ export function parseJson(text: string | null): unknown {
 
 /** A field of something that came out of JSON; null when there is none. */
 export function property(value: unknown, key: string): unknown {
-  return typeof value === 'object' && value !== null && key in value ? (value as Readonly<Record<string, unknown>>)[key] ?? null : null;
+  return typeof value === 'object' && value !== null && key in value
+    ? ((value as Readonly<Record<string, unknown>>)[key] ?? null)
+    : null;
 }
 
 /** A string literal in the quotes of the file. */
 export function quoted(style: TextStyle, value: string): string {
-  const escaped = value.replaceAll('\\', '\\\\').replaceAll(style.quote, `\\${style.quote}`).replaceAll('\n', '\\n').replaceAll('\r', '\\r');
+  const escaped = value
+    .replaceAll('\\', '\\\\')
+    .replaceAll(style.quote, `\\${style.quote}`)
+    .replaceAll('\n', '\\n')
+    .replaceAll('\r', '\\r');
   return `${style.quote}${escaped}${style.quote}`;
 }
 
@@ -102,5 +111,7 @@ export function indentAt(text: string, offset: number): string {
 /** Text that moves to another depth: its lines after the first get the new indentation. Lines of template literals stay. */
 export function reindent(text: string, from: string, to: string): string {
   if (from === to || text.includes('`')) return text;
-  return text.replace(/(\r?\n)([ \t]*)(?=\S)/g, (line, eol: string, indent: string) => (indent.startsWith(from) ? `${eol}${to}${indent.slice(from.length)}` : line));
+  return text.replace(/(\r?\n)([ \t]*)(?=\S)/g, (line, eol: string, indent: string) =>
+    indent.startsWith(from) ? `${eol}${to}${indent.slice(from.length)}` : line,
+  );
 }

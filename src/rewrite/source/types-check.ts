@@ -22,7 +22,12 @@ export function syntaxErrors(source: ts.SourceFile): readonly string[] {
       readFile: () => undefined,
     },
   });
-  return program.getSyntacticDiagnostics(source).map((diagnostic) => `${ts.flattenDiagnosticMessageText(diagnostic.messageText, ' ')} (line ${source.getLineAndCharacterOfPosition(diagnostic.start).line + 1})`);
+  return program
+    .getSyntacticDiagnostics(source)
+    .map(
+      (diagnostic) =>
+        `${ts.flattenDiagnosticMessageText(diagnostic.messageText, ' ')} (line ${source.getLineAndCharacterOfPosition(diagnostic.start).line + 1})`,
+    );
 }
 
 /** What the compiler says of a result. */
@@ -51,17 +56,33 @@ export function checkTypes(workspace: Workspace, changes: readonly Change[], ser
 }
 
 /** Checks the files of one tsconfig; what they import is as the other changes make it. */
-function checkUnder(workspace: Workspace, tsconfig: string, own: readonly Change[], files: readonly Change[]): TypesCheck | null {
+function checkUnder(
+  workspace: Workspace,
+  tsconfig: string,
+  own: readonly Change[],
+  files: readonly Change[],
+): TypesCheck | null {
   const absolute = (file: string): string => path.resolve(workspace.root, file);
   const options = compilerOptions(absolute(tsconfig));
-  if (ts.resolveModuleName('typeorm', absolute(own[0]?.file ?? ''), options, ts.sys).resolvedModule === undefined) return null;
-  const texts = (when: 'before' | 'after'): ReadonlyMap<string, string> => new Map(files.map((change) => [absolute(change.file), change[when] ?? '']));
+  if (ts.resolveModuleName('typeorm', absolute(own[0]?.file ?? ''), options, ts.sys).resolvedModule === undefined)
+    return null;
+  const texts = (when: 'before' | 'after'): ReadonlyMap<string, string> =>
+    new Map(files.map((change) => [absolute(change.file), change[when] ?? '']));
   const after = programOf(texts('after'), options);
-  const left = own.map(({ file }) => ({ file, found: messages(after, absolute(file)) })).filter(({ found }) => found.length > 0);
-  const reserved = own.flatMap(({ file, before: old }) => reservedFields(after, absolute(file), old ?? '').map((text) => `${file}: ${text}`));
+  const left = own
+    .map(({ file }) => ({ file, found: messages(after, absolute(file)) }))
+    .filter(({ found }) => found.length > 0);
+  const reserved = own.flatMap(({ file, before: old }) =>
+    reservedFields(after, absolute(file), old ?? '').map((text) => `${file}: ${text}`),
+  );
   if (left.length === 0) return { errors: [], reserved };
   const before = programOf(texts('before'), options);
-  return { errors: left.flatMap(({ file, found }) => surplus(messages(before, absolute(file)), found).map((message) => `${file}: ${message}`)), reserved };
+  return {
+    errors: left.flatMap(({ file, found }) =>
+      surplus(messages(before, absolute(file)), found).map((message) => `${file}: ${message}`),
+    ),
+    reserved,
+  };
 }
 
 /** Messages of new `integrationEvent(…)` calls that have, by their type, an `eventId`, or an `occurredAt` that is no time. */
@@ -71,13 +92,15 @@ function reservedFields(program: ts.Program, file: string, old: string): readonl
   const found: string[] = [];
   const visit = (node: ts.Node): void => {
     ts.forEachChild(node, visit);
-    if (!ts.isCallExpression(node) || node.expression.getText() !== 'integrationEvent' || old.includes(node.getText())) return;
+    if (!ts.isCallExpression(node) || node.expression.getText() !== 'integrationEvent' || old.includes(node.getText()))
+      return;
     const [message] = node.arguments;
     if (message === undefined) return;
     const type = checker.getTypeAtLocation(message);
     if (type.getProperty('eventId') !== undefined) found.push("an 'eventId' of its own");
     const time = type.getProperty('occurredAt');
-    if (time !== undefined && !isTime(checker.getNonNullableType(checker.getTypeOfSymbolAtLocation(time, message)))) found.push("an 'occurredAt' that is neither a Date nor a string");
+    if (time !== undefined && !isTime(checker.getNonNullableType(checker.getTypeOfSymbolAtLocation(time, message))))
+      found.push("an 'occurredAt' that is neither a Date nor a string");
   };
   if (source !== undefined) visit(source);
   return found;
@@ -85,16 +108,27 @@ function reservedFields(program: ts.Program, file: string, old: string): readonl
 
 function isTime(type: ts.Type): boolean {
   if (type.isUnion()) return type.types.every(isTime);
-  return (type.flags & (ts.TypeFlags.Any | ts.TypeFlags.Unknown | ts.TypeFlags.StringLike | ts.TypeFlags.Never)) !== 0 || type.getSymbol()?.getName() === 'Date';
+  return (
+    (type.flags & (ts.TypeFlags.Any | ts.TypeFlags.Unknown | ts.TypeFlags.StringLike | ts.TypeFlags.Never)) !== 0 ||
+    type.getSymbol()?.getName() === 'Date'
+  );
 }
 
 function findTsconfig(workspace: Workspace, file: string): string | null {
-  return directoriesUp(file).map((directory) => `${directory}tsconfig.json`).find((candidate) => workspace.read(candidate) !== null) ?? null;
+  return (
+    directoriesUp(file)
+      .map((directory) => `${directory}tsconfig.json`)
+      .find((candidate) => workspace.read(candidate) !== null) ?? null
+  );
 }
 
 function messages(program: ts.Program, file: string): readonly string[] {
   const source = program.getSourceFile(file);
-  return source === undefined ? [] : program.getSemanticDiagnostics(source).map((diagnostic) => ts.flattenDiagnosticMessageText(diagnostic.messageText, ' ').slice(0, 300));
+  return source === undefined
+    ? []
+    : program
+        .getSemanticDiagnostics(source)
+        .map((diagnostic) => ts.flattenDiagnosticMessageText(diagnostic.messageText, ' ').slice(0, 300));
 }
 
 function surplus(before: readonly string[], after: readonly string[]): readonly string[] {

@@ -22,16 +22,31 @@ export interface Removed {
 export function removeUnused(edits: EditSet, removed: Removed, context: CodemodContext): readonly string[] {
   const owner = enclosingClass(removed.fn);
   const { source, text } = edits.open(removed.file);
-  const own = declarationsOnlyFor({ file: removed.file, source, gone: removed.statements, kept: writtenNames(edits, removed.file) }, context);
+  const own = declarationsOnlyFor(
+    { file: removed.file, source, gone: removed.statements, kept: writtenNames(edits, removed.file) },
+    context,
+  );
   for (const declaration of own) edits.replace(removed.file, linesAround(text, withComments(text, declaration)), '');
   const gone: ts.Node[] = [...removed.statements, ...own];
   const followUps: string[] = [];
   for (const name of owner === null ? [] : propertiesIn(gone)) {
     const parameter = propertyOf(owner, name);
-    if (owner === null || parameter === null || !ts.isParameter(parameter) || !isPrivate(parameter) || isUsed(owner, name, gone)) continue;
+    if (
+      owner === null ||
+      parameter === null ||
+      !ts.isParameter(parameter) ||
+      !isPrivate(parameter) ||
+      isUsed(owner, name, gone)
+    )
+      continue;
     const callers = constructions(owner, removed.file, context);
     if (callers.some((caller) => !isTestFile(caller.file))) continue;
-    followUps.push(...callers.map((caller) => `${caller.file}:${caller.line} constructs '${owner.name?.text ?? ''}': it no longer takes '${name}'.`));
+    followUps.push(
+      ...callers.map(
+        (caller) =>
+          `${caller.file}:${caller.line} constructs '${owner.name?.text ?? ''}': it no longer takes '${name}'.`,
+      ),
+    );
     removeParameter(edits, removed.file, parameter);
     gone.push(parameter);
   }
@@ -42,20 +57,31 @@ export function removeUnused(edits: EditSet, removed: Removed, context: CodemodC
 /** A declaration with the comments that stand right above it. */
 function withComments(text: string, node: ts.Node): { readonly start: number; readonly end: number } {
   const comments = ts.getLeadingCommentRanges(text, node.pos) ?? [];
-  const start = comments.reduceRight((below, comment) => (/\n[ \t\r]*\n/.test(text.slice(comment.end, below)) || comment.end > below ? below : comment.pos), node.getStart());
+  const start = comments.reduceRight(
+    (below, comment) =>
+      /\n[ \t\r]*\n/.test(text.slice(comment.end, below)) || comment.end > below ? below : comment.pos,
+    node.getStart(),
+  );
   return { start, end: node.getEnd() };
 }
 
 /** Names in what the edits write. */
 function writtenNames(edits: EditSet, file: string): ReadonlySet<string> {
-  return new Set(edits.all().filter((edit) => edit.file === file && edit.text !== '').flatMap((edit) => edit.text.match(/[\w$]+/g) ?? []));
+  return new Set(
+    edits
+      .all()
+      .filter((edit) => edit.file === file && edit.text !== '')
+      .flatMap((edit) => edit.text.match(/[\w$]+/g) ?? []),
+  );
 }
 
 function propertiesIn(nodes: readonly ts.Node[]): readonly string[] {
   const names = new Set<string>();
-  for (const each of nodes) walk(each, (node) => {
-    if (ts.isPropertyAccessExpression(node) && node.expression.kind === ts.SyntaxKind.ThisKeyword) names.add(node.name.text);
-  });
+  for (const each of nodes)
+    walk(each, (node) => {
+      if (ts.isPropertyAccessExpression(node) && node.expression.kind === ts.SyntaxKind.ThisKeyword)
+        names.add(node.name.text);
+    });
   return [...names];
 }
 
@@ -69,22 +95,34 @@ function isUsed(owner: ts.ClassDeclaration, name: string, gone: readonly ts.Node
     if (gone.includes(node)) return false;
     if (ts.isPropertyAccessExpression(node) && node.name.text === name) used = true;
     if (ts.isElementAccessExpression(node) && node.expression.kind === ts.SyntaxKind.ThisKeyword) used = true;
-    if (ts.isIdentifier(node) && node.text === name && !ts.isParameter(node.parent) && !ts.isPropertyAccessExpression(node.parent)) used = true;
+    if (
+      ts.isIdentifier(node) &&
+      node.text === name &&
+      !ts.isParameter(node.parent) &&
+      !ts.isPropertyAccessExpression(node.parent)
+    )
+      used = true;
     return true;
   });
   return used;
 }
 
-function constructions(owner: ts.ClassDeclaration, file: string, context: CodemodContext): readonly { readonly file: string; readonly line: number }[] {
+function constructions(
+  owner: ts.ClassDeclaration,
+  file: string,
+  context: CodemodContext,
+): readonly { readonly file: string; readonly line: number }[] {
   const name = owner.name?.text ?? '';
   const project = projectOf(context.workspace);
   return project.filesMentioning(name).flatMap((other) => {
     const source = project.findType(other, name)?.file === file ? project.source(other) : null;
     const found: { file: string; line: number }[] = [];
-    if (source !== null) walk(source, (node) => {
-      const isSubclass = ts.isHeritageClause(node) && node.types[0]?.expression.getText() === name;
-      if (isSubclass || (ts.isNewExpression(node) && node.expression.getText() === name)) found.push({ file: other, line: lineOf(node) });
-    });
+    if (source !== null)
+      walk(source, (node) => {
+        const isSubclass = ts.isHeritageClause(node) && node.types[0]?.expression.getText() === name;
+        if (isSubclass || (ts.isNewExpression(node) && node.expression.getText() === name))
+          found.push({ file: other, line: lineOf(node) });
+      });
     return found;
   });
 }
@@ -99,7 +137,18 @@ function removeParameter(edits: EditSet, file: string, parameter: ts.ParameterDe
   const previous = list[index - 1];
   if (next !== undefined) edits.replace(file, { start: parameter.getStart(), end: next.getStart() }, '');
   else if (previous !== undefined) edits.replace(file, { start: previous.getEnd(), end: parameter.getEnd() }, '');
-  else edits.replace(file, { start: list.pos, end: /^,?\s*/.exec(text.slice(list.end))?.[0].length === undefined ? list.end : list.end + (/^\s*(?=\))/.exec(text.slice(list.end))?.[0].length ?? 0) }, '');
+  else
+    edits.replace(
+      file,
+      {
+        start: list.pos,
+        end:
+          /^,?\s*/.exec(text.slice(list.end))?.[0].length === undefined
+            ? list.end
+            : list.end + (/^\s*(?=\))/.exec(text.slice(list.end))?.[0].length ?? 0),
+      },
+      '',
+    );
 }
 
 /** Takes out imports whose last use has gone. */
@@ -107,7 +156,8 @@ function removeImports(edits: EditSet, file: string, gone: readonly ts.Node[]): 
   const { source, text } = edits.open(file);
   const candidates = new Set(gone.flatMap((node) => [...identifiers(node, [])]));
   const left = new Set<string>();
-  for (const statement of source.statements) if (!ts.isImportDeclaration(statement)) for (const name of identifiers(statement, gone)) left.add(name);
+  for (const statement of source.statements)
+    if (!ts.isImportDeclaration(statement)) for (const name of identifiers(statement, gone)) left.add(name);
   const kept = writtenNames(edits, file);
   const unused = (name: string): boolean => candidates.has(name) && !left.has(name) && !kept.has(name);
   for (const statement of source.statements) {
@@ -115,17 +165,30 @@ function removeImports(edits: EditSet, file: string, gone: readonly ts.Node[]): 
     if (bindings === undefined || !ts.isNamedImports(bindings) || !ts.isImportDeclaration(statement)) continue;
     const stays = bindings.elements.filter((element) => !unused(element.name.text));
     if (stays.length === bindings.elements.length) continue;
-    if (stays.length === 0 && statement.importClause?.name === undefined) edits.replace(file, { start: statement.getStart(), end: statement.getEnd() + lineEnd(text, statement.getEnd()) }, '');
+    if (stays.length === 0 && statement.importClause?.name === undefined)
+      edits.replace(
+        file,
+        { start: statement.getStart(), end: statement.getEnd() + lineEnd(text, statement.getEnd()) },
+        '',
+      );
     else removeElements(edits, file, bindings, stays);
   }
 }
 
-function removeElements(edits: EditSet, file: string, bindings: ts.NamedImports, stays: readonly ts.ImportSpecifier[]): void {
+function removeElements(
+  edits: EditSet,
+  file: string,
+  bindings: ts.NamedImports,
+  stays: readonly ts.ImportSpecifier[],
+): void {
   const { elements } = bindings;
   elements.forEach((element, index) => {
     if (stays.includes(element)) return;
     const next = elements[index + 1];
-    const previous = elements.slice(0, index).filter((other) => stays.includes(other)).pop();
+    const previous = elements
+      .slice(0, index)
+      .filter((other) => stays.includes(other))
+      .pop();
     if (next !== undefined) edits.replace(file, { start: element.getStart(), end: next.getStart() }, '');
     else edits.replace(file, { start: previous?.getEnd() ?? element.getStart(), end: element.getEnd() }, '');
   });

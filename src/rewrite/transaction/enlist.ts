@@ -13,7 +13,12 @@ const givers = new Set(['createQueryBuilder', 'getRepository', 'getTreeRepositor
  * Makes every database call of the code run in the transaction: calls on the ORM are bound to its manager, functions of the
  * project get it handed down. Refuses when one can't be.
  */
-export function enlist(edits: EditSet, code: TransactionCode, how: { readonly binder: Binder; readonly handDown: HandDown; readonly manager: string }, context: CodemodContext): void {
+export function enlist(
+  edits: EditSet,
+  code: TransactionCode,
+  how: { readonly binder: Binder; readonly handDown: HandDown; readonly manager: string },
+  context: CodemodContext,
+): void {
   const calls = callsOf(edits, code, context);
   guardCalls(code, calls, context);
   const scope: BindScope = {
@@ -23,14 +28,21 @@ export function enlist(edits: EditSet, code: TransactionCode, how: { readonly bi
     contains: (node) => code.roots.some((root) => root.pos <= node.pos && root.end >= node.end),
   };
   for (const located of calls) {
-    if (located.call.callee.kind === 'project' && usesDatabase(located.call)) how.handDown.pass(code.file, located, how.manager);
-    else if (usesDatabase(located.call) || isGiver(calls, located.node)) bindCall(edits, code.file, located.call, located.node, scope);
+    if (located.call.callee.kind === 'project' && usesDatabase(located.call))
+      how.handDown.pass(code.file, located, how.manager);
+    else if (usesDatabase(located.call) || isGiver(calls, located.node))
+      bindCall(edits, code.file, located.call, located.node, scope);
   }
 }
 
 function isGiver(calls: readonly LocatedCall[], node: ts.CallExpression): boolean {
   const located = calls.find((candidate) => candidate.node === node);
-  return located !== undefined && located.call.receiver?.module === 'typeorm' && ts.isPropertyAccessExpression(node.expression) && givers.has(node.expression.name.text);
+  return (
+    located !== undefined &&
+    located.call.receiver?.module === 'typeorm' &&
+    ts.isPropertyAccessExpression(node.expression) &&
+    givers.has(node.expression.name.text)
+  );
 }
 
 /** The first call of a chain: `a.b()` in `a.b().c().d()`. */

@@ -34,9 +34,18 @@ export function helperBinder(edits: EditSet, helper: HelperBody): { readonly bin
   };
 
   const binder: Binder = {
-    repository: (receiver) => choose(receiver, variableName(receiver, 'repository'), `${helper.manager}?.withRepository(${receiver.getText()}) ?? ${receiver.getText()}`),
+    repository: (receiver) =>
+      choose(
+        receiver,
+        variableName(receiver, 'repository'),
+        `${helper.manager}?.withRepository(${receiver.getText()}) ?? ${receiver.getText()}`,
+      ),
     customRepository: (receiver) => {
-      return choose(receiver, variableName(receiver, 'repository'), `${helper.manager}?.getRepository(${receiver.getText()}.target) ?? ${receiver.getText()}`);
+      return choose(
+        receiver,
+        variableName(receiver, 'repository'),
+        `${helper.manager}?.getRepository(${receiver.getText()}.target) ?? ${receiver.getText()}`,
+      );
     },
     manager: (receiver, kind) => {
       const fallback = kind === 'data-source' ? `${receiver.getText()}.manager` : receiver.getText();
@@ -60,11 +69,16 @@ function variableName(receiver: ts.Expression, fallback: string): string {
   return fallback;
 }
 
-function declare(edits: EditSet, helper: HelperBody, variables: readonly { readonly name: string; readonly value: string }[]): void {
+function declare(
+  edits: EditSet,
+  helper: HelperBody,
+  variables: readonly { readonly name: string; readonly value: string }[],
+): void {
   if (variables.length === 0) return;
   const { text, style } = edits.open(helper.file);
   const first = helper.body.statements[0];
-  const indent = first === undefined ? indentAt(text, helper.body.getStart()) + style.indent : indentAt(text, first.getStart());
+  const indent =
+    first === undefined ? indentAt(text, helper.body.getStart()) + style.indent : indentAt(text, first.getStart());
   const lines = variables.map(({ name, value }) => `${style.eol}${indent}const ${name} = ${value}${style.semicolon}`);
   edits.insert(helper.file, helper.body.getStart() + 1, lines.join(''));
 }

@@ -17,7 +17,11 @@ export function leftover(after: Workspace, changes: readonly Change[]): string |
     if (!/\.[cm]?tsx?$/.test(file) || change.before === null) continue;
     const now = parse(file, change.before);
     const then = parse(file, change.after ?? '');
-    const found = lostName(file, now, then) ?? lostProperty(file, now, then) ?? lostParameter(after, now, then) ?? lostRoute(after, now, then);
+    const found =
+      lostName(file, now, then) ??
+      lostProperty(file, now, then) ??
+      lostParameter(after, now, then) ??
+      lostRoute(after, now, then);
     if (found !== null) return found;
   }
   return null;
@@ -27,15 +31,25 @@ export function leftover(after: Workspace, changes: readonly Change[]): string |
 function lostName(file: string, now: ts.SourceFile, then: ts.SourceFile): string | null {
   const left = moduleNames(then);
   const lost = new Set([...moduleNames(now)].filter((name) => !left.has(name)));
-  return firstIn(then, (node) => (ts.isIdentifier(node) && lost.has(node.text) && !isMemberName(node)
-    ? `'${node.text}' would no longer be imported in '${file}', and line ${lineOf(node)} uses it`
-    : null));
+  return firstIn(then, (node) =>
+    ts.isIdentifier(node) && lost.has(node.text) && !isMemberName(node)
+      ? `'${node.text}' would no longer be imported in '${file}', and line ${lineOf(node)} uses it`
+      : null,
+  );
 }
 
 function isMemberName(node: ts.Identifier): boolean {
   const { parent } = node;
   if (ts.isPropertyAccessExpression(parent)) return parent.name === node;
-  return (ts.isPropertyAssignment(parent) || ts.isMethodDeclaration(parent) || ts.isPropertyDeclaration(parent) || ts.isPropertySignature(parent) || ts.isParameter(parent) || ts.isVariableDeclaration(parent)) && parent.name === node;
+  return (
+    (ts.isPropertyAssignment(parent) ||
+      ts.isMethodDeclaration(parent) ||
+      ts.isPropertyDeclaration(parent) ||
+      ts.isPropertySignature(parent) ||
+      ts.isParameter(parent) ||
+      ts.isVariableDeclaration(parent)) &&
+    parent.name === node
+  );
 }
 
 /** A property of a class, injected or declared, that is gone and still used. */
@@ -45,15 +59,22 @@ function lostProperty(file: string, now: ts.SourceFile, then: ts.SourceFile): st
   return firstIn(then, (node) => {
     if (!ts.isPropertyAccessExpression(node) || node.expression.kind !== ts.SyntaxKind.ThisKeyword) return null;
     const key = `${enclosingClass(node)?.name?.text ?? ''}.${node.name.text}`;
-    return before.has(key) && !left.has(key) ? `'${key}' would be gone from '${file}', and line ${lineOf(node)} uses it` : null;
+    return before.has(key) && !left.has(key)
+      ? `'${key}' would be gone from '${file}', and line ${lineOf(node)} uses it`
+      : null;
   });
 }
 
 function properties(source: ts.SourceFile): ReadonlySet<string> {
   const found = new Set<string>();
   walk(source, (node) => {
-    const isProperty = ts.isPropertyDeclaration(node) || ts.isMethodDeclaration(node) || ts.isAccessor(node) || (ts.isParameter(node) && ts.isConstructorDeclaration(node.parent) && (ts.getModifiers(node) ?? []).length > 0);
-    if (isProperty && node.name !== undefined) found.add(`${enclosingClass(node)?.name?.text ?? ''}.${node.name.getText()}`);
+    const isProperty =
+      ts.isPropertyDeclaration(node) ||
+      ts.isMethodDeclaration(node) ||
+      ts.isAccessor(node) ||
+      (ts.isParameter(node) && ts.isConstructorDeclaration(node.parent) && (ts.getModifiers(node) ?? []).length > 0);
+    if (isProperty && node.name !== undefined)
+      found.add(`${enclosingClass(node)?.name?.text ?? ''}.${node.name.getText()}`);
   });
   return found;
 }
@@ -68,9 +89,17 @@ function lostParameter(after: Workspace, now: ts.SourceFile, then: ts.SourceFile
     const name = label.split('.').at(-1) ?? label;
     for (const file of project.filesMentioning(`${name}(`)) {
       const source = project.source(file);
-      const found = source === null ? null : firstIn(source, (node) => (ts.isCallExpression(node) && calledName(node) === name && node.arguments.length > most && givesTransaction(node)
-        ? `'${label}' would no longer take its last parameter, and ${file}:${lineOf(node)} gives it`
-        : null));
+      const found =
+        source === null
+          ? null
+          : firstIn(source, (node) =>
+              ts.isCallExpression(node) &&
+              calledName(node) === name &&
+              node.arguments.length > most &&
+              givesTransaction(node)
+                ? `'${label}' would no longer take its last parameter, and ${file}:${lineOf(node)} gives it`
+                : null,
+            );
       if (found !== null) return found;
     }
   }
@@ -104,10 +133,15 @@ function lostRoute(after: Workspace, now: ts.SourceFile, then: ts.SourceFile): s
   const project = projectOf(after);
   for (const file of project.filesMentioning('store(')) {
     const source = project.source(file);
-    const found = source === null ? null : firstIn(source, (node) => {
-      const type = storedType(node);
-      return type !== null && lost.has(type) ? `the route of '${type}' would be gone, and ${file}:${lineOf(node)} still stores that event` : null;
-    });
+    const found =
+      source === null
+        ? null
+        : firstIn(source, (node) => {
+            const type = storedType(node);
+            return type !== null && lost.has(type)
+              ? `the route of '${type}' would be gone, and ${file}:${lineOf(node)} still stores that event`
+              : null;
+          });
     if (found !== null) return found;
   }
   return null;
@@ -119,7 +153,9 @@ function storedType(node: ts.Node): string | null {
   const entry = node.arguments[2];
   if (entry === undefined || !ts.isObjectLiteralExpression(entry)) return null;
   const type = entry.properties.find((property) => property.name?.getText() === 'type');
-  return type !== undefined && ts.isPropertyAssignment(type) && ts.isStringLiteralLike(type.initializer) ? type.initializer.text : null;
+  return type !== undefined && ts.isPropertyAssignment(type) && ts.isStringLiteralLike(type.initializer)
+    ? type.initializer.text
+    : null;
 }
 
 function firstIn(source: ts.SourceFile, find: (node: ts.Node) => string | null): string | null {

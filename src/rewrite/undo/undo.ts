@@ -54,13 +54,19 @@ function undoPath({ name, file, destination, stage, id }: UndoSubject): string {
 }
 
 /** The undo record of a rewrite, as a change that is written with it. */
-export function recordUndo(workspace: Workspace, { name, file, destination, stage, id }: UndoSubject, changes: readonly Change[]): Change {
+export function recordUndo(
+  workspace: Workspace,
+  { name, file, destination, stage, id }: UndoSubject,
+  changes: readonly Change[],
+): Change {
   const path = undoPath({ name, file, destination, stage, id });
   const files: UndoFile[] = changes.map(({ file: changedFile, before, after }) => ({
     file: changedFile,
     before,
     afterHash: hash(after ?? ''),
-    patch: createTwoFilesPatch(changedFile, changedFile, after ?? '', before ?? '', undefined, undefined, { context: 3 }),
+    patch: createTwoFilesPatch(changedFile, changedFile, after ?? '', before ?? '', undefined, undefined, {
+      context: 3,
+    }),
   }));
   const after = `${JSON.stringify({ schemaVersion: 1, name, file, destination, stage, id, files }, null, 2)}\n`;
   return { file: path, before: workspace.read(path), after };
@@ -84,18 +90,33 @@ export function findRecord(workspace: Workspace, subject: string, stages: readon
     const found = records.filter((record) => stages.includes(record.stage) && isMatch(record));
     const [first] = found;
     if (first === undefined) continue;
-    const other = found.find((record) => record.file !== first.file || record.name !== first.name || record.destination !== first.destination || record.id !== first.id);
+    const other = found.find(
+      (record) =>
+        record.file !== first.file ||
+        record.name !== first.name ||
+        record.destination !== first.destination ||
+        record.id !== first.id,
+    );
     if (other !== undefined) {
       const isSameName = first.file === other.file && first.name === other.name;
-      const full = (record: UndoRecord): string => record.id ?? `${record.file}#${isSameName ? (record.destination ?? record.name) : record.name}`;
-      throw new UsageError(`'${subject}' names several rewrites: ${full(first)} and ${full(other)}.`, { code: 'ambiguous-rewrite', hint: `Name one as '${full(first)}'.` });
+      const full = (record: UndoRecord): string =>
+        record.id ?? `${record.file}#${isSameName ? (record.destination ?? record.name) : record.name}`;
+      throw new UsageError(`'${subject}' names several rewrites: ${full(first)} and ${full(other)}.`, {
+        code: 'ambiguous-rewrite',
+        hint: `Name one as '${full(first)}'.`,
+      });
     }
     const byStage = stages.flatMap((stage) => found.filter((record) => record.stage === stage));
     return byStage[0] ?? first;
   }
-  const near = nearestNames(subject, [...new Set(records.filter(({ stage }) => stages.includes(stage)).map(({ name }) => name))]);
+  const near = nearestNames(subject, [
+    ...new Set(records.filter(({ stage }) => stages.includes(stage)).map(({ name }) => name)),
+  ]);
   const meant = near.length > 0 ? `Did you mean ${near.map((name) => `'${name}'`).join(' or ')}? ` : '';
-  throw new UsageError(`There is no rewrite of '${subject}' to undo.`, { code: 'nothing-to-undo', hint: `${meant}Rewrites are recorded in '${folder}'; without a record, take the change back with git.` });
+  throw new UsageError(`There is no rewrite of '${subject}' to undo.`, {
+    code: 'nothing-to-undo',
+    hint: `${meant}Rewrites are recorded in '${folder}'; without a record, take the change back with git.`,
+  });
 }
 
 /** The changes that take a rewrite back; its record goes with them. */
@@ -106,7 +127,9 @@ export function planUndo(workspace: Workspace, record: UndoRecord): UndoPlan {
 
 /** The rewrites of the project that are recorded. Throws on a record that can't be read. */
 export function undoRecords(workspace: Workspace): readonly UndoRecord[] {
-  return listFolder(workspace.root, folder).filter((file) => file.endsWith('.json')).map((path) => readRecord(workspace.read(path), path));
+  return listFolder(workspace.root, folder)
+    .filter((file) => file.endsWith('.json'))
+    .map((path) => readRecord(workspace.read(path), path));
 }
 
 function undoFile(workspace: Workspace, { file, before, afterHash, patch }: UndoFile): Change {
@@ -142,7 +165,9 @@ function addedLines(lines: readonly string[]): readonly string[] | null {
   if (was.length === 0) return made;
   const entries = made.filter((line) => /^\s+['"]?[\w.:/-]+['"]?: \{ .* \},\r?$/.test(line));
   const squeeze = (all: readonly string[]): string => all.join('').replace(/\s+/g, '');
-  return entries.length > 0 && squeeze(made.filter((line) => !entries.includes(line))) === squeeze(was) ? entries : null;
+  return entries.length > 0 && squeeze(made.filter((line) => !entries.includes(line))) === squeeze(was)
+    ? entries
+    : null;
 }
 
 /** A text without whole lines that are in it exactly once; null when they are not. */
@@ -154,20 +179,49 @@ function withoutLines(text: string, lines: string): string | null {
 }
 
 function changedSince(file: string, why: string): ToolError {
-  return new ToolError(`'${file}' has changed since the rewrite (${why}), so it can not be undone.`, { code: 'changed-since', hint: 'Take the rewrite back by hand or with git. No file was changed.', file });
+  return new ToolError(`'${file}' has changed since the rewrite (${why}), so it can not be undone.`, {
+    code: 'changed-since',
+    hint: 'Take the rewrite back by hand or with git. No file was changed.',
+    file,
+  });
 }
 
 function readRecord(text: string | null, path: string): UndoRecord {
   const record = parseJson(text);
-  const [name, file, destination, stage, id, files] = ['name', 'file', 'destination', 'stage', 'id', 'files'].map((key) => property(record, key));
-  const isRecord = typeof name === 'string' && typeof file === 'string' && typeof stage === 'string' && Array.isArray(files) && files.every(isUndoFile);
-  if (!isRecord) throw new ToolError(`'${path}' is no undo record.`, { code: 'undo-unreadable', hint: 'Give the file back with git, or delete it; what it recorded is then taken back with git.', file: path });
-  return { path, name, file, destination: typeof destination === 'string' ? destination : null, stage, id: typeof id === 'string' ? id : null, files };
+  const [name, file, destination, stage, id, files] = ['name', 'file', 'destination', 'stage', 'id', 'files'].map(
+    (key) => property(record, key),
+  );
+  const isRecord =
+    typeof name === 'string' &&
+    typeof file === 'string' &&
+    typeof stage === 'string' &&
+    Array.isArray(files) &&
+    files.every(isUndoFile);
+  if (!isRecord)
+    throw new ToolError(`'${path}' is no undo record.`, {
+      code: 'undo-unreadable',
+      hint: 'Give the file back with git, or delete it; what it recorded is then taken back with git.',
+      file: path,
+    });
+  return {
+    path,
+    name,
+    file,
+    destination: typeof destination === 'string' ? destination : null,
+    stage,
+    id: typeof id === 'string' ? id : null,
+    files,
+  };
 }
 
 function isUndoFile(value: unknown): value is UndoFile {
   const before = property(value, 'before');
-  return typeof property(value, 'file') === 'string' && typeof property(value, 'afterHash') === 'string' && typeof property(value, 'patch') === 'string' && (before === null || typeof before === 'string');
+  return (
+    typeof property(value, 'file') === 'string' &&
+    typeof property(value, 'afterHash') === 'string' &&
+    typeof property(value, 'patch') === 'string' &&
+    (before === null || typeof before === 'string')
+  );
 }
 
 /** SHA-256 by which a record knows the file that its rewrite has made. */

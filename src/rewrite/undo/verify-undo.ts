@@ -32,12 +32,27 @@ export function proveUndo(workspace: Workspace, config: Config, plan: UndoPlan):
   const after = changed(workspace, changes);
   for (const { file, after: text } of changes) {
     const [error] = text === null || !isSource(file) ? [] : syntaxErrors(parse(file, text));
-    if (error !== undefined) return no(workspace, 'syntax-error', `'${file}' would not parse: ${error}.`, others(workspace, plan));
+    if (error !== undefined)
+      return no(workspace, 'syntax-error', `'${file}' would not parse: ${error}.`, others(workspace, plan));
   }
   const used = leftover(after, changes);
-  if (used !== null) return no(workspace, 'still-used', `Another rewrite uses what this one added: ${used}.`, culprits(workspace, plan));
-  const types = checkTypes(workspace, [...changes.filter(({ file }) => isSource(file)), ...importers(workspace, changes)], serviceRoot(workspace, config, changes))?.errors ?? null;
-  if (types !== null && types.length > 0) return no(workspace, 'type-errors', `The result would have new type errors: ${types.slice(0, 3).join('; ')}.`, others(workspace, plan).filter(({ files }) => files.some(({ file }) => types.some((error) => error.startsWith(`${file}: `)))));
+  if (used !== null)
+    return no(workspace, 'still-used', `Another rewrite uses what this one added: ${used}.`, culprits(workspace, plan));
+  const types =
+    checkTypes(
+      workspace,
+      [...changes.filter(({ file }) => isSource(file)), ...importers(workspace, changes)],
+      serviceRoot(workspace, config, changes),
+    )?.errors ?? null;
+  if (types !== null && types.length > 0)
+    return no(
+      workspace,
+      'type-errors',
+      `The result would have new type errors: ${types.slice(0, 3).join('; ')}.`,
+      others(workspace, plan).filter(({ files }) =>
+        files.some(({ file }) => types.some((error) => error.startsWith(`${file}: `))),
+      ),
+    );
   const differs = scanDifference(analyse(workspace, config), analyse(after, config), plan);
   if (differs !== null) return no(workspace, 'scan-differs', differs, others(workspace, plan));
   return { reasons: [], typesChecked: types !== null };
@@ -51,9 +66,17 @@ export function prepareUndo(workspace: Workspace, subject: string, stages: reado
   } catch (error) {
     if (!(error instanceof ToolError) || error.code !== 'changed-since' || error.file === undefined) throw error;
     const now = hash(workspace.read(error.file) ?? '');
-    const last = undoRecords(workspace).find((other) => other.path !== record.path && other.files.some(({ file, afterHash }) => file === error.file && afterHash === now));
+    const last = undoRecords(workspace).find(
+      (other) =>
+        other.path !== record.path &&
+        other.files.some(({ file, afterHash }) => file === error.file && afterHash === now),
+    );
     if (last === undefined) throw error;
-    throw new ToolError(error.message, { code: 'changed-since', hint: `Undo '${last.name}' first, which changed it last: ${undoCommand(workspace, last)}. No file was changed.`, file: error.file });
+    throw new ToolError(error.message, {
+      code: 'changed-since',
+      hint: `Undo '${last.name}' first, which changed it last: ${undoCommand(workspace, last)}. No file was changed.`,
+      file: error.file,
+    });
   }
 }
 
@@ -66,13 +89,17 @@ function undoCommand(workspace: Workspace, { name: short, file, stage, id }: Und
 function no(workspace: Workspace, code: RefusalCode, message: string, inTheWay: readonly UndoRecord[]): UndoProof {
   const first = newest(workspace, inTheWay);
   const commands = first.map((record) => undoCommand(workspace, record));
-  const advice = commands.length === 0 ? 'Take it back by hand or with git.' : `Undo ${first.map(({ name }) => `'${name}'`).join(' or ')} first: ${commands.join(' or ')}.`;
+  const advice =
+    commands.length === 0
+      ? 'Take it back by hand or with git.'
+      : `Undo ${first.map(({ name }) => `'${name}'`).join(' or ')} first: ${commands.join(' or ')}.`;
   return { reasons: [{ code, message: `${message} ${advice} No file was changed.` }], typesChecked: false };
 }
 
 /** Of rewrites that build on each other, the last one: its files are as it left them. Where all have been edited since, those that nothing else needs; else all. */
 function newest(workspace: Workspace, records: readonly UndoRecord[]): readonly UndoRecord[] {
-  const isAsLeft = ({ files }: UndoRecord): boolean => files.every(({ file, afterHash }) => hash(workspace.read(file) ?? '') === afterHash);
+  const isAsLeft = ({ files }: UndoRecord): boolean =>
+    files.every(({ file, afterHash }) => hash(workspace.read(file) ?? '') === afterHash);
   const isFree = (record: UndoRecord): boolean => {
     try {
       const { changes } = planUndo(workspace, record);
@@ -102,7 +129,9 @@ function culprits(workspace: Workspace, plan: UndoPlan): readonly UndoRecord[] {
 /** The other recorded rewrites that changed a file which this one changed. */
 function others(workspace: Workspace, { record: own, changes }: UndoPlan): readonly UndoRecord[] {
   const files = new Set(changes.map(({ file }) => file));
-  return undoRecords(workspace).filter((record) => record.path !== own.path && record.files.some(({ file }) => files.has(file)));
+  return undoRecords(workspace).filter(
+    (record) => record.path !== own.path && record.files.some(({ file }) => files.has(file)),
+  );
 }
 
 /** Files that may import a changed one, unchanged: they must compile with it, too. */
@@ -112,14 +141,21 @@ function importers(workspace: Workspace, changes: readonly Change[]): readonly C
   const project = projectOf(workspace);
   const files = new Set(names.flatMap((name) => project.filesMentioning(`/${name}`)));
   // A file of the same name in another service is another module.
-  const imports = (file: string): boolean => project.source(file)?.statements.some((statement) => {
-    const specifier = ts.isImportDeclaration(statement) || ts.isExportDeclaration(statement) ? statement.moduleSpecifier : undefined;
-    return specifier !== undefined && ts.isStringLiteral(specifier) && own.has(project.resolve(specifier.text, file) ?? '');
-  }) ?? false;
-  return [...files].filter((file) => !own.has(file) && imports(file)).slice(0, maximumImporters).map((file) => {
-    const text = workspace.read(file);
-    return { file, before: text, after: text };
-  });
+  const imports = (file: string): boolean =>
+    project.source(file)?.statements.some((statement) => {
+      const specifier =
+        ts.isImportDeclaration(statement) || ts.isExportDeclaration(statement) ? statement.moduleSpecifier : undefined;
+      return (
+        specifier !== undefined && ts.isStringLiteral(specifier) && own.has(project.resolve(specifier.text, file) ?? '')
+      );
+    }) ?? false;
+  return [...files]
+    .filter((file) => !own.has(file) && imports(file))
+    .slice(0, maximumImporters)
+    .map((file) => {
+      const text = workspace.read(file);
+      return { file, before: text, after: text };
+    });
 }
 
 function serviceRoot(workspace: Workspace, config: Config, changes: readonly Change[]): string {
@@ -129,15 +165,23 @@ function serviceRoot(workspace: Workspace, config: Config, changes: readonly Cha
 
 /** What scanning says to have changed besides the handler or subscriber; null: nothing, and it is where it was before its rewrite. */
 function scanDifference(before: Analysis, after: Analysis, { record: { name, file, stage } }: UndoPlan): string | null {
-  const isOwn = (symbol: { readonly file: string; readonly name: string }): boolean => symbol.name === name && symbol.file === file;
+  const isOwn = (symbol: { readonly file: string; readonly name: string }): boolean =>
+    symbol.name === name && symbol.file === file;
   const isHandler = stage !== 'inbox';
   const target: Stage = stage === 'outbox-only' ? 'dual-publish' : 'legacy';
-  const wrong = isHandler ? after.result.findings.find((finding) => isOwn(finding.handler) && finding.stage !== target) : undefined;
-  if (wrong !== undefined) return `'${name}' would be at '${wrong.stage}' and not at '${target}' (publish in ${wrong.publish.file}:${wrong.publish.line}).`;
-  const guarded = isHandler ? undefined : after.result.subscribers.find((subscriber) => isOwn(subscriber) && subscriber.inbox);
+  const wrong = isHandler
+    ? after.result.findings.find((finding) => isOwn(finding.handler) && finding.stage !== target)
+    : undefined;
+  if (wrong !== undefined)
+    return `'${name}' would be at '${wrong.stage}' and not at '${target}' (publish in ${wrong.publish.file}:${wrong.publish.line}).`;
+  const guarded = isHandler
+    ? undefined
+    : after.result.subscribers.find((subscriber) => isOwn(subscriber) && subscriber.inbox);
   if (guarded !== undefined) return `'${name}' would still be behind its inbox (${guarded.file}:${guarded.line}).`;
-  const handlers = (analysis: Analysis): readonly string[] => analysis.result.findings.filter(({ handler }) => !isOwn(handler)).map(findingKey);
-  const subscribers = (analysis: Analysis): readonly string[] => analysis.result.subscribers.filter((subscriber) => isHandler || !isOwn(subscriber)).map(subscriberKey);
+  const handlers = (analysis: Analysis): readonly string[] =>
+    analysis.result.findings.filter(({ handler }) => !isOwn(handler)).map(findingKey);
+  const subscribers = (analysis: Analysis): readonly string[] =>
+    analysis.result.subscribers.filter((subscriber) => isHandler || !isOwn(subscriber)).map(subscriberKey);
   const other = difference(handlers(before), handlers(after)) ?? difference(subscribers(before), subscribers(after));
   return other === null ? null : `Another handler or subscriber would change: ${other}.`;
 }

@@ -12,19 +12,34 @@ export interface Patience {
 const patience: Patience = { seconds: 15 * 60, transactions: 1_000_000 };
 
 /** Reads what concerns both tables. It sees the transactions of others as far as the user may. */
-export async function readDatabase(connection: DatabaseConnection, { seconds, transactions }: Patience = patience): Promise<LiveDatabase> {
+export async function readDatabase(
+  connection: DatabaseConnection,
+  { seconds, transactions }: Patience = patience,
+): Promise<LiveDatabase> {
   const { dialect } = connection;
   if (dialect === 'sqlite') return { dialect, plannerSettings: [], snapshots: [], isStrict: true };
   if (dialect === 'postgresql') {
     return {
-      dialect, isStrict: true, plannerSettings: await connection.query<PlannerSetting>(settingSql),
-      snapshots: await connection.query<Snapshot>(snapshotSql, [transactions, seconds, transactions, seconds, transactions]),
+      dialect,
+      isStrict: true,
+      plannerSettings: await connection.query<PlannerSetting>(settingSql),
+      snapshots: await connection.query<Snapshot>(snapshotSql, [
+        transactions,
+        seconds,
+        transactions,
+        seconds,
+        transactions,
+      ]),
     };
   }
   const [mode] = await connection.query<{ readonly mode: string }>('SELECT @@sql_mode AS mode');
-  const open = await connection.query<{ readonly id: number; readonly seconds: number }>(transactionSql, [seconds]).catch(() => []);
+  const open = await connection
+    .query<{ readonly id: number; readonly seconds: number }>(transactionSql, [seconds])
+    .catch(() => []);
   return {
-    dialect, plannerSettings: [], isStrict: /STRICT_(?:TRANS|ALL)_TABLES/.test(mode?.mode ?? ''),
+    dialect,
+    plannerSettings: [],
+    isStrict: /STRICT_(?:TRANS|ALL)_TABLES/.test(mode?.mode ?? ''),
     snapshots: open.map(({ id, seconds: age }) => ({ kind: 'session', id: String(id), seconds: Number(age) })),
   };
 }

@@ -1,25 +1,46 @@
 import type { TablesConfig } from '../../core/config.js';
 import type { DatabaseConnection } from '../connection.js';
 import { displayName, tableName } from '../identifiers.js';
-import { doctrineVersions, type LiveColumn, type LiveIndex, type LiveKey, type LiveTable, type MissingTable } from '../live.js';
+import {
+  doctrineVersions,
+  type LiveColumn,
+  type LiveIndex,
+  type LiveKey,
+  type LiveTable,
+  type MissingTable,
+} from '../live.js';
 import type { TableRole } from '../tables.js';
 import { partitionColumns, readSurroundings } from './mysql-surroundings.js';
 
 // information_schema only: a user sees there what it has some right on. The two servers differ in how they hide an index.
 
 /** Reads a table as MySQL or MariaDB has it. */
-export async function readMysql(connection: DatabaseConnection, tables: TablesConfig, role: TableRole): Promise<LiveTable | MissingTable> {
+export async function readMysql(
+  connection: DatabaseConnection,
+  tables: TablesConfig,
+  role: TableRole,
+): Promise<LiveTable | MissingTable> {
   tableName(tables, role);
   const [table] = await connection.query<TableRow>(tableSql, [tables.schema, tables[role]]);
   if (table === undefined) return readMissing(connection, tables, role);
   const dialect = connection.dialect === 'mariadb' ? 'mariadb' : 'mysql';
-  const columns = await connection.query<ColumnRow & { readonly comment: string }>(columnSql, [table.schema, table.name]);
+  const columns = await connection.query<ColumnRow & { readonly comment: string }>(columnSql, [
+    table.schema,
+    table.name,
+  ]);
   const keys = await connection.query<KeyRow>(indexSql(dialect), [table.schema, table.name]);
-  const names = await connection.query<{ readonly name: string }>('SELECT table_name AS name FROM information_schema.tables WHERE table_schema = ?', [table.schema]);
+  const names = await connection.query<{ readonly name: string }>(
+    'SELECT table_name AS name FROM information_schema.tables WHERE table_schema = ?',
+    [table.schema],
+  );
   const partitionKey = await partitionColumns(connection, table);
-  const isDoctrine = names.some(({ name }) => name === doctrineVersions) || columns.some(({ comment }) => comment.includes('(DC2Type:'));
+  const isDoctrine =
+    names.some(({ name }) => name === doctrineVersions) || columns.some(({ comment }) => comment.includes('(DC2Type:'));
   return {
-    ...toTable({ role, dialect, table, columns, keys }), takenNames: names.map(({ name }) => ({ name, table: null })), surroundings: await readSurroundings(connection, table), isDoctrine,
+    ...toTable({ role, dialect, table, columns, keys }),
+    takenNames: names.map(({ name }) => ({ name, table: null })),
+    surroundings: await readSurroundings(connection, table),
+    isDoctrine,
     ...(partitionKey === null ? {} : { kind: 'partitioned table', partitionKey }),
   };
 }
@@ -68,12 +89,25 @@ export function toTable({ role, dialect, table, columns, keys }: MysqlRows): Liv
   const collations = new Map(columns.map(({ name, collation }) => [name.toLowerCase(), collation]));
   const names = [...new Set(keys.map(({ index }) => index))];
   return {
-    role, dialect, schema: table.schema, name: table.name, engine: table.engine,
+    role,
+    dialect,
+    schema: table.schema,
+    name: table.name,
+    engine: table.engine,
     kind: /VIEW/i.test(table.type) ? 'view' : /SEQUENCE/i.test(table.type) ? 'other' : 'table',
     persistence: /TEMPORARY/i.test(table.type) ? 'temporary' : 'permanent',
     columns: columns.map(toColumn),
-    indexes: names.map((name) => toIndex(name, table.schema, keys.filter(({ index }) => index === name), collations)),
-    partitionKey: [], unloggedPartitions: [], takenNames: [],
+    indexes: names.map((name) =>
+      toIndex(
+        name,
+        table.schema,
+        keys.filter(({ index }) => index === name),
+        collations,
+      ),
+    ),
+    partitionKey: [],
+    unloggedPartitions: [],
+    takenNames: [],
   };
 }
 
@@ -81,30 +115,61 @@ export function toTable({ role, dialect, table, columns, keys }: MysqlRows): Liv
 function toColumn({ name, type, nullable, digits, extra, default: fallback }: ColumnRow): LiveColumn {
   const values = /^enum\((.*)\)$/i.exec(type)?.[1];
   return {
-    name: name.toLowerCase(), type, notNull: nullable === 'NO', fractionalDigits: digits === null ? null : Number(digits), isSetOnUpdate: /on update/i.test(extra),
+    name: name.toLowerCase(),
+    type,
+    notNull: nullable === 'NO',
+    fractionalDigits: digits === null ? null : Number(digits),
+    isSetOnUpdate: /on update/i.test(extra),
     default: /auto_increment|generated/i.test(extra) ? (fallback ?? extra) : fallback === 'NULL' ? null : fallback,
-    ...(values === undefined ? {} : { labels: [...values.matchAll(/'((?:[^']|'')*)'/g)].map(([, label = '']) => label) }),
+    ...(values === undefined
+      ? {}
+      : { labels: [...values.matchAll(/'((?:[^']|'')*)'/g)].map(([, label = '']) => label) }),
   };
 }
 
-function toIndex(name: string, schema: string, rows: readonly KeyRow[], collations: ReadonlyMap<string, string | null>): LiveIndex {
+function toIndex(
+  name: string,
+  schema: string,
+  rows: readonly KeyRow[],
+  collations: ReadonlyMap<string, string | null>,
+): LiveIndex {
   const [first] = rows;
   const isUnique = Number(first?.nonUnique) === 0;
   return {
-    name, schema, method: (first?.method ?? '').toLowerCase(), isUnique, isPrimary: name === 'PRIMARY',
-    isValid: true, isReady: true, isLive: true, isVisible: first?.hidden !== 'YES', isDeferrable: false, nullsNotDistinct: false,
-    constraint: isUnique ? name : null, predicate: null, included: [],
+    name,
+    schema,
+    method: (first?.method ?? '').toLowerCase(),
+    isUnique,
+    isPrimary: name === 'PRIMARY',
+    isValid: true,
+    isReady: true,
+    isLive: true,
+    isVisible: first?.hidden !== 'YES',
+    isDeferrable: false,
+    nullsNotDistinct: false,
+    constraint: isUnique ? name : null,
+    predicate: null,
+    included: [],
     keys: rows.map((row) => toKey(row, collations)),
   };
 }
 
-function toKey({ column: name, direction, prefix, expression }: KeyRow, collations: ReadonlyMap<string, string | null>): LiveKey {
+function toKey(
+  { column: name, direction, prefix, expression }: KeyRow,
+  collations: ReadonlyMap<string, string | null>,
+): LiveKey {
   const column = name?.toLowerCase() ?? null;
   const isDescending = direction === 'D';
   const collation = column === null ? null : (collations.get(column) ?? null);
   return {
-    column, text: column ?? expression ?? '(expression)', isDescending, nullsFirst: isDescending, hasOtherCollation: false,
-    collation, isDeterministic: collation === null || isBinaryCollation(collation), prefix: prefix === null ? null : Number(prefix),
+    column,
+    text: column ?? expression ?? '(expression)',
+    isDescending,
+    nullsFirst: isDescending,
+    hasOtherCollation: false,
+    collation,
+    isDeterministic: collation === null || isBinaryCollation(collation),
+    prefix: prefix === null ? null : Number(prefix),
   };
 }
 
@@ -123,14 +188,27 @@ const columnSql = `
 
 /** MySQL since 8.0.13 has expressions; MariaDB since 10.6 says IGNORED. */
 export function indexSql(dialect: 'mysql' | 'mariadb'): string {
-  const [expression, hidden] = dialect === 'mysql' ? ['expression', "CASE is_visible WHEN 'NO' THEN 'YES' ELSE 'NO' END"] : ['NULL', 'ignored'];
+  const [expression, hidden] =
+    dialect === 'mysql' ? ['expression', "CASE is_visible WHEN 'NO' THEN 'YES' ELSE 'NO' END"] : ['NULL', 'ignored'];
   return `
   SELECT index_name AS \`index\`, non_unique AS nonUnique, column_name AS \`column\`, collation AS direction, sub_part AS prefix, index_type AS method, ${expression} AS expression, ${hidden} AS hidden
   FROM information_schema.statistics WHERE table_schema = ? AND table_name = ? ORDER BY index_name, seq_in_index`;
 }
 
-async function readMissing(connection: DatabaseConnection, tables: TablesConfig, role: TableRole): Promise<MissingTable> {
-  const elsewhere = await connection.query<{ readonly schema: string }>('SELECT table_schema AS `schema` FROM information_schema.tables WHERE table_name = ? ORDER BY 1', [tables[role]]);
+async function readMissing(
+  connection: DatabaseConnection,
+  tables: TablesConfig,
+  role: TableRole,
+): Promise<MissingTable> {
+  const elsewhere = await connection.query<{ readonly schema: string }>(
+    'SELECT table_schema AS `schema` FROM information_schema.tables WHERE table_name = ? ORDER BY 1',
+    [tables[role]],
+  );
   const [database] = await connection.query<{ readonly name: string | null }>('SELECT DATABASE() AS name');
-  return { role, wanted: displayName(tables, role), elsewhere: elsewhere.map(({ schema }) => schema), lookedIn: `the database '${database?.name ?? ''}'` };
+  return {
+    role,
+    wanted: displayName(tables, role),
+    elsewhere: elsewhere.map(({ schema }) => schema),
+    lookedIn: `the database '${database?.name ?? ''}'`,
+  };
 }

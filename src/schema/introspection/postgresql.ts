@@ -1,7 +1,15 @@
 import type { TablesConfig } from '../../core/config.js';
 import type { DatabaseConnection } from '../connection.js';
 import { displayName, tableName } from '../identifiers.js';
-import { doctrineVersions, type LiveColumn, type LiveIndex, type LiveKey, type LiveTable, type MissingTable, type TakenName } from '../live.js';
+import {
+  doctrineVersions,
+  type LiveColumn,
+  type LiveIndex,
+  type LiveKey,
+  type LiveTable,
+  type MissingTable,
+  type TakenName,
+} from '../live.js';
 import type { TableRole } from '../tables.js';
 import { readSurroundings } from './postgresql-surroundings.js';
 
@@ -9,7 +17,11 @@ import { readSurroundings } from './postgresql-surroundings.js';
 // to_regclass on the connection's own search_path.
 
 /** Reads a table as PostgreSQL has it. */
-export async function readPostgresql(connection: DatabaseConnection, tables: TablesConfig, role: TableRole): Promise<LiveTable | MissingTable> {
+export async function readPostgresql(
+  connection: DatabaseConnection,
+  tables: TablesConfig,
+  role: TableRole,
+): Promise<LiveTable | MissingTable> {
   const [table] = await connection.query<TableRow>(tableSql, [tableName(tables, role)]);
   if (table === undefined) return readMissing(connection, tables, role);
   const [columns, indexes, partitions, names, surroundings] = [
@@ -27,7 +39,11 @@ export async function readPostgresql(connection: DatabaseConnection, tables: Tab
     name: table.name,
     kind: kinds[table.is_partition ? 'partition' : table.kind] ?? 'other',
     persistence: persistences[table.persistence] ?? 'permanent',
-    columns: columns.map(({ labels, ...column }) => ({ ...column, isSetOnUpdate: false, ...(labels === null ? {} : { labels }) })),
+    columns: columns.map(({ labels, ...column }) => ({
+      ...column,
+      isSetOnUpdate: false,
+      ...(labels === null ? {} : { labels }),
+    })),
     indexes,
     partitionKey: table.partition_key,
     unloggedPartitions: partitions.map(({ name }) => name),
@@ -53,9 +69,18 @@ interface TableRow {
 }
 
 const kinds: Readonly<Record<string, LiveTable['kind']>> = {
-  r: 'table', p: 'partitioned table', v: 'view', m: 'materialized view', f: 'foreign table', partition: 'partition',
+  r: 'table',
+  p: 'partitioned table',
+  v: 'view',
+  m: 'materialized view',
+  f: 'foreign table',
+  partition: 'partition',
 };
-const persistences: Readonly<Record<string, LiveTable['persistence']>> = { p: 'permanent', u: 'unlogged', t: 'temporary' };
+const persistences: Readonly<Record<string, LiveTable['persistence']>> = {
+  p: 'permanent',
+  u: 'unlogged',
+  t: 'temporary',
+};
 
 const tableSql = `
   SELECT c.oid::int8::text AS oid, n.nspname AS schema, c.relname AS name, c.relkind AS kind, c.relpersistence AS persistence,
@@ -106,7 +131,9 @@ interface KeyRow {
 }
 
 async function readIndexes(connection: DatabaseConnection, oid: string): Promise<LiveIndex[]> {
-  const [server] = await connection.query<{ readonly version: number }>("SELECT current_setting('server_version_num')::int AS version");
+  const [server] = await connection.query<{ readonly version: number }>(
+    "SELECT current_setting('server_version_num')::int AS version",
+  );
   const rows = await connection.query<IndexRow>(indexSql((server?.version ?? 0) >= 150000), [oid]);
   return rows.map(({ columns, ...index }) => ({
     ...index,
@@ -147,11 +174,20 @@ function indexSql(hasNullsNotDistinct: boolean): string {
   WHERE i.indrelid = ?::int8::oid ORDER BY c.relname`;
 }
 
-async function readMissing(connection: DatabaseConnection, tables: TablesConfig, role: TableRole): Promise<MissingTable> {
+async function readMissing(
+  connection: DatabaseConnection,
+  tables: TablesConfig,
+  role: TableRole,
+): Promise<MissingTable> {
   const elsewhere = await connection.query<{ readonly schema: string }>(
     "SELECT n.nspname AS schema FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.relname = ? AND c.relkind IN ('r', 'p') ORDER BY 1",
     [tables[role]],
   );
   const [path] = await connection.query<{ readonly path: string }>("SELECT current_setting('search_path') AS path");
-  return { role, wanted: displayName(tables, role), elsewhere: elsewhere.map(({ schema }) => schema), lookedIn: `the search_path (${path?.path ?? ''})` };
+  return {
+    role,
+    wanted: displayName(tables, role),
+    elsewhere: elsewhere.map(({ schema }) => schema),
+    lookedIn: `the search_path (${path?.path ?? ''})`,
+  };
 }

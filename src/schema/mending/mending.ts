@@ -35,7 +35,12 @@ export interface Mending {
   readonly dropCheck: (table: LiveTable, name: string) => string[];
 }
 
-const byDialect: Readonly<Record<Dialect, Mending>> = { postgresql: postgresqlMending, mysql: mysqlMending, mariadb: mysqlMending, sqlite: sqliteMending };
+const byDialect: Readonly<Record<Dialect, Mending>> = {
+  postgresql: postgresqlMending,
+  mysql: mysqlMending,
+  mariadb: mysqlMending,
+  sqlite: sqliteMending,
+};
 
 export function mendingOf({ dialect }: Pick<LiveTable, 'dialect'>): Mending {
   return byDialect[dialect];

@@ -28,7 +28,11 @@ export interface RowChange {
  * Changes rows of the outbox, and answers how many. Each batch is a transaction of its own that takes ids, past the
  * rows that another session holds, and then changes these: there is no DELETE … LIMIT everywhere. It can be stopped at any point and run again.
  */
-export async function changeRows(table: OperatedTable, { statement, values = [], where, bindings, along = 'occurred_at' }: RowChange, options: BatchOptions): Promise<number> {
+export async function changeRows(
+  table: OperatedTable,
+  { statement, values = [], where, bindings, along = 'occurred_at' }: RowChange,
+  options: BatchOptions,
+): Promise<number> {
   const { connection, name, words, live } = table;
   const [value, bound] = along === 'id' ? ['id', '?'] : [words.milliseconds(along), words.moment];
   let from: Binding = null;
@@ -43,12 +47,20 @@ export async function changeRows(table: OperatedTable, { statement, values = [],
     from = along === 'id' ? last.place : Number(last.place);
     // The condition again on a partitioned table alone, where an id is not unique: MySQL may look by it instead of the id, and then waits for rows of others.
     const [again, more] = live.partitionKey.length === 0 ? ['', []] : [` AND ${where}`, bindings];
-    return connection.execute(`${statement} WHERE id IN (${placeholders(rows)})${again}`, [...values, ...rows.map(({ id }) => id), ...more]);
+    return connection.execute(`${statement} WHERE id IN (${placeholders(rows)})${again}`, [
+      ...values,
+      ...rows.map(({ id }) => id),
+      ...more,
+    ]);
   });
 }
 
 /** Repeats a step, each time in a transaction, until it answers null; the sum of what it answered. */
-export async function inBatches(table: OperatedTable, { signal, onBatch }: BatchOptions, step: () => Promise<number | null>): Promise<number> {
+export async function inBatches(
+  table: OperatedTable,
+  { signal, onBatch }: BatchOptions,
+  step: () => Promise<number | null>,
+): Promise<number> {
   let total = 0;
   while (signal?.aborted !== true) {
     const startedAt = performance.now();

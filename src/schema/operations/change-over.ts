@@ -43,20 +43,53 @@ export async function markDelivered(table: OperatedTable, instant: string): Prom
 
 /** For the relay it is the beginning of the oldest transaction that is open: the rows of that one may appear later, with an earlier time than now. */
 async function instantOf(table: OperatedTable, time: string): Promise<string> {
-  const { instant } = await queryOne<{ readonly instant: number | string }>(table, `SELECT ${table.words.milliseconds(time)} AS instant`);
+  const { instant } = await queryOne<{ readonly instant: number | string }>(
+    table,
+    `SELECT ${table.words.milliseconds(time)} AS instant`,
+  );
   return toIso(instant);
 }
 
 function behindReasons(unread: string | null): readonly Reason[] {
-  return unread === null ? [] : [{ code: 'connector-behind', message: `The connector has not confirmed what was stored until now: ${unread}. Where that does not get less, its task may have failed: '<kafka connect>/connectors/<name>/status' says why.` }];
+  return unread === null
+    ? []
+    : [
+        {
+          code: 'connector-behind',
+          message: `The connector has not confirmed what was stored until now: ${unread}. Where that does not get less, its task may have failed: '<kafka connect>/connectors/<name>/status' says why.`,
+        },
+      ];
 }
 
 async function rowReasons(table: OperatedTable, instant: string): Promise<readonly Reason[]> {
-  const count = async (where: string, ...bindings: readonly number[]): Promise<number> => Number((await queryOne<{ readonly count: string }>(table, `SELECT count(*) AS count FROM ${table.name} WHERE ${where}`, bindings)).count);
+  const count = async (where: string, ...bindings: readonly number[]): Promise<number> =>
+    Number(
+      (
+        await queryOne<{ readonly count: string }>(
+          table,
+          `SELECT count(*) AS count FROM ${table.name} WHERE ${where}`,
+          bindings,
+        )
+      ).count,
+    );
   const pending = await count(`status = 'pending' AND occurred_at <= ${table.words.moment}`, Date.parse(instant));
   const failed = await count("status = 'failed'");
   return [
-    ...(pending === 0 ? [] : [{ code: 'rows-pending', message: `${pending} rows from before ${instant} wait for the relay, and the connector may not have seen them: let the relay publish them. Where the connector ran before they were stored, '--force <why>' passes this.` }]),
-    ...(failed === 0 ? [] : [{ code: 'rows-failed', message: `${failed} rows are failed, and only the relay can publish them: 'outboxify ops retry --all --write', or delete them.` }]),
+    ...(pending === 0
+      ? []
+      : [
+          {
+            code: 'rows-pending',
+            message: `${pending} rows from before ${instant} wait for the relay, and the connector may not have seen them: let the relay publish them. Where the connector ran before they were stored, '--force <why>' passes this.`,
+          },
+        ]),
+    ...(failed === 0
+      ? []
+      : [
+          {
+            code: 'rows-failed',
+            message: `${failed} rows are failed, and only the relay can publish them: 'outboxify ops retry --all --write', or delete them.`,
+          },
+        ]),
   ];
 }

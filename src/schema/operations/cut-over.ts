@@ -28,7 +28,10 @@ export interface CutOverResult extends Omit<CutOverPlan, 'waiting'> {
 
 /** ISO instant of the last cut-over, as the rows that it marked say; null: none is marked, or they are purged. */
 export async function markedInstant(table: OperatedTable): Promise<string | null> {
-  const { mark } = await queryOne<{ readonly mark: string | null }>(table, `SELECT MAX(last_error) AS mark FROM ${table.name} WHERE status = 'sent' AND last_error LIKE '${cutOverMark}%'`);
+  const { mark } = await queryOne<{ readonly mark: string | null }>(
+    table,
+    `SELECT MAX(last_error) AS mark FROM ${table.name} WHERE status = 'sent' AND last_error LIKE '${cutOverMark}%'`,
+  );
   return /\(cut-over ([^)]+)\)$/.exec(mark ?? '')?.[1] ?? null;
 }
 
@@ -36,53 +39,86 @@ export async function markedInstant(table: OperatedTable): Promise<string | null
  * Fixes the instant: the given one, or now by the database's clock, or before the first row that only the relay delivers.
  * Refused where the relay has published a row from before it, or such a row waits: rows of that time have no other way to be delivered.
  */
-export async function planCutOver(table: OperatedTable, { before, typesForRelay }: CutOverRequest): Promise<CutOverPlan> {
+export async function planCutOver(
+  table: OperatedTable,
+  { before, typesForRelay }: CutOverRequest,
+): Promise<CutOverPlan> {
   const { connection, name, words } = table;
   const now = await databaseNow(table);
   const waiting = await oldestWaiting(table, typesForRelay);
   const instant = toIso(before === null ? Math.min(now, waiting?.at ?? now) : Date.parse(before));
   if (Date.parse(instant) > now) {
     throw new UsageError(`The cut-over can't be at '${instant}': by the clock of the database it is ${toIso(now)}.`, {
-      code: 'cut-over-in-future', hint: "Leave '--before' out for now, or give an instant that has passed.",
+      code: 'cut-over-in-future',
+      hint: "Leave '--before' out for now, or give an instant that has passed.",
     });
   }
   const [published] = await connection.query<{ readonly sentAt: number | null }>(
-    `SELECT ${words.milliseconds('sent_at')} AS "sentAt" FROM ${name} WHERE status = 'sent' AND occurred_at < ${words.moment} AND last_error IS NULL LIMIT 1`, [Date.parse(instant)],
+    `SELECT ${words.milliseconds('sent_at')} AS "sentAt" FROM ${name} WHERE status = 'sent' AND occurred_at < ${words.moment} AND last_error IS NULL LIMIT 1`,
+    [Date.parse(instant)],
   );
   if (published !== undefined) {
-    throw new ToolError(`The relay has published rows from before '${instant}' already (one at ${published.sentAt === null ? 'an unknown time' : toIso(published.sentAt)}): a cut-over there would give up rows that only the relay delivers.`, {
-      code: 'relay-has-published', hint: "Repeat a cut-over with its own instant: '--before <instant>'.",
-    });
+    throw new ToolError(
+      `The relay has published rows from before '${instant}' already (one at ${published.sentAt === null ? 'an unknown time' : toIso(published.sentAt)}): a cut-over there would give up rows that only the relay delivers.`,
+      {
+        code: 'relay-has-published',
+        hint: "Repeat a cut-over with its own instant: '--before <instant>'.",
+      },
+    );
   }
   if (waiting !== null && waiting.at < Date.parse(instant)) {
-    throw new ToolError(`Nothing but the relay delivers '${waiting.type}', and one has waited since ${toIso(waiting.at)}: a cut-over at '${instant}' would give it up.`, {
-      code: 'waits-for-relay', hint: `Take '--before ${toIso(waiting.at)}', or an earlier time. If the code does publish it, in a way that 'outboxify scan' does not see, name the function under 'publishers' in outboxify.json.`,
-    });
+    throw new ToolError(
+      `Nothing but the relay delivers '${waiting.type}', and one has waited since ${toIso(waiting.at)}: a cut-over at '${instant}' would give it up.`,
+      {
+        code: 'waits-for-relay',
+        hint: `Take '--before ${toIso(waiting.at)}', or an earlier time. If the code does publish it, in a way that 'outboxify scan' does not see, name the function under 'publishers' in outboxify.json.`,
+      },
+    );
   }
-  return { instant, pending: await countPending(table, instant), waiting: before === null ? waiting?.type ?? null : null };
+  return {
+    instant,
+    pending: await countPending(table, instant),
+    waiting: before === null ? (waiting?.type ?? null) : null,
+  };
 }
 
 /** The oldest pending row of these types, at a time in milliseconds since 1970. */
-async function oldestWaiting({ connection, name, words }: OperatedTable, types: readonly string[]): Promise<{ readonly type: string; readonly at: number } | null> {
+async function oldestWaiting(
+  { connection, name, words }: OperatedTable,
+  types: readonly string[],
+): Promise<{ readonly type: string; readonly at: number } | null> {
   if (types.length === 0) return null;
   const [row] = await connection.query<{ readonly type: string; readonly at: number | string }>(
-    `SELECT message_type AS type, ${words.milliseconds('occurred_at')} AS at FROM ${name} WHERE status = 'pending' AND message_type IN (${placeholders(types)}) ORDER BY occurred_at LIMIT 1`, types,
+    `SELECT message_type AS type, ${words.milliseconds('occurred_at')} AS at FROM ${name} WHERE status = 'pending' AND message_type IN (${placeholders(types)}) ORDER BY occurred_at LIMIT 1`,
+    types,
   );
   return row === undefined ? null : { type: row.type, at: Math.floor(Number(row.at)) };
 }
 
 /** Marks the rows. It can be stopped and run again with the same instant. */
-export async function cutOver(table: OperatedTable, { instant, pending }: Omit<CutOverPlan, 'waiting'>, options: BatchOptions): Promise<CutOverResult> {
-  const marked = await changeRows(table, {
-    statement: `UPDATE ${table.name} SET status = 'sent', sent_at = ${table.words.now}, last_error = ?`,
-    values: [`${cutOverMark} (cut-over ${instant})`],
-    where: `status = 'pending' AND occurred_at < ${table.words.moment}`,
-    bindings: [Date.parse(instant)],
-  }, options);
+export async function cutOver(
+  table: OperatedTable,
+  { instant, pending }: Omit<CutOverPlan, 'waiting'>,
+  options: BatchOptions,
+): Promise<CutOverResult> {
+  const marked = await changeRows(
+    table,
+    {
+      statement: `UPDATE ${table.name} SET status = 'sent', sent_at = ${table.words.now}, last_error = ?`,
+      values: [`${cutOverMark} (cut-over ${instant})`],
+      where: `status = 'pending' AND occurred_at < ${table.words.moment}`,
+      bindings: [Date.parse(instant)],
+    },
+    options,
+  );
   return { instant, pending, marked, left: await countPending(table, instant) };
 }
 
 async function countPending(table: OperatedTable, instant: string): Promise<number> {
-  const { count } = await queryOne<{ readonly count: number | string }>(table, `SELECT COUNT(*) AS count FROM ${table.name} WHERE status = 'pending' AND occurred_at < ${table.words.moment}`, [Date.parse(instant)]);
+  const { count } = await queryOne<{ readonly count: number | string }>(
+    table,
+    `SELECT COUNT(*) AS count FROM ${table.name} WHERE status = 'pending' AND occurred_at < ${table.words.moment}`,
+    [Date.parse(instant)],
+  );
   return Number(count);
 }

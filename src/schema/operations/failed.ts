@@ -20,13 +20,20 @@ export interface FailedSelection {
 }
 
 /** The failed messages, oldest first; one more than `limit` is not read, so `hasMore` says whether there are others. */
-export async function listFailed({ connection, name, words }: OperatedTable, { type, limit }: FailedSelection): Promise<{ readonly messages: readonly FailedMessage[]; readonly hasMore: boolean }> {
-  const rows = await connection.query<Omit<FailedMessage, 'id' | 'occurredAt'> & { readonly id: unknown; readonly occurredAt: number }>(
+export async function listFailed(
+  { connection, name, words }: OperatedTable,
+  { type, limit }: FailedSelection,
+): Promise<{ readonly messages: readonly FailedMessage[]; readonly hasMore: boolean }> {
+  const rows = await connection.query<
+    Omit<FailedMessage, 'id' | 'occurredAt'> & { readonly id: unknown; readonly occurredAt: number }
+  >(
     `SELECT id, message_type AS type, aggregate_type AS "aggregateType", aggregate_id AS "aggregateId", ${words.milliseconds('occurred_at')} AS "occurredAt", attempts, last_error AS "lastError"
       FROM ${name} WHERE status = 'failed'${type === null ? '' : ' AND message_type = ?'} ORDER BY occurred_at, id LIMIT ?`,
     [...(type === null ? [] : [type]), limit + 1],
   );
-  const messages = rows.slice(0, limit).map((row) => ({ ...row, id: toUuid(row.id), occurredAt: toIso(row.occurredAt) }));
+  const messages = rows
+    .slice(0, limit)
+    .map((row) => ({ ...row, id: toUuid(row.id), occurredAt: toIso(row.occurredAt) }));
   return { messages, hasMore: rows.length > limit };
 }
 
@@ -37,24 +44,41 @@ export interface RetrySelection {
 }
 
 /** How many failed messages the selection has, and which of its ids are none of them. */
-export async function countRetryable(table: OperatedTable, selection: RetrySelection): Promise<{ readonly count: number; readonly unknownIds: readonly string[] }> {
+export async function countRetryable(
+  table: OperatedTable,
+  selection: RetrySelection,
+): Promise<{ readonly count: number; readonly unknownIds: readonly string[] }> {
   const { where, bindings } = retryable(table, selection);
   if (selection.ids === null) {
-    const { count } = await queryOne<{ readonly count: number | string }>(table, `SELECT COUNT(*) AS count FROM ${table.name} WHERE ${where}`, bindings);
+    const { count } = await queryOne<{ readonly count: number | string }>(
+      table,
+      `SELECT COUNT(*) AS count FROM ${table.name} WHERE ${where}`,
+      bindings,
+    );
     return { count: Number(count), unknownIds: [] };
   }
-  const rows = await table.connection.query<{ readonly id: unknown }>(`SELECT id FROM ${table.name} WHERE ${where}`, bindings);
+  const rows = await table.connection.query<{ readonly id: unknown }>(
+    `SELECT id FROM ${table.name} WHERE ${where}`,
+    bindings,
+  );
   const found = new Set(rows.map(({ id }) => toUuid(id)));
   return { count: found.size, unknownIds: selection.ids.filter((id) => !found.has(id.toLowerCase())) };
 }
 
 /** Makes failed messages pending again, with all their attempts. Answers how many. */
-export async function retryFailed(table: OperatedTable, selection: RetrySelection, options: BatchOptions): Promise<number> {
+export async function retryFailed(
+  table: OperatedTable,
+  selection: RetrySelection,
+  options: BatchOptions,
+): Promise<number> {
   const statement = `UPDATE ${table.name} SET status = 'pending', attempts = 0, last_error = NULL, available_at = ${table.words.now}`;
   return changeRows(table, { statement, ...retryable(table, selection) }, options);
 }
 
-function retryable(table: OperatedTable, { ids, type }: RetrySelection): { readonly where: string; readonly bindings: readonly Binding[] } {
+function retryable(
+  table: OperatedTable,
+  { ids, type }: RetrySelection,
+): { readonly where: string; readonly bindings: readonly Binding[] } {
   return {
     where: `status = 'failed'${ids === null ? '' : ` AND id IN (${placeholders(ids)})`}${type === null ? '' : ' AND message_type = ?'}`,
     bindings: [...(ids ?? []).map((id) => fromUuid(table, id)), ...(type === null ? [] : [type])],

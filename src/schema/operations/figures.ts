@@ -60,7 +60,10 @@ export const cutOverMark = 'delivered by the legacy publish';
 /** Reads the figures of both tables. A read-only user will do. */
 export async function readFigures(connection: DatabaseConnection, tables: TablesConfig): Promise<Figures> {
   const [outbox, inbox] = [await findTable(connection, tables, 'outbox'), await findTable(connection, tables, 'inbox')];
-  return { outbox: outbox === null ? null : await readOutbox(outbox), inbox: inbox === null ? null : await readInbox(inbox) };
+  return {
+    outbox: outbox === null ? null : await readOutbox(outbox),
+    inbox: inbox === null ? null : await readInbox(inbox),
+  };
 }
 
 type Numbers<Key extends string> = Readonly<Record<Key, number | string | null>>;
@@ -68,34 +71,56 @@ type Numbers<Key extends string> = Readonly<Record<Key, number | string | null>>
 /** Every part is ordered as the index is: it serves them all, however many rows there are. */
 async function readOutbox(table: OperatedTable): Promise<OutboxFigures> {
   const { connection, name, words } = table;
-  const part = (columns: string, status: string, order = ''): string => `(SELECT ${columns} FROM ${name} WHERE status = '${status}' ORDER BY occurred_at${order} LIMIT ${countLimit})`;
+  const part = (columns: string, status: string, order = ''): string =>
+    `(SELECT ${columns} FROM ${name} WHERE status = '${status}' ORDER BY occurred_at${order} LIMIT ${countLimit})`;
   const counted = (status: string): string => `(SELECT COUNT(*) FROM ${part('status', status)} AS counted)`;
   // Rows of the cut-over are the oldest that were sent, those of the relay the newest: only that end of the table is read.
-  const row = await queryOne<Numbers<'now' | 'pending' | 'sent' | 'failed' | 'cutOver' | 'oldest' | 'lastSentAt'>>(table, `SELECT ${words.milliseconds(words.now)} AS now,
+  const row = await queryOne<Numbers<'now' | 'pending' | 'sent' | 'failed' | 'cutOver' | 'oldest' | 'lastSentAt'>>(
+    table,
+    `SELECT ${words.milliseconds(words.now)} AS now,
     ${counted('pending')} AS pending, ${counted('sent')} AS sent, ${counted('failed')} AS failed,
     (SELECT COUNT(*) FROM ${part('last_error', 'sent')} AS part WHERE last_error LIKE '${cutOverMark}%') AS "cutOver",
     (SELECT ${words.milliseconds('occurred_at')} FROM ${name} WHERE status = 'pending' ORDER BY occurred_at LIMIT 1) AS oldest,
-    (SELECT ${words.milliseconds('MAX(sent_at)')} FROM ${part('sent_at, last_error', 'sent', ' DESC')} AS part WHERE last_error IS NULL) AS "lastSentAt"`);
+    (SELECT ${words.milliseconds('MAX(sent_at)')} FROM ${part('sent_at, last_error', 'sent', ' DESC')} AS part WHERE last_error IS NULL) AS "lastSentAt"`,
+  );
   const columns = 'message_type, status, occurred_at';
-  const types = await connection.query<Numbers<'pending' | 'failed' | 'oldest'> & { readonly type: string }>(`SELECT message_type AS type,
+  const types = await connection.query<
+    Numbers<'pending' | 'failed' | 'oldest'> & { readonly type: string }
+  >(`SELECT message_type AS type,
       SUM(CASE status WHEN 'pending' THEN 1 ELSE 0 END) AS pending, SUM(CASE status WHEN 'failed' THEN 1 ELSE 0 END) AS failed,
       ${words.milliseconds("MIN(CASE status WHEN 'pending' THEN occurred_at END)")} AS oldest
     FROM (SELECT * FROM ${part(columns, 'pending')} AS pending UNION ALL SELECT * FROM ${part(columns, 'failed')} AS failed) AS waiting
     GROUP BY message_type ORDER BY COUNT(*) DESC, message_type`);
-  const age = (since: number | string | null): number | null => (since === null ? null : Math.max(0, Number(row.now) - Number(since)) / 1000);
+  const age = (since: number | string | null): number | null =>
+    since === null ? null : Math.max(0, Number(row.now) - Number(since)) / 1000;
   return {
-    pending: capped(row.pending), sent: capped(row.sent), failed: capped(row.failed), cutOver: capped(row.cutOver),
+    pending: capped(row.pending),
+    sent: capped(row.sent),
+    failed: capped(row.failed),
+    cutOver: capped(row.cutOver),
     oldestPendingSeconds: age(row.oldest),
     lastSentAt: row.lastSentAt === null ? null : toIso(row.lastSentAt),
-    types: types.map(({ type, pending, failed, oldest }) => ({ type, pending: Number(pending), failed: Number(failed), oldestPendingSeconds: age(oldest) })),
+    types: types.map(({ type, pending, failed, oldest }) => ({
+      type,
+      pending: Number(pending),
+      failed: Number(failed),
+      oldestPendingSeconds: age(oldest),
+    })),
   };
 }
 
 async function readInbox({ connection, name, words }: OperatedTable): Promise<InboxFigures> {
-  const rows = await connection.query<Numbers<'messages' | 'duplicates'> & { readonly consumer: string; readonly since: number | string }>(`SELECT consumer, COUNT(*) AS messages,
+  const rows = await connection.query<
+    Numbers<'messages' | 'duplicates'> & { readonly consumer: string; readonly since: number | string }
+  >(`SELECT consumer, COUNT(*) AS messages,
       SUM(duplicates) AS duplicates, ${words.milliseconds('MIN(processed_at)')} AS since
     FROM (SELECT consumer, duplicates, processed_at FROM ${name} LIMIT ${inboxLimit}) AS part GROUP BY consumer ORDER BY consumer`);
-  const consumers = rows.map(({ consumer, messages, duplicates, since }) => ({ consumer, messages: Number(messages), duplicates: Number(duplicates), since: toIso(since) }));
+  const consumers = rows.map(({ consumer, messages, duplicates, since }) => ({
+    consumer,
+    messages: Number(messages),
+    duplicates: Number(duplicates),
+    since: toIso(since),
+  }));
   return { consumers, isCapped: consumers.reduce((sum, { messages }) => sum + messages, 0) >= inboxLimit };
 }
 

@@ -90,15 +90,31 @@ export async function readEvents(table: OperatedTable, { days, type, limit }: Pa
 const idsAtOnce = 1000;
 
 /** What an inbox, in whichever database, knows of these events. */
-export async function readSightings(table: OperatedTable, events: readonly StoredEvent[]): Promise<readonly Sighting[]> {
+export async function readSightings(
+  table: OperatedTable,
+  events: readonly StoredEvent[],
+): Promise<readonly Sighting[]> {
   const { connection, name, words } = table;
   const sightings: Sighting[] = [];
   for (let start = 0; start < events.length; start += idsAtOnce) {
     const ids: readonly Binding[] = events.slice(start, start + idsAtOnce).map(({ id }) => fromUuid(table, id));
-    const rows = await connection.query<{ readonly id: unknown; readonly consumer: string; readonly duplicates: number; readonly at: number }>(
-      `SELECT event_id AS id, consumer, duplicates, ${words.milliseconds('COALESCE(last_duplicate_at, processed_at)')} AS at FROM ${name} WHERE event_id IN (${placeholders(ids)})`, ids,
+    const rows = await connection.query<{
+      readonly id: unknown;
+      readonly consumer: string;
+      readonly duplicates: number;
+      readonly at: number;
+    }>(
+      `SELECT event_id AS id, consumer, duplicates, ${words.milliseconds('COALESCE(last_duplicate_at, processed_at)')} AS at FROM ${name} WHERE event_id IN (${placeholders(ids)})`,
+      ids,
     );
-    sightings.push(...rows.map((row) => ({ id: toUuid(row.id), consumer: row.consumer, duplicates: row.duplicates, seenAt: Number(row.at) })));
+    sightings.push(
+      ...rows.map((row) => ({
+        id: toUuid(row.id),
+        consumer: row.consumer,
+        duplicates: row.duplicates,
+        seenAt: Number(row.at),
+      })),
+    );
   }
   return sightings;
 }
@@ -109,11 +125,20 @@ export function compareParity(events: readonly StoredEvent[], sightings: readonl
   const types = [...groupBy(events, ({ type }) => type)].sort(([a], [b]) => (a < b ? -1 : 1));
   return types.map(([type, stored]) => {
     const count = (status: string): number => stored.filter((event) => event.status === status).length;
-    const consumers = groupBy(stored.flatMap(({ id }) => byId.get(id) ?? []), ({ consumer }) => consumer);
+    const consumers = groupBy(
+      stored.flatMap(({ id }) => byId.get(id) ?? []),
+      ({ consumer }) => consumer,
+    );
     return {
-      type, since: toIso(oldest(stored.map(({ occurredAt }) => occurredAt))),
-      stored: stored.length, sent: count('sent'), pending: count('pending'), failed: count('failed'),
-      consumers: [...consumers].sort(([a], [b]) => (a < b ? -1 : 1)).map(([consumer, seen]) => toConsumer(consumer, seen, stored)),
+      type,
+      since: toIso(oldest(stored.map(({ occurredAt }) => occurredAt))),
+      stored: stored.length,
+      sent: count('sent'),
+      pending: count('pending'),
+      failed: count('failed'),
+      consumers: [...consumers]
+        .sort(([a], [b]) => (a < b ? -1 : 1))
+        .map(([consumer, seen]) => toConsumer(consumer, seen, stored)),
     };
   });
 }
@@ -122,7 +147,9 @@ function toConsumer(consumer: string, seen: readonly Sighting[], stored: readonl
   // What is older was delivered before there was an inbox, or its record is purged.
   const since = oldest(seen.map(({ seenAt }) => seenAt));
   const known = new Map(seen.map((sighting) => [sighting.id, sighting]));
-  const sent = stored.filter(({ id, status, occurredAt }) => status === 'sent' && (known.has(id) || occurredAt >= since));
+  const sent = stored.filter(
+    ({ id, status, occurredAt }) => status === 'sent' && (known.has(id) || occurredAt >= since),
+  );
   const twice = sent.filter(({ id }) => (known.get(id)?.duplicates ?? 0) > 0).length;
   const never = sent.filter(({ id }) => !known.has(id)).length;
   return { consumer, since: toIso(since), twice, once: sent.length - twice - never, never };

@@ -16,7 +16,9 @@ export async function findOldPartitions(table: OperatedTable, before: number): P
   const found: OldPartition[] = [];
   for (const partition of await findEnded(table, before)) {
     const { rows, sent } = await queryOne<{ readonly rows: number | string; readonly sent: number | string }>(
-      table, `SELECT COUNT(*) AS "rows", COUNT(CASE WHEN status = 'sent' AND sent_at < ${table.words.moment} THEN 1 END) AS sent FROM ${partition.source}`, [before],
+      table,
+      `SELECT COUNT(*) AS "rows", COUNT(CASE WHEN status = 'sent' AND sent_at < ${table.words.moment} THEN 1 END) AS sent FROM ${partition.source}`,
+      [before],
     );
     if (Number(rows) === Number(sent)) found.push({ ...partition, rows: Number(rows) });
   }
@@ -30,7 +32,10 @@ async function findEnded(table: OperatedTable, before: number): Promise<readonly
   if (connection.dialect === 'sqlite') return [];
   if (connection.dialect !== 'postgresql') return findEndedMysql(table, before);
   if (live.partitionKey.join() !== 'occurred_at') return [];
-  const rows = await connection.query<{ readonly schema: string; readonly name: string }>(endedPostgresql, [name, before]);
+  const rows = await connection.query<{ readonly schema: string; readonly name: string }>(endedPostgresql, [
+    name,
+    before,
+  ]);
   return rows.map((row) => ({ name: row.name, source: qualifiedFor('postgresql', row.schema, row.name) }));
 }
 
@@ -58,11 +63,19 @@ async function findEndedMysql(table: OperatedTable, before: number): Promise<rea
     [live.schema, live.name],
   );
   // Only functions that grow with the time: of the others, MONTH() say, an end tells nothing.
-  const [, call = ''] = /^(to_days|to_seconds|year|unix_timestamp)\(`?occurred_at`?\)$/i.exec(rows[0]?.expression ?? '') ?? [];
+  const [, call = ''] =
+    /^(to_days|to_seconds|year|unix_timestamp)\(`?occurred_at`?\)$/i.exec(rows[0]?.expression ?? '') ?? [];
   if (call === '' && !/^`?occurred_at`?$/i.test(rows[0]?.expression ?? '')) return [];
-  const { limit } = await queryOne<{ readonly limit: string }>(table, `SELECT CAST(${call}(${words.moment}) AS CHAR) AS "limit"`, [before]);
-  const hasEnded = ({ ends }: MysqlPartition): boolean => ends !== 'MAXVALUE' && (call === '' ? ends.replaceAll("'", '') <= limit : Number(ends) <= Number(limit));
-  return rows.filter(hasEnded).map((row) => ({ name: row.name, source: `${name} PARTITION (${quoteFor('mysql', row.name)})` }));
+  const { limit } = await queryOne<{ readonly limit: string }>(
+    table,
+    `SELECT CAST(${call}(${words.moment}) AS CHAR) AS "limit"`,
+    [before],
+  );
+  const hasEnded = ({ ends }: MysqlPartition): boolean =>
+    ends !== 'MAXVALUE' && (call === '' ? ends.replaceAll("'", '') <= limit : Number(ends) <= Number(limit));
+  return rows
+    .filter(hasEnded)
+    .map((row) => ({ name: row.name, source: `${name} PARTITION (${quoteFor('mysql', row.name)})` }));
 }
 
 /** Who wants the whole table makes all others wait behind it: asked for briefly, and a few times. */
@@ -85,7 +98,10 @@ export async function dropPartition(table: OperatedTable, partition: OldPartitio
 
 /** By the index, as the table is locked meanwhile. */
 async function hasOpenRow({ connection }: OperatedTable, source: string): Promise<boolean> {
-  return (await connection.query(`SELECT 1 AS found FROM ${source} WHERE status < 'sent' OR status > 'sent' LIMIT 1`)).length > 0;
+  return (
+    (await connection.query(`SELECT 1 AS found FROM ${source} WHERE status < 'sent' OR status > 'sent' LIMIT 1`))
+      .length > 0
+  );
 }
 
 async function dropPostgresql(table: OperatedTable, { source }: OldPartition): Promise<boolean> {

@@ -35,13 +35,23 @@ export async function purgeOutbox(table: OperatedTable, days: number, options: B
     dropped += partition.rows;
     options.onBatch?.(dropped);
   }
-  const rows = await changeRows(table, { statement: `DELETE FROM ${table.name}`, ...sentBefore(table, before), along: hasSentRows(table) ? 'occurred_at' : 'id' }, { ...options, onBatch: (count) => options.onBatch?.(dropped + count) });
+  const rows = await changeRows(
+    table,
+    {
+      statement: `DELETE FROM ${table.name}`,
+      ...sentBefore(table, before),
+      along: hasSentRows(table) ? 'occurred_at' : 'id',
+    },
+    { ...options, onBatch: (count) => options.onBatch?.(dropped + count) },
+  );
   return { rows: dropped + rows, isCapped: false, partitions };
 }
 
 /** Whether the index has them: a partial one leaves out what was sent. */
 function hasSentRows({ live }: OperatedTable): boolean {
-  return live.indexes.some(({ predicate, keys }) => predicate === null && keys[0]?.column === 'status' && keys[1]?.column === 'occurred_at');
+  return live.indexes.some(
+    ({ predicate, keys }) => predicate === null && keys[0]?.column === 'status' && keys[1]?.column === 'occurred_at',
+  );
 }
 
 interface Condition {
@@ -51,7 +61,10 @@ interface Condition {
 
 /** Also by when they were sent: after a long outage, an old row may have gone out yesterday. */
 function sentBefore({ words }: OperatedTable, before: number): Condition {
-  return { where: `status = 'sent' AND occurred_at < ${words.moment} AND sent_at < ${words.moment}`, bindings: [before, before] };
+  return {
+    where: `status = 'sent' AND occurred_at < ${words.moment} AND sent_at < ${words.moment}`,
+    bindings: [before, before],
+  };
 }
 
 /** A row whose copies still come is kept. */
@@ -60,13 +73,20 @@ function lastSeenBefore({ words }: OperatedTable, before: number): Condition {
 }
 
 async function countRows(table: OperatedTable, { where, bindings }: Condition): Promise<Omit<Purged, 'partitions'>> {
-  const { count } = await queryOne<{ readonly count: number | string }>(table, `SELECT COUNT(*) AS count FROM (SELECT 1 AS found FROM ${table.name} WHERE ${where} LIMIT ${countLimit + 1}) AS counted`, bindings);
+  const { count } = await queryOne<{ readonly count: number | string }>(
+    table,
+    `SELECT COUNT(*) AS count FROM (SELECT 1 AS found FROM ${table.name} WHERE ${where} LIMIT ${countLimit + 1}) AS counted`,
+    bindings,
+  );
   return { rows: Math.min(Number(count), countLimit), isCapped: Number(count) > countLimit };
 }
 
 /** What a purge of the inbox would delete. */
 export async function countOldInbox(table: OperatedTable, days: number): Promise<Purged> {
-  return { ...(await countRows(table, lastSeenBefore(table, (await databaseNow(table)) - days * day))), partitions: [] };
+  return {
+    ...(await countRows(table, lastSeenBefore(table, (await databaseNow(table)) - days * day))),
+    partitions: [],
+  };
 }
 
 interface InboxKey {
@@ -87,18 +107,33 @@ export async function purgeInbox(table: OperatedTable, days: number, options: Ba
     );
     last = page.at(-1);
     if (last === undefined) return null;
-    return deleteOld(table, page.filter(({ isOld }) => Number(isOld) === 1), old);
+    return deleteOld(
+      table,
+      page.filter(({ isOld }) => Number(isOld) === 1),
+      old,
+    );
   });
   return { rows, isCapped: false, partitions: [] };
 }
 
 /** By consumer, so that a row that a subscriber holds is passed over, and not the others of its event. */
-async function deleteOld({ connection, name, words }: OperatedTable, keys: readonly InboxKey[], { where, bindings }: Condition): Promise<number> {
+async function deleteOld(
+  { connection, name, words }: OperatedTable,
+  keys: readonly InboxKey[],
+  { where, bindings }: Condition,
+): Promise<number> {
   let deleted = 0;
   for (const consumer of new Set(keys.map((key) => key.consumer))) {
     const ids = keys.filter((key) => key.consumer === consumer).map(({ id }) => id);
-    const free = await connection.query<{ readonly id: Binding }>(`SELECT event_id AS id FROM ${name} WHERE consumer = ? AND event_id IN (${placeholders(ids)}) AND ${where} ${words.lock}`, [consumer, ...ids, ...bindings]);
-    if (free.length > 0) deleted += await connection.execute(`DELETE FROM ${name} WHERE consumer = ? AND event_id IN (${placeholders(free)})`, [consumer, ...free.map(({ id }) => id)]);
+    const free = await connection.query<{ readonly id: Binding }>(
+      `SELECT event_id AS id FROM ${name} WHERE consumer = ? AND event_id IN (${placeholders(ids)}) AND ${where} ${words.lock}`,
+      [consumer, ...ids, ...bindings],
+    );
+    if (free.length > 0)
+      deleted += await connection.execute(
+        `DELETE FROM ${name} WHERE consumer = ? AND event_id IN (${placeholders(free)})`,
+        [consumer, ...free.map(({ id }) => id)],
+      );
   }
   return deleted;
 }

@@ -14,9 +14,13 @@ export interface InboxWindow {
 export function outboxRetention(days: number | undefined): number {
   const kept = days ?? outboxDays.usual;
   if (kept >= outboxDays.least && kept <= outboxDays.most) return kept;
-  throw new UsageError(`Sent rows can't be kept for ${kept} days: ${outboxDays.least} to ${outboxDays.most} are allowed.`, {
-    code: 'outbox-retention-out-of-range', hint: `Give '--days' from ${outboxDays.least} to ${outboxDays.most}; without it, ${outboxDays.usual}.`,
-  });
+  throw new UsageError(
+    `Sent rows can't be kept for ${kept} days: ${outboxDays.least} to ${outboxDays.most} are allowed.`,
+    {
+      code: 'outbox-retention-out-of-range',
+      hint: `Give '--days' from ${outboxDays.least} to ${outboxDays.most}; without it, ${outboxDays.usual}.`,
+    },
+  );
 }
 
 /** Days that inbox rows are kept: a message that comes after its row is gone is processed a second time. */
@@ -31,7 +35,11 @@ export function inboxRetention(days: number | undefined, window: Partial<InboxWi
   const least = messageDays + retryDays;
   const kept = days ?? least;
   if (kept >= least) return kept;
-  throw new UsageError(`Inbox rows can't be purged after ${kept} days: a message can come again for ${messageDays} + ${retryDays} days and would be processed twice.`, {
-    code: 'inbox-retention-too-short', hint: `Give '--days' from ${least}, or leave it out.`,
-  });
+  throw new UsageError(
+    `Inbox rows can't be purged after ${kept} days: a message can come again for ${messageDays} + ${retryDays} days and would be processed twice.`,
+    {
+      code: 'inbox-retention-too-short',
+      hint: `Give '--days' from ${least}, or leave it out.`,
+    },
+  );
 }

@@ -33,18 +33,34 @@ export async function readMessage(table: OperatedTable, id: string): Promise<Sto
       ${times(table, { occurred_at: 'occurredAt', available_at: 'availableAt', sent_at: 'sentAt' })}, ${words.text('payload')} AS payload FROM ${name} WHERE id = ?`,
     [fromUuid(table, id)],
   );
-  return row === undefined ? null : { ...row, id: toUuid(row.id), occurredAt: toIso(row.occurredAt), availableAt: toIso(row.availableAt), sentAt: row.sentAt === null ? null : toIso(row.sentAt) };
+  return row === undefined
+    ? null
+    : {
+        ...row,
+        id: toUuid(row.id),
+        occurredAt: toIso(row.occurredAt),
+        availableAt: toIso(row.availableAt),
+        sentAt: row.sentAt === null ? null : toIso(row.sentAt),
+      };
 }
 
 /** What the inbox knows of the message of this id, by consumer. */
 export async function readReceipts(table: OperatedTable, id: string): Promise<readonly Receipt[]> {
   const { connection, name } = table;
   const rows = await connection.query<Receipt>(
-    `SELECT consumer, duplicates, ${times(table, { processed_at: 'processedAt', last_duplicate_at: 'lastDuplicateAt' })} FROM ${name} WHERE event_id = ? ORDER BY consumer`, [fromUuid(table, id)],
+    `SELECT consumer, duplicates, ${times(table, { processed_at: 'processedAt', last_duplicate_at: 'lastDuplicateAt' })} FROM ${name} WHERE event_id = ? ORDER BY consumer`,
+    [fromUuid(table, id)],
   );
-  return rows.map(({ consumer, processedAt, duplicates, lastDuplicateAt }) => ({ consumer, processedAt: toIso(processedAt), duplicates, lastDuplicateAt: lastDuplicateAt === null ? null : toIso(lastDuplicateAt) }));
+  return rows.map(({ consumer, processedAt, duplicates, lastDuplicateAt }) => ({
+    consumer,
+    processedAt: toIso(processedAt),
+    duplicates,
+    lastDuplicateAt: lastDuplicateAt === null ? null : toIso(lastDuplicateAt),
+  }));
 }
 
 function times({ words }: OperatedTable, columns: Readonly<Record<string, string>>): string {
-  return Object.entries(columns).map(([column, name]) => `${words.milliseconds(column)} AS "${name}"`).join(', ');
+  return Object.entries(columns)
+    .map(([column, name]) => `${words.milliseconds(column)} AS "${name}"`)
+    .join(', ');
 }

@@ -18,23 +18,38 @@ export interface OperatedTable {
 }
 
 /** The table where the connection finds it; null: there is none. */
-export async function findTable(connection: DatabaseConnection, tables: TablesConfig, role: TableRole): Promise<OperatedTable | null> {
+export async function findTable(
+  connection: DatabaseConnection,
+  tables: TablesConfig,
+  role: TableRole,
+): Promise<OperatedTable | null> {
   const live = await introspect(connection, tables, role);
   return isLive(live) ? { connection, name: sqlName(live), words: wordsOf(connection.dialect), live } : null;
 }
 
 /** The same; a clear error when it is not there. */
-export async function requireTable(connection: DatabaseConnection, tables: TablesConfig, role: TableRole): Promise<OperatedTable> {
+export async function requireTable(
+  connection: DatabaseConnection,
+  tables: TablesConfig,
+  role: TableRole,
+): Promise<OperatedTable> {
   const table = await findTable(connection, tables, role);
   if (table !== null) return table;
-  throw new ToolError(`The database '${connection.address}' has no table '${displayName(tables, role)}' where this connection looks for it.`, {
-    code: 'table-missing',
-    hint: `Run the migration of 'outboxify migration ${role}', or correct 'tables' in outboxify.json.`,
-  });
+  throw new ToolError(
+    `The database '${connection.address}' has no table '${displayName(tables, role)}' where this connection looks for it.`,
+    {
+      code: 'table-missing',
+      hint: `Run the migration of 'outboxify migration ${role}', or correct 'tables' in outboxify.json.`,
+    },
+  );
 }
 
 /** The one row that a SELECT without FROM, or of nothing but aggregates, answers. */
-export async function queryOne<Row>({ connection }: Pick<OperatedTable, 'connection'>, sql: string, bindings: readonly Binding[] = []): Promise<Row> {
+export async function queryOne<Row>(
+  { connection }: Pick<OperatedTable, 'connection'>,
+  sql: string,
+  bindings: readonly Binding[] = [],
+): Promise<Row> {
   const [row] = await connection.query<Row>(sql, bindings);
   if (row === undefined) throw new Error('a statement that always answers a row answered none');
   return row;
@@ -42,7 +57,10 @@ export async function queryOne<Row>({ connection }: Pick<OperatedTable, 'connect
 
 /** Milliseconds since 1970, by the clock of the database. */
 export async function databaseNow(table: OperatedTable): Promise<number> {
-  const { now } = await queryOne<{ readonly now: number | string }>(table, `SELECT ${table.words.milliseconds(table.words.now)} AS now`);
+  const { now } = await queryOne<{ readonly now: number | string }>(
+    table,
+    `SELECT ${table.words.milliseconds(table.words.now)} AS now`,
+  );
   return Number(now);
 }
 
@@ -54,7 +72,9 @@ export function toIso(milliseconds: number | string): string {
 /** An id as text, whatever the column keeps it as. */
 export function toUuid(value: unknown): string {
   if (!(value instanceof Uint8Array)) return String(value).toLowerCase();
-  return Buffer.from(value).toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, '$1-$2-$3-$4-$5');
+  return Buffer.from(value)
+    .toString('hex')
+    .replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, '$1-$2-$3-$4-$5');
 }
 
 /** An id as its column keeps it: `id` of the outbox, `event_id` of the inbox. */

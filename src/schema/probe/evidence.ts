@@ -48,7 +48,12 @@ export const backlog = 30_000;
 export const readsPerRow = 8;
 
 /** What is delivered to the inbox, and whether it is the first time. A consumer of null must be refused. */
-export const deliveries: readonly { readonly event: 1 | 2; readonly consumer: string | null; readonly isFirst: boolean; readonly mistake: string }[] = [
+export const deliveries: readonly {
+  readonly event: 1 | 2;
+  readonly consumer: string | null;
+  readonly isFirst: boolean;
+  readonly mistake: string;
+}[] = [
   { event: 1, consumer: 'Facture', isFirst: true, mistake: 'the first delivery of a message counts as a copy' },
   { event: 1, consumer: 'Facture', isFirst: false, mistake: 'a message that is delivered twice is processed twice' },
   { event: 2, consumer: 'Facture', isFirst: true, mistake: 'a second message of one consumer counts as a copy' },
@@ -56,9 +61,22 @@ export const deliveries: readonly { readonly event: 1 | 2; readonly consumer: st
   { event: 1, consumer: 'facture', isFirst: true, mistake: "'Facture' and 'facture' count as one consumer" },
   { event: 1, consumer: 'Facturé', isFirst: true, mistake: "'Facture' and 'Facturé' count as one consumer" },
   { event: 1, consumer: 'Facture ', isFirst: true, mistake: "'Facture' and 'Facture ' count as one consumer" },
-  { event: 1, consumer: `${'orders.'.repeat(26)}a`, isFirst: true, mistake: 'a consumer with a long name counts as another one' },
-  { event: 1, consumer: `${'orders.'.repeat(26)}b`, isFirst: true, mistake: 'two consumers whose long names begin alike count as one' },
+  {
+    event: 1,
+    consumer: `${'orders.'.repeat(26)}a`,
+    isFirst: true,
+    mistake: 'a consumer with a long name counts as another one',
+  },
+  {
+    event: 1,
+    consumer: `${'orders.'.repeat(26)}b`,
+    isFirst: true,
+    mistake: 'two consumers whose long names begin alike count as one',
+  },
   { event: 1, consumer: null, isFirst: false, mistake: 'a message without a consumer is taken' },
 ];
 
-export const eventIds = { 1: '0190a3f0-0000-7000-8000-000000000001', 2: '0190a3f0-0000-7000-8000-000000000002' } as const;
+export const eventIds = {
+  1: '0190a3f0-0000-7000-8000-000000000001',
+  2: '0190a3f0-0000-7000-8000-000000000002',
+} as const;

@@ -22,12 +22,16 @@ export const probeMysql: Probe = {
       for (const status of ['sent', 'pending']) await connection.execute(rows(copy, status, backlog));
       await connection.query(`ANALYZE TABLE ${copy}`);
       const claim = withValues(claimOfMysql(statements.claim(copy)), [always, '#']).replace("'#'", String(batchSize));
-      return { claims: [await inVain(connection, () => claimFromBacklog(connection, claim))], workers: await meet(url, connection, { copy, tables, claim }) };
+      return {
+        claims: [await inVain(connection, () => claimFromBacklog(connection, claim))],
+        workers: await meet(url, connection, { copy, tables, claim }),
+      };
     } finally {
       await connection.execute(`DROP TABLE IF EXISTS ${copy}`);
     }
   },
-  inbox: (connection, { tables, statements }) => inVain(connection, () => deliver(connection, statements.receive(nameOf(connection, tables, 'inbox')))),
+  inbox: (connection, { tables, statements }) =>
+    inVain(connection, () => deliver(connection, statements.receive(nameOf(connection, tables, 'inbox')))),
 };
 
 function nameOf({ dialect }: DatabaseConnection, tables: TablesConfig, role: TableRole, prefix = ''): string {
@@ -60,8 +64,12 @@ async function claimFromBacklog(connection: DatabaseConnection, claim: string): 
 }
 
 async function readsOf(connection: DatabaseConnection): Promise<number> {
-  const counts = await connection.query<{ readonly Variable_name: string; readonly Value: string }>("SHOW SESSION STATUS LIKE 'Handler\\_read\\_%'");
-  return counts.filter(({ Variable_name: name }) => !/rnd_deleted|retry/.test(name)).reduce((sum, { Value: value }) => sum + Number(value), 0);
+  const counts = await connection.query<{ readonly Variable_name: string; readonly Value: string }>(
+    "SHOW SESSION STATUS LIKE 'Handler\\_read\\_%'",
+  );
+  return counts
+    .filter(({ Variable_name: name }) => !/rnd_deleted|retry/.test(name))
+    .reduce((sum, { Value: value }) => sum + Number(value), 0);
 }
 
 /** An insert counts 1, an update 2. */
@@ -79,17 +87,29 @@ async function deliver(connection: DatabaseConnection, statement: string): Promi
   return mistakes;
 }
 
-async function meet(url: string, connection: DatabaseConnection, { copy, tables, claim }: { readonly copy: string; readonly tables: TablesConfig; readonly claim: string }): Promise<Workers> {
-  const idsOf = (claimed: readonly { readonly id: unknown }[]): string[] => claimed.map(({ id }) => (Buffer.isBuffer(id) ? id.toString('hex') : String(id)));
+async function meet(
+  url: string,
+  connection: DatabaseConnection,
+  { copy, tables, claim }: { readonly copy: string; readonly tables: TablesConfig; readonly claim: string },
+): Promise<Workers> {
+  const idsOf = (claimed: readonly { readonly id: unknown }[]): string[] =>
+    claimed.map(({ id }) => (Buffer.isBuffer(id) ? id.toString('hex') : String(id)));
   return inVain(connection, async () => {
     const first = idsOf(await connection.query<{ readonly id: unknown }>(claim));
-    return withConnection(url, (opened) => inVain(opened, async () => {
-      const other = forUsualColumns(opened, tables);
-      const found = await unlessHeld(() => other.query<{ readonly id: unknown }>(claim));
-      if (found === null) return { first: first.length, second: null, shared: 0, isProducerHeld: false };
-      const stored = await unlessHeld(() => other.execute(rows(copy, 'pending', 1)));
-      const second = idsOf(found);
-      return { first: first.length, second: second.length, shared: second.filter((id) => first.includes(id)).length, isProducerHeld: stored === null };
-    }));
+    return withConnection(url, (opened) =>
+      inVain(opened, async () => {
+        const other = forUsualColumns(opened, tables);
+        const found = await unlessHeld(() => other.query<{ readonly id: unknown }>(claim));
+        if (found === null) return { first: first.length, second: null, shared: 0, isProducerHeld: false };
+        const stored = await unlessHeld(() => other.execute(rows(copy, 'pending', 1)));
+        const second = idsOf(found);
+        return {
+          first: first.length,
+          second: second.length,
+          shared: second.filter((id) => first.includes(id)).length,
+          isProducerHeld: stored === null,
+        };
+      }),
+    );
   });
 }

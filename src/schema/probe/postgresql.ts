@@ -26,7 +26,8 @@ export const probePostgresql: Probe = {
     const counters = await readCounters(connection, inbox);
     const mistakes = await inVain(connection, () => deliver(connection, inbox, statements));
     // A rollback does not turn them back.
-    for (const { name, value, isCalled } of counters) await connection.query('SELECT setval(?::regclass, ?::int8, ?::boolean)', [name, value, isCalled]);
+    for (const { name, value, isCalled } of counters)
+      await connection.query('SELECT setval(?::regclass, ?::int8, ?::boolean)', [name, value, isCalled]);
     return mistakes;
   },
 };
@@ -42,10 +43,18 @@ async function inVain<T>(connection: DatabaseConnection, use: () => Promise<T>):
   }
 }
 
-const rows = (table: string, status: string, count: number): string => `INSERT INTO ${table} (id, aggregate_type, aggregate_id, message_type, payload, occurred_at, available_at, status, attempts)
+const rows = (
+  table: string,
+  status: string,
+  count: number,
+): string => `INSERT INTO ${table} (id, aggregate_type, aggregate_id, message_type, payload, occurred_at, available_at, status, attempts)
   SELECT gen_random_uuid(), 'Probe', i::text, 'probe', '{}', clock_timestamp() - ${count} * interval '1 ms' + i * interval '1 ms', clock_timestamp() - interval '1 minute', '${status}', 0 FROM generate_series(1, ${count}) AS i`;
 
-async function claimFromBacklog(connection: DatabaseConnection, outbox: string, { claim }: OwnStatements): Promise<readonly Claim[]> {
+async function claimFromBacklog(
+  connection: DatabaseConnection,
+  outbox: string,
+  { claim }: OwnStatements,
+): Promise<readonly Claim[]> {
   await connection.execute(rows(outbox, 'sent', backlog));
   await connection.execute(rows(outbox, 'pending', backlog));
   await connection.execute(`ANALYZE ${outbox}`);
@@ -53,7 +62,9 @@ async function claimFromBacklog(connection: DatabaseConnection, outbox: string, 
   const claims: Claim[] = [];
   for (const plan of ['custom', 'generic'] as const) {
     await connection.execute(`SET LOCAL plan_cache_mode = force_${plan}_plan`);
-    const [row] = await connection.query<{ readonly 'QUERY PLAN': readonly { readonly Plan: PlanNode }[] }>(`EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) EXECUTE outboxify_claim ('${always}', ${batchSize})`);
+    const [row] = await connection.query<{ readonly 'QUERY PLAN': readonly { readonly Plan: PlanNode }[] }>(
+      `EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) EXECUTE outboxify_claim ('${always}', ${batchSize})`,
+    );
     const node = row?.['QUERY PLAN'][0]?.Plan;
     if (node === undefined) throw new Error('EXPLAIN has no plan');
     claims.push({ plan, claimed: node['Actual Rows'], read: node['Shared Hit Blocks'] + node['Shared Read Blocks'] });
@@ -68,12 +79,18 @@ interface PlanNode {
   readonly 'Shared Read Blocks': number;
 }
 
-async function deliver(connection: DatabaseConnection, inbox: string, { receive }: OwnStatements): Promise<readonly string[]> {
+async function deliver(
+  connection: DatabaseConnection,
+  inbox: string,
+  { receive }: OwnStatements,
+): Promise<readonly string[]> {
   const mistakes: string[] = [];
   for (const { event, consumer, isFirst, mistake } of deliveries) {
     await connection.execute('SAVEPOINT delivery');
     try {
-      const [row] = await connection.query<{ readonly first: boolean }>(withValues(receive(inbox), [eventIds[event], consumer]));
+      const [row] = await connection.query<{ readonly first: boolean }>(
+        withValues(receive(inbox), [eventIds[event], consumer]),
+      );
       if (consumer === null || (row?.first === true) !== isFirst) mistakes.push(mistake);
     } catch (error) {
       if (!(error instanceof ToolError)) throw error;
@@ -92,13 +109,30 @@ interface Counter {
 
 async function readCounters(connection: DatabaseConnection, table: string): Promise<readonly Counter[]> {
   const names = await connection.query<{ readonly name: string }>(
-    "SELECT s.oid::regclass::text AS name FROM pg_depend d JOIN pg_class s ON s.oid = d.objid AND s.relkind = 'S' WHERE d.refobjid = to_regclass(?) AND d.deptype IN ('a', 'i')", [table]);
+    "SELECT s.oid::regclass::text AS name FROM pg_depend d JOIN pg_class s ON s.oid = d.objid AND s.relkind = 'S' WHERE d.refobjid = to_regclass(?) AND d.deptype IN ('a', 'i')",
+    [table],
+  );
   const counters: Counter[] = [];
-  for (const { name } of names) counters.push(...(await connection.query<Omit<Counter, 'name'>>(`SELECT last_value::text AS value, is_called AS "isCalled" FROM ${name}`)).map((each) => ({ ...each, name })));
+  for (const { name } of names)
+    counters.push(
+      ...(
+        await connection.query<Omit<Counter, 'name'>>(
+          `SELECT last_value::text AS value, is_called AS "isCalled" FROM ${name}`,
+        )
+      ).map((each) => ({ ...each, name })),
+    );
   return counters;
 }
 
-async function meet(url: string, connection: DatabaseConnection, { outbox, tables, statements }: { readonly outbox: string; readonly tables: TablesConfig; readonly statements: OwnStatements }): Promise<Workers> {
+async function meet(
+  url: string,
+  connection: DatabaseConnection,
+  {
+    outbox,
+    tables,
+    statements,
+  }: { readonly outbox: string; readonly tables: TablesConfig; readonly statements: OwnStatements },
+): Promise<Workers> {
   const copy = `${copies}.outbox`;
   await connection.execute(`DROP SCHEMA IF EXISTS ${copies} CASCADE`);
   await connection.execute(`CREATE SCHEMA ${copies}`);
@@ -108,14 +142,21 @@ async function meet(url: string, connection: DatabaseConnection, { outbox, table
     const claim = withValues(statements.claim(copy), [always, String(batchSize)]);
     return await inVain(connection, async () => {
       const first = await connection.query<{ readonly id: string }>(claim);
-      return withConnection(url, (opened) => inVain(opened, async () => {
-        const other = forUsualColumns(opened, tables);
-        const second = await unlessHeld(() => other.query<{ readonly id: string }>(claim));
-        if (second === null) return { first: first.length, second, shared: 0, isProducerHeld: false };
-        const stored = await unlessHeld(() => other.execute(rows(copy, 'pending', 1)));
-        const taken = new Set(first.map(({ id }) => id));
-        return { first: first.length, second: second.length, shared: second.filter(({ id }) => taken.has(id)).length, isProducerHeld: stored === null };
-      }));
+      return withConnection(url, (opened) =>
+        inVain(opened, async () => {
+          const other = forUsualColumns(opened, tables);
+          const second = await unlessHeld(() => other.query<{ readonly id: string }>(claim));
+          if (second === null) return { first: first.length, second, shared: 0, isProducerHeld: false };
+          const stored = await unlessHeld(() => other.execute(rows(copy, 'pending', 1)));
+          const taken = new Set(first.map(({ id }) => id));
+          return {
+            first: first.length,
+            second: second.length,
+            shared: second.filter(({ id }) => taken.has(id)).length,
+            isProducerHeld: stored === null,
+          };
+        }),
+      );
     });
   } finally {
     await connection.execute(`DROP SCHEMA IF EXISTS ${copies} CASCADE`);

@@ -19,7 +19,10 @@ const tableInText = /\$\{(?:table|outbox|inbox)\}/;
 function statementOf(source: string, constant: string, file: string): (table: string) => string {
   const text = new RegExp(String.raw`\bconst ${constant}\b[^\x60]*\x60([^\x60]+)\x60`).exec(source)?.[1];
   if (text === undefined || !tableInText.test(text)) {
-    throw new ToolError(`'${file}' has no statement '${constant}' that could be tried.`, { code: 'statement-not-found', hint: `Keep it as a constant of that name, or write the file again with 'outboxify relay --write'.` });
+    throw new ToolError(`'${file}' has no statement '${constant}' that could be tried.`, {
+      code: 'statement-not-found',
+      hint: `Keep it as a constant of that name, or write the file again with 'outboxify relay --write'.`,
+    });
   }
   return (table) => text.replace(new RegExp(tableInText, 'g'), () => table).replace(/\$\{[^}]*\}/g, '');
 }
@@ -37,5 +40,9 @@ export function withValues(statement: string, values: readonly (string | null)[]
  * instant, and lock what they sort.
  */
 export function claimOfMysql(statement: string): string {
-  return statement.replace(/::\w+(?:\[\])?/g, '').replace(/\b(?:statement|clock)_timestamp\(\)/g, 'UTC_TIMESTAMP(6)').replace(/\bdate_part\('epoch', (\w+)\)/g, 'UNIX_TIMESTAMP($1)').replace(/(ORDER BY occurred_at), id\b/, '$1');
+  return statement
+    .replace(/::\w+(?:\[\])?/g, '')
+    .replace(/\b(?:statement|clock)_timestamp\(\)/g, 'UTC_TIMESTAMP(6)')
+    .replace(/\bdate_part\('epoch', (\w+)\)/g, 'UNIX_TIMESTAMP($1)')
+    .replace(/(ORDER BY occurred_at), id\b/, '$1');
 }

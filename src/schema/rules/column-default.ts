@@ -16,10 +16,12 @@ export const columnDefault: SchemaRule = {
       const column = table.columns.find(({ name }) => name === spec.name);
       const effect = effects[`${table.role}.${spec.name}`];
       if (column === undefined || effect === undefined || !isWrong(column, hasDefaults)) return [];
-      return [{
-        message: `'${plainName(table)}.${column.name}' begins ${column.default == null ? 'as NULL' : `with ${column.default}`}, where ${spec.default?.[table.dialect] ?? ''} is expected: ${effect}.`,
-        help: mendingOf(table).renewColumn(table, spec),
-      }];
+      return [
+        {
+          message: `'${plainName(table)}.${column.name}' begins ${column.default == null ? 'as NULL' : `with ${column.default}`}, where ${spec.default?.[table.dialect] ?? ''} is expected: ${effect}.`,
+          help: mendingOf(table).renewColumn(table, spec),
+        },
+      ];
     });
   },
 };
@@ -39,7 +41,8 @@ function isWrong({ name, type, default: fallback, notNull }: LiveColumn, hasDefa
   if (fallback === null) return hasDefaults && !notNull && (name === 'attempts' || name === 'duplicates');
   // A time that lies ahead by hours or days; seconds are a delay that somebody may want.
   if (name === 'available_at' && /\+[^+]*\b(?:hours?|days?|weeks?|mons?|months?|years?)\b/i.test(fallback)) return true;
-  if (name.endsWith('_at')) return (name === 'occurred_at' ? /^\(*'?(?:\d{4}-|infinity)/ : /^\(*'?(?:[1-9]\d{3}-|infinity)/).test(fallback);
+  if (name.endsWith('_at'))
+    return (name === 'occurred_at' ? /^\(*'?(?:\d{4}-|infinity)/ : /^\(*'?(?:[1-9]\d{3}-|infinity)/).test(fallback);
   const value = /^[('"]*([^'"():]*)/.exec(fallback)?.[1];
   return value !== (name === 'status' ? 'pending' : '0');
 }

@@ -12,10 +12,12 @@ export const columnRequired: SchemaRule = {
     return specFor(table.role, table.columns).columns.flatMap((spec) => {
       const column = table.columns.find(({ name }) => name === spec.name);
       if (!spec.nullable || column === undefined || !isRefusing(column)) return [];
-      return [{
-        message: `'${plainName(table)}.${column.name}' is NOT NULL, and ${column.default === null ? `a new row has nothing for it: ${table.role === 'outbox' ? 'no event can be stored' : 'no message can be processed'}` : 'the relay empties it: a row that was published can\'t be marked, and its message is published again and again'}.`,
-        help: mendingOf(table).renewColumn(table, spec),
-      }];
+      return [
+        {
+          message: `'${plainName(table)}.${column.name}' is NOT NULL, and ${column.default === null ? `a new row has nothing for it: ${table.role === 'outbox' ? 'no event can be stored' : 'no message can be processed'}` : "the relay empties it: a row that was published can't be marked, and its message is published again and again"}.`,
+          help: mendingOf(table).renewColumn(table, spec),
+        },
+      ];
     });
   },
 };

@@ -17,10 +17,12 @@ export const columnsMissing: SchemaRule = {
     const missing = missingColumns(table);
     if (missing.length === 0) return [];
     if (isAnother(table)) {
-      return [{
-        message: `'${plainName(table)}' is another table than the ${table.role}, as its columns tell: leave it alone, and give ours a name of its own.`,
-        help: [`outboxify migration ${table.role} --table message_${table.role} --write`],
-      }];
+      return [
+        {
+          message: `'${plainName(table)}' is another table than the ${table.role}, as its columns tell: leave it alone, and give ours a name of its own.`,
+          help: [`outboxify migration ${table.role} --table message_${table.role} --write`],
+        },
+      ];
     }
     return [describe(table, missing)];
   },
@@ -28,7 +30,9 @@ export const columnsMissing: SchemaRule = {
 
 /** Columns that only this project's code needs, as its configuration asks for them. */
 export function findOwnMissing(table: LiveTable, tables: TablesConfig): readonly Fault[] {
-  const missing = askedColumns(tables, table.role).filter(({ name }) => !table.columns.some((column) => column.name === name));
+  const missing = askedColumns(tables, table.role).filter(
+    ({ name }) => !table.columns.some((column) => column.name === name),
+  );
   return missing.length === 0 || columnsMissing.find(table).length > 0 ? [] : [describe(table, missing)];
 }
 
@@ -50,11 +54,18 @@ function isAnother(table: LiveTable): boolean {
   const missing = missingColumns(table);
   const renamed = missing.filter(({ name }) => columns.some((column) => plain(column.name) === plain(name)));
   if (ownState(table) !== null || (renamed.length > 1 && renamed.length < missing.length)) return true;
-  const essential = specFor(role, columns).columns.filter(({ nullable, default: fallback }) => !nullable && fallback === null);
-  return essential.filter(({ name }) => columns.some((column) => plain(column.name) === plain(name))).length * 2 < essential.length;
+  const essential = specFor(role, columns).columns.filter(
+    ({ nullable, default: fallback }) => !nullable && fallback === null,
+  );
+  return (
+    essential.filter(({ name }) => columns.some((column) => plain(column.name) === plain(name))).length * 2 <
+    essential.length
+  );
 }
 
 function missingColumns(table: LiveTable): readonly ColumnSpec[] {
   const present = new Set(table.columns.map(({ name }) => name));
-  return specFor(table.role, table.columns).columns.filter(({ name }) => !present.has(name) && !optional.includes(`${table.role}.${name}`));
+  return specFor(table.role, table.columns).columns.filter(
+    ({ name }) => !present.has(name) && !optional.includes(`${table.role}.${name}`),
+  );
 }

@@ -17,13 +17,20 @@ export const inboxUniqueCollation: SchemaRule = {
     const { index } = nearest;
     const keys = index.keys.filter(({ isDeterministic }) => !isDeterministic);
     const names = keys.map(({ column, collation }) => `${column ?? ''} (collation '${collation ?? ''}')`).join(', ');
-    const own = keys.filter(({ hasOtherCollation }) => !hasOtherCollation).flatMap(({ column }) => (column === null ? [] : [column]));
-    return [{
-      message: `The unique key '${index.name}' compares ${names} by a collation that is not by bytes: consumers that differ in case, accent or trailing spaces count as one, and the second one's messages are lost.`,
-      // The key follows its column; where the key has a collation of its own, the key is made anew.
-      help: own.length > 0 && table.dialect === 'postgresql' ? own.map((column) => toDatabaseCollation(table, column)) : mendingOf(table).replaceUnique(table, index),
-      index: plainName(index),
-    }];
+    const own = keys
+      .filter(({ hasOtherCollation }) => !hasOtherCollation)
+      .flatMap(({ column }) => (column === null ? [] : [column]));
+    return [
+      {
+        message: `The unique key '${index.name}' compares ${names} by a collation that is not by bytes: consumers that differ in case, accent or trailing spaces count as one, and the second one's messages are lost.`,
+        // The key follows its column; where the key has a collation of its own, the key is made anew.
+        help:
+          own.length > 0 && table.dialect === 'postgresql'
+            ? own.map((column) => toDatabaseCollation(table, column))
+            : mendingOf(table).replaceUnique(table, index),
+        index: plainName(index),
+      },
+    ];
   },
 };
 
@@ -35,10 +42,15 @@ const loose: readonly { readonly type: RegExp; readonly pair: string }[] = [
 
 function findLoose(table: LiveTable): Fault[] {
   const column = table.dialect === 'sqlite' ? undefined : table.columns.find(({ name }) => name === 'consumer');
-  return loose.filter(({ type }) => column !== undefined && type.test(column.type)).map(({ pair }) => ({
-    message: `'${plainName(table)}.consumer' is of type ${column?.type ?? ''}: ${pair} count as one, and the second one's messages are lost.`,
-    help: table.dialect === 'postgresql' ? [toDatabaseCollation(table, 'consumer')] : mendingOf(table).replaceUnique(table, null),
-  }));
+  return loose
+    .filter(({ type }) => column !== undefined && type.test(column.type))
+    .map(({ pair }) => ({
+      message: `'${plainName(table)}.consumer' is of type ${column?.type ?? ''}: ${pair} count as one, and the second one's messages are lost.`,
+      help:
+        table.dialect === 'postgresql'
+          ? [toDatabaseCollation(table, 'consumer')]
+          : mendingOf(table).replaceUnique(table, null),
+    }));
 }
 
 /** A database's own collation is always deterministic. */

@@ -10,12 +10,20 @@ export const inboxUniqueHash: SchemaRule = {
   find(table) {
     const nearest = nearestUnique(table);
     const isText = table.columns.some(({ name, type }) => name === 'consumer' && /text|blob/i.test(type));
-    if (table.dialect !== 'mariadb' || nearest === null || nearest.fault !== null || (nearest.index.method !== 'hash' && !isText)) return [];
+    if (
+      table.dialect !== 'mariadb' ||
+      nearest === null ||
+      nearest.fault !== null ||
+      (nearest.index.method !== 'hash' && !isText)
+    )
+      return [];
     const { index } = nearest;
-    return [{
-      message: `The unique key '${index.name}' is kept as a hash, as MariaDB does for a column of type text or one that is too long: no lookup can use it, so cleaning up and asking for one message read the whole table.`,
-      help: mendingOf(table).replaceUnique(table, index),
-      index: plainName(index),
-    }];
+    return [
+      {
+        message: `The unique key '${index.name}' is kept as a hash, as MariaDB does for a column of type text or one that is too long: no lookup can use it, so cleaning up and asking for one message read the whole table.`,
+        help: mendingOf(table).replaceUnique(table, index),
+        index: plainName(index),
+      },
+    ];
   },
 };

@@ -11,9 +11,11 @@ export const inboxUniqueNullable: SchemaRule = {
     const { columns, nullsNotDistinct } = nullableKeys(table);
     if (columns.length === 0 || nullsNotDistinct) return [];
     const names = columns.map((name) => `'${name}'`).join(' and ');
-    return [{
-      message: `${names} of '${plainName(table)}' may be NULL, and one NULL is never equal to another: such rows may be there any number of times.`,
-      help: mendingOf(table).requireKeys(table, columns),
-    }];
+    return [
+      {
+        message: `${names} of '${plainName(table)}' may be NULL, and one NULL is never equal to another: such rows may be there any number of times.`,
+        help: mendingOf(table).requireKeys(table, columns),
+      },
+    ];
   },
 };

@@ -11,9 +11,11 @@ export const inboxUniqueNullsNotDistinct: SchemaRule = {
     const { columns, nullsNotDistinct } = nullableKeys(table);
     if (columns.length === 0 || !nullsNotDistinct) return [];
     const names = columns.map((name) => `'${name}'`).join(' and ');
-    return [{
-      message: `${names} of '${plainName(table)}' may be NULL; the unique key is NULLS NOT DISTINCT, so all messages without one count as the same.`,
-      help: mendingOf(table).requireKeys(table, columns),
-    }];
+    return [
+      {
+        message: `${names} of '${plainName(table)}' may be NULL; the unique key is NULLS NOT DISTINCT, so all messages without one count as the same.`,
+        help: mendingOf(table).requireKeys(table, columns),
+      },
+    ];
   },
 };

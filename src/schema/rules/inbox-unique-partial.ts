@@ -11,10 +11,12 @@ export const inboxUniquePartial: SchemaRule = {
     const nearest = nearestUnique(table);
     if (nearest?.fault !== 'partial') return [];
     const { index } = nearest;
-    return [{
-      message: `Unique index '${index.name}' covers only rows where ${index.predicate}: other rows may be there twice, and ON CONFLICT (event_id, consumer) fails.`,
-      help: mendingOf(table).replaceUnique(table, index),
-      index: plainName(index),
-    }];
+    return [
+      {
+        message: `Unique index '${index.name}' covers only rows where ${index.predicate}: other rows may be there twice, and ON CONFLICT (event_id, consumer) fails.`,
+        help: mendingOf(table).replaceUnique(table, index),
+        index: plainName(index),
+      },
+    ];
   },
 };

@@ -11,11 +11,15 @@ export const inboxUniquePrefix: SchemaRule = {
     const nearest = nearestUnique(table);
     if (nearest?.fault !== 'prefix') return [];
     const { index } = nearest;
-    const names = index.keys.flatMap(({ column, prefix }) => (prefix === null ? [] : [`${column ?? ''}(${prefix})`])).join(', ');
-    return [{
-      message: `The unique key '${index.name}' compares ${names}: two consumers that begin alike count as one, and the second one's messages are lost.`,
-      help: mendingOf(table).replaceUnique(table, index),
-      index: plainName(index),
-    }];
+    const names = index.keys
+      .flatMap(({ column, prefix }) => (prefix === null ? [] : [`${column ?? ''}(${prefix})`]))
+      .join(', ');
+    return [
+      {
+        message: `The unique key '${index.name}' compares ${names}: two consumers that begin alike count as one, and the second one's messages are lost.`,
+        help: mendingOf(table).replaceUnique(table, index),
+        index: plainName(index),
+      },
+    ];
   },
 };

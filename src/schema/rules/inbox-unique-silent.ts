@@ -9,9 +9,11 @@ export const inboxUniqueSilent: SchemaRule = {
   find(table) {
     const action = table.surroundings?.onConflict ?? null;
     if (action === null) return [];
-    return [{
-      message: `A key of '${plainName(table)}' is ON CONFLICT ${action}: the second INSERT of a message succeeds, so its work is done a second time.`,
-      help: mendingOf(table).replaceUnique(table, null),
-    }];
+    return [
+      {
+        message: `A key of '${plainName(table)}' is ON CONFLICT ${action}: the second INSERT of a message succeeds, so its work is done a second time.`,
+        help: mendingOf(table).replaceUnique(table, null),
+      },
+    ];
   },
 };

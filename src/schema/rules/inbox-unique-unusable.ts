@@ -13,10 +13,15 @@ export const inboxUniqueUnusable: SchemaRule = {
     const { index } = nearest;
     const rebuild = index.isLive && index.constraint === null && table.kind !== 'partitioned table';
     const [removeCopies, ...replace] = replaceUnique(table, index);
-    return [{
-      message: `Unique index '${index.name}' is INVALID, as a CREATE UNIQUE INDEX CONCURRENTLY that failed leaves it: it is listed as unique, duplicates are accepted, and ON CONFLICT (event_id, consumer) fails.`,
-      help: [removeCopies ?? '', ...(rebuild ? [`REINDEX INDEX CONCURRENTLY ${qualified(index.schema, index.name)}`] : replace)],
-      index: `${index.schema}.${index.name}`,
-    }];
+    return [
+      {
+        message: `Unique index '${index.name}' is INVALID, as a CREATE UNIQUE INDEX CONCURRENTLY that failed leaves it: it is listed as unique, duplicates are accepted, and ON CONFLICT (event_id, consumer) fails.`,
+        help: [
+          removeCopies ?? '',
+          ...(rebuild ? [`REINDEX INDEX CONCURRENTLY ${qualified(index.schema, index.name)}`] : replace),
+        ],
+        index: `${index.schema}.${index.name}`,
+      },
+    ];
   },
 };

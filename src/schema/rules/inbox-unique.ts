@@ -12,17 +12,24 @@ export const inboxUnique: SchemaRule = {
   find(table) {
     const nearest = nearestUnique(table);
     if (nearest !== null && nearest.fault !== 'keys') return [];
-    const found = nearest === null ? 'none on either' : `${nearest.index.isUnique ? 'the unique key' : 'the index that is not unique'} ${describeIndex(nearest.index)}`;
-    return [{
-      message: `'${plainName(table)}' needs a unique key on exactly event_id and consumer, and has ${found}: ${effect(nearest?.index)}.`,
-      help: mendingOf(table).replaceUnique(table, faultyOf(nearest?.index)),
-    }];
+    const found =
+      nearest === null
+        ? 'none on either'
+        : `${nearest.index.isUnique ? 'the unique key' : 'the index that is not unique'} ${describeIndex(nearest.index)}`;
+    return [
+      {
+        message: `'${plainName(table)}' needs a unique key on exactly event_id and consumer, and has ${found}: ${effect(nearest?.index)}.`,
+        help: mendingOf(table).replaceUnique(table, faultyOf(nearest?.index)),
+      },
+    ];
   },
 };
 
 function effect(index: LiveIndex | undefined): string {
   const isShort = index?.isUnique === true && index.keys.length === 1;
-  return isShort && index.keys[0]?.column === 'event_id' ? 'the event of a second consumer is taken for a duplicate and lost' : 'two deliveries of one event are both processed';
+  return isShort && index.keys[0]?.column === 'event_id'
+    ? 'the event of a second consumer is taken for a duplicate and lost'
+    : 'two deliveries of one event are both processed';
 }
 
 /** What has to go: an index that is unique by too little or too much, or that has the two keys and is not unique. */

@@ -11,16 +11,19 @@ export const indexDuplicate: SchemaRule = {
   find(table) {
     // The one to keep comes first: a primary key, then a constraint, then the one that the entity declares, then the first by name.
     const declared = indexName(tableSpecs[table.role], table.name);
-    const rank = ({ isPrimary, constraint, name }: LiveIndex): number => [isPrimary, constraint !== null, name === declared, true].indexOf(true);
+    const rank = ({ isPrimary, constraint, name }: LiveIndex): number =>
+      [isPrimary, constraint !== null, name === declared, true].indexOf(true);
     const ordered = table.indexes.filter(isWhole).sort((a, b) => rank(a) - rank(b));
     return ordered.flatMap((index, position) => {
       const kept = ordered.slice(0, position).find((other) => signature(other) === signature(index));
       if (kept === undefined) return [];
-      return [{
-        message: `Index '${index.name}' of '${plainName(table)}' does the same as '${kept.name}': every write maintains both.`,
-        help: mendingOf(table).dropIndex(table, index),
-        index: plainName(index),
-      }];
+      return [
+        {
+          message: `Index '${index.name}' of '${plainName(table)}' does the same as '${kept.name}': every write maintains both.`,
+          help: mendingOf(table).dropIndex(table, index),
+          index: plainName(index),
+        },
+      ];
     });
   },
 };

@@ -11,11 +11,13 @@ export const indexLeftOver: SchemaRule = {
   roles: ['outbox', 'inbox'],
   find(table) {
     if (table.kind === 'partitioned table') return [];
-    return table.indexes.filter((index) => (!index.isValid || !index.isReady) && !isReported(table, index)).map((index) => ({
-      message: `Index '${index.name}' of '${plainName(table)}' is INVALID: every write maintains it and nothing reads it.`,
-      help: [`DROP INDEX CONCURRENTLY ${qualified(index.schema, index.name)}`],
-      index: `${index.schema}.${index.name}`,
-    }));
+    return table.indexes
+      .filter((index) => (!index.isValid || !index.isReady) && !isReported(table, index))
+      .map((index) => ({
+        message: `Index '${index.name}' of '${plainName(table)}' is INVALID: every write maintains it and nothing reads it.`,
+        help: [`DROP INDEX CONCURRENTLY ${qualified(index.schema, index.name)}`],
+        index: `${index.schema}.${index.name}`,
+      }));
   },
 };
 

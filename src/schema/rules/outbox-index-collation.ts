@@ -11,10 +11,12 @@ export const outboxIndexCollation: SchemaRule = {
     const nearest = nearestIndex(table);
     if (nearest?.fault !== 'collation') return [];
     const { index } = nearest;
-    return [{
-      message: `Index ${describeIndex(index)} is sorted by another collation than its column has: status = 'pending' does not use it.`,
-      help: mendingOf(table).replaceIndex(table, index),
-      index: plainName(index),
-    }];
+    return [
+      {
+        message: `Index ${describeIndex(index)} is sorted by another collation than its column has: status = 'pending' does not use it.`,
+        help: mendingOf(table).replaceIndex(table, index),
+        index: plainName(index),
+      },
+    ];
   },
 };

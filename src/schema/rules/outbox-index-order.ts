@@ -11,10 +11,12 @@ export const outboxIndexOrder: SchemaRule = {
     const nearest = nearestIndex(table);
     if (nearest?.fault !== 'order') return [];
     const { index } = nearest;
-    return [{
-      message: `Index ${describeIndex(index)} has its NULLs where ORDER BY occurred_at does not expect them: the relay sorts the whole backlog at every poll.`,
-      help: mendingOf(table).replaceIndex(table, index),
-      index: plainName(index),
-    }];
+    return [
+      {
+        message: `Index ${describeIndex(index)} has its NULLs where ORDER BY occurred_at does not expect them: the relay sorts the whole backlog at every poll.`,
+        help: mendingOf(table).replaceIndex(table, index),
+        index: plainName(index),
+      },
+    ];
   },
 };

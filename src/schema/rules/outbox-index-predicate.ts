@@ -11,10 +11,12 @@ export const outboxIndexPredicate: SchemaRule = {
     const nearest = nearestIndex(table);
     if (nearest?.fault !== 'predicate') return [];
     const { index } = nearest;
-    return [{
-      message: `Index ${describeIndex(index)} covers only rows where ${index.predicate}, and status = 'pending' does not imply that: the relay can't use it.`,
-      help: mendingOf(table).replaceIndex(table, index),
-      index: plainName(index),
-    }];
+    return [
+      {
+        message: `Index ${describeIndex(index)} covers only rows where ${index.predicate}, and status = 'pending' does not imply that: the relay can't use it.`,
+        help: mendingOf(table).replaceIndex(table, index),
+        index: plainName(index),
+      },
+    ];
   },
 };

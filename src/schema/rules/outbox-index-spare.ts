@@ -10,8 +10,13 @@ export const outboxIndexSpare: SchemaRule = {
   roles: ['outbox'],
   find(table) {
     if (nearestIndex(table)?.fault !== null) return [];
-    const spare = table.indexes.filter((index) => isUsable(index) && !index.isUnique && index.keys[0]?.column === 'occurred_at'
-      && (index.predicate === null || (isImplied(index.predicate, table.dialect) && !isPendingOnly(index.predicate))));
+    const spare = table.indexes.filter(
+      (index) =>
+        isUsable(index) &&
+        !index.isUnique &&
+        index.keys[0]?.column === 'occurred_at' &&
+        (index.predicate === null || (isImplied(index.predicate, table.dialect) && !isPendingOnly(index.predicate))),
+    );
     return spare.map((index) => ({
       message: `Index ${describeIndex(index)} has the order of the relay and not its status: when the planner takes it for the cheaper one, every poll reads past all that was sent.`,
       help: mendingOf(table).dropIndex(table, index),

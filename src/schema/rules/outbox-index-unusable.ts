@@ -12,11 +12,13 @@ export const outboxIndexUnusable: SchemaRule = {
     const nearest = nearestIndex(table);
     if (nearest?.fault !== 'unusable') return [];
     const { index } = nearest;
-    return [{
-      message: `Index '${index.name}' has the right keys and ${reason(index, table.kind === 'partitioned table')}: the planner passes it over, or it can't sort, and every poll reads the table.`,
-      help: mendingOf(table).reviveIndex(table, index),
-      index: plainName(index),
-    }];
+    return [
+      {
+        message: `Index '${index.name}' has the right keys and ${reason(index, table.kind === 'partitioned table')}: the planner passes it over, or it can't sort, and every poll reads the table.`,
+        help: mendingOf(table).reviveIndex(table, index),
+        index: plainName(index),
+      },
+    ];
   },
 };
 
@@ -25,5 +27,7 @@ function reason(index: LiveIndex, isPartitioned: boolean): string {
   if (index.method !== 'btree') return `is of type '${index.method}', not btree`;
   if (isPartitioned) return 'is INVALID, because a partition has no index attached to it';
   if (!index.isLive) return 'is being dropped (not live)';
-  return index.isReady ? 'is INVALID, as a CREATE INDEX CONCURRENTLY that failed leaves it' : 'is INVALID and not ready, as a CREATE INDEX CONCURRENTLY that failed leaves it';
+  return index.isReady
+    ? 'is INVALID, as a CREATE INDEX CONCURRENTLY that failed leaves it'
+    : 'is INVALID and not ready, as a CREATE INDEX CONCURRENTLY that failed leaves it';
 }

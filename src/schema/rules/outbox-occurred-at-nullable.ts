@@ -8,9 +8,11 @@ export const outboxOccurredAtNullable: SchemaRule = {
   roles: ['outbox'],
   find(table) {
     if (table.columns.find(({ name }) => name === 'occurred_at')?.notNull !== false) return [];
-    return [{
-      message: `'${plainName(table)}.occurred_at' may be NULL: such an event sorts behind all others and waits as long as there are any.`,
-      help: mendingOf(table).requireTime(table),
-    }];
+    return [
+      {
+        message: `'${plainName(table)}.occurred_at' may be NULL: such an event sorts behind all others and waits as long as there are any.`,
+        help: mendingOf(table).requireTime(table),
+      },
+    ];
   },
 };

@@ -12,9 +12,14 @@ export const outboxOccurredAtOnUpdate: SchemaRule = {
     const triggers = (table.surroundings?.triggers ?? []).filter((trigger) => isReset(table, trigger, 'occurred_at'));
     if (!byColumn && triggers.length === 0) return [];
     const by = triggers.length === 0 ? '' : `, by the trigger ${triggers.map(({ name }) => `'${name}'`).join(', ')}`;
-    return [{
-      message: `'${plainName(table)}.occurred_at' is set anew by every UPDATE of its row${by}: an attempt that fails moves the event behind all others, and what is sent gets the time of sending.`,
-      help: [...(byColumn ? mendingOf(table).refineTime(table) : []), ...triggers.flatMap(({ name }) => mendingOf(table).dropTrigger(table, name))],
-    }];
+    return [
+      {
+        message: `'${plainName(table)}.occurred_at' is set anew by every UPDATE of its row${by}: an attempt that fails moves the event behind all others, and what is sent gets the time of sending.`,
+        help: [
+          ...(byColumn ? mendingOf(table).refineTime(table) : []),
+          ...triggers.flatMap(({ name }) => mendingOf(table).dropTrigger(table, name)),
+        ],
+      },
+    ];
   },
 };

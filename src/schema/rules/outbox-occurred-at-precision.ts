@@ -15,9 +15,11 @@ export const outboxOccurredAtPrecision: SchemaRule = {
     const column = table.columns.find(({ name }) => name === 'occurred_at');
     if (column === undefined || column.fractionalDigits === null || column.fractionalDigits >= enough) return [];
     if (table.isDoctrine === true && doctrineTimes.test(column.type)) return [];
-    return [{
-      message: `'${plainName(table)}.occurred_at' is '${column.type}': events of the same second have the same time, and their order is left to chance.`,
-      help: mendingOf(table).refineTime(table),
-    }];
+    return [
+      {
+        message: `'${plainName(table)}.occurred_at' is '${column.type}': events of the same second have the same time, and their order is left to chance.`,
+        help: mendingOf(table).refineTime(table),
+      },
+    ];
   },
 };

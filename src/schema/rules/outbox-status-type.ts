@@ -18,9 +18,11 @@ export const outboxStatusType: SchemaRule = {
     const kind = kindOf(column.type);
     const isShort = (lengthOf(column.type) ?? longest.length) < longest.length;
     if (kind === null || (kind === 'text' && !isShort)) return [];
-    return [{
-      message: `'${plainName(table)}.status' is '${column.type}': ${isShort ? `'${longest}' does not fit into it` : "the relay asks for status = 'pending', which is an error or no row, or reads the whole table"}.`,
-      help: mendingOf(table).renewColumn(table, spec),
-    }];
+    return [
+      {
+        message: `'${plainName(table)}.status' is '${column.type}': ${isShort ? `'${longest}' does not fit into it` : "the relay asks for status = 'pending', which is an error or no row, or reads the whole table"}.`,
+        help: mendingOf(table).renewColumn(table, spec),
+      },
+    ];
   },
 };

@@ -11,10 +11,12 @@ export const outboxUniqueId: SchemaRule = {
   find(table) {
     const unique = uniqueOnId(table);
     if (hasPrimaryKey(table) || unique === null) return [];
-    return [{
-      message: `'${plainName(table)}' has a unique key on (id) that is not its primary key: ORMs and logical replication find no identity for its rows.`,
-      help: mendingOf(table).promoteKey(table, unique),
-      index: qualified(unique.schema, unique.name),
-    }];
+    return [
+      {
+        message: `'${plainName(table)}' has a unique key on (id) that is not its primary key: ORMs and logical replication find no identity for its rows.`,
+        help: mendingOf(table).promoteKey(table, unique),
+        index: qualified(unique.schema, unique.name),
+      },
+    ];
   },
 };

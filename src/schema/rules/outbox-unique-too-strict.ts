@@ -15,7 +15,13 @@ export const outboxUniqueTooStrict: SchemaRule = {
     const refusing = table.indexes.filter((index) => {
       const names = index.keys.map(({ column }) => column);
       // An aggregate and its time name one event as well as an id does, and a column of your own may do so, too.
-      return refusesSecond(index) && index.isLive && !names.includes('id') && names.every((name) => name !== null && known.includes(name)) && !(names.some((name) => name === 'aggregate_id' || name === 'aggregateid') && names.includes('occurred_at'));
+      return (
+        refusesSecond(index) &&
+        index.isLive &&
+        !names.includes('id') &&
+        names.every((name) => name !== null && known.includes(name)) &&
+        !(names.some((name) => name === 'aggregate_id' || name === 'aggregateid') && names.includes('occurred_at'))
+      );
     });
     return refusing.map((index) => ({
       message: `${index.isUnique ? 'Unique key' : 'The EXCLUDE constraint'} ${describeIndex(index)} lets only one event have these values: the next one fails, and the handler that stores it with it.`,
@@ -27,6 +33,12 @@ export const outboxUniqueTooStrict: SchemaRule = {
 
 /** Where the key was what served the relay, an index has to take its place. */
 function replacement(table: LiveTable, key: LiveIndex): string[] {
-  const without = { ...table, indexes: table.indexes.filter((index) => index !== key), takenNames: table.takenNames.filter(({ name }) => name !== key.name) };
-  return nearestIndex(table)?.fault === null && nearestIndex(without)?.fault !== null ? mendingOf(table).replaceIndex(without, null) : [];
+  const without = {
+    ...table,
+    indexes: table.indexes.filter((index) => index !== key),
+    takenNames: table.takenNames.filter(({ name }) => name !== key.name),
+  };
+  return nearestIndex(table)?.fault === null && nearestIndex(without)?.fault !== null
+    ? mendingOf(table).replaceIndex(without, null)
+    : [];
 }

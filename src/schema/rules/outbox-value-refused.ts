@@ -28,10 +28,15 @@ function byEnum(table: LiveTable): Fault[] {
   const spec = outboxTable.columns.find(({ name }) => name === 'status');
   const missing = states.filter((state) => column?.labels?.includes(state) === false);
   if (column === undefined || spec === undefined || missing.length === 0) return [];
-  return [{
-    message: `'${plainName(table)}.status' is an enum without ${missing.map((state) => `'${state}'`).join(' and ')}: a row can't be marked, and its message is published again and again.`,
-    help: table.dialect === 'postgresql' ? missing.map((state) => `ALTER TYPE ${column.type} ADD VALUE '${state}'`) : mendingOf(table).renewColumn(table, spec),
-  }];
+  return [
+    {
+      message: `'${plainName(table)}.status' is an enum without ${missing.map((state) => `'${state}'`).join(' and ')}: a row can't be marked, and its message is published again and again.`,
+      help:
+        table.dialect === 'postgresql'
+          ? missing.map((state) => `ALTER TYPE ${column.type} ADD VALUE '${state}'`)
+          : mendingOf(table).renewColumn(table, spec),
+    },
+  ];
 }
 
 /** A CHECK refuses a row only where it is false: not where it is NULL. */
@@ -39,9 +44,11 @@ function byCheck(table: LiveTable): Fault[] {
   return (table.surroundings?.checks ?? []).flatMap(({ name, expression }) => {
     const refused = rows.filter(([, row]) => evaluate(expression, row) === false).map(([what]) => what);
     if (refused.length === 0) return [];
-    return [{
-      message: `The CHECK '${name}' of '${plainName(table)}' refuses ${refused.join(' and ')}: ${refused.includes("'pending'") ? 'no event can be stored' : "a row can't be marked, and its message is published again and again"}.`,
-      help: mendingOf(table).dropCheck(table, name),
-    }];
+    return [
+      {
+        message: `The CHECK '${name}' of '${plainName(table)}' refuses ${refused.join(' and ')}: ${refused.includes("'pending'") ? 'no event can be stored' : "a row can't be marked, and its message is published again and again"}.`,
+        help: mendingOf(table).dropCheck(table, name),
+      },
+    ];
   });
 }

@@ -9,7 +9,12 @@ export const plannerSetting: DatabaseRule = {
   role: 'outbox',
   find(database) {
     return database.plannerSettings.map((setting) => {
-      const holder = setting.role !== null ? `role '${setting.role}'` : setting.database !== null ? `database '${setting.database}'` : 'the whole server';
+      const holder =
+        setting.role !== null
+          ? `role '${setting.role}'`
+          : setting.database !== null
+            ? `database '${setting.database}'`
+            : 'the whole server';
       return {
         message: `'${setting.name}' is off for ${holder}: the best plan for the relay may be one that the planner then avoids, however good the index is.`,
         help: reset(setting),
@@ -21,6 +26,7 @@ export const plannerSetting: DatabaseRule = {
 
 function reset({ name, isOfServer, role, database }: PlannerSetting): string[] {
   if (isOfServer) return [`ALTER SYSTEM SET ${name} = on`, 'SELECT pg_reload_conf()'];
-  if (role !== null) return [`ALTER ROLE ${quote(role)}${database === null ? '' : ` IN DATABASE ${quote(database)}`} RESET ${name}`];
+  if (role !== null)
+    return [`ALTER ROLE ${quote(role)}${database === null ? '' : ` IN DATABASE ${quote(database)}`} RESET ${name}`];
   return [database === null ? `ALTER ROLE ALL RESET ${name}` : `ALTER DATABASE ${quote(database)} RESET ${name}`];
 }

@@ -10,9 +10,11 @@ export const probeBacklog: ProbeRule = {
     const [claim] = claims;
     if (claim === undefined || (claim.claimed === batchSize && claim.read <= readsPerRow * batchSize)) return [];
     const found = claim.claimed === batchSize ? `read ${claim.read} pages or rows` : `got ${claim.claimed}`;
-    return [{
-      message: `Of ${backlog} rows that wait, the relay's own statement asked for ${batchSize} and ${found}: after an outage of the broker it gets slower by every event that waits.`,
-      help: ['outboxify relay --write'],
-    }];
+    return [
+      {
+        message: `Of ${backlog} rows that wait, the relay's own statement asked for ${batchSize} and ${found}: after an outage of the broker it gets slower by every event that waits.`,
+        help: ['outboxify relay --write'],
+      },
+    ];
   },
 };

@@ -6,6 +6,9 @@ export const probeDeliveries: ProbeRule = {
   severity: 'error',
   role: 'inbox',
   find({ mistakes }) {
-    return mistakes.map((mistake) => ({ message: `The inbox was given messages and copies, and ${mistake}.`, help: ['outboxify migration inbox --write'] }));
+    return mistakes.map((mistake) => ({
+      message: `The inbox was given messages and copies, and ${mistake}.`,
+      help: ['outboxify migration inbox --write'],
+    }));
   },
 };

@@ -10,9 +10,11 @@ export const probeGenericPlan: ProbeRule = {
     const isFast = claims[0] !== undefined && claims[0].read <= readsPerRow * batchSize;
     const generic = claims.find(({ plan }) => plan === 'generic');
     if (!isFast || generic === undefined || generic.read <= readsPerRow * batchSize) return [];
-    return [{
-      message: `Planned without its values, the relay's own statement read ${generic.read} pages for ${batchSize} rows: PostgreSQL keeps such a plan after five runs of a prepared statement.`,
-      help: ['outboxify relay --write'],
-    }];
+    return [
+      {
+        message: `Planned without its values, the relay's own statement read ${generic.read} pages for ${batchSize} rows: PostgreSQL keeps such a plan after five runs of a prepared statement.`,
+        help: ['outboxify relay --write'],
+      },
+    ];
   },
 };

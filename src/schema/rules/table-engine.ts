@@ -7,10 +7,15 @@ export const tableEngine: SchemaRule = {
   roles: ['outbox', 'inbox'],
   find(table) {
     if (table.engine === null || /^innodb$/i.test(table.engine)) return [];
-    const loss = table.role === 'outbox' ? 'an event is stored though the handler rolled back' : 'a message counts as handled though its work was rolled back';
-    return [{
-      message: `'${plainName(table)}' is kept by the engine ${table.engine}, which has no transactions: ${loss}.`,
-      help: [`ALTER TABLE ${sqlName(table)} ENGINE = InnoDB`],
-    }];
+    const loss =
+      table.role === 'outbox'
+        ? 'an event is stored though the handler rolled back'
+        : 'a message counts as handled though its work was rolled back';
+    return [
+      {
+        message: `'${plainName(table)}' is kept by the engine ${table.engine}, which has no transactions: ${loss}.`,
+        help: [`ALTER TABLE ${sqlName(table)} ENGINE = InnoDB`],
+      },
+    ];
   },
 };

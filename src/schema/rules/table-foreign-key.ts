@@ -11,17 +11,32 @@ export const tableForeignKey: SchemaRule = {
   find(table) {
     return (table.surroundings?.foreignKeys ?? []).flatMap((key) => {
       const harm = harmOf(table, key);
-      return harm === null ? [] : [{ message: `The foreign key '${key.name}' of '${plainName(table)}' ${harm}.`, help: mendingOf(table).dropForeignKey(table, key.name) }];
+      return harm === null
+        ? []
+        : [
+            {
+              message: `The foreign key '${key.name}' of '${plainName(table)}' ${harm}.`,
+              help: mendingOf(table).dropForeignKey(table, key.name),
+            },
+          ];
     });
   },
 };
 
-function harmOf({ role }: LiveTable, { columns, references, onDelete }: Surroundings['foreignKeys'][number]): string | null {
+function harmOf(
+  { role }: LiveTable,
+  { columns, references, onDelete }: Surroundings['foreignKeys'][number],
+): string | null {
   if (/cascade|set/i.test(onDelete)) {
-    const loss = role === 'outbox' ? 'an event that is not yet published is lost' : 'a message that is delivered again is processed again';
+    const loss =
+      role === 'outbox'
+        ? 'an event that is not yet published is lost'
+        : 'a message that is delivered again is processed again';
     return `is ON DELETE ${onDelete.toUpperCase()}: when the row of '${references}' is deleted, ${loss}`;
   }
   // What the outbox says of an aggregate, the handler has just written. A column of your own may refer to what it likes.
   const isOurs = role === 'inbox' && columns.some((column) => inboxTable.columns.some(({ name }) => name === column));
-  return isOurs ? `refuses messages that '${references}' knows nothing of: those of other services fail for ever` : null;
+  return isOurs
+    ? `refuses messages that '${references}' knows nothing of: those of other services fail for ever`
+    : null;
 }

@@ -10,7 +10,10 @@ export const tableMissing: Pick<SchemaRule, 'id' | 'title' | 'severity'> = {
 
 export function describeMissing({ role, wanted, elsewhere, lookedIn }: MissingTable): Fault {
   const looked = wanted.includes('.') ? '' : ` in ${lookedIn}`;
-  const found = elsewhere.length === 0 ? '' : ` A table of that name is in ${elsewhere.map((schema) => `'${schema}'`).join(', ')}, where neither relay nor handlers look.`;
+  const found =
+    elsewhere.length === 0
+      ? ''
+      : ` A table of that name is in ${elsewhere.map((schema) => `'${schema}'`).join(', ')}, where neither relay nor handlers look.`;
   const work = role === 'outbox' ? 'no event can be stored' : 'no duplicate can be recognised';
   return {
     message: `Table '${wanted}' does not exist${looked}: ${work}.${found}`,

@@ -7,9 +7,11 @@ export const tableNotVacuumed: SchemaRule = {
   roles: ['outbox', 'inbox'],
   find(table) {
     if (table.surroundings?.isVacuumed !== false) return [];
-    return [{
-      message: `'${plainName(table)}' is set to autovacuum_enabled = off: every row that is marked or deleted stays behind as a dead one, and each poll reads past more of them.`,
-      help: [`ALTER TABLE ${sqlName(table)} RESET (autovacuum_enabled)`],
-    }];
+    return [
+      {
+        message: `'${plainName(table)}' is set to autovacuum_enabled = off: every row that is marked or deleted stays behind as a dead one, and each poll reads past more of them.`,
+        help: [`ALTER TABLE ${sqlName(table)} RESET (autovacuum_enabled)`],
+      },
+    ];
   },
 };

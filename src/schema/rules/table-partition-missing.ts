@@ -12,10 +12,12 @@ export const tablePartitionMissing: SchemaRule = {
     const partitions = table.surroundings?.partitions ?? null;
     const left = partitions === null ? null : leftOut(table, partitions);
     if (left === null) return [];
-    return [{
-      message: `'${plainName(table)}' has no partition for ${left}: a statement that writes such a row fails, and the transaction around it.`,
-      help: mendingOf(table).addPartition(table),
-    }];
+    return [
+      {
+        message: `'${plainName(table)}' has no partition for ${left}: a statement that writes such a row fails, and the transaction around it.`,
+        help: mendingOf(table).addPartition(table),
+      },
+    ];
   },
 };
 
@@ -26,7 +28,9 @@ export const tablePartitionMissing: SchemaRule = {
 function leftOut({ role, partitionKey: [key] }: LiveTable, { by, bounds }: Partitions): string | null {
   if (bounds.length === 0 || bounds.includes('DEFAULT')) return null;
   if (by === 'list' && key === 'status' && role === 'outbox') {
-    const missing = ['pending', 'sent', 'failed'].filter((status) => !bounds.some((bound) => bound.includes(`'${status}'`)));
+    const missing = ['pending', 'sent', 'failed'].filter(
+      (status) => !bounds.some((bound) => bound.includes(`'${status}'`)),
+    );
     return missing.length === 0 ? null : `the status ${missing.map((status) => `'${status}'`).join(' and ')}`;
   }
   return by === 'hash' && remainders(bounds).missing.length > 0 ? 'a part of the keys' : null;

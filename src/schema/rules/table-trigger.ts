@@ -11,11 +11,26 @@ export const tableTrigger: SchemaRule = {
     const { triggers = [], heirs = [] } = table.surroundings ?? {};
     // Such a trigger is what sends rows to the tables that inherit, and goes with them.
     if (heirs.length > 0) return [];
-    const loss = table.role === 'outbox' ? 'events are stored without an error and never published' : 'what is a duplicate, and of whom, is no longer what the code has asked';
+    const loss =
+      table.role === 'outbox'
+        ? 'events are stored without an error and never published'
+        : 'what is a duplicate, and of whom, is no longer what the code has asked';
     return triggers.flatMap((trigger) => {
       const harm = harmOf(table, trigger);
-      const does = harm !== null ? `${harm}: ${loss}` : keepsRows(trigger) ? 'keeps what is deleted: the clean-up deletes nothing, and the table grows for ever' : null;
-      return does === null ? [] : [{ message: `Trigger '${trigger.name}' on '${plainName(table)}' ${does}.`, help: mendingOf(table).dropTrigger(table, trigger.name) }];
+      const does =
+        harm !== null
+          ? `${harm}: ${loss}`
+          : keepsRows(trigger)
+            ? 'keeps what is deleted: the clean-up deletes nothing, and the table grows for ever'
+            : null;
+      return does === null
+        ? []
+        : [
+            {
+              message: `Trigger '${trigger.name}' on '${plainName(table)}' ${does}.`,
+              help: mendingOf(table).dropTrigger(table, trigger.name),
+            },
+          ];
     });
   },
 };

@@ -3,8 +3,11 @@ import type { ColumnSpec, Dialect } from '../tables.js';
 type Family = 'identity' | 'text' | 'json' | 'time' | 'number' | 'other';
 
 const families: readonly (readonly [Family, RegExp])[] = [
-  ['identity', /^(?:uuid|binary\(16\)|blob)/i], ['json', /^(?:json|longtext)/i], ['text', /^(?:character|n?char|n?varchar|varbinary|text|citext|mediumtext|clob)/i],
-  ['time', /^(?:time|date)/i], ['number', /^(?:(?:tiny|small|medium|big)?int|numeric|decimal|serial)/i],
+  ['identity', /^(?:uuid|binary\(16\)|blob)/i],
+  ['json', /^(?:json|longtext)/i],
+  ['text', /^(?:character|n?char|n?varchar|varbinary|text|citext|mediumtext|clob)/i],
+  ['time', /^(?:time|date)/i],
+  ['number', /^(?:(?:tiny|small|medium|big)?int|numeric|decimal|serial)/i],
 ];
 
 const familyOf = (type: string): Family => families.find(([, sign]) => sign.test(type))?.[0] ?? 'other';
@@ -17,7 +20,9 @@ export function fitOf(column: ColumnSpec, type: string, dialect: Dialect): 'as-i
   if (wanted === present) return isShorter(type, column.type[dialect]) ? 'after-change' : 'as-it-is';
   // An enum has the words of the status; JSON may be kept as text.
   if ((wanted === 'text' && present === 'other') || (wanted === 'json' && present === 'text')) return 'as-it-is';
-  const isSafe = (wanted === 'identity' && present === 'text') || (wanted === 'text' && (present === 'number' || present === 'identity'));
+  const isSafe =
+    (wanted === 'identity' && present === 'text') ||
+    (wanted === 'text' && (present === 'number' || present === 'identity'));
   return isSafe && dialect === 'postgresql' ? 'after-change' : 'none';
 }
 

@@ -17,8 +17,10 @@ import { linkPackages } from '../../tools/link.js';
 
 /** Drivers and Mongoose in the versions that are served. */
 export const stacks = [
-  { orm: 'mongodb', tool: 'mongodb-6' }, { orm: 'mongodb', tool: 'mongodb-7' },
-  { orm: 'mongoose', tool: 'mongodb-6' }, { orm: 'mongoose', tool: 'mongodb-7' },
+  { orm: 'mongodb', tool: 'mongodb-6' },
+  { orm: 'mongodb', tool: 'mongodb-7' },
+  { orm: 'mongoose', tool: 'mongodb-6' },
+  { orm: 'mongoose', tool: 'mongodb-7' },
 ] as const;
 
 export type Stack = (typeof stacks)[number];
@@ -36,7 +38,9 @@ interface Client {
   connect(): Promise<Client>;
   db(name?: string): { collection(name: string): Collection; dropDatabase(): Promise<unknown> };
   startSession(): Session;
-  withSession<T>(work: (session: { withTransaction<R>(work: (session: Session) => Promise<R>): Promise<R> }) => Promise<T>): Promise<T>;
+  withSession<T>(
+    work: (session: { withTransaction<R>(work: (session: Session) => Promise<R>): Promise<R> }) => Promise<T>,
+  ): Promise<T>;
   close(): Promise<void>;
 }
 
@@ -54,23 +58,49 @@ export interface MongodbProject {
 }
 
 const ends: (() => unknown)[] = [];
-afterAll(async () => { for (const end of ends.reverse()) await end(); });
+afterAll(async () => {
+  for (const end of ends.reverse()) await end();
+});
 
 /** The files of a service as `migration outbox` and `migration inbox` write them, compiled, with its packages. Answers its folder. */
 export function place({ orm, tool }: Stack, more: Readonly<Record<string, string>> = {}): string {
-  const files: Record<string, string> = { 'package.json': JSON.stringify({ name: 'shop', dependencies: { [orm]: '*', amqplib: '*' } }), 'src/main.ts': 'export {};\n', ...more };
+  const files: Record<string, string> = {
+    'package.json': JSON.stringify({ name: 'shop', dependencies: { [orm]: '*', amqplib: '*' } }),
+    'src/main.ts': 'export {};\n',
+    ...more,
+  };
   for (const role of ['outbox', 'inbox'] as const) {
     const workspace = memoryWorkspace(files);
     const [service] = resolveServices(workspace, defaultConfig);
     if (service === undefined) throw new Error('no service');
-    const plan = planMigration({ workspace, config: defaultConfig, service, role, name: null, now: 0, tool: null, database: null, live: null, isConcurrent: false });
+    const plan = planMigration({
+      workspace,
+      config: defaultConfig,
+      service,
+      role,
+      name: null,
+      now: 0,
+      tool: null,
+      database: null,
+      live: null,
+      isConcurrent: false,
+    });
     for (const { file, after } of plan.changes) files[file] = after ?? '';
   }
   const workspace = memoryWorkspace(files);
   const [service] = resolveServices(workspace, defaultConfig);
   if (service === undefined) throw new Error('no service');
-  for (const { file, content } of renderRelayFiles(service, defaultConfig.tables, { style: codeStyleOf(workspace, service), transports: ['http'], appModule: null })) files[file] = content;
-  files['src/outbox/routes.ts'] = withRouteTypes(files['src/outbox/routes.ts'] ?? '', ['http'], readTemplate('outbox/routes.ts'));
+  for (const { file, content } of renderRelayFiles(service, defaultConfig.tables, {
+    style: codeStyleOf(workspace, service),
+    transports: ['http'],
+    appModule: null,
+  }))
+    files[file] = content;
+  files['src/outbox/routes.ts'] = withRouteTypes(
+    files['src/outbox/routes.ts'] ?? '',
+    ['http'],
+    readTemplate('outbox/routes.ts'),
+  );
   const cache = path.resolve('node_modules/.cache');
   mkdirSync(cache, { recursive: true });
   const folder = mkdtempSync(path.join(cache, `outboxify-${orm}-`));
@@ -80,7 +110,13 @@ export function place({ orm, tool }: Stack, more: Readonly<Record<string, string
     const target = path.join(folder, file);
     mkdirSync(path.dirname(target), { recursive: true });
     writeFileSync(target, text);
-    if (file.endsWith('.ts')) writeFileSync(target.replace(/\.ts$/, '.js'), ts.transpileModule(text, { compilerOptions: { module: ts.ModuleKind.CommonJS, target: ts.ScriptTarget.ES2022, esModuleInterop: true } }).outputText);
+    if (file.endsWith('.ts'))
+      writeFileSync(
+        target.replace(/\.ts$/, '.js'),
+        ts.transpileModule(text, {
+          compilerOptions: { module: ts.ModuleKind.CommonJS, target: ts.ScriptTarget.ES2022, esModuleInterop: true },
+        }).outputText,
+      );
   }
   return folder;
 }
@@ -91,24 +127,39 @@ export async function connect(stack: Stack, server: string): Promise<MongodbProj
   const url = new URL(server);
   url.pathname = `/shop_${randomBytes(4).toString('hex')}`;
   const load = createRequire(path.join(folder, 'package.json'));
-  const { client, database } = stack.orm === 'mongodb' ? await openClient(load, url.href) : await openMongoose(load, url.href);
-  ends.push(async () => { await client.db().dropDatabase(); await client.close(); });
+  const { client, database } =
+    stack.orm === 'mongodb' ? await openClient(load, url.href) : await openMongoose(load, url.href);
+  ends.push(async () => {
+    await client.db().dropDatabase();
+    await client.close();
+  });
   return {
-    folder, url: url.href, client, database,
+    folder,
+    url: url.href,
+    client,
+    database,
     load: <Module>(file: string) => load(`./src/outbox/${file}`) as Module,
     transaction: (work) => client.withSession((session) => session.withTransaction(work)),
     documents: (collection) => client.db().collection(collection).find().sort({ occurred_at: 1, _id: 1 }).toArray(),
   };
 }
 
-async function openClient(load: NodeJS.Require, url: string): Promise<{ readonly client: Client; readonly database: never }> {
+async function openClient(
+  load: NodeJS.Require,
+  url: string,
+): Promise<{ readonly client: Client; readonly database: never }> {
   const { MongoClient } = load('mongodb') as { readonly MongoClient: new (url: string) => Client };
   const client = await new MongoClient(url).connect();
   return { client, database: client as never };
 }
 
-async function openMongoose(load: NodeJS.Require, url: string): Promise<{ readonly client: Client; readonly database: never }> {
-  const { createConnection } = load('mongoose') as { createConnection(url: string): { asPromise(): Promise<{ getClient(): Client }> } };
+async function openMongoose(
+  load: NodeJS.Require,
+  url: string,
+): Promise<{ readonly client: Client; readonly database: never }> {
+  const { createConnection } = load('mongoose') as {
+    createConnection(url: string): { asPromise(): Promise<{ getClient(): Client }> };
+  };
   const connection = await createConnection(url).asPromise();
   return { client: connection.getClient(), database: connection as never };
 }
