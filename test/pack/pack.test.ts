@@ -57,7 +57,10 @@ describe('the packed package', () => {
       await npm(['pack', '--json', '--ignore-scripts', '--pack-destination', folder], process.cwd()),
     ) as [{ filename: string; files: readonly { path: string }[] }];
     packed = answer.files.map((file) => file.path);
-    await npm(['install', `./${answer.filename}`, '--prefer-offline', '--no-audit', '--no-fund'], folder);
+    await npm(
+      ['install', `./${answer.filename}`, 'jscodeshift@17', '--prefer-offline', '--no-audit', '--no-fund'],
+      folder,
+    );
   }, 300_000);
 
   const installed = (file: string): string => path.join(folder, 'node_modules/outboxify', file);

@@ -1,0 +1,60 @@
+// Compiles src/ and codemods/ into dist/, unless dist/ is exactly what the present sources gave last time.
+// npm runs this as `prepare`: on `npm ci`, on `npm pack` and on an install from a git URL. It writes nothing to
+// standard output, which belongs to `npm pack --json`, and never empties dist/, which running tests may be reading.
+import { spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+process.chdir(fileURLToPath(new URL('..', import.meta.url)));
+
+const compiler = 'node_modules/typescript/bin/tsc';
+const stamp = 'node_modules/.cache/build.sha256';
+const settings = ['package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.build.json', 'scripts/build.mjs'];
+
+/** @type {(folder: string) => string[]} */
+const filesBelow = (folder) =>
+  existsSync(folder)
+    ? readdirSync(folder, { recursive: true, withFileTypes: true })
+        .filter((entry) => entry.isFile())
+        .map((entry) => path.join(entry.parentPath, entry.name))
+        .sort()
+    : [];
+
+/** @type {(files: string[]) => string} */
+const digest = (files) =>
+  files
+    .reduce((hash, file) => hash.update(`\0${file}\0`).update(readFileSync(file)), createHash('sha256'))
+    .digest('hex');
+
+/** Removes the output of deleted sources, so that it never survives as a stale module. */
+function removeStaleOutput() {
+  for (const file of filesBelow('dist')) {
+    const source = path.relative('dist', file).replace(/\.(?:js|d\.ts)$/, '.ts');
+    if (!source.endsWith('.ts') || !existsSync(source)) rmSync(file);
+  }
+}
+
+if (!existsSync(compiler)) {
+  console.error(
+    `Cannot build outboxify: TypeScript is not installed. Run 'npm ci --include=dev' in '${process.cwd()}'.`,
+  );
+  process.exit(2);
+}
+
+const inputs = digest([
+  ...settings.filter((file) => existsSync(file)),
+  ...filesBelow('src'),
+  ...filesBelow('codemods'),
+]);
+const state = () => `${inputs} ${digest(filesBelow('dist'))}\n`;
+
+if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== state()) {
+  removeStaleOutput();
+  const { status } = spawnSync(process.execPath, [compiler, '-p', 'tsconfig.build.json'], { stdio: ['ignore', 2, 2] });
+  if (status !== 0) process.exit(status ?? 1);
+  mkdirSync(path.dirname(stamp), { recursive: true });
+  rmSync(stamp, { force: true });
+  writeFileSync(stamp, state());
+}
