@@ -4,7 +4,7 @@
 //   npm run build && node bench/faults.mjs             50 runs of 10,000 events, each point with each database and broker; takes a while
 //   node bench/faults.mjs --quick                      a few runs of 300 events, all at once
 //   node bench/faults.mjs --point relay --runs 4 --events 2000 --database mariadb --seed 7
-//   node bench/faults.mjs --write                      puts the table into the README, too
+//   node bench/faults.mjs --write                      puts the table into docs/performance.md, too
 //   node bench/faults.mjs --keep results.jsonl         keeps what each run gave; started again, it goes on with those that are not there
 // First it shows that it would notice: without the outbox events are lost, and without the inbox effects come twice. Settings of the
 // relay are taken from the environment (OUTBOX_…). With OUTBOXIFY_TEST_POSTGRES_URL and the like it uses those servers, and leaves out
@@ -97,12 +97,12 @@ function writeTable(proof) {
   const sum = (of, name) => of.reduce((total, result) => total + result[name], 0).toLocaleString('en');
   const row = (title, of) => `| ${[title, ...['faults', 'orders', 'lost', 'twice', 'stuck', 'copies'].map((name) => sum(of, name))].join(' | ')} |`;
   const table = [
-    '| what breaks | faults | events | lost | effects twice | stuck | copies turned away |',
+    '| Fault | Injected | Events | Lost | Processed twice | Stuck | Duplicates dropped |',
     '|---|--:|--:|--:|--:|--:|--:|',
     ...points.filter(({ point }) => results.some((result) => result.point === point)).map(({ point }) => row(point, results.filter((result) => result.point === point))),
     row('**all**', results),
     row('for comparison, without outbox and inbox: killed after commit', [proof]),
   ].join('\n');
-  const readme = path.resolve(import.meta.dirname, '../README.md');
-  writeFileSync(readme, readFileSync(readme, 'utf8').replace(/(<!-- faults -->\n)[^]*?(<!-- \/faults -->)/, (_, start, end) => `${start}${table}\n${end}`));
+  const page = path.resolve(import.meta.dirname, '../docs/performance.md');
+  writeFileSync(page, readFileSync(page, 'utf8').replace(/(<!-- faults -->\n)[^]*?(<!-- \/faults -->)/, (_, start, end) => `${start}${table}\n${end}`));
 }

@@ -1,4 +1,4 @@
-/** Exit codes of every command (README, "Exit codes"). */
+/** Exit codes of every command (docs/commands.md, "Exit codes"). */
 export const exitCode = {
   /** Clean, or done. */
   ok: 0,

@@ -1,6 +1,6 @@
 import type { CallSite, Place, Span } from './place.js';
 
-/** Order of commit and publish: see the vocabulary in the README. */
+/** Order of commit and publish: see the glossary in docs/migration-guide.md. */
 export type FindingKind = 'lost-event' | 'phantom-event';
 export type Severity = 'error' | 'warning';
 export type Confidence = 'high' | 'medium' | 'low';

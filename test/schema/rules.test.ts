@@ -37,9 +37,9 @@ describe('rules of the schema check', () => {
     expect(schemaRules.map(({ id }) => id).filter((id) => !reported.has(id))).toEqual(elsewhere);
   });
 
-  it('are in the README as the fixtures have them (node scripts/caught.mjs --write)', () => {
+  it('are in docs/tables.md as the fixtures have them (node scripts/caught.mjs --write)', () => {
     const table = execFileSync(process.execPath, ['scripts/caught.mjs'], { encoding: 'utf8' });
-    expect(readFileSync('README.md', 'utf8').replaceAll('\r\n', '\n')).toContain(
+    expect(readFileSync('docs/tables.md', 'utf8').replaceAll('\r\n', '\n')).toContain(
       `<!-- caught -->\n${table}<!-- /caught -->`,
     );
   });
