@@ -1,0 +1,66 @@
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import pg from 'pg';
+import { temporaryProject } from '../project.js';
+
+export const fixture = path.resolve('fixtures/release-0.1.0');
+export const evidenceFile = '.outboxify/evidence.json';
+
+/** The line that the user added to a generated file. */
+export const userEdit = {
+  file: 'src/outbox/store.ts',
+  line: "  if (!type.includes('.')) throw new TypeError('Our message types have a dot in their name.');\n",
+};
+
+export function readText(folder: string, file: string): string {
+  return readFileSync(path.join(folder, file), 'utf8');
+}
+
+export function readJson<Content>(folder: string, file: string): Content {
+  return JSON.parse(readText(folder, file)) as Content;
+}
+
+export function editFile(folder: string, file: string, edit: (text: string) => string): void {
+  writeFileSync(path.join(folder, file), edit(readText(folder, file)));
+}
+
+const hourInMs = 3_600_000;
+const startOfTests = Math.floor(Date.now() / 1_000) * 1_000;
+const cutOverSecond = Date.parse('2026-12-25T20:12:23Z');
+
+/**
+ * Moves every UTC timestamp in a text so that the cut-over was `hours` ago. Evidence expires, and `ops` looks back
+ * a number of days by the database's clock, so the stored dates would make the results depend on today's date.
+ */
+function withAge(text: string, hours: number): string {
+  const offset = startOfTests - hours * hourInMs - cutOverSecond;
+  return text.replace(/(\d{4}-\d\d-\d\d)([T ])(\d\d:\d\d:\d\d)/g, (_, day: string, separator: string, time: string) =>
+    new Date(Date.parse(`${day}T${time}Z`) + offset).toISOString().slice(0, 19).replace('T', separator),
+  );
+}
+
+/** Returns a temporary copy of the project that the release left. */
+export function copyProject({ ageInHours = 1 } = {}): string {
+  const project = temporaryProject({});
+  cpSync(path.join(fixture, 'project'), project, { recursive: true });
+  editFile(project, evidenceFile, (text) => withAge(text, ageInHours));
+  return project;
+}
+
+/** Replaces the content of a database with the tables and rows that the release left. */
+export async function restoreDatabase(url: string): Promise<void> {
+  await query(
+    url,
+    `DROP SCHEMA public CASCADE; CREATE SCHEMA public; ${withAge(readText(fixture, 'database.sql'), 1)}`,
+  );
+}
+
+export async function query<Row extends object>(url: string, statement: string): Promise<Row[]> {
+  const client = new pg.Client({ connectionString: url });
+  await client.connect();
+  try {
+    return (await client.query<Row>(statement)).rows;
+  } finally {
+    await client.end();
+  }
+}

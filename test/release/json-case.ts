@@ -1,0 +1,35 @@
+import { rmSync } from 'node:fs';
+import path from 'node:path';
+import { run, runOk } from './command-line.js';
+import { copyProject, editFile, restoreDatabase, userEdit } from './fixture.js';
+import { jsonFields, type JsonFields } from './json-fields.js';
+
+/** A command line, and the state of the project that it runs in. */
+export interface JsonCase {
+  /** Arguments, separated by spaces. */
+  readonly command: string;
+  /** Whether `DATABASE_URL` names a database with the stored rows. */
+  readonly database?: boolean;
+  /** Files and folders to delete first. */
+  readonly without?: readonly string[];
+  /** A command to run first. */
+  readonly after?: string;
+}
+
+export interface JsonOutput {
+  readonly exitCode: number;
+  readonly fields: JsonFields;
+}
+
+/** Runs a case on its own copy of the project. */
+export async function runCase(testCase: JsonCase, databaseUrl: string): Promise<JsonOutput> {
+  const { command, database = false, without = [], after } = testCase;
+  const project = copyProject();
+  // A template may change the same lines, and a merge conflict rightly changes the exit code of `update`.
+  editFile(project, userEdit.file, (text) => text.replace(userEdit.line, ''));
+  for (const file of without) rmSync(path.join(project, file), { recursive: true });
+  if (database) await restoreDatabase(databaseUrl);
+  if (after !== undefined) await runOk(project, after.split(' '));
+  const { exitCode, stdout } = await run(project, command.split(' '), database ? databaseUrl : '');
+  return { exitCode, fields: jsonFields(JSON.parse(stdout)) };
+}

@@ -1,0 +1,97 @@
+import { createRequire } from 'node:module';
+import path from 'node:path';
+import type * as Microservices from '@nestjs/microservices';
+import type { DataSource } from 'typeorm';
+import { vi } from 'vitest';
+import { evidenceFile, readJson } from './fixture.js';
+
+export interface ParcelPacked {
+  readonly eventId: string;
+  readonly parcelId: string;
+}
+
+export interface Emitted {
+  readonly pattern: string;
+  readonly data: ParcelPacked;
+}
+
+/** The compiled project on a database, with a list in place of its broker. */
+export interface RunningService {
+  /** What the legacy publish and the relay have emitted. */
+  readonly emitted: Emitted[];
+  pack(id: string, recipient: string): Promise<void>;
+  onParcelPacked(event: ParcelPacked): Promise<void>;
+  /** Runs the generated relay until `assertDone` stops throwing. */
+  relayUntil(assertDone: () => Promise<void>): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** Wires the project as its Nest module does, through the functions that 0.1.0 generated. */
+export async function startService(folder: string, databaseUrl: string): Promise<RunningService> {
+  const load = createRequire(path.join(folder, 'dist/main.js'));
+  load('reflect-metadata');
+  const typeorm = load('typeorm') as { DataSource: typeof DataSource };
+  const dataSource = new typeorm.DataSource({ ...load('./data-source').dataSourceOptions, url: databaseUrl });
+  await dataSource.initialize();
+
+  const emitted: Emitted[] = [];
+  const client = createClient(load('@nestjs/microservices'), emitted);
+  const { ParcelsService } = load('./parcels/parcels.service');
+  const { LabelsController } = load('./labels/labels.controller');
+  const parcels = new ParcelsService(dataSource.getRepository('Parcel'), client);
+  const labels = new LabelsController(dataSource.getRepository('Label'));
+
+  async function relayUntil(assertDone: () => Promise<void>): Promise<void> {
+    const { createRelay } = load('./outbox/relay/create-relay');
+    const { RelayMetrics } = load('./outbox/relay/metrics');
+    const { readRelayOptions } = load('./outbox/relay/options');
+    const [cutOver] = readJson<{ records: { details: { instant?: string } }[] }>(folder, evidenceFile).records;
+    const providers = new Map<unknown, unknown>([
+      [typeorm.DataSource, dataSource],
+      ['EVENTS', client],
+    ]);
+    const options = readRelayOptions({ OUTBOX_CUT_OVER_AT: cutOver?.details.instant });
+    const { relay } = createRelay((token: unknown) => providers.get(token), options, new RelayMetrics());
+    const running = relay.start();
+    try {
+      await vi.waitFor(assertDone, { timeout: 20_000 });
+    } finally {
+      await Promise.all([relay.stop(), running]);
+    }
+  }
+
+  return {
+    emitted,
+    pack: (id, recipient) => parcels.pack(id, recipient),
+    onParcelPacked: (event) => labels.onParcelPacked(event),
+    relayUntil,
+    close: () => dataSource.destroy(),
+  };
+}
+
+function createClient({ ClientProxy }: typeof Microservices, emitted: Emitted[]): Microservices.ClientProxy {
+  class RecordingClient extends ClientProxy {
+    constructor() {
+      super();
+      this.initializeSerializer({});
+    }
+
+    async connect(): Promise<void> {}
+
+    close(): void {}
+
+    unwrap(): never {
+      throw new Error('The recording client has no connection.');
+    }
+
+    protected publish(): never {
+      throw new Error('The recording client takes events only.');
+    }
+
+    protected async dispatchEvent<Result>({ pattern, data }: Emitted): Promise<Result> {
+      emitted.push({ pattern, data });
+      return undefined as Result;
+    }
+  }
+  return new RecordingClient();
+}

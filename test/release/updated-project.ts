@@ -1,0 +1,42 @@
+import { symlinkSync } from 'node:fs';
+import path from 'node:path';
+import ts from 'typescript';
+import { run } from './command-line.js';
+import { copyProject, editFile, readText, userEdit } from './fixture.js';
+
+const linesAroundEdit = "  assertName('type', type);\n  assertName('aggregateType', aggregateType);\n";
+const conflict = /^<{7} .*\n([^]*?)^={7}\n([^]*?)^>{7} .*\n/gm;
+
+export interface UpdatedProject {
+  readonly folder: string;
+  /** The file that the user edited, as `update` left it. */
+  readonly mergedFile: string;
+  /** The compiler's errors. The compiled code is in `dist`. */
+  readonly errors: readonly string[];
+}
+
+/** Copies the project, runs `update --write` on it and compiles it. */
+export async function updateProject(): Promise<UpdatedProject> {
+  const folder = copyProject();
+  const { exitCode, stdout, stderr } = await run(folder, ['update', '--write']);
+  const mergedFile = readText(folder, userEdit.file);
+  // A conflict is the right result only if the template has changed the lines next to the user's edit.
+  const mayConflict = !readText('templates/outbox', 'store.ts').includes(linesAroundEdit);
+  if (exitCode === 1 && mayConflict) editFile(folder, userEdit.file, (text) => text.replace(conflict, '$2'));
+  else if (exitCode !== 0) throw new Error(`'update --write' exited with ${exitCode}:\n${stdout}${stderr}`);
+  symlinkSync(path.resolve('node_modules'), path.join(folder, 'node_modules'), 'junction');
+  return { folder, mergedFile, errors: compile(folder) };
+}
+
+function compile(folder: string): string[] {
+  const { options, fileNames } = ts.parseJsonConfigFileContent(
+    JSON.parse(readText(folder, 'tsconfig.json')),
+    ts.sys,
+    folder,
+  );
+  const program = ts.createProgram(fileNames, options);
+  const diagnostics = [...ts.getPreEmitDiagnostics(program), ...program.emit().diagnostics];
+  return diagnostics.map(
+    ({ file, messageText }) => `${file?.fileName ?? ''}: ${ts.flattenDiagnosticMessageText(messageText, '\n')}`,
+  );
+}
