@@ -55,3 +55,6 @@ export function findingSentence({ kind, handler, publish, writes, stage }: Findi
     return `${handler.name} commits ${state} and then publishes ${event} (${publish.bus}): a crash between the two loses the event.`;
   return `${handler.name} publishes ${event} (${publish.bus}) before ${state} is committed: a rollback leaves an event without its state.`;
 }
+
+/** Where formats that require a location show a problem that has no file, such as one in a live table. */
+export const fallbackPlace: Place = { file: 'outboxify.json', line: 1 };

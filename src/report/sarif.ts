@@ -1,6 +1,6 @@
 import type { Place } from '../core/place.js';
 import { passedOver, type SkippedFile, type UnreadImport } from '../core/report.js';
-import type { Annotation } from './annotation.js';
+import { fallbackPlace, type Annotation } from './annotation.js';
 import type { ToolName } from './json.js';
 import { ruleHelp, type RuleText } from './rules.js';
 
@@ -51,10 +51,9 @@ function toResult(
   { rule, level, place, subject, message, fingerprint, steps }: Annotation,
   order: readonly string[],
 ): object {
-  const locations =
-    place === null
-      ? []
-      : [{ physicalLocation: toLocation(place), logicalLocations: [{ fullyQualifiedName: subject }] }];
+  // GitHub rejects the whole report if one result has no location.
+  const physicalLocation = toLocation(place ?? fallbackPlace);
+  const locations = [{ physicalLocation, logicalLocations: [{ fullyQualifiedName: subject }] }];
   const threadLocations = steps.map((step) => ({
     location: { physicalLocation: toLocation(step), message: { text: step.text } },
   }));

@@ -114,6 +114,14 @@ describe('sarif', () => {
     },
   );
 
+  test('gives a location to a result that has no file, since GitHub rejects a report without one', () => {
+    const annotations = toAnnotations(sampleResult).map((annotation) => ({ ...annotation, place: null }));
+    const [run] = JSON.parse(renderSarif({ tool, annotations, rules: scanRules })).runs;
+    expect(run.results[0].locations).toMatchObject([
+      { physicalLocation: { artifactLocation: { uri: 'outboxify.json' }, region: { startLine: 1 } } },
+    ]);
+  });
+
   test('the official schema is really applied', () => {
     expect(validateSarif(JSON.parse(render(sampleResult).replaceAll('"level": "error"', '"level": "bad"')))).toBe(
       false,
