@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { invocation } from '../core/invocation.js';
 
 /** `outboxify --help`: written by hand, by what people look for. */
 export function programHelp(): string {
@@ -39,10 +40,10 @@ Flags of every command
 Exit codes: 0 clean or done, 1 findings or a gate that is not met, 2 usage or tool error, 130 cancelled.
 
 Examples
-  $ npx outboxify scan
-  $ npx outboxify explain OrderService.place
-  $ npx outboxify rewrite OrderService.place --to dual-publish --write
-  $ npx outboxify check --format github
+  $ ${invocation} scan
+  $ ${invocation} explain OrderService.place
+  $ ${invocation} rewrite OrderService.place --to dual-publish --write
+  $ ${invocation} check --format github
 `;
 }
 
@@ -164,6 +165,6 @@ export function commandHelp(command: Command): string {
     const choices = option.argChoices ? ` (${option.argChoices.join(', ')})` : '';
     return `  ${option.flags.padEnd(width)}  ${option.description}${choices}`;
   });
-  const examples = text.examples.map((example) => `  $ npx outboxify ${example}`);
+  const examples = text.examples.map((example) => `  $ ${invocation} ${example}`);
   return `Usage: outboxify ${text.usage}\n\n${text.about}\n\nFlags\n${flags.join('\n')}\n\nExamples\n${examples.join('\n')}\n`;
 }

@@ -1,3 +1,4 @@
+import { invocation } from '../core/invocation.js';
 import type { Reason } from '../core/outcome.js';
 import type { Finding, Subscriber } from '../core/finding.js';
 import { subscriberSubject } from '../core/subject.js';
@@ -52,7 +53,7 @@ function summary(handlers: readonly HandlerState[]): Block {
   return {
     key: 'summary',
     lines: [
-      '`npx outboxify plan` keeps this list current: it ticks what code and evidence show. Text outside the marked blocks is yours, and so are',
+      `${command('plan')} keeps this list current: it ticks what code and evidence show. Text outside the marked blocks is yours, and so are`,
       `lines within them that begin with \`>\`, and the ticks of lines that end in ${byHand}.`,
       '',
       `Handlers: ${at('legacy')} legacy, ${at('dual-publish')} dual-publish, ${at('outbox-only')} outbox-only.`,
@@ -255,7 +256,7 @@ function guard(hasBaseline: boolean): Block {
 }
 
 function command(args: string): string {
-  return code(`npx outboxify ${args}`);
+  return code(`${invocation} ${args}`);
 }
 
 function argument(value: string): string {

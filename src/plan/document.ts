@@ -1,4 +1,5 @@
 import { ToolError } from '../core/errors.js';
+import { invocation } from '../core/invocation.js';
 
 /** One line with a box. */
 export interface Item {
@@ -149,7 +150,7 @@ function withNew(
 function renderBlock({ key, lines }: Block, before: readonly string[]): string[] {
   const ticked = new Set(before.filter((line) => /^- \[x\] /i.test(line)).map(identity));
   const rendered = lines.map((line) =>
-    typeof line === 'string' ? line : `- [${(line.done ?? ticked.has(line.text)) ? 'x' : ' '}] ${line.text}`,
+    typeof line === 'string' ? line : `- [${(line.done ?? ticked.has(identity(line.text))) ? 'x' : ' '}] ${line.text}`,
   );
   return [begin(key), ...withNotes(rendered, before), end];
 }
@@ -190,7 +191,10 @@ function isNote(line: string): boolean {
   return /^\s*>/.test(line);
 }
 
-/** A line without its tick. */
+/** A line without its tick, and with the commands of release 0.1.0 spelled as they are now. */
 function identity(line: string): string {
-  return line.replace(/^- \[[ xX]\] /, '').trimEnd();
+  return line
+    .replace(/^- \[[ xX]\] /, '')
+    .replaceAll('npx outboxify ', `${invocation} `)
+    .trimEnd();
 }

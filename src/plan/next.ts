@@ -1,4 +1,5 @@
 import type { Subscriber } from '../core/finding.js';
+import { invocation } from '../core/invocation.js';
 import { labelOf, subscriberSubject } from '../core/subject.js';
 import { cutOverOf, type ProjectFacts, type ServiceFacts } from './facts.js';
 import { gateFor, inboxes, outboxTable, relayStable } from './gates.js';
@@ -25,7 +26,7 @@ export interface Target {
   readonly label: string;
   /** Service whose database the command works on; null: none. */
   readonly database: string | null;
-  /** The command, without `npx outboxify`. */
+  /** The command, without the name of the program. */
   readonly args: readonly string[];
 }
 
@@ -49,8 +50,7 @@ export interface Progress {
 }
 
 /** Said where no command is next. */
-export const noStep =
-  'No command is next: what is left is work by hand, or waits for a gate. The plan has both: npx outboxify plan';
+export const noStep = `No command is next: what is left is work by hand, or waits for a gate. The plan has both: ${invocation} plan`;
 
 /** All that can be done now, in the order of the work; the first is what comes next. None: everything is done, or waits for people. */
 export function nextSteps(progress: Progress): readonly Step[] {

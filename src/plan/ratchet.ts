@@ -1,4 +1,5 @@
 import { OUTBOX, type Finding } from '../core/finding.js';
+import { invocation } from '../core/invocation.js';
 import type { Problem } from '../core/problem.js';
 import { hasCodemod } from '../rewrite/supported.js';
 import { newDualWrite, staleBaseline, stageRegression, type CodeRule } from './code-rules.js';
@@ -38,7 +39,7 @@ export function compareWithBaseline(
   const today = toBaseline(handlers);
   const abouts = new Map(handlers.flatMap(aboutFindings));
   const aboutOf = ({ id, handler }: BaselineEntry): About =>
-    abouts.get(id ?? '') ?? { fix: `npx outboxify explain ${handler}`, line: 1 };
+    abouts.get(id ?? '') ?? { fix: `${invocation} explain ${handler}`, line: 1 };
   const legacy = today.filter(({ stage }) => stage === 'legacy');
   const gone = (baseline ?? []).filter(
     (known) => known.stage === 'legacy' && !notRead.has(known.file) && !legacy.some((entry) => isSame(known, entry)),
@@ -83,7 +84,7 @@ function aboutFindings({ findings, subject }: HandlerState): readonly (readonly 
       id,
       {
         line,
-        fix: canRewrite ? `npx outboxify rewrite ${subject} --to dual-publish --write` : `npx outboxify explain ${id}`,
+        fix: canRewrite ? `${invocation} rewrite ${subject} --to dual-publish --write` : `${invocation} explain ${id}`,
       },
     ];
   });
@@ -105,12 +106,12 @@ function regression(entry: BaselineEntry, before: BaselineEntry, { line, fix }: 
 /** An accepted dual write whose file was renamed is no new one. */
 function move(entry: BaselineEntry, origin: BaselineEntry, { line }: About): KeyedProblem {
   const message = `The dual write of '${entry.handler}' with '${entry.event}' that the baseline accepts in '${origin.file}' has moved here.`;
-  return problem(staleBaseline, entry, { line, message, fix: 'npx outboxify check --update-baseline' });
+  return problem(staleBaseline, entry, { line, message, fix: `${invocation} check --update-baseline` });
 }
 
 function stale(entry: BaselineEntry): KeyedProblem {
   const message = `The dual write of '${entry.handler}' with '${entry.event}' is gone and the baseline still accepts it.`;
-  return problem(staleBaseline, entry, { line: 1, message, fix: 'npx outboxify check --update-baseline' });
+  return problem(staleBaseline, entry, { line: 1, message, fix: `${invocation} check --update-baseline` });
 }
 
 function problem(

@@ -7,7 +7,7 @@ import type { Prepared, RewriteInput } from './execute.js';
 export type Transform = (file: FileInfo, api: API, options: Options) => Promise<string | undefined>;
 
 /**
- * Makes a codemod run alone: `npx jscodeshift -t <this file> src/orders.service.ts`. It analyses the project around the
+ * Makes a codemod run alone: `npx --no-install jscodeshift -t <this file> src/orders.service.ts`. It analyses the project around the
  * file (or `--project <dir>`) and rewrites what is at the codemod's stage in that file, proved as by the command.
  * What would change other files, too, is reported and left alone: `outboxify rewrite` and `outboxify inbox` do that.
  */

@@ -6,7 +6,7 @@ export interface Lead {
   readonly asker: Asker;
   /** What can be done now, in order; read anew after each command. */
   steps(): Promise<readonly Step[]>;
-  /** Runs a command line, without `npx outboxify`, and prints its errors. */
+  /** Runs a command line, without the name of the program, and prints its errors. */
   run(args: readonly string[]): Promise<void>;
   print(text: string): void;
   /** Flags that every command is given, such as `--cwd`. */

@@ -1,3 +1,4 @@
+import { invocation } from '../core/invocation.js';
 import type { Step, Target } from '../plan/next.js';
 
 /** One question, as data. */
@@ -66,7 +67,7 @@ export function runQuestion(target: Target): Question {
 /** The command as a person would type it. */
 export function commandLine({ args }: Pick<Target, 'args'>): string {
   return [
-    'npx outboxify',
+    invocation,
     ...args.map((argument) =>
       /^[\w./#@:=-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", String.raw`'\''`)}'`,
     ),

@@ -509,7 +509,7 @@ describe('help', () => {
       expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
       expect(stdout).toMatch(
         new RegExp(
-          `^Usage: outboxify ${command}\\b[\\s\\S]*\\nFlags\\n[\\s\\S]*--format[\\s\\S]*\\nExamples\\n {2}\\$ npx outboxify ${command}`,
+          `^Usage: outboxify ${command}\\b[\\s\\S]*\\nFlags\\n[\\s\\S]*--format[\\s\\S]*\\nExamples\\n {2}\\$ npx --no-install outboxify ${command}`,
         ),
       );
     },

@@ -23,12 +23,14 @@ describe('plan', () => {
     const root = temporaryProject(project);
     expect(await run(root, ['plan'])).toMatch(/^Wrote OUTBOX-MIGRATION\.md: 0 of \d+ steps are done\.$/m);
     const before = read(root, 'OUTBOX-MIGRATION.md');
-    expect(before).toContain('- [ ] outbox table: `npx outboxify migration outbox --service orders --write`');
     expect(before).toContain(
-      '- [ ] dual-publish: `npx outboxify rewrite OrderService.place --to dual-publish --commit`\n  Gate, not met: outbox table.',
+      '- [ ] outbox table: `npx --no-install outboxify migration outbox --service orders --write`',
     );
     expect(before).toContain(
-      '- [ ] inbox of `MailController.onPlaced`: `npx outboxify inbox MailController.onPlaced --commit`',
+      '- [ ] dual-publish: `npx --no-install outboxify rewrite OrderService.place --to dual-publish --commit`\n  Gate, not met: outbox table.',
+    );
+    expect(before).toContain(
+      '- [ ] inbox of `MailController.onPlaced`: `npx --no-install outboxify inbox MailController.onPlaced --commit`',
     );
     expect(await run(root, ['plan'])).toMatch(/^OUTBOX-MIGRATION\.md is current: 0 of/);
     expect(read(root, 'OUTBOX-MIGRATION.md')).toBe(before);
@@ -38,11 +40,26 @@ describe('plan', () => {
     await run(root, ['plan']);
     const after = read(root, 'OUTBOX-MIGRATION.md');
     expect(after).toContain('- [x] outbox table:');
-    expect(after).toContain('- [x] dual-publish: `npx outboxify rewrite OrderService.place');
+    expect(after).toContain('- [x] dual-publish: `npx --no-install outboxify rewrite OrderService.place');
     expect(after).toContain(
-      '- [ ] outbox-only: `npx outboxify rewrite OrderService.place --to outbox-only --commit`\n  Gate, not met: inbox of every subscriber, cut-over, relay stable.',
+      '- [ ] outbox-only: `npx --no-install outboxify rewrite OrderService.place --to outbox-only --commit`\n  Gate, not met: inbox of every subscriber, cut-over, relay stable.',
     );
     expect(after.endsWith('\nAsk Kim about the broker.\n')).toBe(true);
+  });
+
+  test('updates the commands in a plan of release 0.1.0, and keeps every tick and note in its place', async () => {
+    const released = readFileSync(new URL('plan-of-0.1.0.md', import.meta.url), 'utf8')
+      .replace(/^- \[ \](.*\*\(by hand\)\*)$/gm, '- [x]$1')
+      .replace(/^.*`npx outboxify .*$/gm, (line, offset: number) => `${line}\n> Note ${offset}: npx outboxify status`);
+    const root = temporaryProject({ ...project, 'OUTBOX-MIGRATION.md': released });
+    await run(root, ['plan']);
+    const updated = read(root, 'OUTBOX-MIGRATION.md');
+    const ticksAndNotes = (plan: string): readonly string[] => plan.match(/^- \[x\].*|^.*\n>.*/gm) ?? [];
+    expect(ticksAndNotes(updated)).toEqual(
+      ticksAndNotes(released.replaceAll('`npx outboxify ', '`npx --no-install outboxify ')),
+    );
+    expect(updated).not.toContain('`npx outboxify');
+    expect(await run(root, ['plan'])).toMatch(/^OUTBOX-MIGRATION\.md is current/);
   });
 
   test('what no command can do is left to people, and says why', async () => {

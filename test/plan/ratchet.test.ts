@@ -98,8 +98,8 @@ describe('the ratchet', () => {
         [],
       ).map(({ fix }) => fix);
     expect([fixes('typeorm'), fixes('knex')]).toEqual([
-      ['npx outboxify rewrite Orders.place --to dual-publish --write'],
-      [`npx outboxify explain ${sketched.id}`],
+      ['npx --no-install outboxify rewrite Orders.place --to dual-publish --write'],
+      [`npx --no-install outboxify explain ${sketched.id}`],
     ]);
   });
 

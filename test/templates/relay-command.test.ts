@@ -244,7 +244,7 @@ describe('outboxify relay', () => {
         {
           code: 'subscriber-without-inbox',
           message: expect.stringMatching(
-            /\(\.\.\/\.\.\/services\/labels\/src\/labels\.controller\.ts:\d+\).*'npx outboxify inbox LabelsController\.onSent --write --cwd \.\.\/\.\.'/,
+            /\(\.\.\/\.\.\/services\/labels\/src\/labels\.controller\.ts:\d+\).*'npx --no-install outboxify inbox LabelsController\.onSent --write --cwd \.\.\/\.\.'/,
           ) as string,
         },
       ],

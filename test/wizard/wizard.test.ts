@@ -18,40 +18,40 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     await terminal.until('1 handler can lose an event');
     await terminal.until('❯ Detect services');
     terminal.type(keys.enter);
-    await terminal.until("Run 'npx outboxify init'?");
+    await terminal.until("Run 'npx --no-install outboxify init'?");
     terminal.type(keys.enter);
-    await terminal.until('$ npx outboxify init\n');
+    await terminal.until('$ npx --no-install outboxify init\n');
     await terminal.until('Wrote outboxify.json.');
     await terminal.until('❯ Show every handler');
     terminal.type(keys.enter);
-    await terminal.until('$ npx outboxify scan\n');
+    await terminal.until('$ npx --no-install outboxify scan\n');
     await terminal.until('✗  a crash here loses order.placed');
     await terminal.until('❯ Write the plan');
     terminal.type(keys.enter);
-    await terminal.until("Run 'npx outboxify plan'?");
+    await terminal.until("Run 'npx --no-install outboxify plan'?");
     terminal.type(keys.enter);
     await terminal.until('Wrote OUTBOX-MIGRATION.md');
     await terminal.until('❯ Record the dual writes');
     terminal.type(keys.down);
     await terminal.until('❯ Add the outbox table');
     terminal.type(keys.enter);
-    await terminal.until("Run 'npx outboxify migration outbox --service orders --write'?");
+    await terminal.until("Run 'npx --no-install outboxify migration outbox --service orders --write'?");
     terminal.type(keys.enter);
-    await terminal.until('$ npx outboxify migration outbox --service orders --write\n');
+    await terminal.until('$ npx --no-install outboxify migration outbox --service orders --write\n');
     await terminal.until('❯ Record the dual writes');
     terminal.type(keys.down);
     await terminal.until('❯ Bring a handler to dual-publish');
     terminal.type(keys.enter);
-    await terminal.until("Run 'npx outboxify rewrite OrderService.place --to dual-publish --write'?");
+    await terminal.until("Run 'npx --no-install outboxify rewrite OrderService.place --to dual-publish --write'?");
     terminal.type(keys.down);
     await terminal.until('❯ Show first');
     terminal.type(keys.enter);
-    await terminal.until('$ npx outboxify rewrite OrderService.place --to dual-publish\n');
+    await terminal.until('$ npx --no-install outboxify rewrite OrderService.place --to dual-publish\n');
     await terminal.until('+++ b/src/order.service.ts');
     await terminal.until('❯ Run it');
     expect(readFileSync(path.join(root, 'src/order.service.ts'), 'utf8')).toBe(orderProject['src/order.service.ts']);
     terminal.type(keys.enter);
-    await terminal.until('$ npx outboxify rewrite OrderService.place --to dual-publish --write\n');
+    await terminal.until('$ npx --no-install outboxify rewrite OrderService.place --to dual-publish --write\n');
     await terminal.until('❯ Record the dual writes');
     terminal.type(keys.up);
     terminal.type(keys.down.repeat(9));
@@ -117,7 +117,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     terminal.type(keys.down);
     await terminal.until('❯ Add the outbox table');
     terminal.type(keys.enter);
-    await terminal.until("Run 'npx outboxify migration outbox --service orders --write --cwd .'?");
+    await terminal.until("Run 'npx --no-install outboxify migration outbox --service orders --write --cwd .'?");
     terminal.type(keys.enter);
     await terminal.until('file-exists');
     await terminal.until('What next?');
@@ -131,12 +131,12 @@ describe('without a terminal nothing is asked', () => {
     const root = temporaryProject(orderProject);
     expect(await outboxify([], { cwd: root })).toEqual({
       code: 0,
-      stdout: 'Next: Detect services, ORM, buses and databases.\n  npx outboxify init\n',
+      stdout: 'Next: Detect services, ORM, buses and databases.\n  npx --no-install outboxify init\n',
       stderr: expect.stringContaining('Nothing is asked without a terminal.'),
     });
     expect(JSON.parse((await outboxify(['--format', 'json'], { cwd: root })).stdout)).toMatchObject({
       next: [
-        { step: 'init', commands: ['npx outboxify init'] },
+        { step: 'init', commands: ['npx --no-install outboxify init'] },
         { step: 'plan' },
         { step: 'baseline' },
         { step: 'outbox-table' },

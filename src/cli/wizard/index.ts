@@ -1,4 +1,5 @@
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
+import { invocation } from '../../core/invocation.js';
 import { noStep, nextSteps, type Step } from '../../plan/next.js';
 import { countFigures, figuresSentence } from '../../report/figures.js';
 import { resolveServices } from '../../workspace/services.js';
@@ -70,6 +71,6 @@ function sayNext({ format }: WizardOptions, { context: { out }, steps, flags }: 
   }
   const [next] = steps;
   out.print(next === undefined ? noStep : `Next: ${next.title}.\n  ${commands(next).join('\n  ')}`);
-  out.note('Nothing is asked without a terminal. Commands: npx outboxify --help');
+  out.note(`Nothing is asked without a terminal. Commands: ${invocation} --help`);
   return exitCode.ok;
 }
