@@ -6,8 +6,9 @@ branding:
   color: blue
 inputs:
   version:
-    description: Version of outboxify on npm.
-    default: 0.1.0
+    description: Ignored. The action runs its own checkout, at the revision that `uses` names.
+    deprecationMessage: The input 'version' is ignored. Choose the version with the revision in 'uses'.
+    default: ''
   working-directory:
     description: Folder of the project.
     default: .
@@ -24,20 +25,24 @@ outputs:
 runs:
   using: composite
   steps:
+    - name: Build outboxify
+      shell: bash
+      working-directory: ${{ github.action_path }}
+      run: |
+        npm ci --omit=dev --ignore-scripts
+        node scripts/build.mjs --transpile-only
     - id: check
       shell: bash
       working-directory: ${{ inputs.working-directory }}
       env:
-        VERSION: ${{ inputs.version }}
+        ACTION_PATH: ${{ github.action_path }}
         BASE: ${{ inputs.base }}
         DATABASE: ${{ inputs.database-url }}
       run: |
-        options=()
-        if [ -n "$BASE" ]; then options+=(--base "$BASE"); fi
-        if [ -n "$DATABASE" ]; then options+=(--db "$DATABASE"); fi
+        check() { node "$ACTION_PATH/bin/outboxify.js" check ${BASE:+--base "$BASE"} ${DATABASE:+--db "$DATABASE"} "$@"; }
         sarif="$RUNNER_TEMP/outboxify.sarif"
         echo "sarif=$sarif" >> "$GITHUB_OUTPUT"
         code=0
-        npx --yes "outboxify@$VERSION" check "${options[@]}" --format sarif > "$sarif" || code=$?
-        if [ "$code" -ne 0 ]; then npx --yes "outboxify@$VERSION" check "${options[@]}" --format pretty || true; fi
+        check --format sarif > "$sarif" || code=$?
+        if [ "$code" -eq 1 ]; then check --format pretty || true; fi
         exit "$code"

@@ -1,6 +1,7 @@
 // Compiles src/ and codemods/ into dist/, unless dist/ is exactly what the present sources gave last time.
 // npm runs this as `prepare`: on `npm ci`, on `npm pack` and on an install from a git URL. It writes nothing to
 // standard output, which belongs to `npm pack --json`, and never empties dist/, which running tests may be reading.
+// `--transpile-only`, for action.yml, needs no dev dependencies: it checks no types and writes no declarations.
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -36,21 +37,32 @@ function removeStaleOutput() {
   }
 }
 
-if (!existsSync(compiler)) {
-  console.error(
-    `Cannot build outboxify: TypeScript is not installed. Run 'npm ci --include=dev' in '${process.cwd()}'.`,
-  );
-  process.exit(2);
+/** Compiles file by file with the TypeScript inside ts-morph, which is a run-time dependency. */
+async function transpile() {
+  const { ts } = await import('@ts-morph/common');
+  const { config } = ts.parseConfigFileTextToJson('tsconfig.json', readFileSync('tsconfig.json', 'utf8'));
+  const { options } = ts.convertCompilerOptionsFromJson(config.compilerOptions, '.');
+  removeStaleOutput();
+  for (const file of sources.filter((name) => /(?<!\.d|\.test)\.ts$/.test(name))) {
+    // transpileModule does not read package.json; the extension tells it that the file is an ES module.
+    const fileName = file.replace(/\.ts$/, '.mts');
+    const { outputText } = ts.transpileModule(readFileSync(file, 'utf8'), { compilerOptions: options, fileName });
+    const output = path.join('dist', file.replace(/\.ts$/, '.js'));
+    mkdirSync(path.dirname(output), { recursive: true });
+    writeFileSync(output, outputText);
+  }
 }
 
-const inputs = digest([
-  ...settings.filter((file) => existsSync(file)),
-  ...filesBelow('src'),
-  ...filesBelow('codemods'),
-]);
-const state = () => `${inputs} ${digest(filesBelow('dist'))}\n`;
-
-if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== state()) {
+function compile() {
+  if (!existsSync(compiler)) {
+    console.error(
+      `Cannot build outboxify: TypeScript is not installed. Run 'npm ci --include=dev' in '${process.cwd()}'.`,
+    );
+    process.exit(2);
+  }
+  const inputs = digest([...settings.filter((file) => existsSync(file)), ...sources]);
+  const state = () => `${inputs} ${digest(filesBelow('dist'))}\n`;
+  if (existsSync(stamp) && readFileSync(stamp, 'utf8') === state()) return;
   removeStaleOutput();
   const { status } = spawnSync(process.execPath, [compiler, '-p', 'tsconfig.build.json'], { stdio: ['ignore', 2, 2] });
   if (status !== 0) process.exit(status ?? 1);
@@ -58,3 +70,8 @@ if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== state()) {
   rmSync(stamp, { force: true });
   writeFileSync(stamp, state());
 }
+
+const sources = [...filesBelow('src'), ...filesBelow('codemods')];
+
+if (process.argv.includes('--transpile-only')) await transpile();
+else compile();

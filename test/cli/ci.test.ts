@@ -7,14 +7,15 @@ import { parse } from 'yaml';
 import { databaseFlag } from '../../src/cli/ci/github.js';
 import { templateStyle } from '../../src/cli/ci/gitlab.js';
 import { runCi } from '../../src/cli/ci/index.js';
+import { readInstallation } from '../../src/cli/ci/install.js';
 import type { CiOptions } from '../../src/cli/options.js';
-import { version } from '../../src/workspace/package.js';
 import { temporaryProject } from '../project.js';
 
 const workflow = '.github/workflows/outboxify.yml';
 const template = '.gitlab/outboxify.gitlab-ci.yml';
 const printed = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
-afterEach(() => printed.mockClear());
+const warned = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+afterEach(() => vi.clearAllMocks());
 
 async function ci(
   files: Readonly<Record<string, string>>,
@@ -51,9 +52,6 @@ describe('the workflow for GitHub', () => {
       expect.stringMatching(/^actions\/setup-node@[\da-f]{40}$/),
       expect.stringMatching(/upload-sarif@[\da-f]{40}$/),
     ]);
-    expect(text).toContain(
-      `npx --yes outboxify@${version()} check --base "origin/$BASE" --format sarif > outboxify.sarif`,
-    );
     // What comes from a pull request is a variable of the shell, never part of the script.
     expect(
       (parse(text) as { jobs: { check: { steps: { run?: string }[] } } }).jobs.check.steps
@@ -70,6 +68,21 @@ describe('the workflow for GitHub', () => {
     expect(text).toContain('uses: actions/checkout@v4\n');
     expect(text).toContain('uses: actions/setup-node@v4 # kept current by a bot');
     expect(text).toContain('node-version: "20"');
+  });
+
+  it('keeps a branch as the version of an action, and runs in bash on Windows', async () => {
+    const windows = theirs.replace('self-hosted', 'windows-latest').replace('checkout@v4', 'checkout@releases/v4');
+    const { read } = await ci({ '.github/workflows/ci.yml': windows });
+    expect(read(workflow)).toContain('uses: actions/checkout@releases/v4\n');
+    expect(parse(read(workflow) ?? '')).toMatchObject({
+      permissions: { actions: 'read' },
+      jobs: { check: { 'runs-on': 'windows-latest', defaults: { run: { shell: 'bash' } } } },
+    });
+  });
+
+  it('turns off the cache of setup-node 5, which fails while pnpm is not installed', async () => {
+    const { read } = await ci({ '.github/workflows/ci.yml': theirs.replace('setup-node@v4', 'setup-node@v5') });
+    expect(read(workflow)).toContain('package-manager-cache: false');
   });
 
   it('keeps no version of Node that outboxify does not run on', async () => {
@@ -110,22 +123,69 @@ describe('the job for GitLab', () => {
       '.gitlab-ci.yml':
         'stages:\n  - build\n  - test\n\nunit:\n  image: registry.acme.test/node:20.19\n  script: npm test\n',
     });
-    expect(parse(read(template) ?? '')).toEqual({
-      outboxify: {
-        stage: 'test',
-        image: 'registry.acme.test/node:20.19',
-        rules: [{ if: "$CI_PIPELINE_SOURCE == 'merge_request_event'" }],
-        variables: { GIT_DEPTH: 0 },
-        script: [
-          expect.stringContaining('git fetch'),
-          expect.stringContaining(
-            `npx --yes outboxify@${version()} check --base "origin/$CI_MERGE_REQUEST_TARGET_BRANCH_NAME" --format gitlab > outboxify.json`,
-          ),
-        ],
-        artifacts: { when: 'always', reports: { codequality: 'outboxify.json' } },
-      },
+    expect(parse(read(template) ?? '')).toMatchObject({
+      outboxify: { stage: 'test', image: 'registry.acme.test/node:20.19' },
     });
     expect(read('.gitlab-ci.yml')).not.toContain('outboxify');
+  });
+
+  it.each([
+    ['stages: [pre-build, unit-test, deploy]', 'pre-build'],
+    ['stages:\n  # in order\n  - .pre\n  - "static: analysis" # fast\n  - deploy', 'static: analysis'],
+    ['unit:\n  script: !reference [.setup, script]', undefined],
+  ])('is in a stage that exists: %j', async (pipeline, stage) => {
+    const { read } = await ci({ '.gitlab-ci.yml': pipeline });
+    expect(parse(read(template) ?? '').outboxify.stage).toBe(stage);
+  });
+
+  const event = '$CI_PIPELINE_SOURCE == "merge_request_event"';
+  it.each([
+    ['unit:\n  script: npm test # not for merge_request_event', false],
+    [`workflow:\n  rules:\n    - if: ${event}\n      when: never\n    - when: always`, false],
+    [`docs:\n  rules:\n    - if: ${event}\n      changes: [docs/*]`, false],
+    [`workflow:\n  rules:\n    - if: ${event}`, true],
+    ['unit:\n  rules:\n    - if: $CI_COMMIT_TAG || $CI_MERGE_REQUEST_IID', true],
+    ['unit:\n  only: [merge_requests]', true],
+  ])('asks for a merge request pipeline only if the project does: %j', async (pipeline, expected) => {
+    const { read } = await ci({ '.gitlab-ci.yml': pipeline });
+    expect('rules' in parse(read(template) ?? '').outboxify).toBe(expected);
+  });
+});
+
+describe('the install step', () => {
+  const manifest = (outboxify: string, packageManager?: string): { 'package.json': string } => ({
+    'package.json': JSON.stringify({ packageManager, devDependencies: { outboxify } }),
+  });
+  const tarball = 'file:vendor/outboxify-0.1.0.tgz';
+  const locked = { 'package-lock.json': '{"packages": {"node_modules/outboxify": {}}}' };
+
+  test.each([
+    [{ ...manifest(tarball), ...locked }, /^npm ci .*--ignore-scripts/],
+    [{ ...manifest('git+https://example.com/outboxify.git'), ...locked }, /^npm ci --include=dev$/],
+    [{ ...manifest(tarball), 'pnpm-lock.yaml': "lockfileVersion: '6.0'" }, / pnpm@8 /],
+    [{ ...manifest(tarball, 'pnpm@9.15.0+sha512.0a'), ...locked, 'pnpm-lock.yaml': '' }, / pnpm@9\.15\.0 /],
+    [{ ...manifest(tarball, 'npm@11.0.0'), ...locked, 'yarn.lock': '' }, /^npm ci/],
+    [{ ...manifest(tarball), 'yarn.lock': '__metadata:\n  version: 6\n' }, /cli-dist@3 /],
+  ])('follows the manifest and the lockfile: %j', (files, command) => {
+    expect(readInstallation(temporaryProject(files)).command).toMatch(command);
+  });
+
+  test.each([
+    [{ ...manifest(tarball), ...locked }, []],
+    [{ 'composer.json': '{}' }, ['not-a-dependency']],
+    [{ 'package.json': '{}' }, ['not-a-dependency']],
+    [manifest(tarball), ['not-in-lockfile']],
+    [{ ...manifest('^0.1.0'), ...locked }, ['registry-dependency']],
+    [{ ...manifest('file:../outboxify-0.1.0.tgz'), ...locked }, ['local-dependency']],
+    [{ ...manifest('git+file:///src/outboxify'), ...locked }, ['local-dependency']],
+  ])('writes the job, and warns of what keeps it from working: %j', async (files, codes) => {
+    const cwd = temporaryProject(files);
+    expect(await runCi({ cwd, quiet: true, write: true, provider: 'github', format: 'json' })).toBe(0);
+    expect(JSON.parse(String(printed.mock.calls[0]?.[0]))).toMatchObject({
+      outcome: 'written',
+      reasons: codes.map((code) => ({ code })),
+    });
+    expect(warned).toHaveBeenCalledTimes(codes.length);
   });
 });
 
@@ -155,11 +215,11 @@ describe('where the repository is', () => {
 });
 
 describe('the action', () => {
-  it('is one that GitHub takes, and runs this version', () => {
+  it('is one that GitHub takes, with the inputs of the release', () => {
     const text = readFileSync('action.yml', 'utf8');
     expect(validateAction(text).errors).toEqual([]);
-    const action = parse(text) as { inputs: { version: { default: string } }; runs: { steps: { run: string }[] } };
-    expect(action.inputs.version.default).toBe(version());
+    const action = parse(text) as { inputs: object; runs: { steps: { run: string }[] } };
+    expect(Object.keys(action.inputs)).toEqual(['version', 'working-directory', 'base', 'database-url']);
     expect(action.runs.steps.map(({ run }) => run).join('\n')).not.toContain('${{');
   });
 });

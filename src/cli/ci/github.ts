@@ -1,3 +1,5 @@
+import { dependencyGuard, installedCommand } from './install.js';
+
 /** How the workflows of a repository are written. */
 export interface WorkflowStyle {
   /** `runs-on` of theirs. */
@@ -9,7 +11,8 @@ export interface WorkflowStyle {
 }
 
 export interface WorkflowInput {
-  readonly version: string;
+  /** Shell command that installs the project's dependencies. */
+  readonly install: string;
   /** Secret with the connection string; null: no database is checked. */
   readonly secret: string | null;
 }
@@ -31,7 +34,7 @@ const pinned: Readonly<Record<string, string>> = {
 export function workflowStyle(texts: readonly string[]): WorkflowStyle {
   const all = texts.join('\n');
   const actions = new Map(
-    [...all.matchAll(/^\s*-?\s*uses:\s*['"]?([\w.-]+\/[\w./-]+)(@[\w.]+)['"]?([ \t]*#[^\n]*)?/gm)].map(
+    [...all.matchAll(/^\s*-?\s*uses:\s*['"]?([\w.-]+\/[\w./-]+)(@[\w./+-]+)['"]?([ \t]*#[^\n]*)?/gm)].map(
       ([, name = '', version = '', note = '']) => [name, `${name}${version}${note.replace(/[ \t]+$/, '')}`],
     ),
   );
@@ -57,16 +60,17 @@ export function databaseFlag(variable: string): string {
   return ` \${${variable}:+--db "$${variable}"}`;
 }
 
-/** The workflow: the check on each pull request, its findings in the code view, and a comment that says how to mend them. */
+/** First line of the job's comment, by which a later run finds it. */
+const commentMark = '<!-- outboxify -->';
+
+/** Returns the workflow: the check on each pull request, its findings in the code view, and a comment with the fixes. */
 export function workflowText(
   { runner, actions, nodeVersion, quote }: WorkflowStyle,
-  { version, secret }: WorkflowInput,
+  { install, secret }: WorkflowInput,
 ): string {
   const use = (name: string): string => actions.get(name) ?? pinned[name] ?? name;
-  const text = (value: string): string => `${quote}${value}${quote}`;
-  const run = (format: string): string =>
-    `npx --yes outboxify@${version} check --base "origin/$BASE" --format ${format}${secret === null ? '' : databaseFlag('DATABASE_URL')}`;
-  const database = secret === null ? [] : [`      DATABASE_URL: \${{ secrets.${secret} }}`];
+  // Version 5 fails if package.json names a package manager that is not installed yet; version 4 lacks the input.
+  const cachesByDefault = /(?:@|\/|# *)v5\b/.test(use('actions/setup-node'));
   return [
     mark,
     'name: outboxify',
@@ -75,6 +79,7 @@ export function workflowText(
     '  pull_request:',
     '',
     'permissions:',
+    '  actions: read # for the SARIF upload in a private repository',
     '  contents: read',
     '  pull-requests: write',
     '  security-events: write',
@@ -82,9 +87,9 @@ export function workflowText(
     'jobs:',
     '  check:',
     `    runs-on: ${runner}`,
-    '    env:',
-    '      BASE: ${{ github.base_ref }}',
-    ...database,
+    '    defaults:',
+    '      run:',
+    '        shell: bash',
     '    steps:',
     `      - uses: ${use('actions/checkout')}`,
     '        with:',
@@ -92,24 +97,75 @@ export function workflowText(
     '          persist-credentials: false',
     `      - uses: ${use('actions/setup-node')}`,
     '        with:',
-    `          node-version: ${text(nodeVersion)}`,
-    '      - name: Check',
-    `        run: ${run('sarif')} > outboxify.sarif`,
+    `          node-version: ${quote}${nodeVersion}${quote}`,
+    ...(cachesByDefault ? ['          package-manager-cache: false'] : []),
+    '      - name: Install dependencies',
+    ...runBlock([...dependencyGuard, install]),
+    ...checkStep(secret),
     '      - name: Show the findings in the code',
-    '        if: ${{ !cancelled() }}',
+    "        if: ${{ !cancelled() && steps.check.outputs.result != '' }}",
+    '        continue-on-error: true # a private repository may not have code scanning',
     `        uses: ${use('github/codeql-action/upload-sarif')}`,
     '        with:',
-    '          sarif_file: outboxify.sarif',
+    '          sarif_file: ${{ runner.temp }}/outboxify.sarif',
     '          category: outboxify',
-    '      - name: Say how to mend them',
-    // A pull request from a fork has a token that may not comment.
-    '        if: ${{ failure() && github.event.pull_request.head.repo.full_name == github.repository }}',
-    '        env:',
-    '          GH_TOKEN: ${{ github.token }}',
-    '          NUMBER: ${{ github.event.pull_request.number }}',
-    '        run: |',
-    `          { echo '\`\`\`'; ${run('pretty')} || true; echo '\`\`\`'; } > comment.md`,
-    '          gh pr comment "$NUMBER" --edit-last --create-if-none --body-file comment.md',
+    ...commentStep(),
     '',
   ].join('\n');
+}
+
+function runBlock(lines: readonly string[]): readonly string[] {
+  return ['        run: |', ...lines.map((line) => `          ${line}`)];
+}
+
+/** The only step that gets the database secret. Its output `result` stays empty if the check could not run. */
+function checkStep(secret: string | null): readonly string[] {
+  return [
+    '      - name: Check',
+    '        id: check',
+    '        env:',
+    '          BASE: ${{ github.base_ref }}',
+    ...(secret === null ? [] : [`          DATABASE_URL: \${{ secrets.${secret} }}`]),
+    ...runBlock([
+      `check() { ${installedCommand} check --base "origin/$BASE"${secret === null ? '' : databaseFlag('DATABASE_URL')} "$@"; }`,
+      'code=0',
+      'check --format sarif > "$RUNNER_TEMP/outboxify.sarif" || code=$?',
+      'if [ "$code" -eq 0 ]; then',
+      '  echo "result=passed" >> "$GITHUB_OUTPUT"',
+      'elif [ "$code" -eq 1 ]; then',
+      '  echo "result=failed" >> "$GITHUB_OUTPUT"',
+      '  check --format pretty | tee "$RUNNER_TEMP/outboxify.txt" || true',
+      'fi',
+      'exit "$code"',
+    ]),
+  ];
+}
+
+/** The only script that gets the token. It runs no code of the project, and edits no comment but its own. */
+function commentStep(): readonly string[] {
+  return [
+    '      - name: Comment with the fixes',
+    "        if: ${{ !cancelled() && steps.check.outputs.result != '' && github.event.pull_request.head.repo.full_name == github.repository }}",
+    '        continue-on-error: true # the token may not be allowed to comment',
+    '        env:',
+    '          GH_TOKEN: ${{ github.token }}',
+    '          ISSUES: repos/${{ github.repository }}/issues',
+    '          NUMBER: ${{ github.event.pull_request.number }}',
+    '          RESULT: ${{ steps.check.outputs.result }}',
+    ...runBlock([
+      'body() {',
+      `  echo '${commentMark}'`,
+      '  if [ "$RESULT" = passed ]; then echo "The outboxify check passes now."; return; fi',
+      // GitHub limits a comment to 65,536 characters.
+      `  printf '~~~~\\n%s\\n~~~~\\n' "$(head -c 60000 "$RUNNER_TEMP/outboxify.txt")"`,
+      '}',
+      `own='.[] | select(.user.login == "github-actions[bot]" and (.body | startswith("${commentMark}"))) | .id'`,
+      'id=$(gh api "$ISSUES/$NUMBER/comments" --paginate --jq "$own" | tail -n 1)',
+      'if [ -n "$id" ]; then',
+      '  body | gh api "$ISSUES/comments/$id" --method PATCH --field body=@- --silent',
+      'elif [ "$RESULT" = failed ]; then',
+      '  body | gh api "$ISSUES/$NUMBER/comments" --method POST --field body=@- --silent',
+      'fi',
+    ]),
+  ];
 }

@@ -1,48 +1,101 @@
+import { parseDocument, stringify } from 'yaml';
+import { isObject, toObject } from '../../workspace/json.js';
 import { databaseFlag, mark, nodeLike, type WorkflowInput } from './github.js';
+import { dependencyGuard, installedCommand } from './install.js';
 
 export const templateFile = '.gitlab/outboxify.gitlab-ci.yml';
 
-/** What `.gitlab-ci.yml` includes: the check on each merge request, with its findings in the code quality report. */
+const reportFile = 'outboxify-code-quality.json';
+
+/** What the job takes over from the project's `.gitlab-ci.yml`. */
+export interface TemplateStyle {
+  readonly image: string;
+  /** Null: GitLab's default stage. */
+  readonly stage: string | null;
+  readonly hasMergeRequestPipelines: boolean;
+}
+
+/** Returns the file that `.gitlab-ci.yml` includes: the check, with its findings in the code quality report. */
 export function templateText(
-  { image, stage }: { readonly image: string; readonly stage: string | null },
-  { version, secret }: WorkflowInput,
+  { image, stage, hasMergeRequestPipelines }: TemplateStyle,
+  { install, secret }: WorkflowInput,
 ): string {
-  // A variable of the project that is protected or masked reaches the job by its name.
+  // A variable of the project reaches every line of the job by its name.
+  const hidden = secret === null ? install : `(unset ${secret}; ${install})`;
   const database = secret === null ? '' : databaseFlag(secret);
-  const check = `npx --yes outboxify@${version} check --base "origin/$CI_MERGE_REQUEST_TARGET_BRANCH_NAME"${database}`;
   return [
     mark,
     'outboxify:',
-    ...(stage === null ? [] : [`  stage: ${stage}`]),
+    ...(stage === null ? [] : [`  stage: ${stringify(stage, { version: '1.1', lineWidth: 0 }).trimEnd()}`]),
     `  image: ${image}`,
-    '  rules:',
-    "    - if: $CI_PIPELINE_SOURCE == 'merge_request_event'",
+    // A merge request pipeline with this job alone would decide the merge in place of the project's tests.
+    // Without `rules`, the job joins the pipelines that the project has anyway.
+    ...(hasMergeRequestPipelines
+      ? ['  rules:', "    - if: $CI_PIPELINE_SOURCE == 'merge_request_event'"]
+      : ['  except:', '    - tags']),
     '  variables:',
     '    GIT_DEPTH: 0',
+    '  before_script:',
+    '    - |',
+    ...dependencyGuard.map((line) => `      ${line}`),
+    `    - ${hidden}`,
     '  script:',
-    '    - git fetch --quiet origin "$CI_MERGE_REQUEST_TARGET_BRANCH_NAME:refs/remotes/origin/$CI_MERGE_REQUEST_TARGET_BRANCH_NAME"',
-    `    - ${check} --format gitlab > outboxify.json || (${check} --format pretty; exit 1)`,
+    '    - git fetch --quiet origin "refs/heads/${CI_MERGE_REQUEST_TARGET_BRANCH_NAME:-$CI_DEFAULT_BRANCH}"',
+    // GitLab checks out the branch unmerged: against a newer baseline, the target's progress would look like a step back.
+    '    - base=$(git merge-base FETCH_HEAD HEAD)',
+    '    - |',
+    `      check() { ${installedCommand} check --base "$base"${database} "$@"; }`,
+    '      code=0',
+    `      check --format gitlab > ${reportFile} || code=$?`,
+    '      if [ "$code" -eq 1 ]; then check --format pretty || true; fi',
+    '      (exit "$code")',
     '  artifacts:',
     '    when: always',
     '    reports:',
-    '      codequality: outboxify.json',
+    `      codequality: ${reportFile}`,
     '',
   ].join('\n');
 }
 
-/** Image and stage that the jobs of a `.gitlab-ci.yml` have. */
-export function templateStyle(text: string): { readonly image: string; readonly stage: string | null } {
-  const stages = /^stages:\s*\n((?:\s*-\s*[\w-]+\s*\n)+)|^stages:\s*\[([^\]]+)\]/m.exec(text);
-  const names = (stages?.[1] ?? stages?.[2] ?? '')
-    .split(/[\n,]/)
-    .map((name) => name.replace(/[-\s'"]/g, (part) => (part === '-' ? '' : ' ')).trim())
-    .filter((name) => name !== '');
-  const wanted =
-    ['test', 'check', 'lint', 'quality', 'verify'].find((name) => names.includes(name)) ?? names[0] ?? null;
+/** Reads the image, the stage and the kind of pipelines from a `.gitlab-ci.yml`. */
+export function templateStyle(text: string): TemplateStyle {
+  const pipeline = parsePipeline(text);
+  const stages = toList(pipeline['stages']).filter(
+    (name): name is string => typeof name === 'string' && name !== '.pre' && name !== '.post',
+  );
   return {
     image: imageLike(/^\s*image:\s*['"]?((?:[\w.-]+\/)*node:[\w.-]+)['"]?\s*$/m.exec(text)?.[1] ?? 'node:22'),
-    stage: wanted,
+    stage: ['test', 'check', 'lint', 'quality', 'verify'].find((name) => stages.includes(name)) ?? stages[0] ?? null,
+    hasMergeRequestPipelines: Object.values(pipeline).filter(isObject).some(runsForEveryMergeRequest),
   };
+}
+
+/** Parses as much as possible: GitLab accepts tags and repeated keys that YAML does not. */
+function parsePipeline(text: string): Readonly<Record<string, unknown>> {
+  try {
+    return toObject(parseDocument(text, { uniqueKeys: false }).toJS({ maxAliasCount: -1 }));
+  } catch {
+    // An alias without an anchor: GitLab rejects that file too, and says where.
+    return {};
+  }
+}
+
+function toList(value: unknown): readonly unknown[] {
+  return Array.isArray(value) ? value.flat(10) : [];
+}
+
+/** Whether a job, or `workflow`, asks for merge request pipelines without a further condition. */
+function runsForEveryMergeRequest({ rules, only }: Readonly<Record<string, unknown>>): boolean {
+  const isMergeRequest = /^(?:\$CI_PIPELINE_SOURCE *== *['"]merge_request_event['"]|\$CI_MERGE_REQUEST_I?ID)$/;
+  const rule = toList(rules)
+    .filter(isObject)
+    .find((one) =>
+      String(one['if'])
+        .split('||')
+        .some((condition) => isMergeRequest.test(condition.trim())),
+    );
+  if (rule !== undefined) return rule['when'] !== 'never' && !('changes' in rule) && !('exists' in rule);
+  return toList(isObject(only) && Object.keys(only).length === 1 ? only['refs'] : only).includes('merge_requests');
 }
 
 /** Their image, in a version that runs outboxify and in the variant that has git. */

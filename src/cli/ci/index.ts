@@ -2,19 +2,20 @@ import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import type { ChangeOutcome } from '../../core/outcome.js';
 import { listFolder } from '../../workspace/folder.js';
-import { version } from '../../workspace/package.js';
 import { diskSink, dryRunSink } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { openContext } from '../context.js';
 import type { CiOptions } from '../options.js';
 import { mark, workflowFile, workflowStyle, workflowText } from './github.js';
 import { templateFile, templateStyle, templateText } from './gitlab.js';
+import { readInstallation } from './install.js';
 
 /** `outboxify ci`: the file that runs the check for every pull or merge request. It changes no file but its own. */
 export async function runCi(options: CiOptions): Promise<ExitCode> {
   const { cwd, workspace, out } = await openContext(options);
   const provider = options.provider ?? detect(workspace, cwd);
-  const input = { version: version(), secret: checkedSecret(options.secret) };
+  const { command: install, warnings } = readInstallation(cwd);
+  const input = { install, secret: checkedSecret(options.secret) };
   const [file, after] =
     provider === 'github'
       ? [workflowFile, workflowText(workflowStyle(workflowsIn(workspace, cwd)), input)]
@@ -36,13 +37,17 @@ export async function runCi(options: CiOptions): Promise<ExitCode> {
     : (options.write === true ? diskSink(cwd) : dryRunSink(cwd)).apply(
         before === after ? [] : [{ file, before, after }],
       );
-  if (options.format === 'json') out.print(JSON.stringify(outcome, null, 2));
+  if (options.format === 'json')
+    out.print(JSON.stringify({ ...outcome, reasons: [...outcome.reasons, ...warnings] }, null, 2));
   else print(outcome, out.print);
-  if (outcome.outcome === 'dry-run') out.note("Run it again with '--write' to have this file.");
+  for (const { message } of warnings) out.error(`Warning: ${message}`);
+  if (outcome.outcome === 'dry-run') out.note("Run it again with '--write' to create this file.");
   if (outcome.outcome === 'written' && provider === 'gitlab')
     out.note(`Next: add to .gitlab-ci.yml:\n  include:\n    - local: ${templateFile}`);
   if (outcome.outcome === 'written')
-    out.note("Next: 'outboxify check --update-baseline', and commit both: the check fails on what is new.");
+    out.note(
+      "Next: run 'outboxify check --update-baseline' and merge the baseline first: the job uses the one on the target branch.",
+    );
   return isForeign ? exitCode.findings : exitCode.ok;
 }
 

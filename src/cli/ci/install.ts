@@ -1,0 +1,139 @@
+import { existsSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import type { Reason } from '../../core/outcome.js';
+import { parseLooseJson, toObject } from '../../workspace/json.js';
+
+/** How a CI job gets the project's copy of outboxify. */
+export interface Installation {
+  /** Shell command that installs the dependencies from the lockfile, dev dependencies included. */
+  readonly command: string;
+  /** What the user has to change before the job can pass. */
+  readonly warnings: readonly Reason[];
+}
+
+interface PackageManager {
+  readonly name: 'npm' | 'pnpm' | 'yarn';
+  readonly lockfile: string;
+}
+
+const npm: PackageManager = { name: 'npm', lockfile: 'package-lock.json' };
+const managers: readonly PackageManager[] = [
+  { name: 'pnpm', lockfile: 'pnpm-lock.yaml' },
+  { name: 'yarn', lockfile: 'yarn.lock' },
+  npm,
+  { name: 'npm', lockfile: 'npm-shrinkwrap.json' },
+];
+
+/** The jobs run the installed file itself, so that no package manager can look the name up. */
+export const installedCommand = 'node_modules/.bin/outboxify';
+
+/** Shell lines that stop the job with an explanation, before a package manager fails without one. */
+export const dependencyGuard: readonly string[] = [
+  `if ! grep -qs '"outboxify" *:' package.json; then`,
+  '  echo "outboxify is not a dependency in package.json. Add its tarball or git URL as a dev dependency and commit the lockfile." >&2',
+  '  exit 2',
+  'fi',
+];
+
+/** Reads the package manager and the source of outboxify from the project's manifest and lockfile. */
+export function readInstallation(root: string): Installation {
+  const read = (file: string): string | null =>
+    existsSync(path.join(root, file)) ? readFileSync(path.join(root, file), 'utf8') : null;
+  const manifestText = read('package.json');
+  const manifest = toObject(parseLooseJson(manifestText ?? '{}'));
+  const [, declared, version] = /^(npm|pnpm|yarn)@(\d+\.\d+\.\d+)/.exec(String(manifest['packageManager'])) ?? [];
+  const candidates = managers.filter(({ name }) => declared === undefined || name === declared);
+  const manager =
+    candidates.find(({ lockfile }) => existsSync(path.join(root, lockfile))) ??
+    candidates.find(({ name }) => name === declared) ??
+    npm;
+  const lock = read(manager.lockfile);
+  const source = ['devDependencies', 'dependencies', 'optionalDependencies']
+    .map((field) => toObject(manifest[field])['outboxify'])
+    .find((value): value is string => typeof value === 'string');
+  // A tarball is built already. Without scripts, no code of the dependencies runs in the job.
+  const needsBuild = source !== undefined && !/\.(?:tgz|tar\.gz)$/.test(source) && !isRegistryRange(source);
+  return {
+    command: installCommand(manager, { version, lock: lock ?? '', needsBuild }),
+    warnings: findWarnings(manager, { hasManifest: manifestText !== null, source, lock }),
+  };
+}
+
+function isRegistryRange(source: string): boolean {
+  return !/[:/]/.test(source);
+}
+
+/** pnpm and Yarn come through npx: Corepack is not part of every Node release. */
+function installCommand(
+  { name }: PackageManager,
+  {
+    version,
+    lock,
+    needsBuild,
+  }: { readonly version: string | undefined; readonly lock: string; readonly needsBuild: boolean },
+): string {
+  const scripts = needsBuild ? '' : ' --ignore-scripts';
+  if (name === 'npm') return `npm ci --include=dev${scripts}`;
+  if (name === 'pnpm')
+    return `npx --yes pnpm@${version ?? pnpmMajor(lock)} install --frozen-lockfile --prod=false${scripts}`;
+  const yarn = version ?? yarnMajor(lock);
+  if (Number.parseInt(yarn, 10) === 1)
+    return `npx --yes yarn@${yarn} install --frozen-lockfile --production=false${scripts}`;
+  const skipBuild = Number.parseInt(yarn, 10) === 2 ? ' --skip-builds' : ' --mode=skip-build';
+  // Plug'n'Play would leave no node_modules/.bin. The linker does not affect the lockfile.
+  return `YARN_NODE_LINKER=node-modules npx --yes --package @yarnpkg/cli-dist@${yarn} yarn install --immutable${needsBuild ? '' : skipBuild}`;
+}
+
+/** Returns the major version of pnpm that writes this lockfile format. */
+function pnpmMajor(lock: string): string {
+  const format = /^lockfileVersion: ['"]?(\d+)/m.exec(lock)?.[1];
+  if (format === '5') return '7';
+  return format === '6' ? '8' : '10';
+}
+
+/** Returns the major version of Yarn that writes this lockfile format. */
+function yarnMajor(lock: string): string {
+  const format = /^__metadata:\s+version: (\d+)/m.exec(lock)?.[1];
+  if (format === undefined) return '1';
+  if (Number(format) <= 4) return '2';
+  return Number(format) <= 6 ? '3' : '4';
+}
+
+function findWarnings(
+  { name, lockfile }: PackageManager,
+  {
+    hasManifest,
+    source,
+    lock,
+  }: { readonly hasManifest: boolean; readonly source: string | undefined; readonly lock: string | null },
+): readonly Reason[] {
+  const add = `${name === 'npm' ? 'npm install' : `${name} add`} -D <tarball or git URL of outboxify>`;
+  const finish = `commit package.json and ${lockfile}, and run 'outboxify ci --write' again`;
+  const warning = (code: string, message: string): readonly Reason[] => [{ code, message }];
+  if (!hasManifest)
+    return warning(
+      'not-a-dependency',
+      `The job will fail: it runs the project's own copy of outboxify, and the project has no package.json. Run 'npm init --yes' and '${add}', ${finish}.`,
+    );
+  if (source === undefined)
+    return warning(
+      'not-a-dependency',
+      `The job will fail: it runs the project's own copy of outboxify, which is not a dependency in package.json. Run '${add}', ${finish}.`,
+    );
+  if (isRegistryRange(source))
+    return warning(
+      'registry-dependency',
+      `package.json takes outboxify '${source}' from a registry, but outboxify is not published on npm: a package of that name there is somebody else's. Unless the registry is your own, run '${add}', ${finish}.`,
+    );
+  if (lock?.includes('outboxify') !== true)
+    return warning(
+      'not-in-lockfile',
+      `The job will fail: it installs from ${lockfile}, which ${lock === null ? 'does not exist' : 'does not list outboxify'}. Run '${name} install', ${finish}.`,
+    );
+  if (/^(?:(?:git\+)?file:|link:)?(?:\/|~\/|\.\.\/|[A-Za-z]:[\\/])/.test(source))
+    return warning(
+      'local-dependency',
+      `package.json takes outboxify from '${source}', which is outside the repository, so a CI runner will not find it. Copy the tarball into the repository, run '${add}', ${finish}.`,
+    );
+  return [];
+}
