@@ -4,6 +4,16 @@ if (major < 20 || (major === 20 && minor < 19)) {
   console.error(`outboxify needs Node 20.19 or newer; this is ${process.version}. Install a newer Node and run it again.`);
   process.exit(2);
 }
+const { existsSync } = await import('node:fs');
+if (!existsSync(new URL('../dist/src/cli/main.js', import.meta.url))) {
+  const { fileURLToPath } = await import('node:url');
+  console.error(
+    `outboxify is not built: '${fileURLToPath(new URL('../dist', import.meta.url))}' is missing or incomplete. ` +
+      "In a checkout, run 'npm ci'. In a project, install it again with install scripts allowed, " +
+      "or install the tarball that 'npm pack' makes in a checkout.",
+  );
+  process.exit(2);
+}
 // Node 22 and later keep what they have compiled: the next command starts in half the time.
 const { enableCompileCache } = await import('node:module');
 enableCompileCache?.();

@@ -5,9 +5,9 @@ import { promisify } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { orderProject } from '../cli/project.js';
 import { temporaryProject } from '../project.js';
+import { expectScanAndRewrite, npm, npx, pack } from './install.js';
 
 const execute = promisify(execFile);
-const isWindows = process.platform === 'win32';
 
 interface Manifest {
   readonly version: string;
@@ -19,48 +19,15 @@ interface Manifest {
 
 const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as Manifest;
 
-async function npm(args: readonly string[], cwd: string): Promise<string> {
-  return (await execute('npm', [...args], { cwd, encoding: 'utf8', maxBuffer: 64 * 1024 * 1024, shell: isWindows }))
-    .stdout;
-}
-
-/** Runs a package's binary as a user would; exit codes of the tool are answers. */
-async function npx(
-  args: readonly string[],
-  cwd: string,
-): Promise<{ readonly code: number; readonly stdout: string; readonly stderr: string }> {
-  try {
-    const { stdout, stderr } = await execute('npx', ['--no-install', ...args], {
-      cwd,
-      encoding: 'utf8',
-      shell: isWindows,
-    });
-    return { code: 0, stdout, stderr };
-  } catch (error) {
-    if (!(error instanceof Error && 'code' in error && typeof error.code === 'number')) throw error;
-    return {
-      code: error.code,
-      stdout: String(Reflect.get(error, 'stdout')),
-      stderr: String(Reflect.get(error, 'stderr')),
-    };
-  }
-}
-
 describe('the packed package', () => {
   let packed: readonly string[] = [];
   let folder = '';
 
   beforeAll(async () => {
     folder = temporaryProject({ 'package.json': '{"name": "somewhere-else", "private": true}\n' });
-    // Without scripts: the build would take dist/ away from the tests that run beside this one.
-    const [answer] = JSON.parse(
-      await npm(['pack', '--json', '--ignore-scripts', '--pack-destination', folder], process.cwd()),
-    ) as [{ filename: string; files: readonly { path: string }[] }];
-    packed = answer.files.map((file) => file.path);
-    await npm(
-      ['install', `./${answer.filename}`, 'jscodeshift@17', '--prefer-offline', '--no-audit', '--no-fund'],
-      folder,
-    );
+    const { tarball, files } = await pack(folder);
+    packed = files;
+    await npm(['install', tarball, '--prefer-offline', '--no-audit', '--no-fund'], folder);
   }, 300_000);
 
   const installed = (file: string): string => path.join(folder, 'node_modules/outboxify', file);
@@ -69,6 +36,7 @@ describe('the packed package', () => {
     const expected = [
       ...filesBelow('templates'),
       ...filesBelow('schemas'),
+      ...filesBelow('docs'),
       ...['src/outboxes/rules', 'src/schema/rules'].flatMap((room) =>
         readdirSync(room)
           .filter((name) => name.endsWith('.md'))
@@ -97,21 +65,13 @@ describe('the packed package', () => {
     );
   });
 
-  test('npx outboxify --version, in an empty folder', async () => {
+  test('npx --no-install outboxify --version, in an empty folder', async () => {
     expect(await npx(['outboxify', '--version'], folder)).toMatchObject({ code: 0, stdout: `${manifest.version}\n` });
   });
 
-  test('scans a project and writes a migration, with templates from the package', async () => {
-    const project = path.join(folder, 'shop');
-    for (const [file, content] of Object.entries(orderProject)) {
-      mkdirSync(path.dirname(path.join(project, file)), { recursive: true });
-      writeFileSync(path.join(project, file), content);
-    }
-    const scan = await npx(['outboxify', 'scan', '--cwd', 'shop'], folder);
-    expect(scan).toMatchObject({ code: 1, stdout: expect.stringContaining('a crash here loses order.placed') });
-    const migration = await npx(['outboxify', 'migration', 'outbox', '--cwd', 'shop'], folder);
-    expect(migration).toMatchObject({ code: 0, stdout: expect.stringContaining('+++ b/src/outbox/store.ts') });
-    expect(readdirSync(path.join(project, 'src')).sort()).toEqual(['order.service.ts', 'order.ts']);
+  test('scans a project and rewrites a handler, without jscodeshift', async () => {
+    expect(existsSync(path.join(folder, 'node_modules/jscodeshift'))).toBe(false);
+    await expectScanAndRewrite(folder);
   });
 
   test('its interface for programs can be imported', async () => {
@@ -139,9 +99,10 @@ describe('the packed package', () => {
     }
     await npx(['outboxify', 'migration', 'outbox', '--cwd', 'by-jscodeshift', '--write'], folder);
     // The event's route goes into routes.ts, a second file, which jscodeshift can't write: it is told to use the command.
-    const { code, stdout, stderr } = await npx(
+    const { stdout, stderr } = await execute(
+      process.execPath,
       [
-        'jscodeshift',
+        path.resolve('node_modules/jscodeshift/bin/jscodeshift.js'),
         '--no-babel',
         '--run-in-band',
         '--extensions=ts',
@@ -149,13 +110,32 @@ describe('the packed package', () => {
         installed('dist/codemods/dual-publish-direct/index.js'),
         path.join(project, 'src'),
       ],
-      folder,
+      { cwd: folder },
     );
-    expect({ code, stdout, stderr }).toEqual({ code: 0, stdout: expect.stringMatching(/0 errors/), stderr: '' });
+    expect({ stdout, stderr }).toEqual({ stdout: expect.stringMatching(/0 errors/), stderr: '' });
     expect(stdout).toContain("Run 'outboxify rewrite OrderService.place --to dual-publish'");
     expect(readFileSync(path.join(project, 'src/order.service.ts'), 'utf8')).toBe(orderProject['src/order.service.ts']);
     expect(readFileSync(path.join(project, 'src/plain.ts'), 'utf8')).toBe('export const plain = 1;\n');
   });
+});
+
+test('a copy that was not built says so, and what to do', async () => {
+  const copy = temporaryProject({
+    'package.json': '{"type": "module"}',
+    'bin/outboxify.js': readFileSync('bin/outboxify.js'),
+  });
+  await expect(execute(process.execPath, [path.join(copy, 'bin/outboxify.js'), 'scan'])).rejects.toMatchObject({
+    code: 2,
+    stdout: '',
+    stderr: expect.stringMatching(/^outboxify is not built: [^\n]*dist[^\n]*'npm ci'[^\n]*\n$/),
+  });
+});
+
+test('nothing that ships tells npx to download outboxify or jscodeshift by name', () => {
+  const files = ['action.yml', ...['bin', 'src', 'codemods', 'templates', 'schemas'].flatMap(filesBelow)];
+  const download = /\b(?:npx|dlx|bunx)(?! --no-install)(?: -\S+)* "?(?:outboxify|jscodeshift)/;
+  // The plan recognises the old spelling in order to replace it.
+  expect(files.filter((file) => download.test(readFileSync(file, 'utf8')))).toEqual(['src/plan/document.ts']);
 });
 
 function codemods(): readonly string[] {
