@@ -1,11 +1,12 @@
 import { chmodSync, cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import path from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { orderProject, safeProject } from '../cli/project.js';
 import { outboxify } from '../cli/run.js';
-import { commitAll, copyOfWorkTree, git, pack, run, userEnvironment } from '../pack/install.js';
+import { commitAll, copyOfWorkTree, git, npm, pack, run, userEnvironment } from '../pack/install.js';
 import { temporaryProject } from '../project.js';
 import { hasTool } from '../tool.js';
 import { findActionlint, runGitlabJob, runSteps, type JobResult, type Step } from './ci-runner.js';
@@ -32,7 +33,11 @@ beforeAll(async () => {
 afterAll(() => void database.close());
 
 /** Returns a repository whose main branch has no finding, depends on the tarball and has the generated job. */
-async function repositoryWith(provider: 'github' | 'gitlab', lockCommand: string | null): Promise<string> {
+async function repositoryWith(
+  provider: 'github' | 'gitlab',
+  lockCommand: string | null,
+  source = tarball,
+): Promise<string> {
   const devDependencies = lockCommand === null ? {} : { outboxify: 'file:vendor/outboxify.tgz' };
   const root = temporaryProject({
     ...safeProject,
@@ -40,7 +45,7 @@ async function repositoryWith(provider: 'github' | 'gitlab', lockCommand: string
     'outboxify.json': '{}\n',
     '.gitignore': 'node_modules\n.yarn\n.pnp.*\n',
   });
-  cpSync(tarball, path.join(root, 'vendor/outboxify.tgz'));
+  cpSync(source, path.join(root, 'vendor/outboxify.tgz'));
   if (lockCommand !== null) {
     const env = { ...userEnvironment, YARN_ENABLE_IMMUTABLE_INSTALLS: 'false' };
     const { code, stdout, stderr } = await run('sh', ['-c', lockCommand], { cwd: root, env });
@@ -51,6 +56,16 @@ async function repositoryWith(provider: 'github' | 'gitlab', lockCommand: string
   git(root, 'init', '--quiet', '--initial-branch=main');
   commitAll(root);
   return root;
+}
+
+/** Packs an outboxify that only starts this checkout's: it tests an install command without installing our dependencies. */
+async function packLauncher(): Promise<string> {
+  const folder = temporaryProject({
+    'package.json': JSON.stringify({ name: 'outboxify', version: '0.0.0', bin: 'start.mjs' }),
+    'start.mjs': `#!/usr/bin/env node\nawait import('${pathToFileURL('bin/outboxify.js').href}');\n`,
+  });
+  await npm(['pack'], folder);
+  return path.join(folder, 'outboxify-0.0.0.tgz');
 }
 
 /** Returns a fresh clone, on a branch of its own. */
@@ -181,7 +196,7 @@ describe.skipIf(!canRun)('the GitHub workflow', () => {
     { manager: 'Yarn 1', lock: 'npx --yes yarn@1 install --ignore-scripts --prefer-offline' },
     { manager: 'Yarn 4', lock: 'npx --yes --package @yarnpkg/cli-dist@4 yarn install --mode=update-lockfile' },
   ])('with $manager: installs from the lockfile and finds a regression', { timeout: slow }, async ({ lock }) => {
-    const clone = checkOut(await repositoryWith('github', lock));
+    const clone = checkOut(await repositoryWith('github', lock, await packLauncher()));
     await addRegression(clone);
     const result = await runWorkflow(clone, { env: stubGh([]).env });
     expectExit(result, 1);
