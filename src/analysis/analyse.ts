@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
 import { adapters } from '../adapters/registry.js';
-import { buildCatalog, generatedExports, pathExports } from '../adapters/catalog.js';
+import { buildCatalog, type Catalog, generatedExports, pathExports } from '../adapters/catalog.js';
 import type { Config } from '../core/config.js';
 import type { FunctionRef } from '../core/finding.js';
 import { isWithin, type Place, type Span } from '../core/place.js';
@@ -31,13 +31,16 @@ const TESTS =
 /** Wherever a test lies, it has this at its top: `describe('orders', () => …`. */
 const SUITE = /^(?:describe|it)\(['"`].{0,200},\s*(?:async\s*)?(?:function\s*)?\((?:done)?\)/m;
 
+/** The catalog is read-only, so every analysis of a process uses the same one. */
+let sharedCatalog: Catalog | undefined;
+
 /** Analyses a project: facts of every file, linked, run from every entry, and judged. Runs none of the project's code. */
 export function analyse(project: Workspace, config: Config, options: AnalyseOptions = {}): Analysis {
   const started = performance.now();
   const workspace = readingOnce(project);
   const files = workspace.files();
   const links = moduleLinks(workspace);
-  const catalog = buildCatalog(adapters);
+  const catalog = (sharedCatalog ??= buildCatalog(adapters));
   const sources = sourcesOf(files);
   // What only documentation or a test holds is no part of the service, unless that imports it.
   const isOfDocs = (file: string): boolean => file.startsWith('docs/') && basename(workspace.root) !== 'src';

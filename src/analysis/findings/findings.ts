@@ -358,15 +358,13 @@ function uniqueWrites(pairs: readonly Pair[], depth: number): Write[] {
 }
 
 function pathOf(stack: readonly CallNode[], depth: number): CallSite[] {
-  return stack
-    .slice(depth)
-    .map((call) => ({
-      file: call.span.file,
-      line: call.line,
-      function: call.caller.name,
-      span: call.span,
-      ...(call.bus === undefined ? {} : { bus: call.bus }),
-    }));
+  return stack.slice(depth).map((call) => ({
+    file: call.span.file,
+    line: call.line,
+    function: call.caller.name,
+    span: call.span,
+    ...(call.bus === undefined ? {} : { bus: call.bus }),
+  }));
 }
 
 function toPublish(

@@ -110,18 +110,16 @@ function problemOf(
   );
   if (nearest?.fault === null) {
     const own = role === 'outbox' ? modelIndex : modelUnique;
-    return strict
-      .slice(0, 1)
-      .map(({ message }) => ({
-        rule: own.id,
-        severity: own.severity,
-        subject: role,
-        object: file,
-        file,
-        line,
-        message: `${message} The next migration that ${orm} makes brings it in.`,
-        fix: 'Declare an index that is not unique.',
-      }));
+    return strict.slice(0, 1).map(({ message }) => ({
+      rule: own.id,
+      severity: own.severity,
+      subject: role,
+      object: file,
+      file,
+      line,
+      message: `${message} The next migration that ${orm} makes brings it in.`,
+      fix: 'Declare an index that is not unique.',
+    }));
   }
   const [rule, wanted, effect, fix] =
     role === 'outbox'
