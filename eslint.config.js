@@ -7,7 +7,9 @@ const sizes = {
 };
 
 export default tseslint.config(
-  { ignores: ['dist/', 'node_modules/', 'fixtures/', 'templates/', 'coverage/', 'demo/', 'bench/'] },
+  { ignores: ['dist/', 'fixtures/', 'coverage/', 'demo/'] },
+  // These two were written before bench/ and templates/ were linted.
+  { ignores: ['bench/faults/run.mjs', 'templates/outbox/relay/create-relay.ts'] },
   js.configs.recommended,
   ...tseslint.configs.recommended,
   {
