@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // Breaks producers, relays, consumers, databases and the broker at every point that matters, while events flow, and counts what was
 // lost, had its effect twice, or is stuck:
-//   npm run build && node bench/faults.mjs             50 runs of 10,000 events, each point with each database and broker; takes a while
+//   npm run test-tools && node bench/faults.mjs        50 runs of 10,000 events, each point with each database and broker; takes a while
 //   node bench/faults.mjs --quick                      a few runs of 300 events, all at once
 //   node bench/faults.mjs --point relay --runs 4 --events 2000 --database mariadb --seed 7
 //   node bench/faults.mjs --write                      puts the table into docs/performance.md, too

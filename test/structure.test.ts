@@ -117,20 +117,26 @@ test('there are modules to look at', () => {
   expect(modules.length).toBeGreaterThan(50);
 });
 
-test.each(modules)('$file depends on what is below it only', ({ file, imports }) => {
-  const layer = layerOf(file);
-  const allowed = layers[layer];
-  if (!allowed) throw new Error(`no layer: ${file}`);
-  const reached = imports
-    .filter((specifier) => specifier.startsWith('.'))
-    .map((specifier) => path.posix.join(path.posix.dirname(file), specifier));
-  expect(reached.filter((target) => layerOf(target) !== layer && !allowed.includes(layerOf(target)))).toEqual([]);
+test('every module depends only on the layers below it', () => {
+  expect(modules.filter(({ file }) => layers[layerOf(file)] === undefined).map(({ file }) => file)).toEqual([]);
+  const violations = modules.flatMap(({ file, imports }) => {
+    const allowed = [layerOf(file), ...(layers[layerOf(file)] ?? [])];
+    return imports
+      .filter((specifier) => specifier.startsWith('.'))
+      .map((specifier) => path.posix.join(path.posix.dirname(file), specifier))
+      .filter((target) => !allowed.includes(layerOf(target)))
+      .map((target) => `${file} imports ${target}`);
+  });
+  expect(violations).toEqual([]);
 });
 
-describe.each(reserved)('$why', ({ module, places }) => {
-  test.each(modules.filter(({ file }) => !places.test(file)))('$file', ({ imports }) => {
-    expect(imports.filter((specifier) => module.test(specifier))).toEqual([]);
-  });
+test.each(reserved)('$why', ({ module, places }) => {
+  const violations = modules
+    .filter(({ file }) => !places.test(file))
+    .flatMap(({ file, imports }) =>
+      imports.filter((name) => module.test(name)).map((name) => `${file} imports ${name}`),
+    );
+  expect(violations).toEqual([]);
 });
 
 describe.each(reservedCalls)('$why', ({ text, places }) => {

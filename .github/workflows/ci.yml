@@ -4,11 +4,14 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: '17 3 * * 1'
+  workflow_dispatch:
 
 permissions: {}
 
 concurrency:
-  group: ci-${{ github.ref }}
+  group: ci-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
@@ -32,6 +35,22 @@ jobs:
       # PostgreSQL and Docker are there; these are not, and the tests have no image of them.
       - run: sudo apt-get update -qq && sudo apt-get install -y -qq --no-install-recommends pgbouncer prometheus php-cli php-pgsql php-mysql php-sqlite3 php-xml php-doctrine-orm php-doctrine-annotations php-symfony-cache php-symfony-doctrine-bridge php-symfony-uid
       - run: .ci/run
+
+  long:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: '22'
+          cache: npm
+      - run: npm ci && npm run test:long
 
   demo:
     runs-on: ubuntu-latest
@@ -66,5 +85,4 @@ jobs:
           node-version: '22'
           cache: npm
       - run: npm ci
-      - run: npm run build
-      - run: npx vitest run test/plan test/core test/report test/workspace test/scan test/pack
+      - run: npm test -- test/plan test/core test/report test/workspace test/scan test/pack

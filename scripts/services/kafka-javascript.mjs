@@ -1,6 +1,5 @@
-// Finds or builds Confluent's client of Kafka, which is no dependency: where its binary can't be fetched, it takes minutes to build.
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
+// Finds or builds Confluent's client of Kafka, of which test/tools has only the types: where its binary can't be fetched, it takes minutes to build.
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { canInstallPackages, installPackages, run } from './system.mjs';
@@ -13,21 +12,17 @@ const modules = fileURLToPath(new URL('../../node_modules', import.meta.url));
 /** Answers the folder of the package, which can be imported then. */
 export async function findKafkaJavascript() {
   const place = path.join(modules, name);
-  if (!isThere()) {
+  if (!(await loads(place))) {
     const tool = await keptTool(`kafka-javascript-${version}-${process.platform}-${process.arch}-${process.versions.modules}`, build);
     mkdirSync(path.dirname(place), { recursive: true });
+    rmSync(place, { force: true });
     symlinkSync(path.join(tool, 'node_modules', name), place);
   }
   return { url: place, stop: async () => {} };
 }
 
-function isThere() {
-  try {
-    createRequire(import.meta.url).resolve(name);
-    return true;
-  } catch {
-    return false;
-  }
+function loads(folder) {
+  return run(process.execPath, ['--require', folder, '--eval', '']).then(() => true, () => false);
 }
 
 /** With the system's libraries: those that it would build by itself are fetched from elsewhere. */

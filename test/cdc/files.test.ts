@@ -2,7 +2,7 @@ import { parse } from 'yaml';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { runRelay } from '../../src/cli/relay/index.js';
 import { temporaryProject } from '../project.js';
-import { kafkaProject, writeConnector } from './connector.js';
+import { kafkaProject, writeConnector } from './project.js';
 
 interface Connector {
   readonly name: string;

@@ -13,7 +13,8 @@ import { Ajv2020 } from 'ajv/dist/2020.js';
 import { describe, expect, test } from 'vitest';
 import { temporaryProject } from '../project.js';
 import { orderProject, safeProject, subscriberSource } from './project.js';
-import { outboxify } from './run.js';
+import { outboxify } from './in-process.js';
+import { outboxify as asProcess } from './run.js';
 
 const isRoot = process.getuid?.() === 0;
 /** A user that may write nowhere; only root can become it. */
@@ -179,7 +180,7 @@ describe('bad input is exit code 2 with a clear error, and writes nothing', () =
   test('a read-only folder: init says so and leaves nothing behind', async () => {
     const root = temporaryProject(orderProject);
     chmodSync(root, 0o555);
-    const result = await outboxify(['init'], { cwd: root, uid: nobody });
+    const result = await asProcess(['init'], { cwd: root, uid: nobody });
     chmodSync(root, 0o755);
     expect(result).toMatchObject({
       code: 2,
@@ -192,7 +193,7 @@ describe('bad input is exit code 2 with a clear error, and writes nothing', () =
     const root = temporaryProject({ ...orderProject, 'src/secret.ts': 'export {};' });
     chmodSync(root, 0o755);
     chmodSync(path.join(root, 'src/secret.ts'), 0o000);
-    const result = await outboxify(['scan'], { cwd: root, uid: nobody });
+    const result = await asProcess(['scan'], { cwd: root, uid: nobody });
     expect(result).toMatchObject({ code: 1, stdout: expect.stringContaining('Passed over: src/secret.ts (EACCES).') });
   });
 });
@@ -251,7 +252,7 @@ describe('what could not be read is no clean result', () => {
     symlinkSync('nowhere.ts', path.join(root, 'src/gone.ts'));
     chmodSync(root, 0o755);
     chmodSync(path.join(root, 'src/locked'), 0o000);
-    const { code, stdout } = await outboxify(['check'], { cwd: root, uid: nobody });
+    const { code, stdout } = await asProcess(['check'], { cwd: root, uid: nobody });
     chmodSync(path.join(root, 'src/locked'), 0o755);
     expect(code).toBe(1);
     expect(stdout).toContain('src/gone.ts:1  file-not-read');
@@ -393,7 +394,7 @@ describe('an output that ends early', () => {
     [safeProject, 0],
   ])('a reader that has gone away changes no exit code', async (files, code) => {
     for (const args of [['scan', '--format', 'json'], ['scan'], ['check']])
-      expect(await outboxify(args, { cwd: temporaryProject(files), output: 'closed' })).toEqual({
+      expect(await asProcess(args, { cwd: temporaryProject(files), output: 'closed' })).toEqual({
         code,
         stdout: '',
         stderr: '',
@@ -402,7 +403,7 @@ describe('an output that ends early', () => {
 
   test.skipIf(!existsSync('/dev/full'))('a full disk is an error, not a finding', async () => {
     const full = openSync('/dev/full', 'w');
-    const result = await outboxify(['scan'], { cwd: temporaryProject(orderProject), output: full });
+    const result = await asProcess(['scan'], { cwd: temporaryProject(orderProject), output: full });
     closeSync(full);
     expect(result).toEqual({
       code: 2,
@@ -556,7 +557,7 @@ export async function load(url, context, next) { appendFileSync(${JSON.stringify
     path.join(root, 'hook/register.mjs'),
     "import { register } from 'node:module';\nregister('./hook.mjs', import.meta.url);\n",
   );
-  const result = await outboxify(['scan', 'src'], {
+  const result = await asProcess(['scan', 'src'], {
     cwd: root,
     env: { NODE_OPTIONS: `--import=${path.join(root, 'hook/register.mjs')}` },
   });

@@ -5,7 +5,7 @@ import { Ajv2020 } from 'ajv/dist/2020.js';
 import { expect, test } from 'vitest';
 import { temporaryProject } from '../project.js';
 import { orderProject, subscriberSource } from './project.js';
-import { outboxify } from './run.js';
+import { outboxify } from './in-process.js';
 
 const validate = new Ajv2020({ allErrors: true }).compile<{
   outcome: string;

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { temporaryProject } from '../project.js';
 import { validateSarif } from '../report/sarif-schema.js';
 import { orderProject, safeProject } from './project.js';
-import { outboxify } from './run.js';
+import { outboxify } from './in-process.js';
 
 const validate = new Ajv2020({ allErrors: true }).compile(
   JSON.parse(readFileSync('schemas/check.schema.json', 'utf8')),

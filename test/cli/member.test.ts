@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { temporaryProject } from '../project.js';
-import { outboxify } from './run.js';
+import { outboxify } from './in-process.js';
 
 /** An application whose every write and publish is in a library: one by tsconfig paths, one by its package's name. */
 const files: Readonly<Record<string, string>> = {

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { temporaryProject } from '../project.js';
 import { orderProject, safeProject, subscriberSource } from './project.js';
-import { outboxify } from './run.js';
+import { outboxify } from './in-process.js';
 
 const project = { ...orderProject, 'src/mail.controller.ts': subscriberSource };
 const read = (root: string, file: string): string => readFileSync(path.join(root, file), 'utf8');

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { temporaryProject } from '../project.js';
-import { outboxify } from './run.js';
+import { outboxify } from './in-process.js';
 
 const service = (write: string): string => `import { ClientProxy } from '@nestjs/microservices';
 

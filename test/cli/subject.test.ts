@@ -3,7 +3,7 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 import { temporaryProject } from '../project.js';
 import { orderProject, subscriberSource } from './project.js';
-import { outboxify } from './run.js';
+import { outboxify } from './in-process.js';
 
 /** Handlers without a name, two of which publish the same event. */
 const routes = `import { Router } from 'express';

@@ -46,12 +46,7 @@ interface Case {
   readonly isListed?: true;
 }
 
-async function project({
-  major,
-  dialect,
-  form,
-  isListed,
-}: Case): Promise<{
+async function project({ major, dialect, form, isListed }: Case): Promise<{
   root: string;
   at: Target;
   compile: () => void;

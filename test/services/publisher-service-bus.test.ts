@@ -54,14 +54,12 @@ class FakeServiceBus {
       if (message === undefined) return;
       if (entity === '$cbs') {
         delivery?.accept();
-        replies
-          .get(connection)
-          ?.send({
-            correlation_id: String(message.message_id),
-            to: String(message.reply_to),
-            application_properties: { 'status-code': 202, 'status-description': 'Accepted' },
-            body: undefined,
-          });
+        replies.get(connection)?.send({
+          correlation_id: String(message.message_id),
+          to: String(message.reply_to),
+          application_properties: { 'status-code': 202, 'status-description': 'Accepted' },
+          body: undefined,
+        });
       } else if (refusedMessages[entity] !== undefined) {
         delivery?.reject(refusedMessages[entity]);
       } else {

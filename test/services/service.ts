@@ -48,7 +48,7 @@ export async function service(
     | 'jest',
 ): Promise<Service> {
   try {
-    return { available: true, url: (await askPatiently(`/${name}`)).url };
+    return { available: true, url: (await askPatiently(`/${name === 'postgres' ? inject('postgres') : name}`)).url };
   } catch (error) {
     if (process.env['CI'] === 'true') throw error;
     console.warn(`\nSKIPPED: these tests need ${name}. ${error instanceof Error ? error.message : String(error)}\n`);

@@ -6,6 +6,8 @@ declare module 'vitest' {
   export interface ProvidedContext {
     /** Address of the process that owns the services of this test run. */
     readonly keeper: string;
+    /** Which PostgreSQL the suite uses: the embedded one needs nothing but npm. */
+    readonly postgres: 'postgres' | 'postgres-embedded';
   }
 }
 

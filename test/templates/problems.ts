@@ -1,11 +1,27 @@
 import path from 'node:path';
 import ts from 'typescript';
 
+/** The typings of packages are most of a program, so they are parsed once for each set of options. */
+const typings = new Map<string, ts.SourceFile | undefined>();
+
+function hostFor(options: ts.CompilerOptions): ts.CompilerHost {
+  const host = ts.createCompilerHost(options);
+  return {
+    ...host,
+    getSourceFile(file, how) {
+      if (!/\.d\.[cm]?ts$/.test(file)) return host.getSourceFile(file, how);
+      const key = JSON.stringify([file, how, options.module, options.moduleResolution, options.strict]);
+      if (!typings.has(key)) typings.set(key, host.getSourceFile(file, how));
+      return typings.get(key);
+    },
+  };
+}
+
 /** What the compiler has against a project, by its tsconfig.json. */
 export function problemsOf(root: string): string[] {
   const { config } = ts.readConfigFile(path.join(root, 'tsconfig.json'), ts.sys.readFile) as { config: unknown };
   const { options, fileNames, errors } = ts.parseJsonConfigFileContent(config, ts.sys, root);
-  const program = ts.createProgram(fileNames, options);
+  const program = ts.createProgram(fileNames, options, hostFor(options));
   return [...errors, ...ts.getPreEmitDiagnostics(program)].map((problem) => {
     const line =
       problem.file && problem.start !== undefined

@@ -3,10 +3,10 @@ import path from 'node:path';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { orderProject, subscriberSource } from '../cli/project.js';
-import { outboxify } from '../cli/run.js';
+import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
-import { connectWithTables } from './generated-tables.js';
-import { freshDatabase } from './service.js';
+import { connectWithTables } from '../services/generated-tables.js';
+import { freshDatabase } from '../services/service.js';
 
 const database = await freshDatabase();
 const reader = `reader_${database.name}`;

@@ -11,7 +11,8 @@ import { integrationEvent } from '../../templates/outbox/integration-event.js';
 import { insertRows } from '../../templates/outbox/rows.mysql.js';
 import { eventually } from '../services/relay-kit.js';
 import { kafkaConnect, service } from '../services/service.js';
-import { change, createConnector, kafkaProject, statementsOf, subscribe, writeConnector } from './connector.js';
+import { kafkaProject, writeConnector } from '../cdc/project.js';
+import { change, createConnector, statementsOf, subscribe } from './connector.js';
 
 const [kafka, connectors] = [await service('kafka'), await service('connect')];
 const databases = [

@@ -11,7 +11,7 @@ import { renderConnectorFiles } from '../../src/templates/connector.js';
 import { renderDeploymentFiles } from '../../src/templates/deployment.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { temporaryProject } from '../project.js';
-import { service } from '../services/service.js';
+import { service } from './service.js';
 
 const promtool = await service('promtool');
 const orders: ServiceConfig = {

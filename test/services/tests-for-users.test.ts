@@ -5,8 +5,8 @@ import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { runMigration } from '../../src/cli/migration/index.js';
 import { runUpdate } from '../../src/cli/update/index.js';
 import { temporaryProject } from '../project.js';
-import { connectWithTables } from '../services/generated-tables.js';
-import { freshDatabase, service } from '../services/service.js';
+import { connectWithTables } from './generated-tables.js';
+import { freshDatabase, service } from './service.js';
 
 const database = await freshDatabase();
 const jestTool = await service('jest');

@@ -11,7 +11,8 @@ import { store } from '../../templates/outbox/store.js';
 import { connect, connectWithTables } from '../services/generated-tables.js';
 import { createTestRelay, eventually, fakePublisher, type StartedRelay } from '../services/relay-kit.js';
 import { kafkaConnect, service } from '../services/service.js';
-import { change, createConnector, kafkaProject, statementsOf, subscribe, writeConnector } from './connector.js';
+import { kafkaProject, writeConnector } from '../cdc/project.js';
+import { change, createConnector, statementsOf, subscribe } from './connector.js';
 
 const [postgres, kafka, connectors] = [
   await service('postgres-logical'),

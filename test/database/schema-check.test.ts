@@ -7,7 +7,7 @@ import { checkDatabase, checkUrl } from '../../src/schema/check.js';
 import { withConnection, type DatabaseConnection } from '../../src/schema/connection.js';
 import { createStatements } from '../../src/schema/create.js';
 import { inboxTable, outboxTable } from '../../src/schema/tables.js';
-import { freshDatabase } from './service.js';
+import { freshDatabase } from '../services/service.js';
 
 const database = await freshDatabase();
 const directory = path.resolve('fixtures/schema/postgresql');

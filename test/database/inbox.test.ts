@@ -4,8 +4,8 @@ import type { DataSource } from 'typeorm';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { inboxMetrics } from '../../templates/outbox/inbox-metrics.js';
 import { isFirstDelivery } from '../../templates/outbox/inbox.js';
-import { connectWithTables } from './generated-tables.js';
-import { freshDatabase } from './service.js';
+import { connectWithTables } from '../services/generated-tables.js';
+import { freshDatabase } from '../services/service.js';
 
 const database = await freshDatabase();
 const consumer = 'payments.PaymentsController.onOrderPlaced';

@@ -7,16 +7,9 @@ import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { inboxMetrics } from '../../templates/outbox/inbox-metrics.js';
 import { isFirstDelivery } from '../../templates/outbox/inbox.js';
 import { serveMonitoring } from '../../templates/outbox/relay/monitoring.js';
-import { connectWithTables } from '../services/generated-tables.js';
-import {
-  createTestRelay,
-  eventually,
-  fakePublisher,
-  freePort,
-  statusCounts,
-  storeEvents,
-} from '../services/relay-kit.js';
-import { freshDatabase, prometheusOf, service } from '../services/service.js';
+import { connectWithTables } from './generated-tables.js';
+import { createTestRelay, eventually, fakePublisher, freePort, statusCounts, storeEvents } from './relay-kit.js';
+import { freshDatabase, prometheusOf, service } from './service.js';
 import { service as ledger } from '../templates/render.js';
 
 interface Dashboard {

@@ -2,8 +2,8 @@ import type { DataSource, EntityManager } from 'typeorm';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { integrationEvent } from '../../templates/outbox/integration-event.js';
 import { store } from '../../templates/outbox/store.js';
-import { connectWithTables, outboxRows } from './generated-tables.js';
-import { freshDatabase } from './service.js';
+import { connectWithTables, outboxRows } from '../services/generated-tables.js';
+import { freshDatabase } from '../services/service.js';
 
 const database = await freshDatabase();
 const entry = { type: 'order.placed', aggregateType: 'Order', aggregateId: 7 };

@@ -1,8 +1,8 @@
 import type { DataSource } from 'typeorm';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { claimRows, holdAtMost, isAnyDue, readOrder, sampleRows } from '../../templates/outbox/relay/rows.js';
-import { connectWithTables } from './generated-tables.js';
-import { freshDatabase } from './service.js';
+import { connectWithTables } from '../services/generated-tables.js';
+import { freshDatabase } from '../services/service.js';
 
 const database = await freshDatabase();
 const cutOverAt = new Date('2020-01-01T00:00:00Z');

@@ -10,9 +10,8 @@ import { defaultTables } from '../../src/schema/tables.js';
 import type { CodeStyle } from '../../src/templates/code-style.js';
 import type { RelayLeader } from '../../src/templates/leaders.js';
 import { relayTransports, type RelayTransport } from '../../src/templates/publishers.js';
-import { service } from '../services/service.js';
-import { problemsOf, strict } from './problems.js';
-import { renderAll, renderStandalone, renderTestsOf } from './render.js';
+import { problemsOf, strict } from '../templates/problems.js';
+import { renderAll, renderStandalone, renderTestsOf } from '../templates/render.js';
 
 const repository = fileURLToPath(new URL('../..', import.meta.url));
 const cache = path.join(repository, 'node_modules', '.cache');
@@ -45,9 +44,6 @@ export declare class ClientNats extends ClientProxy {
 }
 `;
 const newestMajors = { paths: { typeorm: ['../../../typeorm-1'], ioredis: ['../../../ioredis-6'] } };
-
-const confluent = await service('kafka-javascript');
-const everyTransport = relayTransports.filter((transport) => transport !== 'confluent' || confluent.available);
 
 interface Case {
   readonly name: string;
@@ -116,14 +112,14 @@ const cases: readonly Case[] = [
     name: 'CommonJS with every broker',
     compilerOptions: nestStarter,
     style: { importExtension: '', quotes: 'single' },
-    transports: everyTransport.filter((transport) => transport !== 'nats-io'),
+    transports: relayTransports.filter((transport) => transport !== 'nats-io'),
     leaders: ['redis'],
   },
   {
     name: 'ESM by Node with every broker',
     compilerOptions: nodeEsm,
     style: { importExtension: '.js', quotes: 'double' },
-    transports: everyTransport,
+    transports: relayTransports,
     esm: true,
     traceparent: true,
     leaders: ['ioredis', 'etcd'],
@@ -233,7 +229,7 @@ describe('the generated code', () => {
         esm,
         compilerOptions: besideJavaScript,
         orms: ['pg', 'sequelize', 'mysql2'],
-        transports: everyTransport.filter((transport) => transport !== 'nest'),
+        transports: relayTransports.filter((transport) => transport !== 'nest'),
       });
       writeFileSync(
         path.join(root, 'pg-postgresql/source/app.js'),
@@ -275,7 +271,7 @@ describe('the generated code', () => {
   });
 
   it('passes them for every broker', async () => {
-    const project = cases.find(({ transports }) => transports === everyTransport);
+    const project = cases.find(({ transports }) => transports === relayTransports);
     if (project === undefined) throw new Error('no case');
     const { count, problems } = await lint([`${place(project, 'lint-brokers')}/source/outbox/relay/*.ts`]);
     expect(count).toBeGreaterThan(30);

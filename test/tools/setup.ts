@@ -1,0 +1,3 @@
+import { installTestTools } from '../../scripts/test-tools.mjs';
+
+export default installTestTools;
