@@ -7,8 +7,6 @@ import { fromCondaForge } from './conda-forge.mjs';
 import { startContainer, startProgram } from './program.mjs';
 import { findExecutable, freePort } from './system.mjs';
 
-const { MongoClient } = createRequire(new URL('../../test/tools/mongodb-7/package.json', import.meta.url))('mongodb');
-
 /** The server that tests share. */
 export async function startMongodb(directory) {
   const given = process.env.OUTBOXIFY_TEST_MONGODB_URL;
@@ -38,6 +36,8 @@ const withReplicaSet = (server) => ({ ...server, url: `${server.url}/?replicaSet
 
 /** Makes a replica set of the one server; rejects until it takes writes. */
 async function initiate(port) {
+  // Loaded here: `npm test` runs without the packages of test/tools.
+  const { MongoClient } = createRequire(new URL('../../test/tools/mongodb-7/package.json', import.meta.url))('mongodb');
   const client = new MongoClient(`mongodb://127.0.0.1:${port}/?directConnection=true`, { serverSelectionTimeoutMS: 1000 });
   try {
     const admin = client.db('admin');

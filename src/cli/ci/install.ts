@@ -1,6 +1,5 @@
-import { existsSync, readFileSync } from 'node:fs';
-import path from 'node:path';
 import type { Reason } from '../../core/outcome.js';
+import { readLargeFile } from '../../workspace/folder.js';
 import { parseLooseJson, toObject } from '../../workspace/json.js';
 
 /** How a CI job gets the project's copy of outboxify. */
@@ -37,14 +36,13 @@ export const dependencyGuard: readonly string[] = [
 
 /** Reads the package manager and the source of outboxify from the project's manifest and lockfile. */
 export function readInstallation(root: string): Installation {
-  const read = (file: string): string | null =>
-    existsSync(path.join(root, file)) ? readFileSync(path.join(root, file), 'utf8') : null;
+  const read = (file: string): string | null => readLargeFile(root, file);
   const manifestText = read('package.json');
   const manifest = toObject(parseLooseJson(manifestText ?? '{}'));
   const [, declared, version] = /^(npm|pnpm|yarn)@(\d+\.\d+\.\d+)/.exec(String(manifest['packageManager'])) ?? [];
   const candidates = managers.filter(({ name }) => declared === undefined || name === declared);
   const manager =
-    candidates.find(({ lockfile }) => existsSync(path.join(root, lockfile))) ??
+    candidates.find(({ lockfile }) => read(lockfile) !== null) ??
     candidates.find(({ name }) => name === declared) ??
     npm;
   const lock = read(manager.lockfile);
@@ -133,7 +131,7 @@ function findWarnings(
   if (/^(?:(?:git\+)?file:|link:)?(?:\/|~\/|\.\.\/|[A-Za-z]:[\\/])/.test(source))
     return warning(
       'local-dependency',
-      `package.json takes outboxify from '${source}', which is outside the repository, so a CI runner will not find it. Copy the tarball into the repository, run '${add}', ${finish}.`,
+      `package.json takes outboxify from '${source}', which is outside the repository, so a CI runner will not find it. Copy the tarball into the repository, install it from there, ${finish}.`,
     );
   return [];
 }
