@@ -9,6 +9,7 @@ import { resolveServices, serviceOf } from '../workspace/services.js';
 import type { Workspace } from '../workspace/workspace.js';
 import type { ConsumerFigures, Figures, OutboxFigures } from '../schema/operations/figures.js';
 import { handlersOf, type HandlerState } from './handlers.js';
+import { findUnconfirmedRoutes, type UnconfirmedRoute } from './unconfirmed-routes.js';
 
 /** What the code of a service shows of one table. */
 export interface TableFacts {
@@ -23,6 +24,7 @@ export interface ServiceFacts {
   readonly outbox: TableFacts;
   readonly inbox: TableFacts;
   readonly hasRelay: boolean;
+  readonly unconfirmedRoutes: readonly UnconfirmedRoute[];
   /** Its handlers with a dual write or an outbox. */
   readonly handlers: readonly HandlerState[];
   readonly subscribers: readonly Subscriber[];
@@ -61,6 +63,7 @@ export function factsOf({ workspace, config, result, evidence, figures = new Map
       outbox: tableFacts(workspace, config, { service, role: 'outbox', file: 'store.ts' }),
       inbox: tableFacts(workspace, config, { service, role: 'inbox', file: 'inbox.ts' }),
       hasRelay: workspace.files().some((file) => isInFolder(file, joinPath(service.outbox, 'relay'))),
+      unconfirmedRoutes: findUnconfirmedRoutes(workspace, service),
       handlers: handlers.filter((handler) => handler.service === service.name),
       subscribers: result.subscribers.filter(({ file }) => serviceOf(services, file)?.name === service.name),
     })),

@@ -6,6 +6,7 @@ import { hasInboxCodemod } from '../rewrite/supported.js';
 import { consumerFigures, cutOverOf, outboxFigures, serviceFacts, type ProjectFacts } from './facts.js';
 import type { HandlerState } from './handlers.js';
 import { gateReason } from './reasons.js';
+import { toUnconfirmedReasons } from './unconfirmed-routes.js';
 
 export type GateId =
   /** The service has the outbox's code and its migration. */
@@ -17,7 +18,9 @@ export type GateId =
   /** Rows that the legacy publish has delivered are marked. */
   | 'cut-over'
   /** The relay keeps up, nothing has failed, and inboxes have turned copies away. */
-  | 'relay-stable';
+  | 'relay-stable'
+  /** The transport confirms each message. Listed only where it is not met. */
+  | 'confirmed-delivery';
 
 export interface Gate {
   readonly id: GateId;
@@ -32,7 +35,17 @@ export const largestLagSeconds = 60;
 /** What must hold before a handler goes to a stage. */
 export function gatesFor(stage: Exclude<Stage, 'legacy'>, handler: HandlerState, facts: ProjectFacts): readonly Gate[] {
   if (stage === 'dual-publish') return [outboxTable(handler.service, facts)];
-  return [inboxes(handler, facts), cutOver(handler.service, facts), relayStable(handler, facts)];
+  return [
+    inboxes(handler, facts),
+    cutOver(handler.service, facts),
+    relayStable(handler, facts),
+    ...confirmedDelivery(handler, facts),
+  ];
+}
+
+function confirmedDelivery({ service, events }: HandlerState, facts: ProjectFacts): readonly Gate[] {
+  const reasons = toUnconfirmedReasons(serviceFacts(facts, service)?.unconfirmedRoutes ?? [], events);
+  return reasons.length === 0 ? [] : [{ id: 'confirmed-delivery', title: 'a transport that confirms', reasons }];
 }
 
 /** The gate before the handler's next step; none when it has arrived. */

@@ -17,6 +17,8 @@ export const gateReasons = {
   'relay-lag': 'The oldest pending row waits longer than a relay that keeps up lets it.',
   'no-duplicates':
     'The inbox of a subscriber has turned no copy away. At dual-publish both paths deliver, so the messages of one of them do not arrive.',
+  'unconfirmed-transport':
+    "The event goes through a Nest client whose transport does not confirm that a message is stored: Redis Pub/Sub, core NATS, TCP, or a RabbitMQ queue that is not durable. The relay marks the row sent even if nobody receives it. Change the transport, or accept the risk with '--force <why>'.",
   'no-figures':
     'Nothing is known of how relay or inbox do: give the database, or record its figures. A record counts for a week.',
 } as const satisfies Record<string, string>;

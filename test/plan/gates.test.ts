@@ -349,7 +349,9 @@ describe('what comes next', () => {
 });
 
 test('every reason of a gate is documented, and every documented one is used', () => {
-  const source = ['gates', 'checklist'].map((name) => readFileSync(`src/plan/${name}.ts`, 'utf8')).join('');
+  const source = ['gates', 'checklist', 'unconfirmed-routes']
+    .map((name) => readFileSync(`src/plan/${name}.ts`, 'utf8'))
+    .join('');
   const used = new Set([...source.matchAll(/gateReason\(\s*'([a-z-]+)'/g)].map(([, code = '']) => code));
   expect([...used].filter((code) => code !== 'no-outbox').sort()).toEqual(Object.keys(gateReasons).sort());
 });

@@ -3,6 +3,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { runRelay } from '../../src/cli/relay/index.js';
+import { runStatus } from '../../src/cli/status/index.js';
 import type { ChangeOutcome } from '../../src/core/outcome.js';
 import { onlyRouteTypes } from '../../src/templates/route-types.js';
 import { temporaryProject } from '../project.js';
@@ -80,6 +81,20 @@ describe('outboxify relay', () => {
       { path: 'src/outbox/.generated.json', change: 'created' },
     ]);
     expect(await relayJson(cwd, { write: true })).toMatchObject({ outcome: 'nothing-to-do' });
+  });
+
+  it('warns, as status does, about a route whose transport confirms nothing', async () => {
+    const cwd = temporaryProject({
+      ...files,
+      'src/parcels.module.ts': `import { ClientsModule, Transport } from '@nestjs/microservices';
+        ClientsModule.register([{ name: 'PARCELS_CLIENT', transport: Transport.REDIS }]);
+        export class ParcelsModule {}`,
+    });
+    const warning = "'parcel.sent' goes through the Nest client 'PARCELS_CLIENT' over Redis Pub/Sub";
+    expect((await relay(cwd, { write: true })).text).toContain(warning);
+    const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+    await runStatus({ cwd, color: false, quiet: true });
+    expect(write.mock.calls.join('')).toContain(warning);
   });
 
   it('writes the relay for the application that is there, and units that carry its name', async () => {

@@ -6,6 +6,7 @@ import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import type { Subscriber } from '../../core/finding.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import { toolProject } from '../../migrations/choose.js';
+import { findUnconfirmedRoutes } from '../../plan/unconfirmed-routes.js';
 import { formatNewChanges } from '../../rewrite/source/format.js';
 import { isSameCode } from '../../rewrite/source/same-code.js';
 import { readRoutes, type RouteEntry } from '../../templates/routes.js';
@@ -45,6 +46,10 @@ export async function runRelay(options: RelayOptions): Promise<ExitCode> {
     outcome,
     service,
     passed: options.force ? reasons : [],
+    warnings: findUnconfirmedRoutes(context.workspace, service).map(({ message }) => ({
+      code: 'unconfirmed-transport',
+      message,
+    })),
     steps: generated?.steps ?? [],
     hasModule: (generated?.generated.module ?? null) !== null,
   });

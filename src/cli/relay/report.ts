@@ -1,5 +1,6 @@
 import type { ServiceConfig } from '../../core/config.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
+import { printable } from '../../report/text.js';
 import { joinPath } from '../../workspace/paths.js';
 import type { CommandContext } from '../context.js';
 import type { RelayOptions } from '../options.js';
@@ -10,6 +11,8 @@ export interface RelayResult {
   readonly service: ServiceConfig;
   /** Reasons that `--force` passed over. */
   readonly passed: readonly Reason[];
+  /** Limits of the relay's guarantees in this service. */
+  readonly warnings: readonly Reason[];
   /** What its brokers need. */
   readonly steps: readonly string[];
   /** Whether the relay can run in the application of Nest, too. */
@@ -20,10 +23,16 @@ export interface RelayResult {
 export function report(
   { out }: CommandContext,
   options: RelayOptions,
-  { outcome, service, passed, steps, hasModule }: RelayResult,
+  { outcome, service, passed, warnings, steps, hasModule }: RelayResult,
 ): void {
   if (options.format === 'json') {
-    out.print(JSON.stringify({ ...outcome, reasons: [...outcome.reasons, ...passed] }, null, 2));
+    out.print(
+      JSON.stringify(
+        { ...outcome, reasons: [...outcome.reasons, ...passed], ...(warnings.length === 0 ? {} : { warnings }) },
+        null,
+        2,
+      ),
+    );
     return;
   }
   for (const reason of passed) out.note(`Passed over (${options.force ?? ''}): ${reason.message}`);
@@ -36,10 +45,11 @@ export function report(
   else if (outcome.outcome === 'dry-run') out.print(outcome.patch);
   else for (const { path, change } of outcome.files) out.print(`${change}  ${path}`);
   for (const { code, message } of outcome.reasons) out.note(`  ${code}  ${message}`);
+  for (const { message } of warnings) out.print(`Warning: ${printable(message)}`);
   out.note(nextSteps({ outcome, service, steps, hasModule }));
 }
 
-function nextSteps({ outcome, service, steps, hasModule }: Omit<RelayResult, 'passed'>): string {
+function nextSteps({ outcome, service, steps, hasModule }: Omit<RelayResult, 'passed' | 'warnings'>): string {
   const lines = outcome.outcome === 'dry-run' ? ["Run it again with '--write' to have these files."] : [];
   const numbered = [
     ...steps,

@@ -44,6 +44,7 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
               : `${String(cutOver.details['instant'] ?? cutOver.recordedAt)}, by ${printable(cutOver.by)}`,
           ),
         ]),
+    ...service.unconfirmedRoutes.map(({ message }) => line('warning', printable(message))),
     ...(service.subscribers.length === 0
       ? []
       : [
@@ -108,12 +109,13 @@ export function toJsonStatus(progress: Progress): object {
   return {
     schemaVersion: 1,
     tool: { name: 'outboxify', version: version() },
-    services: facts.services.map(({ config, outbox, inbox, hasRelay }) => ({
+    services: facts.services.map(({ config, outbox, inbox, hasRelay, unconfirmedRoutes }) => ({
       name: config.name,
       root: config.root,
       outbox,
       inbox,
       relay: hasRelay,
+      ...(unconfirmedRoutes.length === 0 ? {} : { unconfirmedRoutes }),
       cutOver: cutOverOf(facts, config.name)?.details['instant'] ?? null,
       figures: facts.figures.get(config.name) ?? null,
     })),

@@ -1,0 +1,137 @@
+import type { ServiceConfig } from '../core/config.js';
+import type { Reason } from '../core/outcome.js';
+import { ts } from '../core/typescript.js';
+import { findIn, unwrap, walk } from '../rewrite/source/ast.js';
+import { projectOf, type Declared, type Project } from '../rewrite/source/project.js';
+import { findDeclaration, findReachableNodes, propertyNameOf } from '../rewrite/source/reachable.js';
+import { joinPath } from '../workspace/paths.js';
+import type { Workspace } from '../workspace/workspace.js';
+import { gateReason } from './reasons.js';
+
+/** A route through a Nest client on which `sent` does not prove that a broker has stored the message. */
+export interface UnconfirmedRoute {
+  /** Message type. */
+  readonly type: string;
+  /** False if the code does not show the client's transport. Such a route is reported but blocks no gate. */
+  readonly isCertain: boolean;
+  readonly message: string;
+}
+
+/** What each transport without a confirmation does instead, by its name in Nest's `Transport`. */
+const weaknesses: Readonly<Record<string, string>> = {
+  REDIS: 'Redis Pub/Sub, which drops a message when no subscriber is connected',
+  NATS: 'core NATS, which drops a message when no subscriber is connected',
+  TCP: 'TCP, which acknowledges nothing',
+  GRPC: 'gRPC, which has no events',
+};
+const confirming: readonly string[] = ['RMQ', 'KAFKA', 'MQTT'];
+
+/** Returns the routes of a service whose Nest client cannot confirm a message, or whose transport is unknown. */
+export function findUnconfirmedRoutes(workspace: Workspace, service: ServiceConfig): readonly UnconfirmedRoute[] {
+  const project = projectOf(workspace);
+  return findNestRoutes(project, joinPath(service.outbox, 'routes.ts')).flatMap(({ type, token }) => {
+    const nodes = findRegistrations(project, service, token).flatMap((each) => findReachableNodes(project, each));
+    const transports = nodes.flatMap(({ node }) => transportOf(node) ?? []);
+    const weakness = findWeakness(transports, nodes);
+    if (weakness === null && transports.some((name) => confirming.includes(name))) return [];
+    const message =
+      weakness === null
+        ? `'${type}' goes through the Nest client '${token}', whose transport the code does not show. Only RabbitMQ, Kafka and MQTT confirm a message; on any other transport a row can be marked sent and its event lost.`
+        : `'${type}' goes through the Nest client '${token}' over ${weakness}: a row can be marked sent and its event lost. Use a durable RabbitMQ queue, Kafka or MQTT, or a route to Redis Streams or NATS JetStream.`;
+    return [{ type, isCertain: weakness !== null, message }];
+  });
+}
+
+/** Returns why a handler of these events may not go to outbox-only. */
+export function toUnconfirmedReasons(
+  routes: readonly UnconfirmedRoute[],
+  events: readonly string[],
+): readonly Reason[] {
+  return routes
+    .filter(({ type, isCertain }) => isCertain && events.includes(type))
+    .map(({ message }) => gateReason('unconfirmed-transport', message));
+}
+
+function findNestRoutes(project: Project, file: string): readonly { readonly type: string; readonly token: string }[] {
+  const source = project.source(file);
+  const routes: { readonly type: string; readonly token: string }[] = [];
+  if (source === null) return routes;
+  walk(source, (node) => {
+    const route = ts.isPropertyAssignment(node) ? unwrap(node.initializer) : null;
+    const type = propertyNameOf(node);
+    if (type === null || route === null || !ts.isObjectLiteralExpression(route)) return;
+    const [transport, client] = [valueOf(route, 'transport'), valueOf(route, 'client')];
+    if (transport !== null && client !== null && tokenOf(project, file, transport) === 'nest')
+      routes.push({ type, token: tokenOf(project, file, client) });
+  });
+  return routes;
+}
+
+/** Returns the `{ name }` entries of ClientsModule and the `{ provide }` providers for a token, preferring the service's own. */
+function findRegistrations(project: Project, service: ServiceConfig, token: string): readonly Declared<ts.Node>[] {
+  const search = (root: string): readonly Declared<ts.Node>[] => {
+    const found: Declared<ts.Node>[] = [];
+    for (const file of new Set(
+      ['Client', 'Transport', 'provide'].flatMap((word) => project.filesMentioning(word, root)),
+    )) {
+      const source = /\.(?:spec|test|e2e-spec)\.\w+$/.test(file) ? null : project.source(file);
+      if (source === null) continue;
+      walk(source, (node) => {
+        const key = ts.isObjectLiteralExpression(node) ? (valueOf(node, 'provide') ?? valueOf(node, 'name')) : null;
+        const name = ts.isClassDeclaration(node) ? node.name?.text : key === null ? null : tokenOf(project, file, key);
+        if (name === token) found.push({ file, node });
+      });
+    }
+    return found;
+  };
+  const own = search(service.root);
+  return own.length > 0 || service.root === '.' ? own : search('.');
+}
+
+/** Returns the string that a token stands for, or its source text if it is a symbol or a class. */
+function tokenOf(project: Project, file: string, expression: ts.Expression): string {
+  const node = unwrap(expression);
+  if (ts.isStringLiteralLike(node)) return node.text;
+  const owner = ts.isPropertyAccessExpression(node) ? node.expression : node;
+  const declared = ts.isIdentifier(owner) ? findDeclaration(project, file, owner.text)?.node : undefined;
+  const isMember = (each: ts.Node): boolean =>
+    hasInitializer(each) && ts.isPropertyAccessExpression(node) && each.name.getText() === node.name.text;
+  const holder = declared === undefined || owner === node ? declared : findIn(declared, isMember);
+  const value = holder !== undefined && hasInitializer(holder) ? holder.initializer : undefined;
+  const literal = value === undefined ? null : unwrap(value);
+  return literal !== null && ts.isStringLiteralLike(literal) ? literal.text : node.getText();
+}
+
+function hasInitializer(node: ts.Node): node is ts.VariableDeclaration | ts.EnumMember | ts.PropertyAssignment {
+  return ts.isVariableDeclaration(node) || ts.isEnumMember(node) || ts.isPropertyAssignment(node);
+}
+
+function valueOf(object: ts.ObjectLiteralExpression, name: string): ts.Expression | null {
+  const member = object.properties.find((each) => propertyNameOf(each) === name);
+  if (member === undefined) return null;
+  if (ts.isShorthandPropertyAssignment(member)) return member.name;
+  return ts.isPropertyAssignment(member) ? member.initializer : null;
+}
+
+/** Returns the transport that a node selects: `Transport.NATS`, `ClientNats`, or options without a transport, which mean TCP. */
+function transportOf(node: ts.Node): string | null {
+  if (ts.isPropertyAccessExpression(node))
+    return /\bTransport$/.test(node.expression.getText()) ? node.name.text : null;
+  if (ts.isIdentifier(node))
+    return /^Client(RMQ|Kafka|Mqtt|Redis|Nats|TCP)$/.exec(node.text)?.[1]?.toUpperCase() ?? null;
+  if (!ts.isObjectLiteralExpression(node)) return null;
+  const names = node.properties.map(propertyNameOf);
+  const isClient = names.includes('options') || (ts.isArrayLiteralExpression(node.parent) && names.includes('name'));
+  return isClient && names.every((name) => name === 'name' || name === 'options') ? 'TCP' : null;
+}
+
+function findWeakness(transports: readonly string[], nodes: readonly Declared<ts.Node>[]): string | null {
+  const [weakness] = transports.flatMap((name) => weaknesses[name] ?? []);
+  if (weakness !== undefined) return weakness;
+  const isTransient = nodes.some(
+    ({ node }) => ts.isObjectLiteralExpression(node) && valueOf(node, 'durable')?.kind === ts.SyntaxKind.FalseKeyword,
+  );
+  return transports.includes('RMQ') && isTransient
+    ? "a RabbitMQ queue with 'durable: false', which a restart of the broker deletes"
+    : null;
+}
