@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // Breaks producers, relays, consumers, databases and the broker at every point that matters, while events flow, and counts what was
 // lost, had its effect twice, or is stuck:
-//   npm run test-tools && node bench/faults.mjs        50 runs of 10,000 events, each point with each database and broker; takes a while
+//   npm run test-tools && node bench/faults.mjs        51 runs of 10,000 events, each point with each database and broker; takes a while
 //   node bench/faults.mjs --quick                      a few runs of 300 events, all at once
 //   node bench/faults.mjs --point relay --runs 4 --events 2000 --database mariadb --seed 7
 //   node bench/faults.mjs --write                      puts the table into docs/performance.md, too
@@ -27,15 +27,15 @@ const { OUTBOXIFY_TEST_POSTGRES_URL: postgresql, OUTBOXIFY_TEST_MARIADB_URL: mar
 const shared = { postgresql, mariadb, rabbitmq, kafka };
 const settings = Object.fromEntries(Object.entries(process.env).filter(([name]) => name.startsWith('OUTBOX_')));
 const titles = { postgresql: 'PostgreSQL', mariadb: 'MariaDB' };
-const places = [['postgresql', 'rabbitmq'], ['mariadb', 'rabbitmq'], ['postgresql', 'kafka']]
+const places = [['postgresql', 'rabbitmq'], ['mariadb', 'rabbitmq'], ['postgresql', 'kafka'], ['postgresql', 'kafka-cluster']]
   .map(([dialect, broker]) => ({ dialect, broker }))
   .filter(({ dialect, broker }) => (options.database ?? dialect) === dialect && (options.broker ?? broker) === broker);
 
 const own = points.filter(({ point, server }) => point.includes(options.point ?? '') && (server === undefined || Object.values(shared).every((url) => !url)));
-/** What is broken in each run, in turn: one point, or with --quick one of each role. A producer has nothing to do with the broker. */
+/** What is broken in each run, in turn: one point, or with --quick one of each role. */
 const breaks = options.quick
   ? places.filter(({ broker }) => broker === 'rabbitmq').map((where) => ({ ...where, broken: ['producer: after commit', 'relay: confirmed, not marked', 'consumer: committed, not acknowledged'].map(named) }))
-  : own.flatMap((point) => places.filter(({ broker }) => point.role !== 'producer' || broker === 'rabbitmq').map((where) => ({ ...where, broken: [point] })));
+  : own.flatMap((point) => places.filter(({ broker }) => appliesTo(point, broker)).map((where) => ({ ...where, broken: [point] })));
 const runs = Number(options.runs ?? breaks.length);
 const strikes = options.quick ? 1 : 3;
 
@@ -73,6 +73,12 @@ async function breakOne(run) {
   show(`${point} (${where})`, result);
   if (result.lost + result.twice + result.phantom + result.stuck > 0) wrong.push(`${point} (${where}), seed ${seed + run}`);
   if (result.faults === 0) wrong.push(`${point} (${where}), seed ${seed + run}: nothing was broken`);
+}
+
+/** The cluster runs only the points that name it. A producer does not use the broker, so one broker is enough for its points. */
+function appliesTo(point, broker) {
+  if (point.broker !== undefined || broker === 'kafka-cluster') return point.broker === broker;
+  return point.role !== 'producer' || broker === 'rabbitmq';
 }
 
 function named(name) {

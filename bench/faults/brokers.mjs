@@ -60,6 +60,17 @@ export const brokers = {
   },
 };
 
+brokers['kafka-cluster'] = {
+  ...brokers.kafka,
+  title: 'Kafka with two brokers',
+  prepare: (url, name) => asAdmin(url, (admin) => admin.createTopics({ topics: [{ topic: name, numPartitions: 4, replicationFactor: 2 }] })),
+  /** Whether both brokers lead a partition of the topic. */
+  isBalanced: (url, name) => untilKnown(() => asAdmin(url, async (admin) => {
+    const { topics: [{ partitions }] } = await admin.fetchTopicMetadata({ topics: [name] });
+    return new Set(partitions.map(({ leader }) => leader)).size === 2;
+  })),
+};
+
 const queuesOf = (name) => consumers.map((consumer) => `${name}.${consumer}`);
 const clientOf = (url) => new Kafka({ clientId: 'faults', brokers: [url], logLevel: logLevel.NOTHING });
 

@@ -28,6 +28,7 @@ const others = [
   { point: 'broker: crash and five minutes of outage', server: 'broker', how: 'kill', downMs: 300_000 },
   { point: 'relay: stands still for longer than it may hold rows', role: 'relay', at: ['answered', 'SKIP LOCKED'], signal: 'SIGSTOP' },
   { point: 'relay: its clock goes back an hour while the broker is down', server: 'broker', how: 'kill', downMs: 3_000, isClockSetBack: true },
+  { point: 'broker: leader change, one of two Kafka brokers stops cleanly', server: 'broker', how: 'stop', downMs: 0, broker: 'kafka-cluster' },
 ];
 
 export const points = [...kills, ...others];

@@ -29,7 +29,7 @@ export async function runOnce({ servers, code, broken, dialect, broker, events, 
   const random = seeded(seed);
   const name = `faults_${randomBytes(5).toString('hex')}`;
   const database = await servers.createDatabase(dialect, name);
-  const { relay, prepare, countWaiting, remove } = brokers[broker];
+  const { relay, prepare, countWaiting, remove, isBalanced } = brokers[broker];
   const { url } = await servers[broker]();
   await prepare(url, name);
   const folder = code.folder(dialect, broker);
@@ -39,7 +39,11 @@ export async function runOnce({ servers, code, broken, dialect, broker, events, 
   const all = start({ env, name, events, isNaive, settings, code: folder, faultsFor, relays: random(2, 4) });
   try {
     let struck = 0;
-    for (const point of broken) if (point.server !== undefined) struck += await interruptAgainAndAgain({ servers, point, dialect, broker, random, all });
+    for (const point of broken.filter(({ server }) => server !== undefined)) {
+      struck += isBalanced === undefined
+        ? await interruptAgainAndAgain({ servers, point, dialect, broker, random, all })
+        : await changeLeaders({ servers, point, broker, url: database.url, events, strikes, isBalanced: () => isBalanced(url, name) });
+    }
     await Promise.all(all.producers.map((producer) => producer.ended));
     const isDone = await untilDone({ url: database.url, inBroker: () => countWaiting(url, name), isNaive });
     const seconds = (Date.now() - startedAt) / 1_000;
@@ -94,6 +98,24 @@ async function interruptAgainAndAgain({ servers, point, dialect, broker, random,
     await interrupted;
   }
   return times;
+}
+
+/** Stops one broker of a cluster while it leads partitions and the relays are publishing. Returns how often that was possible. */
+async function changeLeaders({ servers, point, broker, url, events, strikes, isBalanced }) {
+  const countSent = async () => (await count(url, 'sent')).sent;
+  for (let time = 0; time < strikes; time += 1) {
+    if (!(await waitUntil(isBalanced))) return time;
+    // The relays need a few batches to learn the current leaders.
+    const threshold = (await countSent()) + events / 20;
+    if (threshold >= events || !(await waitUntil(async () => (await countSent()) >= threshold))) return time;
+    await servers.interrupt(broker, point);
+  }
+  return strikes;
+}
+
+async function waitUntil(holds) {
+  for (const endsAt = Date.now() + patienceMs; Date.now() < endsAt; await sleep(100)) if (await holds()) return true;
+  return false;
 }
 
 /** Until nothing waits any more, or for a long time nothing has moved. */

@@ -2,7 +2,7 @@
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { startKafka } from '../../scripts/services/kafka.mjs';
+import { startKafka, startKafkaCluster } from '../../scripts/services/kafka.mjs';
 import { startMariadb } from '../../scripts/services/mariadb.mjs';
 import { startPostgres } from '../../scripts/services/postgres.mjs';
 import { startBroker } from '../../scripts/services/rabbitmq.mjs';
@@ -28,6 +28,7 @@ export function createServers(shared, settings = {}) {
     mariadb: () => once('mariadb', startMariadb),
     rabbitmq: () => once('rabbitmq', startBroker),
     kafka: () => once('kafka', startKafka),
+    'kafka-cluster': () => once('kafka-cluster', startKafkaCluster),
     /** A database with the generated tables and those of the business. */
     async createDatabase(dialect, name) {
       const server = (await servers[dialect]()).url;

@@ -13,6 +13,7 @@ const counts = {
   /** An effect of an order that does not exist. */
   phantom: 'SELECT count(*) AS n FROM effects LEFT JOIN orders ON orders.id = effects.order_id WHERE orders.id IS NULL',
   waiting: "SELECT count(*) AS n FROM outbox WHERE status <> 'sent'",
+  sent: "SELECT count(*) AS n FROM outbox WHERE status = 'sent'",
   copies: 'SELECT coalesce(sum(duplicates), 0) AS n FROM inbox',
 };
 

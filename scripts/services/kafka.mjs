@@ -1,4 +1,4 @@
-// Finds or starts Kafka brokers: each a node that is its own controller, with its own ports and data directory.
+// Finds or starts Kafka brokers: single nodes that are their own controller, or a cluster of two. Each has its own ports and data directory.
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, openSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
@@ -19,11 +19,40 @@ export async function sharedKafka(directory) {
 
 /** A broker that one test has for itself: it may be stopped, killed and started again with its data. */
 export async function startKafka(directory) {
-  const java = await findJava();
-  const classPath = java === null ? null : (installedLibraries() ?? (await classPathOf(...artifacts)));
-  if (classPath !== null) return startNode({ java, classPath }, directory);
+  const runtime = await findRuntime();
+  if (runtime !== null) return startNode(runtime, directory, await newCluster());
   if (await hasCompose()) return startContainer();
   throw new Error('Kafka is not here: install Java 17 and Maven, or Docker Compose, or set OUTBOXIFY_TEST_KAFKA to host:port');
+}
+
+/**
+ * A cluster of two brokers. `url` is the first, which is also the controller. `stop`, `kill` and `start` act on the second: its
+ * partitions move to the first, and move back once it has caught up.
+ */
+export async function startKafkaCluster(directory) {
+  const runtime = await findRuntime();
+  if (runtime === null) throw new Error('A Kafka cluster needs Java 17 and Maven');
+  const cluster = await newCluster({ 'default.replication.factor': 2, 'offsets.topic.replication.factor': 2, 'leader.imbalance.check.interval.seconds': 1 });
+  const results = await Promise.allSettled([1, 2].map((id) => startNode(runtime, directory, cluster, id)));
+  const [first, second] = results.map(({ value }) => value);
+  const remove = () => Promise.all([first?.remove(), second?.remove()]);
+  const failure = results.find(({ status }) => status === 'rejected');
+  if (failure !== undefined) {
+    await remove();
+    throw failure.reason;
+  }
+  return { ...second, url: first.url, remove };
+}
+
+async function findRuntime() {
+  const java = await findJava();
+  const classPath = java === null ? null : (installedLibraries() ?? (await classPathOf(...artifacts)));
+  return classPath === null ? null : { java, classPath };
+}
+
+/** What the nodes of one cluster share: its id, the controller's port and extra settings. */
+async function newCluster(overrides = {}) {
+  return { clusterId: randomBytes(16).toString('base64url'), controller: await freePort(), overrides };
 }
 
 /** Class path of an unpacked release: that of KAFKA_HOME, or the one whose scripts are in PATH. */
@@ -33,16 +62,16 @@ function installedLibraries() {
   return home !== null && existsSync(path.join(home, 'libs')) ? path.join(home, 'libs', '*') : null;
 }
 
-async function startNode({ java, classPath }, directory) {
+async function startNode({ java, classPath }, directory, { clusterId, controller, overrides }, id = 1) {
   const home = path.join(directory, `kafka-${randomBytes(4).toString('hex')}`);
-  const [port, controller] = [await freePort(), await freePort()];
+  const port = await freePort();
   const settings = path.join(home, 'server.properties');
   mkdirSync(home);
-  writeFileSync(settings, Object.entries(nodeSettings({ port, controller, data: path.join(home, 'data') })).map(([name, value]) => `${name}=${value}\n`).join(''));
+  writeFileSync(settings, Object.entries({ ...nodeSettings({ id, port, controller, data: path.join(home, 'data') }), ...overrides }).map(([name, value]) => `${name}=${value}\n`).join(''));
   const memory = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'];
   const program = (name, ...args) => [...memory, '-cp', classPath, name, ...args];
   // As an argument of its own, an id that begins with a dash would be taken for an option.
-  await run(java, program('kafka.tools.StorageTool', 'format', `--cluster-id=${randomBytes(16).toString('base64url')}`, '-c', settings), { cwd: home });
+  await run(java, program('kafka.tools.StorageTool', 'format', `--cluster-id=${clusterId}`, '-c', settings), { cwd: home });
   const log = openSync(path.join(home, 'output.log'), 'a');
   let child = null;
   const isRunning = () => child !== null && child.exitCode === null && child.signalCode === null;
@@ -63,14 +92,15 @@ async function startNode({ java, classPath }, directory) {
   return { url: `127.0.0.1:${port}`, start, stop, kill, remove: kill };
 }
 
-const nodeSettings = ({ port, controller, data }) => ({
-  'process.roles': 'broker,controller',
-  'node.id': 1,
+/** Node 1 is the controller. */
+const nodeSettings = ({ id, port, controller, data }) => ({
+  'process.roles': id === 1 ? 'broker,controller' : 'broker',
+  'node.id': id,
   'controller.quorum.voters': `1@127.0.0.1:${controller}`,
   'controller.listener.names': 'CONTROLLER',
   'inter.broker.listener.name': 'PLAINTEXT',
   'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT',
-  listeners: `PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:${controller}`,
+  listeners: `PLAINTEXT://127.0.0.1:${port}${id === 1 ? `,CONTROLLER://127.0.0.1:${controller}` : ''}`,
   'advertised.listeners': `PLAINTEXT://127.0.0.1:${port}`,
   'log.dirs': data,
   'num.partitions': 1,

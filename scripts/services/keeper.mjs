@@ -8,7 +8,7 @@ import { startAws } from './aws.mjs';
 import { findConnect, startConnect } from './connect.mjs';
 import { startEtcd } from './etcd.mjs';
 import { findJest } from './jest.mjs';
-import { sharedKafka, startKafka } from './kafka.mjs';
+import { sharedKafka, startKafka, startKafkaCluster } from './kafka.mjs';
 import { findKafkaJavascript } from './kafka-javascript.mjs';
 import { startMongodb } from './mongodb.mjs';
 import { startMysql } from './mysql.mjs';
@@ -64,6 +64,7 @@ export async function keep({ attached, onAddress }) {
     'POST /nats': async () => ({ url: (await once('nats', sharedNats)).url }),
     'POST /brokers': () => own(startBroker),
     'POST /brokers/kafka': () => own(startKafka),
+    'POST /brokers/kafka-cluster': () => own(startKafkaCluster),
     'POST /brokers/aws': () => own(startAws),
     'POST /brokers/redis': () => own(startRedis),
     'POST /brokers/nats': () => own(startNats),

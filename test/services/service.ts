@@ -76,7 +76,7 @@ export async function freshDatabase(): Promise<{
 
 /** A node of its own, for a test that stops the broker. Takes some seconds. */
 export async function ownBroker(
-  kind: 'rabbitmq' | 'kafka' | 'redis' | 'nats' | 'aws' | 'etcd' = 'rabbitmq',
+  kind: 'rabbitmq' | 'kafka' | 'kafka-cluster' | 'redis' | 'nats' | 'aws' | 'etcd' = 'rabbitmq',
 ): Promise<OwnBroker> {
   const { id, url } = await ask(kind === 'rabbitmq' ? '/brokers' : `/brokers/${kind}`);
   const act = (action: string) => async (): Promise<void> => {
