@@ -1,9 +1,12 @@
 import { connect } from 'node:net';
-import type { ISocketFactory } from 'kafkajs';
-import { describe, expect, it } from 'vitest';
+import { Kafka, logLevel, type Admin, type ISocketFactory, type ProducerConfig } from 'kafkajs';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { KafkajsPublisher } from '../../templates/outbox/relay/kafkajs-publisher.js';
+import type { Route } from '../../templates/outbox/routes.js';
 import { kafka, testKafkaPublisher } from './kafka-publishers.js';
 import { messageOf, outcomeOf, publishWhenBack } from './publisher-kit.js';
+import { eventually } from './relay-kit.js';
+import { ownBroker, type OwnBroker } from './service.js';
 
 describe('the publisher to Kafka with kafkajs', () => {
   testKafkaPublisher(async (broker, options = {}) => new KafkajsPublisher({ brokers: [broker] }, options));
@@ -35,4 +38,92 @@ it.skipIf(!kafka.available)('KafkajsPublisher sends a batch by one request for e
   expect(new Set(outcomes)).toEqual(new Set(['sent']));
   expect(produceRequests).toBe(2);
   await publisher.close();
+});
+
+describe.skipIf(!kafka.available)('KafkajsPublisher on two brokers', () => {
+  let cluster: OwnBroker;
+  let admin: Admin;
+  beforeAll(async () => {
+    cluster = await ownBroker('kafka-cluster');
+    admin = new Kafka({ brokers: [cluster.url], logLevel: logLevel.NOTHING }).admin();
+    await admin.connect();
+    await eventually(
+      () => admin.describeCluster(),
+      ({ brokers }) => brokers.length === 2,
+    );
+  }, 240_000);
+  afterAll(async () => {
+    await admin.disconnect();
+    await cluster.remove();
+  });
+
+  const createPublisher = (config: ProducerConfig = {}): KafkajsPublisher => {
+    const publisher = new KafkajsPublisher({ brokers: [cluster.url] }, config);
+    onTestFinished(() => publisher.close());
+    return publisher;
+  };
+  /** Returns the number of messages in each partition, or null while a leader is not ready. */
+  const countMessages = (topic: string): Promise<readonly number[] | null> =>
+    admin.fetchTopicOffsets(topic).then(
+      (offsets) => offsets.sort((a, b) => a.partition - b.partition).map(({ high }) => Number(high)),
+      () => null,
+    );
+  /** Broker 1 leads partition 0, and broker 2 leads partition 1. */
+  const createTopic = async (topic: string): Promise<void> => {
+    const replicaAssignment = [
+      { partition: 0, replicas: [1, 2] },
+      { partition: 1, replicas: [2, 1] },
+    ];
+    await admin.createTopics({ topics: [{ topic, replicaAssignment }], waitForLeaders: false });
+    await eventually(
+      () => countMessages(topic),
+      (counts) => counts?.length === 2,
+    );
+  };
+
+  it.each<[string, ProducerConfig]>([
+    ['defaults', {}],
+    ['retries', { retry: { retries: 5 } }],
+    ['idempotent', { idempotent: true }],
+  ])('delivers a batch whose leader moves to a broker that has already answered (%s)', async (topic, config) => {
+    await createTopic(topic);
+    const publisher = createPublisher(config);
+    const routes = [0, 1].map((partition): Route => ({ transport: 'kafka', topic, partition }));
+    for (const route of routes) await publishWhenBack(publisher, route, messageOf());
+    await admin.alterPartitionReassignments({
+      topics: [{ topic, partitionAssignment: [{ partition: 1, replicas: [1] }] }],
+    });
+    await eventually(
+      () => admin.fetchTopicMetadata({ topics: [topic] }),
+      ({ topics }) => topics[0]?.partitions.every(({ leader }) => leader === 1) === true,
+    );
+    const before = await eventually(
+      () => countMessages(topic),
+      (counts) => counts !== null,
+    );
+
+    await Promise.all(routes.map((route) => publishWhenBack(publisher, route, messageOf())));
+
+    const after = await countMessages(topic);
+    expect(after?.map((count, partition) => count > (before?.[partition] ?? 0))).toEqual([true, true]);
+  });
+
+  it('rejects a message for a partition that the topic lacks, and no other', async () => {
+    const topic = 'lacking';
+    await createTopic(topic);
+    const publisher = createPublisher();
+    const outcomes = await Promise.all(
+      [0, 7, 1].map((partition) => outcomeOf(publisher, { transport: 'kafka', topic, partition })),
+    );
+    const rejected = "message: the topic 'lacking' has no partition 7";
+    expect(outcomes).toEqual(['sent', rejected, 'sent']);
+    expect(await outcomeOf(createPublisher({ createPartitioner: () => () => 7 }), { transport: 'kafka', topic })).toBe(
+      rejected,
+    );
+    expect(await countMessages(topic)).toEqual([1, 1]);
+  });
+
+  it('does not count an attempt for the message that creates its topic', async () => {
+    await publishWhenBack(createPublisher(), { transport: 'kafka', topic: 'created' }, messageOf());
+  });
 });

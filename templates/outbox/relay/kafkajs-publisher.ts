@@ -1,4 +1,5 @@
-import { Kafka, logLevel, type KafkaConfig, type Producer, type ProducerConfig } from 'kafkajs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Kafka, logLevel, Partitioners, type KafkaConfig, type PartitionerArgs, type Producer, type ProducerConfig, type RecordMetadata } from 'kafkajs';
 import type { Route } from '../routes.js';
 import { Connection } from './connection.js';
 import { Gathering, type Answer, type Outgoing } from './gathering.js';
@@ -9,12 +10,21 @@ interface Sending extends Outgoing {
   readonly message: KafkaMessage;
 }
 
+/** The partition chosen for a message, and whether the topic has it. */
+interface Placement {
+  readonly partition: number;
+  readonly exists: boolean;
+}
+
 /** A broker takes about 1 MB at once, unless configured. */
 const limits = { count: 10_000, bytes: 900_000 };
 
 /** What Kafka says about a message or its topic. Everything else that goes wrong is the broker's. */
 const messageFaults: readonly unknown[] = ['MESSAGE_TOO_LARGE', 'RECORD_LIST_TOO_LARGE', 'INVALID_RECORD', 'INVALID_TIMESTAMP', 'POLICY_VIOLATION'];
 const topicFaults: readonly unknown[] = ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_TOPIC_EXCEPTION', 'TOPIC_AUTHORIZATION_FAILED'];
+
+const staleMetadataFaults: readonly unknown[] = ['UNKNOWN_TOPIC_OR_PARTITION', 'LEADER_NOT_AVAILABLE', 'NOT_LEADER_FOR_PARTITION'];
+const retryDelaysMs: readonly number[] = [300, 600];
 
 /** Publishes to Kafka with kafkajs: the messages of one topic by one request, confirmed by all replicas that are in sync. */
 export class KafkajsPublisher implements Publisher {
@@ -23,6 +33,7 @@ export class KafkajsPublisher implements Publisher {
     connect: (producer) => producer.connect(),
     end: (producer) => producer.disconnect(),
   });
+  private readonly placements = new WeakMap<object, Placement>();
   private last: Promise<unknown> = Promise.resolve();
   private readonly gathering = new Gathering<Sending>({ limits, isOrdered: () => true, send: (items) => this.sendInTurn(items) });
 
@@ -59,9 +70,11 @@ export class KafkajsPublisher implements Publisher {
 
   private async send(items: readonly Sending[]): Promise<readonly Answer[]> {
     const producer = await this.connection.get();
+    const topic = items[0]?.destination ?? '';
+    const messages = items.map(({ message }) => message);
     try {
-      await producer.send({ topic: items[0]?.destination ?? '', acks: -1, messages: items.map(({ message }) => message) });
-      return items.map(() => null);
+      const acknowledged = await sendWithRetries(producer, topic, messages);
+      return messages.map((message) => toAnswer(topic, this.placements.get(message), acknowledged));
     } catch (error) {
       const refusal = refusalIn(error);
       if (refusal === null) throw new BrokerFault(reasonOf(error));
@@ -71,10 +84,50 @@ export class KafkajsPublisher implements Publisher {
     }
   }
 
-  /** The relay waits and tries again by itself, and logs what is wrong; but a topic that is made by its first message takes a moment. */
+  /**
+   * The producer must not retry, whatever the service configures. A retry in kafkajs skips the brokers that have already answered,
+   * so it drops the messages whose leader has moved to one of them, and still resolves. An idempotent producer requires retries.
+   */
   private make(): Producer {
-    return new Kafka({ logLevel: logLevel.NOTHING, requestTimeout: 4_500, retry: { initialRetryTime: 300, retries: 2 }, ...this.config }).producer(this.producerConfig);
+    const kafka = new Kafka({ logLevel: logLevel.NOTHING, requestTimeout: 4_500, retry: { initialRetryTime: 300, retries: 2 }, ...this.config });
+    return kafka.producer({ ...this.producerConfig, retry: { retries: 0 }, idempotent: false, createPartitioner: () => this.createPartitioner() });
   }
+
+  /** Wraps the service's partitioner to record its choice: Kafka acknowledges partitions, not messages. */
+  private createPartitioner(): (args: PartitionerArgs) => number {
+    const choose = (this.producerConfig.createPartitioner ?? Partitioners.DefaultPartitioner)();
+    return (args) => {
+      const partition = Number(choose(args));
+      this.placements.set(args.message, { partition, exists: args.partitionMetadata.some(({ partitionId }) => partitionId === partition) });
+      return partition;
+    };
+  }
+}
+
+/** Sends all messages again while the topic is being created or a leader is moving. That can duplicate a message, but not drop one. */
+async function sendWithRetries(producer: Producer, topic: string, messages: KafkaMessage[]): Promise<readonly RecordMetadata[]> {
+  for (const delayMs of retryDelaysMs) {
+    try {
+      return await producer.send({ topic, acks: -1, messages });
+    } catch (error) {
+      if (!isMetadataStale(error)) throw error;
+      await sleep(delayMs);
+    }
+  }
+  return producer.send({ topic, acks: -1, messages });
+}
+
+function isMetadataStale(error: unknown): boolean {
+  if (!(error instanceof Error)) return false;
+  const { type, cause } = error as { type?: unknown; cause?: unknown };
+  return staleMetadataFaults.includes(type) || isMetadataStale(cause);
+}
+
+/** kafkajs silently skips a message for a partition that the topic lacks. */
+function toAnswer(topic: string, placement: Placement | undefined, acknowledged: readonly RecordMetadata[]): Answer {
+  if (acknowledged.some(({ partition, errorCode }) => partition === placement?.partition && errorCode === 0)) return null;
+  if (placement?.exists === false) return new Error(`the topic '${topic}' has no partition ${placement.partition}`);
+  return new BrokerFault('Kafka did not acknowledge this message');
 }
 
 /** What Kafka has against message or topic; null when that is not what went wrong. kafkajs wraps it, once or several times. */
