@@ -37,6 +37,7 @@ process.env['METADATA_SERVER_DETECTION'] = 'none'; // this is no machine of Goog
 
 let server: Server;
 let requests: PublishRequest[] = [];
+let mixedRequests = 0;
 
 async function listen(port = 0): Promise<number> {
   server = new Server();
@@ -48,6 +49,11 @@ async function listen(port = 0): Promise<number> {
         return answer(answers[name] ?? { code: status.NOT_FOUND, details: `Resource not found (resource=${name}).` });
       if (messages.some(({ attributes }) => Object.values(attributes).some((value) => value.length > 1_024)))
         return answer({ code: status.INVALID_ARGUMENT, details: 'An attribute is too long.' });
+      if (new Set(messages.map(({ orderingKey }) => orderingKey)).size > 1) {
+        mixedRequests += 1;
+        return answer({ code: status.FAILED_PRECONDITION, details: 'All messages must have the same ordering key.' });
+      }
+      if (messages.some(({ attributes }) => 'unconfirmed' in attributes)) return answer(null, { messageIds: ['0'] });
       requests.push(call.request);
       return answer(null, { messageIds: messages.map((_, index) => String(index)) });
     },
@@ -68,6 +74,7 @@ describe('PubsubPublisher', () => {
   let publisher: PubsubPublisher;
   beforeEach(async () => {
     requests = [];
+    mixedRequests = 0;
     port = await listen();
     publisher = publisherAt(`127.0.0.1:${port}`);
   });
@@ -92,6 +99,27 @@ describe('PubsubPublisher', () => {
     await outcomeOf(publisher, { ...orders, isOrdered: true });
     await outcomeOf(publisher, { ...orders, isOrdered: true, key: { field: 'customer' } }, messageOf({ customer: 42 }));
     expect(requests.map(({ messages }) => messages[0]?.orderingKey)).toEqual(['7', '42']);
+  });
+
+  it('sends one request for each ordering key, in storage order', async () => {
+    const messages = Array.from({ length: 30 }, (_, index) => ({ ...messageOf(), aggregateId: String(index % 3) }));
+    const outcomes = await Promise.all([
+      ...messages.map((message) => outcomeOf(publisher, { ...orders, isOrdered: true }, message)),
+      outcomeOf(publisher, orders),
+    ]);
+    expect(new Set(outcomes)).toEqual(new Set(['sent']));
+    expect(mixedRequests).toBe(0);
+    expect(requests).toHaveLength(4);
+    const request = requests.find(({ messages: [first] }) => first?.orderingKey === '1');
+    expect(request?.messages.map(({ attributes }) => attributes['eventId'])).toEqual(
+      messages.filter(({ aggregateId }) => aggregateId === '1').map(({ id }) => id),
+    );
+  });
+
+  it('confirms nothing if the response does not have an id for each message', async () => {
+    const route: Route = { ...orders, attributes: { unconfirmed: 'yes' } };
+    const outcomes = await Promise.all([outcomeOf(publisher, route), outcomeOf(publisher, route)]);
+    expect(outcomes).toEqual([expect.stringMatching(/^broker: /), expect.stringMatching(/^broker: /)]);
   });
 
   it('blames the messages that are refused, and no others', async () => {

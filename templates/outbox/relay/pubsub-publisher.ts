@@ -6,6 +6,7 @@ import { keyOf } from './message-key.js';
 import { BrokerFault, reasonOf, type OutboxMessage, type Publisher } from './publisher.js';
 
 interface Sending extends Outgoing {
+  readonly topic: string;
   readonly orderingKey: string;
   readonly data: Buffer;
   readonly attributes: Record<string, string>;
@@ -16,7 +17,7 @@ const limits = { count: 1_000, bytes: 5_000_000 };
 /** What gRPC calls an argument, a topic, a permission or a state that does not fit. Everything else is the service's fault. */
 const messageFaults: readonly unknown[] = [3, 5, 7, 9, 11];
 
-/** Publishes to topics of Google Cloud Pub/Sub, the messages of one topic by one request. */
+/** Publishes to topics of Google Cloud Pub/Sub, the messages of one topic and ordering key by one request. */
 export class PubsubPublisher implements Publisher {
   private readonly connection = new Connection<v1.PublisherClient>({ make: () => this.make(), end: (client) => client.close() });
   private readonly gathering = new Gathering<Sending>({ limits, isOrdered: ({ orderingKey }) => orderingKey !== '', send: (items) => this.send(items) });
@@ -32,7 +33,8 @@ export class PubsubPublisher implements Publisher {
     if (route.transport !== 'pubsub') throw new Error(`'${message.type}' does not go to Pub/Sub`);
     const data = Buffer.from(message.payload);
     const orderingKey = route.isOrdered === true ? (keyOf(route.key, message) ?? '') : '';
-    await this.gathering.add({ destination: route.topic, bytes: data.length + 1_000, data, orderingKey, attributes: { ...route.attributes, eventId: message.id } });
+    const destination = `${route.topic} ${orderingKey}`; // all messages of a request must have the same ordering key
+    await this.gathering.add({ destination, topic: route.topic, bytes: data.length + 1_000, data, orderingKey, attributes: { ...route.attributes, eventId: message.id } });
   }
 
   reset(): Promise<void> {
@@ -45,11 +47,12 @@ export class PubsubPublisher implements Publisher {
 
   private async send(items: readonly Sending[]): Promise<readonly Answer[]> {
     const client: v1.PublisherClient = await this.connection.get();
-    const topic = items[0]?.destination ?? '';
+    const topic = items[0]?.topic ?? '';
     const messages = items.map(({ data, attributes, orderingKey }) => ({ data, attributes, orderingKey }));
     try {
       // The relay tries again by itself, and a bundle would be refused for one of its messages.
-      await client.publish({ topic: topic.includes('/') ? topic : `projects/${await client.getProjectId()}/topics/${topic}`, messages }, { timeout: 4_500, retry: null, isBundling: false });
+      const [{ messageIds }] = await client.publish({ topic: topic.includes('/') ? topic : `projects/${await client.getProjectId()}/topics/${topic}`, messages }, { timeout: 4_500, retry: null, isBundling: false });
+      if (messageIds?.length !== items.length) throw new BrokerFault('Pub/Sub did not return an id for each message');
       return items.map(() => null);
     } catch (error) {
       const reason = reasonOf(error);
