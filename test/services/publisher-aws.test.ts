@@ -10,7 +10,7 @@ import {
   SQSClient,
   type Message,
 } from '@aws-sdk/client-sqs';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { EventBridgePublisher } from '../../templates/outbox/relay/eventbridge-publisher.js';
 import type { Publisher } from '../../templates/outbox/relay/publisher.js';
 import { SnsPublisher } from '../../templates/outbox/relay/sns-publisher.js';
@@ -131,6 +131,97 @@ it.each([
     );
     await publisher.close();
   }
+});
+
+const snsResponse = (result: string): string =>
+  `<PublishBatchResponse><PublishBatchResult>${result}</PublishBatchResult></PublishBatchResponse>`;
+
+it.each<[string, string, (id: string) => string]>([
+  ['SqsPublisher', 'omits the entry', () => JSON.stringify({ Successful: [], Failed: [] })],
+  ['SqsPublisher', 'has a failure without a code', (id) => JSON.stringify({ Successful: [], Failed: [{ Id: id }] })],
+  [
+    'SnsPublisher',
+    'confirms another entry',
+    () => snsResponse('<Successful><member><Id>other</Id><MessageId>1</MessageId></member></Successful>'),
+  ],
+  [
+    'SnsPublisher',
+    'has a failure without a code',
+    (id) => snsResponse(`<Failed><member><Id>${id}</Id></member></Failed>`),
+  ],
+  ['EventBridgePublisher', 'has no event id', () => JSON.stringify({ Entries: [{}] })],
+  [
+    'EventBridgePublisher',
+    'has another number of entries',
+    () => JSON.stringify({ Entries: [{ EventId: '1' }, { EventId: '2' }] }),
+  ],
+])('%s does not confirm a message if the response %s', async (name, _, body) => {
+  const message = messageOf();
+  const endpoint = await serve(async (__, response) => {
+    response.end(body(message.id));
+  });
+  const { create, route } = publishers.find((each) => each.name === name) ?? expect.unreachable();
+  const publisher = create(endpoint);
+  expect(await outcomeOf(publisher, route(endpoint, 'orders'), message)).toMatch(/^broker: AWS did not confirm/);
+  await publisher.close();
+});
+
+/** Unlike Moto, AWS accepts events for a bus that does not exist, and drops them. */
+describe('EventBridgePublisher with a custom bus', () => {
+  const route: Route = { transport: 'eventbridge', source: 'shop', detailType: 'order.placed', bus: 'orders' };
+
+  /** `describeError` is the error type with which DescribeEventBus fails, if any. */
+  async function start(describeError: string | null) {
+    const state = { describeError, calls: [] as string[], log: [] as unknown[] };
+    const endpoint = await serve(async (request, response) => {
+      const action = String(request.headers['x-amz-target']).replace('AWSEvents.', '');
+      const { Entries: entries = [] } = JSON.parse((await request.toArray()).join('')) as { Entries?: unknown[] };
+      state.calls.push(action);
+      if (action === 'PutEvents') response.end(JSON.stringify({ Entries: entries.map(() => ({ EventId: '1' })) }));
+      else if (state.describeError === null) response.end(JSON.stringify({ Name: 'orders' }));
+      else response.writeHead(400).end(JSON.stringify({ __type: state.describeError, message: 'because' }));
+    });
+    const publisher = new EventBridgePublisher(configOf(endpoint), (level, event, fields) =>
+      state.log.push({ level, event, ...fields }),
+    );
+    vi.useFakeTimers({ toFake: ['performance'] });
+    onTestFinished(async () => {
+      vi.useRealTimers();
+      await publisher.close();
+    });
+    return { state, publisher };
+  }
+
+  it('rejects messages while the bus does not exist, also after it is deleted', async () => {
+    const { state, publisher } = await start('ResourceNotFoundException');
+    const missing = "message: the event bus 'orders' does not exist";
+    expect(await outcomeOf(publisher, route)).toBe(missing);
+    state.describeError = null;
+    expect(await outcomeOf(publisher, route)).toBe('sent');
+    state.describeError = 'ResourceNotFoundException';
+    vi.advanceTimersByTime(60_000);
+    expect(await outcomeOf(publisher, route)).toBe(missing);
+  });
+
+  it('checks the bus once for many requests', async () => {
+    const { state, publisher } = await start(null);
+    await Promise.all(Array.from({ length: 30 }, () => outcomeOf(publisher, route)));
+    expect(state.calls).toEqual(['DescribeEventBus', 'PutEvents', 'PutEvents', 'PutEvents']);
+  });
+
+  it('keeps publishing with a role that may only put events, and warns once', async () => {
+    const { state, publisher } = await start('AccessDeniedException');
+    expect(await outcomeOf(publisher, route)).toBe('sent');
+    vi.advanceTimersByTime(86_400_000);
+    expect(await outcomeOf(publisher, route)).toBe('sent');
+    expect(state.log).toMatchObject([{ level: 'warn', event: 'bus-not-verified', bus: 'orders' }]);
+  });
+
+  it('waits while the check is throttled', async () => {
+    const { state, publisher } = await start('ThrottlingException');
+    expect(await outcomeOf(publisher, route)).toMatch(/^broker: ThrottlingException/);
+    expect(state.calls).not.toContain('PutEvents');
+  });
 });
 
 async function serve(answer: (request: IncomingMessage, response: ServerResponse) => Promise<void>): Promise<string> {

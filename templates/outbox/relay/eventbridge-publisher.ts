@@ -1,7 +1,9 @@
 import { EventBridgeClient, PutEventsCommand, type EventBridgeClientConfig, type PutEventsRequestEntry } from '@aws-sdk/client-eventbridge';
 import type { Route } from '../routes.js';
-import { batchLimits, inTime, toAnswer, toAwsFault } from './aws-answers.js';
+import { batchLimits, inTime, toAnswer, toAwsFault, toUnconfirmedFault } from './aws-answers.js';
+import { EventBuses } from './eventbridge-buses.js';
 import { Gathering, type Answer, type Outgoing } from './gathering.js';
+import { jsonLog, type Log } from './log.js';
 import type { OutboxMessage, Publisher } from './publisher.js';
 
 interface Sending extends Outgoing {
@@ -11,11 +13,13 @@ interface Sending extends Outgoing {
 /** Puts events on buses of Amazon EventBridge, up to ten by one request. The id of the event is in its detail. */
 export class EventBridgePublisher implements Publisher {
   private readonly client: EventBridgeClient;
+  private readonly buses: EventBuses;
   private readonly gathering = new Gathering<Sending>({ limits: batchLimits, isOrdered: () => false, send: (items) => this.send(items) });
 
   /** What the service gives to its own client, if anything: region and credentials are in the environment. */
-  constructor(config: EventBridgeClientConfig = {}) {
+  constructor(config: EventBridgeClientConfig = {}, log: Log = jsonLog) {
     this.client = new EventBridgeClient({ maxAttempts: 2, ...config });
+    this.buses = new EventBuses(this.client, log);
   }
 
   brokerOf(route: Route): string | null {
@@ -41,9 +45,12 @@ export class EventBridgePublisher implements Publisher {
 
   /** The answers come in the order of the entries. */
   private async send(items: readonly Sending[]): Promise<readonly Answer[]> {
+    const fault = await this.buses.check(items[0]?.destination ?? 'default');
+    if (fault !== null) return items.map(() => fault);
     try {
       const { Entries: entries = [] } = await this.client.send(new PutEventsCommand({ Entries: items.map(({ entry }) => entry) }), inTime());
-      return entries.map(({ ErrorCode: code, ErrorMessage: reason }) => toAnswer(code, reason));
+      if (entries.length !== items.length) return items.map(toUnconfirmedFault);
+      return entries.map(({ EventId: id, ErrorCode: code, ErrorMessage: reason }) => toAnswer(code, reason) ?? (id ? null : toUnconfirmedFault()));
     } catch (error) {
       throw toAwsFault(error);
     }

@@ -1,6 +1,6 @@
 import { SendMessageBatchCommand, SQSClient, type SendMessageBatchRequestEntry, type SQSClientConfig } from '@aws-sdk/client-sqs';
 import type { Route } from '../routes.js';
-import { batchLimits, inTime, toAnswer, toAwsFault } from './aws-answers.js';
+import { batchLimits, inTime, toAwsFault, toBatchAnswer } from './aws-answers.js';
 import { isFifo, toAwsEntry } from './aws-entry.js';
 import { Gathering, type Answer, type Outgoing } from './gathering.js';
 import type { OutboxMessage, Publisher } from './publisher.js';
@@ -42,10 +42,7 @@ export class SqsPublisher implements Publisher {
   private async send(items: readonly Sending[]): Promise<readonly Answer[]> {
     try {
       const answer = await this.client.send(new SendMessageBatchCommand({ QueueUrl: items[0]?.destination, Entries: items.map(({ entry }) => entry) }), inTime());
-      return items.map(({ entry }) => {
-        const failure = answer.Failed?.find(({ Id }) => Id === entry.Id);
-        return toAnswer(failure?.Code, failure?.Message);
-      });
+      return items.map(({ entry }) => toBatchAnswer(entry.Id, answer));
     } catch (error) {
       throw toAwsFault(error);
     }
