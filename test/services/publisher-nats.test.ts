@@ -118,6 +118,17 @@ describe.each(clients)('the publisher to NATS with $client', ({ create }) => {
       await guest.close();
     });
 
+    it.each(['{}', '{"ok":true}', '{"stream":"orders"}'])(
+      'does not take the reply %s of a plain subscriber for an acknowledgement',
+      async (reply) => {
+        const subscription = connection.subscribe('plain', { callback: (_, message) => void message.respond(reply) });
+        await connection.flush();
+        const outcome = await outcomeOf(publisher, { transport: 'nats', subject: 'plain' });
+        subscription.unsubscribe();
+        expect(outcome).toMatch(/^message: no stream takes it/);
+      },
+    );
+
     it('blames no message when the stream is full', async () => {
       const small: Route = { transport: 'nats', subject: 'small.one' };
       expect([

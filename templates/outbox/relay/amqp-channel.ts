@@ -1,5 +1,5 @@
 import type { ConfirmChannel, Message, Options } from 'amqplib';
-import { BrokerFault, reasonOf } from './publisher.js';
+import { BrokerFault, DestinationFull, reasonOf } from './publisher.js';
 
 export interface AmqpSend {
   readonly exchange: string;
@@ -44,22 +44,33 @@ export class AmqpChannel {
       };
       const sent: InFlight = { returned: null, settle };
       this.inFlight.set(send.id, sent);
+      const onConfirm = (error: unknown): void => {
+        this.confirmed(sent, error);
+      };
       try {
-        this.channel.publish(send.exchange, send.routingKey, send.content, send.options, (error: unknown) => {
-          this.confirmed(sent, error);
-        });
+        this.channel.publish(send.exchange, send.routingKey, send.content, send.options, onConfirm);
       } catch (error) {
+        this.removeCallback(onConfirm);
         // Options that can't be encoded are the message's fault; a channel that is closed is not.
         settle(error instanceof TypeError ? error : new BrokerFault(reasonOf(error)));
       }
     });
   }
 
+  /**
+   * amqplib queues the callback before it encodes the message, and matches confirmations to callbacks by position. If the callback of
+   * an unsent message stayed, each later message would get the confirmation of its successor.
+   */
+  private removeCallback(callback: unknown): void {
+    const { unconfirmed = [] } = this.channel as { unconfirmed?: unknown[] };
+    if (unconfirmed[unconfirmed.length - 1] === callback) unconfirmed.pop();
+  }
+
   private confirmed(sent: InFlight, error: unknown): void {
     if (sent.returned !== null) sent.settle(new Error(sent.returned));
     else if (error === null || error === undefined) sent.settle(null);
     else if (/channel closed/i.test(reasonOf(error))) sent.settle(new BrokerFault('the connection was closed'));
-    else sent.settle(new Error(`RabbitMQ refused it: ${reasonOf(error)}`));
+    else sent.settle(new DestinationFull(`a queue is full or unavailable: ${reasonOf(error)}`));
   }
 
   private end(error: Error): void {

@@ -1,6 +1,6 @@
-import type { Breaker } from './breaker.js';
+import { toTypeKey, type Breaker } from './breaker.js';
 import type { Destination } from './destinations.js';
-import { BrokerFault, reasonOf, within, type Publisher } from './publisher.js';
+import { BrokerFault, DestinationFull, reasonOf, within, type Publisher } from './publisher.js';
 import type { ClaimedRow } from './claimed-row.js';
 
 /** What became of a batch. A row that is in none of the lists stays as it was. */
@@ -11,6 +11,8 @@ export interface BatchResult {
   readonly unknown: readonly ClaimedRow[];
   readonly answered: readonly string[];
   readonly down: readonly { readonly broker: string; readonly publisher: Publisher; readonly reason: string }[];
+  /** Rows whose queue or stream had no room. They stay as they were. */
+  readonly full?: readonly { readonly row: ClaimedRow; readonly reason: string }[];
   /** Rows not tried, because one row tries the broker for all: the broker is suspect, or the row is. */
   readonly heldBack: number;
 }
@@ -20,7 +22,7 @@ interface Item {
   readonly destination: Destination;
 }
 
-type Answer = Item & ({ readonly kind: 'sent' } | { readonly kind: 'message' | 'broker'; readonly reason: string });
+type Answer = Item & ({ readonly kind: 'sent' } | { readonly kind: 'message' | 'broker' | 'full'; readonly reason: string });
 
 /** So many faults in a row of a broker that one and the same message tries: then another message tries it, too. */
 const doubtAfter = 3;
@@ -49,11 +51,12 @@ function sortOut(rows: readonly ClaimedRow[], { destinations, breaker, trustsRet
   const unknown: ClaimedRow[] = [];
   const heldBack: Item[] = [];
   const tried = new Set<string>();
+  const probes = findProbes(rows, breaker);
   for (const row of rows) {
     const destination = destinations.get(row.type);
     if (destination === undefined) {
       unknown.push(row);
-    } else if (tried.has(destination.broker)) {
+    } else if (tried.has(destination.broker) || (probes.get(row.type) ?? row) !== row) {
       heldBack.push({ row, destination });
     } else {
       items.push({ row, destination });
@@ -61,6 +64,21 @@ function sortOut(rows: readonly ClaimedRow[], { destinations, breaker, trustsRet
     }
   }
   return { items, unknown, heldBack };
+}
+
+/**
+ * Returns the one row that tests for room, for each type whose destination was full. Each rejected message is duplicated in the
+ * other queues of its exchange, so the rest wait. It is the oldest row, but after a while every second probe is the newest,
+ * because the oldest may never fit.
+ */
+function findProbes(rows: readonly ClaimedRow[], breaker: Breaker): ReadonlyMap<string, ClaimedRow> {
+  const probes = new Map<string, ClaimedRow>();
+  for (const row of rows) {
+    const failures = breaker.failures(toTypeKey(row.type));
+    const takesNewest = failures >= doubtAfter && failures % 2 === 1;
+    if (failures > 0 && (takesNewest || !probes.has(row.type))) probes.set(row.type, row);
+  }
+  return probes;
 }
 
 /**
@@ -75,7 +93,7 @@ async function doubt(answer: Answer, heldBack: readonly Item[], breaker: Breaker
   if (!isInDoubt || other === undefined) return [answer];
   await publisher.reset(broker).catch(() => undefined);
   const second = await publishOne(other, timeoutMs);
-  if (second.kind !== 'sent') return [answer];
+  if (second.kind !== 'sent' && second.kind !== 'full') return [answer];
   const again = await publishOne(answer, timeoutMs); // the broker may have come back in between
   return [again.kind === 'broker' ? { ...again, kind: 'message' } : again, second];
 }
@@ -85,20 +103,23 @@ async function publishOne({ row, destination }: Item, timeoutMs: number): Promis
     await within(timeoutMs, destination.deliver(row), 'the confirmation of the broker');
     return { row, destination, kind: 'sent' };
   } catch (error) {
-    return { row, destination, kind: error instanceof BrokerFault ? 'broker' : 'message', reason: reasonOf(error) };
+    const kind = error instanceof DestinationFull ? 'full' : error instanceof BrokerFault ? 'broker' : 'message';
+    return { row, destination, kind, reason: reasonOf(error) };
   }
 }
 
 function summarise(answers: readonly Answer[]): Omit<BatchResult, 'unknown' | 'heldBack'> {
   const sent: ClaimedRow[] = [];
   const faulty: { row: ClaimedRow; reason: string }[] = [];
+  const full: { row: ClaimedRow; reason: string }[] = [];
   const down = new Map<string, BatchResult['down'][number]>();
   for (const answer of answers) {
     const { broker, publisher } = answer.destination;
     if (answer.kind === 'sent') sent.push(answer.row);
     else if (answer.kind === 'message') faulty.push({ row: answer.row, reason: answer.reason });
+    else if (answer.kind === 'full') full.push({ row: answer.row, reason: answer.reason });
     else down.set(broker, { broker, publisher, reason: answer.reason });
   }
   const answered = new Set(answers.map((answer) => answer.destination.broker).filter((broker) => !down.has(broker)));
-  return { sent, faulty, answered: [...answered], down: [...down.values()] };
+  return { sent, faulty, full, answered: [...answered], down: [...down.values()] };
 }

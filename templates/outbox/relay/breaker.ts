@@ -1,3 +1,8 @@
+/** The name under which the breaker pauses a message type whose destination is full. */
+export function toTypeKey(type: string): string {
+  return `type:${type}`;
+}
+
 /**
  * Remembers which brokers are down and until when to leave each alone: 1, 2, 4 … seconds. After that one message is
  * tried, and the rest only when it got through. Its times are those of a clock that nobody sets.

@@ -57,6 +57,7 @@ export async function publishInOrder(rows: readonly RowInOrder[], publish: (head
   return {
     sent: results.flatMap((result) => result.sent),
     faulty: results.flatMap((result) => result.faulty),
+    full: results.flatMap((result) => result.full ?? []),
     unknown: results.flatMap((result) => result.unknown),
     answered: [...new Set(results.flatMap((result) => result.answered))].filter((broker) => !down.some((one) => one.broker === broker)),
     down,

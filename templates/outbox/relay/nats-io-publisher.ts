@@ -1,8 +1,9 @@
-import { jetstream, JetStreamApiError, type JetStreamClient } from '@nats-io/jetstream';
+import { jetstream, JetStreamApiError, type JetStreamClient, type PubAck } from '@nats-io/jetstream';
 import { connect, errors, headers, type ConnectionOptions, type NatsConnection } from '@nats-io/transport-node';
 import type { Route } from '../routes.js';
 import { Connection } from './connection.js';
-import { BrokerFault, reasonOf, type OutboxMessage, type Publisher } from './publisher.js';
+import { assertStored, toServerFault } from './nats-answers.js';
+import { reasonOf, type OutboxMessage, type Publisher } from './publisher.js';
 
 /** What the client says when payload, subject or permission is wrong. */
 const messageFaults = [errors.InvalidArgumentError, errors.InvalidSubjectError, errors.PermissionViolationError];
@@ -26,11 +27,13 @@ export class NatsIoPublisher implements Publisher {
     const client: JetStreamClient = jetstream(await this.connection.get());
     const fields = headers();
     for (const [name, value] of Object.entries({ ...route.headers, eventId: message.id })) fields.set(name, value);
+    let reply: PubAck;
     try {
-      await client.publish(route.subject, message.payload, { msgID: message.id, headers: fields });
+      reply = await client.publish(route.subject, message.payload, { msgID: message.id, headers: fields });
     } catch (error) {
       throw toFault(error, route.subject);
     }
+    assertStored(reply, route.subject);
   }
 
   reset(): Promise<void> {
@@ -47,5 +50,5 @@ function toFault(error: unknown, subject: string): Error {
   const { cause } = error as { cause?: unknown };
   if (cause instanceof errors.RequestError && cause.isNoResponders()) return new Error(`no stream takes it (subject '${subject}')`);
   const isOfMessage = error instanceof JetStreamApiError ? error.status === 400 : [error, cause].some((one) => messageFaults.some((kind) => one instanceof kind));
-  return isOfMessage ? new Error(`NATS refused it: ${reasonOf(error)}`) : new BrokerFault(reasonOf(error));
+  return isOfMessage ? new Error(`NATS refused it: ${reasonOf(error)}`) : toServerFault(reasonOf(error));
 }

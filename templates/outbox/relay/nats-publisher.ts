@@ -1,7 +1,8 @@
-import { connect, headers, type ConnectionOptions, type JetStreamClient, type NatsConnection } from 'nats';
+import { connect, headers, type ConnectionOptions, type JetStreamClient, type NatsConnection, type PubAck } from 'nats';
 import type { Route } from '../routes.js';
 import { Connection } from './connection.js';
-import { BrokerFault, reasonOf, type OutboxMessage, type Publisher } from './publisher.js';
+import { assertStored, toServerFault } from './nats-answers.js';
+import { reasonOf, type OutboxMessage, type Publisher } from './publisher.js';
 
 /** Publishes to streams of NATS JetStream. Within its duplicate window, a stream takes each event once. */
 export class NatsPublisher implements Publisher {
@@ -22,11 +23,13 @@ export class NatsPublisher implements Publisher {
     const jetstream: JetStreamClient = (await this.connection.get()).jetstream();
     const fields = headers();
     for (const [name, value] of Object.entries({ ...route.headers, eventId: message.id })) fields.set(name, value);
+    let reply: PubAck;
     try {
-      await jetstream.publish(route.subject, message.payload, { msgID: message.id, headers: fields });
+      reply = await jetstream.publish(route.subject, message.payload, { msgID: message.id, headers: fields });
     } catch (error) {
       throw toFault(error, route.subject);
     }
+    assertStored(reply, route.subject);
   }
 
   reset(): Promise<void> {
@@ -45,5 +48,5 @@ function toFault(error: unknown, subject: string): Error {
   const { code, api_error: answer } = error as { code?: unknown; api_error?: { readonly description: string } };
   if (code === '503' && answer === undefined) return new Error(`no stream takes it (subject '${subject}')`);
   const reason = answer?.description ?? reasonOf(error);
-  return messageFaults.includes(code) ? new Error(`NATS refused it: ${reason}`) : new BrokerFault(reason);
+  return messageFaults.includes(code) ? new Error(`NATS refused it: ${reason}`) : toServerFault(reason);
 }

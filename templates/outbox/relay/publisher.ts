@@ -30,6 +30,9 @@ export interface Publisher {
 /** The broker is down, not the message: no attempt is counted and the relay waits. */
 export class BrokerFault extends Error {}
 
+/** The broker works, but this message's queue or stream has no room: no attempt is counted, and only its message type waits. */
+export class DestinationFull extends BrokerFault {}
+
 /** `OUTBOX_PUBLISH_TIMEOUT_MS`, for publishers that have to end their requests themselves. */
 export const requestTimeoutMs = Number(process.env['OUTBOX_PUBLISH_TIMEOUT_MS'] ?? 5_000);
 

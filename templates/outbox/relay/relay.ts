@@ -1,6 +1,6 @@
 import { inTransaction, type Database } from '../database.js';
 import type { Route } from '../routes.js';
-import { Breaker } from './breaker.js';
+import { Breaker, toTypeKey } from './breaker.js';
 import { findDestinations, type Destination } from './destinations.js';
 import { explain } from './fault.js';
 import type { Log } from './log.js';
@@ -100,7 +100,7 @@ export class Relay {
     const waits = brokers.map((broker) => this.breaker.waitFor(broker));
     if (waits.length > 0 && waits.every((wait) => wait > 0)) return Math.min(...waits);
     try {
-      const waiting = [...this.destinations].filter(([, { broker }]) => this.breaker.waitFor(broker) > 0).map(([type]) => type);
+      const waiting = [...this.destinations].filter(([type, { broker }]) => this.breaker.waitFor(broker) > 0 || this.breaker.waitFor(toTypeKey(type)) > 0).map(([type]) => type);
       const turn = await this.turns.next([...waiting, ...this.unknownTypes]);
       this.breaker.answered('database');
       if (turn === null) return 'idle';
@@ -128,6 +128,7 @@ export class Relay {
       log(isLast ? 'error' : 'warn', isLast ? 'message-failed' : 'message-fault', { id: row.id, type: row.type, attempts: row.attempts + 1, reason });
     }
     if (result.late > 0) log('warn', 'lease-over', { count: result.late, meaning: 'sent after its time: another relay sends it, too' });
+    this.pauseFullTypes(result);
     for (const broker of result.answered) this.breaker.answered(broker);
     for (const { broker, publisher, reason } of result.down) {
       const waitMs = this.breaker.failed(broker);
@@ -136,6 +137,16 @@ export class Relay {
       await publisher.reset(broker).catch((error: unknown) => {
         log('warn', 'reset-failed', { broker, reason: reasonOf(error) });
       });
+    }
+  }
+
+  /** Backs off from each message type whose destination is full. A message of that type that gets through resets its back-off. */
+  private pauseFullTypes({ sent, full = [] }: Turn): void {
+    for (const type of new Set(sent.map((row) => row.type))) this.breaker.answered(toTypeKey(type));
+    for (const [type, reason] of new Map(full.map((each) => [each.row.type, each.reason]))) {
+      const waitMs = this.breaker.failed(toTypeKey(type));
+      this.parts.metrics.add('outbox_publish_errors_total', 1, { fault: 'broker' });
+      this.parts.log('warn', 'destination-full', { type, reason, waitMs });
     }
   }
 
