@@ -111,6 +111,23 @@ describe.skipIf(!promtool.available)('the alert rules', () => {
     expect(await firing(healthy)).toEqual([]);
   });
 
+  it('work with the metric names of postgres_exporter 0.20', async () => {
+    const renamed = (series: Series): Series =>
+      Object.fromEntries(
+        Object.entries(series).map(([name, values]) => [
+          name.replace('pg_replication_slot_', 'pg_replication_slots_'),
+          values,
+        ]),
+      );
+    expect(await firing(renamed(healthy))).toEqual([]);
+    for (const alert of names.filter((name) => name.startsWith('OutboxConnector')))
+      expect(await firing(renamed({ ...healthy, ...reasons[alert] }))).toEqual([alert]);
+  });
+
+  it('report a replication slot that has no metrics', async () => {
+    expect(await firing({ ...healthy, [slot('slot_is_active')]: '_x60' })).toEqual(['OutboxConnectorGone']);
+  });
+
   it.each(Object.entries(reasons))('%s fires for its reason, alone', async (alert, changed) => {
     expect(await firing({ ...healthy, ...changed })).toEqual([alert]);
   });
