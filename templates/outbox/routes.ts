@@ -4,7 +4,7 @@ export type Route =
    * `ClientProxy.emit(pattern, message)`; `client` is the injection token: a string, or the symbol or class itself. With the body
    * 'text', `emit(pattern, JSON.stringify(message))`: subscribers parse it themselves.
    */
-  | { readonly transport: 'nest'; readonly client: string | symbol | (abstract new (...args: never[]) => unknown); readonly pattern: string; readonly body?: 'text' }
+  | { readonly transport: 'nest'; readonly client: string | symbol | (abstract new (...args: never[]) => unknown); readonly pattern: string; readonly body?: 'text'; readonly options?: Pick<AmqpOptions, 'mandatory'> }
   /** RabbitMQ: `publish(exchange, routingKey, …)` or `sendToQueue(queue, …)`. */
   | { readonly transport: 'amqp'; readonly exchange: string; readonly routingKey: string; readonly options?: AmqpOptions }
   | { readonly transport: 'amqp'; readonly queue: string; readonly options?: AmqpOptions }

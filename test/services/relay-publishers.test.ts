@@ -1,9 +1,11 @@
-import { once } from 'node:events';
+import { once, type EventEmitter } from 'node:events';
 import { createServer, type Server } from 'node:net';
-import { ClientsModule, Transport, type ClientProxy } from '@nestjs/microservices';
+import { ClientRMQ, ClientsModule, Transport, type ClientProxy, type ReadPacket } from '@nestjs/microservices';
 import { Test } from '@nestjs/testing';
 import aedes from 'aedes';
 import amqp, { type GetMessage } from 'amqplib';
+import { Kafka, logLevel } from 'kafkajs';
+import { lastValueFrom } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { integrationEvent } from '../../templates/outbox/integration-event.js';
 import { AmqpPublisher } from '../../templates/outbox/relay/amqp-publisher.js';
@@ -13,6 +15,7 @@ import type { Route } from '../../templates/outbox/routes.js';
 import { service } from './service.js';
 
 const rabbitmq = await service('rabbitmq');
+const kafka = await service('kafka');
 const nowhere = '127.0.0.1:9'; // the port of the discard protocol: nobody listens
 
 function messageOf(fields: object): OutboxMessage {
@@ -26,7 +29,7 @@ async function publish(publisher: Publisher, route: Route, message: OutboxMessag
   await publisher.publish(route, message);
 }
 
-async function nestPublisher(transport: Transport.RMQ | Transport.MQTT, options: object) {
+async function nestPublisher(transport: Transport.RMQ | Transport.MQTT | Transport.KAFKA, options: object) {
   const module = await Test.createTestingModule({
     imports: [ClientsModule.register([{ name: 'EVENTS', transport, options }])],
   })
@@ -34,6 +37,7 @@ async function nestPublisher(transport: Transport.RMQ | Transport.MQTT, options:
     .compile();
   return {
     publisher: new NestPublisher((token) => module.get<ClientProxy>(token, { strict: false })),
+    client: module.get<ClientProxy>('EVENTS'),
     close: () => module.close(),
   };
 }
@@ -209,6 +213,72 @@ describe.skipIf(!rabbitmq.available)('on RabbitMQ', () => {
       await close();
     });
 
+    const ownSerializer = { serialize: (packet: { data: unknown }) => ({ body: packet.data }) };
+
+    it.each([
+      ['an exchange without a binding', { wildcards: true, exchange: 'nest-unbound' }],
+      ['a fanout exchange without a binding', { exchangeType: 'fanout', exchange: 'nest-fanout' }],
+      ['a queue that does not exist', { noAssert: true, queue: 'connection-events' }],
+      ['a missing queue, with its own serializer', { noAssert: true, queue: 'nest-none', serializer: ownSerializer }],
+    ])('rejects a message for %s, unless its route drops it', async (_, options) => {
+      const { publisher, client, close } = await nestPublisher(Transport.RMQ, { urls: [rabbitmq.url], ...options });
+      const error: unknown = await publish(publisher, route, messageOf({})).catch((reason: unknown) => reason);
+      expect(String(error)).toContain('no queue takes it');
+      expect(error).not.toBeInstanceOf(BrokerFault);
+      await publish(publisher, { ...route, options: { mandatory: false } }, messageOf({}));
+      await lastValueFrom(client.emit('order.placed', {}));
+      await close();
+    });
+
+    it('tells routed from unroutable messages in one batch, also after a reconnect', async () => {
+      const options = { urls: [rabbitmq.url], wildcards: true, exchange: 'orders' };
+      const { publisher, client, close } = await nestPublisher(Transport.RMQ, options);
+      const batch = async (): Promise<readonly string[]> => {
+        const patterns = ['order.nobody', 'order.placed', 'order.nobody'];
+        const sending = patterns.map((pattern) => publish(publisher, { ...route, pattern }, messageOf({})));
+        return (await Promise.allSettled(sending)).map(({ status }) => status);
+      };
+      expect(await batch()).toEqual(['rejected', 'fulfilled', 'rejected']);
+      const manager = client.unwrap<EventEmitter & { reconnect(): void }>();
+      manager.reconnect();
+      await once(manager, 'connect');
+      expect(await batch()).toEqual(['rejected', 'fulfilled', 'rejected']);
+      await channel.purgeQueue('placed');
+      await close();
+    });
+
+    it("makes its messages persistent with any serializer, and leaves the service's own alone", async () => {
+      const options = { urls: [rabbitmq.url], queue: 'nest-durable', serializer: ownSerializer };
+      const { publisher, client, close } = await nestPublisher(Transport.RMQ, options);
+      const message = messageOf({});
+      await publish(publisher, route, message);
+      await lastValueFrom(client.emit('order.placed', {}));
+      expect((await take('nest-durable')).properties).toMatchObject({ deliveryMode: 2, messageId: message.id });
+      expect((await take('nest-durable')).properties).toMatchObject({ deliveryMode: 1, messageId: undefined });
+      await close();
+    });
+
+    it('waits for a full queue', async () => {
+      const queueOptions = { arguments: { 'x-max-length': 1, 'x-overflow': 'reject-publish' } };
+      const options = { urls: [rabbitmq.url], queue: 'nest-full', queueOptions };
+      const { publisher, close } = await nestPublisher(Transport.RMQ, options);
+      await publish(publisher, route, messageOf({}));
+      await expect(publish(publisher, route, messageOf({}))).rejects.toBeInstanceOf(BrokerFault);
+      await close();
+    });
+
+    it("does not trust a subclass that ignores the broker's answer", async () => {
+      class CarelessClient extends ClientRMQ {
+        protected override dispatchEvent(packet: ReadPacket): Promise<void> {
+          super.dispatchEvent(packet).catch(() => undefined);
+          return Promise.resolve();
+        }
+      }
+      const client = new CarelessClient({ urls: [rabbitmq.url], noAssert: true, queue: 'nest-none' });
+      await expect(publish(new NestPublisher(() => client), route, messageOf({}))).rejects.toThrow('no queue takes it');
+      await client.close();
+    });
+
     it('refuses a token that is not a client', () => {
       const publisher = new NestPublisher(() => ({ emit: () => undefined }));
       expect(() => publisher.brokerOf(route)).toThrow("the provider 'EVENTS' is not a ClientProxy");
@@ -234,6 +304,20 @@ describe('NestPublisher on MQTT', () => {
   const end = async (): Promise<void> => {
     await new Promise<void>((resolve) => broker.close(() => server.close(() => resolve())));
   };
+
+  it('asks for an acknowledgement when the client has its own serializer', async () => {
+    await listen(0);
+    const published = new Promise((resolve) => broker.on('publish', (packet, client) => client && resolve(packet)));
+    const { publisher, close } = await nestPublisher(Transport.MQTT, {
+      url: `mqtt://127.0.0.1:${port}`,
+      serializer: { serialize: (packet: ReadPacket) => JSON.stringify(packet.data) },
+    });
+    const message = messageOf({ orderId: 1 });
+    await publish(publisher, route, message);
+    expect(await published).toMatchObject({ qos: 1, payload: Buffer.from(message.payload) });
+    await close();
+    await end();
+  });
 
   it('asks for an acknowledgement, tells when the broker is gone, and goes on when it is back', async () => {
     await listen(0);
@@ -273,5 +357,39 @@ describe('NestPublisher on MQTT', () => {
     expect(seen.some(({ payload }) => String(payload).includes(last.id))).toBe(true);
     await close();
     await end();
+  });
+});
+
+describe.skipIf(!kafka.available)('NestPublisher on Kafka', () => {
+  const topic = `nest-${Math.random().toString(36).slice(2)}`;
+  const route: Route = { transport: 'nest', client: 'EVENTS', pattern: topic };
+  const connection = { brokers: [kafka.url], logLevel: logLevel.NOTHING };
+  const options = { client: connection, producerOnlyMode: true };
+  const admin = new Kafka(connection).admin();
+
+  beforeAll(async () => {
+    await admin.connect();
+    const configEntries = [{ name: 'max.message.bytes', value: '2000' }];
+    await admin.createTopics({ topics: [{ topic, configEntries }], waitForLeaders: true });
+  });
+  afterAll(() => admin.disconnect());
+
+  it('waits for the answer although the client has acks: 0', async () => {
+    const { publisher, close } = await nestPublisher(Transport.KAFKA, { ...options, send: { acks: 0 } });
+    await publish(publisher, route, messageOf({}));
+    await expect(publish(publisher, route, messageOf({ text: 'x'.repeat(5_000) }))).rejects.toThrow('larger than');
+    expect(await admin.fetchTopicOffsets(topic)).toMatchObject([{ high: '1' }]);
+    await close();
+  });
+
+  it.each([
+    ['serializer', { serializer: { serialize: (value: unknown) => ({ value: JSON.stringify(value), partition: 9 }) } }],
+    ['partitioner', { producer: { createPartitioner: () => () => 9 } }],
+  ])('rejects a message for which the %s picks a partition that does not exist', async (_, own) => {
+    const { publisher, close } = await nestPublisher(Transport.KAFKA, { ...options, ...own });
+    const error: unknown = await publish(publisher, route, messageOf({})).catch((reason: unknown) => reason);
+    expect(String(error)).toContain('Kafka did not acknowledge it');
+    expect(error).not.toBeInstanceOf(BrokerFault);
+    await close();
   });
 });

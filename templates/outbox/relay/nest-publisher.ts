@@ -1,6 +1,9 @@
-import { ClientKafka, ClientMqtt, ClientNats, ClientProxy, ClientRMQ, MqttRecordBuilder, RmqRecordBuilder } from '@nestjs/microservices';
+import { ClientKafka, ClientMqtt, ClientNats, ClientProxy, MqttRecordBuilder } from '@nestjs/microservices';
 import { lastValueFrom } from 'rxjs';
 import type { Route } from '../routes.js';
+import { jsonLog } from './log.js';
+import { enableConfirms } from './nest-confirms.js';
+import { deliver, MessageRejected } from './nest-delivery.js';
 import { BrokerFault, reasonOf, within, type OutboxMessage, type Publisher } from './publisher.js';
 
 type NestRoute = Extract<Route, { transport: 'nest' }>;
@@ -14,11 +17,13 @@ const connectionCodes = /^(?:ECONN|EPIPE|ETIMEDOUT|ENOTFOUND|EHOST|ENET|EAI_|CON
 /**
  * Publishes through the service's own `ClientProxy`, so with its transport, options and serializer.
  *
- * When `emit` completes: RMQ, the broker has confirmed; MQTT, has acknowledged (the relay asks for QoS 1); Kafka, as
- * `acks` says; Redis, has taken it; NATS, has answered a flush. TCP confirms nothing: a message can be lost there.
+ * Whatever the client's options say, RabbitMQ has to confirm a persistent message that a queue took, MQTT has to acknowledge
+ * it at QoS 1 or higher, and Kafka has to acknowledge it from all in-sync replicas. Redis, NATS, TCP and custom transports
+ * confirm nothing: a message can be lost there.
  */
 export class NestPublisher implements Publisher {
   private readonly clients = new Map<string, ClientProxy>();
+  private readonly warned = new Set<ClientProxy>();
 
   /** `find` resolves an injection token. */
   constructor(private readonly find: (token: NestRoute['client']) => unknown) {}
@@ -38,9 +43,9 @@ export class NestPublisher implements Publisher {
     if (client === undefined) throw new Error(`no client for '${message.type}'`);
     await this.connect(client);
     try {
-      await lastValueFrom(client.emit<unknown, unknown>(route.pattern, toData(client, route, message)), { defaultValue: undefined });
-      if (client instanceof ClientNats) await flush(client);
+      await this.emit(client, route, message);
     } catch (error) {
+      if (error instanceof MessageRejected) throw error;
       if (isConnectionError(error)) throw new BrokerFault(reasonOf(error));
       await this.connect(client); // refuses when the connection was lost meanwhile, whatever the error says
       throw error;
@@ -56,6 +61,20 @@ export class NestPublisher implements Publisher {
   /** The application closes its clients. */
   close(): Promise<void> {
     return Promise.resolve();
+  }
+
+  private async emit(client: ClientProxy, route: NestRoute, message: OutboxMessage): Promise<void> {
+    const emit = (): Promise<unknown> => lastValueFrom(client.emit<unknown, unknown>(route.pattern, toData(client, route, message)), { defaultValue: undefined });
+    if (await enableConfirms(client)) {
+      await deliver({ id: message.id, headers: { eventId: message.id }, isMandatory: route.options?.mandatory ?? true }, emit);
+      return;
+    }
+    if (!this.warned.has(client)) {
+      this.warned.add(client);
+      jsonLog('warn', 'unconfirmed-transport', { broker: brokerName(route), meaning: 'rows are marked sent without proof that a broker has stored the message' });
+    }
+    await emit();
+    if (client instanceof ClientNats) await flush(client);
   }
 
   private async connect(client: ClientProxy): Promise<void> {
@@ -75,19 +94,13 @@ function brokerName(route: NestRoute): string {
   return `nest:${typeof route.client === 'function' ? route.client.name : String(route.client)}`;
 }
 
-/**
- * The body that the legacy publish sent, with the id where the transport has a place for it. What it sent without
- * persistence or acknowledgement goes with it: a confirmed message must outlive a restart of the broker.
- */
+/** The body that the legacy publish sent. For MQTT it is wrapped in a record that carries the id. */
 function toData(client: ClientProxy, route: NestRoute, message: OutboxMessage): unknown {
   const body: unknown = route.body === 'text' ? message.payload : JSON.parse(message.payload);
   const serializer = client['serializer'].constructor.name; // one of the project's own may not know Nest's records
-  if (client instanceof ClientRMQ && serializer === 'RmqRecordSerializer') {
-    return new RmqRecordBuilder(body).setOptions({ persistent: true, messageId: message.id, headers: { eventId: message.id } }).build();
-  }
   if (client instanceof ClientMqtt && serializer === 'MqttRecordSerializer') {
     const properties = { userProperties: { eventId: message.id } };
-    return new MqttRecordBuilder(body).setQoS(1).setProperties(properties).build();
+    return new MqttRecordBuilder(body).setProperties(properties).build();
   }
   return body;
 }
