@@ -59,6 +59,7 @@ const frames = {
     ['create-relay.ts', 'create-relay.ts'],
     ['find-database.ts', 'find-database.ts'],
     ['main.ts', 'main.ts'],
+    ['nest-providers.ts', 'nest-providers.ts'],
     ['relay.module.ts', 'relay.module.ts'],
     ['wake-on-commit.ts', 'wake-on-commit.ts'],
   ],

@@ -153,6 +153,7 @@ export async function generateRelay(
       isEmpty: routes.length === 0,
       leader,
       variable: plan.appModule === null ? service.databaseUrlEnv : null,
+      appModule: plan.appModule,
     }),
     generated: recordFiles(workspace, service, {
       files: formatted,
@@ -179,17 +180,24 @@ function stepsFor({
   isEmpty,
   leader,
   variable,
+  appModule,
 }: {
   readonly settings: readonly string[];
   readonly missing: readonly string[];
   readonly isEmpty: boolean;
   readonly leader: LeaderServer | undefined;
   readonly variable: string | null;
+  readonly appModule: AppModule | null;
 }): readonly string[] {
   return [
     ...(isEmpty ? ['say in routes.ts where each type of message goes'] : []),
     ...(missing.length > 0 ? [`add what the relay works with to the dependencies: ${missing.join(', ')}`] : []),
     ...(variable === null ? [] : [`set ${variable} as the service has it: the relay opens that database`]),
+    ...(appModule === null
+      ? []
+      : [
+          `check that ${appModule.file} starts no timer or consumer on import, or in the DataSource, the broker clients or the constructors of their dependencies: the relay's process runs that code too, and creates no other provider`,
+        ]),
     ...(settings.length > 0
       ? [`set ${settings.join(' and ')}; relay/publishers.ts has the place for passwords, certificates and the like`]
       : []),
@@ -237,7 +245,7 @@ function appModuleOf({ workspace }: CommandContext, service: ServiceConfig, name
     named === undefined
       ? `The root module of '${service.name}' was not found`
       : `'${named}' is not a TypeScript file of the project`;
-  throw new UsageError(`${what}; the relay's process starts it for its database and broker clients.`, {
+  throw new UsageError(`${what}; the relay's process takes its database and broker clients from it.`, {
     code: 'app-module-missing',
     hint: "Name it with '--module <file>#<class>', such as '--module src/app.module.ts#AppModule'.",
   });

@@ -1,21 +1,31 @@
 import 'reflect-metadata';
-import { NestFactory } from '@nestjs/core';
+import { Logger } from '@nestjs/common';
 import { AppModule } from '../../app.module.js';
 import { createRelay } from './create-relay.js';
+import { findDatabase } from './find-database.js';
 import { RelayMetrics } from './metrics.js';
+import { NestProviders } from './nest-providers.js';
 import { readRelayOptions } from './options.js';
 import { runProcess } from './process.js';
 
 /**
- * The relay as a process of its own. It starts the application's module without its HTTP server and without Nest's
- * subscribers, for its database connection and its broker clients. Schedulers and consumers that the module starts by
- * itself would run here, too: then put a module with just the database and the clients in its place.
+ * The relay as a process of its own. Of the application's module it creates only the database connection, the broker
+ * clients and what they depend on, so the application's cron jobs and consumers do not run here. Code that starts work
+ * when its file is imported, or in the constructor of one of those providers, does.
  */
 runProcess(readRelayOptions, async (options) => {
   process.env['OUTBOX_RELAY'] = 'off'; // the RelayModule of the service, if it is there, leaves the work to this process
   const metrics = new RelayMetrics();
   const logger = { log: () => undefined, warn: console.warn, error: console.error }; // the console leads into the relay's log
-  const app = await NestFactory.createApplicationContext(AppModule, { abortOnError: false, logger });
-  const created = createRelay((token) => app.get<unknown>(token, { strict: false }), options, metrics);
-  return { ...created, metrics, close: () => app.close() };
+  Logger.overrideLogger(logger);
+  const providers = await NestProviders.scan(AppModule);
+  const database = await providers.use(findDatabase);
+  if (!database.isInitialized) await database.initialize(); // the application may do that in a lifecycle hook
+  const created = await providers.use((find) => createRelay(find, options, metrics));
+  providers.logSkippedHooks();
+  const close = async (): Promise<void> => {
+    await providers.close();
+    if (database.isInitialized) await database.destroy();
+  };
+  return { ...created, metrics, close };
 });
