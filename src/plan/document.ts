@@ -1,5 +1,6 @@
 import { ToolError } from '../core/errors.js';
 import { invocation } from '../core/invocation.js';
+import { withLineEndsOf } from '../core/line-ends.js';
 
 /** One line with a box. */
 export interface Item {
@@ -32,7 +33,6 @@ export function mergeDocument(
   { title, file }: { readonly title: string; readonly file: string },
 ): string {
   if (existing === null) return `# ${title}\n\n${blocks.map((block) => toText(renderBlock(block, []))).join('\n')}`;
-  const lineEnd = existing.includes('\r\n') ? '\r\n' : '\n';
   const segments = parse(existing.replaceAll('\r\n', '\n'), file);
   const kept = keepAll(segments, blocks);
   const merged = withNew(
@@ -40,10 +40,7 @@ export function mergeDocument(
     blocks,
     new Set(segments.flatMap((segment) => (segment.kind === 'block' ? [segment.key] : []))),
   );
-  return merged
-    .flatMap(({ lines }) => lines)
-    .join('\n')
-    .replaceAll('\n', lineEnd);
+  return withLineEndsOf(existing, merged.flatMap(({ lines }) => lines).join('\n'));
 }
 
 function toText(lines: readonly string[]): string {

@@ -7,6 +7,7 @@ import type { Change } from '../workspace/sink.js';
 import { toPatch } from '../workspace/patch.js';
 import type { Workspace } from '../workspace/workspace.js';
 import type { CodemodContext, HandlerFindings } from './codemod.js';
+import { encodingProblems } from './source/encoding.js';
 import { formatChanges } from './source/format.js';
 import { findingsOfHandler, planInbox, planRewrite, type Planned, type RewriteStage } from './planner.js';
 import { changed, prove, toChanges, type Promised } from './verify.js';
@@ -108,6 +109,8 @@ async function prepare(input: RewriteInput, step: Step): Promise<Prepared> {
   if (result.kind !== 'edits')
     return { changes: [], reasons: [result.reason], codemod, followUps: [], typesChecked: false };
   const plain = toChanges(input.workspace, result.edits, result.newFiles);
+  const misread = encodingProblems(input.workspace, input.analysis.facts.keys(), plain);
+  if (misread.length > 0) return { changes: [], reasons: misread, codemod, followUps: [], typesChecked: false };
   const changes = await formatChanges(input.workspace, plain);
   const proof = prove({
     workspace: input.workspace,

@@ -23,6 +23,12 @@ export function standalone(codemod: HandlerCodemod | SubscriberCodemod): Transfo
     const draft = readConfig(root, undefined);
     const disk = openWorkspace(root, draft);
     const relative = path.relative(disk.root, absolute).split(path.sep).join('/');
+    if (file.source.includes('\uFFFD') && disk.read(relative)?.includes('\uFFFD') === false) {
+      api.report(
+        "jscodeshift would damage this file, which is not UTF-8. Use 'outboxify rewrite' or 'outboxify inbox'.",
+      );
+      return undefined;
+    }
     let text = file.source;
     const refused = new Set<string>();
     // One at a time: the next one starts from the file as it is then.

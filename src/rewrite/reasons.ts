@@ -98,6 +98,7 @@ export const refusalReasons = {
   'name-taken': 'A name that the rewrite needs means something else in the file.',
   'syntax-error': 'The result would not parse.',
   'call-lost': 'The result would lack a call that the code makes today.',
+  'file-encoding': 'A character outside ASCII would be copied between a Latin-1 file and a UTF-8 file.',
   'type-errors': 'The result would have type errors that were not there before.',
   'still-used': 'Another rewrite uses an import, a property, a parameter or a route that the undo would take away.',
   'scan-differs': 'Scanning the result does not say what the rewrite was to reach.',

@@ -1,3 +1,4 @@
+import { withLineEndsOf } from '../core/line-ends.js';
 import { lostCalls } from './source/lost-calls.js';
 import { analyse } from '../analysis/analyse.js';
 import type { Analysis } from '../analysis/analysis.js';
@@ -24,9 +25,12 @@ export function toChanges(
     return {
       file,
       before,
-      after: applyEdits(
+      after: withLineEndsOf(
         before,
-        edits.filter((edit) => edit.file === file),
+        applyEdits(
+          before,
+          edits.filter((edit) => edit.file === file),
+        ),
       ),
     };
   });

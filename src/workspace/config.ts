@@ -1,8 +1,8 @@
-import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import type { Config, ServiceConfig } from '../core/config.js';
 import { ConfigError } from '../core/errors.js';
 import { checkConfig } from './config-check.js';
+import { readTextFile } from './decode.js';
 import { lineOfError } from './json.js';
 import { completeServices } from './services.js';
 import type { Workspace } from './workspace.js';
@@ -56,7 +56,7 @@ export function parseConfig(text: string, file = configFileName): ConfigDraft {
 
 function readConfigText(absolute: string, file: string): string | null {
   try {
-    return readFileSync(absolute, 'utf8');
+    return readTextFile(absolute);
   } catch (error) {
     const code = error instanceof Error && 'code' in error ? error.code : error;
     if (code === 'ENOENT' || code === 'ENOTDIR') return null;

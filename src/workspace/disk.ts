@@ -1,4 +1,3 @@
-import { isUtf8 } from 'node:buffer';
 import { lstatSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { escapePath } from 'tinyglobby';
@@ -6,6 +5,7 @@ import type { Config } from '../core/config.js';
 import { UsageError } from '../core/errors.js';
 import type { SkippedFile } from '../core/report.js';
 import { openCache } from './cache.js';
+import { decode, isBinary } from './decode.js';
 import { listFiles, type Listing } from './listing.js';
 import { findMonorepo } from './monorepo.js';
 import { isInside, joinPath, toPosix } from './paths.js';
@@ -117,17 +117,13 @@ function textReader({
           message: `${(stats.size / 1024 / 1024).toFixed(1)} MB; files over 2 MB are passed over`,
         };
       }
-      return decode(file, readFileSync(absolute));
+      const bytes = readFileSync(absolute);
+      return isBinary(bytes) ? { file, reason: 'not-utf8', message: 'not a text file' } : decode(bytes);
     } catch (error) {
       if (errorCode(error) === 'ENOTDIR') return null; // below a file there is none
       return { file, reason: 'unreadable', message: errorCode(error) };
     }
   };
-}
-
-/** The byte order mark stays: offsets and untouched bytes must be those of the file. */
-function decode(file: string, bytes: Buffer): string | SkippedFile {
-  return isUtf8(bytes) ? bytes.toString('utf8') : { file, reason: 'not-utf8', message: 'not UTF-8 text' };
 }
 
 function errorCode(error: unknown): string {

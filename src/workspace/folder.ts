@@ -13,8 +13,8 @@ export function listFolder(root: string, folder: string): readonly string[] {
   }
 }
 
-/** Reads a file that may exceed the workspace's size limit, such as a lockfile. Returns null if it does not exist. */
-export function readLargeFile(root: string, file: string): string | null {
+/** Returns a file's bytes, without the workspace's size limit and decoding; null if it does not exist. */
+export function readBytes(root: string, file: string): Buffer | null {
   const absolute = path.join(root, file);
-  return existsSync(absolute) ? readFileSync(absolute, 'utf8') : null;
+  return existsSync(absolute) ? readFileSync(absolute) : null;
 }

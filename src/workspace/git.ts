@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { ToolError, UsageError } from '../core/errors.js';
+import { decode } from './decode.js';
 
 const run = promisify(execFile);
 
@@ -104,10 +105,10 @@ export async function fileAt(cwd: string, revision: string, file: string): Promi
   try {
     const { stdout } = await run('git', ['cat-file', 'blob', `${revision}:./${file}`], {
       cwd,
-      encoding: 'utf8',
+      encoding: 'buffer',
       maxBuffer: 64 * 1024 * 1024,
     });
-    return stdout;
+    return decode(stdout);
   } catch {
     return null;
   }

@@ -1,6 +1,7 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import path from 'node:path';
 import ignore, { type Ignore } from 'ignore';
+import { readTextFile } from './decode.js';
 import { toPosix } from './paths.js';
 
 interface Rules {
@@ -79,7 +80,7 @@ function rulesAbove(root: string): Rules[] {
 
 function readRules(file: string): Ignore {
   try {
-    return ignore().add(readFileSync(file, 'utf8'));
+    return ignore().add(readTextFile(file));
   } catch {
     return ignore();
   }

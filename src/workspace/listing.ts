@@ -2,6 +2,7 @@ import fs, { type Dirent } from 'node:fs';
 import path from 'node:path';
 import { globSync } from 'tinyglobby';
 import type { SkippedFile } from '../core/report.js';
+import { readTextFile } from './decode.js';
 import { readIgnoreRules } from './ignore-rules.js';
 import { parseLooseJson, toObject } from './json.js';
 import { isDeclaration, isInside, toPosix } from './paths.js';
@@ -162,7 +163,7 @@ function compilerOutputs(directory: string, entries: readonly Dirent[]): readonl
 
 function readText(file: string): string {
   try {
-    return fs.readFileSync(file, 'utf8');
+    return readTextFile(file);
   } catch {
     return '';
   }

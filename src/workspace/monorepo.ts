@@ -1,7 +1,8 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { globSync } from 'tinyglobby';
+import { readTextFile } from './decode.js';
 import { isObject, parseLooseJson, toObject, toStrings } from './json.js';
 import { toPosix } from './paths.js';
 
@@ -76,7 +77,7 @@ function readJson(file: string): Readonly<Record<string, unknown>> {
 
 function readText(file: string): string {
   try {
-    return readFileSync(file, 'utf8');
+    return readTextFile(file);
   } catch {
     return '';
   }

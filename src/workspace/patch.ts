@@ -1,5 +1,11 @@
 import { structuredPatch } from 'diff';
+import { toBinaryPatch } from './binary-patch.js';
 import type { Change } from './sink.js';
+
+interface PatchedChange extends Change {
+  /** The file on disk, where the caller has read it. */
+  readonly bytes?: { readonly before: Buffer | null; readonly after: Buffer | null };
+}
 
 /** One hunk of a unified diff as the `diff` package gives it. */
 interface Hunk {
@@ -14,14 +20,27 @@ interface Hunk {
  * A unified diff that `git apply` takes: files made, changed and deleted, CRLF, no line end at the end of a file.
  * `isExecutable` is asked for files that exist.
  */
-export function toPatch(changes: readonly Change[], isExecutable: (file: string) => boolean = () => false): string {
+export function toPatch(
+  changes: readonly PatchedChange[],
+  isExecutable: (file: string) => boolean = () => false,
+): string {
   return changes
     .filter(({ before, after }) => before !== after)
     .map((change) => filePatch(change, isExecutable))
     .join('');
 }
 
-function filePatch({ file, before, after }: Change, isExecutable: (file: string) => boolean): string {
+/** A text diff fits only a file whose bytes are its text in UTF-8. Any other gets a binary patch, with the diff as a comment. */
+function filePatch(change: PatchedChange, isExecutable: (file: string) => boolean): string {
+  const diff = textPatch(change, isExecutable);
+  const { before, after } = change.bytes ?? {};
+  if (!before || !after || before.equals(Buffer.from(change.before ?? ''))) return diff;
+  const header = diff.slice(0, diff.indexOf('\n') + 1);
+  const comment = diff.slice(header.length).replace(/[^\n]*\n/g, '# $&');
+  return comment + header + toBinaryPatch(before, after);
+}
+
+function textPatch({ file, before, after }: Change, isExecutable: (file: string) => boolean): string {
   const [oldName, newName] = [quoteName(`a/${file}`), quoteName(`b/${file}`)];
   const mode = before !== null && isExecutable(file) ? '100755' : '100644';
   let text = `diff --git ${oldName} ${newName}\n`;

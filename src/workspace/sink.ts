@@ -2,6 +2,8 @@ import { accessSync, constants, readFileSync, realpathSync } from 'node:fs';
 import path from 'node:path';
 import { ToolError } from '../core/errors.js';
 import type { ChangeOutcome } from '../core/outcome.js';
+import { decode } from './decode.js';
+import { encodeLike } from './encode.js';
 import { isInside } from './paths.js';
 import { toPatch } from './patch.js';
 import { notWritable, statOf, writeAll, type PlacedChange } from './write.js';
@@ -26,7 +28,7 @@ export function diskSink(root: string): Sink {
     apply(changes) {
       const placed = place(root, changes);
       const outcome = describe(placed, 'written');
-      writeAll(placed);
+      writeAll(placed.map(({ bytes }) => bytes));
       return outcome;
     },
   };
@@ -37,8 +39,13 @@ export function dryRunSink(root: string): Sink {
   return { apply: (changes) => describe(place(root, changes), 'dry-run') };
 }
 
-function describe(changes: readonly PlacedChange[], outcome: 'written' | 'dry-run'): ChangeOutcome {
-  const byFile = new Map(changes.map(({ file, absolute }) => [file, absolute]));
+/** A change as text, and as the bytes that go to disk. */
+interface Checked extends Change {
+  readonly bytes: PlacedChange;
+}
+
+function describe(changes: readonly Checked[], outcome: 'written' | 'dry-run'): ChangeOutcome {
+  const byFile = new Map(changes.map(({ file, bytes }) => [file, bytes.absolute]));
   return {
     outcome: changes.length === 0 ? 'nothing-to-do' : outcome,
     reasons: [],
@@ -58,7 +65,7 @@ function isExecutable(absolute: string | undefined): boolean {
 }
 
 /** The changes that change something, each checked against the disk. */
-function place(root: string, changes: readonly Change[]): PlacedChange[] {
+function place(root: string, changes: readonly Change[]): Checked[] {
   const realRoot = realpathSync(root);
   const seen = new Set<string>();
   return changes
@@ -66,10 +73,13 @@ function place(root: string, changes: readonly Change[]): PlacedChange[] {
     .map((change) => {
       if (seen.has(change.file)) throw new Error(`two changes of one file: ${change.file}`);
       seen.add(change.file);
-      const placed = { ...change, absolute: resolveInside(realRoot, change.file) };
-      assertAsBefore(placed);
-      assertWritable(placed);
-      return placed;
+      const { file } = change;
+      const absolute = resolveInside(realRoot, file);
+      const before = readAsBefore(change, absolute);
+      const after = change.after === null ? null : encodeLike(before ?? Buffer.alloc(0), change.after, file);
+      const bytes = { file, absolute, before, after };
+      assertWritable(bytes);
+      return { ...change, bytes };
     });
 }
 
@@ -91,7 +101,8 @@ function nearestExisting(file: string): string {
   return existing;
 }
 
-function assertAsBefore({ file, before, absolute }: PlacedChange): void {
+/** Returns the file's bytes, or null if it is new. Throws unless it is as the change expects. */
+function readAsBefore({ file, before }: Change, absolute: string): Buffer | null {
   const stats = statOf(absolute);
   if (before === null && stats) {
     throw new ToolError(`'${file}' exists already and would be overwritten.`, {
@@ -100,7 +111,9 @@ function assertAsBefore({ file, before, absolute }: PlacedChange): void {
       file,
     });
   }
-  if (before === null || (stats?.isFile() && readFileSync(absolute, 'utf8') === before)) return;
+  if (before === null) return null;
+  const bytes = stats?.isFile() ? readFileSync(absolute) : null;
+  if (bytes !== null && decode(bytes) === before) return bytes;
   throw new ToolError(`'${file}' has changed since it was read.`, {
     code: 'file-changed',
     hint: 'Run the command again on the file as it is now.',

@@ -16,11 +16,13 @@ import {
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
 import { ToolError } from '../core/errors.js';
-import type { Change } from './sink.js';
 
-/** A change together with the file that it really concerns, symbolic links resolved. */
-export interface PlacedChange extends Change {
+/** The bytes of a change, and the file that it really concerns, symbolic links resolved. Null: it does not exist. */
+export interface PlacedChange {
+  readonly file: string;
   readonly absolute: string;
+  readonly before: Buffer | null;
+  readonly after: Buffer | null;
 }
 
 interface Prepared {
@@ -76,10 +78,10 @@ function prepare({ absolute, after }: PlacedChange, folders: string[]): string |
   return temporary;
 }
 
-function writeFlushed(file: string, text: string): void {
+function writeFlushed(file: string, bytes: Buffer): void {
   const descriptor = openSync(file, 'wx');
   try {
-    writeFileSync(descriptor, text);
+    writeFileSync(descriptor, bytes);
     fsyncSync(descriptor);
   } finally {
     closeSync(descriptor);
@@ -148,8 +150,8 @@ export function writeReportFile(absolute: string, text: string): void {
   writeAll([
     {
       file,
-      before: stats ? readFileSync(absolute, 'utf8') : null,
-      after: text,
+      before: stats ? readFileSync(absolute) : null,
+      after: Buffer.from(text),
       absolute: stats ? realpathSync(absolute) : absolute,
     },
   ]);

@@ -179,11 +179,11 @@ describe('read', () => {
     const root = temporaryProject({
       'big.ts': 'x'.repeat(5 * 1024 * 1024),
       'limit.ts': 'x'.repeat(2 * 1024 * 1024),
-      'latin.ts': Buffer.from([0x63, 0xe4, 0x0a]),
+      'video.ts': Buffer.from([0x47, 0xe4, 0x00]),
       'folder/a.ts': '',
     });
     const workspace = openWorkspace(root, everything);
-    expect(['big.ts', 'latin.ts', 'missing.ts', 'folder', 'limit.ts/b'].map((file) => workspace.read(file))).toEqual([
+    expect(['big.ts', 'video.ts', 'missing.ts', 'folder', 'limit.ts/b'].map((file) => workspace.read(file))).toEqual([
       null,
       null,
       null,
@@ -193,7 +193,7 @@ describe('read', () => {
     expect(workspace.read('limit.ts')).toHaveLength(2 * 1024 * 1024);
     expect(workspace.skipped()).toEqual([
       { file: 'big.ts', reason: 'too-large', message: '5.0 MB; files over 2 MB are passed over' },
-      { file: 'latin.ts', reason: 'not-utf8', message: 'not UTF-8 text' },
+      { file: 'video.ts', reason: 'not-utf8', message: 'not a text file' },
     ]);
   });
 

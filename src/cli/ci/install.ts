@@ -1,5 +1,5 @@
 import type { Reason } from '../../core/outcome.js';
-import { readLargeFile } from '../../workspace/folder.js';
+import { readBytes } from '../../workspace/folder.js';
 import { parseLooseJson, toObject } from '../../workspace/json.js';
 
 /** How a CI job gets the project's copy of outboxify. */
@@ -36,7 +36,8 @@ export const dependencyGuard: readonly string[] = [
 
 /** Reads the package manager and the source of outboxify from the project's manifest and lockfile. */
 export function readInstallation(root: string): Installation {
-  const read = (file: string): string | null => readLargeFile(root, file);
+  // A lockfile may exceed the workspace's size limit.
+  const read = (file: string): string | null => readBytes(root, file)?.toString() ?? null;
   const manifestText = read('package.json');
   const manifest = toObject(parseLooseJson(manifestText ?? '{}'));
   const [, declared, version] = /^(npm|pnpm|yarn)@(\d+\.\d+\.\d+)/.exec(String(manifest['packageManager'])) ?? [];

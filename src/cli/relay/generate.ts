@@ -1,9 +1,10 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
 import { ToolError, UsageError } from '../../core/errors.js';
+import { withLineEndsOf } from '../../core/line-ends.js';
 import type { Reason } from '../../core/outcome.js';
 import { formatChanges, formatNewFiles } from '../../rewrite/source/format.js';
-import { isSameCode, withLineEndsOf } from '../../rewrite/source/same-code.js';
+import { isSameCode } from '../../rewrite/source/same-code.js';
 import { findAppModule, type AppModule } from '../../templates/app-module.js';
 import { codeStyleOf } from '../../templates/code-style.js';
 import { renderDeploymentFiles } from '../../templates/deployment.js';

@@ -1,9 +1,10 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
+import { withLineEndsOf } from '../../core/line-ends.js';
 import type { Reason } from '../../core/outcome.js';
 import { formatNewChanges, formatNewFiles } from '../../rewrite/source/format.js';
 import { conflictLines, mergeTexts } from '../../rewrite/source/merge.js';
-import { isSameCode, withLf, withLineEndsOf } from '../../rewrite/source/same-code.js';
+import { isSameCode, withLf } from '../../rewrite/source/same-code.js';
 import { tablesOf, type GeneratedCode } from '../../workspace/generated.js';
 import { joinPath } from '../../workspace/paths.js';
 import { version } from '../../workspace/package.js';

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { withLineEndsOf } from '../../core/line-ends.js';
 import { ts } from '../../core/typescript.js';
 import type { Reason } from '../../core/outcome.js';
 import { applyEdits } from '../../core/edit.js';
@@ -92,7 +93,7 @@ function extended(
   for (const { name, module } of needed) edits.need(file, name, module);
   const { eol } = edits.open(file).style;
   edits.insert(file, before.length, `${before.endsWith('\n') ? '' : eol}${eol}${content.replaceAll('\n', eol)}`);
-  return [{ file, before, after: applyEdits(before, finishEdits(edits)) }];
+  return [{ file, before, after: withLineEndsOf(before, applyEdits(before, finishEdits(edits))) }];
 }
 
 function importsOf(source: ts.SourceFile): string[] {

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { withLineEndsOf } from '../../core/line-ends.js';
 import { ts } from '../../core/typescript.js';
 import { applyEdits } from '../../core/edit.js';
 import type { Reason } from '../../core/outcome.js';
@@ -107,7 +108,13 @@ export function registration(
   );
   edits.need(config.file, className, specifierOf(new Project(workspace), config.file, file, config.source));
   return {
-    changes: [{ file: config.file, before: config.text, after: applyEdits(config.text, finishEdits(edits)) }],
+    changes: [
+      {
+        file: config.file,
+        before: config.text,
+        after: withLineEndsOf(config.text, applyEdits(config.text, finishEdits(edits))),
+      },
+    ],
     followUps: [],
   };
 }

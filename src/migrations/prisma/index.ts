@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { withLineEndsOf } from '../../core/line-ends.js';
 import type { Reason } from '../../core/outcome.js';
 import { createStatements, type NewTable } from '../../schema/create.js';
 import type { Dialect } from '../../schema/tables.js';
@@ -155,7 +156,7 @@ function newFile({ files, models }: PrismaSchema, { options: { name } }: NewTabl
 
 function append(file: string, before: string, model: string): Change {
   const text = `${before.replace(/\s*$/, '')}\n\n${model}`;
-  return { file, before, after: before.includes('\r\n') ? text.replace(/\r?\n/g, '\r\n') : text };
+  return { file, before, after: withLineEndsOf(before, text) };
 }
 
 function freeName({ models }: PrismaSchema, { options: { name } }: NewTable, naming: ModelNaming): string {

@@ -13,11 +13,6 @@ export function withLf(text: string): string {
   return text.replaceAll('\r\n', '\n');
 }
 
-/** What becomes of a text, with CRLF where it has them. */
-export function withLineEndsOf(before: string | null, after: string): string {
-  return before?.includes('\r\n') === true ? withLf(after).replaceAll('\n', '\r\n') : after;
-}
-
 /** The tokens, with the comments before them, and between `<` and `>` what belongs together: brackets that group something else are seen by that. */
 function tokensOf(text: string): readonly string[] {
   const source = ts.createSourceFile('file.ts', text, ts.ScriptTarget.Latest, true, ts.ScriptKind.TS);

@@ -3,7 +3,7 @@ import { applyPatch, createTwoFilesPatch, parsePatch } from 'diff';
 import { ToolError, UsageError } from '../../core/errors.js';
 import { nearestNames } from '../../core/nearest.js';
 import type { Change } from '../../workspace/sink.js';
-import { listFolder } from '../../workspace/folder.js';
+import { listFolder, readBytes } from '../../workspace/folder.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { parseJson, property } from '../source/style.js';
 
@@ -135,7 +135,9 @@ export function undoRecords(workspace: Workspace): readonly UndoRecord[] {
 function undoFile(workspace: Workspace, { file, before, afterHash, patch }: UndoFile): Change {
   const now = workspace.read(file);
   if (now === null) throw changedSince(file, 'it is gone');
-  if (hash(now) === afterHash) return { file, before: now, after: before };
+  // Release 0.1.0 hashed the text with its lone CRs.
+  const texts = [now, readBytes(workspace.root, file)?.toString() ?? now];
+  if (texts.map(hash).includes(afterHash)) return { file, before: now, after: before };
   if (before === null) throw changedSince(file, 'it was made by the rewrite and edited since');
   // Only where every hunk still fits exactly: a guess would mix two versions of the handler.
   const result = applyPatch(now, patch, { fuzzFactor: 0, autoConvertLineEndings: false }) || withoutAdded(now, patch);
