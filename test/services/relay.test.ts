@@ -4,7 +4,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { BrokerFault, type OutboxMessage, type Publisher } from '../../templates/outbox/relay/publisher.js';
 import { readRelayOptions, type RelayOptions } from '../../templates/outbox/relay/options.js';
 import type { Route } from '../../templates/outbox/routes.js';
-import { connectWithTables, outboxRows } from '../services/generated-tables.js';
+import { connectWithTables, outboxRows } from './generated-tables.js';
 import {
   createTestRelay,
   eventually,
@@ -12,8 +12,8 @@ import {
   statusCounts,
   storeEvents,
   type StartedRelay,
-} from '../services/relay-kit.js';
-import { freshDatabase } from '../services/service.js';
+} from './relay-kit.js';
+import { freshDatabase } from './service.js';
 
 const database = await freshDatabase();
 const routes: Record<string, Route> = {

@@ -5,7 +5,7 @@ import { countDelivery } from '../../templates/outbox/inbox-metrics.prom-client.
 import { RelayMetrics as TextMetrics } from '../../templates/outbox/relay/metrics.js';
 import { RelayMetrics } from '../../templates/outbox/relay/metrics.prom-client.js';
 import { serveMonitoring } from '../../templates/outbox/relay/monitoring.js';
-import { freePort } from '../services/relay-kit.js';
+import { freePort } from './relay-kit.js';
 
 describe('metrics of a service that has prom-client', () => {
   afterEach(() => register.clear());
