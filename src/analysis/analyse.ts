@@ -3,6 +3,7 @@ import { adapters } from '../adapters/registry.js';
 import { buildCatalog, type Catalog, generatedExports, pathExports } from '../adapters/catalog.js';
 import type { Config } from '../core/config.js';
 import type { FunctionRef } from '../core/finding.js';
+import { findOtherLanguages } from '../core/not-read.js';
 import { isWithin, type Place, type Span } from '../core/place.js';
 import { brokenManifests } from '../workspace/manifests.js';
 import { findStacks } from '../workspace/stacks.js';
@@ -74,6 +75,7 @@ export function analyse(project: Workspace, config: Config, options: AnalyseOpti
       unresolved: judged.unresolved.filter(isSelected),
       skipped: [...workspace.skipped(), ...brokenManifests(workspace), ...reader.skipped, ...tooDeep],
       unread: unreadImports(facts.values(), links, workspace),
+      otherLanguages: findOtherLanguages(files.filter(isWanted)),
       stacks: findStacks(
         workspace,
         config,

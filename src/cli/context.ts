@@ -1,6 +1,7 @@
 import path from 'node:path';
 import type { Config } from '../core/config.js';
 import { ConfigError, UsageError } from '../core/errors.js';
+import { shellWord } from '../core/invocation.js';
 import { completeConfig, configFileName, readConfig } from '../workspace/config.js';
 import { findComposerManifests } from '../workspace/composer.js';
 import { openWorkspace } from '../workspace/disk.js';
@@ -43,7 +44,7 @@ function noteOtherConfig(workspace: Workspace, out: Ui): void {
   const { root, project } = workspace.surroundings;
   if (workspace.read(joinPath(root, configFileName)) === null) return;
   out.note(
-    `The ${configFileName} in '${root}' does not count here: it is that of the whole workspace. To use it: outboxify scan ${project} --cwd ${root}`,
+    `The ${configFileName} in '${root}' does not count here: it is that of the whole workspace. To use it: outboxify scan ${shellWord(project)} --cwd ${shellWord(root)}`,
   );
 }
 

@@ -1,3 +1,4 @@
+import { escapeControlCharacters } from '../core/control-characters.js';
 import { createStyle, type TextStyle } from '../report/text.js';
 
 /** Where a command prints. Results go to standard output, all else to standard error. */
@@ -26,10 +27,22 @@ export interface UiOptions {
   readonly color?: boolean;
 }
 
+/** The escape sequences that reports use themselves: text styles, colours and links to files. */
+const ownSequence = /(\x1b\[(?:[1-4]|2[2-4]|3\d|9\d)m|\x1b\]8;;(?:file:[!-~]*)?\x1b\\)/;
+
 export function createUi({ quiet = false, color }: UiOptions = {}): Ui {
   const { env, stdout, stderr } = process;
   const usesColor = color !== false && wantsColor(env, stdout.isTTY);
   const showsProgress = !quiet && stdout.isTTY && stderr.isTTY && env['TERM'] !== 'dumb' && !env['CI'];
+  const hasLinks = stdout.isTTY && knowsLinks(env);
+  /** Names and code in a report come from files that anyone may have written. */
+  const harmless = (text: string): string =>
+    usesColor || hasLinks
+      ? text
+          .split(ownSequence)
+          .map((part, index) => (index % 2 === 1 ? part : escapeControlCharacters(part)))
+          .join('')
+      : escapeControlCharacters(text);
   let hasProgress = false;
   const clearProgress = (): void => {
     if (hasProgress) stderr.write('\r\x1b[2K');
@@ -38,15 +51,15 @@ export function createUi({ quiet = false, color }: UiOptions = {}): Ui {
   return {
     print(text) {
       clearProgress();
-      stdout.write(`${text}\n`);
+      stdout.write(harmless(`${text}\n`));
     },
     note(text) {
       clearProgress();
-      if (!quiet) stderr.write(`${text}\n`);
+      if (!quiet) stderr.write(harmless(`${text}\n`));
     },
     error(text) {
       clearProgress();
-      stderr.write(`${text}\n`);
+      stderr.write(harmless(`${text}\n`));
     },
     progress(text) {
       clearProgress();
@@ -55,7 +68,7 @@ export function createUi({ quiet = false, color }: UiOptions = {}): Ui {
       hasProgress = true;
     },
     isTerminal: process.stdin.isTTY && stdout.isTTY,
-    hasLinks: stdout.isTTY && knowsLinks(env),
+    hasLinks,
     color: usesColor,
     style: createStyle(usesColor),
   };

@@ -22,6 +22,12 @@ export interface UnreadImport extends Place {
   readonly hint: string;
 }
 
+/** Source files in a language that the analyser does not read. */
+export interface OtherLanguage {
+  readonly language: string;
+  readonly files: readonly string[];
+}
+
 /** What was read beside a project that is a member of a workspace. */
 export interface BesideProject {
   /** The workspace's root, from the project. */
@@ -43,6 +49,7 @@ export interface ScanResult {
   readonly unresolved: readonly Unresolved[];
   readonly skipped: readonly SkippedFile[];
   readonly unread: readonly UnreadImport[];
+  readonly otherLanguages?: readonly OtherLanguage[];
   /** Null: the project stands alone. */
   readonly beside: BesideProject | null;
   readonly stacks: StacksSeen;

@@ -1,4 +1,5 @@
 import { migrationToolIds, type ServiceConfig } from '../core/config.js';
+import { shellWord } from '../core/invocation.js';
 import type { Reason } from '../core/outcome.js';
 import type { Dialect } from '../schema/tables.js';
 import { composerPackages } from '../workspace/composer.js';
@@ -96,7 +97,7 @@ function elsewhere({ workspace, root, outbox }: ToolProject): string {
   const others = inside.flatMap((manifest) => {
     const project = toolProject(workspace, { root: manifest.root, outbox });
     const used = migrationTools.filter((tool) => (tool.find(project)?.files.length ?? 0) > 0);
-    return used.map(({ title }) => `those of ${title} are in '${manifest.root}' ('--cwd ${manifest.root}')`);
+    return used.map(({ title }) => `those of ${title} are in '${manifest.root}' ('--cwd ${shellWord(manifest.root)}')`);
   });
   return others.length === 0 ? '' : ` Of the packages inside, ${others.join(', ')}.`;
 }

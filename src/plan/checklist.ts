@@ -1,4 +1,5 @@
-import { invocation } from '../core/invocation.js';
+import { escapeControlCharacters } from '../core/control-characters.js';
+import { invocation, shellWord } from '../core/invocation.js';
 import type { Reason } from '../core/outcome.js';
 import type { Finding, Subscriber } from '../core/finding.js';
 import { subscriberSubject } from '../core/subject.js';
@@ -21,6 +22,8 @@ export interface ChecklistInput {
   readonly rewriteOf: (finding: Finding) => RewriteVerdict;
   readonly inboxOf: (subscriber: Subscriber) => RewriteVerdict;
   readonly hasBaseline: boolean;
+  /** The sentence that names the code that was not read. */
+  readonly notRead?: string | null;
 }
 
 const byHand = '*(by hand)*';
@@ -40,7 +43,7 @@ export function checklist(input: ChecklistInput): readonly Block[] {
     ),
     section('events', 'Events'),
     ...events.map((event) => eventBlock(event, input)),
-    guard(input.hasBaseline),
+    guard(input),
   ];
 }
 
@@ -86,11 +89,11 @@ function tableItems(role: 'outbox' | 'inbox', service: ServiceFacts): readonly I
   const { hasCode, migration } = service[role];
   return [
     {
-      text: `${role} table: ${command(`migration ${role} --service ${argument(name)} --write`)}`,
+      text: `${role} table: ${command(`migration ${role} --service ${shellWord(name)} --write`)}`,
       done: hasCode && migration !== null,
     },
     {
-      text: `${role} migration has run in production, and ${command(`check --service ${argument(name)} --db <url>`)} is content ${byHand}`,
+      text: `${role} migration has run in production, and ${command(`check --service ${shellWord(name)} --db <url>`)} is content ${byHand}`,
       done: null,
     },
   ];
@@ -100,18 +103,18 @@ function relayItems(service: ServiceFacts, facts: ProjectFacts): readonly Line[]
   const { config, hasRelay } = service;
   const whole = { service: config.name, subscribers: storedSubscribers(service) };
   const stored = storedGate(service);
-  const name = argument(config.name);
+  const { name } = config;
   return [
     {
-      text: `cut-over: ${command(`ops cut-over --service ${name} --write`)}`,
+      text: `cut-over: ${command(`ops cut-over --service ${shellWord(name)} --write`)}`,
       done: cutOverOf(facts, config.name) !== null,
     },
     ...gateLine(cutOverOf(facts, config.name) === null ? [stored, inboxes(whole, facts)] : []),
-    { text: `relay: ${command(`relay --service ${name} --write`)}`, done: hasRelay },
+    { text: `relay: ${command(`relay --service ${shellWord(name)} --write`)}`, done: hasRelay },
     ...gateLine(hasRelay ? [] : [stored, inboxes(whole, facts), cutOver(config.name, facts)]),
     { text: `relay runs in production, with its alerts ${byHand}`, done: null },
     {
-      text: `relay stable: ${command(`status --service ${name} --db <url> --record`)}`,
+      text: `relay stable: ${command(`status --service ${shellWord(name)} --db <url> --record`)}`,
       done: relayStable(whole, facts).reasons.length === 0,
     },
   ];
@@ -187,7 +190,7 @@ function rewriteLines(
   if (isLater) return [{ text: `${stage}: once dual-publish is done by hand, this plan says how`, done }];
   const how =
     verdict === null || done
-      ? command(`rewrite ${argument(handler.subject)} --to ${stage} --commit`)
+      ? command(`rewrite ${shellWord(handler.subject)} --to ${stage} --commit`)
       : 'by hand, since no rewrite of it can be proved';
   return [
     { text: `${stage}: ${how}`, done },
@@ -235,7 +238,7 @@ function inboxLines(
   const isLater = verdict?.code === 'publish-on';
   const how =
     verdict === undefined || isLater
-      ? command(`inbox ${argument(subscriberSubject(subscriber, all))} --commit`)
+      ? command(`inbox ${shellWord(subscriberSubject(subscriber, all))} --commit`)
       : 'by hand, since no rewrite of it can be proved';
   return [
     { text: `inbox of ${code(subscriber.name)}${unsure}: ${how}`, done: subscriber.inbox },
@@ -243,7 +246,7 @@ function inboxLines(
   ];
 }
 
-function guard(hasBaseline: boolean): Block {
+function guard({ hasBaseline, notRead = null }: ChecklistInput): Block {
   return {
     key: 'guard',
     lines: [
@@ -251,6 +254,7 @@ function guard(hasBaseline: boolean): Block {
       '',
       { text: `baseline: ${command('check --update-baseline')}`, done: hasBaseline },
       { text: `${command('check')} runs in CI ${byHand}`, done: null },
+      ...(notRead === null ? [] : ['', `This plan is incomplete. ${text(notRead)}`]),
     ],
   };
 }
@@ -259,25 +263,21 @@ function command(args: string): string {
   return code(`${invocation} ${args}`);
 }
 
-function argument(value: string): string {
-  return /^[\w./#@:-]+$/.test(value) ? value : `'${value.replaceAll("'", String.raw`'\''`)}'`;
-}
-
 function count(number: number, one: string): string {
   return `${number} ${one}${number === 1 ? '' : 's'}`;
 }
 
 /** Text on one line. */
 function text(value: string): string {
-  return value.replace(/\s+/g, ' ').replace(/[<>]/g, (sign) => `\\${sign}`);
+  return escapeControlCharacters(value.replace(/\s+/g, ' ')).replace(/[<>]/g, (sign) => `\\${sign}`);
 }
 
 function code(value: string): string {
-  const line = value.replace(/[\u0000-\u001f\u007f-\u009f\u2028\u2029]+/g, ' ');
+  const line = escapeControlCharacters(value.replace(/[\u0000-\u001f\u007f-\u009f\u2028\u2029]+/g, ' '));
   return line.includes('`') ? `\`\` ${line} \`\`` : `\`${line}\``;
 }
 
 /** Text within a marker: it can't end the comment. */
 function plain(value: string): string {
-  return value.replace(/\s+/g, ' ').replaceAll('-->', '-');
+  return escapeControlCharacters(value.replace(/\s+/g, ' ')).replaceAll('-->', '-');
 }

@@ -1,5 +1,5 @@
 import type { Stage, Subscriber } from '../core/finding.js';
-import { invocation } from '../core/invocation.js';
+import { invocation, shellWord } from '../core/invocation.js';
 import type { Reason } from '../core/outcome.js';
 import { subscriberSubject } from '../core/subject.js';
 import { hasInboxCodemod } from '../rewrite/supported.js';
@@ -70,7 +70,7 @@ export function outboxTable(service: string, facts: ProjectFacts): Gate {
 
 function outboxTableReasons(service: string, facts: ProjectFacts): readonly Reason[] {
   const known = serviceFacts(facts, service);
-  const command = `${invocation} migration outbox --service ${service} --write`;
+  const command = `${invocation} migration outbox --service ${shellWord(service)} --write`;
   if (known === null) return [gateReason('no-service', 'The handler belongs to no service of outboxify.json.')];
   if (!known.outbox.hasCode)
     return [gateReason('no-outbox', `'${known.config.outbox}/store.ts' is missing: run '${command}'.`)];
@@ -107,7 +107,7 @@ export function inboxes({ subscribers }: Pick<HandlerState, 'subscribers'>, fact
 /** How a subscriber gets its inbox: by a command, or by hand where no codemod is for its bus. `beside`: the folder of its service, where that is another. */
 export function inboxRemedy(subscriber: Subscriber, all: readonly Subscriber[], beside?: string): string {
   if (hasInboxCodemod(subscriber))
-    return `run '${invocation} inbox ${subscriberSubject(subscriber, all)} --write${beside === undefined ? '' : ` --cwd ${beside}`}'`;
+    return `run '${invocation} inbox ${shellWord(subscriberSubject(subscriber, all))} --write${beside === undefined ? '' : ` --cwd ${shellWord(beside)}`}'`;
   return "await 'isFirstDelivery' of the inbox at the beginning of the transaction that does its work, by hand";
 }
 
@@ -118,7 +118,7 @@ export function cutOver(service: string, facts: ProjectFacts): Gate {
       : [
           gateReason(
             'no-cut-over',
-            `No cut-over of '${service}' is recorded: run '${invocation} ops cut-over --service ${service} --write'.`,
+            `No cut-over of '${service}' is recorded: run '${invocation} ops cut-over --service ${shellWord(service)} --write'.`,
           ),
         ];
   return { id: 'cut-over', title: 'cut-over', reasons };
@@ -138,7 +138,7 @@ function relayReasons(service: string, facts: ProjectFacts): readonly Reason[] {
     return [
       gateReason(
         'no-relay',
-        `'${known.config.outbox}/relay' is missing: run '${invocation} relay --service ${service} --write'.`,
+        `'${known.config.outbox}/relay' is missing: run '${invocation} relay --service ${shellWord(service)} --write'.`,
       ),
     ];
   const figures = outboxFigures(facts, service);
@@ -153,7 +153,7 @@ function relayReasons(service: string, facts: ProjectFacts): readonly Reason[] {
       ? [
           gateReason(
             'failed-rows',
-            `${failed} rows of '${service}' have failed: '${invocation} ops failed --service ${service}' says why. An event that no queue takes, which the legacy publish dropped, needs 'options: { mandatory: false }' in its route.`,
+            `${failed} rows of '${service}' have failed: '${invocation} ops failed --service ${shellWord(service)}' says why. An event that no queue takes, which the legacy publish dropped, needs 'options: { mandatory: false }' in its route.`,
           ),
         ]
       : []),
@@ -191,6 +191,6 @@ function duplicateReasons({ subscribers }: Pick<HandlerState, 'subscribers'>, fa
 function unknownFigures(service: string, what: string): Reason {
   return gateReason(
     'no-figures',
-    `Nothing is known of ${what}: run '${invocation} status --service ${service} --db <url> --record'.`,
+    `Nothing is known of ${what}: run '${invocation} status --service ${shellWord(service)} --db <url> --record'.`,
   );
 }

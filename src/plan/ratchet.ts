@@ -1,5 +1,5 @@
 import { OUTBOX, type Finding } from '../core/finding.js';
-import { invocation } from '../core/invocation.js';
+import { invocation, shellWord } from '../core/invocation.js';
 import type { Problem } from '../core/problem.js';
 import { hasCodemod } from '../rewrite/supported.js';
 import { newDualWrite, staleBaseline, stageRegression, type CodeRule } from './code-rules.js';
@@ -39,7 +39,7 @@ export function compareWithBaseline(
   const today = toBaseline(handlers);
   const abouts = new Map(handlers.flatMap(aboutFindings));
   const aboutOf = ({ id, handler }: BaselineEntry): About =>
-    abouts.get(id ?? '') ?? { fix: `${invocation} explain ${handler}`, line: 1 };
+    abouts.get(id ?? '') ?? { fix: `${invocation} explain ${shellWord(handler)}`, line: 1 };
   const legacy = today.filter(({ stage }) => stage === 'legacy');
   const gone = (baseline ?? []).filter(
     (known) => known.stage === 'legacy' && !notRead.has(known.file) && !legacy.some((entry) => isSame(known, entry)),
@@ -84,7 +84,9 @@ function aboutFindings({ findings, subject }: HandlerState): readonly (readonly 
       id,
       {
         line,
-        fix: canRewrite ? `${invocation} rewrite ${subject} --to dual-publish --write` : `${invocation} explain ${id}`,
+        fix: canRewrite
+          ? `${invocation} rewrite ${shellWord(subject)} --to dual-publish --write`
+          : `${invocation} explain ${id}`,
       },
     ];
   });

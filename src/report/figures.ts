@@ -1,4 +1,5 @@
 import { isForOutbox, type Finding, type FindingKind } from '../core/finding.js';
+import { listNotRead } from '../core/not-read.js';
 import type { ScanResult } from '../core/report.js';
 
 /** The numbers of a scan, counted in handlers: a handler with two publishes is one. */
@@ -18,9 +19,10 @@ export interface Figures {
   readonly knowsWrites: boolean;
 }
 
-export function countFigures({ findings, safe, skipped, unread, unresolved, stacks }: ScanResult): Figures {
+export function countFigures(result: ScanResult): Figures {
+  const { findings, safe, unresolved, stacks } = result;
   return {
-    isComplete: skipped.length + unread.length + unresolved.length + stacks.unsupported.length === 0,
+    isComplete: listNotRead(result).length + unresolved.length === 0,
     knowsWrites: stacks.hasOrm,
     lost: countHandlers(findings, (finding) => isOpen(finding, 'lost-event')),
     phantom: countHandlers(findings, (finding) => isOpen(finding, 'phantom-event')),

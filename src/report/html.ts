@@ -1,4 +1,5 @@
 import type { Finding } from '../core/finding.js';
+import { listNotRead, notReadSentence } from '../core/not-read.js';
 import type { ScanResult } from '../core/report.js';
 import { findingSentence } from './annotation.js';
 import { byFile, countFigures, figuresSentence, statsSentence } from './figures.js';
@@ -23,6 +24,8 @@ export function renderHtml(result: ScanResult, tool: ToolName): string {
   const groups = [...byFile(result.findings)].map(
     ([file, findings]) => `<h2>${escape(file)}</h2>\n${findings.map(findingHtml).join('\n')}`,
   );
+  const gaps = notReadSentence(listNotRead(result));
+  const notRead = gaps === null ? [] : [`<p>${escape(gaps)}</p>`];
   return `<!doctype html>
 <html lang="en">
 <head>
@@ -35,7 +38,7 @@ export function renderHtml(result: ScanResult, tool: ToolName): string {
 <body>
 <h1>Dual writes</h1>
 <p>${escape(figuresSentence(countFigures(result)))} <span class="meta">${escape(statsSentence(result))} ${escape(tool.name)} ${escape(tool.version)}</span></p>
-${[...remarksOf(result).map((remark) => `<p>${escape(remark)}</p>`), ...groups, ...listings(result)].join('\n')}
+${[...remarksOf(result).map((remark) => `<p>${escape(remark)}</p>`), ...groups, ...listings(result), ...notRead].join('\n')}
 </body>
 </html>
 `;

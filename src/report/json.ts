@@ -54,6 +54,12 @@ export function toJsonReport(result: ScanResult, { tool, rewriteOf = () => notLo
         text: stack.title,
         hint: stackSentence(stack, result.stacks.supported),
       })),
+      ...(result.otherLanguages ?? []).map(({ language, files }) => ({
+        file: files[0],
+        line: 1,
+        text: language,
+        hint: `${language} is not read, so dual writes in it are not in this result. Files: ${files.length}.`,
+      })),
       ...result.skipped.map((skipped) => ({
         file: skipped.file,
         line: 1,

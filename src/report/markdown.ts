@@ -1,4 +1,5 @@
 import type { Finding } from '../core/finding.js';
+import { listNotRead, notReadSentence } from '../core/not-read.js';
 import type { ScanResult } from '../core/report.js';
 import { findingSentence } from './annotation.js';
 import { byFile, count, countFigures, figuresSentence, statsSentence } from './figures.js';
@@ -51,6 +52,8 @@ export function renderMarkdown(result: ScanResult): string {
       ),
     );
   }
+  const notRead = notReadSentence(listNotRead(result));
+  if (notRead !== null) parts.push(escapeText(notRead));
   return `${parts.join('\n\n')}\n`;
 }
 

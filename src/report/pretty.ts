@@ -1,4 +1,6 @@
 import { isForOutbox, type Finding, type Handler, type Write } from '../core/finding.js';
+import { shellWord } from '../core/invocation.js';
+import { listNotRead, notReadSentence } from '../core/not-read.js';
 import type { Place, Span } from '../core/place.js';
 import type { ScanResult } from '../core/report.js';
 import { handlerSubject } from '../core/subject.js';
@@ -127,7 +129,7 @@ function nextLine(finding: Finding, { style, handlers, hasCodemod }: Layout): st
   const { id, handler, stage } = finding;
   if (!isForOutbox(finding) || !hasCodemod(finding)) return style.dim(`    explain ${id}`);
   const next = stage === 'legacy' ? 'dual-publish' : 'outbox-only';
-  return style.dim(`    explain ${id} · rewrite ${handlerSubject(handler, id, handlers)} --to ${next}`);
+  return style.dim(`    explain ${id} · rewrite ${shellWord(handlerSubject(handler, id, handlers))} --to ${next}`);
 }
 
 /** Lost: writes, crash, publish. Phantom: publish, crash, commit. */
@@ -261,5 +263,7 @@ function summary(result: ScanResult, { style }: PrettyOptions): string {
       style.dim(`Read with it: ${count(result.beside.files, 'file')} beside this folder, in '${result.beside.root}'.`),
     );
   if (result.findings.length > 0) lines.push('Next: outboxify plan');
+  const notRead = notReadSentence(listNotRead(result));
+  if (notRead !== null) lines.push(style.yellow(printable(notRead)));
   return lines.join('\n');
 }

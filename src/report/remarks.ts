@@ -1,3 +1,4 @@
+import { shellWord } from '../core/invocation.js';
 import type { ScanResult } from '../core/report.js';
 import { stackSentence, type StacksSeen } from '../core/stacks.js';
 import { count } from './figures.js';
@@ -22,7 +23,7 @@ export function remarksOf({
     );
   if (beside !== null && beside.findings > 0) {
     remarks.push(
-      `${count(beside.findings, 'dual write')} of code beside this folder, which it uses, ${beside.findings === 1 ? 'is' : 'are'} not shown here: outboxify scan --cwd ${beside.root}`,
+      `${count(beside.findings, 'dual write')} of code beside this folder, which it uses, ${beside.findings === 1 ? 'is' : 'are'} not shown here: outboxify scan --cwd ${shellWord(beside.root)}`,
     );
   }
   return remarks;

@@ -1,5 +1,6 @@
 import path from 'node:path';
 import type { API, FileInfo, Options } from 'jscodeshift';
+import { shellWord } from '../core/invocation.js';
 import type { HandlerCodemod, SubscriberCodemod } from './codemod.js';
 import type { Prepared, RewriteInput } from './execute.js';
 
@@ -77,7 +78,11 @@ async function prepareNext(input: RewriteInput, scope: Scope): Promise<Next | nu
     if (file !== scope.file || scope.refused.has(name) || findings === null) continue;
     const to = finding.stage === 'legacy' ? 'dual-publish' : 'outbox-only';
     if (planRewrite(findings, to, context).codemod !== scope.codemod) continue;
-    return { name, command: `rewrite ${name} --to ${to}`, prepared: await prepareRewrite(input, findings, to, force) };
+    return {
+      name,
+      command: `rewrite ${shellWord(name)} --to ${to}`,
+      prepared: await prepareRewrite(input, findings, to, force),
+    };
   }
   for (const subscriber of input.analysis.result.subscribers) {
     const { name, file, inbox } = subscriber;
@@ -88,7 +93,7 @@ async function prepareNext(input: RewriteInput, scope: Scope): Promise<Next | nu
       planInbox(subscriber, context).codemod !== scope.codemod
     )
       continue;
-    return { name, command: `inbox ${name}`, prepared: await prepareInbox(input, subscriber, force) };
+    return { name, command: `inbox ${shellWord(name)}`, prepared: await prepareInbox(input, subscriber, force) };
   }
   return null;
 }

@@ -16,6 +16,7 @@ import {
   type TransactionSite,
   type Write,
 } from '../core/finding.js';
+import { shellWord } from '../core/invocation.js';
 import type { CodemodResult } from '../core/outcome.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings, SubscriberCodemod } from './codemod.js';
 import { guarded, refuse } from './refusal.js';
@@ -67,7 +68,7 @@ function choose(findings: HandlerFindings, to: RewriteStage): HandlerCodemod {
     if (stage !== 'dual-publish')
       refuse(
         'nothing-to-rewrite',
-        `'${handler.name}' (${handler.file}:${handler.line}) is at '${stage ?? 'legacy'}'; run 'outboxify rewrite ${handler.name} --to dual-publish' first.`,
+        `'${handler.name}' (${handler.file}:${handler.line}) is at '${stage ?? 'legacy'}'; run 'outboxify rewrite ${shellWord(handler.name)} --to dual-publish' first.`,
       );
     return outboxOnly;
   }

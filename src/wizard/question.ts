@@ -1,4 +1,4 @@
-import { invocation } from '../core/invocation.js';
+import { invocation, shellWord } from '../core/invocation.js';
 import type { Step, Target } from '../plan/next.js';
 
 /** One question, as data. */
@@ -66,10 +66,5 @@ export function runQuestion(target: Target): Question {
 
 /** The command as a person would type it. */
 export function commandLine({ args }: Pick<Target, 'args'>): string {
-  return [
-    invocation,
-    ...args.map((argument) =>
-      /^[\w./#@:=-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", String.raw`'\''`)}'`,
-    ),
-  ].join(' ');
+  return [invocation, ...args.map(shellWord)].join(' ');
 }

@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { ToolError, UsageError } from '../core/errors.js';
+import { shellWord } from '../core/invocation.js';
 import { decode } from './decode.js';
 
 const run = promisify(execFile);
@@ -156,7 +157,7 @@ export async function openPullRequest(cwd: string, branch: string): Promise<stri
     const said = error instanceof Error && 'stderr' in error ? String(error.stderr).trim() : String(error);
     throw new ToolError(`'gh pr create' failed: ${said.split('\n').slice(0, 3).join(' ')}`, {
       code: 'gh-failed',
-      hint: `The commit is made and '${branch}' is pushed. Mend what gh says, then run 'gh pr create --fill --head ${branch}'.`,
+      hint: `The commit is made and '${branch}' is pushed. Mend what gh says, then run 'gh pr create --fill --head ${shellWord(branch)}'.`,
       cause: error,
     });
   }

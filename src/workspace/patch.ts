@@ -1,4 +1,5 @@
 import { structuredPatch } from 'diff';
+import { escapeControlCharacters } from '../core/control-characters.js';
 import { toBinaryPatch } from './binary-patch.js';
 import type { Change } from './sink.js';
 
@@ -30,11 +31,15 @@ export function toPatch(
     .join('');
 }
 
-/** A text diff fits only a file whose bytes are its text in UTF-8. Any other gets a binary patch, with the diff as a comment. */
+/**
+ * A text diff applies only to a file whose bytes are its text in UTF-8, and is printed unchanged only without control
+ * characters. Any other change gets a binary patch, after the diff as a comment.
+ */
 function filePatch(change: PatchedChange, isExecutable: (file: string) => boolean): string {
   const diff = textPatch(change, isExecutable);
   const { before, after } = change.bytes ?? {};
-  if (!before || !after || before.equals(Buffer.from(change.before ?? ''))) return diff;
+  if (!before || !after) return diff;
+  if (before.equals(Buffer.from(change.before ?? '')) && escapeControlCharacters(diff) === diff) return diff;
   const header = diff.slice(0, diff.indexOf('\n') + 1);
   const comment = diff.slice(header.length).replace(/[^\n]*\n/g, '# $&');
   return comment + header + toBinaryPatch(before, after);
@@ -66,10 +71,10 @@ function withTab(name: string): string {
 
 /** git's C-style quoting, used for names that hold a quote, a backslash or a control character. */
 function quoteName(name: string): string {
-  if (!/["\\\x00-\x1f\x7f]/.test(name)) return name;
-  const escaped = name.replace(/["\\\x00-\x1f\x7f]/g, (character) => {
+  if (!/["\\\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/u.test(name)) return name;
+  const escaped = name.replace(/["\\\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu, (character) => {
     if (character === '"' || character === '\\') return `\\${character}`;
-    return `\\${character.charCodeAt(0).toString(8).padStart(3, '0')}`;
+    return [...Buffer.from(character)].map((byte) => `\\${byte.toString(8).padStart(3, '0')}`).join('');
   });
   return `"${escaped}"`;
 }

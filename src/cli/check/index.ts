@@ -1,5 +1,6 @@
 import { ToolError, UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
+import { findOtherLanguages, listNotRead } from '../../core/not-read.js';
 import type { Problem } from '../../core/problem.js';
 import { nameChange } from '../../history/branch.js';
 import { historyProblems, historyRules } from '../../history/check.js';
@@ -32,6 +33,7 @@ import { checkTables } from './tables.js';
 export interface Part {
   readonly problems: readonly (Problem & Partial<KeyedProblem>)[];
   readonly checked: readonly string[];
+  readonly notRead?: readonly string[];
 }
 
 /** `outboxify check`: the ratchet over the code, and with `--db` the tables. With `--db` it needs no project. */
@@ -64,13 +66,14 @@ export async function runCheck(options: CheckOptions): Promise<ExitCode> {
   else if (hasProject || hasOnlyTables) parts.push(await checkHistory(context, options.base));
   const problems = parts.flatMap((part) => part.problems);
   const checked = [...new Set(parts.flatMap((part) => part.checked))];
+  const notRead = parts[0]?.notRead ?? listNotRead({ otherLanguages: findOtherLanguages(context.workspace.files()) });
   // SQL that makes no table of ours is no reason to call the folder clean.
   if (checked.length === 0 && problems.length === 0 && !isPhpProject(context.workspace)) assertProject(context);
   context.out.print(
-    renderProblems({ problems, checked }, { format: options.format ?? 'pretty', style: context.out.style }).replace(
-      /\n$/,
-      '',
-    ),
+    renderProblems(
+      { problems, checked, notRead },
+      { format: options.format ?? 'pretty', style: context.out.style },
+    ).replace(/\n$/, ''),
   );
   return problems.some(({ severity }) => severity === 'error') ? exitCode.findings : exitCode.ok;
 }
@@ -91,6 +94,7 @@ async function checkCode(context: CommandContext, options: CheckOptions): Promis
         ...notRead,
       ],
       checked,
+      notRead: listNotRead(result),
     };
   }
   const broken = notRead.find(({ severity }) => severity === 'error');
@@ -103,7 +107,7 @@ async function checkCode(context: CommandContext, options: CheckOptions): Promis
   context.out.note(
     outcome === 'written' ? `Wrote ${baselineFile}: ${accepted}.` : `${baselineFile} is current: ${accepted}.`,
   );
-  return { problems: notRead, checked };
+  return { problems: notRead, checked, notRead: listNotRead(result) };
 }
 
 /** What it accepted in a file that does not parse just now would come back as new. */

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { notReadSentence } from '../../core/not-read.js';
 import type { Problem } from '../../core/problem.js';
 import { outboxRules } from '../../outboxes/rules.js';
 import { codeRules } from '../../plan/code-rules.js';
@@ -18,6 +19,8 @@ export interface CheckResult {
   readonly problems: readonly (Problem & Partial<KeyedProblem>)[];
   /** Ids of the rules that were looked at. */
   readonly checked: readonly string[];
+  /** Code that the check says nothing about, such as `12 PHP files`. */
+  readonly notRead?: readonly string[];
 }
 
 /** The result of a check in the format that was asked for. */
@@ -29,7 +32,13 @@ export function renderProblems(
   switch (format) {
     case 'json':
       return JSON.stringify(
-        { schemaVersion: 1, tool, problems: result.problems.map(toJson), checked: result.checked },
+        {
+          schemaVersion: 1,
+          tool,
+          problems: result.problems.map(toJson),
+          checked: result.checked,
+          ...(result.notRead?.length ? { notRead: result.notRead } : {}),
+        },
         null,
         2,
       );
@@ -86,7 +95,7 @@ function rulesOf(checked: readonly string[]): readonly RuleText[] {
   ];
 }
 
-function toText({ problems, checked }: CheckResult, style: TextStyle): string {
+function toText({ problems, checked, notRead = [] }: CheckResult, style: TextStyle): string {
   const blocks = problems.map(({ rule, severity, file, line, object, message, fix }) => {
     const mark = severity === 'error' ? style.red('error') : style.yellow('warning');
     const place = file === '' ? object : `${file}:${line}`;
@@ -100,10 +109,10 @@ function toText({ problems, checked }: CheckResult, style: TextStyle): string {
   const errors = problems.filter(({ severity }) => severity === 'error').length;
   const warnings = problems.length - errors;
   const figures = [count(errors, 'error'), count(warnings, 'warning')].join(', ');
-  return [
-    ...blocks,
-    `${problems.length === 0 ? 'No problem' : figures}; ${count(checked.length, 'rule')} checked.`,
-  ].join('\n');
+  const gaps = notReadSentence(notRead);
+  const clean = gaps === null ? 'No problem' : 'No problem in what was read';
+  const summary = `${problems.length === 0 ? clean : figures}; ${count(checked.length, 'rule')} checked.`;
+  return [...blocks, gaps === null ? summary : `${summary} ${printable(gaps)}`].join('\n');
 }
 
 function count(number: number, one: string): string {

@@ -1,6 +1,7 @@
 import type { Analysis } from '../../analysis/analysis.js';
 import type { Config } from '../../core/config.js';
 import type { Finding, Subscriber } from '../../core/finding.js';
+import { shellWord } from '../../core/invocation.js';
 import type { RewriteVerdict } from '../../report/json.js';
 import { joinPath } from '../../workspace/paths.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
@@ -33,7 +34,7 @@ export async function createPreview(
     const planned = previewRewrite({ analysis, workspace: withOutbox, config: complete }, finding);
     const service = serviceOf(services, finding.handler.file);
     if (!planned.possible || !service || workspace.read(storeOf(service.outbox)) !== null) return planned;
-    const message = `'${storeOf(service.outbox)}' is missing. Run 'outboxify migration outbox --service ${service.name} --write' first.`;
+    const message = `'${storeOf(service.outbox)}' is missing. Run 'outboxify migration outbox --service ${shellWord(service.name)} --write' first.`;
     return { ...planned, reasons: [{ code: 'no-outbox', message }] };
   };
   return (finding) => {

@@ -1,4 +1,5 @@
 import type { Entry, Finding, SafePublish, Subscriber } from '../../core/finding.js';
+import { shellWord } from '../../core/invocation.js';
 import { findingSentence } from '../../report/annotation.js';
 import { findingRules, safeReasons, stageTexts } from '../../report/rules.js';
 import { cut, pad, printable, type TextStyle } from '../../report/text.js';
@@ -63,7 +64,7 @@ export function subscriberText(
 ): string {
   const title = printable(name);
   const withoutInbox = writes
-    ? `Without an inbox, a message that comes twice is processed twice. 'outboxify inbox ${subject} --write' gives it one.`
+    ? `Without an inbox, a message that comes twice is processed twice. 'outboxify inbox ${shellWord(subject)} --write' gives it one.`
     : 'It writes nothing that the scan can see, so it needs no inbox for the database.';
   return [
     `${style.bold(title)}  subscriber · ${printable(bus)} · ${printable(destination ?? 'destination unknown')}`,
@@ -87,7 +88,7 @@ function witnessLines({ witness, stage }: Finding, style: TextStyle): readonly s
 
 function rewriteSection({ stage }: Finding, { rewrite, subject, style }: FindingTextOptions): string {
   const next = stage === 'legacy' ? 'dual-publish' : 'outbox-only';
-  const command = `outboxify rewrite ${subject} --to ${next}`;
+  const command = `outboxify rewrite ${shellWord(subject)} --to ${next}`;
   const reasons = rewrite.reasons.map(({ code, message }) => `${code}: ${printable(message)}`);
   if (!rewrite.possible) return section(`Why '${command}' can't do it`, reasons, style);
   const lines = [`'${command}' prints this patch once it is proved, and writes it with --write.`, ...reasons];

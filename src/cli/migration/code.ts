@@ -1,5 +1,6 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
+import { shellWord } from '../../core/invocation.js';
 import type { NewFile, Reason } from '../../core/outcome.js';
 import type { ToolProject } from '../../migrations/tool.js';
 import { isBefore03 } from '../../migrations/typeorm/version.js';
@@ -65,7 +66,7 @@ export function withoutTrace(
   const relay = joinPath(service.outbox, 'relay');
   const hasRelay = workspace.read(joinPath(relay, 'relay.ts')) !== null;
   const advice = older.every((file) => recorded?.has(path.posix.relative(service.outbox, file)))
-    ? `To have it stored and sent, run 'outboxify update --service ${service.name} --write' when this is written: your edits stay.`
+    ? `To have it stored and sent, run 'outboxify update --service ${shellWord(service.name)} --write' when this is written: your edits stay.`
     : `To have it stored, move ${older.length === 1 ? 'it' : 'them'} away${hasRelay ? `, and '${relay}' as well` : ''}; run this again${hasRelay ? ", then 'outboxify relay --write'" : ''}, and take over what you had changed.`;
   return [
     {

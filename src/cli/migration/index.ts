@@ -2,6 +2,7 @@ import path from 'node:path';
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
+import { shellWord } from '../../core/invocation.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import { formatNewChanges, formatNewFiles } from '../../rewrite/source/format.js';
 import { withConnection } from '../../schema/connection.js';
@@ -137,7 +138,7 @@ function wouldRename(
   return [
     {
       code: 'tables-of-others',
-      message: `'tables' in outboxify.json is about all services, and the code in ${others.join(', ')} would have to change with that of '${name}'. Give '${name}' a configuration of its own: run this with '--cwd ${root}', without '--service'.`,
+      message: `'tables' in outboxify.json is about all services, and the code in ${others.join(', ')} would have to change with that of '${name}'. Give '${name}' a configuration of its own: run this with '--cwd ${shellWord(root)}', without '--service'.`,
     },
   ];
 }

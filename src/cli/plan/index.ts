@@ -1,8 +1,10 @@
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
+import { listNotRead, notReadSentence } from '../../core/not-read.js';
 import type { ChangeOutcome } from '../../core/outcome.js';
 import { checklist } from '../../plan/checklist.js';
 import { mergeDocument } from '../../plan/document.js';
+import { printable } from '../../report/text.js';
 import { baselineFile, parseBaseline } from '../../workspace/baseline.js';
 import { toProjectPath } from '../../workspace/disk.js';
 import { diskSink, dryRunSink } from '../../workspace/sink.js';
@@ -26,7 +28,9 @@ export async function runPlan(options: PlanOptions): Promise<ExitCode> {
   const { analysis, facts } = await readProject(context);
   noteNotRead(context, analysis);
   const [rewriteOf, inboxOf] = [await createPreview(analysis, context), await createInboxPreview(analysis, context)];
+  const notRead = notReadSentence(listNotRead(analysis.result));
   const blocks = checklist({
+    notRead,
     facts,
     rewriteOf,
     inboxOf,
@@ -35,7 +39,7 @@ export async function runPlan(options: PlanOptions): Promise<ExitCode> {
   const before = workspace.read(file);
   const after = mergeDocument(before, blocks, { title: 'Outbox migration', file });
   const outcome = (options.dryRun === true ? dryRunSink : diskSink)(cwd).apply([{ file, before, after }]);
-  report(context, { options, outcome, file, after });
+  report(context, { options, outcome, file, after, notRead });
   return exitCode.ok;
 }
 
@@ -44,9 +48,10 @@ interface Result {
   readonly outcome: ChangeOutcome;
   readonly file: string;
   readonly after: string;
+  readonly notRead: string | null;
 }
 
-function report({ out }: CommandContext, { options, outcome, file, after }: Result): void {
+function report({ out }: CommandContext, { options, outcome, file, after, notRead }: Result): void {
   if (options.format === 'json') {
     out.print(JSON.stringify(outcome, null, 2));
     return;
@@ -59,4 +64,5 @@ function report({ out }: CommandContext, { options, outcome, file, after }: Resu
   const all = after.match(/^- \[[ x]\]/gim)?.length ?? 0;
   const what = outcome.outcome === 'nothing-to-do' ? `${file} is current` : `Wrote ${file}`;
   out.print(`${what}: ${done} of ${all} steps are done.`);
+  if (notRead !== null) out.print(printable(notRead));
 }

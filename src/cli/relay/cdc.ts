@@ -1,6 +1,7 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
+import { shellWord } from '../../core/invocation.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import { formatNewChanges, formatNewFiles } from '../../rewrite/source/format.js';
 import { isSameCode } from '../../rewrite/source/same-code.js';
@@ -140,7 +141,7 @@ function print(
       '  1. run outbox-connector.sql on the database of the service, and give the new user a password',
       `  2. give Kafka Connect the config provider 'env' and the variables ${variables}_…; no secret is in the files`,
       `  3. create the connector '${connector}', while the relay still runs: curl -X POST -H 'content-type: application/json' --data @outbox-connector.json <kafka connect>/connectors`,
-      `  4. outboxify relay --switch cdc --service ${service.name}${(service.database ?? 'postgresql') === 'postgresql' ? '' : ' --connect <kafka connect>'}   says when the relay may stop`,
+      `  4. outboxify relay --switch cdc --service ${shellWord(service.name)}${(service.database ?? 'postgresql') === 'postgresql' ? '' : ' --connect <kafka connect>'}   says when the relay may stop`,
     ].join('\n'),
   );
 }

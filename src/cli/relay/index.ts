@@ -4,6 +4,7 @@ import type { ServiceConfig } from '../../core/config.js';
 import { ToolError, UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import type { Subscriber } from '../../core/finding.js';
+import { shellWord } from '../../core/invocation.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import { toolProject } from '../../migrations/choose.js';
 import { findUnconfirmedRoutes } from '../../plan/unconfirmed-routes.js';
@@ -137,7 +138,7 @@ async function olderCode(context: CommandContext, service: ServiceConfig): Promi
   return [
     {
       code: 'older-code',
-      message: `The generated code of '${service.name}' is older than the templates. Bring it up to date first, your edits stay: outboxify update --service ${service.name} --write`,
+      message: `The generated code of '${service.name}' is older than the templates. Bring it up to date first, your edits stay: outboxify update --service ${shellWord(service.name)} --write`,
     },
   ];
 }

@@ -1,5 +1,6 @@
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { ToolError, UsageError } from '../../core/errors.js';
+import { shellWord } from '../../core/invocation.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import type { Prepared } from '../../rewrite/execute.js';
 import { prepareUndo, proveUndo } from '../../rewrite/undo/verify-undo.js';
@@ -135,7 +136,7 @@ async function pullRequest(cwd: string, branch: string): Promise<string> {
   const remote = await pushRemote(cwd);
   const missing = remote === null ? 'no remote can be told' : (await hasGh(cwd)) ? null : "'gh' is not installed";
   if (remote === null || missing !== null)
-    return `No pull request was opened: ${missing ?? ''}. Open it with: git push --set-upstream ${remote ?? 'origin'} ${branch} && gh pr create --fill`;
+    return `No pull request was opened: ${missing ?? ''}. Open it with: git push --set-upstream ${shellWord(remote ?? 'origin')} ${shellWord(branch)} && gh pr create --fill`;
   await push(cwd, remote, branch);
   return `Pull request: ${await openPullRequest(cwd, branch)}`;
 }

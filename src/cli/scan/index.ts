@@ -1,5 +1,6 @@
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { escapeControlCharacters } from '../../core/control-characters.js';
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { isForOutbox } from '../../core/finding.js';
@@ -68,6 +69,6 @@ function writeReport(
   { cwd, out }: CommandContext,
   { file, text }: { readonly file: string; readonly text: string },
 ): void {
-  writeReportFile(path.resolve(cwd, file), text);
+  writeReportFile(path.resolve(cwd, file), escapeControlCharacters(text));
   out.note(`Wrote ${file}.`);
 }

@@ -1,3 +1,4 @@
+import { shellWord } from '../../core/invocation.js';
 import { guardTakesPart } from './joined.js';
 import { guardSkipped } from './duplicates.js';
 import { ts } from '../../core/typescript.js';
@@ -203,7 +204,7 @@ function guardRun(
   if (names.length === 0)
     refuse(
       'publish-on',
-      `'${code.name}' (${code.file}:${lineOf(code.fn)}) publishes behind its transaction what it did not store in it. Run 'outboxify rewrite ${code.name} --to dual-publish' first.`,
+      `'${code.name}' (${code.file}:${lineOf(code.fn)}) publishes behind its transaction what it did not store in it. Run 'outboxify rewrite ${shellWord(code.name)} --to dual-publish' first.`,
     );
 }
 

@@ -1,3 +1,4 @@
+import { shellWord } from '../../core/invocation.js';
 import { guardNoState, guardSkipped } from './duplicates.js';
 import { ts } from '../../core/typescript.js';
 import type { Subscriber } from '../../core/finding.js';
@@ -85,7 +86,7 @@ function guardPublishes(code: SubscriberCode, context: CodemodContext): void {
   if (legacy !== undefined) {
     refuse(
       'publish-on',
-      `'${code.name}' (${code.file}:${lineOf(code.fn)}) also publishes '${legacy.publish.destination ?? legacy.publish.bus}' (${legacy.publish.file}:${legacy.publish.line}). With the inbox, a redelivery would no longer repeat that publish when a crash prevents it. Run 'outboxify rewrite ${legacy.handler.name} --to dual-publish' first.`,
+      `'${code.name}' (${code.file}:${lineOf(code.fn)}) also publishes '${legacy.publish.destination ?? legacy.publish.bus}' (${legacy.publish.file}:${legacy.publish.line}). With the inbox, a redelivery would no longer repeat that publish when a crash prevents it. Run 'outboxify rewrite ${shellWord(legacy.handler.name)} --to dual-publish' first.`,
     );
   }
   const known = context.analysis.result.findings.filter(

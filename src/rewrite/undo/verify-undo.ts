@@ -1,3 +1,4 @@
+import { shellWord } from '../../core/invocation.js';
 import { ts } from '../../core/typescript.js';
 import { analyse } from '../../analysis/analyse.js';
 import type { Analysis } from '../../analysis/analysis.js';
@@ -83,7 +84,7 @@ export function prepareUndo(workspace: Workspace, subject: string, stages: reado
 function undoCommand(workspace: Workspace, { name: short, file, stage, id }: UndoRecord): string {
   const isUnique = undoRecords(workspace).every((other) => other.name !== short || other.file === file);
   const name = id ?? (isUnique ? short : `${file}#${short}`);
-  return `'outboxify ${stage === 'inbox' ? `inbox ${name} --undo` : `rewrite ${name} --undo --to ${stage}`} --write'`;
+  return `'outboxify ${stage === 'inbox' ? `inbox ${shellWord(name)} --undo` : `rewrite ${shellWord(name)} --undo --to ${stage}`} --write'`;
 }
 
 function no(workspace: Workspace, code: RefusalCode, message: string, inTheWay: readonly UndoRecord[]): UndoProof {
