@@ -47,10 +47,9 @@ export function renderConnectorFiles(service: ServiceConfig, plan: ConnectorPlan
 function connectorConfig(service: ServiceConfig, { tables, topics }: ConnectorPlan): Settings {
   const { connector, variables } = connectorNames(service);
   const setting = (name: string): string => `\${env:${variables}_${name}}`;
+  const usesBinlog = service.database === 'mysql' || service.database === 'mariadb';
   return {
-    ...(service.database === 'mysql' || service.database === 'mariadb'
-      ? binlog(service, tables)
-      : slot(service, tables)),
+    ...(usesBinlog ? binlog(service, tables) : slot(service, tables)),
     'tasks.max': '1',
     'topic.prefix': connector,
     'database.hostname': setting('HOST'),
@@ -64,7 +63,7 @@ function connectorConfig(service: ServiceConfig, { tables, topics }: ConnectorPl
     // The payload is JSON already: another converter would write it as a text within JSON.
     'key.converter': 'org.apache.kafka.connect.storage.StringConverter',
     'value.converter': 'org.apache.kafka.connect.storage.StringConverter',
-    ...eventRouter(tables, topics),
+    ...eventRouter(tables, topics, usesBinlog ? textIdColumn : 'id'),
   };
 }
 
@@ -105,15 +104,18 @@ function binlog(service: ServiceConfig, tables: TablesConfig): Settings {
   };
 }
 
+/** MySQL and MariaDB store the id as bytes, which Debezium cannot format as a UUID. The connector's SQL adds this column. */
+const textIdColumn = 'id_text';
+
 const router = 'io.debezium.transforms.outbox.EventRouter';
 const renaming = 'org.apache.kafka.connect.transforms.RegexRouter';
 
 /** Puts the columns where the relay puts them: aggregate id in the key, payload in the body, event id in a header; and each type into its topic. */
-function eventRouter(tables: TablesConfig, topics: ReadonlyMap<string, string>): Settings {
+function eventRouter(tables: TablesConfig, topics: ReadonlyMap<string, string>, idColumn: string): Settings {
   const column = (property: string): string =>
     specOf(tables, 'outbox').columns.find((each) => each.property === property)?.name ?? property;
   const headers = [
-    ['id', 'eventId'],
+    [idColumn, 'eventId'],
     ['messageType', 'eventType'],
     ...askedColumns(tables, 'outbox').map(({ property }) => [property, property] as const),
   ] as const;
@@ -133,7 +135,7 @@ function eventRouter(tables: TablesConfig, topics: ReadonlyMap<string, string>):
   return {
     transforms: ['outbox', ...steps.map((_, index) => `topic${index + 1}`)].join(','),
     'transforms.outbox.type': router,
-    'transforms.outbox.table.field.event.id': column('id'),
+    'transforms.outbox.table.field.event.id': idColumn,
     'transforms.outbox.table.field.event.key': column('aggregateId'),
     'transforms.outbox.table.field.event.payload': column('payload'),
     'transforms.outbox.table.fields.additional.placement': headers

@@ -126,7 +126,7 @@ describe.each(databases.filter(({ server }) => server.available && kafka.availab
         {
           topic: `${name}.placed`,
           key: '7',
-          headers: { eventId: first.eventId.replaceAll('-', ''), eventType: `${name}.placed` },
+          headers: { id: first.eventId, eventId: first.eventId, eventType: `${name}.placed` },
         },
         { topic: `${name}.placed`, key: '8' },
       ]);
