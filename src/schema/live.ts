@@ -17,6 +17,8 @@ export interface LiveTable {
   readonly partitionKey: readonly string[];
   /** Partitions that are unlogged, with their schema, quoted. */
   readonly unloggedPartitions: readonly string[];
+  /** PostgreSQL: the indexes of each partition. Empty for a partition that has only those of the table. */
+  readonly partitionIndexes?: readonly (readonly LiveIndex[])[];
   /** Names in the table's schema that a new index can't have. */
   readonly takenNames: readonly TakenName[];
   /** Absent where only the text of migrations is known. */

@@ -9,6 +9,10 @@ const equality = new RegExp(`^${column} = ${pending}$`);
 const list = new RegExp(
   String.raw`^${column} = ANY \((?:\(?ARRAY\[(?:[^\]]*, )?\(?${pending}|'\{(?:[^}]*,)?pending[,}])`,
 );
+/** A list whose only element is 'pending', in the forms that a cast or a restored dump gives it. */
+const listOfOne = new RegExp(
+  String.raw`^${column} = ANY \((?:\(?ARRAY\[\(?${pending}\)?${type}\]\)?|'\{pending\}')${type}\)$`,
+);
 const different = new RegExp(String.raw`^${column} <> '(?!pending\s*')[^']*'${type}$`);
 const noneOf = new RegExp(String.raw`^${column} <> ALL \((?!.*'\{?(?:[^'}]*,)?pending\s*[,}']).*\)$`);
 /** The relay compares each of them, and a comparison with NULL is never true. */
@@ -30,7 +34,7 @@ function isBeyond(part: string): boolean {
 
 /** Whether it lets through pending rows only. */
 export function isPendingOnly(predicate: string): boolean {
-  return split(predicate, 'AND').some((part) => equality.test(part));
+  return split(predicate, 'AND').some((part) => equality.test(part.replace(turned, '$2 = $1')) || listOfOne.test(part));
 }
 
 /** Whether the database derives it from what the relay asks for. SQLite finds just the terms themselves, and IS NOT NULL. */

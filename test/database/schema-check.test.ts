@@ -48,6 +48,55 @@ async function mend(connection: DatabaseConnection, problems: readonly Problem[]
   if (problems.length > 0) expect(await checkDatabase(connection, tables)).toEqual([]);
 }
 
+describe.skipIf(!database.available)('a partial index over occurred_at alone', () => {
+  it.each(
+    [
+      ["status = ANY (ARRAY['pending'])", true],
+      ["status = ANY (ARRAY['pending']::varchar[])", true],
+      ["status = ANY (ARRAY['pending'::varchar]::text[]) AND available_at IS NOT NULL", true],
+      ["status = ANY ('{pending}')", true],
+      ["'pending' = status", true],
+      ["status = ANY (ARRAY['failed'])", false],
+    ].map(([predicate, serves], number) => ({ predicate, serves, number })),
+  )('WHERE $predicate: check agrees with the planner', async ({ predicate, serves, number }) => {
+    await inSchema(`partial_${number}`, async (connection) => {
+      await connection.execute('DROP INDEX idx_outbox_status_time');
+      await connection.execute(`CREATE INDEX waiting ON outbox (occurred_at) WHERE ${predicate}`);
+      await connection.execute('SET enable_seqscan = off');
+      const plan = await connection.query(
+        "EXPLAIN SELECT id FROM outbox WHERE status = 'pending' AND available_at <= now() ORDER BY occurred_at LIMIT 10",
+      );
+      await connection.execute('RESET enable_seqscan');
+      expect(JSON.stringify(plan).includes('waiting')).toBe(serves);
+      expect((await checkDatabase(connection, tables)).map(({ rule }) => rule)).toEqual(serves ? [] : ['outbox-index']);
+    });
+  });
+});
+
+describe.skipIf(!database.available)('an index on the partitions only', () => {
+  it.each([
+    { indexed: [2030, 2031], says: 'Only the partitions of' },
+    { indexed: [2030], says: 'Only 1 of the 2 partitions of' },
+  ])('is named as that, and mended: $indexed', async ({ indexed, says }) => {
+    await inSchema(`partitions_${indexed.length}`, async (connection) => {
+      await connection.execute('ALTER TABLE outbox RENAME TO plain');
+      await connection.execute(
+        'CREATE TABLE outbox (LIKE plain INCLUDING DEFAULTS, PRIMARY KEY (id, occurred_at)) PARTITION BY RANGE (occurred_at)',
+      );
+      await connection.execute('DROP TABLE plain');
+      await connection.execute(
+        "CREATE TABLE outbox_2030 PARTITION OF outbox FOR VALUES FROM ('2030-01-01') TO ('2031-01-01')",
+      );
+      await connection.execute('CREATE TABLE outbox_2031 PARTITION OF outbox DEFAULT');
+      for (const year of indexed)
+        await connection.execute(`CREATE INDEX ON outbox_${year} (status, occurred_at, available_at)`);
+      const problems = await checkDatabase(connection, tables);
+      expect(problems).toMatchObject([{ rule: 'outbox-index', message: expect.stringContaining(says) }]);
+      await mend(connection, problems);
+    });
+  });
+});
+
 describe.skipIf(!database.available)('where the tables are', () => {
   it('resolves names as the connection does, and says where else a table of that name is', async () => {
     await inSchema('tenant_a', async () => undefined);

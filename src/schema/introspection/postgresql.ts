@@ -47,6 +47,7 @@ export async function readPostgresql(
     indexes,
     partitionKey: table.partition_key,
     unloggedPartitions: partitions.map(({ name }) => name),
+    ...(table.kind === 'p' ? { partitionIndexes: await readPartitionIndexes(connection, table.oid) } : {}),
     takenNames: names,
     surroundings,
     isDoctrine: table.is_doctrine,
@@ -103,10 +104,12 @@ const columnSql = `
   FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid LEFT JOIN pg_type base ON base.oid = t.typbasetype AND t.typtype = 'd'
   WHERE a.attrelid = ?::int8::oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum`;
 
-const unloggedPartitionSql = `
-  WITH RECURSIVE parts AS (
+const descendantsSql = `WITH RECURSIVE parts AS (
     SELECT inhrelid FROM pg_inherits WHERE inhparent = ?::int8::oid
-    UNION ALL SELECT i.inhrelid FROM pg_inherits i JOIN parts ON i.inhparent = parts.inhrelid)
+    UNION ALL SELECT i.inhrelid FROM pg_inherits i JOIN parts ON i.inhparent = parts.inhrelid)`;
+
+const unloggedPartitionSql = `
+  ${descendantsSql}
   SELECT format('%I.%I', n.nspname, c.relname) AS name FROM parts JOIN pg_class c ON c.oid = parts.inhrelid JOIN pg_namespace n ON n.oid = c.relnamespace
   WHERE c.relpersistence <> 'p' AND c.relkind = 'r' ORDER BY 1`;
 
@@ -141,6 +144,22 @@ async function readIndexes(connection: DatabaseConnection, oid: string): Promise
     keys: columns.filter(({ isKey }) => isKey).map(toKey),
     included: columns.flatMap(({ isKey, column }) => (isKey || column === null ? [] : [column])),
   }));
+}
+
+const partitionSql = `
+  ${descendantsSql}
+  SELECT p.oid::int8::text AS oid,
+    EXISTS (SELECT FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid WHERE i.indrelid = p.oid AND NOT c.relispartition) AS "hasOwnIndex"
+  FROM parts JOIN pg_class p ON p.oid = parts.inhrelid WHERE p.relkind = 'r'`;
+
+async function readPartitionIndexes(connection: DatabaseConnection, oid: string): Promise<LiveIndex[][]> {
+  const partitions = await connection.query<{ readonly oid: string; readonly hasOwnIndex: boolean }>(partitionSql, [
+    oid,
+  ]);
+  const indexes: LiveIndex[][] = [];
+  for (const partition of partitions)
+    indexes.push(partition.hasOwnIndex ? await readIndexes(connection, partition.oid) : []);
+  return indexes;
 }
 
 function toKey(row: KeyRow): LiveKey {
