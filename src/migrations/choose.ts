@@ -2,13 +2,13 @@ import { migrationToolIds, type ServiceConfig } from '../core/config.js';
 import { shellWord } from '../core/invocation.js';
 import type { Reason } from '../core/outcome.js';
 import type { Dialect } from '../schema/tables.js';
+import { composedDatabase } from '../workspace/compose.js';
 import { composerPackages } from '../workspace/composer.js';
 import { parseLooseJson, toObject } from '../workspace/json.js';
 import { findManifests } from '../workspace/manifests.js';
 import { isNodeModule } from '../workspace/module-kind.js';
 import { isInFolder, joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
-import { composedDatabase } from './compose.js';
 import { migrationsIn } from './existing.js';
 import { migrationTools } from './registry.js';
 import type { FoundTool, MigrationTool, ToolProject } from './tool.js';
@@ -111,7 +111,8 @@ export function chooseDatabase(
   const hint =
     "Name it with '--database postgresql', 'mysql', 'mariadb' or 'sqlite', or for good as 'database' of the service in outboxify.json.";
   if (given.detected === 'mysql') {
-    const composed = composedDatabase(project) ?? (project.dependencies.has('mariadb') ? 'mariadb' : null);
+    const composed =
+      composedDatabase(project.workspace, project.root) ?? (project.dependencies.has('mariadb') ? 'mariadb' : null);
     if (composed !== null) return composed;
     return {
       code: 'unknown-database',

@@ -1,5 +1,7 @@
 import type { ServiceConfig } from '../core/config.js';
-import { isOfTests, joinPath } from './paths.js';
+import { oncePerObject } from '../core/memo.js';
+import { findManifests, findNestProjects } from './manifests.js';
+import { isInFolder, isOfTests } from './paths.js';
 import { filesIn, type Workspace } from './workspace.js';
 
 /** Text of one file that opens a connection. */
@@ -30,6 +32,23 @@ export function readDataSourceTexts(workspace: Workspace, root: string): readonl
   });
 }
 
+const layoutOf = oncePerObject((workspace: Workspace) => ({
+  texts: readDataSourceTexts(workspace, '.'),
+  deepestFirst: findManifests(workspace).toSorted((a, b) => b.root.length - a.root.length),
+  applications: findNestProjects(workspace),
+}));
+
+/** Returns the data sources outside a service that it can use: those of its libraries and of the repository's root. */
+export function readSharedDataSourceTexts(workspace: Workspace, root: string): readonly DataSourceText[] {
+  const { texts, deepestFirst, applications } = layoutOf(workspace);
+  const own = deepestFirst.find((manifest) => isInFolder(root, manifest.root));
+  return texts.filter(({ file }) => {
+    if (isInFolder(file, root) || applications.some((application) => isInFolder(file, application.root))) return false;
+    const owner = deepestFirst.find((manifest) => isInFolder(file, manifest.root));
+    return owner === undefined || owner.root === '.' || owner === own || own?.dependencies.has(owner.name ?? '');
+  });
+}
+
 /** What speaks SQL. */
 export type Database = Exclude<ServiceConfig['database'], 'mongodb' | null>;
 
@@ -45,56 +64,3 @@ export const databaseTypes: Readonly<Record<string, Database>> = {
   sqlite: 'sqlite',
   'better-sqlite3': 'sqlite',
 };
-
-/** Drivers, for projects whose connection is put together from the environment. */
-const drivers: readonly (readonly [string, Database])[] = [
-  ['pg', 'postgresql'],
-  ['mysql2', 'mysql'],
-  ['mysql', 'mysql'],
-  ['mariadb', 'mariadb'],
-  ['better-sqlite3', 'sqlite'],
-  ['sqlite3', 'sqlite'],
-];
-
-export function detectDatabase(texts: readonly DataSourceText[], dependencies: ReadonlySet<string>): Database | null {
-  for (const { text } of texts) {
-    for (const match of text.matchAll(/\btype\s*:\s*['"`]([\w-]+)['"`]/g)) {
-      const database = databaseTypes[match[1] ?? ''];
-      if (database) return database;
-    }
-  }
-  const installed = drivers.filter(([driver]) => dependencies.has(driver)).map(([, database]) => database);
-  return installed[0] ?? null;
-}
-
-/** Folder of the migrations: where some are, else where the connection looks for them. Null when neither tells. */
-export function detectMigrationDirectory(
-  workspace: Workspace,
-  service: { readonly root: string; readonly texts: readonly DataSourceText[] },
-): string | null {
-  const existing = filesIn(workspace, service.root).filter((file) =>
-    /(?:^|\/)migrations?\/[^/]*\d{10,}[^/]*\.[cm]?[jt]s$/i.test(file),
-  );
-  const last = existing.at(-1);
-  if (last !== undefined) return joinPath(last, '..');
-  for (const { file, text } of service.texts) {
-    const list = /\bmigrations\s*:\s*\[([^\]]*)\]/.exec(text)?.[1];
-    const folder = list === undefined ? null : folderOf(list, { file, root: service.root });
-    if (folder !== null) return folder;
-  }
-  return null;
-}
-
-/** `__dirname + '/migrations/*{.ts,.js}'` is beside the file; `'src/migrations/*.ts'` starts at the service's root. */
-function folderOf(list: string, { file, root }: { readonly file: string; readonly root: string }): string | null {
-  const literal = /['"`](?:\$\{[^}]*\})?([^'"`]*)['"`]/.exec(list)?.[1];
-  if (literal === undefined) return null;
-  const path = literal
-    .replace(/\/?[^/]*[*{][\s\S]*$/, '')
-    .replace(/\/[^/]*\.[cm]?[jt]s$/, '')
-    .replace(/^dist\//, 'src/');
-  if (path === '' || !/^[\w./-]+$/.test(path)) return null;
-  const isBesideFile = /__dirname|import\.meta/.test(list);
-  const folder = isBesideFile ? joinPath(file, '..', path) : joinPath(root, path);
-  return folder.startsWith('..') || folder.startsWith('/') ? null : folder;
-}

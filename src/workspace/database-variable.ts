@@ -34,7 +34,7 @@ const fromVariable =
 /** So many characters before and behind it tell what an option belongs to: bundles are long. */
 const reach = 4_000;
 
-function variablesIn(file: string, text: string): readonly string[] {
+export function variablesIn(file: string, text: string): readonly string[] {
   if (file.endsWith('.prisma')) return /\burl\s*=\s*env\("(\w+)"\)/.exec(datasourceIn(text) ?? '')?.slice(1) ?? [];
   const code = text.replaceAll(/^[ \t]*\/\/.*$/gm, '');
   return [...code.matchAll(fromVariable)].flatMap(({ 0: whole, 1: place = '', 2: name = '', index }) => {

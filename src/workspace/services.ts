@@ -1,13 +1,20 @@
 import { ormIds, type Config, type ServiceConfig } from '../core/config.js';
 import { composerDatabase, findComposerManifests } from './composer.js';
 import type { PartialServiceConfig } from './config.js';
-import { detectDatabase, detectMigrationDirectory, readDataSourceTexts } from './data-source.js';
-import { findDatabaseVariable } from './database-variable.js';
+import { findDatabaseVariable, variablesIn } from './database-variable.js';
 import { findManifests, findManifestsBeside, findNestProjects, type Manifest } from './manifests.js';
 import { parseLooseJson, toObject, toStrings } from './json.js';
 import { isInFolder, joinPath } from './paths.js';
 import { prismaDatabase } from './prisma.js';
 import { busPackages, ormPackages } from './stacks.js';
+import {
+  databaseByDrivers,
+  detectConnection,
+  detectMigrationDirectory,
+  isInInnerPackage,
+  withMysqlFlavour,
+  type Detected,
+} from './storage.js';
 import { filesIn, type Workspace } from './workspace.js';
 
 /** The services of a project: as configured, else as detected. Never empty. */
@@ -159,8 +166,14 @@ function manifestOf(manifests: readonly Manifest[], root: string): Manifest {
 function describe(workspace: Workspace, { root, name, manifest }: Candidate): ServiceConfig {
   const { dependencies } = manifest;
   const source = sourceFolder(workspace, root);
-  const texts = readDataSourceTexts(workspace, root);
-  const orm = ormIds.find((id) => ormPackages[id].some((dependency) => dependencies.has(dependency))) ?? null;
+  const orm = ormOf(dependencies);
+  const connection = orm === 'typeorm' ? detectConnection(workspace, root).value : null;
+  const variables = new Set(
+    connection === null || isInInnerPackage(workspace, root, connection.file)
+      ? []
+      : variablesIn(connection.file, connection.text),
+  );
+  const [variable] = variables.size === 1 ? variables : [];
   return {
     name,
     root,
@@ -168,22 +181,54 @@ function describe(workspace: Workspace, { root, name, manifest }: Candidate): Se
     buses: Object.entries(busPackages)
       .filter(([, packages]) => packages.some((dependency) => dependencies.has(dependency)))
       .map(([bus]) => bus),
-    database:
-      orm === 'mongoose' || orm === 'mongodb'
-        ? 'mongodb'
-        : orm === 'doctrine'
-          ? (composerDatabase(workspace, root)?.database ?? null)
-          : ((orm === 'prisma' ? prismaDatabase(workspace, root) : null) ?? detectDatabase(texts, dependencies)),
+    database: detectDatabase(workspace, { root, orm }, dependencies).value,
     migrations:
       orm !== 'typeorm'
         ? null
-        : {
-            tool: orm,
-            directory: detectMigrationDirectory(workspace, { root, texts }) ?? joinPath(source, 'migrations'),
-          },
+        : { tool: orm, directory: detectMigrationDirectory(workspace, root).value ?? joinPath(source, 'migrations') },
     outbox: outboxIn(source),
-    databaseUrlEnv: findDatabaseVariable(workspace, root) ?? 'DATABASE_URL',
+    databaseUrlEnv: variable ?? findDatabaseVariable(workspace, root) ?? 'DATABASE_URL',
   };
+}
+
+function detectDatabase(
+  workspace: Workspace,
+  { root, orm }: Pick<ServiceConfig, 'root' | 'orm'>,
+  dependencies: ReadonlySet<string>,
+): Detected<ServiceConfig['database']> {
+  if (orm === 'mongoose' || orm === 'mongodb') return { value: 'mongodb' };
+  if (orm === 'doctrine') return { value: composerDatabase(workspace, root)?.database ?? null };
+  const connection = orm === 'typeorm' ? detectConnection(workspace, root) : { value: null };
+  const stated = orm === 'prisma' ? prismaDatabase(workspace, root) : (connection.value?.database ?? null);
+  const detected =
+    stated === null ? databaseByDrivers(workspace, root, dependencies) : { ...connection, value: stated };
+  return withMysqlFlavour(workspace, root, detected);
+}
+
+/** A field of a detected service that the project does not state. */
+export interface Guess {
+  readonly service: string;
+  readonly field: 'database' | 'migrations';
+  readonly reason: string;
+}
+
+/** Returns where `detectServices` guesses. */
+export function findGuesses(workspace: Workspace): readonly Guess[] {
+  return findCandidates(workspace).flatMap(({ name, root, manifest: { dependencies } }) => {
+    const orm = ormOf(dependencies);
+    const reasons = {
+      database: detectDatabase(workspace, { root, orm }, dependencies).guess,
+      migrations: orm === 'typeorm' ? detectMigrationDirectory(workspace, root).guess : undefined,
+    };
+    return (['database', 'migrations'] as const).flatMap((field) => {
+      const reason = reasons[field];
+      return reason === undefined ? [] : [{ service: name, field, reason }];
+    });
+  });
+}
+
+function ormOf(dependencies: ReadonlySet<string>): ServiceConfig['orm'] {
+  return ormIds.find((id) => ormPackages[id].some((dependency) => dependencies.has(dependency))) ?? null;
 }
 
 /** Where the service's code lies: nest-cli's sourceRoot, tsconfig's rootDir or first include, a folder with the usual name, else the root. */

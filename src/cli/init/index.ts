@@ -10,7 +10,7 @@ import { hasDoctrineTransport } from '../../workspace/composer.js';
 import { configFileName, defaultConfig, readConfig } from '../../workspace/config.js';
 import { openWorkspace } from '../../workspace/disk.js';
 import { brokenManifests } from '../../workspace/manifests.js';
-import { detectServices } from '../../workspace/services.js';
+import { detectServices, findGuesses, type Guess } from '../../workspace/services.js';
 import { diskSink } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { assertProject, isPhpProject, isProject } from '../context.js';
@@ -45,11 +45,12 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
   ]);
   const { analyse } = await import('../../analysis/analyse.js');
   const { unresolved, stacks } = analyse(openWorkspace(root, config), config).result;
+  const guesses = findGuesses(workspace);
   if (options.format === 'json') {
-    out.print(JSON.stringify({ file, config, unresolved }, null, 2));
+    out.print(JSON.stringify({ file, config, unresolved, guesses }, null, 2));
     return exitCode.ok;
   }
-  printServices(services, { out, file, stacks });
+  printServices(services, { out, file, stacks, guesses });
   for (const service of services) if (hasDoctrineTransport(workspace, service.root)) out.note(messengerNote(service));
   suggestWrappers(unresolved, { out, file });
   out.print(isProject(workspace) ? 'Next: outboxify scan' : 'Next: outboxify migration outbox');
@@ -84,15 +85,23 @@ function assertManifest(workspace: Workspace): void {
 
 function printServices(
   services: readonly ServiceConfig[],
-  { out, file, stacks }: { readonly out: Ui; readonly file: string; readonly stacks: StacksSeen },
+  {
+    out,
+    file,
+    stacks,
+    guesses,
+  }: { readonly out: Ui; readonly file: string; readonly stacks: StacksSeen; readonly guesses: readonly Guess[] },
 ): void {
   const { style } = out;
   for (const service of services) {
     out.print(`${style.bold(service.name)}  ${style.dim(service.root)}`);
-    for (const [label, value] of facts(service))
-      out.print(`  ${label.padEnd(12)}${value ?? style.yellow('not found')}`);
+    for (const [label, value] of facts(service)) {
+      const guess = guesses.find(({ service: name, field }) => name === service.name && field === label);
+      const note = guess === undefined ? '' : style.yellow(`  (guessed: ${printable(guess.reason)})`);
+      out.print(`  ${label.padEnd(12)}${value ?? style.yellow('not found')}${note}`);
+    }
   }
-  out.print(`\nWrote ${file}.`);
+  out.print(`\nWrote ${file}.${guesses.length === 0 ? '' : ' Check what is marked as guessed, and correct it there.'}`);
   for (const stack of stacks.unsupported) out.note(stackSentence(stack, stacks.supported));
   if (services.every(({ orm, buses }) => orm === null && buses.length === 0)) {
     out.note(`No ORM and no bus was found among the dependencies; name the services in ${file}.`);

@@ -3,9 +3,9 @@ import { withLineEndsOf } from '../../core/line-ends.js';
 import type { Reason } from '../../core/outcome.js';
 import { createStatements, type NewTable } from '../../schema/create.js';
 import type { Dialect } from '../../schema/tables.js';
+import { composedDatabase } from '../../workspace/compose.js';
 import type { Change } from '../../workspace/sink.js';
 import { joinPath } from '../../workspace/paths.js';
-import { composedDatabase } from '../compose.js';
 import { nextName, toWords } from '../names.js';
 import { sourcesIn } from '../script.js';
 import { statements, undoComment } from '../sql-files.js';
@@ -76,7 +76,7 @@ export const prismaTool: MigrationTool = {
 
 function databaseOf({ provider }: PrismaSchema, project: ToolProject): Dialect | null {
   const [first, second] = dialectsOf(provider);
-  return second === undefined ? (first ?? null) : composedDatabase(project);
+  return second === undefined ? (first ?? null) : composedDatabase(project.workspace, project.root);
 }
 
 function notOne({ root }: ToolProject, schemas: readonly (PrismaSchema | undefined)[]): Reason {

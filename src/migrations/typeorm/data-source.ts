@@ -1,5 +1,5 @@
 import type { Reason } from '../../core/outcome.js';
-import { readDataSourceTexts, type DataSourceText } from '../../workspace/data-source.js';
+import { readDataSourceTexts, readSharedDataSourceTexts, type DataSourceText } from '../../workspace/data-source.js';
 import { joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { matches } from '../glob.js';
@@ -10,7 +10,8 @@ export function connectionFollowUps(
   root: string,
   entity: { readonly className: string; readonly file: string },
 ): readonly Reason[] {
-  const texts = readDataSourceTexts(workspace, root);
+  const own = readDataSourceTexts(workspace, root);
+  const texts = own.length > 0 ? own : readSharedDataSourceTexts(workspace, root);
   const registration = findEntityRegistration(texts, root, entity.file);
   const listed = findListedMigrations(texts);
   const synchronizing = texts.find(({ text }) => /\bsynchronize\s*:\s*true\b/.test(text))?.file;

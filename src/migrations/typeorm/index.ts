@@ -1,8 +1,8 @@
 import { adapt } from '../../templates/place.js';
 import { codeStyleOf } from '../../templates/code-style.js';
-import { detectMigrationDirectory, readDataSourceTexts } from '../../workspace/data-source.js';
 import { joinPath } from '../../workspace/paths.js';
 import { ormPackages } from '../../workspace/stacks.js';
+import { detectMigrationDirectory } from '../../workspace/storage.js';
 import { foundIn } from '../script.js';
 import type { MigrationSource, MigrationTool } from '../tool.js';
 import { connectionFollowUps } from './data-source.js';
@@ -26,12 +26,7 @@ export const typeormTool: MigrationTool = {
   find(project) {
     const { workspace, root, dependencies } = project;
     if (!ormPackages.typeorm.some((name) => dependencies.has(name))) return null;
-    return foundIn(
-      project,
-      detectMigrationDirectory(workspace, { root, texts: readDataSourceTexts(workspace, root) }),
-      isOne,
-      'src/migrations',
-    );
+    return foundIn(project, detectMigrationDirectory(workspace, root).value, isOne, 'src/migrations');
   },
   write(migration, { directory, files }, { workspace, root, isTypeScript, isEsm }) {
     const style = migrationStyleOf(files.filter(isOne), {

@@ -1,0 +1,133 @@
+import { composedDatabase } from './compose.js';
+import { connectionsIn, findWritten, type Connection } from './connections.js';
+import { databaseTypes, readDataSourceTexts, readSharedDataSourceTexts, type Database } from './data-source.js';
+import { isInFolder, isOfTests, joinPath } from './paths.js';
+import { filesIn, type Workspace } from './workspace.js';
+
+/** A detected value. */
+export interface Detected<Value> {
+  readonly value: Value;
+  /** Why it may be wrong; missing if the project states it. */
+  readonly guess?: string;
+}
+
+/** Returns the TypeORM data source that a service writes to: one of its own, or else one of a library that it uses. */
+export function detectConnection(workspace: Workspace, root: string): Detected<Connection | null> {
+  const isDescribed = ({ database, folder }: Connection): boolean => database !== null || folder !== null;
+  const own = connectionsIn(workspace, readDataSourceTexts(workspace, root), root).filter(isDescribed);
+  const all = own.length > 0 ? own : sharedConnections(workspace, root).filter(isDescribed);
+  const live = all.filter(({ file }) => !isOfTests(file) && !isInInnerPackage(workspace, root, file));
+  const candidates = live.length > 0 ? live : all;
+  const written = areAlike(candidates) ? [] : findWritten(workspace, root, candidates);
+  const likely = written.length > 0 ? written : candidates;
+  const chosen = likely.find(({ handles }) => handles.includes('default')) ?? likely[0];
+  if (chosen === undefined) return { value: null };
+  // The application and the migration tool often have a copy each, and only the tool's names the folder.
+  const twins = candidates.filter((other) => areAlike([chosen, other]));
+  const value = {
+    ...chosen,
+    database: chosen.database ?? twins.find(({ database }) => database !== null)?.database ?? null,
+    folder: chosen.folder ?? twins.find(({ folder }) => folder !== null)?.folder ?? null,
+  };
+  if (areAlike(likely)) return { value };
+  const files = [...new Set(likely.map(({ file }) => `'${file}'`))].join(', ');
+  return { value, guess: `the service may write to several data sources, in ${files}` };
+}
+
+/** Whether a file below `root` belongs to another package than `root` does. */
+export function isInInnerPackage(workspace: Workspace, root: string, file: string): boolean {
+  const folder = joinPath(file, '..');
+  if (folder === root || !isInFolder(folder, root)) return false;
+  return workspace.read(joinPath(folder, 'package.json')) !== null || isInInnerPackage(workspace, root, folder);
+}
+
+function sharedConnections(workspace: Workspace, root: string): readonly Connection[] {
+  return connectionsIn(workspace, readSharedDataSourceTexts(workspace, root), '.');
+}
+
+/** Whether data sources agree in everything that they state. */
+function areAlike(connections: readonly Connection[]): boolean {
+  return (['database', 'folder'] as const).every(
+    (key) => new Set(connections.flatMap((each) => each[key] ?? [])).size <= 1,
+  );
+}
+
+const drivers: Readonly<Record<string, Database>> = {
+  pg: 'postgresql',
+  mysql2: 'mysql',
+  mysql: 'mysql',
+  mariadb: 'mariadb',
+  'better-sqlite3': 'sqlite',
+  sqlite3: 'sqlite',
+};
+
+/** Returns a service's database by its drivers. If it has several, the `client` or `dialect` in its settings decides. */
+export function databaseByDrivers(
+  workspace: Workspace,
+  root: string,
+  dependencies: ReadonlySet<string>,
+): Detected<Database | null> {
+  const installed = Object.keys(drivers).filter((driver) => dependencies.has(driver));
+  const databases = [...new Set(installed.flatMap((driver) => drivers[driver] ?? []))];
+  if (databases.length <= 1) return { value: databases[0] ?? null };
+  const named = new Set(
+    filesIn(workspace, root)
+      .filter((file) => /\.(?:[cm]?[jt]s|json)$/.test(file) && !isOfTests(file))
+      .flatMap((file) => [
+        ...(workspace.read(file) ?? '').matchAll(/\b(?:client|dialect)['"]?\s*:\s*['"`]([\w-]+)['"`]/g),
+      ])
+      .flatMap(([, name = '']) => drivers[name] ?? databaseTypes[name] ?? []),
+  );
+  // Beside a server, SQLite is for development and tests.
+  if (named.size > 1) named.delete('sqlite');
+  const [first] = named;
+  if (first !== undefined && named.size === 1) return { value: first };
+  return { value: first ?? databases[0] ?? null, guess: `the service has several drivers: ${installed.join(', ')}` };
+}
+
+/** The drivers and ORMs say `mysql` for MariaDB too. */
+export function withMysqlFlavour(
+  workspace: Workspace,
+  root: string,
+  detected: Detected<Database | null>,
+): Detected<Database | null> {
+  if (detected.value !== 'mysql') return detected;
+  const composed = composedDatabase(workspace, root);
+  if (composed !== null) return { ...detected, value: composed };
+  return { guess: 'the same driver serves MariaDB, and no Compose file tells which it is', ...detected };
+}
+
+/** Returns the folder of the migrations of a service's TypeORM data source; null if nothing names one. */
+export function detectMigrationDirectory(workspace: Workspace, root: string): Detected<string | null> {
+  const connection = detectConnection(workspace, root).value;
+  const named = connection?.folder ?? null;
+  if (named !== null && filesIn(workspace, named).length > 0) return { value: named };
+  const others = connectionsIn(workspace, readDataSourceTexts(workspace, root), root)
+    .map(({ folder }) => folder)
+    .filter((folder) => folder !== named);
+  const around = connection === null || isInFolder(connection.file, root) ? root : joinPath(connection.file, '..');
+  const existing = [
+    ...new Set(
+      filesIn(workspace, around)
+        .filter(isMigration)
+        .map((file) => joinPath(file, '..')),
+    ),
+  ].filter((folder) => !others.includes(folder));
+  const beside = existing.filter(
+    (folder) => connection !== null && isInFolder(folder, joinPath(connection.file, '..')),
+  );
+  const [folder, second] = (beside.length > 0 ? beside : existing).toReversed();
+  if (folder !== undefined && second === undefined) return { value: folder };
+  if (named !== null) return { value: named };
+  if (folder !== undefined) return { value: folder, guess: `'${second}' has migrations too` };
+  const shared = sharedConnections(workspace, root).find(
+    (other) => other.folder !== null && other.database === connection?.database,
+  );
+  return shared === undefined
+    ? { value: null, guess: 'no data source names a folder of migrations, so add this one to yours' }
+    : { value: shared.folder, guess: `only '${shared.file}', outside the service, names a folder` };
+}
+
+function isMigration(file: string): boolean {
+  return /(?:^|\/)migrations?\/[^/]*\d{10,}[^/]*\.[cm]?[jt]s$/i.test(file);
+}
