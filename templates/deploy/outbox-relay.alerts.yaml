@@ -40,6 +40,22 @@ groups:
           severity: warning
         annotations:
           summary: The relay of example-service does not reach its broker.
+      - alert: OutboxDatabaseFailing
+        expr: max(increase(outbox_database_errors_total{job="example-service-outbox-relay"}[5m])) > 3
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The queries of the relay of example-service fail.
+          description: Events may not be published, and the relay's gauges may be out of date. Its log has the error under 'database-fault' or 'sample-failed'.
+      - alert: OutboxRelayStalled
+        expr: sum(increase(outbox_samples_total{job="example-service-outbox-relay"}[5m])) == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The relay of example-service has not read its table for five minutes.
+          description: Its gauges are out of date. A query hangs, on a lock for example, or the database is unreachable.
       # While handlers publish beside the outbox, each event arrives twice and an inbox turns one away. Delete this rule when
       # the last handler is at outbox-only. Where the inboxes of other services report as well, name the subscribers' jobs.
       - alert: OutboxCopiesMissing

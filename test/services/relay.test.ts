@@ -45,6 +45,22 @@ describe.skipIf(!database.available)('the relay', () => {
   });
   afterAll(() => dataSource.destroy());
 
+  it('counts failing queries, and still reports the rows that wait', async () => {
+    await storeEvents(dataSource, 3);
+    await dataSource.query('ALTER TABLE outbox RENAME COLUMN payload TO body');
+    try {
+      const { metrics } = start(fakePublisher(() => Promise.resolve()));
+      const text = await eventually(
+        () => metrics.text(),
+        (lines) => /^outbox_database_errors_total [2-9]/m.test(lines),
+      );
+      expect(text).toContain('outbox_pending_count 3\n');
+      expect(text).toMatch(/^outbox_samples_total [1-9]/m);
+    } finally {
+      await dataSource.query('ALTER TABLE outbox RENAME COLUMN body TO payload');
+    }
+  });
+
   it('publishes every row once, in the order stored, and marks it sent after the confirmation', async () => {
     const ids = await storeEvents(dataSource, 25);
     const seen: OutboxMessage[] = [];

@@ -10,6 +10,8 @@ const counters = {
   outbox_failed_total: 'Messages that this relay gave up on.',
   outbox_published_total: 'Messages that the broker confirmed.',
   outbox_publish_errors_total: 'Publishes that failed, by what was at fault: message or broker.',
+  outbox_database_errors_total: 'Claims, updates and samples of the outbox that failed.',
+  outbox_samples_total: 'Times that the gauges were read from the database.',
 } as const;
 
 /** The relay's figures, by OpenTelemetry. Its SDK has to be started before: `node --require` your instrumentation, also for the relay's own process. */
@@ -23,7 +25,7 @@ export class RelayMetrics {
       this.set(name, 0);
       this.meter.createObservableGauge(name, { description }).addCallback((result) => result.observe(this.values.get(name) ?? 0));
     }
-    this.add('outbox_failed_total', 0);
+    for (const name of ['outbox_failed_total', 'outbox_database_errors_total', 'outbox_samples_total'] as const) this.add(name, 0);
     for (const fault of ['message', 'broker']) this.add('outbox_publish_errors_total', 0, { fault });
   }
 

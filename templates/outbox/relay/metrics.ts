@@ -7,6 +7,8 @@ const help = {
   outbox_failed_total: ['counter', 'Messages that this relay gave up on.'],
   outbox_published_total: ['counter', 'Messages that the broker confirmed.'],
   outbox_publish_errors_total: ['counter', 'Publishes that failed, by what was at fault: message or broker.'],
+  outbox_database_errors_total: ['counter', 'Claims, updates and samples of the outbox that failed.'],
+  outbox_samples_total: ['counter', 'Times that the gauges were read from the database.'],
 } as const;
 
 export type MetricName = keyof typeof help;
@@ -16,7 +18,7 @@ export class RelayMetrics {
   private readonly values = new Map<string, { readonly name: MetricName; value: number }>();
 
   constructor() {
-    for (const name of ['outbox_pending_seconds', 'outbox_pending_count', 'outbox_failed_count', 'outbox_failed_total'] as const) this.set(name, 0);
+    for (const name of ['outbox_pending_seconds', 'outbox_pending_count', 'outbox_failed_count', 'outbox_failed_total', 'outbox_database_errors_total', 'outbox_samples_total'] as const) this.set(name, 0);
     for (const fault of ['message', 'broker']) this.add('outbox_publish_errors_total', 0, { fault });
   }
 

@@ -40,6 +40,7 @@ export class Relay {
   private isWoken = false;
   private endPause: () => void = () => undefined;
   private lastSampleAt = -Infinity;
+  private hasSampled = false;
   private lastSignOfLife = performance.now(); // a clock that nobody sets
 
   /** Throws when a route can't be served. */
@@ -83,7 +84,7 @@ export class Relay {
       this.lastSignOfLife = performance.now();
       this.isWoken = false;
       const outcome = await this.cycle();
-      if (this.breaker.failures('database') === 0) await this.sample();
+      await this.sample();
       const pauseMs = outcome === 'idle' ? idleMs : outcome;
       idleMs = outcome === 'idle' ? Math.min(idleMs * 2, options.idleMaxMs) : options.idleMinMs;
       if (pauseMs > 0) await this.pause(Math.min(pauseMs, Math.max(0, endsAt - performance.now())));
@@ -108,6 +109,7 @@ export class Relay {
       return 0;
     } catch (error) {
       const waitMs = this.breaker.failed('database');
+      this.parts.metrics.add('outbox_database_errors_total', 1);
       this.parts.log('error', 'database-fault', { ...explain(error), waitMs });
       return waitMs;
     }
@@ -151,7 +153,6 @@ export class Relay {
   }
 
   private async sample(): Promise<void> {
-    const isFirst = this.lastSampleAt === -Infinity;
     if (performance.now() - this.lastSampleAt < sampleEveryMs) return;
     this.lastSampleAt = performance.now();
     const { database, metrics, options, log } = this.parts;
@@ -160,11 +161,14 @@ export class Relay {
       metrics.set('outbox_pending_seconds', sample.pendingSeconds);
       metrics.set('outbox_pending_count', sample.pendingCount);
       metrics.set('outbox_failed_count', sample.failedCount);
-      if (isFirst && sample.beforeCutOver > 0) {
+      if (!this.hasSampled && sample.beforeCutOver > 0) {
         log('warn', 'rows-before-cut-over', { count: sample.beforeCutOver, meaning: 'delivered by the legacy publish; the relay leaves them alone' });
       }
+      this.hasSampled = true;
+      metrics.add('outbox_samples_total', 1);
     } catch (error) {
-      log('warn', 'sample-failed', { reason: reasonOf(error) });
+      metrics.add('outbox_database_errors_total', 1);
+      if (this.breaker.failures('database') === 0) log('warn', 'sample-failed', { reason: reasonOf(error) });
     }
   }
 
