@@ -45,6 +45,8 @@ export const refusalReasons = {
   'message-changed-behind':
     'The message, or an object in it, is changed behind the publish: what is sent could differ from what is stored.',
   'message-wrapped': 'The message is wrapped in an envelope of the transport, so an `eventId` beside it would be lost.',
+  'connection-options':
+    "The broker connection has a 'serializer' or 'defaultPublishOptions' that change each message, and the relay would not apply them.",
   'destination-varies': 'The destination is put together at run time, and a message type has one route.',
   'no-event-name': 'The event has no name that the code tells.',
   'route-conflict': 'The event has another route already: one message type can go to one destination.',

@@ -2,6 +2,7 @@ import { ts } from '../../core/typescript.js';
 import type { Finding } from '../../core/finding.js';
 import { lineOf, unwrap } from '../source/ast.js';
 import type { CodemodContext } from '../codemod.js';
+import { guardConnectionOptions } from './golevelup-options.js';
 import { short, type Message } from './message.js';
 import { projectOf } from '../source/project.js';
 import { refuse } from '../refusal.js';
@@ -23,6 +24,7 @@ export function guardWire({ publish }: Finding, file: string, message: Message, 
       `The message '${short(message.node)}' (${at}) is turned into text, and AmqpConnection makes JSON of that text once more: the relay would send the object. Publish the object itself, at its subscribers too.`,
     );
   }
+  if (publish.bus === 'golevelup-rabbitmq') guardConnectionOptions(context);
   if (publish.route.transport !== 'nest') return;
   if (encoding === 'json-buffer') {
     refuse(
