@@ -42,7 +42,7 @@ const changes: Readonly<Record<string, readonly (readonly [text: string, changed
     ],
   ],
   'outbox/relay/rows.ts': [['payload::text AS payload', '$&, traceparent']],
-  'outbox/relay/rows.mysql.ts': [['CAST(payload AS CHAR) AS payload', '$&, traceparent']],
+  'outbox/relay/rows.mysql.ts': [['${payloadBytes} AS payload', '$&, traceparent']],
   'outbox/relay/destinations.ts': [
     ["import type { Route } from '../routes.js';\n", "$&import { untraced } from '../trace-context.js';\n"],
     ["from './publisher.js';\n", "$&import { withTrace } from './traced-route.js';\n"],

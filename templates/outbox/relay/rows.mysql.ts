@@ -14,25 +14,29 @@ const idText = `LOWER(CONCAT_WS('-', SUBSTR(HEX(id), 1, 8), SUBSTR(HEX(id), 9, 4
 /** Milliseconds since 1970 as a time of UTC, as all in the table: the sessions of a service and of its relay may have different zones. */
 const moment = "(TIMESTAMP('1970-01-01') + INTERVAL ? * 1000 MICROSECOND)";
 const idBytes = `UNHEX(REPLACE(?, '-', ''))`;
+/** As text it would be converted to the character set of the connection, and utf8mb3 turns an emoji into a question mark. */
+const payloadBytes = 'CAST(CAST(payload AS CHAR CHARACTER SET utf8mb4) AS BINARY)';
+
+type WithBytes<Row> = Omit<Row, 'payload'> & { readonly payload: Uint8Array };
 
 /**
  * The index on (status, occurred_at, available_at) serves it whole, and ends with the id: rows of one time come in the order
  * of their ids without being sorted by them. To sort, the database would read and lock the whole backlog. Under READ COMMITTED just the rows that are taken are
  * locked, so that producers go on; REPEATABLE READ would lock the gaps between them, too.
  */
-const claim = (excluded: number, isFirstTry: boolean): string => `SELECT ${idText} AS id, message_type AS type, aggregate_id AS aggregateId, CAST(payload AS CHAR) AS payload, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt FROM ${table}
+const claim = (excluded: number, isFirstTry: boolean, batchSize: number): string => `SELECT ${idText} AS id, message_type AS type, aggregate_id AS aggregateId, ${payloadBytes} AS payload, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt FROM ${table}
   WHERE status = 'pending' AND occurred_at >= ${moment} AND available_at <= UTC_TIMESTAMP(6)${isFirstTry ? ' AND attempts = 0' : ''}${excluded > 0 ? ` AND message_type NOT IN (${marks(excluded)})` : ''}
-  ORDER BY occurred_at LIMIT ? FOR UPDATE SKIP LOCKED`;
+  ORDER BY occurred_at ${limit(batchSize)} FOR UPDATE SKIP LOCKED`;
 
 const anyDue = `SELECT 1 FROM ${table} WHERE status = 'pending' AND occurred_at >= ${moment} AND available_at <= UTC_TIMESTAMP(6) ORDER BY occurred_at LIMIT 1`;
 
 const aggregate = "CONCAT(aggregate_type, ' ', aggregate_id)";
 
 /** Also those that are not due: they hold up the later ones of their aggregate. */
-const claimInOrder = (excluded: number): string => `SELECT ${idText} AS id, message_type AS type, aggregate_id AS aggregateId, CAST(payload AS CHAR) AS payload, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt, ${aggregate} AS aggregate,
+const claimInOrder = (excluded: number, batchSize: number): string => `SELECT ${idText} AS id, message_type AS type, aggregate_id AS aggregateId, ${payloadBytes} AS payload, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt, ${aggregate} AS aggregate,
     GREATEST(0, TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(6), available_at)) / 1000 AS waitMs FROM ${table}
   WHERE status = 'pending' AND occurred_at >= ${moment}${excluded > 0 ? ` AND ${aggregate} NOT IN (${marks(excluded)})` : ''}
-  ORDER BY occurred_at LIMIT ? FOR UPDATE SKIP LOCKED`;
+  ORDER BY occurred_at ${limit(batchSize)} FOR UPDATE SKIP LOCKED`;
 
 /** Without a lock, and after the claim: what another relay has is there, too, unless it is published by now. One statement sees each row in one state. */
 const order = (states: string, count: number, excluded: number): string => `SELECT ${idText} AS id, ${aggregate} AS aggregate FROM ${table}
@@ -88,14 +92,14 @@ export async function isAnyDue(database: Database, from: Date): Promise<boolean>
 
 /** Locks the next rows, oldest first, past those that another relay holds. */
 export async function claimRows(transaction: Transaction, { from, batchSize, exceptTypes, isFirstTry }: ClaimLimits): Promise<readonly ClaimedRow[]> {
-  const { rows } = await run<ClaimedRow>(transaction, claim(exceptTypes.length, isFirstTry), [from.getTime(), ...exceptTypes, batchSize]);
-  return rows;
+  const { rows } = await run<WithBytes<ClaimedRow>>(transaction, claim(exceptTypes.length, isFirstTry, batchSize), [from.getTime(), ...exceptTypes]);
+  return rows.map((row) => ({ ...row, payload: Buffer.from(row.payload).toString() }));
 }
 
 /** Locks the next rows of all aggregates but those, oldest first, due or not, past those that another relay holds. */
 export async function claimRowsInOrder(transaction: Transaction, { from, batchSize }: ClaimLimits, exceptAggregates: readonly string[]): Promise<readonly RowInOrder[]> {
-  const { rows } = await run<RowInOrder>(transaction, claimInOrder(exceptAggregates.length), [from.getTime(), ...exceptAggregates, batchSize]);
-  return rows.map((row) => ({ ...row, waitMs: Number(row.waitMs) })); // drivers give decimal numbers as text
+  const { rows } = await run<WithBytes<RowInOrder>>(transaction, claimInOrder(exceptAggregates.length, batchSize), [from.getTime(), ...exceptAggregates]);
+  return rows.map((row) => ({ ...row, payload: Buffer.from(row.payload).toString(), waitMs: Number(row.waitMs) })); // drivers give decimal numbers as text
 }
 
 /** All rows up to the last of these that later ones have to wait for, in their order: also those that another relay holds. */
@@ -146,6 +150,11 @@ export async function sampleRows(transaction: Transaction, cutOverAt: Date): Pro
   if (row === undefined) throw new Error('the sample of the outbox has no row');
   // Drivers give large and decimal numbers as text.
   return { pendingSeconds: Number(row.pendingSeconds), pendingCount: Number(row.pendingCount), failedCount: Number(row.failedCount), beforeCutOver: Number(row.beforeCutOver) };
+}
+
+/** Not a parameter: some versions of mysql2 bind every number as a DOUBLE, which MySQL refuses here. */
+function limit(count: number): string {
+  return `LIMIT ${Math.trunc(count)}`;
 }
 
 function marks(count: number, mark = '?'): string {
