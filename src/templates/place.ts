@@ -199,7 +199,9 @@ function fillTables(text: string, tables: TablesConfig): string {
         .replaceAll(`'\`${role}\`'`, () => `'${name.replaceAll('"', '`')}'`),
     collections,
   );
-  return isOutbox ? withOwnColumns(named, tables) : named;
+  // The inbox keeps its column names, whatever the outbox calls its own.
+  const rename = (line: string): string => (line.includes('INTO ${inbox}') ? line : withOwnColumns(line, tables));
+  return isOutbox ? named.split('\n').map(rename).join('\n') : named;
 }
 
 /** Takes over import extension and quotes of the code around. */

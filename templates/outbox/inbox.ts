@@ -8,34 +8,79 @@ import { recordDelivery } from './rows.js';
  *
  * - `false`: the work is done already; return without doing anything.
  * - A message without an `eventId`, or with one that is not a UUID, has no identity: it is always a first delivery, as before.
- *   One that has not been parsed yet, such as what a client of the broker gives, throws: its `eventId` can't be seen.
+ * - An envelope around the event, or a body that is not parsed yet, throws: every copy of it would pass for the first.
  * - `consumer` names the subscriber. Each has its own record; keep the name when you move or rename the code.
+ * - `messageType` is recorded for people who read the table. It has no part in the decision.
  */
-export async function isFirstDelivery(transaction: Transaction, message: unknown, consumer: string): Promise<boolean> {
+export async function isFirstDelivery(transaction: Transaction, message: unknown, consumer: string, messageType?: string): Promise<boolean> {
   if (!transaction || !(await isActive(transaction))) {
     throw new Error(`The inbox of '${consumer}' needs the transaction that does the work; none is active.`);
   }
   const eventId = eventIdOf(message);
   if (eventId === null) return true;
-  const isFirst = await recordDelivery(transaction, eventId, consumer);
+  const isFirst = await recordDelivery(transaction, eventId, consumer, messageType?.slice(0, 255));
   countDelivery(consumer, isFirst);
   return isFirst;
 }
 
+const uuid = '[0-9a-f]{8}-(?:[0-9a-f]{4}-){3}[0-9a-f]{12}';
+const wholeUuid = new RegExp(`^${uuid}$`, 'i');
+/** In JSON, also in JSON within a JSON string. */
+const eventIdInText = new RegExp(String.raw`"eventId\\*"\s*:\s*\\*"(${uuid})`, 'gi');
+
+/** The fields in which brokers, their clients and frameworks keep the body. Some are getters. */
+const bodyFields = ['body', 'Body', 'content', 'data', 'detail', 'Detail', 'message', 'Message', 'messages', 'Messages', 'payload', 'records', 'Records', 'value'];
+
 function eventIdOf(message: unknown): string | null {
-  if (typeof message === 'object' && message !== null && 'eventId' in message) {
-    const { eventId } = message;
-    return typeof eventId === 'string' && /^[0-9a-f]{8}-(?:[0-9a-f]{4}-){3}[0-9a-f]{12}$/i.test(eventId) ? eventId : null;
+  const eventId = ownEventId(message);
+  if (eventId !== null && hasTime(message)) return eventId;
+  if (holdsEvent(message, eventId)) {
+    throw new TypeError("The inbox was given an envelope or a body that is not parsed, so it can't see the event's 'eventId'. Pass the event itself, such as message.data or JSON.parse(body).");
   }
-  if (holdsUnparsed(message)) {
-    throw new TypeError("The inbox was given a message whose body is not parsed, so that its 'eventId' can't be seen. Hand over the event: JSON.parse(body).");
-  }
-  return null;
+  return eventId;
 }
 
-/** Whether an event is in there as text or bytes: the client of RabbitMQ has it in `content`, Kafka's clients in `value`, Pub/Sub in `data`, SQS in `Body`. */
-function holdsUnparsed(message: unknown, depth = 0): boolean {
-  if (typeof message === 'string' || message instanceof Uint8Array) return Buffer.from(message).includes('"eventId":');
-  if (typeof message !== 'object' || message === null || depth === 2) return false;
-  return Object.entries(message).some(([name, value]) => (typeof value !== 'string' || /^body$/i.test(name)) && holdsUnparsed(value, depth + 1));
+function ownEventId(value: unknown): string | null {
+  const eventId = typeof value === 'object' && value !== null && 'eventId' in value ? value.eventId : null;
+  return typeof eventId === 'string' && wholeUuid.test(eventId) ? eventId : null;
+}
+
+function hasTime(value: unknown): boolean {
+  return typeof value === 'object' && value !== null && 'occurredAt' in value;
+}
+
+/**
+ * Returns whether an event is nested in the message at any depth: as an object, JSON, bytes or base64. An `eventId` counts if it
+ * comes with an `occurredAt`, or if only body fields lead to it. Any other may be plain data, such as the concert of a ticket.
+ */
+function holdsEvent(message: unknown, ownId: string | null): boolean {
+  const queue = [{ value: message, isBody: ownId === null }];
+  const seen = new Set<object>();
+  for (const { value, isBody } of queue) {
+    const text = textOf(value);
+    const ids = text === null ? [ownEventId(value)] : [...text.matchAll(eventIdInText)].map(([, id = null]) => id);
+    const isEvent = isBody || (text === null ? hasTime(value) : text.includes('occurredAt'));
+    if (isEvent && ids.some((id) => id !== null && id !== ownId)) return true;
+    if (text !== null) {
+      for (const [encoded] of text.matchAll(/eyJ[\w+/-]+/g)) queue.push({ value: Buffer.from(encoded, 'base64'), isBody }); // base64 of '{"'
+    } else if (typeof value === 'object' && value !== null && !seen.has(value)) {
+      seen.add(value);
+      for (const [name, field] of fieldsOf(value)) queue.push({ value: field, isBody: isBody && (Array.isArray(value) || bodyFields.includes(String(name))) });
+    }
+  }
+  return false;
+}
+
+function textOf(value: unknown): string | null {
+  if (typeof value === 'string') return value;
+  if (value instanceof Uint8Array) return Buffer.from(value).toString();
+  if (value instanceof ArrayBuffer) return Buffer.from(value).toString();
+  const { type, data } = (value ?? {}) as { readonly type?: unknown; readonly data?: unknown };
+  return type === 'Buffer' && Array.isArray(data) ? Buffer.from(data as number[]).toString() : null;
+}
+
+function fieldsOf(value: object): readonly (readonly [unknown, unknown])[] {
+  if (value instanceof Map || value instanceof Set) return [...(value as Map<unknown, unknown>).entries()];
+  const names = new Set([...Object.keys(value), ...bodyFields.filter((name) => name in value)]);
+  return [...names].map((name) => [name, Reflect.get(value, name) as unknown]);
 }

@@ -47,9 +47,9 @@ export async function insertRows(transaction: Transaction, rows: readonly Outbox
 const isFirst = { $eq: [{ $type: '$processed_at' }, 'missing'] };
 
 /** One statement, so that the unique index decides a race. */
-const deliver = [{
+const deliver = (messageType: string | null) => [{
   $set: {
-    message_type: null,
+    message_type: { $ifNull: ['$message_type', { $literal: messageType }] },
     processed_at: { $ifNull: ['$processed_at', '$$NOW'] },
     duplicates: { $cond: [isFirst, 0, { $add: ['$duplicates', 1] }] },
     last_duplicate_at: { $cond: [isFirst, null, '$$NOW'] },
@@ -60,10 +60,10 @@ const deliver = [{
  * Records a delivery; answers whether it is the consumer's first of this event. Of two deliveries at once, the second is
  * told that its transaction has to begin again, and does so in `withTransaction` until the first is over.
  */
-export async function recordDelivery(transaction: Transaction, eventId: string, consumer: string): Promise<boolean> {
+export async function recordDelivery(transaction: Transaction, eventId: string, consumer: string, messageType: string | null = null): Promise<boolean> {
   const delivery = { event_id: eventId.toLowerCase(), consumer };
   try {
-    const { upsertedCount } = await collectionOf<InboxDocument>(transaction, inbox).updateOne(delivery, deliver, { upsert: true, session: transaction });
+    const { upsertedCount } = await collectionOf<InboxDocument>(transaction, inbox).updateOne(delivery, deliver(messageType), { upsert: true, session: transaction });
     return upsertedCount === 1;
   } catch (error) {
     if (isCopy(error)) error.addErrorLabel('TransientTransactionError');

@@ -4,24 +4,37 @@ import type { OutboxRow } from './types.js';
 const outbox = '`outbox`';
 const inbox = '`inbox`';
 
+/** Text is sent as hexadecimal UTF-8, because a connection with the character set utf8mb3 cannot carry an emoji. */
+const utf8 = 'CONVERT(UNHEX(?) USING utf8mb4)';
+
 /** The id is stored as 16 bytes. Both times are the database's, in UTC: the clocks of several services do not agree, nor the time zones of their sessions. */
-const row = `(UNHEX(REPLACE(?, '-', '')), ?, ?, ?, ?, UTC_TIMESTAMP(6), UTC_TIMESTAMP(6), 'pending')`;
+const row = `(UNHEX(REPLACE(?, '-', '')), ?, ${utf8}, ?, ${utf8}, UTC_TIMESTAMP(6), UTC_TIMESTAMP(6), 'pending')`;
 
 /** Inserts the rows by one statement. They have one time; the ids, which count up, keep their order. */
-export async function insertRows(transaction: Transaction, rows: readonly OutboxRow[]): Promise<void> {
+export async function insertRows(transaction: Transaction, given: readonly OutboxRow[]): Promise<void> {
+  const rows = given.map((each) => ({ ...each, aggregateId: toHex(each.aggregateId), payload: toHex(toValidJson(each.payload)) }));
   const insert = `INSERT INTO ${outbox} (id, aggregate_type, aggregate_id, message_type, payload, occurred_at, available_at, status) VALUES ${rows.map(() => row).join(', ')}`;
   await run(transaction, insert, rows.flatMap(({ id, aggregateType, aggregateId, type, payload }) => [id, aggregateType, aggregateId, type, payload]));
+}
+
+function toHex(text: string): string {
+  return Buffer.from(text).toString('hex');
+}
+
+/** A JSON column cannot hold half of a surrogate pair, which JSON.stringify escapes. It becomes U+FFFD. */
+function toValidJson(json: string): string {
+  return json.replace(/\\(?:\\|ud[89a-f][0-9a-f]{2})/g, (escape) => (escape === '\\\\' ? escape : '\ufffd'));
 }
 
 /**
  * One statement, so that the UNIQUE key decides a race: of two deliveries at once the second waits here until the first
  * has committed (then it is the duplicate) or rolled back (then it is the first).
  */
-const deliver = `INSERT INTO ${inbox} (event_id, consumer, processed_at) VALUES (UNHEX(REPLACE(?, '-', '')), ?, UTC_TIMESTAMP(6))
+const deliver = `INSERT INTO ${inbox} (event_id, consumer, message_type, processed_at) VALUES (UNHEX(REPLACE(?, '-', '')), ?, ?, UTC_TIMESTAMP(6))
   ON DUPLICATE KEY UPDATE duplicates = duplicates + 1, last_duplicate_at = UTC_TIMESTAMP(6)`;
 
 /** Records a delivery; answers whether it is the consumer's first of this event: an insert counts 1, an update 2. */
-export async function recordDelivery(transaction: Transaction, eventId: string, consumer: string): Promise<boolean> {
-  const { affected } = await run(transaction, deliver, [eventId, consumer]);
+export async function recordDelivery(transaction: Transaction, eventId: string, consumer: string, messageType: string | null = null): Promise<boolean> {
+  const { affected } = await run(transaction, deliver, [eventId, consumer, messageType]);
   return affected === 1;
 }

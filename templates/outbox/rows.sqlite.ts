@@ -19,12 +19,12 @@ export async function insertRows(transaction: Transaction, rows: readonly Outbox
 }
 
 /** SQLite has one writer at a time: the second of two deliveries waits for the first, and the UNIQUE key tells it apart. */
-const deliver = `INSERT INTO ${inbox} AS inbox (event_id, consumer, processed_at) VALUES (?, ?, ${now})
+const deliver = `INSERT INTO ${inbox} AS inbox (event_id, consumer, message_type, processed_at) VALUES (?, ?, ?, ${now})
   ON CONFLICT (event_id, consumer) DO UPDATE SET duplicates = inbox.duplicates + 1, last_duplicate_at = ${now}
   RETURNING inbox.duplicates = 0 AS first`;
 
 /** Records a delivery; answers whether it is the consumer's first of this event. */
-export async function recordDelivery(transaction: Transaction, eventId: string, consumer: string): Promise<boolean> {
-  const { rows } = await run<{ readonly first: number }>(transaction, deliver, [toBytes(eventId), consumer]);
+export async function recordDelivery(transaction: Transaction, eventId: string, consumer: string, messageType: string | null = null): Promise<boolean> {
+  const { rows } = await run<{ readonly first: number }>(transaction, deliver, [toBytes(eventId), consumer, messageType]);
   return rows[0]?.first === 1;
 }

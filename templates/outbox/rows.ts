@@ -14,7 +14,8 @@ const insertMany = `INSERT INTO ${outbox} (id, aggregate_type, aggregate_id, mes
   FROM json_to_recordset($1::json) AS event (id uuid, "aggregateType" text, "aggregateId" text, type text, payload text)`;
 
 /** Inserts the rows in their order, by one statement. */
-export async function insertRows(transaction: Transaction, rows: readonly OutboxRow[]): Promise<void> {
+export async function insertRows(transaction: Transaction, given: readonly OutboxRow[]): Promise<void> {
+  const rows = given.map((each) => ({ ...each, payload: toJsonb(each.payload) }));
   const [row] = rows;
   if (rows.length > 1 || row === undefined) {
     await run(transaction, insertMany, [JSON.stringify(rows)]);
@@ -23,6 +24,11 @@ export async function insertRows(transaction: Transaction, rows: readonly Outbox
     await run(transaction, insert, [id, aggregateType, aggregateId, type, payload]);
   }
   if (process.env['OUTBOX_NOTIFY'] === 'on') await notify(transaction);
+}
+
+/** jsonb cannot hold NUL or half of a surrogate pair, both of which JSON.stringify escapes. They become U+FFFD. */
+function toJsonb(json: string): string {
+  return json.replace(/\\(?:\\|u0000|ud[89a-f][0-9a-f]{2})/g, (escape) => (escape === '\\\\' ? escape : '\ufffd'));
 }
 
 let notifiedAt = -Infinity;
@@ -34,20 +40,20 @@ let notifiedAt = -Infinity;
 async function notify(transaction: Transaction): Promise<void> {
   if (performance.now() - notifiedAt < 50) return;
   notifiedAt = performance.now();
-  await run(transaction, "SELECT pg_notify('outbox', '')");
+  await run(transaction, 'NOTIFY outbox'); // pg_notify() returns a column of type void, which Prisma cannot read
 }
 
 /**
  * One statement, so that the UNIQUE key decides a race: of two deliveries at once the second waits here until the first
  * has committed (then it is the duplicate) or rolled back (then it is the first).
  */
-const deliver = `INSERT INTO ${inbox} AS inbox (event_id, consumer, processed_at)
-  VALUES ($1::uuid, $2, clock_timestamp())
+const deliver = `INSERT INTO ${inbox} AS inbox (event_id, consumer, message_type, processed_at)
+  VALUES ($1::uuid, $2, $3, clock_timestamp())
   ON CONFLICT (event_id, consumer) DO UPDATE SET duplicates = inbox.duplicates + 1, last_duplicate_at = clock_timestamp()
   RETURNING inbox.duplicates = 0 AS first`;
 
 /** Records a delivery; answers whether it is the consumer's first of this event. */
-export async function recordDelivery(transaction: Transaction, eventId: string, consumer: string): Promise<boolean> {
-  const { rows } = await run<{ readonly first: boolean }>(transaction, deliver, [eventId, consumer]);
+export async function recordDelivery(transaction: Transaction, eventId: string, consumer: string, messageType: string | null = null): Promise<boolean> {
+  const { rows } = await run<{ readonly first: boolean }>(transaction, deliver, [eventId, consumer, messageType]);
   return rows[0]?.first === true;
 }

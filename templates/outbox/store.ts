@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { isActive, type Transaction } from './database.js';
 import { isUuid, type IntegrationEvent } from './integration-event.js';
 import { insertRows } from './rows.js';
@@ -11,8 +12,6 @@ export interface OutboxEntry {
   readonly aggregateId: string | number;
 }
 
-/** Kafka takes 1,048,576 with key and headers, unless configured. */
-const maxPayloadBytes = 1_000_000;
 const maxNameLength = 255;
 
 /**
@@ -36,8 +35,7 @@ export async function storeAll(transaction: Transaction, entries: readonly (Outb
 function toRow({ event, type, aggregateType, aggregateId }: OutboxEntry & { readonly event: IntegrationEvent }): OutboxRow {
   assertName('type', type);
   assertName('aggregateType', aggregateType);
-  assertName('aggregateId', aggregateId);
-  return { id: event.eventId, aggregateType, aggregateId: String(aggregateId), type, payload: serialise(event, type) };
+  return { id: event.eventId, aggregateType, aggregateId: toAggregateId(aggregateId), type, payload: serialise(event, type) };
 }
 
 /** Where no compiler looks, a name can be anything. */
@@ -54,28 +52,28 @@ function serialise(event: IntegrationEvent, type: string): string {
   if (!isUuid(event.eventId)) throw refuse("its 'eventId' is not a UUID. Make the event with integrationEvent().");
   let text: string | undefined;
   try {
-    text = JSON.stringify(event, (key: string, value: unknown) => {
-      if (!isStorable(key) || !isStorable(value)) throw new TypeError(`'${key}' has a NUL character or half of a surrogate pair`);
-      return value;
-    });
+    text = JSON.stringify(event);
   } catch (error) {
     throw refuse(`it is not JSON (${error instanceof Error ? error.message : String(error)}).`);
   }
   const parsed: unknown = text === undefined ? undefined : JSON.parse(text);
   if (text === undefined || typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) throw refuse('it is not a JSON object.');
   if ((parsed as { eventId?: unknown }).eventId !== event.eventId) throw refuse("its toJSON() loses the 'eventId'.");
-  const bytes = sizeOf(text);
-  if (bytes > maxPayloadBytes) throw refuse(`it has ${bytes} bytes, ${maxPayloadBytes} are allowed. Send a reference to the data.`);
   return text;
 }
 
-/** The bytes that are published: some databases put a space after each comma and colon between values. */
-function sizeOf(json: string): number {
-  const bytes = Buffer.byteLength(json);
-  return bytes <= maxPayloadBytes / 2 || bytes > maxPayloadBytes ? bytes : bytes + json.replace(/"(?:[^"\\]+|\\.)*"|[^",:]+/g, '').length;
+/** Returns the id as its column can hold it. One that has to be changed ends in a hash, so that different ids stay different. */
+function toAggregateId(value: string | number | null | undefined): string {
+  const isMissing = value === undefined || value === null || Number.isNaN(value);
+  if (isMissing) throw new TypeError(`Cannot store an event: its aggregateId is ${String(value)}.`);
+  const text = String(value);
+  if (text === '') throw new TypeError('Cannot store an event: its aggregateId has no characters.');
+  if (text.length <= maxNameLength && isStorable(text)) return text;
+  const hash = createHash('sha256').update(text, 'utf16le').digest('hex');
+  return [...text.slice(0, maxNameLength - hash.length)].filter(isStorable).join('') + hash;
 }
 
-/** PostgreSQL's jsonb has no text with these characters. */
+/** PostgreSQL has no text with these characters. */
 function isStorable(value: unknown): boolean {
   return typeof value !== 'string' || (!value.includes('\0') && !/[\ud800-\udfff]/u.test(value));
 }

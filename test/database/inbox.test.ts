@@ -4,6 +4,7 @@ import type { DataSource } from 'typeorm';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { inboxMetrics } from '../../templates/outbox/inbox-metrics.js';
 import { isFirstDelivery } from '../../templates/outbox/inbox.js';
+import { integrationEvent } from '../../templates/outbox/integration-event.js';
 import { connectWithTables } from '../services/generated-tables.js';
 import { freshDatabase } from '../services/service.js';
 
@@ -121,6 +122,44 @@ describe.skipIf(!database.available)('isFirstDelivery', () => {
     }
     for (const message of ['order 1', Buffer.from('order 1'), { orderId: 1, note: text }])
       expect(await deliver(message)).toBe(true);
+  });
+
+  const event = integrationEvent({ orderId: 1 });
+  const json = JSON.stringify(event);
+  const base64 = Buffer.from(json).toString('base64');
+  class BrokerMessage {
+    readonly #bytes = Buffer.from(json);
+    get data(): Buffer {
+      return this.#bytes;
+    }
+  }
+  it.each([
+    ['EventBridge', { id: randomUUID(), detail: event }],
+    ['an SNS notification', { Type: 'Notification', Message: json }],
+    ['SNS in SQS in Lambda', { Records: [{ body: JSON.stringify({ Message: json }) }] }],
+    ['a BullMQ job', { id: '1', data: event }],
+    ['Service Bus', { body: { eventId: randomUUID() } }],
+    ['Nest', { pattern: 'order.placed', data: event }],
+    ['a Pub/Sub push', { message: { data: base64 } }],
+    ['Kafka in Lambda', { records: { 'orders-0': [{ value: base64 }] } }],
+    ['a Redis stream entry', ['1-0', ['event', json]]],
+    ['a batch', [event]],
+    ['a class with a getter', new BrokerMessage()],
+    ['a Buffer that went through JSON', { content: Buffer.from(json).toJSON() }],
+    ['a Map', new Map([['order', event]])],
+    ['unknown field names', { a: { b: { c: { d: event } } } }],
+    ['an eventId that is no UUID', { eventId: '4711', data: event }],
+    ['an eventId of its own', { eventId: randomUUID(), data: event }],
+  ])('refuses an envelope: %s', async (_, message) => {
+    await expect(deliver(message)).rejects.toThrow('envelope');
+  });
+
+  it('does not take a reference to another event for an envelope', async () => {
+    const caused = integrationEvent({ cause: event });
+    expect([await deliver(caused), await deliver(caused)]).toEqual([true, false]);
+    const legacy: Record<string, unknown> = { ticket: { eventId: randomUUID() } };
+    legacy['self'] = legacy;
+    expect(await deliver(legacy)).toBe(true);
   });
 
   it('throws without an active transaction', async () => {

@@ -1,7 +1,7 @@
 import type { DataSource, EntityManager } from 'typeorm';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { integrationEvent } from '../../templates/outbox/integration-event.js';
-import { store } from '../../templates/outbox/store.js';
+import { store, storeAll } from '../../templates/outbox/store.js';
 import { connectWithTables, outboxRows } from '../services/generated-tables.js';
 import { freshDatabase } from '../services/service.js';
 
@@ -97,18 +97,9 @@ describe.skipIf(!database.available)('store', () => {
   it.each([
     ['a bigint', { amount: 1n }, /not JSON \(.*BigInt/],
     ['a cycle', circular, /not JSON \(.*circular/],
-    ['a NUL character', { note: 'a\0b' }, /'note' has a NUL character/],
-    ['half of a surrogate pair', { deep: { note: '\ud83d' } }, /'note' has .* surrogate/],
-    ['a NUL character in a name', { 'a\0': 1 }, /NUL character/],
     ['a toJSON that loses the id', { toJSON: () => ({ orderId: 7 }) }, /loses the 'eventId'/],
     ['a toJSON that answers a list', { toJSON: () => [7] }, /not a JSON object/],
     ['a toJSON that answers nothing', { toJSON: () => undefined }, /not a JSON object/],
-    ['more than a megabyte', { text: 'x'.repeat(1_000_000) }, /1000000 are allowed/],
-    [
-      'what is more than a megabyte in the database',
-      { numbers: Array.from({ length: 400_000 }, () => 1) },
-      /it has 1200\d{3} bytes/,
-    ],
   ])('refuses %s and leaves the transaction usable', async (_, message: object, expected) => {
     await dataSource.transaction(async (manager) => {
       await expect(store(manager, integrationEvent(message), entry)).rejects.toThrow(expected);
@@ -122,7 +113,6 @@ describe.skipIf(!database.available)('store', () => {
     ['type', { ...entry, type: 'x'.repeat(256) }],
     ['aggregateType', { ...entry, aggregateType: 'x'.repeat(256) }],
     ['aggregateId', { ...entry, aggregateId: '' }],
-    ['aggregateId', { ...entry, aggregateId: '7\0' }],
   ])('refuses a bad %s', async (field, bad) => {
     await dataSource.transaction((manager) =>
       expect(store(manager, integrationEvent({}), bad)).rejects.toThrow(`its ${field} has`),
@@ -144,14 +134,35 @@ describe.skipIf(!database.available)('store', () => {
     );
   });
 
-  it('stores what has many commas in its texts, up to the limit', async () => {
+  it('stores a message of several megabytes', async () => {
+    const text = 'x'.repeat(3_000_000);
+    await dataSource.transaction((manager) => store(manager, integrationEvent({ text }), entry));
+    expect(await dataSource.query("SELECT length(payload->>'text') FROM outbox")).toEqual([{ length: text.length }]);
+  });
+
+  it('replaces the characters that jsonb cannot hold, and nothing else', async () => {
+    const message = { cut: 'hi 😀'.slice(0, 4), low: '\ude00😀', 'a\0': ['\\\0', '\\u0000 \\ud83d'] };
+    await dataSource.transaction(async (manager) => {
+      await store(manager, integrationEvent(message), entry);
+      await storeAll(
+        manager,
+        [1, 2].map(() => ({ event: integrationEvent(message), ...entry })),
+      );
+    });
+    const payload = { cut: 'hi \ufffd', low: '\ufffd😀', 'a\ufffd': ['\\\ufffd', '\\u0000 \\ud83d'] };
+    expect(await outboxRows(dataSource)).toMatchObject([{ payload }, { payload }, { payload }]);
+  });
+
+  it('stores aggregate ids that do not fit their column, and keeps them apart', async () => {
+    const long = '😀'.repeat(300);
+    const ids = [`${long}a`, `${long}a`, `${long}b`, '7\0', '7\ud83d'];
     await dataSource.transaction((manager) =>
-      store(manager, integrationEvent({ note: ',"\\'.repeat(190_000) }), entry),
+      storeAll(
+        manager,
+        ids.map((aggregateId) => ({ event: integrationEvent({}), ...entry, aggregateId })),
+      ),
     );
-    const [row] = (await dataSource.query('SELECT octet_length(payload::text) AS bytes FROM outbox')) as readonly {
-      bytes: number;
-    }[];
-    expect(row?.bytes).toBeGreaterThan(950_000);
+    expect(await dataSource.query('SELECT DISTINCT aggregate_id FROM outbox')).toHaveLength(4);
   });
 
   it('refuses what is no integration event', async () => {

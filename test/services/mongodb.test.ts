@@ -86,7 +86,7 @@ describe.skipIf(!mongodb.available).each(stacks)('store and inbox through $orm o
         begun += 1;
         await effects.insertOne({ by: 'state that the handler reads' }, { session }); // from here on, the transaction sees nothing new
         if (begun === 1) await meanwhile();
-        const isFirst = await isFirstDelivery(session, message, consumer);
+        const isFirst = await isFirstDelivery(session, message, consumer, '$order.placed');
         if (isFirst) await effects.insertOne({ effect: consumer }, { session });
         return isFirst;
       });
@@ -101,7 +101,7 @@ describe.skipIf(!mongodb.available).each(stacks)('store and inbox through $orm o
     const records = async (): Promise<readonly Document[]> => documents('inbox');
     expect(await records()).toMatchObject([
       { event_id: message.eventId, consumer: 'billing', duplicates: 1, last_duplicate_at: expect.any(Date) as Date },
-      { consumer: 'shipping', duplicates: 0, last_duplicate_at: null },
+      { consumer: 'shipping', message_type: '$order.placed', duplicates: 0, last_duplicate_at: null },
     ]);
 
     const twice = { eventId: randomUUID() };

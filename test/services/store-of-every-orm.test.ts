@@ -15,7 +15,7 @@ import pg from 'pg';
 import { Sequelize } from 'sequelize';
 import ts from 'typescript';
 import { DataSource } from 'typeorm';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createStatements } from '../../src/schema/create.js';
 import { tableSpecs, type Dialect } from '../../src/schema/tables.js';
 import { onlyLeaders } from '../../src/templates/leaders.js';
@@ -110,6 +110,37 @@ const orms: readonly {
     dialects: ['postgresql', 'mysql', 'mariadb'],
     async connect(url, dialect) {
       const database = new Sequelize(url, { dialect: dialect === 'postgresql' ? 'postgres' : 'mysql', logging: false });
+      const ended = await database.transaction();
+      await ended.commit();
+      return {
+        database: database as never,
+        transaction: (work) => database.transaction((transaction) => work(transaction as never)),
+        outside: ended as never,
+        close: () => database.close(),
+      };
+    },
+  },
+  {
+    // This driver connects with utf8mb3 unless it is told otherwise.
+    name: 'typeorm (mysql)',
+    dialects: ['mariadb'],
+    async connect(url) {
+      const driver: unknown = require('mysql-classic');
+      const database = await new DataSource({ type: 'mysql', url, driver, connectorPackage: 'mysql' }).initialize();
+      return {
+        database: database as never,
+        transaction: (work) => database.transaction((manager) => work(manager as never)),
+        outside: database.manager as never,
+        close: () => database.destroy(),
+      };
+    },
+  },
+  {
+    // This version binds every number as a DOUBLE, which MySQL refuses for LIMIT.
+    name: 'sequelize (mysql2 3.15)',
+    dialects: ['mysql'],
+    async connect(url) {
+      const database = new Sequelize(url, { dialectModule: require('mysql2-3.15') as object, logging: false });
       const ended = await database.transaction();
       await ended.commit();
       return {
@@ -299,7 +330,7 @@ async function generated(
     'turns',
   ].map((name) => [`relay/${name}`, `relay/${name}.ts`] as const);
   const files = {
-    database: orm === 'typeorm' ? 'database.ts' : `database.${orm.split(' ')[0] ?? ''}.ts`,
+    database: orm.startsWith('typeorm') ? 'database.ts' : `database.${orm.split(' ')[0] ?? ''}.ts`,
     rows,
     'relay/rows': dialect === 'sqlite' ? 'relay/rows.ts' : `relay/${rows}`,
     store: 'store.ts',
@@ -365,11 +396,16 @@ describe.each(orms.flatMap(({ name, dialects, connect }) => dialects.map((dialec
         const stored = async (): Promise<readonly Record<string, unknown>[]> =>
           query(`SELECT payload, aggregate_id, status FROM outbox ORDER BY occurred_at, id`);
 
-        await database.transaction((handle) => store(handle, integrationEvent({ note: "O'Neil \\ ? $1 🛒" }), entry));
+        vi.stubEnv('OUTBOX_NOTIFY', 'on');
+        onTestFinished(() => void vi.unstubAllEnvs());
+        const content = { note: "O'Neil \\ ? $1 🛒", cut: '\ud83d', nul: '\0' };
+        await database.transaction((handle) => store(handle, integrationEvent(content), entry));
         const [row] = await stored();
         expect(row).toMatchObject({ aggregate_id: '7', status: 'pending' });
         expect(typeof row?.['payload'] === 'string' ? JSON.parse(row['payload']) : row?.['payload']).toMatchObject({
-          note: "O'Neil \\ ? $1 🛒",
+          note: content.note,
+          cut: dialect === 'sqlite' ? content.cut : '\ufffd',
+          nul: dialect === 'postgresql' ? '\ufffd' : content.nul,
         });
 
         await expect(
@@ -412,12 +448,16 @@ describe.each(orms.flatMap(({ name, dialects, connect }) => dialects.map((dialec
         await isWorking;
         const second = database.transaction((handle) => isFirstDelivery(handle, message, 'billing'));
         expect(await Promise.all([first, second])).toEqual([true, false]);
-        expect(await database.transaction((handle) => isFirstDelivery(handle, message, 'shipping'))).toBe(true);
         expect(
-          (await query('SELECT consumer, duplicates FROM inbox ORDER BY consumer')).map((each) => ({ ...each })),
+          await database.transaction((handle) => isFirstDelivery(handle, message, 'shipping', 'order.placed')),
+        ).toBe(true);
+        expect(
+          (await query('SELECT consumer, duplicates, message_type FROM inbox ORDER BY consumer')).map((each) => ({
+            ...each,
+          })),
         ).toEqual([
-          { consumer: 'billing', duplicates: 1 },
-          { consumer: 'shipping', duplicates: 0 },
+          { consumer: 'billing', duplicates: 1, message_type: null },
+          { consumer: 'shipping', duplicates: 0, message_type: 'order.placed' },
         ]);
 
         const other = { eventId: randomUUID() };
@@ -442,7 +482,7 @@ describe.each(orms.flatMap(({ name, dialects, connect }) => dialects.map((dialec
           relay: { Relay },
         } = await generated(name, dialect);
         const events = Array.from({ length: 300 }, (_, index) => ({
-          event: integrationEvent({ index }),
+          event: integrationEvent({ index, text: 'thanks 😀 𠮷野家' }),
           type: index === 7 ? 'order.odd' : index === 8 ? 'order.unknown' : 'order.placed',
           aggregateType: 'Order',
           aggregateId: index,
