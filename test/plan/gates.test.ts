@@ -172,6 +172,7 @@ describe('the gate before outbox-only', () => {
         manager,
         JSON.parse(message.content.toString()),
         'orders.main.mailer',
+        'order.placed',
       );
     }); }`;
     const mailer = {

@@ -21,6 +21,7 @@ export interface GuardText {
 export function guardText(code: SubscriberCode, delivery: Delivery, { indent, manager, exit }: GuardText): string {
   const { style } = code.edits.open(code.file);
   const args = [manager, delivery.message, quoted(style, code.consumer)];
+  if (code.messageType !== null) args.push(quoted(style, code.messageType));
   const call = `await isFirstDelivery(${args.join(', ')})`;
   const line = `${indent}if (!(${call})) `;
   const leave = block(exit, indent, style);
@@ -29,7 +30,9 @@ export function guardText(code: SubscriberCode, delivery: Delivery, { indent, ma
   const declaration = `${indent}const ${name} = ${call}${style.semicolon}`;
   const broken = [
     `${indent}const ${name} = await isFirstDelivery(`,
-    ...args.map((argument, index) => `${indent}${style.indent}${argument}${index < 2 ? ',' : style.trailingComma}`),
+    ...args.map(
+      (argument, index) => `${indent}${style.indent}${argument}${index < args.length - 1 ? ',' : style.trailingComma}`,
+    ),
     `${indent})${style.semicolon}`,
   ];
   return `${columns(declaration) <= style.width ? declaration : broken.join(style.eol)}${style.eol}${indent}if (!${name}) ${leave}`;

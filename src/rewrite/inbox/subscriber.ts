@@ -6,6 +6,7 @@ import { callsOf, type LocatedCall } from '../handler/calls.js';
 import type { CodemodContext } from '../codemod.js';
 import { EditSet } from '../source/edits.js';
 import { projectOf } from '../source/project.js';
+import { findMessageType } from './message-type.js';
 import { refuse } from '../refusal.js';
 
 /** A subscriber as the codemods see it, after the guards that all of them share. */
@@ -17,6 +18,8 @@ export interface SubscriberCode {
   readonly body: ts.Block;
   /** Name that its inbox records carry. */
   readonly consumer: string;
+  /** Type of its messages; null if the code does not show it or the service's inbox cannot record it. */
+  readonly messageType: string | null;
   /** Every call of the function, those in its closures included. */
   readonly calls: readonly LocatedCall[];
   /** The calls of another function. */
@@ -91,6 +94,7 @@ export function readSubscriber(subscriber: Subscriber, context: CodemodContext):
     fn,
     body: fn.body,
     consumer: consumerName(subscriber, context),
+    messageType: findMessageType(subscriber, fn, context),
     calls,
     callsIn: (span) => context.analysis.callsIn(span),
   };
