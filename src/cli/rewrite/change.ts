@@ -30,6 +30,9 @@ export interface ChangeSubject extends UndoSubject {
 
 const uncheckedTypes = 'Types were not checked: the dependencies are not installed. Compile before you commit.';
 
+const otherBytes =
+  'The relay sends the same JSON values, not the same bytes: the database changes key order, spacing and number notation, and replaces NUL and half of a surrogate pair with U+FFFD. Check subscribers that hash or sign the body.';
+
 /** Writes a proved rewrite, or prints it, and commits it where that is asked for. */
 export async function finishChange(
   context: CommandContext,
@@ -45,6 +48,7 @@ export async function finishChange(
   if (wantsCommit(options)) await prepareCommit(context, options, changes);
   const outcome = (writes ? diskSink(context.cwd) : dryRunSink(context.cwd)).apply(changes);
   const notes = [...prepared.followUps, ...(prepared.typesChecked ? [] : [uncheckedTypes])];
+  if (about.stage === 'dual-publish' && changes.length > 0) notes.push(otherBytes);
   if (wantsCommit(options)) notes.push(...(await commitChange(context, options, changes, about)));
   return report(context, options, { outcome, notes });
 }
