@@ -125,7 +125,10 @@ describe('status', () => {
     const root = temporaryProject(project);
     expect(await run(root, ['status'])).toMatch(/legacy +OrderService\.place +order\.placed +gate: outbox table/);
     await run(root, ['migration', 'outbox', '--write']);
-    await run(root, ['rewrite', 'OrderService.place', '--to', 'dual-publish', '--write']);
+    const rewrite = await outboxify(['rewrite', 'OrderService.place', '--to', 'dual-publish', '--write'], {
+      cwd: root,
+    });
+    expect(rewrite.stdout + rewrite.stderr).toContain('not the same bytes');
     const status = JSON.parse(await run(root, ['status', '--format', 'json']));
     expect(status).toMatchObject({
       schemaVersion: 1,

@@ -6,9 +6,11 @@ import type { MigrationOptions } from '../../src/cli/options.js';
 import type { TablesConfig } from '../../src/core/config.js';
 import { checkUrl } from '../../src/schema/check.js';
 import { forUsualColumns, withConnection } from '../../src/schema/connection.js';
+import { createStatements } from '../../src/schema/create.js';
 import { listFailed } from '../../src/schema/operations/failed.js';
 import { readFigures } from '../../src/schema/operations/figures.js';
 import { requireTable } from '../../src/schema/operations/table.js';
+import { tableSpecs } from '../../src/schema/tables.js';
 import { renderOutboxFiles, renderRelayFiles } from '../../src/templates/place.js';
 import { parseConfig } from '../../src/workspace/config.js';
 import { temporaryProject } from '../project.js';
@@ -130,6 +132,7 @@ describe.skipIf(!isHere.postgresql)('the columns of Debezium', () => {
         appModule: { file: 'app.module.ts', name: 'AppModule' },
       }),
     ];
+    const inboxInsert = /INSERT INTO \$\{inbox\}.*/;
     const sqlIn = (file: string, sign: RegExp): string => {
       const text = code.find((each) => each.file === file)?.content ?? '';
       const statement = [...text.matchAll(/`([^`]+)`/g)].map(([, sql = '']) => sql).find((sql) => sign.test(sql)) ?? '';
@@ -137,7 +140,9 @@ describe.skipIf(!isHere.postgresql)('the columns of Debezium', () => {
     };
     expect(
       code
-        .filter(({ content }) => /\b(?:message_type|aggregate_type|aggregate_id)\b/.test(content))
+        .filter(({ content }) =>
+          /\b(?:message_type|aggregate_type|aggregate_id)\b/.test(content.replace(inboxInsert, '')),
+        )
         .map(({ file }) => file),
     ).toEqual([]);
     const event = {
@@ -155,6 +160,11 @@ describe.skipIf(!isHere.postgresql)('the columns of Debezium', () => {
         sqlIn('outbox/rows.ts', /^INSERT[^]*json_to_recordset/),
         JSON.stringify([{ ...event, id: event.id.replace(/1$/, '2') }]),
       ),
+    );
+    for (const sql of createStatements(tableSpecs.inbox, { schema: null, name: 'inbox', dialect: 'postgresql' }))
+      await at.run(sql);
+    await at.run(
+      filled(sqlIn('outbox/rows.ts', inboxInsert).replace('${inbox}', 'inbox'), event.id, 'billing', event.type),
     );
     await at.run(filled(sqlIn('outbox/relay/rows.ts', /^SELECT id/), '2020-01-01', '10'));
     const rows = await withConnection(

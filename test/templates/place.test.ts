@@ -98,7 +98,7 @@ describe('placing templates', () => {
     } as const;
     const main = textOf(renderRelayFiles(service, defaultTables, plan), 'source/outbox/relay/main.ts');
     expect(main).toContain('import { LedgerModule } from "../../ledger/root.module.js";');
-    expect(main).toContain('createApplicationContext(LedgerModule, ');
+    expect(main).toContain('NestProviders.scan(LedgerModule)');
   });
 
   it('leaves the client of RabbitMQ out where no route needs it', () => {

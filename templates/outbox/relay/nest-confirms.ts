@@ -2,7 +2,7 @@ import { ClientKafka, ClientMqtt, ClientRMQ, type ClientProxy } from '@nestjs/mi
 import { intercept, MessageRejected, type ConfirmedCall } from './nest-delivery.js';
 import { BrokerFault, reasonOf } from './publisher.js';
 
-/** The parts of amqp-connection-manager, amqplib and kafkajs that are used here. A service has only one of them installed. */
+/** The parts of the drivers that are used here. Their own types are not imported, because a service may not have them installed. */
 interface ChannelWrapper {
   addSetup(setup: (channel: { on(event: 'return', listener: (message: ReturnedMessage) => void): unknown }) => Promise<void>): Promise<void>;
 }
