@@ -101,6 +101,8 @@ export interface PublishMatcher {
   readonly joins?: string;
   /** What a message calls the address of its reply: what is sent there answers a request, `channel.sendToQueue(message.properties.replyTo, …)`. */
   readonly replyTo?: string;
+  /** The call returns no promise. The caller waits for the broker by awaiting this method afterwards. */
+  readonly confirmedBy?: string;
   /** Where this is given, somebody waits for the reply. */
   readonly asks?: ArgumentPath;
   /** Members of what the call gives by which one waits for the answer: `const job = await queue.add(…); return job.waitUntilFinished(events);`. */

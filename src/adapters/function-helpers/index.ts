@@ -27,7 +27,8 @@ const folderLoaders = ['auto-load', 'include-all', 'require-all', 'require-dir',
 /** What packages make of a function or an object without doing anything: coroutines, promises in place of callbacks, handlers whose rejections are passed on; and of the files of a folder. */
 const functionHelpers = {
   name: 'function-helpers',
-  title: 'Lodash, Ramda, neverthrow, fp-ts, Bluebird, co, async, util.promisify, express-async-handler, require-all',
+  title:
+    'Lodash, Ramda, neverthrow, fp-ts, Bluebird, co, async, util.promisify, express-async-handler, require-all, class-transformer',
   docs: 'http://bluebirdjs.com/docs/api/promise.coroutine.html',
   language: 'ts',
   enablers: [
@@ -45,6 +46,7 @@ const functionHelpers = {
     'neo-async',
     'neverthrow',
     'fp-ts',
+    'class-transformer',
     ...folderLoaders,
   ],
   sequencers: ['async', 'neo-async'],
@@ -75,6 +77,8 @@ const functionHelpers = {
     ...['lodash', 'lodash-es', 'underscore'].flatMap(lodash),
     ...named('bluebird', ['coroutine', 'method', 'promisify', 'promisifyAll'], 'argument:0'),
     ...named('bluebird', ['Promise.coroutine', 'Promise.method', 'Promise.promisify'], 'argument:0'),
+    ...named('class-transformer', ['plainToInstance', 'plainToClass'], 'instance-of:0'),
+    ...named('class-transformer', ['instanceToInstance', 'classToClass', 'plainToClassFromExist'], 'argument:0'),
     ...named('co', ['wrap'], 'argument:0'),
     // Results that are asked whether they hold something: `saved.isOk() && saved.value`, `isSome(found) && found.value`.
     ...named('neverthrow', ['ok', 'okAsync'], 'in:value'),

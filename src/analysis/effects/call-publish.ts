@@ -25,6 +25,7 @@ import {
   type Value,
 } from '../values/values.js';
 import { visitExpression } from '../walk-expressions.js';
+import { isConfirmed } from './confirmations.js';
 
 export const UNKNOWN_ROUTE: PublishRoute = {
   transport: 'unknown',
@@ -106,6 +107,7 @@ export function pushPublish(
     destination: destinations[0] ?? null,
     ...(emitter === undefined ? {} : { emitter }),
     route,
+    ...(isConfirmed(machine, frame, matcher, call) ? { isConfirmed: true } : {}),
     ...(isSignal ? { isSignal } : {}),
     ...(matcher.transport === 'in-process' && isOfItself(call) ? { isOfItself: true } : {}),
     isRequest:

@@ -97,6 +97,8 @@ export interface PublishEffect extends At {
   readonly message: MessageExpression | null;
   /** The parameter of that function that the message is made from. */
   readonly messageParameter: number | null;
+  /** The call is not awaited, but the confirmation of the broker is. */
+  readonly isConfirmed?: boolean;
   /** It always says the same, such as `'new'`. */
   readonly isConstant?: boolean;
   /** Identity of the integration event that is the message. */

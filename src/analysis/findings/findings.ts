@@ -379,7 +379,7 @@ function toPublish(
     bus: effect.bus,
     transport: effect.transport,
     destination: same(effects, (each) => each.destination),
-    awaited: effect.awaited && calls.every((call) => !call.detached),
+    awaited: (effect.awaited || effect.isConfirmed === true) && calls.every((call) => !call.detached),
     path: pathOf(stack, depth),
     span: effect.span,
     message: messageInHandler(effect, calls),

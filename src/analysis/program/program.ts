@@ -263,6 +263,7 @@ export class Program {
 
   /** What a heritage clause names: a class, or what a function of the project returns as one, `extends Crud(Order)`. */
   classBehind(file: string, base: Expression): Symbol | null {
+    if (base.kind === 'class') return { kind: 'class', file, id: base.id };
     const name = dotted(base.kind === 'call' ? base.callee : base);
     const symbol = name === null ? null : this.lookup(file, name);
     if (base.kind !== 'call') return symbol;

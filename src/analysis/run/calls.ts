@@ -235,7 +235,8 @@ function sameNodes(a: readonly Node[], b: readonly Node[]): boolean {
   );
 }
 
-function callMember(machine: Machine, frame: Frame, object: Value, call: Call): Outcome {
+/** Calls a method on one alternative of the receiver. */
+export function callMember(machine: Machine, frame: Frame, object: Value, call: Call): Outcome {
   const method = call.method as string;
   if (object.kind === 'written' && !isWrittenQuery(machine, object) && object.of.kind !== 'unknown')
     return callMember(machine, frame, object.of, call);

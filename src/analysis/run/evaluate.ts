@@ -44,6 +44,7 @@ import {
 import { emptyWrite, SENSES, withoutWrite } from './written-tests.js';
 import { namedByFolder } from '../values/folder-names.js';
 import { newValue } from './new-values.js';
+import { awaitThenables } from './thenables.js';
 
 /** What an expression yields; its effects are added to the frame in the order in which they happen. */
 export function evaluate(machine: Machine, frame: Frame, e: Expression): Value {
@@ -80,7 +81,7 @@ export function evaluate(machine: Machine, frame: Frame, e: Expression): Value {
     case 'spread':
       return evaluate(machine, frame, e.of);
     case 'await': {
-      const value = evaluate(machine, frame, e.of);
+      const value = awaitThenables(machine, frame, e.of, evaluate(machine, frame, e.of));
       pushSettled(frame, e.of);
       if (e.gives !== undefined && isThing(value))
         frame.returns.push({ kind: 'array', items: [e.gives === 'item' ? value : anyOf(value)] });

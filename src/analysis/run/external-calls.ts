@@ -38,6 +38,8 @@ import { noteRouting, noteSharedPlugIn } from '../middlewares/routers.js';
 import { callInVisit } from '../middlewares/visits.js';
 import { callWrapped, toWrapped } from '../middlewares/wrapped-handlers.js';
 import { noteCompletion } from '../middlewares/completed-jobs.js';
+import { invokeByPath } from './invoke-by-path.js';
+import { harmless } from '../../adapters/harmless.js';
 
 /** Calls a method of a type of a package. */
 export function callExternal(machine: Machine, frame: Frame, receiver: ExternalValue, call: Call): Value {
@@ -261,7 +263,9 @@ export function callSymbol(machine: Machine, frame: Frame, module: string, name:
     runStreams(machine, frame, call);
     return UNKNOWN;
   }
-  const overList = machine.catalog.isListHelper(module) ? callOverList(machine, frame, name, call) : null;
+  const overList = machine.catalog.isListHelper(module)
+    ? (invokeByPath(machine, frame, name, call) ?? callOverList(machine, frame, name, call))
+    : null;
   if (overList !== null) return overList;
   const isWrapper = callWrapper(machine, frame, module, name, call);
   const dot = name.lastIndexOf('.');
@@ -347,6 +351,13 @@ export function callSymbol(machine: Machine, frame: Frame, module: string, name:
     yields === undefined &&
     machine.catalog.isListHelper(module) &&
     ['object', 'array', 'instance', 'namespace'].includes(call.args[0]?.kind ?? '')
+  )
+    return value;
+  // A harmless package may return an object of the project that it is given, or an instance of such a class.
+  if (
+    yields === undefined &&
+    module in harmless &&
+    call.args.some(({ kind }) => kind === 'class' || kind === 'instance')
   )
     return value;
   if (yields === undefined)

@@ -28,11 +28,18 @@ export function newPromise(
     kept: null,
     tagged: false,
   };
+  return resolvedBy((resolver) => {
+    const body = collect(frame, () =>
+      runCallbacks(machine, frame, { fact, args, receiver: null, method: null }, [resolver, UNKNOWN]),
+    );
+    frame.nodes.push(...untilResolved(body));
+  });
+}
+
+/** Runs an executor with a new `resolve` function, and returns what that was called with. */
+export function resolvedBy(execute: (resolver: Value) => void): Value {
   const resolver: Resolver = { kind: 'resolver', given: [], id: (resolversMade += 1) };
-  const body = collect(frame, () =>
-    runCallbacks(machine, frame, { fact, args, receiver: null, method: null }, [resolver, UNKNOWN]),
-  );
-  frame.nodes.push(...untilResolved(body));
+  execute(resolver);
   return resolver.given.some(isThing) ? union(...resolver.given) : UNKNOWN;
 }
 

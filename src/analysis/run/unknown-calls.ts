@@ -34,6 +34,7 @@ import {
 } from '../values/values.js';
 import { madeOfText } from '../values/texts.js';
 import { type Call, callThrough } from './calls.js';
+import { setHandleProperty } from '../values/handle-properties.js';
 
 const LOOPS = new Set([
   'forEach',
@@ -172,6 +173,7 @@ export function callUnknown(machine: Machine, frame: Frame, object: Value, call:
 /** What `Object.assign` gives. */
 function assigned(machine: Machine, frame: Frame, { args, fact }: Call): Value {
   const object = merged(args.map((arg) => spreadable(machine, arg)));
+  for (const [name, value] of fieldsAmong(args)) setHandleProperty(machine, object, name, value);
   return object.kind === 'instance'
     ? assignHandles(machine, frame, { object, written: fact.args[0] ?? null }, fieldsAmong(args))
     : object;

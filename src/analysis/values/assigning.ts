@@ -20,6 +20,7 @@ import { asObject } from './whole-modules.js';
 import { bound } from './prototypes.js';
 import { besides, either, mayBeStatement } from './texts.js';
 import { noteLeft } from '../middlewares/visits.js';
+import { findHandleProperty, setHandleProperty } from './handle-properties.js';
 
 /** What an assignment yields; the place that is assigned to holds it from then on. */
 export function assign(machine: Machine, frame: Frame, e: Extract<Expression, { kind: 'assign' }>): Value {
@@ -101,6 +102,10 @@ function assignTo(machine: Machine, frame: Frame, e: Extract<Expression, { kind:
         ? memberValue(machine, frame, object, name)
         : UNKNOWN;
     if (before.kind === 'array' || (object.kind === 'object' && before.kind === 'external')) return before;
+    const existing =
+      e.isFallback === true && object.kind === 'external' ? findHandleProperty(machine, object, name) : undefined;
+    if (existing !== undefined) return existing;
+    setHandleProperty(machine, object, name, value);
     if (object.kind === 'instance')
       assignHandles(machine, frame, { object, written: e.target.object }, [[name, value]]);
     for (const each of alternatives(object)) {

@@ -39,16 +39,16 @@ function heritageOf({ program }: Machine, ref: ClassRef): Heritage {
 
 function findHeritage(program: Program, ref: ClassRef): Heritage {
   const chain: ClassRef[] = [ref];
-  let file = ref.file;
+  // The class in whose `extends` clause the base is written; after a mixin, that is not the last of the chain.
+  let heir = ref;
   let base = program.classFact(ref).base;
   while (base !== null && chain.length < 20) {
-    const symbol = program.classBehind(file, base);
-    if (symbol?.kind !== 'class')
-      return { chain, above: symbol, made: symbol === null ? { heir: chain.at(-1) as ClassRef, base } : null };
+    const symbol = program.classBehind(heir.file, base);
+    if (symbol?.kind !== 'class') return { chain, above: symbol, made: symbol === null ? { heir, base } : null };
     chain.push(symbol);
-    const given = program.givenToMixin(file, base);
+    const given = program.givenToMixin(heir.file, base);
     base = given ?? program.classFact(symbol).base;
-    if (given === null) file = symbol.file;
+    if (given === null) heir = symbol;
   }
   return { chain, above: null, made: null };
 }

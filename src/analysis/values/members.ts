@@ -47,6 +47,7 @@ import { filledByType } from './typing.js';
 import type { TransactionRef } from '../effects/effects.js';
 import type { Yield } from '../../adapters/adapter.js';
 import { findLeft } from '../middlewares/visits.js';
+import { findHandleProperty } from './handle-properties.js';
 
 /** Where the libraries put the number of rows that a write changed. */
 const COUNTS = new Set([
@@ -65,7 +66,11 @@ const COUNTS = new Set([
 export function memberValue(machine: Machine, frame: Frame, value: Value, name: string): Value {
   switch (value.kind) {
     case 'external':
-      return findLeft(machine, value, name) ?? externalMember(machine, frame, value, name);
+      return (
+        findLeft(machine, value, name) ??
+        findHandleProperty(machine, value, name) ??
+        externalMember(machine, frame, value, name)
+      );
     case 'symbol': {
       const symbol = machine.program.member({ ...value, kind: 'external' }, name);
       return symbol === null ? UNKNOWN : valueOfSymbol(machine, symbol);

@@ -1,0 +1,53 @@
+import { noteComputed } from '../effects/doubts.js';
+import { anyOf } from '../values/collections.js';
+import { memberValue } from '../values/members.js';
+import { alternatives, mapAlternatives, union, UNKNOWN, type Value } from '../values/values.js';
+import { callMember, type Call } from './calls.js';
+import type { Frame, Machine } from './machine.js';
+import { collect, pushChoice } from './steps.js';
+
+/** Helpers that call a method by its path, and whether they do so on each item of a list. */
+const INVOKERS: ReadonlyMap<string, boolean> = new Map([
+  ['invoke', false],
+  ['result', false],
+  ['invokeMap', true],
+]);
+
+/** Runs `_.invoke(store, 'orders.save', order)` as `store.orders.save(order)`. Returns null for other helpers. */
+export function invokeByPath(machine: Machine, frame: Frame, helper: string, call: Call): Value | null {
+  const [given, path, ...args] = call.args;
+  if (!INVOKERS.has(helper) || given === undefined || path === undefined || path.kind === 'function') return null;
+  // Underscore's `invoke` is Lodash's `invokeMap`.
+  const isForEach = INVOKERS.get(helper) === true || given.kind === 'array';
+  const root = isForEach ? anyOf(given) : given;
+  const names = namesOf(path);
+  const method = names?.at(-1);
+  if (names === null || method === undefined) {
+    noteComputed(machine, frame, root, call);
+    return UNKNOWN;
+  }
+  const object = names
+    .slice(0, -1)
+    .reduce((owner, name) => mapAlternatives(owner, (each) => memberValue(machine, frame, each, name)), root);
+  const inner: Call = {
+    fact: { ...call.fact, args: call.fact.args.slice(2) },
+    args,
+    receiver: call.fact.args[0] ?? null,
+    method,
+  };
+  const results: Value[] = [];
+  const arms = alternatives(object).map((each) =>
+    collect(frame, () => results.push(callMember(machine, frame, each, inner).value)),
+  );
+  if (arms.length === 1) frame.nodes.push(...arms.flat());
+  else pushChoice(frame, arms);
+  return isForEach ? { kind: 'array', items: results } : union(...results);
+}
+
+/** The names in `'a.b'` or `['a', 'b']`; null if one is not known. */
+function namesOf(path: Value): readonly string[] | null {
+  if (path.kind === 'string') return path.value.split('.');
+  if (path.kind !== 'array') return null;
+  const names = path.items.flatMap((item) => (item.kind === 'string' ? item.value : []));
+  return names.length === path.items.length ? names : null;
+}

@@ -1,0 +1,25 @@
+/** Properties that the project adds to the handle of a transaction: `tx.afterCommit = callbacks`. */
+import type { Machine } from '../run/machine.js';
+import type { ExternalValue, Value } from './values.js';
+
+const TRACKED: ReadonlySet<Value['kind']> = new Set(['array', 'function', 'object', 'map', 'instance']);
+
+function keyOf({ transaction: ref, module, type, isRow }: ExternalValue, name: string): string | null {
+  return 'transaction' in ref && isRow !== true ? `transaction ${ref.transaction.id} ${module}:${type}.${name}` : null;
+}
+
+/** Records a property for every function that is given the handle. Does nothing for other values. */
+export function setHandleProperty(machine: Machine, handle: Value, name: string, value: Value): void {
+  const key = handle.kind === 'external' && TRACKED.has(value.kind) ? keyOf(handle, name) : null;
+  if (key === null) return;
+  machine.assigned.set(key, value);
+  machine.kept.changes += 1;
+}
+
+/** Returns the value that was last assigned. The next transaction has another one, so the running calls are not memoized. */
+export function findHandleProperty(machine: Machine, handle: ExternalValue, name: string): Value | undefined {
+  const key = keyOf(handle, name);
+  const value = key === null ? undefined : machine.assigned.get(key);
+  if (value !== undefined) machine.kept.changes += 1;
+  return value;
+}
