@@ -69,6 +69,8 @@ export interface WriteMatcher {
   readonly target?: ArgumentPath;
   /** Property of an argument that holds the handle of the transaction, `{ transaction: t }`, or the argument that is the handle. */
   readonly joins?: string | number;
+  /** How a call says whether the ORM opens a transaction for it: by an option, `{ transaction: false }`, or by a method of the builder. */
+  readonly implicitTransactionBy?: { readonly option: string } | { readonly method: string };
   /** Only when the first argument is one of these: `client.send(new PutItemCommand({…}))`. */
   readonly commands?: readonly ExternalName[];
 }
@@ -268,15 +270,29 @@ export type SubscriberMatcher =
   /** A loop over a value of these types is the subscriber: `for await (const message of subscription)`. */
   | { readonly by: 'loop'; readonly on: readonly ExternalName[]; readonly bus: string };
 
+/** An event for which an ORM calls hooks. */
+export interface HookEvent {
+  /** What stands for the write in a report: `AfterInsert`. */
+  readonly name: string;
+  /** Whether the hook runs before the write is committed. `as-written`: only if the write that fires it is in a transaction. `unknown`: not modelled. */
+  readonly isInside: boolean | 'as-written' | 'unknown';
+  /** Methods, or types of builders, whose writes fire the event; the usual one first. Absent: all. */
+  readonly firedBy?: readonly string[];
+  /** Those of them for which the ORM opens a transaction around the hook. */
+  readonly implicitTransaction?: {
+    readonly of: readonly string[];
+    /** The ORM opens none if the project sets this option to `false`, or imports one of these drivers and does not set it to `true`. */
+    readonly unless?: { readonly option: string; readonly drivers: readonly string[] };
+  };
+}
+
 /** A function that an ORM calls around a write. */
-export interface HookMatcher {
+export interface HookMatcher extends HookEvent {
   /** A decorator of the function; with `method`, a decorator of its class, an interface that this implements, or a class that it extends. */
   readonly by: ExternalName;
   readonly method?: string;
-  /** What stands for the write in a report: `AfterInsert`. */
-  readonly name: string;
-  /** It runs before the commit of the write. `as-written`: before that of the transaction that the write takes part in, if it does. */
-  readonly isInside: boolean | 'as-written';
+  /** The method of a subscriber that returns the entities it listens to. */
+  readonly entitiesBy?: string;
 }
 
 /** A call that gives an ORM functions which it calls around its writes: `schema.post('save', tell)`. */
@@ -292,7 +308,9 @@ export interface HookCall {
     | { readonly event: ArgumentPath | 'call'; readonly callback: readonly ArgumentPath[] }
     | { readonly object: ArgumentPath; readonly byEntity?: boolean };
   /** The events that are writes. */
-  readonly events: Readonly<Record<string, Pick<HookMatcher, 'name' | 'isInside'>>>;
+  readonly events: Readonly<Record<string, HookEvent>>;
+  /** Events that no write fires. If this is given, a hook for any other event is not modelled. */
+  readonly unrelated?: RegExp;
   /** What it works on, which has the methods of what the call is made on: `this` for these events, and with `isGiven` also its first parameter. */
   readonly row?: { readonly yields: ExternalName; readonly events: readonly string[]; readonly isGiven: boolean };
   /** The hook itself runs the write, by calling this parameter of its, or property of that. */

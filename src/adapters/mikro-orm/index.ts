@@ -1,4 +1,4 @@
-import type { ExternalName, HookMatcher, StackAdapter } from '../adapter.js';
+import type { ExternalName, HookEvent, HookMatcher, StackAdapter } from '../adapter.js';
 
 const EM = '@mikro-orm/core:EntityManager';
 const REPOSITORY = '@mikro-orm/core:EntityRepository';
@@ -32,19 +32,41 @@ const BOTH: readonly ExternalName[] = [EM, REPOSITORY];
 const MODULES = ['@mikro-orm/core', 'mikro-orm', ...DRIVERS] as const;
 /** Each driver exports all that the core does; since version 7, decorators have a package of their own. */
 const DECORATING = [...MODULES, '@mikro-orm/decorators'] as const;
-const HOOKS: readonly HookMatcher[] = ['Create', 'Update', 'Delete', 'Upsert'].flatMap((event) =>
-  ['Before', 'After'].flatMap((when) =>
-    DECORATING.flatMap((module): HookMatcher[] => [
-      { by: `${module}:${when}${event}`, name: `${when}${event}`, isInside: true },
-      {
-        by: `${module}:EventSubscriber`,
-        method: `${when.toLowerCase()}${event}`,
-        name: `${when}${event}`,
-        isInside: true,
-      },
-    ]),
-  ),
-);
+const FLUSHES = ['flush', 'tryFlush', 'persistAndFlush', 'removeAndFlush'];
+/** Order from `UnitOfWork.doCommit`: `beforeFlush`, `onFlush`, the implicit transaction with the entity events, `afterFlush`. An upsert opens no transaction. */
+const ENTITY_EVENTS: readonly HookEvent[] = [
+  ...['Create', 'Update', 'Delete', 'Upsert'].map((event) => ({ name: `Before${event}`, isInside: true })),
+  ...['Create', 'Update', 'Delete'].map((event): HookEvent => ({
+    name: `After${event}`,
+    isInside: 'as-written',
+    firedBy: FLUSHES,
+    implicitTransaction: { of: FLUSHES, unless: { option: 'implicitTransactions', drivers: ['@mikro-orm/mongodb'] } },
+  })),
+  { name: 'AfterUpsert', isInside: 'as-written', firedBy: ['upsert', 'upsertMany'] },
+];
+const FLUSH_EVENTS: readonly HookEvent[] = [
+  { name: 'BeforeFlush', isInside: true },
+  { name: 'OnFlush', isInside: true },
+  { name: 'AfterFlush', isInside: 'as-written', firedBy: FLUSHES },
+  { name: 'BeforeTransactionStart', isInside: true },
+  { name: 'AfterTransactionStart', isInside: true },
+  { name: 'BeforeTransactionCommit', isInside: true },
+  { name: 'AfterTransactionCommit', isInside: false },
+  { name: 'BeforeTransactionRollback', isInside: 'unknown' },
+  { name: 'AfterTransactionRollback', isInside: 'unknown' },
+];
+const HOOKS: readonly HookMatcher[] = DECORATING.flatMap((module): HookMatcher[] => {
+  const subscribed = (event: HookEvent): HookMatcher => ({
+    ...event,
+    by: `${module}:EventSubscriber`,
+    method: event.name.replace(/^./, (first) => first.toLowerCase()),
+  });
+  return [
+    ...ENTITY_EVENTS.map((event): HookMatcher => ({ ...event, by: `${module}:${event.name}` })),
+    ...ENTITY_EVENTS.map((event) => ({ ...subscribed(event), entitiesBy: 'getSubscribedEntities' })),
+    ...FLUSH_EVENTS.map(subscribed),
+  ];
+});
 const FLUSH = { orm: 'mikro-orm', operation: 'flush' };
 
 /**
@@ -103,7 +125,7 @@ const mikroOrm = {
     ...Object.fromEntries(MODULES.map((module) => [`${module}:RequestContext.getEntityManager`, EM] as const)),
   },
   effects: [
-    { effect: 'write', on: BOTH, call: ['flush', 'tryFlush', 'persistAndFlush', 'removeAndFlush'], target: 0 },
+    { effect: 'write', on: BOTH, call: FLUSHES, target: 0 },
     {
       effect: 'write',
       on: BOTH,

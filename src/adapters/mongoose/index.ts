@@ -1,4 +1,4 @@
-import type { HookCall, StackAdapter } from '../adapter.js';
+import type { HookCall, HookEvent, StackAdapter } from '../adapter.js';
 
 const WRITES = [
   'create',
@@ -60,25 +60,34 @@ const QUERIES = Object.fromEntries(
   ].map((name) => [`${name}()`, 'mongoose:Query'] as const),
 );
 
-const eventsOf = (when: 'pre' | 'post'): HookCall['events'] =>
-  Object.fromEntries(
-    [
-      'save',
-      'insertMany',
-      'bulkWrite',
-      'updateOne',
-      'updateMany',
-      'update',
-      'replaceOne',
-      'deleteOne',
-      'deleteMany',
-      'remove',
-      'findOneAndUpdate',
-      'findOneAndReplace',
-      'findOneAndDelete',
-      'findOneAndRemove',
-    ].map((event) => [event, { name: `${when}('${event}')`, isInside: when === 'pre' || 'as-written' }] as const),
-  );
+/** Events of writes, and the methods besides that of the same name that fire each. */
+const ALSO_FIRED_BY: Readonly<Record<string, readonly string[]>> = {
+  save: ['create', 'insertOne', 'bulkSave'],
+  insertMany: [],
+  bulkWrite: ['bulkSave'],
+  updateOne: [],
+  updateMany: [],
+  update: [],
+  replaceOne: [],
+  deleteOne: [],
+  deleteMany: [],
+  remove: [],
+  findOneAndUpdate: ['findByIdAndUpdate'],
+  findOneAndReplace: [],
+  findOneAndDelete: ['findByIdAndDelete'],
+  findOneAndRemove: ['findByIdAndRemove'],
+};
+
+const eventsOf = (when: 'pre' | 'post'): HookCall['events'] => ({
+  ...Object.fromEntries(
+    Object.entries(ALSO_FIRED_BY).map(([event, others]): [string, HookEvent] => [
+      event,
+      { name: `${when}('${event}')`, isInside: when === 'pre' || 'as-written', firedBy: [event, ...others] },
+    ]),
+  ),
+  // Both hooks of validation run before the document is saved.
+  validate: { name: `${when}('validate')`, isInside: true },
+});
 
 /** Facts from the typings: `schema.post(events, options?, fn)`; Typegoose has decorators of these names. */
 const HOOK_CALLS = (['pre', 'post'] as const).map((when): HookCall => ({
@@ -86,6 +95,7 @@ const HOOK_CALLS = (['pre', 'post'] as const).map((when): HookCall => ({
   call: [when],
   given: { event: 0, callback: [1, 2] },
   events: eventsOf(when),
+  unrelated: /^(?:find|findOne|count|countDocuments|estimatedDocumentCount|distinct|aggregate|init|createCollection)$/,
   row: { yields: 'mongoose:Model', events: ['save', 'remove'], isGiven: when === 'post' },
 }));
 

@@ -25,11 +25,23 @@ const WRITES = [
 ];
 const QUERIES = ['query', '$query', 'relatedQuery', '$relatedQuery'];
 
+const FIRED_BY: Readonly<Record<string, readonly string[]>> = {
+  Insert: WRITES.filter((name) => /^(?:insert|upsert)/.test(name)),
+  Update: WRITES.filter((name) => /^(?:update|patch|upsert|increment|decrement)/.test(name)),
+  Delete: WRITES.filter((name) => /^(?:delete|upsert)/.test(name)),
+};
+
 /** Methods of a model that run around its writes, those of instances and the static ones: `$afterInsert`, `static afterInsert`. They get the transaction of the query, if it has one. */
-const HOOKS: readonly HookMatcher[] = ['Insert', 'Update', 'Delete'].flatMap((event) =>
+const HOOKS: readonly HookMatcher[] = Object.entries(FIRED_BY).flatMap(([event, firedBy]) =>
   ['$', ''].flatMap((sign): HookMatcher[] => [
     { by: 'objection:Model', method: `${sign}before${event}`, name: `${sign}before${event}`, isInside: true },
-    { by: 'objection:Model', method: `${sign}after${event}`, name: `${sign}after${event}`, isInside: 'as-written' },
+    {
+      by: 'objection:Model',
+      method: `${sign}after${event}`,
+      name: `${sign}after${event}`,
+      isInside: 'as-written',
+      firedBy,
+    },
   ]),
 );
 

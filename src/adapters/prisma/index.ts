@@ -1,4 +1,4 @@
-import type { HookCall, StackAdapter } from '../adapter.js';
+import type { HookCall, HookEvent, StackAdapter } from '../adapter.js';
 
 const WRITES = [
   'create',
@@ -25,9 +25,13 @@ const READS = [
 ];
 const RAW = ['$executeRaw', '$executeRawUnsafe', '$queryRaw', '$queryRawUnsafe'];
 
-const EVENTS: HookCall['events'] = Object.fromEntries(
-  [...WRITES, ...RAW, '$runCommandRaw', '$allOperations', '$use'].map((name) => [name, { name, isInside: false }]),
-);
+const EVENTS: HookCall['events'] = Object.fromEntries([
+  ...[...WRITES, ...RAW, '$runCommandRaw'].map((name): [string, HookEvent] => [
+    name,
+    { name, isInside: 'as-written', firedBy: [name] },
+  ]),
+  ...['$allOperations', '$use'].map((name): [string, HookEvent] => [name, { name, isInside: 'as-written' }]),
+]);
 
 /** Facts from the guide on client extensions and middleware: the function of a query component is given `query`, that of `$use` is given `next`. */
 const HOOK_CALLS: readonly HookCall[] = [

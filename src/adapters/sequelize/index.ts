@@ -1,4 +1,4 @@
-import type { HookCall, HookMatcher, StackAdapter } from '../adapter.js';
+import type { HookCall, HookEvent, HookMatcher, StackAdapter } from '../adapter.js';
 
 const READS = [
   'findAll',
@@ -29,23 +29,43 @@ const OWN = Object.fromEntries(
   ].map((name) => [`${name}()`, 'this'] as const),
 );
 
-const HOOKED = ['Create', 'Update', 'Save', 'Upsert', 'Destroy', 'Restore', 'BulkCreate', 'BulkUpdate', 'BulkDestroy'];
+const CREATES = ['create', 'save', 'findOrCreate', 'findCreateFind'];
+const UPDATES = ['update', 'save', 'updateAttributes'];
+const FIRED_BY: Readonly<Record<string, readonly string[]>> = {
+  Create: CREATES,
+  Update: UPDATES,
+  Save: [...CREATES, ...UPDATES],
+  Upsert: ['upsert', 'insertOrUpdate'],
+  Destroy: ['destroy'],
+  Restore: ['restore'],
+  BulkCreate: ['bulkCreate'],
+  BulkUpdate: ['update'],
+  BulkDestroy: ['destroy', 'truncate'],
+  BulkRestore: ['restore'],
+};
 
-const HOOKS: readonly HookMatcher[] = HOOKED.flatMap((event): HookMatcher[] => [
-  { by: `sequelize-typescript:Before${event}`, name: `Before${event}`, isInside: true },
-  { by: `sequelize-typescript:After${event}`, name: `After${event}`, isInside: 'as-written' },
-]);
-
-const EVENTS: HookCall['events'] = Object.fromEntries(
-  HOOKED.flatMap((event) => [
-    [`before${event}`, { name: `before${event}`, isInside: true }],
-    [`after${event}`, { name: `after${event}`, isInside: 'as-written' }],
+/** Validation comes before the statement. Only `findOrCreate` opens a transaction of its own. */
+const HOOK_EVENTS: readonly HookEvent[] = [
+  ...Object.entries(FIRED_BY).flatMap(([event, firedBy]): HookEvent[] => [
+    { name: `before${event}`, isInside: true },
+    { name: `after${event}`, isInside: 'as-written', firedBy, implicitTransaction: { of: ['findOrCreate'] } },
   ]),
-);
+  { name: 'beforeValidate', isInside: true },
+  { name: 'afterValidate', isInside: true },
+  { name: 'beforeQuery', isInside: 'unknown' },
+  { name: 'afterQuery', isInside: 'unknown' },
+];
+
+const HOOKS: readonly HookMatcher[] = HOOK_EVENTS.map((event) => {
+  const name = event.name.replace(/^./, (first) => first.toUpperCase());
+  return { ...event, name, by: `sequelize-typescript:${name}` };
+});
+
+const EVENTS: HookCall['events'] = Object.fromEntries(HOOK_EVENTS.map((event) => [event.name, event]));
 
 const ROW: HookCall['row'] = {
   yields: 'sequelize:Model',
-  events: Object.keys(EVENTS).filter((event) => !/Bulk|Upsert/.test(event)),
+  events: Object.keys(EVENTS).filter((event) => !/Bulk|Upsert|Query/.test(event)),
   isGiven: true,
 };
 
@@ -56,6 +76,7 @@ const HOOK_CALLS: readonly HookCall[] = [
     call: ['addHook', 'hook'],
     given: { event: 0, callback: [1, 2] },
     events: EVENTS,
+    unrelated: /Find|Count|Define|Init|Associate|[cC]onnect|Pool|Sync|^validationFailed$/,
     row: ROW,
   },
   {

@@ -1,4 +1,4 @@
-import type { HookMatcher, StackAdapter } from '../adapter.js';
+import type { HookEvent, HookMatcher, StackAdapter } from '../adapter.js';
 
 const READS = [
   'find',
@@ -56,19 +56,41 @@ const BUILDER_READS = [
 
 const COUNTED = { counted: ['findAndCount', 'findAndCountBy', 'getManyAndCount'], rows: 'first' } as const;
 
-const EVENTS = ['Insert', 'Update', 'Remove', 'SoftRemove', 'Recover'];
+/** The entity methods run in a transaction of their own (`EntityPersistExecutor`); builders, and the methods that use them, do not. */
+const PERSISTS = ['save', 'remove', 'softRemove', 'recover'];
+const FIRED_BY: Readonly<Record<string, readonly string[]>> = {
+  Insert: ['save', 'insert', 'upsert', 'InsertQueryBuilder'],
+  Update: ['save', 'update', 'updateAll', 'increment', 'decrement', 'UpdateQueryBuilder'],
+  Remove: ['remove', 'delete', 'deleteAll', 'DeleteQueryBuilder'],
+  SoftRemove: ['softRemove', 'softDelete', 'SoftDeleteQueryBuilder'],
+  Recover: ['recover', 'restore', 'SoftDeleteQueryBuilder'],
+};
+const ENTITY_EVENTS: readonly HookEvent[] = Object.entries(FIRED_BY).flatMap(([event, firedBy]): HookEvent[] => [
+  { name: `Before${event}`, isInside: true },
+  { name: `After${event}`, isInside: 'as-written', firedBy, implicitTransaction: { of: PERSISTS } },
+]);
+const CONNECTION_EVENTS: readonly HookEvent[] = [
+  { name: 'BeforeTransactionStart', isInside: true },
+  { name: 'AfterTransactionStart', isInside: true },
+  { name: 'BeforeTransactionCommit', isInside: true },
+  { name: 'AfterTransactionCommit', isInside: false },
+  { name: 'BeforeTransactionRollback', isInside: 'unknown' },
+  { name: 'AfterTransactionRollback', isInside: 'unknown' },
+  { name: 'BeforeQuery', isInside: 'unknown' },
+  { name: 'AfterQuery', isInside: 'unknown' },
+];
 const SUBSCRIBERS = ['typeorm:EntitySubscriberInterface', 'typeorm:EventSubscriber'] as const;
-const HOOKS: readonly HookMatcher[] = ['Before', 'After'].flatMap((when) =>
-  EVENTS.flatMap((event): HookMatcher[] => [
-    { by: `typeorm:${when}${event}`, name: `${when}${event}`, isInside: true },
-    ...SUBSCRIBERS.map((by) => ({
+const HOOKS: readonly HookMatcher[] = [
+  ...ENTITY_EVENTS.map((event): HookMatcher => ({ ...event, by: `typeorm:${event.name}` })),
+  ...[...ENTITY_EVENTS, ...CONNECTION_EVENTS].flatMap((event) =>
+    SUBSCRIBERS.map((by) => ({
+      ...event,
       by,
-      method: `${when.toLowerCase()}${event}`,
-      name: `${when}${event}`,
-      isInside: true,
+      method: event.name.replace(/^./, (first) => first.toLowerCase()),
+      entitiesBy: 'listenTo',
     })),
-  ]),
-);
+  ),
+];
 
 /** TypeORM 0.2, 0.3 and 1.x. Facts from the typings of `typeorm` (repository, entity-manager, query-builder, query-runner). */
 const typeorm = {
@@ -168,8 +190,14 @@ const typeorm = {
     'typeorm:getCustomRepository': 'instance-of:0',
   },
   effects: [
-    { effect: 'write', on: ['typeorm:Repository', 'typeorm:EntityManager'], call: WRITES, target: 0 },
-    { effect: 'write', on: ['typeorm:BaseEntity'], call: WRITES },
+    {
+      effect: 'write',
+      on: ['typeorm:Repository', 'typeorm:EntityManager'],
+      call: WRITES,
+      target: 0,
+      implicitTransactionBy: { option: 'transaction' },
+    },
+    { effect: 'write', on: ['typeorm:BaseEntity'], call: WRITES, implicitTransactionBy: { option: 'transaction' } },
     { effect: 'read', on: ['typeorm:BaseEntity'], call: READS, many: MANY, one: ONE, ...COUNTED },
     {
       effect: 'write',
@@ -180,6 +208,7 @@ const typeorm = {
         'typeorm:SoftDeleteQueryBuilder',
       ],
       call: ['execute'],
+      implicitTransactionBy: { method: 'useTransaction' },
     },
     { effect: 'write', on: ['typeorm:RelationQueryBuilder'], call: ['add', 'remove', 'set', 'addAndRemove'] },
     {
@@ -205,15 +234,7 @@ const typeorm = {
       ...COUNTED,
     },
   ],
-  hooks: [
-    ...HOOKS,
-    ...SUBSCRIBERS.map((by) => ({
-      by,
-      method: 'afterTransactionCommit',
-      name: 'AfterTransactionCommit',
-      isInside: false,
-    })),
-  ],
+  hooks: HOOKS,
   transactions: [
     {
       style: 'callback',

@@ -29,6 +29,7 @@ import {
   type Value,
 } from '../values/values.js';
 import { handleParameterOf } from './handed-in.js';
+import { implicitTransactionOf } from './implicit-transactions.js';
 
 const INSERT = /^\s*insert\b/i;
 /** `DELETE FROM outbox … RETURNING *`, `findOneAndDelete(…)`. */
@@ -110,6 +111,7 @@ export function pushWrite(
   const known = {
     ...plain,
     ...handed,
+    hasImplicitTransaction: implicitTransactionOf(matcher, call),
     ...(isInsert ? { isInsert } : {}),
     ...((sql === null ? FOUND_AND_DELETED.test(plain.operation) : TAKES_OUT.test(sql)) ? { takesOut: true } : {}),
     ...changeOf(call, sql),

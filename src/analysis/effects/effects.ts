@@ -52,6 +52,8 @@ export interface WriteEffect extends At {
   readonly isHandedIn: boolean;
   /** Which parameter of its function the call names as that transaction. */
   readonly handleParameter?: number | undefined;
+  /** The call turns the ORM's own transaction on or off; undefined: it does not say. */
+  readonly hasImplicitTransaction?: boolean | undefined;
   /** An ORM calls the function around it, and gives that the transaction which it is in. */
   readonly isHooked?: boolean;
   /** It runs one of several statements, of which others only read, or is called on something of which nothing is known. */
@@ -133,6 +135,12 @@ export interface StoreEffect extends At {
   readonly transaction: TransactionRef;
 }
 
+/** Code that the analysis could not look into, as the two parts of a hint. */
+export interface Gap {
+  readonly reason: string;
+  readonly fix: string;
+}
+
 /** A call whose callee is not known and that, by its name, may write or publish. */
 export interface DoubtEffect extends At {
   readonly kind: 'doubt';
@@ -141,6 +149,8 @@ export interface DoubtEffect extends At {
   readonly may: 'write' | 'publish';
   /** Told even where no write is near: a known name of a publish, called on something unknown. */
   readonly isTold: boolean;
+  /** Set where the cause is code that was not analysed, not a receiver of unknown type. */
+  readonly gap?: Gap;
   /** The call, in short. */
   readonly text: string;
 }
@@ -263,6 +273,8 @@ export interface CallNode {
   readonly isTaken?: boolean;
   /** An interceptor calls the handler that it is around, `next.handle()`, and looks at what that gives or not. */
   readonly intercepted?: 'seen' | 'unseen';
+  /** The callee comes from a list on the handle of a transaction. */
+  readonly isOnHandle?: boolean;
   /** It stands in a `catch`. */
   readonly isCaught?: boolean;
   /** It is told what to write: ``db.get(sql`UPDATE …`)``. */

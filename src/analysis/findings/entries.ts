@@ -11,9 +11,10 @@ import { leavesToTell, tellersAmong } from '../buses/told-later.js';
 import { hasKind, kindsIn, NO_KINDS, type DoubtEffect, type Node, type PublishEffect } from '../effects/effects.js';
 import type { FileFacts, FunctionFact, Step } from '../facts.js';
 import { isNearLoss, type EntryWalk, type FindingGroups } from './findings.js';
-import { noteDecoratorHooks, withHookedWrite } from '../effects/hooks.js';
+import { noteDecoratorHooks } from '../effects/hook-registrations.js';
+import { findHook, withHookedWrite } from '../effects/hooks.js';
 import { dispatchedInside } from '../effects/dispatched-inside.js';
-import { mostlyInside } from '../effects/mostly-inside.js';
+import { recordWrites, type SeenWrites } from '../effects/firing-writes.js';
 import { closureOf, handOver } from '../run/closures.js';
 import { guarded, noteInVain } from '../run/budget.js';
 import { functionKey, functionRef, homeOf, spanKey, type Machine, type Summary } from '../run/machine.js';
@@ -75,7 +76,7 @@ export function runEntries(machine: Machine, groups: FindingGroups): EntryWalk[]
     ...modules.map(({ nodes }) => nodes),
     ...roots.map(({ summary }) => summary.nodes),
   ]);
-  const isMostlyInside = mostlyInside(candidates.map(({ summary }) => summary.nodes));
+  const seenWrites: SeenWrites = new Map();
   /** Functions behind entries, and those of them whose entry was followed to its end. */
   const [reached, followed] = [new Set<string>(), new Set<string>()];
   const [markReached, markFollowed] = [markerOf(reached), markerOf(followed)];
@@ -90,11 +91,15 @@ export function runEntries(machine: Machine, groups: FindingGroups): EntryWalk[]
       undefined,
     );
   const walked: EntryWalk[] = [];
+  let areHooksReached = false;
   /** Walks an entry; gives whether it was cut short. What it loses behind its largest calls is told all the same. */
   const walkEntry = (ref: FunctionRef, entry: Entry, nodes: readonly Node[], isShared = false): boolean => {
-    const { pairs: all, ...rest } = withoutPrivate(walk(nodes, { begun: begun(ref), isShared }, around), (publish) =>
-      isPrivate(publish, ref),
-    );
+    const {
+      pairs: all,
+      writes,
+      ...rest
+    } = withoutPrivate(walk(nodes, { begun: begun(ref), isShared }, around), (publish) => isPrivate(publish, ref));
+    if (!areHooksReached) recordWrites(seenWrites, writes);
     const pairs = all.filter((pair) => !isStartUp(starts, { ref, entry }, pair) && (!isShared || isNearLoss(pair)));
     const paired = pairs.length === all.length ? rest.paired : new Set(pairs.map(({ publish }) => publish));
     const walkedEntry: EntryWalk = {
@@ -124,7 +129,7 @@ export function runEntries(machine: Machine, groups: FindingGroups): EntryWalk[]
           inDispatch(
             file,
             fact,
-            flushedBehind(machine, withHookedWrite(machine, { file, fact, nodes: summary.nodes }, isMostlyInside)),
+            flushedBehind(machine, withHookedWrite(machine, { file, fact, nodes: summary.nodes }, seenWrites)),
           ),
         ),
       false,
@@ -136,7 +141,13 @@ export function runEntries(machine: Machine, groups: FindingGroups): EntryWalk[]
     return isCut;
   };
   const isRoot = new Set(roots);
-  roots.forEach(follow);
+  // A hook takes its transaction from the writes that fire it, so hooks are walked after the other entries.
+  const hooks = new Set(
+    roots.filter(({ file, fact }) => guarded(machine, file, () => findHook(machine, file, fact), null) !== null),
+  );
+  roots.filter((root) => !hooks.has(root)).forEach(follow);
+  areHooksReached = true;
+  hooks.forEach(follow);
   // Events of the types that no caller is seen to give come from elsewhere.
   for (const c of candidates)
     if (machine.choosers.has(functionRef(machine, c.file, c.fact)) && publishesUnreached(c.summary.nodes, reached))

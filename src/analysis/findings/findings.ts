@@ -27,7 +27,7 @@ import { witnessOf, type Source } from './witness.js';
 export interface EntryWalk {
   readonly ref: FunctionRef;
   readonly entry: Entry;
-  readonly walk: Omit<Walk, 'pairs'>;
+  readonly walk: Omit<Walk, 'pairs' | 'writes'>;
   /** Publishes that only the start of the service joins with a write. */
   readonly atStart: ReadonlySet<Occurrence<PublishEffect>>;
 }

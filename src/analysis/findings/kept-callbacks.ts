@@ -31,6 +31,7 @@ export function whereWritten(publish: Occurrence<PublishEffect>, pairs: readonly
 function homeOfCallback(pair: Pair): { readonly home: CallNode; readonly stack: readonly CallNode[] } | null {
   const { write, publish } = pair;
   const common = partingOf(pair);
+  if (isRunByOwner(pair, common)) return null;
   for (let at = publish.stack.length - 1; at >= common; at -= 1) {
     const { callee, home: writer } = publish.stack[at] as CallNode;
     if (publish.stack.slice(0, at + 1).some(({ caller }) => caller === writer)) continue; // that function is not over
@@ -44,4 +45,11 @@ function homeOfCallback(pair: Pair): { readonly home: CallNode; readonly stack: 
       };
   }
   return null;
+}
+
+/** Whether one function calls the writer and then runs the callbacks left on its transaction: it is the handler, not a shared helper. */
+function isRunByOwner({ write, publish }: Pair, common: number): boolean {
+  const writer = write.stack[common];
+  const isGivenWork = writer !== undefined && writer.home !== writer.callee && writer.home !== writer.caller;
+  return publish.stack[common]?.isOnHandle === true && !isGivenWork;
 }

@@ -187,6 +187,7 @@ function bound(
       file: value.file,
       at: { start, end: start + how.name.length, line },
       target,
+      owners: [null],
       matcher: { name: how.name, isInside: false, orm },
       value: { ...method, preset: gives.map((name) => (name === null ? UNKNOWN : externalOf(name))) },
     });

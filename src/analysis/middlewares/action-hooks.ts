@@ -68,6 +68,7 @@ function noteHook(
       file,
       at,
       target,
+      owners: [target],
       matcher: { name: action.name, isInside: false, orm: matcher.afterWrite.orm },
       value: { ...hook.value, preset: context },
     });

@@ -14,6 +14,7 @@ export interface Pair {
 export interface Walk {
   readonly pairs: readonly Pair[];
   readonly publishes: readonly Occurrence<PublishEffect>[];
+  readonly writes: readonly Occurrence<WriteEffect>[];
   /** The publishes that are in pairs. */
   readonly paired: ReadonlySet<Occurrence<PublishEffect>>;
   /** Those in no pair, of an entry that writes on other paths. */

@@ -74,7 +74,7 @@ export function walk(nodes: readonly Node[], { begun, isShared }: Manner, around
     (publish) => walker.stored.has(publish) || walker.marked.has(publish) || (isStored && wakesRelay(publish)),
   );
   const paired = new Set(pairs.map(({ publish }) => publish));
-  // Kept for every entry until the scan ends: the writes and the states on the way are not.
+  // Kept for every entry until the scan ends, except for the pairs and the writes.
   const { publishes, writes, stores, relayed, stored, acrossRounds, doubted, unclear, isCut } = walker;
   return {
     pairs,
@@ -84,6 +84,7 @@ export function walk(nodes: readonly Node[], { begun, isShared }: Manner, around
       writes,
     ),
     publishes,
+    writes,
     stores,
     relayed,
     stored,

@@ -11,7 +11,7 @@ import { askedOfHandler } from '../values/decorated.js';
 import { createdValue } from '../effects/entities.js';
 import { callContinuation } from './continuations.js';
 import { callFramework, noteDecoration } from '../values/extensions.js';
-import { noteHooks } from '../effects/hooks.js';
+import { noteHooks } from '../effects/hook-registrations.js';
 import { pushSpelled } from '../effects/spelled-commands.js';
 import { noteEvent, notedEvents } from '../buses/noted-events.js';
 import { callContainer, taggedService } from '../injection/injection.js';

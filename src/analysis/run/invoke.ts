@@ -79,6 +79,7 @@ export function invoke(
         isGuess,
         among,
         isOwnBus,
+        isOnHandle: fn.isOnHandle,
         detached: fact.isAsync && !awaited,
         intercepted: interceptedOf(fn),
         isGivenChange: call.args.some(mayBeChange),

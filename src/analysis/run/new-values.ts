@@ -1,6 +1,6 @@
 import { proxyOf } from './reflection.js';
 import { madeWithHandle } from '../values/own-handles.js';
-import { noteHooks } from '../effects/hooks.js';
+import { noteHooks } from '../effects/hook-registrations.js';
 import { streamMethods } from './streams.js';
 import { allTexts } from './arguments.js';
 import { asNewRow } from '../effects/entities.js';

@@ -34,7 +34,7 @@ import {
 } from '../values/values.js';
 import { madeOfText } from '../values/texts.js';
 import { type Call, callThrough } from './calls.js';
-import { setHandleProperty } from '../values/handle-properties.js';
+import { asItemsOf, setHandleProperty } from '../values/handle-properties.js';
 
 const LOOPS = new Set([
   'forEach',
@@ -85,7 +85,7 @@ export function callUnknown(machine: Machine, frame: Frame, object: Value, call:
   const method = call.method ?? '';
   if (object.kind === 'array' && (method === 'push' || method === 'unshift' || method === 'add')) {
     pushToldLater(machine, frame, object, call);
-    putInto(machine.lists, object, call.args);
+    putInto(machine.lists, object, asItemsOf(object, call.args));
     return UNKNOWN;
   }
   if (object === NOTHING && isLoop(method)) return UNKNOWN;

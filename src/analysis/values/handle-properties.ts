@@ -4,6 +4,8 @@ import type { ExternalValue, Value } from './values.js';
 
 const TRACKED: ReadonlySet<Value['kind']> = new Set(['array', 'function', 'object', 'map', 'instance']);
 
+const listsOnHandles = new WeakSet<Value>();
+
 function keyOf({ transaction: ref, module, type, isRow }: ExternalValue, name: string): string | null {
   return 'transaction' in ref && isRow !== true ? `transaction ${ref.transaction.id} ${module}:${type}.${name}` : null;
 }
@@ -13,6 +15,7 @@ export function setHandleProperty(machine: Machine, handle: Value, name: string,
   const key = handle.kind === 'external' && TRACKED.has(value.kind) ? keyOf(handle, name) : null;
   if (key === null) return;
   machine.assigned.set(key, value);
+  if (value.kind === 'array') listsOnHandles.add(value);
   machine.kept.changes += 1;
 }
 
@@ -22,4 +25,10 @@ export function findHandleProperty(machine: Machine, handle: ExternalValue, name
   const value = key === null ? undefined : machine.assigned.get(key);
   if (value !== undefined) machine.kept.changes += 1;
   return value;
+}
+
+/** Returns the items that are added to a list, with callbacks marked if the list is a property of a handle. */
+export function asItemsOf(list: Value, items: readonly Value[]): readonly Value[] {
+  if (!listsOnHandles.has(list)) return items;
+  return items.map((item) => (item.kind === 'function' ? { ...item, isOnHandle: true } : item));
 }

@@ -10,6 +10,14 @@ import { externalOf, UNKNOWN, type ExternalValue, type Value } from './values.js
 /** What the project adds to models and schemas of a package: their methods, under the name of the model, or of a schema where it is made. */
 export type Methods = Map<string, Map<string, Value>>;
 
+/** Keyed by the methods of a schema, which all values of that schema share. */
+const modelsBySchema = new WeakMap<ReadonlyMap<string, Value>, ReadonlySet<string>>();
+
+/** The names of the models that were made from a schema. */
+export function modelsOf({ extra }: ExternalValue): readonly string[] {
+  return extra === null ? [] : [...(modelsBySchema.get(extra) ?? [])];
+}
+
 /** A model or a schema with the methods that the project gives it, those of the schema that it is made of among them. Of one model there are many values. */
 export function withMethods(
   machine: Machine,
@@ -23,8 +31,10 @@ export function withMethods(
   const methods = machine.added.get(key) ?? new Map<string, Value>();
   machine.added.set(key, methods);
   for (const given of made) {
-    if (given.kind === 'external' && given.module === value.module && given.extra !== null)
+    if (given.kind === 'external' && given.module === value.module && given.extra !== null) {
       for (const [method, fn] of given.extra) methods.set(method, fn);
+      modelsBySchema.set(given.extra, new Set(modelsBySchema.get(given.extra)).add(name));
+    }
   }
   return { ...value, extra: methods };
 }

@@ -144,6 +144,8 @@ export interface FunctionValue {
   readonly isBare?: boolean;
   /** A framework waits for each call of it, though the code doesn't say so. */
   readonly isWaited?: boolean;
+  /** It was added to a list on the handle of a transaction. */
+  readonly isOnHandle?: boolean;
   /** Whoever calls it does not look at what it gives. */
   readonly isUnseen?: boolean;
 }
