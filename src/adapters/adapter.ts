@@ -151,6 +151,16 @@ export interface JobFunction {
   readonly database: Database;
 }
 
+/** A method of an outbox library that stores messages in the transaction it is given. */
+export interface StoreMatcher {
+  readonly on: ExternalName;
+  readonly call: string;
+  /** Index of the argument that is the handle of the transaction. */
+  readonly transaction: number;
+  /** Index of the argument that is a message or a list of messages, and the property that names the destination of each. */
+  readonly messages: { readonly argument: number; readonly destination: string };
+}
+
 /** What a library keeps its data in, where that is always the same. */
 export type Database = 'postgres' | 'mysql' | 'sqlite' | 'mongodb' | 'dynamodb';
 
@@ -365,6 +375,7 @@ export interface StackAdapter {
   /** The database that its writes go to; absent: one of several. */
   readonly database?: Database;
   readonly jobs?: readonly JobFunction[];
+  readonly stores?: readonly StoreMatcher[];
   readonly transactions?: readonly TransactionMatcher[];
   readonly subscribers?: readonly SubscriberMatcher[];
   readonly hooks?: readonly HookMatcher[];

@@ -10,6 +10,7 @@ import type {
   JobFunction,
   OfAdapter,
   StackAdapter,
+  StoreMatcher,
   SubscriberMatcher,
   TransactionMatcher,
   Yield,
@@ -93,6 +94,8 @@ export interface Catalog {
   hook(by: string, method: string | null): (HookMatcher & { readonly orm: string }) | undefined;
   /** Whether a call gives an ORM functions that it calls around a write. */
   hookCall(type: string, member: string): (HookCall & { readonly orm: string }) | undefined;
+  /** A method of an outbox library that stores messages. */
+  outboxStore(type: string, member: string): StoreMatcher | undefined;
   entry(decorator: string): EntryMatcher | undefined;
   /** What the functions that a call gives a framework are given by it. */
   handler(type: string, member: string): HandlerMatcher | undefined;
@@ -243,6 +246,7 @@ export function buildCatalog(adapters: readonly StackAdapter[]): Catalog {
     subscriberDecorator: (name) => decorated.get(name),
     hook: hookFinder(adapters),
     hookCall: hookCallFinder(adapters),
+    outboxStore: storeFinder(adapters),
     entry: (name) => entries.get(name),
     ...decoratorFinders(adapters, decorator),
     handler: (type, member) => handlers.get(`${type}.${member}`),
@@ -387,6 +391,11 @@ function handlersOf(adapters: readonly StackAdapter[]): ReadonlyMap<string, Hand
       handler.on.flatMap((on) => handler.call.map((call) => [`${on}.${call}` as string, handler] as const)),
     ),
   );
+}
+
+function storeFinder(adapters: readonly StackAdapter[]): Catalog['outboxStore'] {
+  const stores = adapters.flatMap((a) => a.stores ?? []);
+  return (type, member) => stores.find(({ on, call }) => on === type && call === member);
 }
 
 function hookFinder(adapters: readonly StackAdapter[]): Catalog['hook'] {

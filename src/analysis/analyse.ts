@@ -55,8 +55,8 @@ export function analyse(project: Workspace, config: Config, options: AnalyseOpti
   for (const each of declared) facts.set(each.file, each);
   reader.done();
   const program = new Program(facts, links.resolve, generatedExports(adapters), pathExports(adapters), declared);
-  const { calls, tooDeep, ...judged } = remembered(workspace, { config, scripts: new Set(facts.keys()) }, (read) =>
-    judge({ workspace: read, config, program, catalog }),
+  const { calls, notAnalysed, ...judged } = remembered(workspace, { config, scripts: new Set(facts.keys()) }, (read) =>
+    judge({ workspace: read, config, program, catalog, links, skipped: [...workspace.skipped(), ...reader.skipped] }),
   );
   const isWanted = selector(options.paths ?? []);
   const isSelected = ({ file }: Place): boolean => !isBeside(file) && isWanted(file);
@@ -73,7 +73,7 @@ export function analyse(project: Workspace, config: Config, options: AnalyseOpti
       safe: judged.safe.filter(isSelected),
       subscribers: judged.subscribers.filter(isSelected),
       unresolved: judged.unresolved.filter(isSelected),
-      skipped: [...workspace.skipped(), ...brokenManifests(workspace), ...reader.skipped, ...tooDeep],
+      skipped: [...workspace.skipped(), ...brokenManifests(workspace), ...reader.skipped, ...notAnalysed],
       unread: unreadImports(facts.values(), links, workspace),
       otherLanguages: findOtherLanguages(files.filter(isWanted)),
       stacks: findStacks(

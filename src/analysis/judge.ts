@@ -8,7 +8,8 @@ import { outboxFolders } from '../workspace/services.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { nearest } from './program/candidates.js';
 import { findContexts, givenValues } from './injection/contexts.js';
-import { unresolvedOf } from './effects/doubts.js';
+import { unresolvedOf } from './findings/unresolved.js';
+import { unseenCallers } from './findings/unseen-callers.js';
 import { runEntries } from './findings/entries.js';
 import { findingGroups, type EntryWalk } from './findings/findings.js';
 import { collectProviders } from './injection/providers.js';
@@ -20,17 +21,21 @@ import { observedEvents } from './buses/observers.js';
 import { findPlugIns } from './injection/plug-ins.js';
 import { togetherIn } from './program/processes.js';
 import type { Program } from './program/program.js';
-import { safeOf } from './findings/safe.js';
+import { classifyPublishes } from './findings/safe.js';
 import { findServiceObjects } from './injection/service-objects.js';
 import { specialFunctions } from './program/special-functions.js';
 import { subscribersOf } from './buses/subscribers.js';
 import { externalOf } from './values/values.js';
 import { noMiddlewares } from './middlewares/middlewares.js';
+import { findMissingModules } from './program/missing-modules.js';
+import type { ModuleLinks } from './program/resolve-modules.js';
+import { toSkippedFile } from './run/internal-errors.js';
 
 /** What the functions of a project do, all files and those beside it included. Plain data. */
 export interface Judged extends Pick<ScanResult, 'findings' | 'safe' | 'subscribers' | 'unresolved'> {
   readonly calls: readonly ResolvedCall[];
-  readonly tooDeep: readonly SkippedFile[];
+  /** Code that nests too deeply, and functions in which the analysis failed. */
+  readonly notAnalysed: readonly SkippedFile[];
 }
 
 /** Runs a project from every entry, and judges what it does. */
@@ -39,11 +44,16 @@ export function judge({
   config,
   program,
   catalog,
+  links,
+  skipped,
 }: {
   readonly workspace: Workspace;
   readonly config: Config;
   readonly program: Program;
   readonly catalog: Catalog;
+  readonly links: ModuleLinks;
+  /** Files that were not read. */
+  readonly skipped: readonly SkippedFile[];
 }): Judged {
   const outboxes = outboxFolders(workspace, config);
   const manifests = findManifests(workspace);
@@ -54,6 +64,7 @@ export function judge({
     ...specialFunctions({ program, config, outboxes, isDependency }),
     packageOf,
     isTogether,
+    missingModules: findMissingModules(program, { workspace, links, catalog }),
   });
   const groups = findingGroups();
   const entries = runEntries(machine, groups);
@@ -62,15 +73,23 @@ export function judge({
   const findings = groups.findings({ textOf }, isObserved);
   const isRelay = (file: string): boolean => outboxes.some((outbox) => file.startsWith(`${outbox}/relay/`));
   const isGenerated = (file: string): boolean => outboxes.some((outbox) => file.startsWith(`${outbox}/`));
+  const subscribers = subscribersOf(machine);
+  const findUnseenCaller = unseenCallers(machine, workspace, skipped);
+  const { safe, undecided } = classifyPublishes(entries, findings, {
+    isRelay,
+    isGenerated,
+    isObserved,
+    findUnseenCaller,
+  });
   return {
     findings,
-    safe: safeOf(entries, findings, { isRelay, isGenerated, isObserved }),
-    subscribers: subscribersOf(machine),
-    unresolved: [...unresolvedOf(entries, findings), ...cutShort(machine, entries)].sort((a, b) =>
+    safe,
+    subscribers,
+    unresolved: [...unresolvedOf(entries, findings, { safe, undecided }), ...cutShort(machine, entries)].sort((a, b) =>
       a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line,
     ),
     calls: [...machine.calls.values()],
-    tooDeep: [...machine.tooDeep].map(tooDeep),
+    notAnalysed: [...[...machine.tooDeep].map(tooDeep), ...[...machine.failures.values()].map(toSkippedFile)],
   };
 }
 
@@ -78,7 +97,7 @@ export function judge({
 function newMachine(
   program: Program,
   catalog: Catalog,
-  given: Pick<Machine, 'special' | 'specialExternal' | 'packageOf' | 'isTogether'>,
+  given: Pick<Machine, 'special' | 'specialExternal' | 'packageOf' | 'isTogether' | 'missingModules'>,
 ): Machine {
   const { providers, given: called, injected, factories, hung } = collectProviders(program, catalog);
   const contexts = findContexts(program, catalog);
@@ -135,6 +154,8 @@ function newMachine(
     called: new Set(),
     choosers: new Set(),
     tooDeep: new Set(),
+    failures: new Map(),
+    unreadCalls: new Map(),
     cut: new Map(),
     cuts: 0,
     budget: BUDGET,

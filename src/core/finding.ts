@@ -174,6 +174,8 @@ export interface Unresolved extends Place {
   readonly text: string;
   /** What would resolve it. */
   readonly hint: string;
+  /** A publish depends on code that was not analysed: an unresolved import, a hook that is not modelled, a skipped file. */
+  readonly isGap?: boolean;
 }
 
 /** What the analysis says of a call inside a function, for the codemods. */

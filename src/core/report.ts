@@ -6,12 +6,15 @@ import type { StacksSeen } from './stacks.js';
 /** A file that could not be read or parsed, and was passed over. */
 export interface SkippedFile {
   readonly file: string;
-  readonly reason: 'unreadable' | 'unparsable' | 'too-large' | 'built' | 'not-utf8' | 'link';
+  readonly reason: 'unreadable' | 'unparsable' | 'too-large' | 'built' | 'not-utf8' | 'link' | 'internal-error';
+  /** Of an internal error: where the function begins. The rest of the file was analysed. */
+  readonly line?: number;
   readonly message: string;
 }
 
 /** What is said of such a file, as a sentence. */
-export function passedOver({ message }: SkippedFile): string {
+export function passedOver({ message, reason }: SkippedFile): string {
+  if (reason === 'internal-error') return message;
   return `The file was passed over: ${message.replace(/\.$/, '')}.`;
 }
 

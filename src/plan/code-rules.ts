@@ -56,6 +56,15 @@ export const importNotRead: CodeRule = {
   solution: 'Run the check in a folder that holds both. If a script makes or links the code, run that first.',
 };
 
+export const publishUnresolved: CodeRule = {
+  id: 'publish-unresolved',
+  title: 'A publish that depends on code that was not analysed',
+  severity: 'warning',
+  problem:
+    'The publish is next to an import that cannot be resolved, in a hook that is not modelled, or reached from skipped code. It may be a dual write.',
+  solution: 'Make the missing code available to the scan, or review the publish by hand.',
+};
+
 export const ormNotSupported: CodeRule = {
   id: 'orm-not-supported',
   title: 'Writes through an ORM that is not read',
@@ -118,6 +127,7 @@ export const codeRules: readonly CodeRule[] = [
   staleBaseline,
   fileNotRead,
   importNotRead,
+  publishUnresolved,
   ormNotSupported,
   migrationNotRead,
   indexNotSure,

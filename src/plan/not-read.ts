@@ -1,15 +1,17 @@
+import type { Unresolved } from '../core/finding.js';
 import { passedOver, type ScanResult, type SkippedFile, type UnreadImport } from '../core/report.js';
 import { stackSentence, type StacksSeen, type UnsupportedStack } from '../core/stacks.js';
-import { fileNotRead, importNotRead, ormNotSupported } from './code-rules.js';
+import { fileNotRead, importNotRead, ormNotSupported, publishUnresolved } from './code-rules.js';
 import type { KeyedProblem } from './ratchet.js';
 
-type NotRead = Pick<ScanResult, 'skipped' | 'unread' | 'stacks'>;
+type NotRead = Pick<ScanResult, 'skipped' | 'unread' | 'unresolved' | 'stacks'>;
 
 /** What the check can say nothing about: a result without it would be called clean and be none. */
-export function notReadProblems({ skipped, unread, stacks }: NotRead): readonly KeyedProblem[] {
+export function notReadProblems({ skipped, unread, unresolved, stacks }: NotRead): readonly KeyedProblem[] {
   return [
     ...skipped.map(fileProblem),
     ...unread.map(importProblem),
+    ...unresolved.filter(({ isGap }) => isGap === true).map(publishProblem),
     ...stacks.unsupported.map((stack) => stackProblem(stack, stacks)),
   ];
 }
@@ -26,7 +28,7 @@ function isMeant({ file, reason }: SkippedFile): boolean {
 
 function fileProblem(skipped: SkippedFile): KeyedProblem {
   const { file, message } = skipped;
-  const line = Number(/\bline (\d+)/.exec(message)?.[1] ?? 1);
+  const line = skipped.line ?? Number(/\bline (\d+)/.exec(message)?.[1] ?? 1);
   return {
     rule: fileNotRead.id,
     severity: isMeant(skipped) ? 'warning' : fileNotRead.severity,
@@ -37,7 +39,10 @@ function fileProblem(skipped: SkippedFile): KeyedProblem {
     key: file,
     handler: file,
     message: `${passedOver(skipped)} Its dual writes are not in this result.`,
-    fix: "Mend the file, or name it under 'exclude' in outboxify.json.",
+    fix:
+      skipped.reason === 'internal-error'
+        ? "Until the bug is fixed, name the file under 'exclude' in outboxify.json."
+        : "Mend the file, or name it under 'exclude' in outboxify.json.",
   };
 }
 
@@ -53,6 +58,21 @@ function importProblem({ file, line, specifier, hint }: UnreadImport): KeyedProb
     handler: specifier,
     message: hint,
     fix: 'Run the check in a folder that holds both, with --cwd.',
+  };
+}
+
+function publishProblem({ file, line, text, hint }: Unresolved): KeyedProblem {
+  return {
+    rule: publishUnresolved.id,
+    severity: publishUnresolved.severity,
+    subject: 'code',
+    object: file,
+    file,
+    line,
+    key: `${file}#${text}`,
+    handler: text,
+    message: hint,
+    fix: publishUnresolved.solution,
   };
 }
 

@@ -62,7 +62,7 @@ export function toJsonReport(result: ScanResult, { tool, rewriteOf = () => notLo
       })),
       ...result.skipped.map((skipped) => ({
         file: skipped.file,
-        line: 1,
+        line: skipped.line ?? 1,
         text: skipped.reason,
         hint: passedOver(skipped),
       })),

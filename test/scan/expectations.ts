@@ -61,6 +61,8 @@ export function differences(files: Readonly<Record<string, string>>, result: Sca
       e.reason === safe.reason ? null : `is ${safe.reason}, not ${e.reason}`,
     );
   for (const each of result.unresolved) claim('unresolved', `${each.file}:${each.line}`, () => null);
+  for (const { file, reason, message } of result.skipped)
+    if (reason === 'internal-error') problems.push(`${file}: ${message}`);
   // Not every subscriber needs a comment.
   for (const wanted of [...open].filter(({ kind }) => kind === 'subscriber')) {
     const isMeant = ({ file, line, destination, bus, name }: ScanResult['subscribers'][number]): boolean =>

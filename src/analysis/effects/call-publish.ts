@@ -107,7 +107,7 @@ export function pushPublish(
     destination: destinations[0] ?? null,
     ...(emitter === undefined ? {} : { emitter }),
     route,
-    ...(isConfirmed(machine, frame, matcher, call) ? { isConfirmed: true } : {}),
+    ...(isConfirmed(machine.program.facts(frame.file), matcher, call) ? { isConfirmed: true } : {}),
     ...(isSignal ? { isSignal } : {}),
     ...(matcher.transport === 'in-process' && isOfItself(call) ? { isOfItself: true } : {}),
     isRequest:

@@ -1,11 +1,10 @@
 import type { PublishMatcher } from '../../adapters/adapter.js';
-import type { Expression, FunctionFact } from '../facts.js';
+import type { Expression, FileFacts, FunctionFact } from '../facts.js';
 import type { Call } from '../run/calls.js';
-import type { Frame, Machine } from '../run/machine.js';
 import { allSteps, visitExpression, visitSteps } from '../walk-expressions.js';
 
 /** Whether a publish that returns no promise is waited for: by a later `await channel.waitForConfirms()`, or by an awaited promise around its callback. */
-export function isConfirmed({ program }: Machine, frame: Frame, { confirmedBy }: PublishMatcher, call: Call): boolean {
+export function isConfirmed({ functions }: FileFacts, { confirmedBy }: PublishMatcher, call: Call): boolean {
   if (confirmedBy === undefined) return false;
   const { start, end } = call.fact;
   const hasCallback = call.fact.args.at(-1)?.kind === 'function';
@@ -22,7 +21,7 @@ export function isConfirmed({ program }: Machine, frame: Frame, { confirmedBy }:
       });
     return isFound;
   };
-  return program.facts(frame.file).functions.some((fact) => fact.start <= start && fact.end >= end && confirms(fact));
+  return functions.some((fact) => fact.start <= start && fact.end >= end && confirms(fact));
 }
 
 /** The operands of `await` and `return` in a function body. */

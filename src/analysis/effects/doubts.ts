@@ -3,22 +3,20 @@ import { namesakesOf } from './namesakes.js';
 import { methodOf } from '../values/members.js';
 import { classesLeftOut } from '../values/instances.js';
 import { harmless } from '../../adapters/harmless.js';
-import { OUTBOX, type Finding, type Unresolved } from '../../core/finding.js';
 import { allTexts } from '../run/arguments.js';
 import { pushWrapperPublish } from './call-publish.js';
 import { pushWrapperWrite } from './call-write.js';
 import type { Call } from '../run/calls.js';
-import type { DoubtEffect, PublishEffect } from './effects.js';
+import type { DoubtEffect } from './effects.js';
 import type { Expression, FunctionFact } from '../facts.js';
-import type { EntryWalk } from '../findings/findings.js';
 import { isOfBus, isPublishByName, isStoreByName } from './foreign.js';
-import { spanKey, spanOf, type Frame, type Machine } from '../run/machine.js';
+import { spanOf, type Frame, type Machine } from '../run/machine.js';
 import { ASIDE, GLOBALS } from './names.js';
 import type { ClassRef, Program } from '../program/program.js';
-import { specifierOf, isUnread } from '../program/resolve-modules.js';
+import { specifierOf } from '../program/resolve-modules.js';
 import { changesRows, isStatement, tableOf } from './sql.js';
 import { alternatives, type Value } from '../values/values.js';
-import type { Occurrence } from '../paths/path-state.js';
+import { pushUnreadCall, pushUnreadValue, recordUnreadCall } from './unread-calls.js';
 
 /** Names of what changes stored data, as repositories, ports and drivers call it. */
 const WRITE =
@@ -28,9 +26,6 @@ const OWN_WRITE =
   /^(?:store|add|put|append|mark|set|merge|execute|query|flush|commit|register|record|\[Symbol\.asyncDispose)/i;
 /** What takes a statement: its text tells more than any name. */
 const RUNS_SQL = /^(?:query|execute|exec|run|raw|unsafe|none|any|one|many|all|first)/i;
-/** Names of what is called for nothing that it gives, and changes nothing either. */
-const CHANGES_NOTHING =
-  /^(?:check|validate|verify|assert|ensure|connect|init|setup|wait|sleep|delay|log|load|send)(?![a-z])/;
 const PUBLISH = /^(?:publish|emit|dispatch|produce)/i;
 /** What it calls the things that its data are kept by: `this.orderRepository.save(order)`. */
 const STORES = /Repositor(?:y|ies)|^repositor(?:y|ies)$|(?:Dao|DAO)$/;
@@ -52,6 +47,7 @@ const SOCKETS = /^(?:io|broadcast)$|sockets?$/i;
 export function noteDoubt(machine: Machine, frame: Frame, call: Call, module: string | null, exported = ''): void {
   const name = call.method ?? (call.fact.callee.kind === 'name' ? call.fact.callee.name : null);
   if (name === null || (call.receiver?.kind === 'name' && GLOBALS.has(call.receiver.name))) return;
+  if (module !== null) recordUnreadCall(machine, { module, name });
   if (
     ASIDE.test(name) ||
     ASIDE.test(lastName(call.receiver)) ||
@@ -87,7 +83,7 @@ export function noteDoubt(machine: Machine, frame: Frame, call: Call, module: st
   )
     return pushWrapperWrite(frame, name, call, { orm: 'repository', isPerhaps: true });
   if (module !== null && about === undefined && pushGuess(machine, frame, call, name, [module, exported])) return;
-  if (module !== null && isUnread(module) && mayWriteUnread(call, name)) return pushDoubt(frame, call, 'write', name);
+  if (module !== null && pushUnreadCall(machine, frame, { call, module, name }) && !PUBLISH.test(name)) return;
   if (
     module === null &&
     PUBLISH.test(name) &&
@@ -141,16 +137,6 @@ const CONNECTION =
 /** `destroyAll()`, `knex.destroy()`: that closes connections. A row has data of its own, `order.destroy()`. */
 function closesAll({ receiver, args }: Call, name: string): boolean {
   return args.length === 0 && /^destroy/.test(name) && (receiver === null || CONNECTION.test(lastName(receiver)));
-}
-
-/** Whether a call of code that can't be read may write: whoever looks at no result wants something done. */
-function mayWriteUnread(call: Call, name: string): boolean {
-  const isWaited = call.fact.waited || isToldByCallback(call);
-  return (
-    isWaited &&
-    !PUBLISH.test(name) &&
-    (WRITE.test(name) || OWN_WRITE.test(name) || (call.fact.discarded && !CHANGES_NOTHING.test(name)))
-  );
 }
 
 /** Adds what the names of a package say that the call does. */
@@ -239,6 +225,7 @@ function isToBrowsers(receiver: Expression | null): boolean {
 /** Notes a call of a method whose name is put together at run time, on something that stores or publishes. */
 export function noteComputed(machine: Machine, frame: Frame, object: Value, call: Call): void {
   for (const value of alternatives(object)) {
+    pushUnreadValue(machine, frame, { call, value });
     if (value.kind === 'external' && machine.catalog.isOnlyBus(value.module))
       pushDoubt(frame, call, 'publish', '[…]', true);
     else if (
@@ -301,59 +288,4 @@ function pushDoubt(frame: Frame, call: Call, may: DoubtEffect['may'], name: stri
     line,
     awaited,
   });
-}
-
-/** The publishes of which it isn't known whether they are dual writes: some path joins them with a doubt. */
-export function doubtfulPublishes(entries: readonly EntryWalk[]): readonly Occurrence<PublishEffect>[] {
-  return entries.flatMap(({ walk }) => [...walk.doubted.keys()]);
-}
-
-/** What the user has to tell before the calls can be judged. Publishes that are findings anyway are left out. */
-export function unresolvedOf(entries: readonly EntryWalk[], findings: readonly Finding[]): Unresolved[] {
-  // By the call in the handler: a helper that publishes has many callers, of which some are findings.
-  const reported = new Set(findings.map(({ publish }) => spanKey((publish.path[0] ?? publish).span)));
-  const isReported = ({ effect, stack }: Occurrence<PublishEffect>): boolean =>
-    reported.has(spanKey(effect.span)) || stack.some(({ span }) => reported.has(spanKey(span)));
-  const found = new Map<string, Unresolved>();
-  for (const { walk } of entries) {
-    for (const [publish, doubt] of walk.doubted)
-      if (
-        !publish.effect.isRequest &&
-        publish.effect.bus !== OUTBOX &&
-        !isReported(publish) &&
-        !walk.relayed.has(publish)
-      )
-        add(found, doubt, writeHint(publish, doubt));
-    for (const effect of walk.acrossRounds)
-      if (!effect.isRequest && !reported.has(spanKey(effect.span)))
-        found.set(spanKey(effect.span), acrossRounds(effect));
-    for (const doubt of walk.unclear)
-      add(
-        found,
-        doubt,
-        `If '${doubt.effect.text}' publishes, this is a dual write. Declare the type of what it is called on, or name it under 'publishers' in outboxify.json.`,
-      );
-  }
-  return [...found.values()];
-}
-
-function add(found: Map<string, Unresolved>, { effect }: Occurrence<DoubtEffect>, hint: string): void {
-  const { file } = effect.span;
-  if (!found.has(spanKey(effect.span)))
-    found.set(spanKey(effect.span), { file, line: effect.line, text: effect.text, hint });
-}
-
-function acrossRounds({ span, line, bus }: PublishEffect): Unresolved {
-  return {
-    file: span.file,
-    line,
-    text: `publish through ${bus}`,
-    hint: 'In each round of the loop, this publish and a write exclude each other; of two rounds, one may write and the next publish. If the event is about that write, this is a dual write.',
-  };
-}
-
-function writeHint({ effect }: Occurrence<PublishEffect>, doubt: Occurrence<DoubtEffect>): string {
-  const where =
-    effect.span.file === doubt.effect.span.file ? `line ${effect.line}` : `${effect.span.file}:${effect.line}`;
-  return `If '${doubt.effect.text}' writes to the database, the publish in ${where} is a dual write. Declare the type of what it is called on, or name it under 'writers' in outboxify.json.`;
 }

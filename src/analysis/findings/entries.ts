@@ -114,14 +114,14 @@ export function runEntries(machine: Machine, groups: FindingGroups): EntryWalk[]
     return rest.isCut && walkEntry(ref, entry, nodes, true);
   };
   for (const { ref, nodes, isCut } of modules) {
-    const isShort = walkEntry(ref, 'unknown', nodes);
+    const isShort = guarded(machine, ref, () => walkEntry(ref, 'unknown', nodes), true);
     note(ref.file, nodes, isCut || isShort);
   }
   const follow = (candidate: Candidate): boolean => {
     const { file, fact, summary } = candidate;
     const isShort = guarded(
       machine,
-      file,
+      functionRef(machine, file, fact),
       () =>
         walkEntry(
           functionRef(machine, file, fact),
@@ -132,8 +132,10 @@ export function runEntries(machine: Machine, groups: FindingGroups): EntryWalk[]
             flushedBehind(machine, withHookedWrite(machine, { file, fact, nodes: summary.nodes }, seenWrites)),
           ),
         ),
-      false,
+      null,
     );
+    // After an error, the callees are left to be followed as entries of their own.
+    if (isShort === null) return candidate.isCut;
     const isCut = candidate.isCut || isShort;
     note(file, summary.nodes, isCut);
     // Where another entry stopped short of it, nothing is missing now.
@@ -246,7 +248,7 @@ function addMiddlewares(
     const ref = functionRef(machine, file, fact);
     guarded(
       machine,
-      file,
+      ref,
       () => {
         const { pairs, ...rest } = walkOf(ref, nodes);
         groups.add(

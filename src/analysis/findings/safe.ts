@@ -1,11 +1,11 @@
 import { OUTBOX, type Finding, type SafePublish, type SafeReason } from '../../core/finding.js';
 import { isObservedOnly } from './bookkeeping.js';
-import { doubtfulPublishes } from '../effects/doubts.js';
 import type { IsObserved } from '../buses/observers.js';
-import type { CallNode, PublishEffect } from '../effects/effects.js';
+import type { CallNode, DoubtEffect, Gap, PublishEffect } from '../effects/effects.js';
 import { handlerAt, type EntryWalk } from './findings.js';
 import { spanKey } from '../run/machine.js';
 import type { Occurrence } from '../paths/path-state.js';
+import type { FindUnseenCaller } from './unseen-callers.js';
 
 /** What is known of files and events beside the walks. */
 interface Judgements {
@@ -14,20 +14,40 @@ interface Judgements {
   readonly isGenerated: (file: string) => boolean;
   /** Whether all that the subscribers of an event do is to look on. */
   readonly isObserved: IsObserved;
+  readonly findUnseenCaller: FindUnseenCaller;
 }
 
-/** Every publish that was seen and is no finding, with the reason; stores of the outbox among them. */
-export function safeOf(entries: readonly EntryWalk[], findings: readonly Finding[], asked: Judgements): SafePublish[] {
+/** A publish that is neither a finding nor proved safe. */
+export interface Undecided {
+  readonly publish: Occurrence<PublishEffect>;
+  /** The publish, or the call that leads to it. */
+  readonly place: { readonly span: CallNode['span']; readonly line: number };
+  /** `distant-write`: a path joins it with a write, but too loosely for a finding. */
+  readonly cause:
+    | { readonly kind: 'doubt'; readonly doubt: DoubtEffect }
+    | { readonly kind: 'unseen-caller'; readonly callee: string; readonly gap: Gap }
+    | { readonly kind: 'across-rounds' | 'distant-write' };
+}
+
+/** The publishes that are no findings. No place is in both lists. */
+export interface Classified {
+  readonly safe: readonly SafePublish[];
+  readonly undecided: readonly Undecided[];
+}
+
+/** Sorts every publish that was seen and is no finding into safe, with the reason, or undecided. Stores of the outbox are safe. */
+export function classifyPublishes(
+  entries: readonly EntryWalk[],
+  findings: readonly Finding[],
+  asked: Judgements,
+): Classified {
   // Who is called on the way of a finding may be an entry as well: a subscriber, which by itself writes nothing.
   const joined = new Set(
     findings.flatMap(({ publish }) => [publish, ...publish.path].map(({ span }) => spanKey(span))),
   );
-  const doubtful = new Set(
-    doubtfulPublishes(entries)
-      .flatMap((publish) => placeOf(publish, joined) ?? [])
-      .map(({ span }) => spanKey(span)),
-  );
+  const doubtful = doubtfulPlaces(entries, joined, asked);
   const safe = new Map<string, SafePublish>();
+  const undecided = new Map<string, Undecided>();
   for (const entry of entries) {
     for (const publish of entry.walk.publishes) {
       if (publish.effect.isRequest && publish.effect.transport === 'in-process') continue; // a call, whatever it goes through
@@ -36,9 +56,11 @@ export function safeOf(entries: readonly EntryWalk[], findings: readonly Finding
       const key = spanKey(place.span);
       if ((safe.get(key)?.reason ?? 'no-write') !== 'no-write') continue;
       const reason = reasonOf(entry, publish, asked);
-      if (reason === null) continue;
-      if (reason === 'no-write' || reason === 'exclusive-branches')
-        if (doubtful.has(key) || entry.walk.acrossRounds.has(publish.effect)) continue;
+      const open = reason === 'no-write' || reason === 'exclusive-branches' ? doubtful.get(key) : undefined;
+      const isDistant = reason === null && place === publish.effect && publish.effect.bus !== OUTBOX;
+      if (isDistant && !undecided.has(key)) undecided.set(key, { publish, place, cause: { kind: 'distant-write' } });
+      if (open !== undefined) undecided.set(key, open);
+      if (reason === null || open !== undefined) continue;
       safe.set(key, {
         file: place.span.file,
         line: place.line,
@@ -49,9 +71,36 @@ export function safeOf(entries: readonly EntryWalk[], findings: readonly Finding
         span: place.span,
       });
     }
-    addStores(entry, safe);
+    addStores(entry, safe, joined);
   }
-  return [...safe.values()].sort((a, b) => (a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line));
+  return {
+    safe: [...safe.values()].sort((a, b) => (a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line)),
+    undecided: [...undecided].flatMap(([key, each]) => (safe.has(key) ? [] : each)),
+  };
+}
+
+/** The places at which the absence of a write proves nothing. */
+function doubtfulPlaces(
+  entries: readonly EntryWalk[],
+  joined: ReadonlySet<string>,
+  { findUnseenCaller }: Judgements,
+): ReadonlyMap<string, Undecided> {
+  const places = new Map<string, Undecided>();
+  const add = (publish: Occurrence<PublishEffect>, cause: Undecided['cause']): void => {
+    const place = placeOf(publish, joined);
+    if (place !== null && !places.has(spanKey(place.span))) places.set(spanKey(place.span), { publish, place, cause });
+  };
+  for (const { walk } of entries)
+    for (const [publish, { effect }] of walk.doubted) add(publish, { kind: 'doubt', doubt: effect });
+  for (const { walk, ref } of entries)
+    for (const publish of walk.publishes) {
+      if (walk.acrossRounds.has(publish.effect)) add(publish, { kind: 'across-rounds' });
+      const callee =
+        [ref, ...publish.stack.map((call) => call.callee)].find((each) => findUnseenCaller(each) !== undefined) ?? ref;
+      const gap = findUnseenCaller(callee);
+      if (gap !== undefined) add(publish, { kind: 'unseen-caller', callee: callee.name, gap });
+    }
+  return places;
 }
 
 /** Why a publish is no finding; null: it may be one. */
@@ -84,11 +133,11 @@ function placeOf(
 }
 
 /** Events that are stored with their write and not published by the handler any more. */
-function addStores(entry: EntryWalk, safe: Map<string, SafePublish>): void {
+function addStores(entry: EntryWalk, safe: Map<string, SafePublish>, joined: ReadonlySet<string>): void {
   const published = new Set(entry.walk.publishes.map((publish) => publish.effect.event));
   for (const store of entry.walk.stores) {
     const { effect } = store;
-    if (effect.event !== null && published.has(effect.event)) continue;
+    if (joined.has(spanKey(effect.span)) || (effect.event !== null && published.has(effect.event))) continue;
     const handler = handlerAt(entry, store.stack, store.stack.length);
     safe.set(spanKey(effect.span), {
       file: effect.span.file,

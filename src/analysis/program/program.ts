@@ -13,7 +13,7 @@ import {
 } from '../facts.js';
 import { declarationOf, specifiersOf } from './declarations.js';
 import { commonFolders } from './path-endings.js';
-import { isPath, isUnread, packageName, unreadModule, type ModuleResolver } from './resolve-modules.js';
+import { isPath, packageName, unreadModule, type ModuleResolver } from './resolve-modules.js';
 
 /** What a name stands for, across files. */
 export type Symbol =
@@ -286,10 +286,9 @@ export class Program {
     return base.args[index] ?? null;
   }
 
-  /** What `require` or `import()` gives; null for a file that is not there. */
+  /** What `require` or `import()` gives; null for data and styles. */
   moduleOf(file: string, specifier: string): Symbol | null {
-    const whole = this.imported(file, specifier, '*');
-    return whole?.kind === 'external' && isUnread(whole.module) ? null : whole;
+    return this.imported(file, specifier, '*');
   }
 
   /** What a module exports under a name, as a type asks for it: `import('./bus').Bus`. The types that comments of JavaScript define are exported as well. */

@@ -1,6 +1,8 @@
 import type { Kept } from '../values/kept.js';
 import { nextEntry } from '../values/lists.js';
-import type { Machine } from './machine.js';
+import type { FunctionRef } from '../../core/finding.js';
+import { recordFailure } from './internal-errors.js';
+import { moduleRef, type Machine } from './machine.js';
 
 /** Steps that one entry may take. */
 export const BUDGET = 40_000;
@@ -34,8 +36,9 @@ export function onItsOwn<T>(machine: Machine, steps: number, work: () => T): T {
   }
 }
 
-/** Does some work on a file; when the code there nests deeper than the stack, notes it and yields the fallback. */
-export function guarded<T>(machine: Machine, file: string, work: () => T, fallback: T): T {
+/** Does some work on a file or a function; after a stack overflow or an internal error, records it and returns the fallback. */
+export function guarded<T>(machine: Machine, subject: string | FunctionRef, work: () => T, fallback: T): T {
+  const file = typeof subject === 'string' ? subject : subject.file;
   machine.spent += machine.given - machine.budget;
   machine.budget = machine.given = budgetFor(machine, machine.packageOf(file));
   machine.ofClosures.clear();
@@ -44,8 +47,8 @@ export function guarded<T>(machine: Machine, file: string, work: () => T, fallba
   try {
     return work();
   } catch (error) {
-    if (!(error instanceof RangeError)) throw error;
-    machine.tooDeep.add(file);
+    if (error instanceof RangeError) machine.tooDeep.add(file);
+    else recordFailure(machine, typeof subject === 'string' ? moduleRef(file) : subject, error);
     machine.running.clear();
     machine.caller = null;
     machine.nested.clear();

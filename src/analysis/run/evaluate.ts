@@ -81,7 +81,7 @@ export function evaluate(machine: Machine, frame: Frame, e: Expression): Value {
     case 'spread':
       return evaluate(machine, frame, e.of);
     case 'await': {
-      const value = awaitThenables(machine, frame, e.of, evaluate(machine, frame, e.of));
+      const value = awaitThenables(machine, frame, { operand: e.of, value: evaluate(machine, frame, e.of) });
       pushSettled(frame, e.of);
       if (e.gives !== undefined && isThing(value))
         frame.returns.push({ kind: 'array', items: [e.gives === 'item' ? value : anyOf(value)] });

@@ -40,6 +40,7 @@ import { callWrapped, toWrapped } from '../middlewares/wrapped-handlers.js';
 import { noteCompletion } from '../middlewares/completed-jobs.js';
 import { invokeByPath } from './invoke-by-path.js';
 import { harmless } from '../../adapters/harmless.js';
+import { pushStore } from '../effects/call-store.js';
 
 /** Calls a method of a type of a package. */
 export function callExternal(machine: Machine, frame: Frame, receiver: ExternalValue, call: Call): Value {
@@ -61,6 +62,11 @@ export function callExternal(machine: Machine, frame: Frame, receiver: ExternalV
   const transaction = machine.catalog.transaction(type, method);
   if (transaction !== undefined && (transaction.style !== 'statement' || controlOf(transaction, call) !== null))
     return callTransaction(machine, frame, transaction, receiver, call);
+  const store = machine.catalog.outboxStore(type, method);
+  if (store !== undefined) {
+    pushStore(machine, frame, { matcher: store, call });
+    return UNKNOWN;
+  }
   adopt(machine, frame, receiver, call);
   noteEvent(machine, receiver, call);
   const asked = callContainer(machine, frame.file, type, call);
@@ -264,7 +270,7 @@ export function callSymbol(machine: Machine, frame: Frame, module: string, name:
     return UNKNOWN;
   }
   const overList = machine.catalog.isListHelper(module)
-    ? (invokeByPath(machine, frame, name, call) ?? callOverList(machine, frame, name, call))
+    ? (invokeByPath(machine, frame, { name, call }) ?? callOverList(machine, frame, name, call))
     : null;
   if (overList !== null) return overList;
   const isWrapper = callWrapper(machine, frame, module, name, call);

@@ -14,7 +14,14 @@ const INVOKERS: ReadonlyMap<string, boolean> = new Map([
 ]);
 
 /** Runs `_.invoke(store, 'orders.save', order)` as `store.orders.save(order)`. Returns null for other helpers. */
-export function invokeByPath(machine: Machine, frame: Frame, helper: string, call: Call): Value | null {
+export function invokeByPath(
+  machine: Machine,
+  frame: Frame,
+  { name, call }: { readonly name: string; readonly call: Call },
+): Value | null {
+  // The default export of `lodash/invoke` is known by its local name.
+  const helper =
+    (name === 'default' || name === '*') && call.fact.callee.kind === 'name' ? call.fact.callee.name : name;
   const [given, path, ...args] = call.args;
   if (!INVOKERS.has(helper) || given === undefined || path === undefined || path.kind === 'function') return null;
   // Underscore's `invoke` is Lodash's `invokeMap`.

@@ -20,6 +20,7 @@ import type { Together } from '../program/processes.js';
 import type { ClassRef, Program, Symbol } from '../program/program.js';
 import type { ExternalValue, FunctionValue, Scope, Value } from '../values/values.js';
 import type { Middlewares } from '../middlewares/middlewares.js';
+import type { Failure } from './internal-errors.js';
 
 /** Functions of the project that mean something to the analysis: generated outbox code and wrappers named in the configuration. */
 export type SpecialFunction =
@@ -140,6 +141,12 @@ export interface Machine {
   readonly choosers: Set<FunctionRef>;
   /** Files with code that is nested too deeply to follow. */
   readonly tooDeep: Set<string>;
+  /** Functions in which the analysis itself threw, by their span. */
+  readonly failures: Map<string, Failure>;
+  /** Specifiers of imports that cannot be resolved, by the module name of their symbols. */
+  readonly missingModules: ReadonlyMap<string, string>;
+  /** Names that are called on such imports, each with the specifiers. */
+  readonly unreadCalls: Map<string, Set<string>>;
   /** Functions whose callees were not all followed: the work for one entry was used up, or the calls nest too deep. */
   cut: Map<string, FunctionRef>;
   /** How often a call was not followed. */
@@ -205,6 +212,11 @@ export interface Frame {
 /** Name of the code at the top of a file. */
 export const MODULE = '(module)';
 export const DEPTH_LIMIT = 60;
+
+/** The code at the top of a file, as a function. */
+export function moduleRef(file: string): FunctionRef {
+  return { name: MODULE, file, line: 1, span: { file, start: 0, end: 0 }, className: null };
+}
 
 export function spanOf(file: string, range: { readonly start: number; readonly end: number }): Span {
   return { file, start: range.start, end: range.end };

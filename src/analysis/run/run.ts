@@ -33,6 +33,7 @@ import { flushedAtEnd } from '../effects/unit-of-work.js';
 import { valueKey } from '../values/keys.js';
 import { Names, orElse, UNKNOWN, type FunctionValue, type Scope, type Value } from '../values/values.js';
 import { tellHandlesApart } from '../effects/handed-in.js';
+import { recordFailure } from './internal-errors.js';
 
 const NOTHING: Summary = { nodes: [], value: UNKNOWN, reads: false };
 
@@ -83,7 +84,7 @@ export function runFunction(machine: Machine, run: Run): Summary {
   machine.depth += 1;
   const { changes } = machine.kept;
   const start = startRun(machine.lists);
-  const done = runAround(machine, run, fact) ?? runBody(machine, run, fact);
+  const done = runIsolated(machine, run, fact);
   const lists = endRun(machine.lists, start);
   const summary: Summary =
     lists === undefined ? done : { nodes: done.nodes, value: done.value, reads: done.reads, isCut: done.isCut, lists };
@@ -93,6 +94,16 @@ export function runFunction(machine: Machine, run: Run): Summary {
   machine.caller = caller;
   if (machine.kept.changes === changes) keep(machine, memory, shared, summary);
   return summary;
+}
+
+/** Runs a function; an internal error ends only this run. A stack overflow is left to the entry. */
+function runIsolated(machine: Machine, run: Run, fact: FunctionFact): Summary {
+  try {
+    return runAround(machine, run, fact) ?? runBody(machine, run, fact);
+  } catch (error) {
+    if (error instanceof RangeError) throw error;
+    return { ...NOTHING, nodes: [recordFailure(machine, functionRef(machine, run.value.file, fact), error)] };
+  }
 }
 
 /** What a function says that it gives. That may be what it gives itself: `get oars(): Shed['oars']`. */

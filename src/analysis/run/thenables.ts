@@ -6,14 +6,21 @@ import { lineAt, type Frame, type Machine } from './machine.js';
 import { resolvedBy, untilResolved } from './promises.js';
 import { collect } from './steps.js';
 
+/** The operand of an `await`, and what it evaluates to. */
+interface Operand {
+  readonly operand: Expression;
+  readonly value: Value;
+}
+
 function isThenable(machine: Machine, value: Value): boolean {
   if (value.kind === 'instance') return methodOf(machine, value.ref, 'then') !== null;
   return value.kind === 'object' && value.fields.get('then')?.kind === 'function';
 }
 
 /** Calls the `then` method of an awaited object of the project, also inside `Promise.all([…])`. Returns the result of the `await`. */
-export function awaitThenables(machine: Machine, frame: Frame, operand: Expression, value: Value): Value {
-  const settle = (each: Value): Value => (isThenable(machine, each) ? callThen(machine, frame, operand, each) : each);
+export function awaitThenables(machine: Machine, frame: Frame, { operand, value }: Operand): Value {
+  const settle = (each: Value): Value =>
+    isThenable(machine, each) ? callThen(machine, frame, { operand, value: each }) : each;
   const hasThenable = (each: Value): boolean => alternatives(each).some((one) => isThenable(machine, one));
   if (value.kind === 'array' && isPromiseCall(operand) && value.items.some(hasThenable))
     return { ...value, items: value.items.map((item) => mapAlternatives(item, settle)) };
@@ -25,7 +32,7 @@ function isPromiseCall(e: Expression): boolean {
   return receiver?.kind === 'name' && receiver.name === 'Promise';
 }
 
-function callThen(machine: Machine, frame: Frame, operand: Expression, thenable: Value): Value {
+function callThen(machine: Machine, frame: Frame, { operand, value: thenable }: Operand): Value {
   const { start, end } = operand;
   const fact: CallFact = {
     kind: 'call',

@@ -35,6 +35,7 @@ import {
 import { madeOfText } from '../values/texts.js';
 import { type Call, callThrough } from './calls.js';
 import { asItemsOf, setHandleProperty } from '../values/handle-properties.js';
+import { pushUnreadValue } from '../effects/unread-calls.js';
 
 const LOOPS = new Set([
   'forEach',
@@ -130,6 +131,7 @@ export function callUnknown(machine: Machine, frame: Frame, object: Value, call:
   }
   frame.nodes.push(...noted);
   pushRisk(frame, call.fact, call.method);
+  if (isLoop(method) && call.args[0]?.kind === 'symbol') pushUnreadValue(machine, frame, { call, value: call.args[0] });
   if (isLoop(method) && call.args.some((arg) => arg.kind === 'function'))
     return runOverItems(machine, frame, valuesOf(object), call);
   if (isOf(call, 'Promise'))
@@ -173,7 +175,7 @@ export function callUnknown(machine: Machine, frame: Frame, object: Value, call:
 /** What `Object.assign` gives. */
 function assigned(machine: Machine, frame: Frame, { args, fact }: Call): Value {
   const object = merged(args.map((arg) => spreadable(machine, arg)));
-  for (const [name, value] of fieldsAmong(args)) setHandleProperty(machine, object, name, value);
+  for (const field of fieldsAmong(args)) setHandleProperty(machine, object, field);
   return object.kind === 'instance'
     ? assignHandles(machine, frame, { object, written: fact.args[0] ?? null }, fieldsAmong(args))
     : object;

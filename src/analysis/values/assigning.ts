@@ -105,7 +105,7 @@ function assignTo(machine: Machine, frame: Frame, e: Extract<Expression, { kind:
     const existing =
       e.isFallback === true && object.kind === 'external' ? findHandleProperty(machine, object, name) : undefined;
     if (existing !== undefined) return existing;
-    setHandleProperty(machine, object, name, value);
+    setHandleProperty(machine, object, [name, value]);
     if (object.kind === 'instance')
       assignHandles(machine, frame, { object, written: e.target.object }, [[name, value]]);
     for (const each of alternatives(object)) {

@@ -10,9 +10,22 @@ function keyOf({ transaction: ref, module, type, isRow }: ExternalValue, name: s
   return 'transaction' in ref && isRow !== true ? `transaction ${ref.transaction.id} ${module}:${type}.${name}` : null;
 }
 
+/** A member that an adapter describes keeps its meaning when the project wraps it: `client.query = traced(client.query)`. */
+function isDescribed({ catalog }: Machine, handle: ExternalValue, name: string): boolean {
+  const type = `${handle.module}:${handle.type}`;
+  const members = catalog.type(type)?.members ?? {};
+  return (
+    (catalog.effect(type, name) ?? catalog.transaction(type, name) ?? members[name] ?? members[`${name}()`]) !==
+    undefined
+  );
+}
+
 /** Records a property for every function that is given the handle. Does nothing for other values. */
-export function setHandleProperty(machine: Machine, handle: Value, name: string, value: Value): void {
-  const key = handle.kind === 'external' && TRACKED.has(value.kind) ? keyOf(handle, name) : null;
+export function setHandleProperty(machine: Machine, handle: Value, [name, value]: readonly [string, Value]): void {
+  const key =
+    handle.kind === 'external' && TRACKED.has(value.kind) && !isDescribed(machine, handle, name)
+      ? keyOf(handle, name)
+      : null;
   if (key === null) return;
   machine.assigned.set(key, value);
   if (value.kind === 'array') listsOnHandles.add(value);

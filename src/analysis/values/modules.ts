@@ -19,7 +19,7 @@ import { foreignHandle } from '../effects/foreign.js';
 import { exportedLater } from './commonjs.js';
 import { apart, keepList, lookAt } from './lists.js';
 import { onItsOwn } from '../run/budget.js';
-import { MODULE, type Frame, type Machine } from '../run/machine.js';
+import { MODULE, moduleRef, type Frame, type Machine } from '../run/machine.js';
 import { declarationOf, declarationsOf } from '../program/declarations.js';
 import type { Symbol } from '../program/program.js';
 import { runSteps } from '../run/steps.js';
@@ -152,7 +152,7 @@ function memberOfVariable(machine: Machine, file: string, name: string): Value {
 
 /** A frame for code at the top of a module, whose effects nobody looks at. */
 export function moduleFrame(machine: Machine, file: string): Frame {
-  const ref = { name: MODULE, file, line: 1, span: { file, start: 0, end: 0 }, className: null };
+  const ref = moduleRef(file);
   return {
     file,
     ref,

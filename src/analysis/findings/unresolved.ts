@@ -1,0 +1,101 @@
+/** Builds the `unresolved` list: the calls that may write or publish, and the publishes that depend on them. */
+import { OUTBOX, type Finding, type Unresolved } from '../../core/finding.js';
+import type { DoubtEffect, PublishEffect } from '../effects/effects.js';
+import type { Occurrence } from '../paths/path-state.js';
+import { spanKey } from '../run/machine.js';
+import type { EntryWalk } from './findings.js';
+import type { Classified, Undecided } from './safe.js';
+
+const NAME_WRITER = "Declare the type of what it is called on, or name it under 'writers' in outboxify.json.";
+const ACROSS_ROUNDS =
+  'In each round of the loop, this publish and a write exclude each other; of two rounds, one may write and the next publish. If the event is about that write, this is a dual write.';
+
+/** Lists each doubtful call once, with the first publish that it affects. Every other undecided publish gets an entry of its own. */
+export function unresolvedOf(
+  entries: readonly EntryWalk[],
+  findings: readonly Finding[],
+  { safe, undecided }: Classified,
+): Unresolved[] {
+  // By the call in the handler: a helper that publishes has many callers, of which some are findings.
+  const reported = new Set(findings.map(({ publish }) => spanKey((publish.path[0] ?? publish).span)));
+  const isReported = ({ effect, stack }: Occurrence<PublishEffect>): boolean =>
+    reported.has(spanKey(effect.span)) || stack.some(({ span }) => reported.has(spanKey(span)));
+  const safePlaces = new Set(safe.map(({ span }) => spanKey(span)));
+  const found = new Map<string, Unresolved>();
+  /** The publishes that an entry names, with the calls that lead to them. */
+  const named = new Set<string>();
+  for (const { walk } of entries) {
+    for (const [publish, { effect: doubt }] of walk.doubted) {
+      const { effect, stack } = publish;
+      if (effect.isRequest || effect.bus === OUTBOX || isReported(publish) || walk.relayed.has(publish)) continue;
+      if (safePlaces.has(spanKey(effect.span))) continue;
+      const entry = toUnresolved(doubt, writeHint(effect, doubt));
+      if (!found.has(spanKey(doubt.span))) found.set(spanKey(doubt.span), entry);
+      if (found.get(spanKey(doubt.span))?.hint !== entry.hint) continue;
+      for (const { span } of [effect, ...stack]) named.add(`${spanKey(span)}>${spanKey(effect.span)}`);
+    }
+    for (const effect of walk.acrossRounds)
+      if (!effect.isRequest && !reported.has(spanKey(effect.span)))
+        found.set(spanKey(effect.span), toUnresolved({ ...effect, text: textOf(effect) }, ACROSS_ROUNDS));
+    for (const { effect } of walk.unclear)
+      if (!found.has(spanKey(effect.span))) found.set(spanKey(effect.span), toUnresolved(effect, publishHint(effect)));
+  }
+  for (const each of undecided) {
+    // One finding stands for all the alternative publishes behind its call.
+    if (each.cause.kind === 'distant-write' && isReported(each.publish)) continue;
+    const key = spanKey(each.place.span);
+    if (!found.has(key) && !named.has(`${key}>${spanKey(each.publish.effect.span)}`)) found.set(key, atPublish(each));
+  }
+  return [...found.values()];
+}
+
+function toUnresolved(
+  { span, line, text, gap }: Pick<DoubtEffect, 'span' | 'line' | 'text' | 'gap'>,
+  hint: string,
+): Unresolved {
+  return { file: span.file, line, text, hint, ...(gap === undefined ? {} : { isGap: true }) };
+}
+
+function textOf({ bus }: PublishEffect): string {
+  return `publish through ${bus}`;
+}
+
+/** `line 12`, with the file if it is not that of the entry. */
+function placeText({ span, line }: Undecided['place'], from: Undecided['place']): string {
+  return span.file === from.span.file ? `line ${line}` : `${span.file}:${line}`;
+}
+
+function writeHint(publish: PublishEffect, doubt: DoubtEffect): string {
+  const { text, gap } = doubt;
+  const where = placeText(publish, doubt);
+  return gap === undefined
+    ? `If '${text}' writes to the database, the publish in ${where} is a dual write. ${NAME_WRITER}`
+    : `The publish in ${where} may be a dual write: ${gap.reason}. ${gap.fix}`;
+}
+
+function publishHint({ text }: DoubtEffect): string {
+  return `If '${text}' publishes, this is a dual write. Declare the type of what it is called on, or name it under 'publishers' in outboxify.json.`;
+}
+
+function atPublish({ publish, place, cause }: Undecided): Unresolved {
+  const at = { span: place.span, line: place.line, text: textOf(publish.effect) };
+  switch (cause.kind) {
+    case 'doubt': {
+      const { text, gap } = cause.doubt;
+      const advice = gap === undefined ? NAME_WRITER : `It is not known because ${gap.reason}. ${gap.fix}`;
+      const hint = `If '${text}' in ${placeText(cause.doubt, place)} writes to the database, this is a dual write. ${advice}`;
+      return toUnresolved({ ...at, gap }, hint);
+    }
+    case 'unseen-caller': {
+      const { callee, gap } = cause;
+      return toUnresolved({ ...at, gap }, `'${callee}' may have a caller that writes: ${gap.reason}. ${gap.fix}`);
+    }
+    case 'across-rounds':
+      return toUnresolved(at, ACROSS_ROUNDS);
+    case 'distant-write':
+      return toUnresolved(
+        at,
+        'A write is on the same path, but too far away to tell whether the event is about it. If it is, this is a dual write.',
+      );
+  }
+}

@@ -1,0 +1,65 @@
+/** Heuristic: finds, by name, the functions that code which was not analysed may call after a write of its own. */
+import { posix } from 'node:path';
+import type { FunctionRef } from '../../core/finding.js';
+import { oncePerText } from '../../core/memo.js';
+import type { SkippedFile } from '../../core/report.js';
+import type { Workspace } from '../../workspace/workspace.js';
+import type { Gap } from '../effects/effects.js';
+import { importGap } from '../effects/unread-calls.js';
+import type { Program } from '../program/program.js';
+import { isPath, packageName } from '../program/resolve-modules.js';
+import { failureGap } from '../run/internal-errors.js';
+import { MODULE, type Machine } from '../run/machine.js';
+import { isScript } from '../typescript/parse.js';
+
+/** Returns why a function may have a caller that was not seen; undefined if there is no sign of one. */
+export type FindUnseenCaller = (ref: FunctionRef) => Gap | undefined;
+
+const CALLED_NAME = /(?<![\w$])[\w$]+(?=\s*(?:<[^<>()]*>)?\()/g;
+
+/** Generated code and build output are skipped on purpose. */
+const GENERATED: ReadonlySet<SkippedFile['reason']> = new Set(['too-large', 'built']);
+
+/** Indexes the names that are called through unresolved imports, in skipped files and in functions whose analysis failed. */
+export function unseenCallers(
+  machine: Machine,
+  workspace: Workspace,
+  skipped: readonly SkippedFile[],
+): FindUnseenCaller {
+  const gaps = new Map<string, Gap>();
+  const addCalls = (text: string, gap: Gap): void => {
+    for (const [name] of text.matchAll(CALLED_NAME)) gaps.set(name, gap);
+  };
+  for (const { file, reason } of skipped)
+    if (isScript(file) && !GENERATED.has(reason))
+      addCalls(workspace.read(file) ?? '', { reason: `'${file}' was not read`, fix: 'Fix that file, or exclude it.' });
+  for (const { ref } of machine.failures.values()) {
+    const text = workspace.read(ref.file) ?? '';
+    addCalls(ref.name === MODULE ? text : text.slice(ref.span.start, ref.span.end), failureGap(ref));
+  }
+  const mayLeadTo = aliasMatcher(machine.program);
+  return ({ name, file }) => {
+    const called = name.slice(name.lastIndexOf('.') + 1);
+    const alias = [...(machine.unreadCalls.get(called) ?? [])].find((specifier) => mayLeadTo(specifier, file));
+    return alias === undefined ? gaps.get(called) : importGap(alias);
+  };
+}
+
+/** Returns whether an unresolved import may mean a file: it ends in the file's name, or asks for a name that the file exports or implements. */
+function aliasMatcher(program: Program): (specifier: string, file: string) => boolean {
+  const moduleOf = (specifier: string): string => (isPath(specifier) ? specifier : packageName(specifier));
+  const importsOf = oncePerText((module) =>
+    [...program.files.values()].flatMap(({ imports }) => imports.filter((each) => moduleOf(each.module) === module)),
+  );
+  return (specifier, file) => {
+    const { exports, classes } = program.facts(file);
+    const names = [...exports, ...classes.flatMap(({ interfaces }) => interfaces)].map(({ name }) => name);
+    return importsOf(moduleOf(specifier)).some(
+      ({ module, name }) => stemOf(module) === stemOf(file) || (!/^(?:default|\*)$/.test(name) && names.includes(name)),
+    );
+  };
+}
+
+function stemOf(path: string): string {
+  return posix.basename(path.replace(/(?:\/index)?\.[cm]?[jt]sx?$/, ''));
+}
