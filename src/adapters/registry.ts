@@ -51,6 +51,7 @@ import nest from './nest/index.js';
 import nestCqrs from './nest-cqrs/index.js';
 import nestEventEmitter from './nest-event-emitter/index.js';
 import nestMicroservices from './nest-microservices/index.js';
+import nestOutbox from './nest-outbox/index.js';
 import nestSchedule from './nest-schedule/index.js';
 import nestjsClsTransactional from './nestjs-cls-transactional/index.js';
 import nodeEvents from './node-events/index.js';
@@ -138,6 +139,7 @@ export const adapters: readonly StackAdapter[] = [
   nestCqrs,
   nestEventEmitter,
   nestMicroservices,
+  nestOutbox,
   nestSchedule,
   nestjsClsTransactional,
   nodeEvents,
