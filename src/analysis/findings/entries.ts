@@ -78,8 +78,8 @@ export function runEntries(machine: Machine, groups: FindingGroups): EntryWalk[]
   ]);
   const seenWrites: SeenWrites = new Map();
   /** Functions behind entries, and those of them whose entry was followed to its end. */
-  const [reached, followed] = [new Set<string>(), new Set<string>()];
-  const [markReached, markFollowed] = [markerOf(reached), markerOf(followed)];
+  const [reached, followed, withEffects] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  const [markReached, markFollowed] = [markerOf(reached, withEffects), markerOf(followed)];
   const note = (file: string, nodes: readonly Node[], isCut: boolean): void =>
     guarded(
       machine,
@@ -164,6 +164,10 @@ export function runEntries(machine: Machine, groups: FindingGroups): EntryWalk[]
   followRest(new Set(reached));
   // What lies behind an entry that was not followed to its end is followed by itself, as long as that helps.
   followRest(followed);
+  // Callers that pass unknown arguments see only unresolved calls, where the declared types show a publish.
+  const hasHiddenPublish = ({ file, fact, summary }: Candidate): boolean =>
+    !withEffects.has(spanKey(functionRef(machine, file, fact).span)) && publishesUnreached(summary.nodes, reached);
+  for (const c of candidates) if (left > 0 && !isRoot.has(c) && hasHiddenPublish(c) && follow(c)) left -= 1;
   addMiddlewares(machine, groups, (ref, nodes) =>
     withoutPrivate(walk(nodes, { begun: begun(ref), isShared: false }, around), (publish) => isPrivate(publish, ref)),
   );

@@ -1,14 +1,24 @@
-import { childrenOf, hasKind, kindsIn, type CallNode, type Node, type PublishEffect } from '../effects/effects.js';
+import {
+  childrenOf,
+  DOUBTS_ONLY,
+  hasKind,
+  kindsIn,
+  kindsOfCall,
+  type CallNode,
+  type Node,
+  type PublishEffect,
+} from '../effects/effects.js';
 import { spanKey } from '../run/machine.js';
 
-/** Adds the functions that some nodes call, and the places on the way to publishes, however far. Entries share most of that: each body is looked at once. */
-export function markerOf(reached: Set<string>): (nodes: readonly Node[]) => void {
+/** Adds the functions that some nodes call, and the places on the way to publishes, however far. Entries share most of that: each body is looked at once. `withEffects` gets the callees that do more than make unresolved calls. */
+export function markerOf(reached: Set<string>, withEffects = new Set<string>()): (nodes: readonly Node[]) => void {
   const seen = new Set<readonly Node[]>();
   const visit = (list: readonly Node[]): void => {
     if (list.length === 0 || seen.has(list)) return;
     seen.add(list);
     for (const node of list) {
       if (node.kind === 'call') reached.add(spanKey(node.callee.span));
+      if (node.kind === 'call' && kindsOfCall(node.body) !== DOUBTS_ONLY) withEffects.add(spanKey(node.callee.span));
       if (leadsToPublish(node)) reached.add(spanKey(node.span));
       childrenOf(node).forEach(visit);
     }
