@@ -1,7 +1,7 @@
 /** Heuristic: finds, by name, the functions that code which was not analysed may call after a write of its own. */
 import { posix } from 'node:path';
 import type { FunctionRef } from '../../core/finding.js';
-import { oncePerText } from '../../core/memo.js';
+import { oncePerObject, oncePerText } from '../../core/memo.js';
 import type { SkippedFile } from '../../core/report.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { Gap } from '../effects/effects.js';
@@ -38,11 +38,12 @@ export function unseenCallers(
     addCalls(ref.name === MODULE ? text : text.slice(ref.span.start, ref.span.end), failureGap(ref));
   }
   const mayLeadTo = aliasMatcher(machine.program);
-  return ({ name, file }) => {
+  const gapOf = oncePerObject(({ name, file }: FunctionRef): Gap | null => {
     const called = name.slice(name.lastIndexOf('.') + 1);
     const alias = [...(machine.unreadCalls.get(called) ?? [])].find((specifier) => mayLeadTo(specifier, file));
-    return alias === undefined ? gaps.get(called) : importGap(alias);
-  };
+    return alias === undefined ? (gaps.get(called) ?? null) : importGap(alias);
+  });
+  return (ref) => gapOf(ref) ?? undefined;
 }
 
 /** Returns whether an unresolved import may mean a file: it ends in the file's name, or asks for a name that the file exports or implements. */

@@ -13,7 +13,7 @@ import {
 } from '../facts.js';
 import { declarationOf, specifiersOf } from './declarations.js';
 import { commonFolders } from './path-endings.js';
-import { isPath, packageName, unreadModule, type ModuleResolver } from './resolve-modules.js';
+import { isPath, isUnread, packageName, unreadModule, type ModuleResolver } from './resolve-modules.js';
 
 /** What a name stands for, across files. */
 export type Symbol =
@@ -286,8 +286,14 @@ export class Program {
     return base.args[index] ?? null;
   }
 
-  /** What `require` or `import()` gives; null for data and styles. */
+  /** What `require` or `import()` gives; null for a file that is not there. */
   moduleOf(file: string, specifier: string): Symbol | null {
+    const whole = this.moduleOrUnread(file, specifier);
+    return whole?.kind === 'external' && isUnread(whole.module) ? null : whole;
+  }
+
+  /** As `moduleOf`, with a symbol of an unread module for a script that is missing or was skipped. */
+  moduleOrUnread(file: string, specifier: string): Symbol | null {
     return this.imported(file, specifier, '*');
   }
 

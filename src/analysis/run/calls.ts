@@ -65,7 +65,7 @@ export function evaluateCall(machine: Machine, frame: Frame, written: CallFact):
   const fact = named[0] as CallFact;
   const loaded = loadedModules(machine, frame, fact);
   if (loaded.length > 0)
-    return union(...loaded.map((module) => valueOfSymbol(machine, machine.program.moduleOf(frame.file, module))));
+    return union(...loaded.map((module) => valueOfSymbol(machine, machine.program.moduleOrUnread(frame.file, module))));
   const piped = callPipe(machine, frame, fact);
   if (piped !== null) return piped;
   const member =
