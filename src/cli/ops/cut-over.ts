@@ -4,7 +4,7 @@ import { cutOver, markedInstant, planCutOver, type CutOverResult } from '../../s
 import { printable } from '../../report/text.js';
 import { displayName } from '../../schema/identifiers.js';
 import { requireTable, type OperatedTable } from '../../schema/operations/table.js';
-import { addEvidence, readEvidence } from '../../workspace/evidence.js';
+import { addEvidence, readEvidence, type EvidenceRecord } from '../../workspace/evidence.js';
 import { resolveServices } from '../../workspace/services.js';
 import { diskSink } from '../../workspace/sink.js';
 import { batchOptions, outcomeOf, type OpsRun } from './index.js';
@@ -22,7 +22,8 @@ export async function runCutOver(run: OpsRun): Promise<ExitCode> {
   const recorded = await recordedInstant(run, table);
   const plan = await planCutOver(table, {
     before: options.before ?? recorded,
-    typesForRelay: await readTypesForRelay(run),
+    // Other services may share the table, and their events must not be given up either.
+    typesForRelay: await readTypesForRelay(run, { ofAllServices: true }),
   });
   if (recorded !== null && Date.parse(plan.instant) > Date.parse(recorded)) throw alreadyDone(recorded);
   if (plan.waiting !== null)
@@ -35,7 +36,11 @@ export async function runCutOver(run: OpsRun): Promise<ExitCode> {
   }
   const result = await cutOver(table, plan, batchOptions(run, `of ${plan.pending} rows marked`));
   out.progress(null);
-  if (result.marked > 0 || recorded !== plan.instant) record(run, result);
+  // Another service that shares the table may have marked the rows already.
+  const isRecorded = recordsOf(run).some(
+    ({ service, details }) => service === run.service && details['instant'] === plan.instant,
+  );
+  if (result.marked > 0 || !isRecorded) record(run, result);
   print(run, result);
   return result.left > 0 ? exitCode.findings : exitCode.ok;
 }
@@ -53,16 +58,22 @@ function assertService({ context, service }: OpsRun): void {
 }
 
 /** Instant of the last cut-over of this database, as the evidence or the marked rows tell it. A run without one repeats it. */
-async function recordedInstant({ context, connection, tables }: OpsRun, table: OperatedTable): Promise<string | null> {
+async function recordedInstant(run: OpsRun, table: OperatedTable): Promise<string | null> {
+  const candidates = [
+    ...recordsOf(run).map(({ details }) => String(details['instant'])),
+    (await markedInstant(table)) ?? '',
+  ];
+  const instants = candidates.filter((instant) => !Number.isNaN(Date.parse(instant)));
+  return instants.sort((a, b) => Date.parse(a) - Date.parse(b)).at(-1) ?? null;
+}
+
+/** Returns the recorded cut-overs of this table. Each environment has its own. */
+function recordsOf({ context, connection, tables }: OpsRun): readonly EvidenceRecord[] {
   const subject = displayName(tables, 'outbox');
-  // Each environment has its own cut-over.
-  const records = readEvidence(context.workspace).filter(
+  return readEvidence(context.workspace).filter(
     ({ kind, details, ...item }) =>
       kind === 'cut-over' && item.subject === subject && details['database'] === connection.address,
   );
-  const candidates = [...records.map(({ details }) => String(details['instant'])), (await markedInstant(table)) ?? ''];
-  const instants = candidates.filter((instant) => !Number.isNaN(Date.parse(instant)));
-  return instants.sort((a, b) => Date.parse(a) - Date.parse(b)).at(-1) ?? null;
 }
 
 function alreadyDone(recorded: string): ToolError {
