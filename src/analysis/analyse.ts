@@ -72,6 +72,7 @@ export function analyse(project: Workspace, config: Config, options: AnalyseOpti
       findings: judged.findings.filter(({ handler, publish }) => isSelected(handler) || isSelected(publish)),
       safe: judged.safe.filter(isSelected),
       subscribers: judged.subscribers.filter(isSelected),
+      stored: judged.stored,
       unresolved: judged.unresolved.filter(isSelected),
       skipped: [...workspace.skipped(), ...brokenManifests(workspace), ...reader.skipped, ...notAnalysed],
       unread: unreadImports(facts.values(), links, workspace),

@@ -6,6 +6,8 @@ import type { ScanResult, SkippedFile } from '../core/report.js';
 import { findManifests, findParts } from '../workspace/manifests.js';
 import { outboxFolders } from '../workspace/services.js';
 import type { Workspace } from '../workspace/workspace.js';
+import { deliveryOf } from './buses/delivery.js';
+import { findStoredEvents } from './findings/stored-events.js';
 import { nearest } from './program/candidates.js';
 import { findContexts, givenValues } from './injection/contexts.js';
 import { unresolvedOf } from './findings/unresolved.js';
@@ -32,7 +34,7 @@ import type { ModuleLinks } from './program/resolve-modules.js';
 import { toSkippedFile } from './run/internal-errors.js';
 
 /** What the functions of a project do, all files and those beside it included. Plain data. */
-export interface Judged extends Pick<ScanResult, 'findings' | 'safe' | 'subscribers' | 'unresolved'> {
+export interface Judged extends Pick<ScanResult, 'findings' | 'safe' | 'subscribers' | 'stored' | 'unresolved'> {
   readonly calls: readonly ResolvedCall[];
   /** Code that nests too deeply, and functions in which the analysis failed. */
   readonly notAnalysed: readonly SkippedFile[];
@@ -73,7 +75,7 @@ export function judge({
   const findings = groups.findings({ textOf }, isObserved);
   const isRelay = (file: string): boolean => outboxes.some((outbox) => file.startsWith(`${outbox}/relay/`));
   const isGenerated = (file: string): boolean => outboxes.some((outbox) => file.startsWith(`${outbox}/`));
-  const subscribers = subscribersOf(machine);
+  const subscribers = subscribersOf(machine, { deliver: deliveryOf(machine), workspace });
   const findUnseenCaller = unseenCallers(machine, workspace, skipped);
   const { safe, undecided } = classifyPublishes(entries, findings, {
     isRelay,
@@ -85,6 +87,7 @@ export function judge({
     findings,
     safe,
     subscribers,
+    stored: findStoredEvents(entries),
     unresolved: [...unresolvedOf(entries, findings, { safe, undecided }), ...cutShort(machine, entries)].sort((a, b) =>
       a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line,
     ),

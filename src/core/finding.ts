@@ -161,12 +161,22 @@ export interface Subscriber extends Place {
   readonly name: string;
   readonly bus: string;
   readonly destination: string | null;
-  /** Whether it goes through the inbox. */
+  /** Whether all of its writes are behind the inbox, in the transaction that asks it. */
   readonly inbox: boolean;
+  /** If it asks the inbox, the writes that are not. Internal. */
+  readonly unguardedWrites?: readonly Place[];
   /** Whether it reaches a write. */
   readonly writes: boolean;
   /** The function. Internal. */
   readonly span: Span;
+}
+
+/** A call of the generated `store`. */
+export interface StoredEvent extends Place {
+  /** Message type. */
+  readonly type: string;
+  /** The functions from the entry point down to the call. */
+  readonly callers: readonly Span[];
 }
 
 /** Something that could be a publish or a write and that the analysis can't resolve. */

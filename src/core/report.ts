@@ -1,4 +1,4 @@
-import type { Finding, SafePublish, Subscriber, Unresolved } from './finding.js';
+import type { Finding, SafePublish, StoredEvent, Subscriber, Unresolved } from './finding.js';
 import type { Place } from './place.js';
 import type { OutboxSeen } from './outbox.js';
 import type { StacksSeen } from './stacks.js';
@@ -50,6 +50,8 @@ export interface ScanResult {
   readonly safe: readonly SafePublish[];
   readonly subscribers: readonly Subscriber[];
   readonly unresolved: readonly Unresolved[];
+  /** Internal. */
+  readonly stored?: readonly StoredEvent[];
   readonly skipped: readonly SkippedFile[];
   readonly unread: readonly UnreadImport[];
   readonly otherLanguages?: readonly OtherLanguage[];

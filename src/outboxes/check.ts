@@ -1,4 +1,5 @@
 import type { Analysis } from '../analysis/analysis.js';
+import { hasIgnoreComment } from '../core/ignore-comment.js';
 import type { OutboxSeen } from '../core/outbox.js';
 import type { Problem } from '../core/problem.js';
 import { findManifests } from '../workspace/manifests.js';
@@ -52,6 +53,5 @@ function modelOf(analysis: Pick<Analysis, 'facts' | 'calls' | 'result'>, workspa
 
 /** Whether a comment in the line, or in the one above, says that it is meant, and why: `// outboxify-ignore <rule>: <reason>`. */
 function isIgnored({ rule, file, line }: Problem, workspace: Workspace): boolean {
-  const lines = (workspace.read(file) ?? '').split('\n').slice(Math.max(0, line - 2), line);
-  return lines.some((text) => /(?:\/\/|\/\*|--)\s*outboxify-ignore\s+([\w-]+):\s*\S/.exec(text)?.[1] === rule);
+  return hasIgnoreComment(workspace.read(file), line, rule);
 }

@@ -121,10 +121,31 @@ export const modelUnique: CodeRule = {
   solution: 'Declare the two as the primary key, or as unique.',
 };
 
+export const missingRoute: CodeRule = {
+  id: 'missing-route',
+  title: 'A stored event has no route',
+  severity: 'error',
+  problem:
+    'The code stores an event whose type is not in `routes.ts`. The relay publishes only the types listed there, so its rows stay pending.',
+  solution: 'Add the type to `routes.ts`, with the destination of its legacy publish.',
+};
+
+export const writeOutsideInbox: CodeRule = {
+  id: 'write-outside-inbox',
+  title: 'A subscriber writes outside its inbox',
+  severity: 'error',
+  problem:
+    'A subscriber asks the inbox, but one of its writes comes before that, ignores the answer, or is in another transaction. A duplicate repeats that write, or a crash loses it.',
+  solution:
+    'Move the write behind `isFirstDelivery`, into its transaction. If repeating it is harmless, say so above it: `// outboxify-ignore write-outside-inbox: <why>`.',
+};
+
 export const codeRules: readonly CodeRule[] = [
   newDualWrite,
   stageRegression,
   staleBaseline,
+  missingRoute,
+  writeOutsideInbox,
   fileNotRead,
   importNotRead,
   publishUnresolved,

@@ -9,6 +9,7 @@ import { resolveServices, serviceOf } from '../workspace/services.js';
 import type { Workspace } from '../workspace/workspace.js';
 import type { ConsumerFigures, Figures, OutboxFigures } from '../schema/operations/figures.js';
 import { handlersOf, type HandlerState } from './handlers.js';
+import { findMissingRoutes, type MissingRoute } from './missing-routes.js';
 import { findUnconfirmedRoutes, type UnconfirmedRoute } from './unconfirmed-routes.js';
 
 /** What the code of a service shows of one table. */
@@ -25,6 +26,7 @@ export interface ServiceFacts {
   readonly inbox: TableFacts;
   readonly hasRelay: boolean;
   readonly unconfirmedRoutes: readonly UnconfirmedRoute[];
+  readonly missingRoutes: readonly MissingRoute[];
   /** Its handlers with a dual write or an outbox. */
   readonly handlers: readonly HandlerState[];
   readonly subscribers: readonly Subscriber[];
@@ -64,6 +66,7 @@ export function factsOf({ workspace, config, result, evidence, figures = new Map
       inbox: tableFacts(workspace, config, { service, role: 'inbox', file: 'inbox.ts' }),
       hasRelay: workspace.files().some((file) => isInFolder(file, joinPath(service.outbox, 'relay'))),
       unconfirmedRoutes: findUnconfirmedRoutes(workspace, service),
+      missingRoutes: findMissingRoutes(workspace, service, { stored: result.stored ?? [], services }),
       handlers: handlers.filter((handler) => handler.service === service.name),
       subscribers: result.subscribers.filter(({ file }) => serviceOf(services, file)?.name === service.name),
     })),

@@ -1,10 +1,12 @@
 import type { Stage, Subscriber } from '../core/finding.js';
 import { invocation, shellWord } from '../core/invocation.js';
 import type { Reason } from '../core/outcome.js';
+import { isWithin } from '../core/place.js';
 import { subscriberSubject } from '../core/subject.js';
 import { hasInboxCodemod } from '../rewrite/supported.js';
 import { consumerFigures, cutOverOf, outboxFigures, serviceFacts, type ProjectFacts } from './facts.js';
 import type { HandlerState } from './handlers.js';
+import { distinctRoutes } from './missing-routes.js';
 import { gateReason } from './reasons.js';
 import { toUnconfirmedReasons } from './unconfirmed-routes.js';
 
@@ -19,6 +21,8 @@ export type GateId =
   | 'cut-over'
   /** The relay keeps up, nothing has failed, and inboxes have turned copies away. */
   | 'relay-stable'
+  /** Every type that the handler stores has a route. Listed only where it is not met. */
+  | 'routes'
   /** The transport confirms each message. Listed only where it is not met. */
   | 'confirmed-delivery';
 
@@ -39,8 +43,17 @@ export function gatesFor(stage: Exclude<Stage, 'legacy'>, handler: HandlerState,
     inboxes(handler, facts),
     cutOver(handler.service, facts),
     relayStable(handler, facts),
+    ...routes(handler, facts),
     ...confirmedDelivery(handler, facts),
   ];
+}
+
+function routes({ service, findings }: HandlerState, facts: ProjectFacts): readonly Gate[] {
+  const own = (serviceFacts(facts, service)?.missingRoutes ?? []).filter(({ callers }) =>
+    callers.some((caller) => findings.some(({ handler }) => isWithin(caller, handler.span))),
+  );
+  const reasons = distinctRoutes(own).map(({ message }) => gateReason('missing-route', message));
+  return reasons.length === 0 ? [] : [{ id: 'routes', title: 'a route for each stored type', reasons }];
 }
 
 function confirmedDelivery({ service, events }: HandlerState, facts: ProjectFacts): readonly Gate[] {
@@ -106,6 +119,9 @@ export function inboxes({ subscribers }: Pick<HandlerState, 'subscribers'>, fact
 
 /** How a subscriber gets its inbox: by a command, or by hand where no codemod is for its bus. `beside`: the folder of its service, where that is another. */
 export function inboxRemedy(subscriber: Subscriber, all: readonly Subscriber[], beside?: string): string {
+  const writes = (subscriber.unguardedWrites ?? []).map(({ file, line }) => `${file}:${line}`);
+  if (writes.length > 0)
+    return `move what it writes at ${writes.join(', ')} behind 'isFirstDelivery', into that transaction`;
   if (hasInboxCodemod(subscriber))
     return `run '${invocation} inbox ${shellWord(subscriberSubject(subscriber, all))} --write${beside === undefined ? '' : ` --cwd ${shellWord(beside)}`}'`;
   return "await 'isFirstDelivery' of the inbox at the beginning of the transaction that does its work, by hand";

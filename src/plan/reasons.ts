@@ -10,6 +10,8 @@ export const gateReasons = {
     'A subscriber of the event, or one of which the code does not tell, has no inbox: it would process the copy that the relay delivers a second time.',
   'no-cut-over':
     'No cut-over of the service is recorded: the relay would deliver again what the legacy publish has delivered to subscribers that had no inbox then.',
+  'missing-route':
+    'The handler stores an event whose type has no route in routes.ts: without the legacy publish nothing would deliver it.',
   'no-relay': 'The service has no relay: without the legacy publish nothing would deliver the event.',
   'relay-silent': 'The relay has published nothing yet.',
   'failed-rows':

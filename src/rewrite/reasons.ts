@@ -82,6 +82,7 @@ export const refusalReasons = {
   'helper-referenced':
     'A function on the way to the write is also passed around as a value, so its arguments are not known.',
   'helper-own-transaction': 'A function on the way to the write opens its own transaction.',
+  'write-outside-inbox': 'The subscriber asks the inbox already, but not all of its writes are behind it.',
   'helper-unresolved': 'A function on the way to the write could not be found in the project.',
   'transaction-shape': 'The transaction has a shape that the codemod can not join soundly.',
   'no-sound-place': 'There is no place behind the commit to which the publish could move.',

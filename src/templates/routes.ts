@@ -30,13 +30,25 @@ const addresses: Readonly<Record<string, RouteEntry['address']>> = {
 
 /** The whitelist of a `routes.ts`; null when the file has no `routes` object. */
 export function readRoutes(text: string): readonly RouteEntry[] | null {
+  return findRoutes(text)?.properties.flatMap(toEntry) ?? null;
+}
+
+/** Returns every message type that has an entry; null if a spread or a computed key may add others. */
+export function readRoutedTypes(text: string): readonly string[] | null {
+  const names = findRoutes(text)?.properties.map(({ name }) =>
+    name !== undefined && (ts.isIdentifier(name) || ts.isStringLiteralLike(name)) ? name.text : null,
+  );
+  return names?.every((name) => name !== null) ? names : null;
+}
+
+function findRoutes(text: string): ts.ObjectLiteralExpression | null {
   const source = ts.createSourceFile('routes.ts', text, ts.ScriptTarget.Latest, true, ts.ScriptKind.TS);
   for (const statement of source.statements) {
     if (!ts.isVariableStatement(statement)) continue;
     for (const declaration of statement.declarationList.declarations) {
       if (declaration.name.getText(source) !== 'routes') continue;
       const value = unwrap(declaration.initializer);
-      if (value !== undefined && ts.isObjectLiteralExpression(value)) return value.properties.flatMap(toEntry);
+      if (value !== undefined && ts.isObjectLiteralExpression(value)) return value;
     }
   }
   return null;

@@ -12,7 +12,7 @@ import type { Deliver } from '../paths/around.js';
  * How in-process buses bring events to their subscribers: by the name or class of the event. To be made when every function has
  * been run, as a subscriber may be a callback that some function hands over.
  */
-export function deliveryOf(machine: Machine): Deliver {
+export const deliveryOf = oncePerObject((machine: Machine): Deliver => {
   noteDecoratedServices(machine);
   const listenersFor = listenerFinder(listenersOf(machine));
   const run = oncePerObject((listener: Listener) => runListener(machine, listener));
@@ -28,7 +28,7 @@ export function deliveryOf(machine: Machine): Deliver {
       callOf(machine, effect, listener, run(listener)),
     );
   });
-}
+});
 
 function callOf(
   machine: Machine,

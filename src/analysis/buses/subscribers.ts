@@ -1,6 +1,9 @@
 import type { ArgumentPath } from '../../adapters/adapter.js';
 import type { Subscriber } from '../../core/finding.js';
+import { hasIgnoreComment } from '../../core/ignore-comment.js';
+import type { Workspace } from '../../workspace/workspace.js';
 import { hasKind, kindsIn, NO_KINDS } from '../effects/effects.js';
+import type { Deliver } from '../paths/around.js';
 import type { Emitter } from './emitters.js';
 import { classNamesIn } from './event-classes.js';
 import { evaluate } from '../run/evaluate.js';
@@ -13,6 +16,7 @@ import { runFunction } from '../run/run.js';
 import { instanceOf } from '../values/instances.js';
 import { givenTo, UNKNOWN, type FunctionValue, type Value } from '../values/values.js';
 import { noteDecoratedCompletions } from '../middlewares/completed-jobs.js';
+import { findUnguardedWrites } from './inbox-coverage.js';
 
 /** A function that a bus calls with a message. */
 export interface Listener {
@@ -53,11 +57,16 @@ export function listenersOf(machine: Machine): Listener[] {
   return [...decorated, ...callbacks];
 }
 
+interface Surroundings {
+  readonly deliver: Deliver;
+  readonly workspace: Pick<Workspace, 'read'>;
+}
+
 /** Those whom messages reach from outside of the process, in the order of the files: they need an inbox. */
-export function subscribersOf(machine: Machine): Subscriber[] {
+export function subscribersOf(machine: Machine, surroundings: Surroundings): Subscriber[] {
   return listenersOf(machine)
     .filter(({ bus }) => !machine.catalog.isInProcess(bus))
-    .map((listener) => toSubscriber(machine, listener))
+    .map((listener) => toSubscriber(machine, listener, surroundings))
     .sort((a, b) => (a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line));
 }
 
@@ -121,17 +130,22 @@ function fieldOf(value: Value | undefined, name: string): Value {
   return value?.kind === 'object' ? (value.fields.get(name) ?? UNKNOWN) : UNKNOWN;
 }
 
-function toSubscriber(machine: Machine, listener: Listener): Subscriber {
+function toSubscriber(machine: Machine, listener: Listener, { deliver, workspace }: Surroundings): Subscriber {
   const { value, fact, bus, destination, name } = listener;
   const summary = runListener(machine, listener);
   const kinds = summary === null ? NO_KINDS : kindsIn(summary.nodes);
+  const asksInbox = summary !== null && hasKind(kinds, 'guard');
+  const unguardedWrites = (asksInbox ? findUnguardedWrites(summary.nodes, deliver) : [])
+    .map(({ span: { file }, line }) => ({ file, line }))
+    .filter(({ file, line }) => !hasIgnoreComment(workspace.read(file), line, 'write-outside-inbox'));
   return {
     file: value.file,
     line: lineAt(machine, value.file, fact.start),
     bus,
     destination,
     name,
-    inbox: hasKind(kinds, 'guard'),
+    inbox: asksInbox && unguardedWrites.length === 0,
+    ...(unguardedWrites.length === 0 ? {} : { unguardedWrites }),
     writes: hasKind(kinds, 'write'),
     span: spanOf(value.file, fact),
   };

@@ -161,8 +161,15 @@ export interface StagedEffect extends At {
   readonly orm: string;
 }
 
-export type Effect =
-  WriteEffect | StagedEffect | PublishEffect | StoreEffect | DoubtEffect | (At & { readonly kind: 'guard' });
+/** A call of the generated `isFirstDelivery`. */
+export interface GuardEffect extends At {
+  readonly kind: 'guard';
+  readonly transaction: TransactionRef;
+  /** The code does not look at its answer. */
+  readonly isIgnored: boolean;
+}
+
+export type Effect = WriteEffect | StagedEffect | PublishEffect | StoreEffect | DoubtEffect | GuardEffect;
 
 /** What a run of a function does, in order, with the callees inlined. Shared between runs: never changed. */
 export type Node =

@@ -45,7 +45,11 @@ export function mayThrow(state: State, context: Context): State {
 }
 
 /** Whether a transaction is open that neither this path nor the function that makes its handle, which is not under way, has opened. */
-function isBegunElsewhere(transaction: Transaction, state: State, { begun, stack }: Context): boolean {
+function isBegunElsewhere(
+  transaction: Transaction,
+  state: Pick<State, 'ended'>,
+  { begun, stack }: Pick<Context, 'begun' | 'stack'>,
+): boolean {
   return (
     begun.has(transaction) &&
     !state.ended.has(transaction) &&
@@ -59,7 +63,11 @@ export function isWithinItself({ site }: Transaction, { stack }: Context): boole
 }
 
 /** The transaction that a write or store runs in. */
-export function transactionOf(ref: TransactionRef, state: State, context: Context): Transaction | null {
+export function transactionOf(
+  ref: TransactionRef,
+  state: Pick<State, 'open' | 'ended'>,
+  context: Pick<Context, 'ambient' | 'begun' | 'stack'>,
+): Transaction | null {
   if (context.ambient?.holdsOthers === true) return context.ambient.transaction;
   if (ref.kind === 'handle') return ref.transaction;
   if (ref.kind === 'runner' && (state.open.has(ref.transaction) || isBegunElsewhere(ref.transaction, state, context)))

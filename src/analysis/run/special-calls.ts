@@ -8,6 +8,7 @@ import { NO_TRANSACTION, UNKNOWN, type Value } from '../values/values.js';
 export function callSpecial(machine: Machine, frame: Frame, special: SpecialFunction, call: Call): Value {
   const at = { span: spanOf(frame.file, call.fact), line: call.fact.line, awaited: call.fact.awaited };
   const [first, second = UNKNOWN, third = UNKNOWN] = call.args;
+  const transaction = first?.kind === 'external' ? first.transaction : NO_TRANSACTION;
   const store = (event: Value, entry: Value): void => {
     const type = fieldOf(entry, 'type');
     frame.nodes.push({
@@ -15,14 +16,14 @@ export function callSpecial(machine: Machine, frame: Frame, special: SpecialFunc
       ...at,
       event: eventOf(event),
       type: type.kind === 'string' ? type.value : null,
-      transaction: first?.kind === 'external' ? first.transaction : NO_TRANSACTION,
+      transaction,
     });
   };
   switch (special.kind) {
     case 'event':
       return { kind: 'event', id: `${at.span.file}:${at.span.start}`, of: first ?? UNKNOWN };
     case 'guard':
-      frame.nodes.push({ kind: 'guard', ...at });
+      frame.nodes.push({ kind: 'guard', ...at, transaction, isIgnored: call.fact.discarded });
       return UNKNOWN;
     case 'store':
       store(second, third);

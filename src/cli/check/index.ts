@@ -8,6 +8,7 @@ import { modelProblems } from '../../history/models/check.js';
 import { outboxProblems } from '../../outboxes/check.js';
 import { outboxRules } from '../../outboxes/rules.js';
 import { codeRules } from '../../plan/code-rules.js';
+import { deliveryProblems } from '../../plan/delivery-problems.js';
 import { filesNotRead, notReadProblems } from '../../plan/not-read.js';
 import {
   compareWithBaseline,
@@ -91,6 +92,7 @@ async function checkCode(context: CommandContext, options: CheckOptions): Promis
       problems: [
         ...compareWithBaseline(handlers, parseBaseline(baseline), filesNotRead(result)),
         ...newFaults(faults, parseAcceptedFaults(baseline)),
+        ...deliveryProblems(facts),
         ...notRead,
       ],
       checked,

@@ -6,7 +6,9 @@ import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import type { Subscriber } from '../../core/finding.js';
 import { shellWord } from '../../core/invocation.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
+import type { ScanResult } from '../../core/report.js';
 import { toolProject } from '../../migrations/choose.js';
+import { distinctRoutes, findMissingRoutes } from '../../plan/missing-routes.js';
 import { findUnconfirmedRoutes } from '../../plan/unconfirmed-routes.js';
 import { formatNewChanges } from '../../rewrite/source/format.js';
 import { isSameCode } from '../../rewrite/source/same-code.js';
@@ -35,7 +37,8 @@ export async function runRelay(options: RelayOptions): Promise<ExitCode> {
   if (isConnector) return runConnector(context, options, await deliveryOf(context, service));
   const routes = routesOf(context, service);
   // Who names a transport can have the types of its routes first, and write them down then.
-  const reasons = (await gate(context, routes)).filter(
+  const { result } = analyse(context.workspace, context.config);
+  const reasons = (await gate(context, routes, result)).filter(
     ({ code }) => code !== 'no-routes' || options.transport === undefined,
   );
   const { module, transport, leader } = options;
@@ -47,14 +50,23 @@ export async function runRelay(options: RelayOptions): Promise<ExitCode> {
     outcome,
     service,
     passed: options.force ? reasons : [],
-    warnings: findUnconfirmedRoutes(context.workspace, service).map(({ message }) => ({
-      code: 'unconfirmed-transport',
-      message,
-    })),
+    warnings: findWarnings(context, service, result),
     steps: generated?.steps ?? [],
     hasModule: (generated?.generated.module ?? null) !== null,
   });
   return outcome.outcome === 'refused' ? exitCode.findings : exitCode.ok;
+}
+
+function findWarnings(
+  { workspace, config }: CommandContext,
+  service: ServiceConfig,
+  { stored = [] }: ScanResult,
+): readonly Reason[] {
+  const missing = findMissingRoutes(workspace, service, { stored, services: resolveServices(workspace, config) });
+  return [
+    ...distinctRoutes(missing).map(({ message }) => ({ code: 'missing-route', message })),
+    ...findUnconfirmedRoutes(workspace, service).map(({ message }) => ({ code: 'unconfirmed-transport', message })),
+  ];
 }
 
 /** A connector needs nothing of the service but its table. */
@@ -113,11 +125,14 @@ function routesOf({ workspace }: CommandContext, service: ServiceConfig): readon
 
 async function deliveryOf(context: CommandContext, service: ServiceConfig): Promise<Delivery> {
   const routes = routesOf(context, service);
-  return { service, routes, open: await gate(context, routes) };
+  return { service, routes, open: await gate(context, routes, analyse(context.workspace, context.config).result) };
 }
 
-async function gate(context: CommandContext, routes: readonly RouteEntry[]): Promise<readonly Reason[]> {
-  const { result } = analyse(context.workspace, context.config);
+async function gate(
+  context: CommandContext,
+  routes: readonly RouteEntry[],
+  result: ScanResult,
+): Promise<readonly Reason[]> {
   return relayGate(routes, [...result.subscribers, ...(await subscribersBeside(context))]);
 }
 

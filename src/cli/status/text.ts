@@ -1,3 +1,4 @@
+import { distinctRoutes } from '../../plan/missing-routes.js';
 import type { Figures } from '../../schema/operations/figures.js';
 import { cutOverOf, type ProjectFacts, type ServiceFacts } from '../../plan/facts.js';
 import { nextGates } from '../../plan/gates.js';
@@ -44,7 +45,9 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
               : `${String(cutOver.details['instant'] ?? cutOver.recordedAt)}, by ${printable(cutOver.by)}`,
           ),
         ]),
-    ...service.unconfirmedRoutes.map(({ message }) => line('warning', printable(message))),
+    ...[...distinctRoutes(service.missingRoutes), ...service.unconfirmedRoutes].map(({ message }) =>
+      line('warning', printable(message)),
+    ),
     ...(service.subscribers.length === 0
       ? []
       : [
@@ -109,13 +112,16 @@ export function toJsonStatus(progress: Progress): object {
   return {
     schemaVersion: 1,
     tool: { name: 'outboxify', version: version() },
-    services: facts.services.map(({ config, outbox, inbox, hasRelay, unconfirmedRoutes }) => ({
+    services: facts.services.map(({ config, outbox, inbox, hasRelay, unconfirmedRoutes, missingRoutes }) => ({
       name: config.name,
       root: config.root,
       outbox,
       inbox,
       relay: hasRelay,
       ...(unconfirmedRoutes.length === 0 ? {} : { unconfirmedRoutes }),
+      ...(missingRoutes.length === 0
+        ? {}
+        : { missingRoutes: distinctRoutes(missingRoutes).map(({ type, file, line }) => ({ type, file, line })) }),
       cutOver: cutOverOf(facts, config.name)?.details['instant'] ?? null,
       figures: facts.figures.get(config.name) ?? null,
     })),

@@ -54,7 +54,7 @@ function place(code: SubscriberCode, delivery: Delivery, context: CodemodContext
       : '';
     refuse(
       'helper-own-transaction',
-      `'${short(opener.node)}' (${code.file}:${lineOf(opener.node)}) opens a transaction of its own, which the subscriber's inbox record would not be part of${isAnnounced}. Ask the inbox in that transaction, by hand: hand '${delivery.message}' down to '${helper}', await 'isFirstDelivery' as the first statement of the transaction, with the consumer '${code.consumer}', and store and publish nothing for a duplicate.`,
+      `'${short(opener.node)}' (${code.file}:${lineOf(opener.node)}) opens a transaction of its own, which the subscriber's inbox record would not be part of${isAnnounced}. Ask the inbox in that transaction, by hand: hand '${delivery.message}' down to '${helper}', await 'isFirstDelivery' as the first statement of the transaction, with the consumer '${code.consumer}', and store and publish nothing for a duplicate. Move the subscriber's other writes behind it as well, into that transaction: every duplicate would repeat them.`,
     );
   }
   if (member === 'transaction' && openers.length === 1) joinCallbackTransaction(code, delivery, opener.node);

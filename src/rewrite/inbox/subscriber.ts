@@ -45,6 +45,12 @@ export function readSubscriber(subscriber: Subscriber, context: CodemodContext):
   const { file, name, line } = subscriber;
   const at = `${file}:${line}`;
   if (subscriber.inbox) refuse('already-there', `'${name}' (${at}) goes through the inbox already.`);
+  const [unguarded] = subscriber.unguardedWrites ?? [];
+  if (unguarded !== undefined)
+    refuse(
+      'write-outside-inbox',
+      `'${name}' (${at}) asks the inbox, but its write at ${unguarded.file}:${unguarded.line} is not behind the answer in the same transaction. Move it there by hand.`,
+    );
   if (!subscriber.writes)
     refuse(
       'no-write',

@@ -1,0 +1,38 @@
+import { missingRoute, writeOutsideInbox } from './code-rules.js';
+import type { ProjectFacts } from './facts.js';
+import { distinctRoutes } from './missing-routes.js';
+import type { KeyedProblem } from './ratchet.js';
+
+/** Returns the faults in migrated code that lose an event or repeat its effect. No baseline accepts them. */
+export function deliveryProblems({ services, subscribers }: ProjectFacts): readonly KeyedProblem[] {
+  const routes = services.flatMap(({ config, missingRoutes }) =>
+    distinctRoutes(missingRoutes).map(({ type, file, line, message, isUnresolved }): KeyedProblem => ({
+      rule: missingRoute.id,
+      severity: isUnresolved ? 'warning' : missingRoute.severity,
+      subject: 'code',
+      object: file,
+      file,
+      line,
+      key: `${file}#${type}`,
+      handler: type,
+      message,
+      fix: `Add the route of '${type}' to ${config.outbox}/routes.ts.`,
+    })),
+  );
+  const writes = subscribers.flatMap(({ name, unguardedWrites = [] }) =>
+    unguardedWrites.map(({ file, line }, index): KeyedProblem => ({
+      rule: writeOutsideInbox.id,
+      severity: writeOutsideInbox.severity,
+      subject: 'code',
+      object: file,
+      file,
+      line,
+      key: `${file}#${name}#${index}`,
+      handler: name,
+      message: `'${name}' asks the inbox, but this write is not behind the answer in the same transaction: a duplicate repeats it, or a crash loses it.`,
+      fix: writeOutsideInbox.solution,
+    })),
+  );
+  // A function that subscribes to several events is listed once for each.
+  return [...routes, ...new Map(writes.map((problem) => [problem.key, problem])).values()];
+}
