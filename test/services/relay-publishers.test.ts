@@ -10,7 +10,12 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { integrationEvent } from '../../templates/outbox/integration-event.js';
 import { AmqpPublisher } from '../../templates/outbox/relay/amqp-publisher.js';
 import { NestPublisher } from '../../templates/outbox/relay/nest-publisher.js';
-import { BrokerFault, type OutboxMessage, type Publisher } from '../../templates/outbox/relay/publisher.js';
+import {
+  BrokerFault,
+  DestinationFull,
+  type OutboxMessage,
+  type Publisher,
+} from '../../templates/outbox/relay/publisher.js';
 import type { Route } from '../../templates/outbox/routes.js';
 import { service } from './service.js';
 
@@ -263,7 +268,7 @@ describe.skipIf(!rabbitmq.available)('on RabbitMQ', () => {
       const options = { urls: [rabbitmq.url], queue: 'nest-full', queueOptions };
       const { publisher, close } = await nestPublisher(Transport.RMQ, options);
       await publish(publisher, route, messageOf({}));
-      await expect(publish(publisher, route, messageOf({}))).rejects.toBeInstanceOf(BrokerFault);
+      await expect(publish(publisher, route, messageOf({}))).rejects.toBeInstanceOf(DestinationFull);
       await close();
     });
 

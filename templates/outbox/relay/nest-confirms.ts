@@ -1,6 +1,6 @@
 import { ClientKafka, ClientMqtt, ClientRMQ, type ClientProxy } from '@nestjs/microservices';
 import { intercept, MessageRejected, type ConfirmedCall } from './nest-delivery.js';
-import { BrokerFault, reasonOf } from './publisher.js';
+import { BrokerFault, DestinationFull, reasonOf } from './publisher.js';
 
 /** The parts of the drivers that are used here. Their own types are not imported, because a service may not have them installed. */
 interface ChannelWrapper {
@@ -49,7 +49,7 @@ function prepareChannel(wrapper: object): Promise<void> {
     try {
       await call(...args.slice(0, optionsAt), options);
     } catch (error) {
-      throw /nacked/.test(reasonOf(error)) ? new BrokerFault('RabbitMQ did not accept the message: a queue is full or unavailable') : error;
+      throw /nacked/.test(reasonOf(error)) ? new DestinationFull('RabbitMQ did not accept the message: a queue is full or unavailable') : error;
     } finally {
       attempts.delete(attempt);
       if (attempts.size === 0) inFlight.delete(id);

@@ -4,7 +4,7 @@ import type { Route } from '../routes.js';
 import { jsonLog } from './log.js';
 import { enableConfirms } from './nest-confirms.js';
 import { deliver, MessageRejected } from './nest-delivery.js';
-import { BrokerFault, reasonOf, within, type OutboxMessage, type Publisher } from './publisher.js';
+import { BrokerFault, DestinationFull, reasonOf, within, type OutboxMessage, type Publisher } from './publisher.js';
 
 type NestRoute = Extract<Route, { transport: 'nest' }>;
 
@@ -45,7 +45,7 @@ export class NestPublisher implements Publisher {
     try {
       await this.emit(client, route, message);
     } catch (error) {
-      if (error instanceof MessageRejected) throw error;
+      if (error instanceof MessageRejected || error instanceof DestinationFull) throw error;
       if (isConnectionError(error)) throw new BrokerFault(reasonOf(error));
       await this.connect(client); // refuses when the connection was lost meanwhile, whatever the error says
       throw error;
