@@ -93,7 +93,12 @@ export function runEntries(machine: Machine, groups: FindingGroups): EntryWalk[]
   const walked: EntryWalk[] = [];
   let areHooksReached = false;
   /** Walks an entry; gives whether it was cut short. What it loses behind its largest calls is told all the same. */
-  const walkEntry = (ref: FunctionRef, entry: Entry, nodes: readonly Node[], isShared = false): boolean => {
+  const walkEntry = (
+    ref: FunctionRef,
+    entry: Entry,
+    nodes: readonly Node[],
+    { isCut = false, isShared = false },
+  ): boolean => {
     const {
       pairs: all,
       writes,
@@ -107,14 +112,15 @@ export function runEntries(machine: Machine, groups: FindingGroups): EntryWalk[]
       entry,
       walk: { ...rest, paired },
       atStart: new Set([...rest.paired].filter((publish) => !paired.has(publish))),
+      isCut: isCut || rest.isCut,
     };
     groups.add(walkedEntry, pairs);
     if (isShared) return true;
     walked.push(walkedEntry);
-    return rest.isCut && walkEntry(ref, entry, nodes, true);
+    return rest.isCut && walkEntry(ref, entry, nodes, { isShared: true });
   };
   for (const { ref, nodes, isCut } of modules) {
-    const isShort = guarded(machine, ref, () => walkEntry(ref, 'unknown', nodes), true);
+    const isShort = guarded(machine, ref, () => walkEntry(ref, 'unknown', nodes, { isCut }), true);
     note(ref.file, nodes, isCut || isShort);
   }
   const follow = (candidate: Candidate): boolean => {
@@ -131,6 +137,7 @@ export function runEntries(machine: Machine, groups: FindingGroups): EntryWalk[]
             fact,
             flushedBehind(machine, withHookedWrite(machine, { file, fact, nodes: summary.nodes }, seenWrites)),
           ),
+          { isCut: candidate.isCut },
         ),
       null,
     );

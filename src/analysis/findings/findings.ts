@@ -30,6 +30,8 @@ export interface EntryWalk {
   readonly walk: Omit<Walk, 'pairs' | 'writes'>;
   /** Publishes that only the start of the service joins with a write. */
   readonly atStart: ReadonlySet<Occurrence<PublishEffect>>;
+  /** The interpreter or the walk ran out of steps, so effects may be missing. */
+  readonly isCut?: boolean;
 }
 
 /** What several entries, or several classes, do with one publish of one handler. */

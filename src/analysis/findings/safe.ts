@@ -26,6 +26,7 @@ export interface Undecided {
   readonly cause:
     | { readonly kind: 'doubt'; readonly doubt: DoubtEffect }
     | { readonly kind: 'unseen-caller'; readonly callee: string; readonly gap: Gap }
+    | { readonly kind: 'cut-short'; readonly entry: string }
     | { readonly kind: 'across-rounds' | 'distant-write' };
 }
 
@@ -100,6 +101,8 @@ function doubtfulPlaces(
       const gap = findUnseenCaller(callee);
       if (gap !== undefined) add(publish, { kind: 'unseen-caller', callee: callee.name, gap });
     }
+  for (const { walk, ref } of entries.filter(({ isCut }) => isCut === true))
+    for (const publish of walk.publishes) add(publish, { kind: 'cut-short', entry: ref.name });
   return places;
 }
 

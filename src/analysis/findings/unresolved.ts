@@ -90,6 +90,11 @@ function atPublish({ publish, place, cause }: Undecided): Unresolved {
       const { callee, gap } = cause;
       return toUnresolved({ ...at, gap }, `'${callee}' may have a caller that writes: ${gap.reason}. ${gap.fix}`);
     }
+    case 'cut-short':
+      return toUnresolved(
+        at,
+        `'${cause.entry}' reaches more code than is followed. If the rest writes to the database, this is a dual write.`,
+      );
     case 'across-rounds':
       return toUnresolved(at, ACROSS_ROUNDS);
     case 'distant-write':

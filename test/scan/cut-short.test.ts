@@ -1,0 +1,28 @@
+import { expect, it } from 'vitest';
+import { analyse } from '../../src/analysis/analyse.js';
+import { defaultConfig } from '../../src/workspace/config.js';
+import { memoryWorkspace } from '../../src/workspace/workspace.js';
+
+it('does not call a publish safe whose handler is too large to follow to its write', () => {
+  const steps = Array.from(
+    { length: 300 },
+    (_, step) => `function step${step}(db, n) { ${'note(db, n); '.repeat(300)}}`,
+  );
+  const source = `import type { Channel } from 'amqplib';
+import type { Pool } from 'pg';
+export async function close(db: Pool, channel: Channel) {
+  channel.publish('books', 'year.closed', Buffer.from('1'));
+  ${steps.map((_, step) => `step${step}(db, ${step});`).join(' ')}
+  await book(db);
+}
+async function book(db) { await db.query('UPDATE years SET closed = true'); }
+function note(db, n) { return n; }
+${steps.join('\n')}
+`;
+  const manifest = JSON.stringify({ dependencies: { amqplib: '*', pg: '*' } });
+  const { result } = analyse(memoryWorkspace({ 'package.json': manifest, 'src/close.ts': source }), defaultConfig);
+  expect(result.safe).toEqual([]);
+  expect(result.unresolved).toContainEqual(
+    expect.objectContaining({ line: 4, hint: expect.stringContaining("'close'") }),
+  );
+});
