@@ -25,7 +25,7 @@ export const historyRules: readonly Pick<SchemaRule, 'id'>[] = [
 ];
 
 /** Names that a migration may know a table by: more come to light as the others are played. */
-const ROUNDS = 5;
+export const ROUNDS = 5;
 
 /**
  * Plays the migrations of a project, as text, and checks the tables that they add up to, for each of its databases. A problem is told at
@@ -45,20 +45,35 @@ export function historyProblems(
 }
 
 /** Plays the migrations of one database; more than once, where they know a table by names that come to light on the way. */
-export function playHistory(workspace: Workspace, { files, dialect }: History, tables: TablesConfig): Outcome {
+export function playHistory(workspace: Workspace, history: History, tables: TablesConfig): Outcome {
+  const { files, dialect } = history;
+  const readMigrations = migrationReader(workspace, history);
+  const names = new Set([tables.outbox, tables.inbox]);
+  const made = madeElsewhere(files, tables, dialect);
+  for (let round = 1; ; round += 1) {
+    const outcome = follow([...made, ...readMigrations(names)], tables, dialect);
+    const known = names.size;
+    for (const name of outcome.names) names.add(name);
+    if (names.size === known || round === ROUNDS) return outcome;
+  }
+}
+
+/** Returns a function that lists, in order, the migrations that mention one of the names. Each file is parsed once. */
+export function migrationReader(
+  workspace: Workspace,
+  { files, dialect }: History,
+): (names: ReadonlySet<string>) => readonly Migration[] {
   const read = new Map<MigrationFile, Migration>();
   // Files that a migration reads run where it does, and not by themselves.
   const run = new Set<string>();
   const ordered = inOrder(files, workspace).map((each) => ({ ...each, whole: broughtAlong(workspace, each) }));
-  const names = new Set([tables.outbox, tables.inbox]);
-  const made = madeElsewhere(ordered, tables, dialect);
-  for (let round = 1; ; round += 1) {
+  return (names) => {
     // An index is dropped by its name alone, and a table may have had another one.
     const named = new RegExp(
       String.raw`(?<![a-z\d])(?:${[...names].map((name) => name.replace(/[^\w]/g, '\\$&')).join('|')})(?![a-z\d])|\bdrop_?\s*schema`,
       'i',
     );
-    const migrations = ordered
+    return ordered
       .filter(
         (each) =>
           named.test(each.text) ||
@@ -66,11 +81,7 @@ export function playHistory(workspace: Workspace, { files, dialect }: History, t
       )
       .map((each) => read.get(each) ?? remember(read, each, readMigration(workspace, each, { dialect, run })))
       .filter(({ file }) => !run.has(file));
-    const outcome = follow([...made, ...migrations], tables, dialect);
-    const known = names.size;
-    for (const name of outcome.names) names.add(name);
-    if (names.size === known || round === ROUNDS) return outcome;
-  }
+  };
 }
 
 /** What a helper must have to be of interest: entities and handlers name the tables as well. */

@@ -5,6 +5,7 @@ import type { Problem } from '../core/problem.js';
 import { findManifests } from '../workspace/manifests.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { outboxModel, type OutboxModel } from './model.js';
+import { toOutboxQueries, type OutboxQuery } from './queries.js';
 import { outboxRules } from './rules.js';
 import { outboxesSeen } from './seen.js';
 
@@ -40,6 +41,15 @@ export function findOutboxes(
 ): readonly OutboxSeen[] {
   const model = modelOf(analysis, workspace);
   return model === null ? [] : outboxesSeen(model);
+}
+
+/** Returns what the relay of each hand-written outbox asks of its table. */
+export function findOutboxQueries(
+  analysis: Pick<Analysis, 'facts' | 'calls' | 'result'>,
+  workspace: Workspace,
+): readonly OutboxQuery[] {
+  const model = modelOf(analysis, workspace);
+  return model === null ? [] : toOutboxQueries(model);
 }
 
 function modelOf(analysis: Pick<Analysis, 'facts' | 'calls' | 'result'>, workspace: Workspace): OutboxModel | null {

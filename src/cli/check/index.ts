@@ -4,8 +4,10 @@ import { findOtherLanguages, listNotRead } from '../../core/not-read.js';
 import type { Problem } from '../../core/problem.js';
 import { nameChange } from '../../history/branch.js';
 import { historyProblems, historyRules } from '../../history/check.js';
+import { lostIndexProblems } from '../../history/hand-made.js';
 import { modelProblems } from '../../history/models/check.js';
-import { outboxProblems } from '../../outboxes/check.js';
+import { findOutboxQueries, outboxProblems } from '../../outboxes/check.js';
+import type { OutboxQuery } from '../../outboxes/queries.js';
 import { outboxRules } from '../../outboxes/rules.js';
 import { codeRules } from '../../plan/code-rules.js';
 import { deliveryProblems } from '../../plan/delivery-problems.js';
@@ -35,6 +37,8 @@ export interface Part {
   readonly problems: readonly (Problem & Partial<KeyedProblem>)[];
   readonly checked: readonly string[];
   readonly notRead?: readonly string[];
+  /** The hand-written outboxes that the code uses. */
+  readonly outboxes?: readonly OutboxQuery[];
 }
 
 /** `outboxify check`: the ratchet over the code, and with `--db` the tables. With `--db` it needs no project. */
@@ -64,7 +68,7 @@ export async function runCheck(options: CheckOptions): Promise<ExitCode> {
   if (hasProject || (options.db === undefined && !hasOnlyTables) || options.updateBaseline === true)
     parts.push(await checkCode(context, options));
   if (options.db !== undefined) parts.push(await checkTables(context, { ...options, db: options.db }));
-  else if (hasProject || hasOnlyTables) parts.push(await checkHistory(context, options.base));
+  else if (hasProject || hasOnlyTables) parts.push(await checkHistory(context, options.base, parts[0]?.outboxes ?? []));
   const problems = parts.flatMap((part) => part.problems);
   const checked = [...new Set(parts.flatMap((part) => part.checked))];
   const notRead = parts[0]?.notRead ?? listNotRead({ otherLanguages: findOtherLanguages(context.workspace.files()) });
@@ -97,6 +101,7 @@ async function checkCode(context: CommandContext, options: CheckOptions): Promis
       ],
       checked,
       notRead: listNotRead(result),
+      outboxes: findOutboxQueries(analysis, context.workspace),
     };
   }
   const broken = notRead.find(({ severity }) => severity === 'error');
@@ -138,13 +143,19 @@ async function readBaseline({ cwd, workspace }: CommandContext, base: string | u
 }
 
 /** Without a database, what the migrations add up to, and what the ORM would make of them. */
-async function checkHistory({ cwd, workspace, config }: CommandContext, base: string | undefined): Promise<Part> {
+async function checkHistory(
+  { cwd, workspace, config }: CommandContext,
+  base: string | undefined,
+  outboxes: readonly OutboxQuery[],
+): Promise<Part> {
   const services = resolveServices(workspace, config);
   const played = historyProblems(workspace, config.tables, services);
-  const problems = [...modelProblems(workspace, config.tables), ...(played ?? [])];
+  const lost = lostIndexProblems(workspace, outboxes, { tables: config.tables, services });
+  const problems = [...modelProblems(workspace, config.tables), ...(played ?? []), ...lost];
   const find = (files: Workspace): readonly Problem[] => [
     ...modelProblems(files, config.tables),
     ...(historyProblems(files, config.tables, services) ?? []),
+    ...lostIndexProblems(files, outboxes, { tables: config.tables, services }),
   ];
   const named =
     base === undefined || problems.length === 0
@@ -153,6 +164,6 @@ async function checkHistory({ cwd, workspace, config }: CommandContext, base: st
   // Two services may have the same fault in tables of the same name.
   return {
     problems: named.map((problem) => ({ ...problem, key: problem.file })),
-    checked: played === null ? [] : historyRules.map(({ id }) => id),
+    checked: played === null ? lost.map(({ rule }) => rule) : historyRules.map(({ id }) => id),
   };
 }
