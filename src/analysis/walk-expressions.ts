@@ -57,6 +57,11 @@ function stepParts(step: Step): { expressions: readonly (Expression | null)[]; s
   }
 }
 
+/** Returns the expressions of a step, without those of the steps below it. */
+export function ownExpressions(step: Step): readonly Expression[] {
+  return stepParts(step).expressions.filter((expression) => expression !== null);
+}
+
 /** The steps directly below a step. */
 export function stepsBelow(step: Step): readonly Step[] {
   return stepParts(step).steps;

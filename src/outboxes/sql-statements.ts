@@ -141,6 +141,7 @@ function readPiece(piece: string, written: ReadonlySet<string | null>): readonly
           : endsOpen
             ? null
             : false,
+      isPartOfWrite: written.has(table),
       set: verb === 'insert' ? inserted(piece, columns) : verb === 'update' ? setIn(piece) : new Map(),
       isIdempotent:
         /\bon\s+conflict\b|\bon\s+duplicate\b|\binsert\s+(?:or\s+)?ignore\b|\bor\s+(?:ignore|replace)\b|\bwhere\s+not\s+exists\b/i.test(

@@ -29,6 +29,8 @@ export interface Statement {
   readonly isLimited: boolean | null;
   /** Whether two that run at once get different rows: it skips what is locked, or takes the rows as it reads them. Null: not told. */
   readonly isClaim: boolean | null;
+  /** The same SQL text also updates or deletes the rows that it reads. */
+  readonly isPartOfWrite?: boolean;
   /** Columns that it writes, and what, where that is a literal. */
   readonly set: ReadonlyMap<string, string | null>;
   /** What becomes the payload of the row. */

@@ -4,6 +4,7 @@ import { visitSteps } from '../analysis/walk-expressions.js';
 import type { ResolvedCall } from '../core/finding.js';
 import type { Span } from '../core/place.js';
 import type { Statement } from './statement.js';
+import { getSyntaxTree, type SyntaxTree } from './syntax-tree.js';
 
 /** A function or method with the closures in it. */
 export interface Unit {
@@ -111,6 +112,13 @@ export class Units {
     return (this.facts.get(file)?.functions ?? []).flatMap(({ start, end, body }) =>
       start >= fact.start && end <= fact.end ? [body] : [],
     );
+  }
+
+  /** Returns the syntax tree of the file that contains the function. */
+  treeOf({ file }: Unit): SyntaxTree {
+    const facts = this.facts.get(file);
+    if (facts === undefined) throw new Error(`No facts for '${file}'.`);
+    return getSyntaxTree(facts);
   }
 
   /** Names of the parameters of a function. */
