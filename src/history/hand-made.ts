@@ -94,32 +94,53 @@ function replay(migrations: readonly Migration[], dialect: Dialect, query: Outbo
 }
 
 function findBestIndex(table: ModelTable, query: OutboxQuery): { index: ModelIndex; rank: number } | undefined {
-  const columns = table.columns.map(({ name }) => snake(name));
-  const named = query.filter.filter((column) => columns.includes(column));
+  const columns = table.columns.map(({ name }) => name);
+  const named = columns.filter((column) => query.filter.map(fold).includes(fold(column)));
   // An ORM may map the property in the relay's query to a column of another name.
-  const filter = named.length > 0 || query.isUnfiltered ? named : columns.filter(isState);
+  const filter = (named.length > 0 || query.isUnfiltered ? named : columns.filter(isStateColumn)).map(fold);
   const rankOf = ({ keys, predicate, isValid, isVisible, isPrimary }: ModelIndex): number => {
-    const first = snake(keys[0]?.column ?? '');
+    const first = fold(keys[0]?.column ?? '');
     if (!isValid || !isVisible || (predicate !== null && excludesPending(predicate))) return RANK.none;
-    if ([first, ...(predicate?.match(/\w+/g) ?? []).map(snake)].some((column) => filter.includes(column)))
+    if ([first, ...(predicate?.match(/\w+/g) ?? []).map(fold)].some((column) => filter.includes(column)))
       return RANK.pending;
-    return first === query.order && (!isPrimary || filter.length === 0) ? RANK.order : RANK.none;
+    return query.order !== null && first === fold(query.order) && (!isPrimary || filter.length === 0)
+      ? RANK.order
+      : RANK.none;
   };
   return table.indexes.map((index) => ({ index, rank: rankOf(index) })).sort((a, b) => b.rank - a.rank)[0];
+}
+
+/** The history keeps column names in lower case, so `sentAt` and `sent_at` are compared as `sentat`. */
+function fold(column: string): string {
+  return column.toLowerCase().replaceAll('_', '');
+}
+
+function isStateColumn(column: string): boolean {
+  return (
+    isState(snake(column)) ||
+    isState(
+      fold(column)
+        .replace(/^is/, 'is_')
+        .replace(/(?:at|on|date|time)$/, '_$&'),
+    )
+  );
 }
 
 /** Returns whether a partial index holds only finished rows, as one for the clean-up does. */
 function excludesPending(predicate: string): boolean {
   const finished = /(\w+)["`)\s]*(?:is\s+not\s+null|=\s*(?:true|'(?:sent|published|processed|done|failed|dead)'))/gi;
-  return !/\bor\b/i.test(predicate) && [...predicate.matchAll(finished)].some(([, name = '']) => isState(snake(name)));
+  return !/\bor\b/i.test(predicate) && [...predicate.matchAll(finished)].some(([, name = '']) => isStateColumn(name));
 }
 
 function toProblem(table: ModelTable, { file, line, index }: Loss, dialect: Dialect): Problem {
   const mark = dialect === 'mysql' || dialect === 'mariadb' ? '`' : '"';
   const quote = (name: string): string => `${mark}${name}${mark}`;
-  const keys = index.keys.map(({ column, text }) => (column === null ? text : quote(column))).join(', ');
+  const isColumn = (word: string): boolean => table.columns.some(({ name }) => fold(name) === fold(word));
+  const quoteColumns = (sql: string): string =>
+    sql.replace(/'[^']*'|"[^"]*"|`[^`]*`|\w+/g, (word) => (isColumn(word) ? quote(word) : word));
+  const keys = index.keys.map(({ text }) => quoteColumns(text)).join(', ');
   const target = [table.name.schema, table.name.name].flatMap((name) => (name === null ? [] : quote(name))).join('.');
-  const predicate = index.predicate === null ? '' : ` WHERE ${index.predicate}`;
+  const predicate = index.predicate === null ? '' : ` WHERE ${quoteColumns(index.predicate)}`;
   return {
     rule: outboxIndex.id,
     severity: outboxIndex.severity,

@@ -55,6 +55,15 @@ test('passes when a later migration restores the index, or there never was one',
   expect(check({ '1.sql': TABLE })).toEqual([]);
 });
 
+test('matches quoted camelCase columns, and quotes them in the fix', () => {
+  const table =
+    'CREATE TABLE "ParcelOutboxEvents" (id uuid, topic text, payload jsonb, "sentAt" date, "queuedAt" date);';
+  const index = 'CREATE INDEX "Due" ON "ParcelOutboxEvents" ("queuedAt") WHERE "sentAt" IS NULL;';
+  expect(check({ '1.sql': table + index, '2.sql': 'DROP INDEX "public"."Due";' })).toEqual([
+    `migrations/2.sql:1 ${index}`,
+  ]);
+});
+
 test('reads schema builders', () => {
   const drop = `exports.up = (knex) => knex.schema.alterTable('parcel_outbox_events', (t) => t.dropIndex([], 'due'));`;
   expect(check({ '1.sql': INDEXED, '2_tidy.js': drop })).toEqual([`migrations/2_tidy.js:1 ${FIX}`]);
