@@ -1,6 +1,6 @@
 import type { OtherLanguage, ScanResult } from './report.js';
 
-/** Languages in which services are written, by file extension. */
+/** Languages that can hold a handler, by file extension. */
 const languages: Readonly<Record<string, string>> = {
   php: 'PHP',
   py: 'Python',
@@ -12,6 +12,9 @@ const languages: Readonly<Record<string, string>> = {
   cs: 'C#',
   rs: 'Rust',
   ex: 'Elixir',
+  vue: 'Vue',
+  svelte: 'Svelte',
+  astro: 'Astro',
 };
 
 export function findOtherLanguages(files: readonly string[]): readonly OtherLanguage[] {

@@ -9,7 +9,9 @@ export function composedDatabase(workspace: Workspace, root: string): 'mysql' | 
       files
         .filter((file) => isInFolder(file, folder))
         .flatMap((file) => [
-          ...(workspace.read(file) ?? '').matchAll(/^[^#\n]*\bimage\s*:\s*['"]?(?:[\w.-]+\/)*(mariadb|mysql)\b/gm),
+          ...(workspace.read(file) ?? '').matchAll(
+            /^[^#\n]*\bimage\s*:\s*['"]?(?:\$\{\w+:?-)?(?:[\w.-]+\/)*(mariadb|mysql)\b/gm,
+          ),
         ])
         .map(([, name]) => name),
     );

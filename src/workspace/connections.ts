@@ -81,15 +81,27 @@ export function findWritten(
   root: string,
   connections: readonly Connection[],
 ): readonly Connection[] {
-  const handles = new Set(
-    filesIn(workspace, root)
-      .filter((file) => /\.[cm]?[jt]s$/.test(file) && !isOfTests(file))
-      .flatMap((file) => {
-        const text = workspace.read(file) ?? '';
-        return [...text.matchAll(writeCall)].map(([, receiver = '']) => handleOf(receiver, text));
-      }),
-  );
-  return connections.filter((connection) => connection.handles.some((handle) => handles.has(handle)));
+  const writes = filesIn(workspace, root)
+    .filter((file) => /\.[cm]?[jt]s$/.test(file) && !isOfTests(file))
+    .flatMap((file) => {
+      const text = workspace.read(file) ?? '';
+      return [...text.matchAll(writeCall)].map(([, receiver = '']) => {
+        const handle = handleOf(receiver, text);
+        const from = new RegExp(String.raw`\b${handle}\b[^;'"]*\bfrom\s*['"]([^'"]+)`).exec(text)?.[1];
+        return { handle, stem: stemOf(from ?? file) };
+      });
+    });
+  const written = writes.flatMap(({ handle, stem }) => {
+    const named = connections.filter(({ handles }) => handles.includes(handle));
+    // Data sources in different files can have the same name.
+    const imported = named.filter(({ file }) => stemOf(file) === stem);
+    return imported.length > 0 ? imported : named;
+  });
+  return connections.filter((connection) => written.includes(connection));
+}
+
+function stemOf(path: string): string {
+  return path.replace(/^.*\/|\.[cm]?[jt]s$/g, '');
 }
 
 /** Follows a receiver to the data source that it is injected from or taken from. */

@@ -218,7 +218,10 @@ export function findGuesses(workspace: Workspace): readonly Guess[] {
     const orm = ormOf(dependencies);
     const reasons = {
       database: detectDatabase(workspace, { root, orm }, dependencies).guess,
-      migrations: orm === 'typeorm' ? detectMigrationDirectory(workspace, root).guess : undefined,
+      migrations:
+        orm === 'typeorm'
+          ? (detectMigrationDirectory(workspace, root).guess ?? detectConnection(workspace, root).guess)
+          : undefined,
     };
     return (['database', 'migrations'] as const).flatMap((field) => {
       const reason = reasons[field];

@@ -53,6 +53,10 @@ function areAlike(connections: readonly Connection[]): boolean {
 }
 
 const drivers: Readonly<Record<string, Database>> = {
+  // MikroORM's own come first: it brings the low-level driver with them.
+  '@mikro-orm/postgresql': 'postgresql',
+  '@mikro-orm/mysql': 'mysql',
+  '@mikro-orm/mariadb': 'mariadb',
   pg: 'postgresql',
   mysql2: 'mysql',
   mysql: 'mysql',

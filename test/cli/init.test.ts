@@ -42,10 +42,20 @@ describe('a service with two data sources', () => {
     const both = { ...project, 'src/fire.ts': use('store', 'archive'), 'src/glaze.ts': use('archive', 'store') };
     const { services, guessed, cwd } = await init(both);
     expect(services).toEqual(['postgresql src/archive/migrations ARCHIVE_URL']);
-    expect(guessed).toEqual(['database']);
+    expect(guessed).toEqual(['database', 'migrations']);
     expect((await outboxify(['init', '--force'], { cwd })).stdout).toMatch(
       /database +postgresql +\(guessed: .*src\/store\/data-source\.ts/,
     );
+  });
+
+  test('tells two of the same name apart by the import', async () => {
+    const { services } = await init({
+      ...project,
+      'src/store/data-source.ts': '',
+      'src/store/store-db.ts': project['src/store/data-source.ts'].replace('const store', 'const archive'),
+      'src/fire.ts': "import { archive } from './store/store-db';\nawait archive.getRepository('Pot').save({});",
+    });
+    expect(services).toEqual(['mariadb db/changes STORE_URL']);
   });
 
   test('is followed through the named connections of Nest', async () => {
@@ -124,6 +134,12 @@ describe('the database', () => {
 
   test.each([
     ['two drivers and nothing else', knex, 'postgresql', ['database']],
+    [
+      'a driver of MikroORM',
+      { ...knex, 'package.json': manifest('kiln', '@mikro-orm/core', '@mikro-orm/mariadb', 'pg') },
+      'mariadb',
+      ['database'],
+    ],
     ['a MySQL client and nothing else', mysql, 'mysql', ['database']],
     ['a MySQL client and an image of MySQL', { ...mysql, 'compose.yaml': 'image: mysql:8.4' }, 'mysql', []],
     [

@@ -14,7 +14,11 @@ const lastLine = (text: string): string | undefined => text.trimEnd().split('\n'
 
 test.each([
   ['PHP beside one JavaScript file', { ...php, 'assets/app.js': 'console.log(1);\n' }, 'Not read: 1 PHP file.'],
-  ['a service in another language', { ...orderProject, 'a.go': '', 'b.go': '' }, 'Not read: 2 Go files.'],
+  [
+    'a service in another language',
+    { ...orderProject, 'a.go': '', 'b.go': '', 'c.vue': '' },
+    'Not read: 2 Go files, 1 Vue file.',
+  ],
   [
     'a skipped file',
     { ...safeProject, 'src/broken.ts': "import 'typeorm';\nconst = ;\n" },
