@@ -15,7 +15,8 @@ const BUILT_IN_PROTOTYPES: readonly object[] = [String, Number, Array, Date, Map
   ({ prototype }) => prototype,
 );
 
-function unreadSpecifier({ missingModules }: Machine, module: string): string | undefined {
+/** Returns the specifier of a module that was not read; undefined for any other. */
+export function unreadSpecifier({ missingModules }: Machine, module: string): string | undefined {
   return isUnread(module) ? specifierOf(module) : missingModules.get(module);
 }
 

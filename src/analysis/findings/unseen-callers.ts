@@ -11,6 +11,7 @@ import { isPath, packageName } from '../program/resolve-modules.js';
 import { failureGap } from '../run/internal-errors.js';
 import { MODULE, type Machine } from '../run/machine.js';
 import { isScript } from '../typescript/parse.js';
+import { findWrappedFunctions } from './unread-wrappers.js';
 
 /** Returns why a function may have a caller that was not seen; undefined if there is no sign of one. */
 export type FindUnseenCaller = (ref: FunctionRef) => Gap | undefined;
@@ -43,7 +44,8 @@ export function unseenCallers(
     const alias = [...(machine.unreadCalls.get(called) ?? [])].find((specifier) => mayLeadTo(specifier, file));
     return alias === undefined ? (gaps.get(called) ?? null) : importGap(alias);
   });
-  return (ref) => gapOf(ref) ?? undefined;
+  const wrappedIn = oncePerText((file) => findWrappedFunctions(machine, machine.program.facts(file)));
+  return (ref) => gapOf(ref) ?? wrappedIn(ref.file).find(({ span }) => span.start === ref.span.start)?.gap;
 }
 
 /** Returns whether an unresolved import may mean a file: it ends in the file's name, or asks for a name that the file exports or implements. */

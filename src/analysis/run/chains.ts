@@ -1,4 +1,5 @@
 import type { Node } from '../effects/effects.js';
+import { pushUnreadValue } from '../effects/unread-calls.js';
 import type { Call } from './calls.js';
 import { runInPlace } from './callbacks.js';
 import type { CallFact, Expression } from '../facts.js';
@@ -83,6 +84,7 @@ function runCallback(
   const nodes = collect(frame, () => {
     for (const fn of callback === undefined ? [] : alternatives(callback))
       if (fn.kind === 'function') results.push(runInPlace(machine, frame, fn, call, values));
+      else if (fn.kind === 'symbol') pushUnreadValue(machine, frame, { call, value: fn });
   });
   return [nodes, union(...results)];
 }
