@@ -173,8 +173,8 @@ export interface Subscriber extends Place {
 
 /** A call of the generated `store`. */
 export interface StoredEvent extends Place {
-  /** Message type. */
-  readonly type: string;
+  /** Message type; null if it is computed. */
+  readonly type: string | null;
   /** The functions from the entry point down to the call. */
   readonly callers: readonly Span[];
 }

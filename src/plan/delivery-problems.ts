@@ -6,17 +6,17 @@ import type { KeyedProblem } from './ratchet.js';
 /** Returns the faults in migrated code that lose an event or repeat its effect. No baseline accepts them. */
 export function deliveryProblems({ services, subscribers }: ProjectFacts): readonly KeyedProblem[] {
   const routes = services.flatMap(({ config, missingRoutes }) =>
-    distinctRoutes(missingRoutes).map(({ type, file, line, message, isUnresolved }): KeyedProblem => ({
+    distinctRoutes(missingRoutes).map(({ type, file, line, message, isCertain }): KeyedProblem => ({
       rule: missingRoute.id,
-      severity: isUnresolved ? 'warning' : missingRoute.severity,
+      severity: isCertain ? missingRoute.severity : 'warning',
       subject: 'code',
       object: file,
       file,
       line,
-      key: `${file}#${type}`,
-      handler: type,
+      key: `${file}#${type ?? ''}`,
+      handler: type ?? file,
       message,
-      fix: `Add the route of '${type}' to ${config.outbox}/routes.ts.`,
+      fix: `Add its route to ${config.outbox}/routes.ts.`,
     })),
   );
   const writes = subscribers.flatMap(({ name, unguardedWrites = [] }) =>

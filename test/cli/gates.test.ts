@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { temporaryProject } from '../project.js';
@@ -42,6 +42,14 @@ export class Tally {
     ${body}
   }
 
+  private isNew(manager: EntityManager, event: object) {
+    return isFirstDelivery(manager, event, 'tally');
+  }
+
+  private async assertNew(manager: EntityManager, event: object) {
+    if (!(await this.isNew(manager, event))) throw new Error('duplicate');
+  }
+
   private once(event: object, work: (manager: EntityManager) => Promise<unknown>) {
     return this.db.transaction(async (manager) => {
       if (await isFirstDelivery(manager, event, 'tally')) await work(manager);
@@ -50,6 +58,7 @@ export class Tally {
 }
 `;
   const ask = "if (!(await isFirstDelivery(manager, event, 'tally'))) return;";
+  const asked = "await isFirstDelivery(manager, event, 'tally')";
   const inside = 'await manager.save(Order, {});';
   const outside = "await this.orders.increment({}, 'count', 1);";
   const transaction = (...lines: string[]): string =>
@@ -67,6 +76,27 @@ export class Tally {
     ['in a second transaction', transaction(ask) + transaction(inside), inside],
     ['in a branch that does not ask', transaction(`if (event.kind === 'a') { ${ask} } else {`, inside, '}'), inside],
     ['whatever the inbox answers', transaction("await isFirstDelivery(manager, event, 'tally');", inside), inside],
+    ['for duplicates only', transaction(`if (${asked}) return;`, inside), inside],
+    ['without awaiting the answer', transaction(ask.replace('await ', ''), inside), inside],
+    ['after only logging a duplicate', transaction(`if (!(${asked})) console.log('again');`, inside), inside],
+    [
+      'for some duplicates',
+      transaction(`const first = ${asked};`, 'if (!first && event.kind) return;', inside),
+      inside,
+    ],
+    [
+      'after changing the answer',
+      transaction(`let first = ${asked};`, 'first ||= !event.kind;', 'if (!first) return;', inside),
+      inside,
+    ],
+    ['after asking in one branch', transaction(`if (event.kind) { ${ask} }`, inside), inside],
+    ['after a callback that returns for a duplicate', transaction(`await (async () => { ${ask} })();`, inside), inside],
+    [
+      'after swallowing the error for a duplicate',
+      transaction('try { await this.assertNew(manager, event); } catch {}', inside),
+      inside,
+    ],
+    ['in a catch', `try { ${transaction(ask, inside)} } catch { ${outside} }`, outside],
     ['through a command', 'await this.commands.execute(new Count());\n' + transaction(ask, inside), 'async execute()'],
   ])('has no inbox if it writes %s', async (_, body, culprit) => {
     const text = subscriber(body);
@@ -89,7 +119,12 @@ export class Tally {
     ['after asking', transaction(ask, inside)],
     ['in a wrapper of its own', 'await this.once(event, (manager) => manager.save(Order, {}));'],
     ['in a savepoint', transaction(ask, 'await manager.transaction((inner) => inner.save(Order, {}));')],
-    ['a note of its failure', `try { ${transaction(ask, inside)} } catch (error) { ${outside} throw error; }`],
+    [
+      'unless the answer is false',
+      transaction(`const first = ${asked};`, 'if (first === false || !event.kind) return;', inside),
+    ],
+    ['after a helper that returns the answer', transaction('if (!(await this.isNew(manager, event))) return;', inside)],
+    ['after a helper that throws for a duplicate', transaction('await this.assertNew(manager, event);', inside)],
     [
       'outside, and says why that is harmless',
       `// outboxify-ignore write-outside-inbox: an upsert\nawait this.orders.upsert({}, ['id']);\n${transaction(ask, inside)}`,
@@ -122,6 +157,18 @@ describe('a stored type without a route', () => {
       'missing-route',
     );
     expect((await run('status')).services[0].missingRoutes).toMatchObject([{ type: 'order.placed' }]);
+  });
+
+  test('is reported for every type if routes.ts is gone, and as a warning if the type is computed', async () => {
+    const { cwd, run } = await migrated({});
+    const file = path.join(cwd, 'src/order.service.ts');
+    const source = readFileSync(file, 'utf8');
+    writeFileSync(file, source.replace("type: 'order.placed'", 'type: `order.${order.id}`'));
+    expect(await run('check')).toMatchObject({ code: 0, problems: [{ rule: 'missing-route', severity: 'warning' }] });
+    expect(codesOf((await run('rewrite OrderService.place --to outbox-only')).reasons)).toContain('missing-route');
+    writeFileSync(file, source);
+    rmSync(path.join(cwd, 'src/outbox/routes.ts'));
+    expect(await run('check')).toMatchObject({ code: 1, problems: [{ rule: 'missing-route' }] });
   });
 
   test.each([

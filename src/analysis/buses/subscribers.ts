@@ -1,9 +1,12 @@
 import type { ArgumentPath } from '../../adapters/adapter.js';
 import type { Subscriber } from '../../core/finding.js';
 import { hasIgnoreComment } from '../../core/ignore-comment.js';
+import type { Span } from '../../core/place.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { hasKind, kindsIn, NO_KINDS } from '../effects/effects.js';
 import type { Deliver } from '../paths/around.js';
+import { findAnswerUse, type AnswerUse, type Signal } from '../typescript/answer-ranges.js';
+import { parseScript } from '../typescript/parse.js';
 import type { Emitter } from './emitters.js';
 import { classNamesIn } from './event-classes.js';
 import { evaluate } from '../run/evaluate.js';
@@ -134,8 +137,10 @@ function toSubscriber(machine: Machine, listener: Listener, { deliver, workspace
   const { value, fact, bus, destination, name } = listener;
   const summary = runListener(machine, listener);
   const kinds = summary === null ? NO_KINDS : kindsIn(summary.nodes);
+  const findUse = (call: Span, signal: Signal): AnswerUse =>
+    findAnswerUse(parseScript(call.file, workspace.read(call.file) ?? ''), call, signal);
   const asksInbox = summary !== null && hasKind(kinds, 'guard');
-  const unguardedWrites = (asksInbox ? findUnguardedWrites(summary.nodes, deliver) : [])
+  const unguardedWrites = (asksInbox ? findUnguardedWrites(summary.nodes, { deliver, findUse }) : [])
     .map(({ span: { file }, line }) => ({ file, line }))
     .filter(({ file, line }) => !hasIgnoreComment(workspace.read(file), line, 'write-outside-inbox'));
   return {

@@ -165,8 +165,6 @@ export interface StagedEffect extends At {
 export interface GuardEffect extends At {
   readonly kind: 'guard';
   readonly transaction: TransactionRef;
-  /** The code does not look at its answer. */
-  readonly isIgnored: boolean;
 }
 
 export type Effect = WriteEffect | StagedEffect | PublishEffect | StoreEffect | DoubtEffect | GuardEffect;

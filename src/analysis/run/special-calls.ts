@@ -23,7 +23,7 @@ export function callSpecial(machine: Machine, frame: Frame, special: SpecialFunc
     case 'event':
       return { kind: 'event', id: `${at.span.file}:${at.span.start}`, of: first ?? UNKNOWN };
     case 'guard':
-      frame.nodes.push({ kind: 'guard', ...at, transaction, isIgnored: call.fact.discarded });
+      frame.nodes.push({ kind: 'guard', ...at, transaction });
       return UNKNOWN;
     case 'store':
       store(second, third);
