@@ -16,7 +16,7 @@ const layers: Readonly<Record<string, readonly string[]>> = {
   'src/adapters': ['src/schema', 'src/templates', 'src/workspace', 'src/core'],
   'src/analysis': ['src/adapters', 'src/workspace', 'src/core'],
   'src/migrations': ['src/rewrite', 'src/templates', 'src/schema', 'src/workspace', 'src/core'],
-  'src/history': ['src/plan', 'src/analysis', 'src/schema', 'src/workspace', 'src/core'],
+  'src/history': ['src/plan', 'src/outboxes', 'src/analysis', 'src/schema', 'src/workspace', 'src/core'],
   'src/outboxes': ['src/analysis', 'src/workspace', 'src/core'],
   'src/report': ['src/workspace', 'src/core'],
   codemods: ['src/rewrite', 'src/analysis', 'src/adapters', 'src/workspace', 'src/core'],
