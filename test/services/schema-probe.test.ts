@@ -91,7 +91,7 @@ describe.skipIf(!postgres.available)('the probe on PostgreSQL', () => {
   });
 
   it('names an inbox that changes what it is given', async () => {
-    const changed = inbox.replace('$2, clock_timestamp()', 'lower($2), clock_timestamp()');
+    const changed = inbox.replace('$2, $3,', 'lower($2), $3,');
     const problems = await probeUrl(postgres.url, { ...options, statements: ownStatements(relay, changed) });
     expect(problems.map(({ rule, message }) => [rule, /'Facture' and 'facture'/.test(message)])).toEqual([
       ['probe-deliveries', true],
@@ -149,6 +149,12 @@ describe.each((['mysql', 'mariadb'] as const).filter((dialect) => isHere[dialect
     expect(await probeUrl(at.url, { ...options, statements })).toEqual([]);
     expect(Date.now() - start).toBeLessThan(20_000);
     expect(await state()).toEqual(before);
+  });
+
+  it('runs an inbox that does not store the message type', async () => {
+    const receive = (table: string): string =>
+      statements.receive(table).replace(' message_type,', '').replace('?, ?,', '?,');
+    expect(await probeUrl(at.url, { ...options, statements: { ...statements, receive } })).toEqual([]);
   });
 
   it('names rows that are sorted, and so locked, and a collation that takes two consumers for one', async () => {

@@ -75,9 +75,11 @@ async function readsOf(connection: DatabaseConnection): Promise<number> {
 /** An insert counts 1, an update 2. */
 async function deliver(connection: DatabaseConnection, statement: string): Promise<readonly string[]> {
   const mistakes: string[] = [];
+  // The code of release 0.1.0 has no parameter for the message type.
+  const parameters = statement.split('?').length - 1;
   for (const { event, consumer, isFirst, mistake } of deliveries) {
     try {
-      const touched = await connection.execute(statement, [eventIds[event], consumer]);
+      const touched = await connection.execute(statement, [eventIds[event], consumer, null].slice(0, parameters));
       if (consumer === null || (touched === 1) !== isFirst) mistakes.push(mistake);
     } catch (error) {
       if (!(error instanceof ToolError)) throw error;

@@ -4,7 +4,7 @@ import { ToolError } from '../../core/errors.js';
 export interface OwnStatements {
   /** Claims rows: `$1` the instant of the cut-over, `$2` how many. */
   readonly claim: (table: string) => string;
-  /** Stores the row of a message: `$1` the event, `$2` the consumer; a `?` for each on MySQL and MariaDB. */
+  /** Stores the row of a message: `$1` the event, `$2` the consumer, `$3` its type; a `?` for each on MySQL and MariaDB. */
   readonly receive: (table: string) => string;
 }
 
