@@ -91,7 +91,7 @@ describe.skipIf(!postgres.available)('the probe on PostgreSQL', () => {
   });
 
   it('names an inbox that changes what it is given', async () => {
-    const changed = inbox.replace('$2, $3,', 'lower($2), $3,');
+    const changed = inbox.replace('$2, $3, clock_timestamp()', 'lower($2), $3, clock_timestamp()');
     const problems = await probeUrl(postgres.url, { ...options, statements: ownStatements(relay, changed) });
     expect(problems.map(({ rule, message }) => [rule, /'Facture' and 'facture'/.test(message)])).toEqual([
       ['probe-deliveries', true],
