@@ -63,7 +63,7 @@ function serialise(event: IntegrationEvent, type: string): string {
 }
 
 /** Returns the id as its column can hold it. One that has to be changed ends in a hash, so that different ids stay different. */
-function toAggregateId(value: string | number | null | undefined): string {
+export function toAggregateId(value: string | number | null | undefined): string {
   const isMissing = value === undefined || value === null || Number.isNaN(value);
   if (isMissing) throw new TypeError(`Cannot store an event: its aggregateId is ${String(value)}.`);
   const text = String(value);

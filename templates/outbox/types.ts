@@ -13,4 +13,6 @@ export interface OutboxRow {
   readonly type: string;
   /** JSON text. */
   readonly payload: string;
+  /** JSON text of a `Delivery`. A row without one goes where its route says. */
+  readonly delivery?: string;
 }

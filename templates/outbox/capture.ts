@@ -1,0 +1,100 @@
+import { allows, type CapturedRoute, type Delivery } from './delivery.js';
+import { integrationEvent } from './integration-event.js';
+import { frames, type Frame, type SendMode } from './scope.js';
+import { toAggregateId } from './store.js';
+import type { OutboxRow } from './types.js';
+
+/** A call of a broker's client. */
+export interface ClientCall<Args extends readonly unknown[] = readonly unknown[]> {
+  /** Needed where the client knows the destination, as a queue of Bull does. */
+  readonly client?: unknown;
+  readonly method: string;
+  readonly args: Args;
+}
+
+export interface CapturedMessage {
+  readonly id: string;
+  /** JSON text. */
+  readonly payload: string;
+  readonly delivery: Delivery;
+}
+
+/** A snapshot of a call: later changes to the caller's objects do not reach it. */
+export interface CapturedCall {
+  readonly messages: readonly CapturedMessage[];
+  /** The arguments of the send after the commit, with the messages' ids in them. */
+  readonly args: readonly unknown[];
+  /** What the caller gets in place of the broker's answer. */
+  readonly result: unknown;
+}
+
+/** Reads the calls of one kind of client. */
+export interface Bus {
+  readonly transport: string;
+  read(call: ClientCall, newId: () => string): CapturedCall;
+  /** Waits for a send whose result is not a promise. */
+  settle?(result: unknown): Promise<unknown>;
+}
+
+/**
+ * Inside `withOutbox`, stores the message of one call and sends it after the commit:
+ * `await capture(kafkaBus, producer).send(record)`. Outside a scope it returns the client.
+ */
+export function capture<Client>(bus: Bus, client: Client): Client {
+  const frame = frameFor(bus);
+  if (frame === null || client === null || client === undefined) return client;
+  const methods = client as Record<string, (...args: readonly unknown[]) => unknown>;
+  const get = (_: object, method: string) => (...args: unknown[]) =>
+    defer(frame, bus, { client, method, args }, (sent) => {
+      const result = methods[method]?.(...sent);
+      return bus.settle === undefined ? result : bus.settle(result);
+    });
+  return new Proxy({}, { get }) as Client;
+}
+
+/** Like `capture`, for a send that needs more than one call, such as opening a channel first. All of `send` is deferred. */
+export async function captureCall<Args extends unknown[] | []>(bus: Bus, call: ClientCall<Args>, send: (...args: Args) => Promise<void>): Promise<void> {
+  const frame = frameFor(bus);
+  if (frame === null) await send(...call.args);
+  else defer(frame, bus, call, (sent) => send(...(sent as Args)));
+}
+
+function frameFor({ transport }: Bus): Frame | null {
+  const frame = frames.getStore();
+  if (frame === undefined || frame.scope.isOpen) return frame ?? null;
+  if (frame.options.events.some((route) => route.transport === transport))
+    console.error('outbox: a message was published after its scope had ended, so it is sent without being stored. Await the publisher.');
+  return null;
+}
+
+function defer(frame: Frame, bus: Bus, call: ClientCall, send: (args: readonly unknown[]) => unknown): unknown {
+  const { scope, options } = frame;
+  const routes = options.events.filter(({ transport }) => transport === bus.transport);
+  const [fallback] = routes;
+  try {
+    if (fallback === undefined) throw new Error(`A message for '${bus.transport}' has no route among the 'events' of withOutbox. Add one.`);
+    const { messages, args, result } = bus.read(call, () => integrationEvent({}).eventId);
+    const rows = messages.map((message) => toRow(routeOf(routes, message.delivery) ?? fallback, message));
+    scope.deferred.push({ rows, mode: modeOf(frame, rows[0]?.type ?? fallback.type), frame, run: () => send(args) });
+    return result;
+  } catch (error) {
+    // Even if the publisher catches this, the write must not commit without its event.
+    scope.failure ??= { error };
+    throw error;
+  }
+}
+
+/** A message that no route allows is stored all the same. The relay then marks it as failed, and it can be retried. */
+function routeOf(routes: readonly CapturedRoute[], { destination, name }: Delivery): CapturedRoute | undefined {
+  const allowing = routes.filter((route) => allows(route, destination));
+  return allowing.find(({ type }) => type === name) ?? allowing.find(({ type }) => type === destination) ?? allowing[0];
+}
+
+function modeOf({ options: { send = 'awaited' } }: Frame, type: string): SendMode {
+  return typeof send === 'string' ? send : (send[type] ?? 'awaited');
+}
+
+function toRow({ type }: CapturedRoute, { id, payload, delivery }: CapturedMessage): OutboxRow {
+  const aggregateId = toAggregateId(delivery.key === undefined || delivery.key === '' ? id : delivery.key);
+  return { id, aggregateType: type, aggregateId, type, payload, delivery: JSON.stringify(delivery) };
+}

@@ -1,0 +1,154 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import type { CapturedRoute } from './delivery.js';
+import { insertRows } from './rows.js';
+import { ScopeTransaction } from './scope-transaction.js';
+import type { OutboxRow } from './types.js';
+
+/** How the code treated a publish: it awaited it, awaited it and caught its error, or did not wait. */
+export type SendMode = 'awaited' | 'caught' | 'unawaited';
+
+export interface ScopeOptions {
+  /** At `dual-publish` a message is stored and also sent after the commit. At `outbox-only` the relay alone sends it. */
+  readonly stage: 'dual-publish' | 'outbox-only';
+  /** The events that the work may publish. */
+  readonly events: readonly CapturedRoute[];
+  /** For all events, or by type. Only an `awaited` send (the default) passes its error on; the others log it. */
+  readonly send?: SendMode | Readonly<Record<string, SendMode>>;
+  /** Gives each query a savepoint, for work that catches a database error and goes on. */
+  readonly savepoints?: boolean;
+}
+
+/** A send or another call that waits for the commit. */
+export interface Deferred {
+  /** Empty for a call that is not stored. */
+  readonly rows: readonly OutboxRow[];
+  readonly mode: SendMode;
+  readonly frame: Frame;
+  run(): unknown;
+}
+
+/** The state of one outermost `withOutbox`. */
+export interface Scope {
+  readonly transaction: ScopeTransaction;
+  readonly pending: Set<Promise<unknown>>;
+  deferred: Deferred[];
+  /** The first failure that forbids the commit, even if the work has caught it. */
+  failure: { readonly error: unknown } | null;
+  isOpen: boolean;
+}
+
+/** A level of a scope: the work of a `withOutbox`, or what runs during one query, such as a nested transaction. */
+export interface Frame {
+  readonly scope: Scope;
+  readonly options: ScopeOptions;
+  readonly parent: Frame | null;
+  /** The queries of a level take turns on the one connection. */
+  readonly queue: { last: Promise<unknown> };
+}
+
+export const frames = new AsyncLocalStorage<Frame>();
+
+/** Returns the caller's frame. Work that outlives its scope has none. */
+export function openFrame(): Frame | null {
+  const frame = frames.getStore();
+  return frame?.scope.isOpen === true ? frame : null;
+}
+
+/**
+ * Runs `work` so that its `enlist`ed writes and its `capture`d messages commit together or not at all. The transaction
+ * begins at the first write. Messages are sent after the commit, in order. A scope inside another one joins it.
+ */
+export async function withOutbox<T>(options: ScopeOptions, work: () => Promise<T>): Promise<T> {
+  const outer = openFrame();
+  if (outer !== null) return join({ ...outer, options: joinedOptions(outer.options, options), parent: outer }, work);
+  const transaction = new ScopeTransaction();
+  const scope: Scope = { transaction, pending: new Set(), deferred: [], failure: null, isOpen: true };
+  let result: T;
+  try {
+    try {
+      result = await frames.run({ scope, options, parent: null, queue: { last: Promise.resolve() } }, work);
+    } finally {
+      while (scope.pending.size > 0) await Promise.allSettled(Array.from(scope.pending));
+      scope.isOpen = false;
+    }
+    if (scope.failure !== null) throw scope.failure.error;
+    await transaction.commit(async (handle) => {
+      const rows = scope.deferred.flatMap((each) => each.rows);
+      for (let at = 0; at < rows.length; at += batchSize) await insertRows(handle, rows.slice(at, at + batchSize));
+    });
+  } catch (error) {
+    await transaction.rollBack();
+    throw error;
+  }
+  // Work that wrote nothing has no transaction, so its messages were not stored.
+  const isRelayed = ({ rows, frame }: Deferred): boolean =>
+    transaction.hasBegun && rows.length > 0 && frame.options.stage === 'outbox-only';
+  await runAll(scope.deferred.filter((each) => !isRelayed(each)));
+  return result;
+}
+
+/** Keeps an INSERT within the databases' limits on parameters and packet size. */
+const batchSize = 200;
+
+function joinedOptions(outer: ScopeOptions, inner: ScopeOptions): ScopeOptions {
+  return { ...inner, savepoints: inner.savepoints === true || outer.savepoints === true };
+}
+
+/** If an inner scope fails after a write, the outer one cannot commit: that write would lack its event. */
+async function join<T>(frame: Frame, work: () => Promise<T>): Promise<T> {
+  const { scope } = frame;
+  const { writes } = scope.transaction;
+  try {
+    return await track(scope, frames.run(frame, work));
+  } catch (error) {
+    discard(frame);
+    if (scope.transaction.writes > writes) scope.failure ??= { error };
+    throw error;
+  }
+}
+
+/** A failed send does not stop the later ones: their writes are committed, too. */
+async function runAll(deferred: readonly Deferred[]): Promise<void> {
+  const errors: unknown[] = [];
+  for (const each of deferred) {
+    const running = (async () => each.run())().catch((error: unknown) => {
+      if (each.mode === 'awaited' && errors.length === 0) errors.push(error);
+      else console.error(`outbox: ${each.rows[0]?.type ?? 'a call'} failed after the commit.`, error);
+    });
+    if (each.mode !== 'unawaited') await running;
+  }
+  if (errors.length > 0) throw errors[0];
+}
+
+/** Keeps the scope open until a promise has settled. */
+export function track<T>(scope: Scope, promise: Promise<T>): Promise<T> {
+  const forget = (): boolean => scope.pending.delete(promise);
+  scope.pending.add(promise);
+  promise.then(forget, forget);
+  return promise;
+}
+
+/** Forgets what was deferred in a frame that has failed. */
+export function discard(frame: Frame): void {
+  const isBelow = (each: Frame | null): boolean => each !== null && (each === frame || isBelow(each.parent));
+  frame.scope.deferred = frame.scope.deferred.filter((each) => !isBelow(each.frame));
+}
+
+/** Makes the scope wait for work that its caller does not await. If that work fails, the scope rolls back. */
+export function waitFor<T>(work: T): T {
+  const scope = openFrame()?.scope;
+  if (scope === undefined) return work;
+  const watched = Promise.resolve(work).catch((error: unknown) => {
+    scope.failure ??= { error };
+  });
+  void track(scope, watched);
+  return work;
+}
+
+/** Runs a call after the commit, in order with the messages, and not at all after a rollback. Outside a scope it runs at once. */
+export function afterCommit<T>(call: () => T, mode: SendMode = 'awaited'): T | undefined {
+  const frame = openFrame();
+  if (frame === null) return call();
+  frame.scope.deferred.push({ rows: [], mode, frame, run: call });
+  return undefined;
+}
