@@ -1,3 +1,4 @@
+import type { CapturedRoute, Delivery } from '../delivery.js';
 import type { Route } from '../routes.js';
 
 /** One claimed row, as publishers see it. */
@@ -8,7 +9,12 @@ export interface OutboxMessage {
   readonly aggregateId: string;
   /** The event as JSON text; not decoded by the relay. */
   readonly payload: string;
+  /** Where and how the message is sent, if the row was captured. Other rows go by their route. */
+  readonly delivery?: Delivery;
 }
+
+/** A claimed row that carries its own delivery. */
+export type CapturedOutboxMessage = OutboxMessage & { readonly delivery: Delivery };
 
 /** Hands messages to one kind of broker. Add your own to `publishers.ts`. */
 export interface Publisher {
@@ -22,6 +28,10 @@ export interface Publisher {
    * does not answer, and with any other error when this message is at fault.
    */
   publish(route: Route, message: OutboxMessage): Promise<void>;
+  /** Like `brokerOf`, for a route whose rows carry their own delivery. */
+  brokerOfCaptured?(route: CapturedRoute): string | null;
+  /** Like `publish`, for such a row. The relay has checked that the route allows the row's destination. */
+  publishCaptured?(route: CapturedRoute, message: CapturedOutboxMessage): Promise<void>;
   /** Called after a fault of that broker: the next publish is to start with a connection that works. */
   reset(broker: string): Promise<void>;
   close(): Promise<void>;
