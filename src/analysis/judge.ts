@@ -7,6 +7,8 @@ import { findManifests, findParts } from '../workspace/manifests.js';
 import { outboxFolders } from '../workspace/services.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { deliveryOf } from './buses/delivery.js';
+import { noScopeCalls } from './effects/scope-calls.js';
+import { applyScopes } from './findings/scoped.js';
 import { findStoredEvents } from './findings/stored-events.js';
 import { nearest } from './program/candidates.js';
 import { findContexts, givenValues } from './injection/contexts.js';
@@ -83,11 +85,12 @@ export function judge({
     isObserved,
     findUnseenCaller,
   });
+  const staged = applyScopes(findings, machine.scopeCalls);
   return {
-    findings,
-    safe,
+    findings: staged.findings,
+    safe: [...safe, ...staged.safe],
     subscribers,
-    stored: findStoredEvents(entries),
+    stored: [...findStoredEvents(entries), ...staged.stored],
     unresolved: [...unresolvedOf(entries, findings, { safe, undecided }), ...cutShort(machine, entries)].sort((a, b) =>
       a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line,
     ),
@@ -140,6 +143,7 @@ function newMachine(
     claimed: new Set(),
     transactions: new Map(),
     calls: new Map(),
+    scopeCalls: noScopeCalls(),
     subscribers: new Map(),
     subscribed: new Map(),
     actions: new Map(),

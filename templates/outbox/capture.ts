@@ -53,10 +53,11 @@ export function capture<Client>(bus: Bus, client: Client): Client {
 }
 
 /** Like `capture`, for a send that needs more than one call, such as opening a channel first. All of `send` is deferred. */
-export async function captureCall<Args extends unknown[] | []>(bus: Bus, call: ClientCall<Args>, send: (...args: Args) => Promise<void>): Promise<void> {
+export function captureCall<Args extends unknown[] | [], Result>(bus: Bus, call: ClientCall<Args>, send: (...args: Args) => Result): Result {
   const frame = frameFor(bus);
-  if (frame === null) await send(...call.args);
-  else defer(frame, bus, call, (sent) => send(...(sent as Args)));
+  if (frame === null) return send(...call.args);
+  defer(frame, bus, call, (sent) => send(...(sent as Args)));
+  return Promise.resolve() as Result;
 }
 
 function frameFor({ transport }: Bus): Frame | null {

@@ -8,10 +8,16 @@ import { wrappedFunctions } from './wrappers.js';
 
 /** Exports of the generated outbox code, by file. */
 const GENERATED = [
-  { file: 'store.ts', name: 'store', kind: 'store' },
-  { file: 'store.ts', name: 'storeAll', kind: 'store-all' },
-  { file: 'inbox.ts', name: 'isFirstDelivery', kind: 'guard' },
-  { file: 'integration-event.ts', name: 'integrationEvent', kind: 'event' },
+  { file: 'store', name: 'store', kind: 'store' },
+  { file: 'store', name: 'storeAll', kind: 'store-all' },
+  { file: 'inbox', name: 'isFirstDelivery', kind: 'guard' },
+  { file: 'integration-event', name: 'integrationEvent', kind: 'event' },
+  { file: 'scope', name: 'withOutbox', kind: 'with-outbox' },
+  { file: 'scope', name: 'waitFor', kind: 'wait-for' },
+  { file: 'scope', name: 'afterCommit', kind: 'after-commit' },
+  { file: 'enlist', name: 'enlist', kind: 'enlist' },
+  { file: 'capture', name: 'capture', kind: 'capture' },
+  { file: 'capture', name: 'captureCall', kind: 'capture-call' },
 ] as const;
 
 interface Project {
@@ -33,7 +39,8 @@ export function specialFunctions({
   const byFile = new Map<string, Map<string, SpecialFunction>>();
   const inFile = (file: string): Map<string, SpecialFunction> => getOrMake(byFile, file, () => new Map());
   for (const outbox of outboxes) {
-    for (const { file, name, kind } of GENERATED) inFile(posix.join(outbox, file)).set(name, { kind });
+    for (const { file, name, kind } of GENERATED)
+      for (const extension of ['ts', 'js']) inFile(posix.join(outbox, `${file}.${extension}`)).set(name, { kind });
   }
   const byModule = new Map<string, SpecialFunction>();
   const imported = new Set([...program.importedModules()].map(packageName));

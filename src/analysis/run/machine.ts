@@ -1,6 +1,7 @@
 import { getOrMake, oncePerText } from '../../core/memo.js';
 import type { ContainerMatcher, ServiceMatcher, Use } from '../../adapters/wiring.js';
 import type { Catalog } from '../../adapters/catalog.js';
+import type { ScopeCalls, ScopeFunction } from '../effects/scope-calls.js';
 import type { Contexts } from '../injection/contexts.js';
 import type { FunctionRef, ResolvedCall } from '../../core/finding.js';
 import type { Span } from '../../core/place.js';
@@ -24,7 +25,7 @@ import type { Failure } from './internal-errors.js';
 
 /** Functions of the project that mean something to the analysis: generated outbox code and wrappers named in the configuration. */
 export type SpecialFunction =
-  | { readonly kind: 'store' | 'store-all' | 'guard' | 'event' }
+  | { readonly kind: 'store' | 'store-all' | 'guard' | 'event' | ScopeFunction }
   | { readonly kind: 'publish'; readonly transport: 'broker' | 'in-process' | 'same-database'; readonly name: string }
   | { readonly kind: 'write'; readonly name: string };
 
@@ -96,6 +97,7 @@ export interface Machine {
   readonly contexts: Contexts['made'];
   readonly transactions: Map<string, Transaction>;
   readonly calls: Map<CallFact, ResolvedCall>;
+  readonly scopeCalls: ScopeCalls;
   readonly subscribers: Map<string, CallbackSubscriber>;
   /** The functions that have been among them, with the keys that they had there. */
   readonly subscribed: Map<string, Set<string>>;

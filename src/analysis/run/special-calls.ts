@@ -1,5 +1,6 @@
 import { eventOf, pushWrapperPublish } from '../effects/call-publish.js';
 import { pushWrapperWrite } from '../effects/call-write.js';
+import { callScopeFunction } from '../effects/scope-calls.js';
 import type { Call } from './calls.js';
 import { spanOf, type Frame, type Machine, type SpecialFunction } from './machine.js';
 import { NO_TRANSACTION, UNKNOWN, type Value } from '../values/values.js';
@@ -39,6 +40,8 @@ export function callSpecial(machine: Machine, frame: Frame, special: SpecialFunc
     case 'write':
       pushWrapperWrite(frame, special.name, call);
       return UNKNOWN;
+    default:
+      return callScopeFunction(machine, frame, special.kind, call);
   }
 }
 

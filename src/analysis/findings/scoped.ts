@@ -1,0 +1,71 @@
+import { OUTBOX, type Finding, type SafePublish, type StoredEvent, type Write } from '../../core/finding.js';
+import { isWithin, type Span } from '../../core/place.js';
+import type { ScopeCall, ScopeCalls } from '../effects/scope-calls.js';
+
+export interface Staged {
+  readonly findings: readonly Finding[];
+  /** Publishes that the relay alone sends. */
+  readonly safe: readonly SafePublish[];
+  readonly stored: readonly StoredEvent[];
+}
+
+const NOTHING_LOST = 'a crash here loses nothing: the event is in the outbox';
+
+/** Gives a finding the stage of the `withOutbox` scope that captures its publish and enlists all of its writes. */
+export function applyScopes(all: readonly Finding[], calls: ScopeCalls): Staged {
+  const findings: Finding[] = [];
+  const safe: SafePublish[] = [];
+  const stored: StoredEvent[] = [];
+  for (const finding of all) {
+    const scope = scopeOf(finding, calls);
+    if (scope === undefined) {
+      findings.push(finding);
+      continue;
+    }
+    const { handler, publish, witness } = finding;
+    const place = { file: scope.span.file, line: scope.line };
+    stored.push(...scope.events.map(({ type }) => ({ ...place, type, callers: [handler.span] })));
+    if (scope.stage === 'outbox-only') {
+      const { span, file, line } = publish.path[0] ?? publish;
+      const own = scope.events.find(({ type }) => type === publish.destination) ?? scope.events[0];
+      safe.push({ file, line, span, handler, bus: OUTBOX, reason: 'outbox-store', destination: own?.type ?? null });
+      continue;
+    }
+    findings.push({
+      ...finding,
+      kind: 'lost-event',
+      stage: 'dual-publish',
+      severity: 'warning',
+      witness: witness.map((step) => (step.role === 'crash' ? { ...step, text: NOTHING_LOST } : step)),
+    });
+  }
+  return { findings, safe, stored };
+}
+
+function scopeOf({ publish, writes }: Finding, calls: ScopeCalls): ScopeCall | undefined {
+  if (calls.scopes.size === 0) return undefined;
+  const isCaptured = [...calls.captured.values()].some(
+    (span) => beginsWith(publish.span, span) || isWithin(publish.span, span),
+  );
+  if (!isCaptured || !writes.every((write) => isEnlisted(write, calls))) return undefined;
+  return [...calls.scopes.values()].find(
+    (scope) =>
+      scope.events.length > 0 &&
+      [publish, ...writes].every((effect) => [effect, ...effect.path].some(({ span }) => isWithin(span, scope.span))),
+  );
+}
+
+/** A write takes part if its own call chain begins with `enlist`, or the one that opens its transaction does. */
+function isEnlisted({ span, transaction }: Write, { enlisted }: ScopeCalls): boolean {
+  const spans = [...enlisted.values()];
+  if (spans.some((call) => beginsWith(transaction?.span ?? span, call))) return true;
+  // A transaction that is started by hand runs on a connection that was taken before: `enlist(pool).connect()`.
+  return (
+    transaction?.style === 'query-runner' &&
+    spans.some(({ file, start }) => file === transaction.span.file && start < transaction.span.start)
+  );
+}
+
+function beginsWith(chain: Span, call: Span): boolean {
+  return chain.file === call.file && chain.start === call.start;
+}
