@@ -1,20 +1,34 @@
-/** How `payload` holds the body: a JSON value as it is, a string as a JSON string, or bytes as a JSON string in base64. */
-export type Encoding = 'json' | 'text' | 'base64';
+/**
+ * How `payload` holds the body: a JSON object or array as it is, text as a JSON string, or bytes as a JSON string in base64.
+ * `none` is a message without a body, such as a Kafka tombstone.
+ */
+export type Encoding = 'json' | 'text' | 'base64' | 'none';
+
+/** Stands in `headers` and `options` for a value that a JSON column would change or refuse. */
+export type Escaped =
+  | { readonly '@': 'bytes' | 'utf16' | 'date' | 'number' | 'bigint'; readonly value: string }
+  | { readonly '@': 'entries'; readonly value: readonly (readonly [unknown, unknown])[] };
 
 /** The `delivery` column: what the publish said about one message, besides its body. */
 export interface Delivery {
   /** Topic, exchange, queue, channel, subject or pattern. The row's route has to allow it. */
   readonly destination: string;
-  /** Routing key or job name. */
+  /** What the client puts before the destination in the keys of Redis. */
+  readonly prefix?: string;
+  /** Routing key, job name or detail type. */
   readonly name?: string;
   /** Partition key, ordering key or message group. */
   readonly key?: string;
+  /** Set if the key is binary. */
+  readonly keyEncoding?: 'base64';
   readonly headers?: Readonly<Record<string, unknown>>;
   /** The remaining options of the client's call. */
   readonly options?: Readonly<Record<string, unknown>>;
   /** When a delayed message is due, in milliseconds since 1970: the delay counts from the original publish. */
   readonly dueAt?: number;
   readonly encoding: Encoding;
+  /** For a client that serializes the body itself: set if it was given a string or a Buffer, not a value to write as JSON. */
+  readonly given?: 'string' | 'buffer';
 }
 
 /** A message type whose rows carry their own delivery. Each has a file in `routes/`. */
@@ -25,6 +39,8 @@ export interface CapturedRoute {
   readonly destinations: readonly string[];
   /** The injection token of Nest's ClientProxy. */
   readonly client?: string | symbol | (abstract new (...args: never[]) => unknown);
+  /** RabbitMQ: with `mandatory: false`, a message that no queue takes is dropped. By default it counts as a failure. */
+  readonly options?: { readonly mandatory?: boolean };
 }
 
 /** Whether a route lets its rows go to a destination. */

@@ -1,0 +1,29 @@
+import type { Bus } from '../capture.js';
+import { readAmqp, splitArguments } from './amqplib.js';
+import { contentWithId, toJson, valueWithId } from './body.js';
+import { answerCallback, assertMethod, cannotStore, clientOf, describe } from './message.js';
+import { isObject } from './snapshot.js';
+
+/** `publish` and `sendToQueue` of a ChannelWrapper of amqp-connection-manager. */
+export const channelWrapperBus: Bus = {
+  transport: 'amqp',
+  read(call, newId) {
+    assertMethod('channelWrapperBus', call, ['publish', 'sendToQueue']);
+    const isJson = Boolean(clientOf('channelWrapperBus', call)['_json']);
+    const { address, body, options } = splitArguments(call);
+    const id = newId();
+    const sent = isJson ? valueWithId(body, id) : contentWithId(toBytes(body), id);
+    const content = isJson ? toJson(sent) : (sent as Buffer);
+    if (content === undefined) throw cannotStore(`its content is ${describe(body)}`);
+    const { message, properties } = readAmqp(id, { address, content, options });
+    answerCallback(call.args, true);
+    return { messages: [message], args: [...address, sent, properties], result: Promise.resolve(true) };
+  },
+};
+
+/** What a channel without `json: true` sends. */
+function toBytes(body: unknown): Buffer {
+  if (Buffer.isBuffer(body)) return body;
+  if (body === undefined || body === null) throw cannotStore(`its content is ${describe(body)}`);
+  return Buffer.from(typeof body === 'string' || isObject(body) ? String(body) : (toJson(body) ?? ''));
+}

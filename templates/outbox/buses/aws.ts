@@ -1,0 +1,122 @@
+import type { Bus, CapturedCall, CapturedMessage, ClientCall } from '../capture.js';
+import { contentWithId, idBytes, storeContent } from './body.js';
+import { answerCallback, assertMethod, cannotStore, describe, dueAfter, fieldsOf, listOf, toMessage } from './message.js';
+import { snapshot, type Fields } from './snapshot.js';
+
+/** `send(new SendMessageCommand(…))`, its batch form, and `sendMessage` and `sendMessageBatch` of the aggregated client. */
+export const sqsBus: Bus = {
+  transport: 'sqs',
+  read(call, newId) {
+    assertMethod('sqsBus', call, ['send', 'sendMessage', 'sendMessageBatch']);
+    return readRequest(call, newId, { list: 'Entries', body: 'MessageBody', readEntry: (entry, { QueueUrl }, ids) => readSqsEntry(entry, QueueUrl, ids) });
+  },
+};
+
+/** `send(new PublishCommand(…))`, its batch form, and `publish` and `publishBatch` of the aggregated client. */
+export const snsBus: Bus = {
+  transport: 'sns',
+  read(call, newId) {
+    assertMethod('snsBus', call, ['send', 'publish', 'publishBatch']);
+    return readRequest(call, newId, { list: 'PublishBatchRequestEntries', body: 'Message', readEntry: readSnsEntry });
+  },
+};
+
+/** `send(new PutEventsCommand(…))`, and `putEvents` of the aggregated client. */
+export const eventBridgeBus: Bus = {
+  transport: 'eventbridge',
+  read(call, newId) {
+    assertMethod('eventBridgeBus', call, ['send', 'putEvents']);
+    return readRequest(call, newId, { list: 'Entries', body: 'Detail', readEntry: readEvent });
+  },
+};
+
+export interface Ids {
+  readonly id: string;
+  /** Null if the id would make the request too large. */
+  readonly addedId: string | null;
+}
+
+export interface ReadEntry {
+  readonly sent: Fields;
+  readonly message: CapturedMessage;
+}
+
+/** The fields of a service's requests that hold the entries of a batch and the body of an entry. */
+interface RequestShape {
+  readonly list: string;
+  readonly body: string;
+  readEntry(entry: Fields, request: Fields, ids: Ids): ReadEntry;
+}
+
+/** A command is recognised by its input, because bundlers rename classes. */
+function readRequest({ method, args }: ClientCall, newId: () => string, shape: RequestShape): CapturedCall {
+  const request = snapshot(fieldsOf(method === 'send' ? fieldsOf(args[0])['input'] : args[0]));
+  const isBatch = shape.list in request;
+  const entries = isBatch ? listOf(request[shape.list], `'${shape.list}'`).map(fieldsOf) : [request];
+  const bodies = entries.map((entry) => entry[shape.body]);
+  for (const body of bodies) if (typeof body !== 'string') throw cannotStore(`its '${shape.body}' is ${describe(body)}, not a string. Only a command that sends messages can be captured`);
+  const fits = hasRoomForIds(entries, shape.body);
+  const read = entries.map((entry) => {
+    const id = newId();
+    return shape.readEntry(entry, request, { id, addedId: fits ? id : null });
+  });
+  const input = isBatch ? { ...request, [shape.list]: read.map(({ sent }) => sent) } : read[0]?.sent;
+  const answer = { $metadata: {}, ...toAnswer(read, isBatch, shape) };
+  const rest = answerCallback(args, answer).slice(1);
+  return { messages: read.map(({ message }) => message), args: [method === 'send' ? withInput(args[0], input) : input, ...rest], result: Promise.resolve(answer) };
+}
+
+function withInput(command: unknown, input: unknown): unknown {
+  return Object.assign(Object.create(Object.getPrototypeOf(command) as object) as object, command, { input });
+}
+
+function toAnswer(read: readonly ReadEntry[], isBatch: boolean, { body }: RequestShape): Fields {
+  if (body === 'Detail') return { FailedEntryCount: 0, Entries: read.map(({ message }) => ({ EventId: message.id })) };
+  const answers = read.map(({ sent, message }) => ({ Id: sent['Id'], MessageId: message.id }));
+  return isBatch ? { Successful: answers, Failed: [] } : { MessageId: answers[0]?.MessageId };
+}
+
+/** A request may hold 256 KiB or 1 MiB, by service and queue. The ids must not take it over either limit. */
+export function hasRoomForIds(entries: readonly Fields[], bodyField: string): boolean {
+  let least = 0;
+  let most = 0;
+  for (const { [bodyField]: body, ...rest } of entries) {
+    least += Buffer.byteLength(String(body));
+    most += Buffer.byteLength(String(body)) + Buffer.byteLength(JSON.stringify(rest)) + idBytes;
+  }
+  return [262_144, 1_048_576].every((limit) => least > limit || most <= limit);
+}
+
+export function readSqsEntry(entry: Fields, queueUrl: unknown, ids: Ids): ReadEntry {
+  const body = contentWithId(String(entry['MessageBody']), ids.addedId);
+  const sent: Fields = { ...entry, ...idFields(entry, queueUrl, ids), MessageBody: body };
+  const { Id: _id, QueueUrl: _url, MessageBody: _body, MessageAttributes: headers, MessageGroupId: key, ...options } = sent;
+  const envelope = { destination: queueUrl, key, headers: fieldsOf(headers), options, dueAt: dueAfter(Number(entry['DelaySeconds']) * 1_000) };
+  return { sent, message: toMessage(ids.id, storeContent(body), envelope) };
+}
+
+function readSnsEntry(entry: Fields, request: Fields, ids: Ids): ReadEntry {
+  const target = ['TopicArn', 'TargetArn', 'PhoneNumber'].find((name) => request[name] !== undefined) ?? 'TopicArn';
+  // With this structure, the keys of the object are protocols.
+  const body = contentWithId(String(entry['Message']), entry['MessageStructure'] === 'json' ? null : ids.addedId);
+  const sent: Fields = { ...entry, ...idFields(entry, request[target], ids), Message: body };
+  const { Id: _id, TopicArn: _topic, TargetArn: _target, PhoneNumber: _phone, Message: _body, MessageAttributes: headers, MessageGroupId: key, ...rest } = sent;
+  const options = target === 'TopicArn' ? rest : { ...rest, target };
+  return { sent, message: toMessage(ids.id, storeContent(body), { destination: request[target], key, headers: fieldsOf(headers), options }) };
+}
+
+function readEvent(entry: Fields, _request: Fields, { id, addedId }: Ids): ReadEntry {
+  const { EventBusName: destination = 'default', DetailType: name, Detail: detail, ...options } = entry;
+  const body = contentWithId(String(detail), addedId);
+  return { sent: { ...entry, Detail: body }, message: toMessage(id, storeContent(body), { destination, name, options }) };
+}
+
+/** SQS takes ten attributes, also from SNS. A FIFO queue or topic recognises the second copy by its deduplication id. */
+function idFields(entry: Fields, destination: unknown, { id, addedId }: Ids): Fields {
+  const attributes = fieldsOf(entry['MessageAttributes']);
+  const fits = addedId !== null && Object.keys(attributes).length < 10 && attributes['eventId'] === undefined;
+  return {
+    ...(fits ? { MessageAttributes: { ...attributes, eventId: { DataType: 'String', StringValue: id } } } : {}),
+    ...(String(destination).endsWith('.fifo') ? { MessageDeduplicationId: entry['MessageDeduplicationId'] ?? id } : {}),
+  };
+}

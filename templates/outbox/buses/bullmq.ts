@@ -1,0 +1,22 @@
+import type { Bus } from '../capture.js';
+import { readJob, type ReadJob } from './jobs.js';
+import { assertMethod, clientOf, fieldsOf, listOf } from './message.js';
+import type { Fields } from './snapshot.js';
+
+/** `add` and `addBulk` of a Queue of BullMQ. */
+export const bullmqBus: Bus = {
+  transport: 'bullmq',
+  read(call, newId) {
+    assertMethod('bullmqBus', call, ['add', 'addBulk']);
+    const client = clientOf('bullmqBus', call);
+    const queue = { name: client['name'], prefix: fieldsOf(client['opts'])['prefix'] ?? 'bull', defaults: fieldsOf(client['jobsOpts']) };
+    const read = ({ name, data = {}, opts }: Fields): ReadJob => readJob(queue, { name, data, opts }, newId());
+    if (call.method === 'add') {
+      const [name, data, opts] = call.args;
+      const { message, sent, result } = read({ name, data, opts });
+      return { messages: [message], args: [sent.name, sent.data, sent.opts], result: Promise.resolve(result) };
+    }
+    const jobs = listOf(call.args[0], "the argument of 'addBulk'").map(fieldsOf).map(read);
+    return { messages: jobs.map(({ message }) => message), args: [jobs.map(({ sent }) => sent)], result: Promise.resolve(jobs.map(({ result }) => result)) };
+  },
+};

@@ -1,0 +1,29 @@
+import type { Bus } from '../capture.js';
+import { readAmqp, splitArguments } from './amqplib.js';
+import { contentWithId, isContent, toJson } from './body.js';
+import { assertMethod, cannotStore, clientOf, describe, fieldsOf } from './message.js';
+import type { Fields } from './snapshot.js';
+
+/** `AmqpConnection.publish` of @golevelup/nestjs-rabbitmq. The deferred call gets a Buffer, which the client sends as it is. */
+export const golevelupBus: Bus = {
+  transport: 'amqp',
+  read(call, newId) {
+    assertMethod('golevelupBus', call, ['publish']);
+    const client = clientOf('golevelupBus', call);
+    const config = fieldsOf(client['configuration'] ?? client['config']);
+    const { address, body, options } = splitArguments(call);
+    const id = newId();
+    const content = contentWithId(serialize(typeof body === 'string' ? contentWithId(body, id) : body, config), id);
+    const { message, properties } = readAmqp(id, { address, content, options: { ...fieldsOf(config['defaultPublishOptions']), ...options } });
+    return { messages: [message], args: [...address, content, properties], result: Promise.resolve(true) };
+  },
+};
+
+function serialize(body: unknown, config: Fields): Uint8Array {
+  if (body instanceof Uint8Array) return body;
+  if (body === undefined || body === null) return Buffer.alloc(0);
+  const { serializer } = config;
+  const content: unknown = typeof serializer === 'function' ? serializer.call(config, body) : toJson(body);
+  if (!isContent(content)) throw cannotStore(`the result of the connection's serializer is ${describe(content)}, not a Buffer`);
+  return Buffer.from(content);
+}

@@ -1,0 +1,52 @@
+import { isObject } from './snapshot.js';
+
+/** Headers as the NATS clients take them. They read them through `encode`, `has` and `set`. */
+export class NatsHeaders {
+  private readonly fields = new Map<string, string[]>();
+
+  /** Copies the headers of a call, and adds the id unless it is null or the caller has set one. */
+  constructor(given: unknown, id: string | null) {
+    const entries = isObject(given) && Symbol.iterator in given ? Array.from(given as Iterable<[string, string[]]>) : [];
+    for (const [name, values] of entries) this.fields.set(name, [...values]);
+    if (id !== null && !this.has('eventId')) this.set('eventId', id);
+  }
+
+  [Symbol.iterator](): Iterator<[string, string[]]> {
+    return this.fields.entries();
+  }
+
+  keys(): string[] {
+    return Array.from(this.fields.keys());
+  }
+
+  values(name: string): string[] {
+    return this.fields.get(name) ?? [];
+  }
+
+  has(name: string): boolean {
+    return this.fields.has(name);
+  }
+
+  get(name: string): string {
+    return this.values(name)[0] ?? '';
+  }
+
+  set(name: string, value: string): void {
+    this.fields.set(name, []);
+    this.append(name, value);
+  }
+
+  append(name: string, value: string): void {
+    if (/[\r\n]/.test(name + value)) throw new TypeError(`The NATS header ${JSON.stringify(name)} has a line break.`);
+    this.fields.set(name, [...this.values(name), value.trim()]);
+  }
+
+  encode(): Uint8Array {
+    const lines = Array.from(this.fields).flatMap(([name, values]) => values.map((value) => `${name}: ${value}\r\n`));
+    return Buffer.from(`NATS/1.0\r\n${lines.join('')}\r\n`);
+  }
+
+  toRecord(): Record<string, string[]> {
+    return Object.fromEntries(this.fields);
+  }
+}
