@@ -114,6 +114,8 @@ export interface MigrationOptions extends WriteOptions {
   readonly traceparent?: boolean;
   /** Storage parameters of PostgreSQL. */
   readonly storage?: StorageParameters;
+  /** Adds the column `delivery` to an older outbox, with the code that uses it. */
+  readonly upgrade?: boolean;
   /** Makes the index of a table that is in use without a lock on it. */
   readonly concurrently?: boolean;
   /** False: without a test of the code. */

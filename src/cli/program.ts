@@ -188,6 +188,7 @@ function addMigration(program: Command, commands: Commands, run: Run): void {
       'storage parameters of PostgreSQL, such as fillfactor=80,autovacuum_vacuum_threshold=500',
       toStorage,
     )
+    .option('--upgrade', "add the column 'delivery' and the code of withOutbox to an older outbox")
     .option('--no-tests', 'without the test that Vitest or Jest runs on a database of yours')
     .option('--concurrently', 'make the index of a table that is in use without a lock on it (PostgreSQL)')
     .option('--db <url>', 'connection string of a database that has the table: what it lacks is added')

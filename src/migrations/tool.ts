@@ -1,7 +1,7 @@
 import type { MigrationToolId } from '../core/config.js';
 import type { NewFile, Reason } from '../core/outcome.js';
 import type { NewTable } from '../schema/create.js';
-import type { Dialect } from '../schema/tables.js';
+import type { ColumnSpec, Dialect } from '../schema/tables.js';
 import type { Change } from '../workspace/sink.js';
 import type { Workspace } from '../workspace/workspace.js';
 
@@ -50,6 +50,11 @@ export interface NewMigration {
   readonly isTransactional: boolean;
 }
 
+/** A migration that adds one column to a table. */
+export interface NewColumn extends NewMigration {
+  readonly column: ColumnSpec;
+}
+
 /** What not every tool can carry out. `upgrade`: changes of a table that is there. */
 export type MigrationOption = 'partial-index' | 'partitions' | 'concurrently' | 'upgrade';
 
@@ -95,4 +100,6 @@ export interface MigrationTool {
   readonly write: (migration: NewMigration, found: FoundTool, project: ToolProject) => readonly NewFile[];
   /** For tools that compare the database with a model: without it, their next diff would drop the table or its index. */
   readonly model?: (migration: NewMigration, found: FoundTool, project: ToolProject) => ModelPlan;
+  /** For a tool with a model: the files of a migration that adds a nullable column, and the changes of the model. Missing: `write` is enough. */
+  readonly addColumn?: (migration: NewColumn, found: FoundTool, project: ToolProject) => ModelPlan;
 }

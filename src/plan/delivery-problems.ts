@@ -1,3 +1,4 @@
+import { invocation, shellWord } from '../core/invocation.js';
 import { missingRoute, writeOutsideInbox } from './code-rules.js';
 import type { ProjectFacts } from './facts.js';
 import { distinctRoutes } from './missing-routes.js';
@@ -5,8 +6,8 @@ import type { KeyedProblem } from './ratchet.js';
 
 /** Returns the faults in migrated code that lose an event or repeat its effect. No baseline accepts them. */
 export function deliveryProblems({ services, subscribers }: ProjectFacts): readonly KeyedProblem[] {
-  const routes = services.flatMap(({ config, missingRoutes }) =>
-    distinctRoutes(missingRoutes).map(({ type, file, line, message, isCertain }): KeyedProblem => ({
+  const routes = services.flatMap(({ config, extension = '.ts', missingRoutes }) =>
+    distinctRoutes(missingRoutes).map(({ type, file, line, message, isCertain, routeFile }): KeyedProblem => ({
       rule: missingRoute.id,
       severity: isCertain ? missingRoute.severity : 'warning',
       subject: 'code',
@@ -16,7 +17,10 @@ export function deliveryProblems({ services, subscribers }: ProjectFacts): reado
       key: `${file}#${type ?? ''}`,
       handler: type ?? file,
       message,
-      fix: `Add its route to ${config.outbox}/routes.ts.`,
+      fix:
+        routeFile === undefined
+          ? `Add its route to ${config.outbox}/routes${extension}.`
+          : `Run '${invocation} relay --service ${shellWord(config.name)} --write'.`,
     })),
   );
   const writes = subscribers.flatMap(({ name, unguardedWrites = [] }) =>

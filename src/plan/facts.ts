@@ -3,6 +3,7 @@ import type { Subscriber } from '../core/finding.js';
 import type { ScanResult } from '../core/report.js';
 import { createsTable, migrationsIn } from '../migrations/existing.js';
 import type { TableRole } from '../schema/tables.js';
+import { extensionOf, findCodeFile, outboxLanguage } from '../templates/language.js';
 import type { EvidenceRecord } from '../workspace/evidence.js';
 import { isInFolder, joinPath } from '../workspace/paths.js';
 import { resolveServices, serviceOf } from '../workspace/services.js';
@@ -24,6 +25,8 @@ export interface ServiceFacts {
   readonly config: ServiceConfig;
   readonly outbox: TableFacts;
   readonly inbox: TableFacts;
+  /** Of its generated code; missing: `.ts`. */
+  readonly extension?: '.ts' | '.js';
   readonly hasRelay: boolean;
   readonly unconfirmedRoutes: readonly UnconfirmedRoute[];
   readonly missingRoutes: readonly MissingRoute[];
@@ -62,8 +65,9 @@ export function factsOf({ workspace, config, result, evidence, figures = new Map
   return {
     services: services.map((service) => ({
       config: service,
-      outbox: tableFacts(workspace, config, { service, role: 'outbox', file: 'store.ts' }),
-      inbox: tableFacts(workspace, config, { service, role: 'inbox', file: 'inbox.ts' }),
+      outbox: tableFacts(workspace, config, { service, role: 'outbox', file: 'store' }),
+      inbox: tableFacts(workspace, config, { service, role: 'inbox', file: 'inbox' }),
+      extension: extensionOf(outboxLanguage(workspace, service)),
       hasRelay: workspace.files().some((file) => isInFolder(file, joinPath(service.outbox, 'relay'))),
       unconfirmedRoutes: findUnconfirmedRoutes(workspace, service),
       missingRoutes: findMissingRoutes(workspace, service, { stored: result.stored ?? [], services }),
@@ -100,7 +104,7 @@ function tableFacts(
     directory === undefined
       ? undefined
       : migrationsIn(workspace, directory).find((source) => createsTable(source, tables[role]));
-  return { migration: migration?.file ?? null, hasCode: workspace.read(joinPath(service.outbox, file)) !== null };
+  return { migration: migration?.file ?? null, hasCode: findCodeFile(workspace, service, file) !== null };
 }
 
 export function serviceFacts(facts: ProjectFacts, name: string): ServiceFacts | null {

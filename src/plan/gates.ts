@@ -86,7 +86,12 @@ function outboxTableReasons(service: string, facts: ProjectFacts): readonly Reas
   const command = `${invocation} migration outbox --service ${shellWord(service)} --write`;
   if (known === null) return [gateReason('no-service', 'The handler belongs to no service of outboxify.json.')];
   if (!known.outbox.hasCode)
-    return [gateReason('no-outbox', `'${known.config.outbox}/store.ts' is missing: run '${command}'.`)];
+    return [
+      gateReason(
+        'no-outbox',
+        `'${known.config.outbox}/store${known.extension ?? '.ts'}' is missing: run '${command}'.`,
+      ),
+    ];
   if (outboxFigures(facts, service) === null)
     return [
       gateReason(

@@ -1,7 +1,9 @@
 import type { ServiceConfig } from '../core/config.js';
 import type { StoredEvent } from '../core/finding.js';
+import { invocation, shellWord } from '../core/invocation.js';
+import { isInWhitelist, readRouteFiles } from '../templates/captured-routes.js';
+import { codeFile, findCodeFile } from '../templates/language.js';
 import { readRoutedTypes, readRoutes } from '../templates/routes.js';
-import { joinPath } from '../workspace/paths.js';
 import { serviceOf } from '../workspace/services.js';
 import type { Workspace } from '../workspace/workspace.js';
 
@@ -10,6 +12,8 @@ export interface MissingRoute extends StoredEvent {
   /** False if the type is computed, or a rewrite has left its route `unresolved` for the user to fill in. */
   readonly isCertain: boolean;
   readonly message: string;
+  /** Set if the route has a file, and only the relay's whitelist lacks it. */
+  readonly routeFile?: string;
 }
 
 /** Returns the events that a service stores without a route. None if its routes are computed. */
@@ -19,8 +23,10 @@ export function findMissingRoutes(
   { stored, services }: { readonly stored: readonly StoredEvent[]; readonly services: readonly ServiceConfig[] },
 ): readonly MissingRoute[] {
   const own = stored.filter(({ callers: [entry] }) => serviceOf(services, entry?.file ?? '')?.name === service.name);
-  const file = joinPath(service.outbox, 'routes.ts');
   if (own.length === 0) return [];
+  const file = codeFile(workspace, service, 'routes');
+  const routeFiles = readRouteFiles(workspace, service);
+  const hasRelay = findCodeFile(workspace, service, 'relay/relay') !== null;
   const text = workspace.read(file);
   const routed = text === null ? [] : readRoutedTypes(text);
   const unresolved = (readRoutes(text ?? '') ?? []).filter(({ transport }) => transport === 'unresolved');
@@ -29,6 +35,13 @@ export function findMissingRoutes(
     if (event.type === null) {
       const message = `The type of the event stored at ${place} is computed, so it may have no route in '${file}'. Store each type with a literal name.`;
       return routed === null ? [] : [{ ...event, isCertain: false, message }];
+    }
+    const captured = routeFiles.find(({ type }) => type === event.type);
+    if (captured !== undefined) {
+      const message = `'${event.type}' is stored at ${place}, and its route '${captured.file}' is not in the relay's whitelist, so the relay never publishes it. Run '${invocation} relay --service ${shellWord(service.name)} --write'.`;
+      return !hasRelay || isInWhitelist(workspace, service, captured)
+        ? []
+        : [{ ...event, isCertain: true, message, routeFile: captured.file }];
     }
     const isUnresolved = unresolved.some(({ type }) => type === event.type);
     if (!isUnresolved && (routed === null || routed.includes(event.type))) return [];

@@ -4,7 +4,9 @@ import { ts } from '../core/typescript.js';
 import { findIn, unwrap, walk } from '../rewrite/source/ast.js';
 import { projectOf, type Declared, type Project } from '../rewrite/source/project.js';
 import { findDeclaration, findReachableNodes, propertyNameOf } from '../rewrite/source/reachable.js';
-import { joinPath } from '../workspace/paths.js';
+import { readRouteFiles } from '../templates/captured-routes.js';
+import { findCodeFile } from '../templates/language.js';
+import { literalOf } from '../templates/routes.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { gateReason } from './reasons.js';
 
@@ -29,17 +31,23 @@ const confirming: readonly string[] = ['RMQ', 'KAFKA', 'MQTT'];
 /** Returns the routes of a service whose Nest client cannot confirm a message, or whose transport is unknown. */
 export function findUnconfirmedRoutes(workspace: Workspace, service: ServiceConfig): readonly UnconfirmedRoute[] {
   const project = projectOf(workspace);
-  return findNestRoutes(project, joinPath(service.outbox, 'routes.ts')).flatMap(({ type, token }) => {
-    const nodes = findRegistrations(project, service, token).flatMap((each) => findReachableNodes(project, each));
-    const transports = nodes.flatMap(({ node }) => transportOf(node) ?? []);
-    const weakness = findWeakness(transports, nodes);
-    if (weakness === null && transports.some((name) => confirming.includes(name))) return [];
-    const message =
-      weakness === null
-        ? `'${type}' goes through the Nest client '${token}', whose transport the code does not show. Only RabbitMQ, Kafka and MQTT confirm a message; on any other transport a row can be marked sent and its event lost.`
-        : `'${type}' goes through the Nest client '${token}' over ${weakness}: a row can be marked sent and its event lost. Use a durable RabbitMQ queue, Kafka or MQTT, or a route to Redis Streams or NATS JetStream.`;
-    return [{ type, isCertain: weakness !== null, message }];
-  });
+  const files = [
+    findCodeFile(workspace, service, 'routes') ?? [],
+    readRouteFiles(workspace, service).map(({ file }) => file),
+  ].flat();
+  return [...new Set(files)]
+    .flatMap((file) => findNestRoutes(project, file))
+    .flatMap(({ type, token }) => {
+      const nodes = findRegistrations(project, service, token).flatMap((each) => findReachableNodes(project, each));
+      const transports = nodes.flatMap(({ node }) => transportOf(node) ?? []);
+      const weakness = findWeakness(transports, nodes);
+      if (weakness === null && transports.some((name) => confirming.includes(name))) return [];
+      const message =
+        weakness === null
+          ? `'${type}' goes through the Nest client '${token}', whose transport the code does not show. Only RabbitMQ, Kafka and MQTT confirm a message; on any other transport a row can be marked sent and its event lost.`
+          : `'${type}' goes through the Nest client '${token}' over ${weakness}: a row can be marked sent and its event lost. Use a durable RabbitMQ queue, Kafka or MQTT, or a route to Redis Streams or NATS JetStream.`;
+      return [{ type, isCertain: weakness !== null, message }];
+    });
 }
 
 /** Returns why a handler of these events may not go to outbox-only. */
@@ -57,9 +65,13 @@ function findNestRoutes(project: Project, file: string): readonly { readonly typ
   const routes: { readonly type: string; readonly token: string }[] = [];
   if (source === null) return routes;
   walk(source, (node) => {
-    const route = ts.isPropertyAssignment(node) ? unwrap(node.initializer) : null;
-    const type = propertyNameOf(node);
-    if (type === null || route === null || !ts.isObjectLiteralExpression(route)) return;
+    const route =
+      (ts.isPropertyAssignment(node) || ts.isVariableDeclaration(node)) && node.initializer
+        ? unwrap(node.initializer)
+        : null;
+    if (route === null || !ts.isObjectLiteralExpression(route)) return;
+    const type = ts.isVariableDeclaration(node) ? literalOf(route, 'type') : propertyNameOf(node);
+    if (type === null) return;
     const [transport, client] = [valueOf(route, 'transport'), valueOf(route, 'client')];
     if (transport !== null && client !== null && tokenOf(project, file, transport) === 'nest')
       routes.push({ type, token: tokenOf(project, file, client) });

@@ -5,6 +5,7 @@ import {
   indexName,
   isMysql,
   keyName,
+  deliveryColumn,
   specOf,
   type ColumnSpec,
   type Dialect,
@@ -60,6 +61,11 @@ export function newTable(tables: TablesConfig, role: TableRole, dialect: Dialect
       partitions: role === 'outbox' ? partitions : null,
     },
   };
+}
+
+/** Returns the table without the column `delivery`, as an older outbox has it. */
+export function withoutDelivery({ spec, options }: NewTable): NewTable {
+  return { spec: { ...spec, columns: spec.columns.filter(({ name }) => name !== deliveryColumn.name) }, options };
 }
 
 /** Statements that create a table with its keys and index, in order; each may have several lines. */

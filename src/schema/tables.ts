@@ -103,6 +103,15 @@ const traceColumn: ColumnSpec = {
   default: null,
 };
 
+/** Where and how a captured message is sent. Every new outbox has it; one without it serves `store` alone. */
+export const deliveryColumn: ColumnSpec = {
+  name: 'delivery',
+  property: 'delivery',
+  type: perFamily('jsonb', 'json', 'text'),
+  nullable: true,
+  default: null,
+};
+
 /** Columns that only some projects ask for. */
 export function askedColumns({ traceparent }: TablesConfig, role: TableRole): readonly ColumnSpec[] {
   return role === 'outbox' && traceparent === true ? [traceColumn] : [];
@@ -166,7 +175,7 @@ export function specOf(tables: TablesConfig, role: TableRole): TableSpec {
   const { primaryKey, index } = spec;
   // Every unique key of a partitioned table has to have the column that tells the partition.
   const keys = tables.partitions == null ? primaryKey.columns : [...primaryKey.columns, 'occurred_at'];
-  const columns = [...spec.columns, ...askedColumns(tables, role)];
+  const columns = [...spec.columns, ...askedColumns(tables, role), deliveryColumn];
   return {
     ...spec,
     columns,

@@ -1,12 +1,15 @@
 import type { ServiceConfig } from '../core/config.js';
 import { parseLooseJson, toObject } from '../workspace/json.js';
 import type { Workspace } from '../workspace/workspace.js';
+import { outboxLanguage, type Language } from './language.js';
 
 /** What generated code takes over from the code around it. */
 export interface CodeStyle {
   /** Extension of relative imports: none, or `.js` where Node's own ESM resolution applies. */
   readonly importExtension: '' | '.js';
   readonly quotes: 'single' | 'double';
+  /** Missing: TypeScript. */
+  readonly language?: Language;
   /** What the service keeps its own metrics with. */
   readonly metrics?: 'prom-client' | 'opentelemetry';
   /** What it traces with. */
@@ -18,19 +21,29 @@ export const defaultCodeStyle: CodeStyle = { importExtension: '', quotes: 'singl
 const sampleSize = 60;
 
 /** The style of a service, by majority of what its own sources do; its configuration decides where there are none. */
-export function codeStyleOf(workspace: Workspace, service: Pick<ServiceConfig, 'root'>): CodeStyle {
+export function codeStyleOf(
+  workspace: Workspace,
+  service: Pick<ServiceConfig, 'root'> & Partial<Pick<ServiceConfig, 'outbox'>>,
+): CodeStyle {
+  const { root, outbox } = service;
+  const language = outbox === undefined ? 'ts' : outboxLanguage(workspace, { root, outbox });
+  const ending = language === 'ts' ? /\.[cm]?tsx?$/ : /\.[cm]?jsx?$/;
   const prefix = service.root === '.' ? '' : `${service.root}/`;
   const sources = workspace
     .files()
-    .filter((file) => file.startsWith(prefix) && /\.[cm]?tsx?$/.test(file))
+    .filter((file) => file.startsWith(prefix) && ending.test(file))
     .slice(0, sampleSize);
   const count = { js: 0, none: 0, single: 0, double: 0 };
   for (const file of sources) countImports(workspace.read(file) ?? '', count);
+  const common = {
+    quotes: count.double > count.single ? ('double' as const) : ('single' as const),
+    ...librariesOf(workspace, prefix),
+  };
+  if (language !== 'ts') return { language, importExtension: extension(language === 'esm'), ...common };
   return {
     importExtension:
       count.js + count.none > 0 ? extension(count.js > count.none) : extension(isNodeEsm(workspace, prefix)),
-    quotes: count.double > count.single ? 'double' : 'single',
-    ...librariesOf(workspace, prefix),
+    ...common,
   };
 }
 
@@ -62,7 +75,9 @@ function extension(isJs: boolean): '' | '.js' {
 }
 
 function countImports(text: string, count: { js: number; none: number; single: number; double: number }): void {
-  for (const [, quote, specifier = ''] of text.matchAll(/^\s*(?:import|export|\}).*?\bfrom\s+(['"])([^'"\n]+)\1/gm)) {
+  for (const [, quote, specifier = ''] of text.matchAll(
+    /(?:^\s*(?:import|export|\}).*?\bfrom\s+|= require\()(['"])([^'"\n]+)\1/gm,
+  )) {
     if (quote === '"') count.double += 1;
     else count.single += 1;
     if (!specifier.startsWith('.')) continue;

@@ -5,6 +5,8 @@ import { parseLooseJson, toObject, toStrings } from '../workspace/json.js';
 import { joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { readTemplate, withDatabaseVariable } from './files.js';
+import { withFileNames } from './javascript/convert.js';
+import { outboxLanguage } from './language.js';
 
 const units = [
   'outbox-relay.service',
@@ -18,9 +20,13 @@ const longestName = 50;
 
 /** Units for systemd, supervisord and Kubernetes, alert rules and a dashboard for Grafana in the service's `deploy` directory, and the README beside the code. */
 export function renderDeploymentFiles(workspace: Workspace, service: ServiceConfig): NewFile[] {
-  const entry = compiledEntry(workspace, service);
+  const language = outboxLanguage(workspace, service);
+  const entry =
+    language === 'ts'
+      ? compiledEntry(workspace, service)
+      : path.posix.relative(service.root, joinPath(service.outbox, 'relay/main.js'));
   const fill = (text: string): string =>
-    withDatabaseVariable(text, service)
+    withDatabaseVariable(withFileNames(text, { language }), service)
       .replaceAll('example-service', unitName(service.name))
       .replaceAll('dist/outbox/relay/main.js', () => entry);
   return [

@@ -1,9 +1,16 @@
+import { existsSync } from 'node:fs';
+import path from 'node:path';
 import type { ServiceConfig } from '../core/config.js';
-import { readPackageFile } from '../workspace/package.js';
+import { packageRoot, readPackageFile } from '../workspace/package.js';
 
 /** Text of a shipped template, relative to `templates/`. */
 export function readTemplate(template: string): string {
   return readPackageFile(`templates/${template}`).replaceAll('\r\n', '\n');
+}
+
+/** Whether a template is shipped; relative to `templates/`. */
+export function hasTemplate(template: string): boolean {
+  return existsSync(path.join(packageRoot(), 'templates', template));
 }
 
 /** Names the variable that the service itself has the address of its database from: in one environment for several, another one leads to another database. */

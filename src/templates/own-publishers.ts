@@ -21,7 +21,9 @@ export function linesOfPublishers(text: string, transports: readonly RelayTransp
     ...(entries.some((line) => line.includes('setting(')) && !/\bsetting\b/.test(text) ? ['setting'] : []),
   ];
   return {
-    imports: names.flatMap((name) => lines.filter((line) => line.startsWith(`import { ${name} }`))),
+    imports: names.flatMap((name) =>
+      lines.filter((line) => line.startsWith(`import { ${name} }`) || line.startsWith(`const { ${name} } = require(`)),
+    ),
     entries,
   };
 }
@@ -35,7 +37,9 @@ export function withPublishers(text: string, transports: readonly RelayTransport
   if (entries.length === 0) return text;
   const source = ts.createSourceFile('publishers.ts', text, ts.ScriptTarget.Latest, true, ts.ScriptKind.TS);
   const list = findList(source);
-  const lastImport = source.statements.filter(ts.isImportDeclaration).at(-1);
+  const lastImport = source.statements.findLast(
+    (each) => ts.isImportDeclaration(each) || /^const \{[^}]*\} = require\(/.test(each.getText()),
+  );
   if (list === null || lastImport === undefined) return null;
 
   const last = list.elements.at(-1);

@@ -5,14 +5,17 @@ import type { NewFile } from '../core/outcome.js';
 import { tableName } from '../schema/identifiers.js';
 import { withOwnColumns } from '../schema/tables.js';
 import type { AppModule } from './app-module.js';
+import { whitelistName, withRouteFiles, type RouteFile } from './captured-routes.js';
 import { forLibraries, type CodeStyle } from './code-style.js';
+import { withDeliveryClaim } from './delivery.js';
 import { unitName } from './deployment.js';
 import { readTemplate, withDatabaseVariable, withImports } from './files.js';
+import { inLanguage, withFileNames } from './javascript/convert.js';
 import { leaders, onlyLeaders, type RelayLeader } from './leaders.js';
 import { onlyPublishers, publisherFiles, settingsIn, type RelayTransport } from './publishers.js';
 import { onlyRouteTypes } from './route-types.js';
 import { withTraceContext } from './trace-context.js';
-import { relayDriver, variantOf } from './variants.js';
+import { hasScopeFor, relayDriver, variantOf } from './variants.js';
 
 /** Where a shipped template file goes, relative to the outbox directory of the service. */
 export interface TemplateFile {
@@ -26,12 +29,15 @@ interface Surroundings {
   readonly service: ServiceConfig;
   readonly tables: TablesConfig;
   readonly style: CodeStyle;
+  /** Whether the relay's claim may select the column `delivery`. */
+  readonly hasDelivery?: boolean;
 }
 
 /** What store and inbox stand on: the ORM's handle of a transaction, and the statements of the database. */
 const sharedFiles = ['types.ts', 'database.ts', 'rows.ts'] as const;
 
 const outboxFiles = [...sharedFiles, 'integration-event.ts', 'store.ts', 'routes.ts'] as const;
+const scopeFiles = ['scope.ts', 'enlist.ts', 'capture.ts'] as const;
 const inboxFiles = [...sharedFiles, 'inbox.ts', 'inbox-metrics.ts'] as const;
 const relayFiles = [
   'batch.ts',
@@ -78,18 +84,48 @@ export interface RelayPlan {
   readonly leaders?: readonly RelayLeader[];
   /** The application's root module: its file, relative to the project root, and the exported class. Null: the relay opens the database by itself. */
   readonly appModule: AppModule | null;
+  /** Whether the table has the column `delivery`; missing: it may not. */
+  readonly hasDelivery?: boolean;
+  /** The files in `routes/`. */
+  readonly routeFiles?: readonly RouteFile[];
 }
 
-/** The code of the publishing side: events, store, routes. */
-export function renderOutboxFiles(service: ServiceConfig, tables: TablesConfig, style: CodeStyle): NewFile[] {
-  const names = [...outboxFiles, ...(tables.traceparent === true ? ['trace-context.ts'] : [])];
-  const files = names.map((name) =>
-    placeTemplate({ service, tables, style }, { template: `outbox/${variantOf(name, service)}`, target: name }),
-  );
-  return files.map(({ file, content }) => ({
+/** The code of the publishing side: events, store, routes, and `withOutbox` for a table with the column `delivery`. */
+export function renderOutboxFiles(
+  service: ServiceConfig,
+  tables: TablesConfig,
+  style: CodeStyle,
+  { hasDelivery = true }: { readonly hasDelivery?: boolean } = {},
+): NewFile[] {
+  const names = [...outboxFiles, ...(hasDelivery && hasScopeFor(service) ? scopeFiles : [])];
+  const files = placeWithImports({ service, tables, style }, names).map(({ file, content }) => ({
     file,
     content: file.endsWith('/routes.ts') ? renderRoutes(style, []) : content,
   }));
+  return inLanguage(files, style);
+}
+
+/** Places templates, named as in the outbox folder, and all that they import. The result is TypeScript. */
+export function placeWithImports(surroundings: Surroundings, names: readonly string[]): NewFile[] {
+  const files: NewFile[] = [];
+  // The loop also visits the names that it adds.
+  const targets = new Set(names);
+  for (const target of targets) {
+    const placed = placeTemplate(surroundings, {
+      template: `outbox/${variantOf(target, surroundings.service)}`,
+      target,
+    });
+    files.push(placed);
+    for (const name of importsOf(target, placed.content)) targets.add(name);
+  }
+  return files;
+}
+
+/** Returns the generated files that a file imports; all paths are relative to the outbox folder. */
+function importsOf(target: string, content: string): readonly string[] {
+  return [...content.matchAll(/^(?:import|export|\}) .*?from ['"](\.{1,2}\/[^'"]+?)(?:\.js)?['"]/gm)].map(
+    ([, specifier = '']) => path.posix.join(path.posix.dirname(target), `${specifier}.ts`),
+  );
 }
 
 /** `routes.ts` as it begins: no route yet, and the types of those that go by these transports. */
@@ -97,26 +133,32 @@ export function renderRoutes(style: CodeStyle, transports: readonly string[]): s
   return onlyRouteTypes(adapt(readTemplate('outbox/routes.ts'), style), transports);
 }
 
+/** The same as a file of the service, in its language. */
+export function renderRoutesFile(service: ServiceConfig, style: CodeStyle, transports: readonly string[]): NewFile[] {
+  return inLanguage(
+    [{ file: path.posix.join(service.outbox, 'routes.ts'), content: renderRoutes(style, transports) }],
+    style,
+  );
+}
+
 /** Whether a file belongs to outbox and inbox alike: the second finds that of the first, as the project has formatted it. */
 export function isShared(file: string): boolean {
-  return sharedFiles.some((name) => path.posix.basename(file) === name);
+  return sharedFiles.some((name) => path.posix.basename(file).replace(/\.js$/, '.ts') === name);
 }
 
 /** The code of the subscribing side: the inbox guard. */
 export function renderInboxFiles(service: ServiceConfig, tables: TablesConfig, style: CodeStyle): NewFile[] {
-  return inboxFiles.map((name) =>
-    placeTemplate({ service, tables, style }, { template: `outbox/${variantOf(name, service)}`, target: name }),
-  );
+  return inLanguage(placeWithImports({ service, tables, style }, inboxFiles), style);
 }
 
 /** The relay, in the `relay` directory of the outbox. */
 export function renderRelayFiles(service: ServiceConfig, tables: TablesConfig, plan: RelayPlan): NewFile[] {
-  const { style, transports, leaders: led = [] } = plan;
+  const { style, transports, leaders: led = [], hasDelivery = false, routeFiles = [] } = plan;
   const driver = plan.appModule === null ? relayDriver(service) : null;
   const stack = driver === null ? service : { ...service, orm: driver };
   const place = (name: string, target = name): NewFile =>
     placeTemplate(
-      { service, tables, style },
+      { service, tables, style, hasDelivery },
       { template: `outbox/relay/${variantOf(name, stack)}`, target: `relay/${target}` },
     );
   const template = place('publishers.ts');
@@ -130,6 +172,12 @@ export function renderRelayFiles(service: ServiceConfig, tables: TablesConfig, p
       place(name),
     ),
     createPublishers,
+    // An outbox without the code of withOutbox does not have this file yet.
+    ...placeWithImports({ service, tables, style }, ['delivery.ts']),
+    {
+      file: path.posix.join(service.outbox, `${whitelistName}.ts`),
+      content: adapt(withRouteFiles(readTemplate(`outbox/${whitelistName}.ts`), service, routeFiles), style),
+    },
     ...(hasSettings ? [place('setting.ts')] : []),
     ...(driver === null
       ? []
@@ -144,11 +192,12 @@ export function renderRelayFiles(service: ServiceConfig, tables: TablesConfig, p
   const placed = (driver === null ? files : files.map(withOwnDatabase)).map((file) =>
     file.file.endsWith('/relay/leader.ts') ? withLeaders(file, led, service) : file,
   );
-  return placed
+  const complete = placed
     .map((file) =>
       file.file.endsWith('/relay/main.ts') && appModule !== null ? withAppModule(file, appModule, style) : file,
     )
     .sort((a, b) => (a.file < b.file ? -1 : 1));
+  return inLanguage(complete, style);
 }
 
 function withLeaders({ file, content }: NewFile, chosen: readonly RelayLeader[], { name }: ServiceConfig): NewFile {
@@ -171,15 +220,20 @@ function withAppModule({ file, content }: NewFile, appModule: AppModule, style: 
 }
 
 /** One shipped TypeScript file, filled in for a service. Every replaced text is in the template as it stands, so it compiles there, too. */
-export function placeTemplate({ service, tables, style }: Surroundings, { template, target }: TemplateFile): NewFile {
+export function placeTemplate(
+  { service, tables, style, hasDelivery }: Surroundings,
+  { template, target }: TemplateFile,
+): NewFile {
+  const shipped = readTemplate(forLibraries(template, style));
   // A variant names the one that it is for; in the service there is one only.
-  const text = withTraceContext(readTemplate(forLibraries(template, style)), template, tables).replaceAll(
-    /'(\.{1,2}\/(?:(?:open-)?database|rows))\.\w+\.js'/g,
-    "'$1.js'",
-  );
+  const text = withTraceContext(
+    hasDelivery === true ? withDeliveryClaim(shipped, template) : shipped,
+    template,
+    tables,
+  ).replaceAll(/'(\.{1,2}\/(?:(?:open-)?database|rows))\.[\w-]+\.js'/g, "'$1.js'");
   return {
     file: path.posix.join(service.outbox, target),
-    content: adapt(withDatabaseVariable(fillTables(text, tables), service), style),
+    content: adapt(withDatabaseVariable(fillTables(withFileNames(text, style), tables), service), style),
   };
 }
 

@@ -12,6 +12,8 @@ export interface RouteEntry {
   readonly address: 'pattern' | 'routing-key' | 'queue' | 'topic' | null;
   /** What it has of `key`, `partition` and `headers`; missing: nothing. */
   readonly settings?: readonly string[];
+  /** Set for a file in `routes/`: the destinations that its rows may choose, where `*` stands for any text. */
+  readonly captured?: { readonly file: string; readonly destinations: readonly string[] };
 }
 
 /** The fields of a route that say where it leads. */
@@ -77,7 +79,7 @@ function toEntry(property: ts.ObjectLiteralElementLike): RouteEntry[] {
   ];
 }
 
-function literalOf(object: ts.ObjectLiteralExpression, name: string): string | null {
+export function literalOf(object: ts.ObjectLiteralExpression, name: string): string | null {
   for (const property of object.properties) {
     if (!ts.isPropertyAssignment(property) || !ts.isIdentifier(property.name) || property.name.text !== name) continue;
     const value = unwrap(property.initializer);
@@ -87,7 +89,7 @@ function literalOf(object: ts.ObjectLiteralExpression, name: string): string | n
 }
 
 /** The expression without `as const`, `satisfies …` and brackets. */
-function unwrap(node: ts.Expression | undefined): ts.Expression | undefined {
+export function unwrap(node: ts.Expression | undefined): ts.Expression | undefined {
   if (
     node !== undefined &&
     (ts.isSatisfiesExpression(node) || ts.isAsExpression(node) || ts.isParenthesizedExpression(node))

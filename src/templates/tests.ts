@@ -6,6 +6,8 @@ import { parseLooseJson, toObject } from '../workspace/json.js';
 import { isInFolder, joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
 import type { CodeStyle } from './code-style.js';
+import { inLanguage } from './javascript/convert.js';
+import { extensionOf } from './language.js';
 import { placeTemplate } from './place.js';
 import { relayDriver, variantOf } from './variants.js';
 
@@ -33,7 +35,10 @@ export function renderTests(
     relayDriver(service) !== null
   )
     return [];
-  const file = at === undefined ? newPlace(workspace, service, templates[role]) : joinPath(service.outbox, at);
+  const file =
+    at === undefined
+      ? newPlace(workspace, service, templates[role], extensionOf(style.language))
+      : joinPath(service.outbox, at);
   const folder = path.posix.dirname(file);
   const place = (template: string, name: string): NewFile => {
     const { content } = placeTemplate({ service, tables, style }, { template: `outbox/${template}`, target: name });
@@ -50,10 +55,13 @@ export function renderTests(
       content: up === '' ? written : written.replaceAll(/(from ['"])\.\/(?!test-database)/g, `$1${up}/`),
     };
   };
-  return [
+  const files = [
     place(`relay/${variantOf('open-database.ts', service)}`, 'test-database.ts'),
     place(`${templates[role]}-test.ts`, path.posix.basename(file)),
   ];
+  // Vitest cannot be required; it compiles the imports of a test itself.
+  const isImported = style.language === 'cjs' && files.some(({ content }) => /from ['"]vitest/.test(content));
+  return inLanguage(files, isImported ? { ...style, language: 'esm' } : style);
 }
 
 /** How a relay by itself opens the database, with a second connection: with just one, a test would wait for itself where the code leaves the transaction. */
@@ -87,22 +95,24 @@ function runnerOf(workspace: Workspace, { root }: ServiceConfig): { readonly ada
 }
 
 /** Beside the code, or in the folder that the service has for its tests; with the ending that most of them have, or its runner looks for. */
-function newPlace(workspace: Workspace, { root, outbox }: ServiceConfig, name: string): string {
-  const tests = workspace.files().filter((file) => isInFolder(file, root) && /\.(?:test|spec)\.ts$/.test(file));
+function newPlace(workspace: Workspace, { root, outbox }: ServiceConfig, name: string, extension: string): string {
+  const tests = workspace
+    .files()
+    .filter((file) => isInFolder(file, root) && /\.(?:test|spec)\.[jt]s$/.test(file) && file.endsWith(extension));
   const [first] = tests;
   const isSpec =
     first === undefined
       ? /\bspec\b/.test(workspace.read(joinPath(root, 'package.json')) ?? '')
-      : tests.filter((file) => file.endsWith('.spec.ts')).length * 2 > tests.length;
+      : tests.filter((file) => file.endsWith(`.spec${extension}`)).length * 2 > tests.length;
   const [own = ''] = first === undefined ? [] : path.posix.relative(root, first).split('/');
   const isBeside =
-    own === '' || own.endsWith('.ts') || tests.some((file) => isInFolder(file, path.posix.dirname(outbox)));
+    own === '' || own.endsWith(extension) || tests.some((file) => isInFolder(file, path.posix.dirname(outbox)));
   return joinPath(isBeside ? outbox : joinPath(root, own, 'outbox'), `${name}.${isSpec ? 'spec' : 'test'}.ts`);
 }
 
 /** The test of outbox or inbox among the names of files. */
 export function testAmong(names: Iterable<string>, role: TableRole): string | undefined {
   return [...names].find((name) =>
-    new RegExp(`^${templates[role]}\\.(?:test|spec)\\.ts$`).test(path.posix.basename(name)),
+    new RegExp(`^${templates[role]}\\.(?:test|spec)\\.[jt]s$`).test(path.posix.basename(name)),
   );
 }

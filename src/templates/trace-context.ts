@@ -8,14 +8,21 @@ const inHeaders = 'eventId: message.id, ...(message.traceparent ? { traceparent:
  */
 const stored = "traceparent: currentTraceparent() ?? ''";
 
+/** A captured row gets the trace context when its scope inserts it. */
+const inRows = [
+  ['import type { OutboxRow }', "import { currentTraceparent } from './trace-context.js';\n$&"],
+  ['({ ...each,', `({ ${stored}, ...each,`],
+] as const;
+
 /** How the templates change where the outbox keeps the trace context; `$&` is the text itself. */
 const changes: Readonly<Record<string, readonly (readonly [text: string, changed: string])[]>> = {
-  'outbox/types.ts': [['  readonly payload: string;\n', '$&  readonly traceparent: string | null;\n']],
+  'outbox/types.ts': [['  readonly payload: string;\n', '$&  readonly traceparent?: string | null;\n']],
   'outbox/store.ts': [
     ["import { insertRows } from './rows.js';\n", "$&import { currentTraceparent } from './trace-context.js';\n"],
     ['payload: serialise(event, type)', `$&, ${stored}`],
   ],
   'outbox/rows.ts': [
+    ...inRows,
     ['available_at, status)', 'available_at, status, traceparent)'],
     ["'pending')", "'pending', $$6)"],
     ["'pending'\n", "'pending', traceparent\n"],
@@ -24,16 +31,17 @@ const changes: Readonly<Record<string, readonly (readonly [text: string, changed
     [', type, payload]', ', type, payload, traceparent]'],
   ],
   'outbox/rows.mysql.ts': [
+    ...inRows,
     ['available_at, status)', 'available_at, status, traceparent)'],
     ["'pending'", '$&, ?'],
     [' id, aggregateType, aggregateId, type, payload', '$&, traceparent'],
-    ['[id, aggregateType, aggregateId, type, payload', '$&, traceparent'],
   ],
   'outbox/rows.sqlite.ts': [
+    ...inRows,
     ['available_at, status)', 'available_at, status, traceparent)'],
     ["'pending'", '$&, ?'],
-    [' id, aggregateType, aggregateId, type, payload', '$&, traceparent'],
-    ['[toBytes(id), aggregateType, aggregateId, type, payload', '$&, traceparent'],
+    [' id, aggregateType, aggregateId, type, payload', `$&, traceparent = currentTraceparent() ?? ''`],
+    ['toBytes(id), aggregateType, aggregateId, type, payload', '$&, traceparent'],
   ],
   'outbox/relay/publisher.ts': [
     [
@@ -45,10 +53,14 @@ const changes: Readonly<Record<string, readonly (readonly [text: string, changed
   'outbox/relay/rows.mysql.ts': [['${payloadBytes} AS payload', '$&, traceparent']],
   'outbox/relay/destinations.ts': [
     ["import type { Route } from '../routes.js';\n", "$&import { untraced } from '../trace-context.js';\n"],
-    ["from './publisher.js';\n", "$&import { withTrace } from './traced-route.js';\n"],
+    ["from './publisher.js';\n", "$&import { withTrace, withTracedHeaders } from './traced-route.js';\n"],
     [
       'publisher.publish(route, message)',
       'untraced(() => publisher.publish(withTrace(route, message.traceparent), message))',
+    ],
+    [
+      'publishCaptured(route, { ...message, delivery: deliveryOf(message) })',
+      'untraced(() => publishCaptured(route, { ...message, delivery: withTracedHeaders(route, deliveryOf(message), message.traceparent) }))',
     ],
   ],
   'outbox/relay/nest-publisher.ts': [['eventId: message.id }', inHeaders]],

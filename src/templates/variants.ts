@@ -1,4 +1,5 @@
 import type { OrmId, ServiceConfig } from '../core/config.js';
+import { hasTemplate } from './files.js';
 
 type Database = NonNullable<ServiceConfig['database']>;
 type Stack = Pick<ServiceConfig, 'orm' | 'database'>;
@@ -37,6 +38,11 @@ export function hasCodeFor({ orm }: Pick<ServiceConfig, 'orm'>): boolean {
   return orm !== null && byOrm[orm] !== undefined;
 }
 
+/** Whether the code of `withOutbox` exists for the service's ORM. */
+export function hasScopeFor(stack: Stack): boolean {
+  return hasCodeFor(stack) && hasTemplate(`outbox/${variantOf('driver.ts', stack)}`);
+}
+
 /** The driver that a relay by itself reaches the database through, where the ORM needs the application's settings to be opened. Null: it goes through the ORM. */
 export function relayDriver({ orm, database }: Stack): 'pg' | 'mysql2' | null {
   const variants = orm === null ? undefined : byOrm[orm];
@@ -53,6 +59,8 @@ export function variantOf(name: string, { orm, database }: Stack): string {
       return database === 'mongodb' ? 'listen.mongodb.ts' : name;
     case 'database.ts':
       return variants?.database ?? name;
+    case 'driver.ts':
+      return orm === null || orm === 'typeorm' ? name : `driver.${orm}.ts`;
     case 'open-database.ts':
       return variants?.open?.(database ?? 'postgresql') ?? name;
     default:

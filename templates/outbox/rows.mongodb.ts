@@ -12,6 +12,8 @@ export interface OutboxDocument {
   readonly message_type: string;
   /** The text that is published: a document would not give every name and number back as it was. */
   readonly payload: string;
+  /** JSON text of a `Delivery`. Only captured messages have it. */
+  readonly delivery?: string;
   readonly occurred_at: Date;
   readonly available_at: Date;
   readonly status: 'pending' | 'sent' | 'failed';
@@ -37,8 +39,8 @@ interface InboxDocument {
  * already is a duplicate key.
  */
 export async function insertRows(transaction: Transaction, rows: readonly OutboxRow[]): Promise<void> {
-  const inserts = rows.map(({ id, aggregateType, aggregateId, type, payload }) => {
-    const fields = { aggregate_type: aggregateType, aggregate_id: aggregateId, message_type: type, payload, status: 'pending' as const, attempts: 0, last_error: null, sent_at: null };
+  const inserts = rows.map(({ id, aggregateType, aggregateId, type, payload, delivery }) => {
+    const fields = { aggregate_type: aggregateType, aggregate_id: aggregateId, message_type: type, payload, ...(delivery === undefined ? {} : { delivery }), status: 'pending' as const, attempts: 0, last_error: null, sent_at: null };
     return { updateOne: { filter: { _id: id.toLowerCase(), status: { $exists: false } }, update: { $setOnInsert: fields, $currentDate: { occurred_at: true, available_at: true } as const }, upsert: true } };
   });
   await collectionOf<OutboxDocument>(transaction, outbox).bulkWrite(inserts, { session: transaction });

@@ -6,7 +6,7 @@ const inbox = '"inbox"';
 
 const now = "strftime('%Y-%m-%d %H:%M:%f', 'now')";
 /** The id is stored as 16 bytes. */
-const row = `(?, ?, ?, ?, ?, ${now}, ${now}, 'pending')`;
+const row = `?, ?, ?, ?, ?, ${now}, ${now}, 'pending'`;
 
 function toBytes(uuid: string): Buffer {
   return Buffer.from(uuid.replaceAll('-', ''), 'hex');
@@ -14,8 +14,10 @@ function toBytes(uuid: string): Buffer {
 
 /** Inserts the rows by one statement. They have one time; the ids, which count up, keep their order. */
 export async function insertRows(transaction: Transaction, rows: readonly OutboxRow[]): Promise<void> {
-  const insert = `INSERT INTO ${outbox} (id, aggregate_type, aggregate_id, message_type, payload, occurred_at, available_at, status) VALUES ${rows.map(() => row).join(', ')}`;
-  await run(transaction, insert, rows.flatMap(({ id, aggregateType, aggregateId, type, payload }) => [toBytes(id), aggregateType, aggregateId, type, payload]));
+  // An older table has no column `delivery`, so it is named only if a row needs it.
+  const hasDelivery = rows.some(({ delivery }) => delivery !== undefined);
+  const insert = `INSERT INTO ${outbox} (${hasDelivery ? 'delivery, ' : ''}id, aggregate_type, aggregate_id, message_type, payload, occurred_at, available_at, status) VALUES ${rows.map(() => (hasDelivery ? `(?, ${row})` : `(${row})`)).join(', ')}`;
+  await run(transaction, insert, rows.flatMap(({ delivery, id, aggregateType, aggregateId, type, payload }) => [...(hasDelivery ? [delivery ?? null] : []), toBytes(id), aggregateType, aggregateId, type, payload]));
 }
 
 /** SQLite has one writer at a time: the second of two deliveries waits for the first, and the UNIQUE key tells it apart. */

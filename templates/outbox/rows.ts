@@ -13,11 +13,18 @@ const insertMany = `INSERT INTO ${outbox} (id, aggregate_type, aggregate_id, mes
   SELECT id, "aggregateType", "aggregateId", type, payload::jsonb, clock_timestamp(), clock_timestamp(), 'pending'
   FROM json_to_recordset($1::json) AS event (id uuid, "aggregateType" text, "aggregateId" text, type text, payload text)`;
 
+/** Only this statement names the column `delivery`, which an older table does not have. */
+const insertCaptured = `INSERT INTO ${outbox} (id, aggregate_type, aggregate_id, message_type, delivery, payload, occurred_at, available_at, status)
+  SELECT id, "aggregateType", "aggregateId", type, delivery::jsonb, payload::jsonb, clock_timestamp(), clock_timestamp(), 'pending'
+  FROM json_to_recordset($1::json) AS event (id uuid, "aggregateType" text, "aggregateId" text, type text, delivery text, payload text)`;
+
 /** Inserts the rows in their order, by one statement. */
 export async function insertRows(transaction: Transaction, given: readonly OutboxRow[]): Promise<void> {
-  const rows = given.map((each) => ({ ...each, payload: toJsonb(each.payload) }));
+  const rows = given.map((each) => ({ ...each, payload: toJsonb(each.payload), delivery: each.delivery && toJsonb(each.delivery) }));
   const [row] = rows;
-  if (rows.length > 1 || row === undefined) {
+  if (rows.some(({ delivery }) => delivery !== undefined)) {
+    await run(transaction, insertCaptured, [JSON.stringify(rows)]);
+  } else if (rows.length > 1 || row === undefined) {
     await run(transaction, insertMany, [JSON.stringify(rows)]);
   } else {
     const { id, aggregateType, aggregateId, type, payload } = row;

@@ -5,7 +5,6 @@ import js from '@eslint/js';
 import { ESLint } from 'eslint';
 import tseslint from 'typescript-eslint';
 import { afterAll, describe, expect, it } from 'vitest';
-import { besideJavaScript } from '../../src/cli/migration/code.js';
 import { defaultTables } from '../../src/schema/tables.js';
 import type { CodeStyle } from '../../src/templates/code-style.js';
 import type { RelayLeader } from '../../src/templates/leaders.js';
@@ -222,12 +221,12 @@ describe('the generated code', () => {
     { name: 'javascript', esm: false },
     { name: 'javascript-esm', esm: true },
   ])(
-    'compiles in a service in JavaScript with the options that it is told: $name',
+    'compiles beside sources in JavaScript: $name',
     ({ name, esm }) => {
       const root = placeEveryOrm({
         name,
         esm,
-        compilerOptions: besideJavaScript,
+        compilerOptions: { module: 'nodenext', allowJs: true, skipLibCheck: true, rootDir: '.', outDir: 'dist' },
         orms: ['pg', 'sequelize', 'mysql2'],
         transports: relayTransports.filter((transport) => transport !== 'nest'),
       });

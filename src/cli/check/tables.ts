@@ -3,8 +3,8 @@ import { probeUrl } from '../../schema/probe/probe.js';
 import { ownStatements } from '../../schema/probe/statements.js';
 import { probeRules } from '../../schema/rules.js';
 import type { TableRole } from '../../schema/tables.js';
+import { readCodeFile } from '../../templates/language.js';
 import { readPackageFile } from '../../workspace/package.js';
-import { joinPath } from '../../workspace/paths.js';
 import type { CommandContext } from '../context.js';
 import { databaseTarget } from '../database.js';
 import type { CheckOptions } from '../options.js';
@@ -21,10 +21,10 @@ export async function checkTables(
     ...(db === true ? {} : { db }),
   });
   const read = (file: string): string | null =>
-    service === null ? null : context.workspace.read(joinPath(service.outbox, file));
+    service === null ? null : readCodeFile(context.workspace, service, file);
   const used: readonly TableRole[] = [
-    ...(read('store.ts') !== null ? ['outbox' as const] : []),
-    ...(read('inbox.ts') !== null ? ['inbox' as const] : []),
+    ...(read('store') !== null ? ['outbox' as const] : []),
+    ...(read('inbox') !== null ? ['inbox' as const] : []),
   ];
   const roles = used.length > 0 ? used : (['outbox', 'inbox'] as const);
   const result = await checkUrl(url, tables, roles);
@@ -36,8 +36,8 @@ export async function checkTables(
   const template = (file: string): string => readPackageFile(`templates/outbox/${file}`);
   const isMysql = /^(?:mysql|mariadb):/.test(url);
   // The claim of a relay on MySQL is put together while it runs: there, the one for PostgreSQL is tried in its words.
-  const relay = (isMysql ? null : read('relay/rows.ts')) ?? template('relay/rows.ts');
-  const statements = ownStatements(relay, read('rows.ts') ?? template(isMysql ? 'rows.mysql.ts' : 'rows.ts'));
+  const relay = (isMysql ? null : read('relay/rows')) ?? template('relay/rows.ts');
+  const statements = ownStatements(relay, read('rows') ?? template(isMysql ? 'rows.mysql.ts' : 'rows.ts'));
   const problems = await probeUrl(url, { tables, roles, statements, isScratch: options.scratch === true });
   return {
     problems: [...result.problems, ...problems],

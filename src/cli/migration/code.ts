@@ -5,6 +5,7 @@ import type { NewFile, Reason } from '../../core/outcome.js';
 import type { ToolProject } from '../../migrations/tool.js';
 import { isBefore03 } from '../../migrations/typeorm/version.js';
 import { codeStyleOf } from '../../templates/code-style.js';
+import { findCodeFile } from '../../templates/language.js';
 import { isShared, renderInboxFiles, renderOutboxFiles } from '../../templates/place.js';
 import { hasCodeFor } from '../../templates/variants.js';
 import { readGenerated } from '../../workspace/generated.js';
@@ -13,22 +14,18 @@ import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { MigrationRequest } from './plan.js';
 
-/** With these, the compiler takes the generated code beside files in JavaScript, as CommonJS or as ES modules, as the package.json says. */
-export const besideJavaScript = {
-  module: 'nodenext',
-  allowJs: true,
-  skipLibCheck: true,
-  rootDir: '.',
-  outDir: 'dist',
-} as const;
-
-/** The way out for a service in JavaScript. */
-export const addTypeScript = `To have it, give the service its first file in TypeScript, the packages typescript and @types/node, and a tsconfig.json with ${JSON.stringify({ compilerOptions: besideJavaScript })}: the rest can stay as it is, and runs from dist`;
-
 /** The code that stores events or turns copies away, or why the table comes without it. */
 export function codeBeside(
   { workspace, config: { tables }, service, role }: MigrationRequest,
-  { dialect, project }: { readonly dialect: NonNullable<ServiceConfig['database']>; readonly project: ToolProject },
+  {
+    dialect,
+    project,
+    hasDelivery,
+  }: {
+    readonly dialect: NonNullable<ServiceConfig['database']>;
+    readonly project: ToolProject;
+    readonly hasDelivery: boolean;
+  },
 ): readonly NewFile[] | Reason {
   const why =
     service.orm === null
@@ -37,17 +34,14 @@ export function codeBeside(
         ? `it is not written for ${service.orm} yet`
         : service.orm === 'typeorm' && isBefore03(project)
           ? 'it is written for TypeORM 0.3 and later'
-          : !project.isTypeScript
-            ? `it is written in TypeScript, and the service in JavaScript. ${addTypeScript}`
-            : null;
+          : null;
   if (why !== null) {
     return { code: 'table-only', message: `This is the table without the code that works with the ${role}: ${why}.` };
   }
-  return (role === 'outbox' ? renderOutboxFiles : renderInboxFiles)(
-    { ...service, database: dialect },
-    tables,
-    codeStyleOf(workspace, service),
-  );
+  const [stack, style] = [{ ...service, database: dialect }, codeStyleOf(workspace, service)];
+  return role === 'outbox'
+    ? renderOutboxFiles(stack, tables, style, { hasDelivery })
+    : renderInboxFiles(stack, tables, style);
 }
 
 /** What stood there before the table had a column for the trace context knows nothing of it. */
@@ -64,7 +58,7 @@ export function withoutTrace(
   if (older.length === 0) return [];
   const recorded = readGenerated(workspace, service)?.files;
   const relay = joinPath(service.outbox, 'relay');
-  const hasRelay = workspace.read(joinPath(relay, 'relay.ts')) !== null;
+  const hasRelay = findCodeFile(workspace, service, 'relay/relay') !== null;
   const advice = older.every((file) => recorded?.has(path.posix.relative(service.outbox, file)))
     ? `To have it stored and sent, run 'outboxify update --service ${shellWord(service.name)} --write' when this is written: your edits stay.`
     : `To have it stored, move ${older.length === 1 ? 'it' : 'them'} away${hasRelay ? `, and '${relay}' as well` : ''}; run this again${hasRelay ? ", then 'outboxify relay --write'" : ''}, and take over what you had changed.`;
@@ -113,7 +107,11 @@ export function inTheWay(workspace: Workspace, { file, before, after }: Change):
 /** Whether a file has every export of another: then the code that imports it works, however the project has formatted or changed it. */
 function exportsAll(present: string, wanted: string): boolean {
   const namesOf = (text: string): readonly (string | undefined)[] =>
-    [...text.matchAll(/^export (?:async )?(?:function|const|interface|type|class) (\w+)/gm)].map(([, name]) => name);
+    [
+      ...text.matchAll(
+        /^export (?:async )?(?:function|const|interface|type|class) (\w+)|^module\.exports = \{([^}]*)\}/gm,
+      ),
+    ].flatMap(([, name, list]) => name ?? list?.match(/\w+/g) ?? []);
   const names = namesOf(present);
   return namesOf(wanted).every((name) => names.includes(name));
 }

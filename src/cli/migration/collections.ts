@@ -13,10 +13,12 @@ import {
 import { scriptStyle } from '../../migrations/script.js';
 import { tableName } from '../../schema/identifiers.js';
 import type { TableRole } from '../../schema/tables.js';
+import { findCodeFile } from '../../templates/language.js';
 import { isInFolder, isOfTests } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
 import type { MigrationOptions } from '../options.js';
 import { codeBeside, inTheWay, withNewNames } from './code.js';
+import { hasOlderCode, refusedUpgrade } from './delivery.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
 
 const notes: Readonly<Record<TableRole, NewCollection['notes']>> = {
@@ -71,6 +73,7 @@ export function planCollection(request: MigrationRequest): MigrationPlan {
     now,
   } = request;
   tableName(tables, role);
+  const isUpgrade = request.isUpgrade === true;
   const project = toolProject(workspace, service);
   const found = findMigrateMongo(project);
   const style =
@@ -81,7 +84,10 @@ export function planCollection(request: MigrationRequest): MigrationPlan {
     notes: notes[role],
     ...collectionStatements(tables, role, style),
   };
-  const isThere = found?.files.some((source) => createsCollection(source, tables[role])) === true;
+  // A document needs no migration for one more field.
+  const isThere =
+    found?.files.some((source) => createsCollection(source, tables[role])) === true ||
+    (isUpgrade && findCodeFile(workspace, service, 'store') !== null);
   const through = service.orm === 'mongoose' ? service.orm : 'mongodb';
   const written = isThere
     ? []
@@ -91,7 +97,7 @@ export function planCollection(request: MigrationRequest): MigrationPlan {
           : writeMigrateMongo(creation, found, project),
       ];
 
-  const code = codeBeside(request, { dialect: 'mongodb', project });
+  const code = codeBeside(request, { dialect: 'mongodb', project, hasDelivery: isUpgrade || !hasOlderCode(request) });
   // Outbox and inbox have to be where the service's own collections are.
   const [database, other] = databasesOf(request);
   const inDatabase = (text: string): string =>
@@ -103,7 +109,10 @@ export function planCollection(request: MigrationRequest): MigrationPlan {
   );
   const isNew = ({ file, before }: Change): boolean => before !== null || workspace.read(file) === null;
   return {
-    refusals: isThere ? [] : changes.flatMap((change) => inTheWay(workspace, change)),
+    refusals: [
+      ...(isUpgrade ? refusedUpgrade(request, null) : []),
+      ...(isThere ? [] : changes.flatMap((change) => inTheWay(workspace, change))),
+    ],
     changes: changes.filter(isNew),
     followUps: [
       ...(other === undefined || changes.length === 0 ? [] : [severalDatabases]),

@@ -9,8 +9,9 @@ import { withConnection } from '../../schema/connection.js';
 import { introspect } from '../../schema/introspect.js';
 import type { TableRole } from '../../schema/tables.js';
 import { codeStyleOf } from '../../templates/code-style.js';
+import { withFileNames } from '../../templates/javascript/convert.js';
 import { renderTests } from '../../templates/tests.js';
-import { readGenerated, recordName, tablesOf, writeGenerated } from '../../workspace/generated.js';
+import { readGenerated, recordName, tablesOf, writeGenerated, type GeneratedCode } from '../../workspace/generated.js';
 import { isInFolder } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';
 import { diskSink, dryRunSink, type Change } from '../../workspace/sink.js';
@@ -19,6 +20,7 @@ import type { MigrationOptions } from '../options.js';
 import { nameOne, serviceNamed } from '../service.js';
 import { recordFiles } from '../update/record.js';
 import { assertForCollections } from './collections.js';
+import { withExistingCode } from './existing-code.js';
 import { differing, flaggedTables, keepAnswers } from './flags.js';
 import { planMigration, type MigrationPlan, type MigrationRequest } from './plan.js';
 
@@ -49,13 +51,23 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
     database: live?.dialect ?? options.database ?? null,
     live: live?.table ?? null,
     isConcurrent: options.concurrently === true,
+    isUpgrade: options.upgrade === true,
   };
   const plan = options.tests === false ? planMigration(request) : withTests(request, planMigration(request));
   const toKeep = Object.keys(flagged).length === 0 ? {} : differing(tables, context.config.tables);
+  const code = await withExistingCode(
+    request,
+    await formatNewChanges(context.workspace, plan.changes),
+    await recordCode(request, plan),
+  );
   const refusals = [
     ...plan.refusals,
+    ...code.refusals,
     ...wouldRename(context, service, toKeep),
-    ...wouldMove(flagged, (role) => planMigration({ ...request, role, live: null, config: context.config }).isThere),
+    ...wouldMove(
+      flagged,
+      (role) => planMigration({ ...request, role, live: null, isUpgrade: false, config: context.config }).isThere,
+    ),
   ];
   const kept = keepAnswers(context, {
     tables: toKeep,
@@ -69,16 +81,28 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
           },
   });
   const sink = options.write === true ? diskSink(context.cwd) : dryRunSink(context.cwd);
-  const records = options.write === true ? await recordCode(request, plan) : [];
+  const records =
+    options.write === true && code.generated !== null
+      ? [writeGenerated(context.workspace, service, code.generated)]
+      : [];
   const outcome: ChangeOutcome =
     refusals.length > 0
       ? { outcome: 'refused', reasons: refusals, files: [], patch: '' }
       : {
-          ...sink.apply(await formatNewChanges(context.workspace, [...plan.changes, ...kept.changes, ...records])),
-          reasons: [...plan.followUps, ...ownSchema(flagged), ...kept.followUps],
+          ...sink.apply([
+            ...code.changes,
+            ...(await formatNewChanges(context.workspace, [...kept.changes, ...records])),
+          ]),
+          reasons: [...plan.followUps, ...code.reasons, ...ownSchema(flagged), ...kept.followUps],
         };
-  report(context, { options, service, outcome, next: nextSteps(options.table, plan, service) });
-  return outcome.outcome === 'refused' ? exitCode.findings : exitCode.ok;
+  report(context, {
+    options,
+    service,
+    outcome,
+    next: withFileNames(nextSteps(options.table, plan, service), codeStyleOf(context.workspace, service)),
+  });
+  const hasConflict = outcome.reasons.some((reason) => reason.code === 'conflict');
+  return outcome.outcome === 'refused' || hasConflict ? exitCode.findings : exitCode.ok;
 }
 
 /** With a test of the code, for the user's own database; one that is there stays. */
@@ -99,15 +123,9 @@ function withTests({ workspace, config, service, role }: MigrationRequest, plan:
 async function recordCode(
   { workspace, config: { tables }, service }: MigrationRequest,
   { code, database }: MigrationPlan,
-): Promise<readonly Change[]> {
-  if (code.length === 0) return [];
-  return [
-    writeGenerated(
-      workspace,
-      service,
-      recordFiles(workspace, { ...service, database }, { files: await formatNewFiles(workspace, code), tables }),
-    ),
-  ];
+): Promise<GeneratedCode | null> {
+  if (code.length === 0) return null;
+  return recordFiles(workspace, { ...service, database }, { files: await formatNewFiles(workspace, code), tables });
 }
 
 /** The schema is that of both tables: a new one would make every command look for those that are there where they are not. */
@@ -218,14 +236,14 @@ function printReasons(reasons: readonly Reason[], print: (text: string) => void)
 
 function nextSteps(
   table: MigrationOptions['table'],
-  { command, followUps }: MigrationPlan,
+  { command, followUps, code: files }: MigrationPlan,
   { orm, database, outbox }: ServiceConfig,
 ): string {
   const check = "'outboxify check --db <url>'";
   if (followUps.some(({ code }) => code === 'table-only'))
     return `Next: ${command}${database === 'mongodb' ? '' : `, then ${check}`}.`;
-  // Codemods are written for TypeORM.
-  if (orm !== 'typeorm')
+  // Without withOutbox, the codemods are written for TypeORM.
+  if (orm !== 'typeorm' && !files.some(({ file }) => /\/scope\.[jt]s$/.test(file)))
     return `Next: ${command}, ${database === 'mongodb' ? '' : `${check}, `}then ${table === 'outbox' ? `call 'store' of ${outbox}/store.ts in the transaction that saves, and name the type in routes.ts` : `ask 'isFirstDelivery' of ${outbox}/inbox.ts first in each subscriber's transaction`}.`;
-  return `Next: ${command}, ${check}, then ${table === 'outbox' ? "'outboxify rewrite <handler> --to dual-publish'" : "'outboxify inbox <subscriber>'"}.`;
+  return `Next: ${command}, ${database === 'mongodb' ? '' : `${check}, `}then ${table === 'outbox' ? "'outboxify rewrite <handler> --to dual-publish'" : "'outboxify inbox <subscriber>'"}.`;
 }

@@ -1,18 +1,23 @@
 import type { Config, ServiceConfig } from '../../core/config.js';
 import type { NewFile, Reason } from '../../core/outcome.js';
 import { playedTable, type PlayedTable } from '../../history/table.js';
+import { toNewChanges } from '../../migrations/add-column.js';
 import { chooseDatabase, chooseTool, toolProject } from '../../migrations/choose.js';
 import { createsTable } from '../../migrations/existing.js';
-import type { FoundTool, MigrationTool, NewMigration, ToolProject } from '../../migrations/tool.js';
-import { createStatements, dropStatements, newTable, type NewTable } from '../../schema/create.js';
+import type { FoundTool, MigrationTool, ModelPlan, NewMigration, ToolProject } from '../../migrations/tool.js';
+import { createStatements, dropStatements, newTable, withoutDelivery, type NewTable } from '../../schema/create.js';
 import { qualifiedFor, tableName } from '../../schema/identifiers.js';
 import { isLive, type LiveTable, type MissingTable } from '../../schema/live.js';
 import { rotationOf } from '../../schema/partitions.js';
 import type { Dialect, TableRole } from '../../schema/tables.js';
+import { hasScope } from '../../templates/delivery.js';
+import { findCodeFile } from '../../templates/language.js';
+import { hasScopeFor } from '../../templates/variants.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { codeBeside, inTheWay, withNewNames, withoutTrace } from './code.js';
 import { planCollection } from './collections.js';
+import { hasDeliveryColumn, hasOlderCode, planDeliveryColumn, refusedUpgrade, upgradeHint } from './delivery.js';
 import { refusedOptions } from './refusals.js';
 import { planUpgrade } from './upgrade.js';
 
@@ -33,6 +38,8 @@ export interface MigrationRequest {
   readonly live: LiveTable | MissingTable | null;
   /** Whether the index of a table that is in use may not lock it. */
   readonly isConcurrent: boolean;
+  /** Whether an older outbox gets the column `delivery` and the code that uses it. */
+  readonly isUpgrade?: boolean;
 }
 
 export interface MigrationPlan {
@@ -84,34 +91,56 @@ export function planMigration(request: MigrationRequest): MigrationPlan {
       message: `Migrations of ${tool.title} are not written for ${dialect}.`,
     });
 
-  const code = codeBeside(request, { dialect, project });
-  const files = 'code' in code ? [] : code.map(({ file, content }): Change => ({ file, before: null, after: content }));
+  const inMigrations = migratedTable(request, found, dialect);
+  const present: PlayedTable =
+    request.live !== null && isLive(request.live) ? { kind: 'known', table: request.live } : inMigrations;
+  const isUpgrade = request.isUpgrade === true;
+  const notUpgradable = isUpgrade ? refusedUpgrade(request, present) : [];
+  if (notUpgradable.length > 0) return refused(...notUpgradable);
+  const isOlder = role === 'outbox' && hasOlderCode(request);
+  // Code without a migration: the table is made in another way, such as `db push`.
+  const isMade = present.kind !== 'gone' || (isUpgrade && findCodeFile(workspace, service, 'store') !== null);
+  const hasColumn = [present, inMigrations].some((table) => hasDeliveryColumn(table, tables[role], found.files));
+  const hasDelivery = isUpgrade || (!isOlder && (!isMade || hasColumn || hasScope(workspace, service)));
+
+  const code = codeBeside(request, { dialect, project, hasDelivery });
+  const files = 'code' in code ? [] : toNewChanges(code);
   const beside = { code: 'code' in code ? [] : code, database: dialect };
   const isNew = ({ file, before }: Change): boolean => before !== null || workspace.read(file) === null;
-  const present = presentTable(request, found, dialect);
-  if (present.kind === 'unknown')
+  const table = newTable(tables, role, dialect);
+  const lacksColumn = isUpgrade && isMade && !hasColumn && (present.kind === 'known' || !hasScope(workspace, service));
+  const addColumn = (earlier: readonly Change[]): ModelPlan =>
+    lacksColumn ? planDeliveryColumn(request, { table, tool, found: withFiles(found, earlier), project }) : noModel;
+  const hint =
+    role === 'outbox' && !hasDelivery && !isOlder && files.length > 0 && hasScopeFor(service)
+      ? [upgradeHint(request)]
+      : [];
+  if (isMade && present.kind !== 'known') {
+    const column = addColumn([]);
     return {
-      refusals: [],
-      changes: files.filter(isNew),
-      followUps: [notCompared(tables[role], present.why)],
+      refusals: column.refusals,
+      changes: [...column.changes, ...files.filter(isNew)],
+      followUps: [
+        ...(present.kind === 'unknown' ? [notCompared(tables[role], present.why)] : []),
+        ...column.followUps,
+        ...hint,
+      ],
       command: tool.command,
       isThere: true,
       ...beside,
     };
+  }
   const live = present.kind === 'known' ? present.table : null;
 
-  const creation = migrationOf(request, dialect);
+  // A table that exists gets the column `delivery` by a migration of its own.
+  const creation = migrationOf(request, live === null && hasDelivery ? table : withoutDelivery(table));
   const impossible = refusedOptions(creation.table, tool, { ...request, live });
   if (impossible.length > 0) return refused(...impossible);
   const upgrade =
     live === null ? null : planUpgrade(request, { live, table: creation.table, tool, files: found.files });
   if (upgrade !== null && upgrade.refusals.length > 0) return refused(...upgrade.refusals);
   const written = writeAll(tool, upgrade?.migrations ?? [creation], found, project);
-  const model = (upgrade === null ? tool.model?.(creation, found, project) : undefined) ?? {
-    refusals: [],
-    changes: [],
-    followUps: [],
-  };
+  const model = upgrade === null ? (tool.model?.(creation, found, project) ?? noModel) : addColumn(written);
   const changes = [
     ...written,
     ...model.changes,
@@ -125,10 +154,12 @@ export function planMigration(request: MigrationRequest): MigrationPlan {
     ],
     changes: changes.filter(isNew),
     followUps: [
-      ...(upgrade ?? model).followUps,
+      ...(upgrade?.followUps ?? []),
+      ...model.followUps,
       ...(upgrade === null ? rotation(creation.table) : []),
       ...('code' in code ? [code] : []),
       ...withoutTrace(request, files),
+      ...hint,
     ],
     command: tool.command,
     isThere: live !== null,
@@ -136,13 +167,19 @@ export function planMigration(request: MigrationRequest): MigrationPlan {
   };
 }
 
-/** The table as the database has it that was asked, or else as the project's migrations leave it. */
-function presentTable(
-  { workspace, config, live, role }: MigrationRequest,
+const noModel: ModelPlan = { refusals: [], changes: [], followUps: [] };
+
+/** The tool's migrations with new ones, so that the next is ordered after them. */
+function withFiles(found: FoundTool, added: readonly Change[]): FoundTool {
+  return { ...found, files: [...found.files, ...added.map(({ file, after }) => ({ file, text: after ?? '' }))] };
+}
+
+/** The table as the project's migrations leave it. */
+function migratedTable(
+  { workspace, config, role }: MigrationRequest,
   { files }: FoundTool,
   dialect: Dialect,
 ): PlayedTable {
-  if (live !== null && isLive(live)) return { kind: 'known', table: live };
   const maker = files.find((source) => createsTable(source, config.tables[role]));
   return maker === undefined
     ? { kind: 'gone' }
@@ -175,16 +212,10 @@ function writeAll(
   found: FoundTool,
   project: ToolProject,
 ): readonly Change[] {
-  const written: NewFile[] = [];
+  const written: Change[] = [];
   for (const migration of migrations)
-    written.push(
-      ...tool.write(
-        migration,
-        { ...found, files: [...found.files, ...written.map(({ file, content }) => ({ file, text: content }))] },
-        project,
-      ),
-    );
-  return written.map(({ file, content }) => ({ file, before: null, after: content }));
+    written.push(...toNewChanges(tool.write(migration, withFiles(found, written), project)));
+  return written;
 }
 
 function refused(...refusals: readonly Reason[]): MigrationPlan {
@@ -205,8 +236,8 @@ const notes: Readonly<Record<TableRole, NewMigration['notes']>> = {
 
 const vacuumed = 'The index serves the relay; vacuum has to keep up with rows that live for seconds.';
 
-function migrationOf({ config: { tables }, role, name, now }: MigrationRequest, dialect: Dialect): NewMigration {
-  const table = newTable(tables, role, dialect);
+function migrationOf({ config: { tables }, role, name, now }: MigrationRequest, table: NewTable): NewMigration {
+  const { dialect } = table.options;
   const { up, down } = notes[role];
   return {
     title: name ?? `create ${tables[role]}`,

@@ -68,6 +68,16 @@ function connectorReasons(service: ServiceConfig, routes: readonly RouteEntry[])
       code: 'route-not-kafka',
       message: `'${type}' does not go to Kafka, and Debezium's connector writes nowhere else: keep the relay, or move its subscribers first.`,
     })),
+    ...routes.flatMap(({ type, captured }) =>
+      captured === undefined
+        ? []
+        : [
+            {
+              code: 'route-captured',
+              message: `The rows of '${type}' (${captured.file}) carry their topic, key, headers and encoding in the column 'delivery', which the connector does not read: keep the relay.`,
+            },
+          ],
+    ),
     ...special.map(({ type, settings }) => ({
       code: 'route-special',
       message: `The route of '${type}' has ${settings.map((name) => `'${name}'`).join(', ')}, which the connector does not know: its key is the id of the aggregate, and its headers are the same for all.`,

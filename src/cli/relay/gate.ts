@@ -52,5 +52,16 @@ function isSubscribed(subscriber: Subscriber, route: RouteEntry): boolean {
   if (subscriber.destination === null) return true;
   if (route.address === 'routing-key' && queueBuses.includes(subscriber.bus)) return true;
   const { destination } = subscriber;
-  return [route.destination, route.type].some((name) => name !== null && isSubscription(destination, name));
+  // A captured message brings its own routing key, so any queue of RabbitMQ may get it.
+  if (route.captured !== undefined && route.transport === 'amqp' && /amqp|rabbit/.test(subscriber.bus)) return true;
+  const allowed = route.captured?.destinations ?? [];
+  if (allowed.some((pattern) => mayOverlap(pattern, destination))) return true;
+  return [route.destination, route.type, ...allowed].some((name) => name !== null && isSubscription(destination, name));
+}
+
+/** Whether a route's destination with `*` and a subscription, which may have wildcards too, can mean the same name. */
+function mayOverlap(pattern: string, subscription: string): boolean {
+  if (!pattern.includes('*')) return false;
+  const [[allowed = ''], [subscribed = '']] = [pattern.split('*'), subscription.split(/[*#>+]/)];
+  return subscribed.startsWith(allowed) || (subscribed !== subscription && allowed.startsWith(subscribed));
 }

@@ -6,19 +6,24 @@ import type { Reason } from '../../core/outcome.js';
 import { formatChanges, formatNewFiles } from '../../rewrite/source/format.js';
 import { isSameCode } from '../../rewrite/source/same-code.js';
 import { findAppModule, type AppModule } from '../../templates/app-module.js';
+import { isWhitelist, readRouteFiles } from '../../templates/captured-routes.js';
 import { codeStyleOf } from '../../templates/code-style.js';
+import { hasScope } from '../../templates/delivery.js';
 import { renderDeploymentFiles } from '../../templates/deployment.js';
 import { readTemplate } from '../../templates/files.js';
+import { withFileNames } from '../../templates/javascript/convert.js';
+import { codeFile, outboxLanguage, readCodeFile } from '../../templates/language.js';
 import { chooseLeaders, leaders, leadersIn, type LeaderServer } from '../../templates/leaders.js';
 import { linesOfPublishers, withPublishers } from '../../templates/own-publishers.js';
-import { adapt, renderRelayFiles, renderRoutes } from '../../templates/place.js';
+import { adapt, renderRelayFiles, renderRoutesFile } from '../../templates/place.js';
 import { publishers, publishersIn, settingsIn, type RelayTransport } from '../../templates/publishers.js';
 import { routeTransports, withRouteTypes } from '../../templates/route-types.js';
+import { renderPresentBuses } from '../../templates/support-files.js';
 import { relayDriver } from '../../templates/variants.js';
 import type { RouteEntry } from '../../templates/routes.js';
 import { readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';
 import { findManifests } from '../../workspace/manifests.js';
-import { isInFolder, joinPath } from '../../workspace/paths.js';
+import { isInFolder } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
 import { recordFiles } from '../update/record.js';
@@ -59,8 +64,8 @@ export async function generateRelay(
   const service = { ...given, ...known?.stack };
   const tables = tablesOf(config, known);
   const [routesFile, publishersFile] = [
-    joinPath(service.outbox, 'routes.ts'),
-    joinPath(service.outbox, 'relay/publishers.ts'),
+    codeFile(workspace, service, 'routes'),
+    codeFile(workspace, service, 'relay/publishers'),
   ];
   const own = workspace.read(publishersFile);
   const packages = new Set(
@@ -75,16 +80,14 @@ export async function generateRelay(
     packages,
   });
   const style = codeStyleOf(workspace, service);
-  const leading = chooseLeaders(
-    leadersIn(workspace.read(joinPath(service.outbox, 'relay/leader.ts')) ?? ''),
-    leader,
-    packages,
-  );
+  const leading = chooseLeaders(leadersIn(readCodeFile(workspace, service, 'relay/leader') ?? ''), leader, packages);
   const plan = {
     style,
     transports,
     leaders: leading,
     appModule: appModuleFor(context, { service, module: module ?? known?.module ?? undefined, transports }),
+    hasDelivery: hasScope(workspace, service),
+    routeFiles: readRouteFiles(workspace, service),
   };
 
   const rendered = [...renderRelayFiles(service, tables, plan), ...renderDeploymentFiles(workspace, service)];
@@ -114,11 +117,11 @@ export async function generateRelay(
   ];
   const driver = plan.appModule === null ? relayDriver(service) : null;
   const types = [
-    ...routeTransports(known?.files.get('routes.ts') ?? ''),
+    ...routeTransports(known?.files.get(path.posix.basename(routesFile)) ?? ''),
     ...transports.map((name) => publishers[name].transport),
   ];
   const afresh = [
-    { file: routesFile, content: renderRoutes(style, types) },
+    ...renderRoutesFile(service, style, types),
     ...(extended === null && lines === null ? [] : [{ file: publishersFile, content: fresh }]),
     ...rendered.filter(({ file }) => file !== publishersFile && replaced.some((change) => change.file === file)),
   ];
@@ -155,9 +158,9 @@ export async function generateRelay(
       leader,
       variable: plan.appModule === null ? service.databaseUrlEnv : null,
       appModule: plan.appModule,
-    }),
+    }).map((step) => withFileNames(step, style)),
     generated: recordFiles(workspace, service, {
-      files: formatted,
+      files: [...formatted, ...(await formatNewFiles(workspace, renderPresentBuses(workspace, service, tables)))],
       tables,
       extended: await formatNewFiles(workspace, afresh),
       module: plan.appModule === null ? null : `${plan.appModule.file}#${plan.appModule.name}`,
@@ -165,14 +168,10 @@ export async function generateRelay(
   };
 }
 
-/** A file that is as it was written, and would be written otherwise now. */
+/** A file that is as it was written, and would be written otherwise now. The whitelist is replaced even if it was edited. */
 function isToReplace({ file, before, after }: Change, written: string | undefined): boolean {
-  return (
-    before !== null &&
-    written !== undefined &&
-    isSameCode(file, before, written) &&
-    !isSameCode(file, before, after ?? '')
-  );
+  if (before === null || isSameCode(file, before, after ?? '')) return false;
+  return isWhitelist(file) || (written !== undefined && isSameCode(file, before, written));
 }
 
 function stepsFor({
@@ -226,6 +225,14 @@ function appModuleFor(
     !transports.includes('nest') &&
     (service.orm !== 'typeorm' || findAppModule(context.workspace, service) === null);
   if (isAlone) return null;
+  if (outboxLanguage(context.workspace, service) !== 'ts')
+    throw new ToolError(
+      `There is no relay for '${service.name}': it would run inside Nest, and the service is in JavaScript.`,
+      {
+        code: 'unsupported-stack',
+        hint: "Inside an application of Nest, the relay is written in TypeScript. Name the broker's own client with '--transport'.",
+      },
+    );
   if (service.orm !== 'typeorm')
     throw new ToolError(
       `There is no relay for '${service.name}': its routes lead through clients of Nest, and it uses ${service.orm ?? 'no known ORM'}.`,

@@ -7,11 +7,12 @@ import type { Subscriber } from '../../core/finding.js';
 import { shellWord } from '../../core/invocation.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import type { ScanResult } from '../../core/report.js';
-import { toolProject } from '../../migrations/choose.js';
 import { distinctRoutes, findMissingRoutes } from '../../plan/missing-routes.js';
 import { findUnconfirmedRoutes } from '../../plan/unconfirmed-routes.js';
 import { formatNewChanges } from '../../rewrite/source/format.js';
 import { isSameCode } from '../../rewrite/source/same-code.js';
+import { isWhitelist, readRouteFiles, toRouteEntry } from '../../templates/captured-routes.js';
+import { codeFile, findCodeFile } from '../../templates/language.js';
 import { readRoutes, type RouteEntry } from '../../templates/routes.js';
 import { hasCodeFor } from '../../templates/variants.js';
 import { readGenerated, writeGenerated } from '../../workspace/generated.js';
@@ -22,7 +23,6 @@ import { assertServices, openContext, type CommandContext } from '../context.js'
 import type { RelayOptions } from '../options.js';
 import { nameOne, serviceNamed } from '../service.js';
 import { planUpdate } from '../update/plan.js';
-import { addTypeScript } from '../migration/code.js';
 import { runConnector, type Delivery } from './cdc.js';
 import { relayGate } from './gate.js';
 import { generateRelay, type Generated } from './generate.js';
@@ -76,7 +76,7 @@ function chooseService(
   isConnector: boolean,
 ): ServiceConfig {
   const services = resolveServices(workspace, config);
-  const publishing = services.filter((service) => workspace.read(joinPath(service.outbox, 'routes.ts')) !== null);
+  const publishing = services.filter((service) => findCodeFile(workspace, service, 'routes') !== null);
   const candidates =
     name !== undefined ? [serviceNamed(workspace, services, name)] : publishing.length > 0 ? publishing : services;
   const [service, second] = candidates;
@@ -101,14 +101,12 @@ function chooseService(
 }
 
 function routesOf({ workspace }: CommandContext, service: ServiceConfig): readonly RouteEntry[] {
-  const file = joinPath(service.outbox, 'routes.ts');
+  const file = codeFile(workspace, service, 'routes');
   const text = workspace.read(file);
   if (text === null) {
     throw new ToolError(`The service '${service.name}' has no '${file}'.`, {
       code: 'outbox-missing',
-      hint: toolProject(workspace, service).isTypeScript
-        ? "Run 'outboxify migration outbox --write', then bring a handler to dual-publish."
-        : `The code of the outbox is written in TypeScript, and the service in JavaScript. ${addTypeScript}.`,
+      hint: "Run 'outboxify migration outbox --write', then bring a handler to dual-publish.",
       file,
     });
   }
@@ -116,11 +114,11 @@ function routesOf({ workspace }: CommandContext, service: ServiceConfig): readon
   if (routes === null) {
     throw new ToolError(`'${file}' exports no object 'routes'.`, {
       code: 'routes-unreadable',
-      hint: "Write the whitelist as 'export const routes = { … } satisfies Record<string, Route>;'.",
+      hint: "Write the whitelist as 'export const routes = { … } satisfies Record<string, Route>;', in JavaScript as 'const routes = { … };'.",
       file,
     });
   }
-  return routes;
+  return [...routes, ...readRouteFiles(workspace, service).map(toRouteEntry)];
 }
 
 async function deliveryOf(context: CommandContext, service: ServiceConfig): Promise<Delivery> {
@@ -149,7 +147,8 @@ async function subscribersBeside({ cwd, workspace: { surroundings } }: CommandCo
 /** A relay of today beside the files of an older outbox, or half of it, might not even compile. */
 async function olderCode(context: CommandContext, service: ServiceConfig): Promise<readonly Reason[]> {
   const known = readGenerated(context.workspace, service);
-  if (known === null || (await planUpdate(context, service, known)).changes.length === 0) return [];
+  const changes = known === null ? [] : (await planUpdate(context, service, known)).changes;
+  if (changes.every(({ file }) => isWhitelist(file))) return [];
   return [
     {
       code: 'older-code',

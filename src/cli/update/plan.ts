@@ -1,10 +1,14 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
+import { shellWord } from '../../core/invocation.js';
 import { withLineEndsOf } from '../../core/line-ends.js';
 import type { Reason } from '../../core/outcome.js';
 import { formatNewChanges, formatNewFiles } from '../../rewrite/source/format.js';
 import { conflictLines, mergeTexts } from '../../rewrite/source/merge.js';
 import { isSameCode, withLf } from '../../rewrite/source/same-code.js';
+import { isWhitelist, readRouteFiles } from '../../templates/captured-routes.js';
+import { readCodeFile } from '../../templates/language.js';
+import { publishers, publishersIn, relayTransports } from '../../templates/publishers.js';
 import { tablesOf, type GeneratedCode } from '../../workspace/generated.js';
 import { joinPath } from '../../workspace/paths.js';
 import { version } from '../../workspace/package.js';
@@ -82,8 +86,22 @@ export async function planUpdate(
   return {
     changes: await formatNewChanges(workspace, changes),
     generated: { ...generated, tables: tablesOf(context.config, generated), files },
-    reasons: [...conflicts, ...toReasons(notes)],
+    reasons: [...conflicts, ...toReasons(notes), ...missingPublishers(workspace, service)],
   };
+}
+
+/** `update` adds route files to the relay's whitelist, but only `relay` adds publishers. */
+function missingPublishers(workspace: Workspace, service: ServiceConfig): readonly Reason[] {
+  const text = readCodeFile(workspace, service, 'relay/publishers');
+  if (text === null) return [];
+  const served = publishersIn(text).map((name) => publishers[name].transport);
+  const shipped = relayTransports.map((name) => publishers[name].transport);
+  return readRouteFiles(workspace, service)
+    .filter(({ transport }) => transport !== null && shipped.includes(transport) && !served.includes(transport))
+    .map(({ file, transport }) => ({
+      code: 'publisher-missing',
+      message: `'${file}' needs a publisher for '${transport ?? ''}', and the relay does not start without one. Run 'outboxify relay --service ${shellWord(service.name)} --write'.`,
+    }));
 }
 
 async function bringUp(workspace: Workspace, { file, base, yours, theirs }: States): Promise<Step> {
@@ -92,6 +110,8 @@ async function bringUp(workspace: Workspace, { file, base, yours, theirs }: Stat
     if (yours === null || base === null) return {};
     return isSame(yours, base) ? { after: null } : { note: 'not-needed' };
   }
+  if (isWhitelist(file))
+    return yours !== null && isSame(yours, theirs) ? { base: theirs } : { after: theirs, base: theirs };
   if (yours === null) {
     if (base === null) return { after: theirs, base: theirs };
     return isSame(base, theirs) ? { base } : { base: theirs, note: 'deleted' };

@@ -2,12 +2,16 @@ import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
 import type { NewFile } from '../../core/outcome.js';
 import { isSameCode } from '../../rewrite/source/same-code.js';
+import { isWhitelist, readRouteFiles } from '../../templates/captured-routes.js';
 import { codeStyleOf } from '../../templates/code-style.js';
+import { hasScope } from '../../templates/delivery.js';
 import { renderDeploymentFiles } from '../../templates/deployment.js';
+import { extensionOf } from '../../templates/language.js';
 import { leadersIn } from '../../templates/leaders.js';
-import { renderInboxFiles, renderOutboxFiles, renderRelayFiles, renderRoutes } from '../../templates/place.js';
+import { renderInboxFiles, renderOutboxFiles, renderRelayFiles, renderRoutesFile } from '../../templates/place.js';
 import { publishersIn } from '../../templates/publishers.js';
 import { routeTransports } from '../../templates/route-types.js';
+import { renderPresentBuses } from '../../templates/support-files.js';
 import { renderTests, testAmong } from '../../templates/tests.js';
 import { readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';
 import { joinPath } from '../../workspace/paths.js';
@@ -26,13 +30,18 @@ export function renderAgain(
   const tables = tablesOf(config, generated);
   const service = { ...given, ...stack };
   const style = codeStyleOf(workspace, service);
+  const extension = extensionOf(style.language);
+  const has = (name: string): boolean => files.has(`${name}${extension}`);
   const textOf = (name: string): string => files.get(name) ?? '';
+  const hasDelivery = has('scope') || hasScope(workspace, service);
   const [file = '', name = ''] = module?.split('#') ?? [];
   const relay = {
     style,
-    transports: publishersIn(textOf('relay/publishers.ts')),
-    leaders: leadersIn(textOf('relay/leader.ts')),
+    transports: publishersIn(textOf(`relay/publishers${extension}`)),
+    leaders: leadersIn(textOf(`relay/leader${extension}`)),
     appModule: module === null ? null : { file, name },
+    hasDelivery,
+    routeFiles: readRouteFiles(workspace, service),
   };
   // Handlers and subscribers import these two by name, so every template has them.
   const tests = (['outbox', 'inbox'] as const).flatMap((role) => {
@@ -41,26 +50,20 @@ export function renderAgain(
     // Without their runner, or under one that is not known, they stay as they are.
     return written.length > 0 || at === undefined
       ? written
-      : [at, joinPath(at, '../test-database.ts')].map((name) => ({
+      : [at, joinPath(at, `../test-database${extension}`)].map((name) => ({
           file: joinPath(service.outbox, name),
           content: textOf(name),
         }));
   });
   const rendered = [
     ...tests,
-    ...(files.has('store.ts') ? renderOutboxFiles(service, tables, style) : []),
-    ...(files.has('inbox.ts') ? renderInboxFiles(service, tables, style) : []),
+    ...(hasDelivery ? renderPresentBuses(workspace, service, tables) : []),
+    ...(has('store') ? renderOutboxFiles(service, tables, style, { hasDelivery }) : []),
+    ...(has('inbox') ? renderInboxFiles(service, tables, style) : []),
     ...([...files.keys()].some((key) => key.startsWith('relay/'))
       ? [...renderRelayFiles(service, tables, relay), ...renderDeploymentFiles(workspace, service)]
       : []),
-    ...(files.has('routes.ts')
-      ? [
-          {
-            file: joinPath(service.outbox, 'routes.ts'),
-            content: renderRoutes(style, routeTransports(textOf('routes.ts'))),
-          },
-        ]
-      : []),
+    ...(has('routes') ? renderRoutesFile(service, style, routeTransports(textOf(`routes${extension}`))) : []),
   ];
   return [...new Map(rendered.map((each) => [each.file, each])).values()];
 }
@@ -75,7 +78,7 @@ export function olderServices(project: Project): readonly string[] {
         renderAgain(project, service, generated).some(({ file, content }) => {
           const base = generated.files.get(path.posix.relative(service.outbox, file));
           // Other files than code are told apart from their format by a formatter alone, and that takes its time.
-          return base !== undefined && file.endsWith('.ts') && !isSameCode(file, base, content);
+          return base !== undefined && /\.[jt]s$/.test(file) && !isWhitelist(file) && !isSameCode(file, base, content);
         })
       );
     })

@@ -1,18 +1,30 @@
 import path from 'node:path';
 import type { NewFile, Reason } from '../../core/outcome.js';
+import { styleOf } from '../../rewrite/source/style.js';
 import { createStatements, type NewTable } from '../../schema/create.js';
+import { deliveryColumn } from '../../schema/tables.js';
 import { editJson, parseLooseJson, toObject, type JsonObject } from '../../workspace/json.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
+import { addToModel, toNewChanges } from '../add-column.js';
 import { withBytes } from '../bytes.js';
 import { nextName } from '../names.js';
 import { sourcesIn } from '../script.js';
-import type { FoundTool, MigrationTool, ModelPlan, NewMigration, ToolProject } from '../tool.js';
+import type {
+  FoundTool,
+  MigrationSource,
+  MigrationTool,
+  ModelPlan,
+  NewColumn,
+  NewMigration,
+  ToolProject,
+} from '../tool.js';
 import { obstacleIn, readConfig } from './config.js';
 import { schemaChanges } from './schema-change.js';
 import { placeFor, schemaFiles } from './schema-place.js';
-import { knownVersions, nextSnapshot } from './snapshot.js';
+import { tableText } from './schema-text.js';
+import { knownVersions, nextSnapshot, snapshotWithColumn } from './snapshot.js';
 
 const isOne = ({ file }: { readonly file: string }): boolean => file.endsWith('.sql');
 
@@ -46,7 +58,31 @@ export const drizzleTool: MigrationTool = {
     if ('code' in plan) return { refusals: [plan], changes: [], followUps: [] };
     return { refusals: [], changes: [...plan.schema, ...(plan.migration?.record ?? [])], followUps: plan.followUps };
   },
+  addColumn(migration, found, project): ModelPlan {
+    const { workspace } = project;
+    const schema = readConfig(project)?.schema;
+    const model = addToSchema(migration, schema == null ? [] : schemaFiles(workspace, schema));
+    const journal = recordOf(workspace, found.directory);
+    if (journal === null) return { ...model, followUps: [...model.followUps, byKit] };
+    const { sql, record } = withRecord(migration, found, journal, (when) =>
+      snapshotWithColumn(journal.snapshot, migration, when),
+    );
+    return { ...model, changes: [...toNewChanges([sql]), ...model.changes, ...record] };
+  },
 };
+
+const byKit: Reason = {
+  code: 'run-drizzle-kit',
+  message:
+    "Run 'drizzle-kit push', or 'drizzle-kit generate' and 'drizzle-kit migrate': the table is in the schema, and the migration is drizzle-kit's to write.",
+};
+
+function addToSchema(wanted: Pick<NewColumn, 'table' | 'column'>, files: readonly MigrationSource[]): ModelPlan {
+  return addToModel(wanted, files, ({ text }) => {
+    const style = { ...styleOf(text, Infinity), isList: true };
+    return tableText(wanted.table, { constant: 'outbox', schemaObject: null }, style).text;
+  });
+}
 
 interface DrizzlePlan {
   readonly schema: readonly Change[];
@@ -69,21 +105,28 @@ function planOf(migration: NewMigration, found: FoundTool, project: ToolProject)
     };
   const table: NewTable = { spec: withBytes(migration.table.spec), options: { ...options, schema } };
   const files = schemaFiles(workspace, config.schema);
-  const byKit: Reason = {
-    code: 'run-drizzle-kit',
-    message:
-      "Run 'drizzle-kit push', or 'drizzle-kit generate' and 'drizzle-kit migrate': the table is in the schema, and the migration is drizzle-kit's to write.",
-  };
   const isDeclared = new RegExp(String.raw`[tT]able\w*\s*\(\s*['"\x60]${options.name.replaceAll('$', '\\$')}['"\x60]`);
-  if (files.some(({ text }) => isDeclared.test(text))) return { schema: [], migration: null, followUps: [byKit] };
+  if (files.some(({ text }) => isDeclared.test(text))) {
+    const model = table.spec.columns.includes(deliveryColumn)
+      ? addToSchema({ table, column: deliveryColumn }, files)
+      : null;
+    return { schema: model?.changes ?? [], migration: null, followUps: [...(model?.followUps ?? []), byKit] };
+  }
   const place = placeFor(workspace, config.schema, options.name);
   if ('code' in place) return place;
   const changes = schemaChanges(workspace, table, place, files);
   if ('code' in changes) return changes;
   const journal = recordOf(workspace, found.directory);
-  return journal === null
-    ? { schema: changes, migration: null, followUps: [byKit] }
-    : { schema: changes, migration: withRecord({ ...migration, table }, found, journal), followUps: [] };
+  if (journal === null) return { schema: changes, migration: null, followUps: [byKit] };
+  const isNewSchema = schema !== null && toObject(journal.snapshot['schemas'])[schema] === undefined;
+  const up = [
+    ...(isNewSchema ? [`CREATE SCHEMA IF NOT EXISTS "${schema}"`] : []),
+    ...createStatements(table.spec, table.options),
+  ];
+  const written = withRecord({ ...migration, up }, found, journal, (when) =>
+    nextSnapshot(journal.snapshot, table, when),
+  );
+  return { schema: changes, migration: written, followUps: [] };
 }
 
 /** What drizzle-kit keeps beside the migrations. */
@@ -113,6 +156,7 @@ function withRecord(
   migration: NewMigration,
   found: FoundTool,
   { file, text, entries, snapshot }: DrizzleRecord,
+  snapshotAt: (when: number) => JsonObject,
 ): NonNullable<DrizzlePlan['migration']> {
   const last = entries.at(-1);
   // A migration is run when it is younger than the last one that ran.
@@ -122,24 +166,18 @@ function withRecord(
       .split('/')
       .at(-1) ?? '';
   const breakpoints = last?.['breakpoints'] !== false;
-  const { schema } = migration.table.options;
-  const isNewSchema = schema !== null && toObject(snapshot['schemas'])[schema] === undefined;
-  const statements = [
-    ...(isNewSchema ? [`CREATE SCHEMA IF NOT EXISTS "${schema}"`] : []),
-    ...createStatements(migration.table.spec, migration.table.options),
-  ];
   const entry = { idx: Number(last?.['idx'] ?? -1) + 1, version: snapshot['version'], when, tag, breakpoints };
   return {
     sql: {
       file: joinPath(found.directory, `${tag}.sql`),
-      content: `-- ${migration.notes.up}\n${statements.map((statement) => `${statement};`).join(breakpoints ? '--> statement-breakpoint\n' : '\n')}\n`,
+      content: `-- ${migration.notes.up}\n${migration.up.map((statement) => `${statement};`).join(breakpoints ? '--> statement-breakpoint\n' : '\n')}\n`,
     },
     record: [
       { file, before: text, after: editJson(text, ['entries', entries.length], entry, { isInsertion: true }) },
       {
         file: joinPath(found.directory, `meta/${/^\d*/.exec(tag)?.[0] ?? ''}_snapshot.json`),
         before: null,
-        after: JSON.stringify(nextSnapshot(snapshot, migration.table, when), null, 2),
+        after: JSON.stringify(snapshotAt(when), null, 2),
       },
     ],
   };

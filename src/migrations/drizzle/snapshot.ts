@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { indexColumns, indexPredicate, type NewTable } from '../../schema/create.js';
 import { indexName, keyName, type ColumnSpec } from '../../schema/tables.js';
 import { toObject, type JsonObject } from '../../workspace/json.js';
+import type { NewColumn } from '../tool.js';
 import { drizzleType } from './schema-text.js';
 
 /** Versions of a snapshot that are written here, by the dialect that it names. */
@@ -11,16 +12,32 @@ export const knownVersions: Readonly<Record<string, string>> = { postgresql: '7'
 export function nextSnapshot(last: JsonObject, table: NewTable, now: number): JsonObject {
   const { dialect, schema, name } = table.options;
   const entry = dialect === 'postgresql' ? postgresTable(table) : otherTable(table);
-  const key = dialect === 'postgresql' ? `${schema ?? 'public'}.${name}` : name;
   const schemas =
     dialect !== 'postgresql' || schema === null ? {} : { schemas: { ...toObject(last['schemas']), [schema]: schema } };
   return {
     ...last,
     id: idAfter(String(last['id']), name, now),
     prevId: last['id'],
-    tables: { ...toObject(last['tables']), [key]: entry },
+    tables: { ...toObject(last['tables']), [keyOf(table)]: entry },
     ...schemas,
   };
+}
+
+/** The snapshot that comes after this one, with one more column in a table. */
+export function snapshotWithColumn(last: JsonObject, { table, column }: NewColumn, now: number): JsonObject {
+  const tables = toObject(last['tables']);
+  const entry = toObject(tables[keyOf(table)]);
+  const columns = { ...toObject(entry['columns']), [column.name]: columnEntry(table, column) };
+  return {
+    ...last,
+    id: idAfter(String(last['id']), table.options.name, now),
+    prevId: last['id'],
+    tables: keyOf(table) in tables ? { ...tables, [keyOf(table)]: { ...entry, columns } } : tables,
+  };
+}
+
+function keyOf({ options: { dialect, schema, name } }: NewTable): string {
+  return dialect === 'postgresql' ? `${schema ?? 'public'}.${name}` : name;
 }
 
 /** An id that nobody else has, and that is the same in a dry run. */

@@ -2,6 +2,7 @@ import { createStatements, type NewTable } from '../../schema/create.js';
 import type { Reason } from '../../core/outcome.js';
 import { joinPath } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
+import { addToModel, toNewChanges } from '../add-column.js';
 import { withBytes } from '../bytes.js';
 import { foundIn, scriptStyle } from '../script.js';
 import { pathOf, settingOf } from '../settings.js';
@@ -11,7 +12,7 @@ import { databaseOf, readConfig, versionOf } from './config.js';
 import { entityFiles, entityPath, registration } from './entity-place.js';
 import { entityClasses, entityText, type EntityForm } from './entity.js';
 import { migrationFile } from './script.js';
-import { withTable } from './snapshot.js';
+import { withColumn, withTable } from './snapshot.js';
 
 const isOne = ({ file, text }: MigrationSource): boolean =>
   /\.[cm]?[jt]s$/.test(file) && /\bextends\s+Migration\b/.test(text);
@@ -58,6 +59,22 @@ export const mikroOrmTool: MigrationTool = {
       after: withTable(text, table),
     }));
     return { refusals: [], changes: [entity, ...registered.changes, ...snapshots], followUps: registered.followUps };
+  },
+  addColumn(migration, found, project): ModelPlan {
+    const { table, column } = migration;
+    const model = addToModel(migration, entityFiles(project), (entity) =>
+      entityText(table, entity.form, {
+        style: scriptStyle({ directory: found.directory, files: [entity] }, project),
+        version: versionOf(project),
+      }),
+    );
+    const snapshots = snapshotsIn(found, project).map(({ file, text }): Change => ({
+      file,
+      before: text,
+      after: withColumn(text, table, column),
+    }));
+    const written = toNewChanges([migrationFile(migration, found, scriptStyle(found, project))]);
+    return { ...model, changes: [...written, ...model.changes, ...snapshots] };
   },
 };
 

@@ -9,8 +9,7 @@ export function withTable(text: string, table: NewTable): string {
   const all = Array.isArray(snapshot['tables']) ? snapshot['tables'].map(toObject) : [];
   const { schema, dialect } = table.options;
   const place = dialect === 'postgresql' ? (schema ?? String(snapshot['name'] ?? 'public')) : null;
-  const major = 'views' in snapshot ? 7 : 'nativeEnums' in snapshot ? 6 : 5;
-  const entry = shaped(tableEntry(table, place, major), all[0]);
+  const entry = shaped(tableEntry(table, place, majorOf(snapshot)), all[0]);
   const isSorted = all.every((other, index) => index === 0 || keyOf(all[index - 1] ?? {}) <= keyOf(other));
   const next = isSorted ? all.findIndex((other) => keyOf(other) > keyOf(entry)) : -1;
   const namespaces = toStrings(snapshot['namespaces']);
@@ -19,6 +18,21 @@ export function withTable(text: string, table: NewTable): string {
       ? text
       : editJson(text, ['namespaces', namespaces.length], place, { isInsertion: true });
   return editJson(named, ['tables', next === -1 ? all.length : next], entry, { isInsertion: true });
+}
+
+/** The text of the snapshot with one more column in a table that it has. */
+export function withColumn(text: string, table: NewTable, column: ColumnSpec): string {
+  const snapshot = toObject(parseLooseJson(text));
+  const all = Array.isArray(snapshot['tables']) ? snapshot['tables'].map(toObject) : [];
+  const { name, schema } = table.options;
+  const index = all.findIndex((each) => each['name'] === name && (schema === null || each['schema'] === schema));
+  if (index === -1) return text;
+  const { columns } = shaped(tableEntry(table, schema, majorOf(snapshot)), all[index]);
+  return editJson(text, ['tables', index, 'columns', column.name], toObject(columns)[column.name]);
+}
+
+function majorOf(snapshot: JsonObject): number {
+  return 'views' in snapshot ? 7 : 'nativeEnums' in snapshot ? 6 : 5;
 }
 
 const keyOf = (table: JsonObject): string => `${String(table['schema'] ?? '')}.${String(table['name'])}`;

@@ -1,16 +1,17 @@
 import path from 'node:path';
 import { withLineEndsOf } from '../../core/line-ends.js';
-import type { Reason } from '../../core/outcome.js';
+import type { NewFile, Reason } from '../../core/outcome.js';
 import { createStatements, type NewTable } from '../../schema/create.js';
 import type { Dialect } from '../../schema/tables.js';
 import { composedDatabase } from '../../workspace/compose.js';
 import type { Change } from '../../workspace/sink.js';
 import { joinPath } from '../../workspace/paths.js';
+import { adaptByHand, toNewChanges } from '../add-column.js';
 import { nextName, toWords } from '../names.js';
 import { sourcesIn } from '../script.js';
 import { statements, undoComment } from '../sql-files.js';
-import type { MigrationTool, ModelPlan, ToolProject } from '../tool.js';
-import { asPrismaHasIt, modelText, namingOf, type ModelNaming } from './model.js';
+import type { FoundTool, MigrationTool, ModelPlan, NewColumn, NewMigration, ToolProject } from '../tool.js';
+import { asPrismaHasIt, modelText, namingOf, typeOf, type ModelNaming } from './model.js';
 import { dialectsOf, readSchemas, type PrismaSchema } from './schema.js';
 
 /** Prisma Migrate: a folder with a file of SQL for each migration, and a model that its diff compares the database with. It has no way back. */
@@ -40,29 +41,17 @@ export const prismaTool: MigrationTool = {
       database: databaseOf(schema, project),
     };
   },
-  write(migration, { directory, files }, { workspace }) {
-    const { down, notes, table } = migration;
-    const { dialect } = table.options;
-    const up = dialect === 'sqlite' ? createStatements(asPrismaHasIt(table.spec), table.options) : migration.up;
-    const folders = files.map(({ file, text }) => ({ file: path.posix.dirname(file), text }));
-    const folder = joinPath(
-      directory,
-      nextName(folders, migration, { prefix: '', version: 'date', width: 0, separator: '_', words: 'snake' }),
-    );
-    const keepsDown = workspace
-      .files()
-      .some((file) => file.startsWith(`${directory}/`) && path.posix.basename(file) === 'down.sql');
-    const lock = joinPath(directory, 'migration_lock.toml');
-    return [
-      {
-        file: joinPath(folder, 'migration.sql'),
-        content: `-- ${notes.up}\n${statements(up)}${keepsDown ? '' : undoComment(down)}`,
-      },
-      ...(keepsDown ? [{ file: joinPath(folder, 'down.sql'), content: `-- ${notes.down}\n${statements(down)}` }] : []),
-      ...(workspace.read(lock) === null
-        ? [{ file: lock, content: `provider = "${dialect === 'mariadb' ? 'mysql' : dialect}"\n` }]
-        : []),
-    ];
+  write(migration, found, project) {
+    const { spec, options } = migration.table;
+    const up = options.dialect === 'sqlite' ? createStatements(asPrismaHasIt(spec), options) : migration.up;
+    return migrationFiles({ ...migration, up }, found, project);
+  },
+  addColumn(migration, found, project) {
+    const model = addField(readSchemas(project), migration);
+    if (found.files.length > 0)
+      return { ...model, changes: [...toNewChanges(migrationFiles(migration, found, project)), ...model.changes] };
+    const message = "There are no migrations, so only the model gets the column: run 'prisma db push'.";
+    return { ...model, followUps: [...model.followUps, { code: 'no-history', message }] };
   },
   model({ table }, { files }, project) {
     const [schema, other] = readSchemas(project);
@@ -73,6 +62,54 @@ export const prismaTool: MigrationTool = {
     return addModel(schema, { ...table, spec: asPrismaHasIt(table.spec) }, files.length > 0);
   },
 };
+
+function migrationFiles(
+  migration: NewMigration,
+  { directory, files }: FoundTool,
+  { workspace }: ToolProject,
+): readonly NewFile[] {
+  const { up, down, notes, table } = migration;
+  const { dialect } = table.options;
+  const folders = files.map(({ file, text }) => ({ file: path.posix.dirname(file), text }));
+  const folder = joinPath(
+    directory,
+    nextName(folders, migration, { prefix: '', version: 'date', width: 0, separator: '_', words: 'snake' }),
+  );
+  const keepsDown = workspace
+    .files()
+    .some((file) => file.startsWith(`${directory}/`) && path.posix.basename(file) === 'down.sql');
+  const lock = joinPath(directory, 'migration_lock.toml');
+  return [
+    {
+      file: joinPath(folder, 'migration.sql'),
+      content: `-- ${notes.up}\n${statements(up)}${keepsDown ? '' : undoComment(down)}`,
+    },
+    ...(keepsDown ? [{ file: joinPath(folder, 'down.sql'), content: `-- ${notes.down}\n${statements(down)}` }] : []),
+    ...(workspace.read(lock) === null
+      ? [{ file: lock, content: `provider = "${dialect === 'mariadb' ? 'mysql' : dialect}"\n` }]
+      : []),
+  ];
+}
+
+/** Adds a column to the table's model, after its last field and aligned with it. */
+function addField(schemas: readonly PrismaSchema[], migration: NewColumn): ModelPlan {
+  const { table, column } = migration;
+  const model = schemas.flatMap(({ models }) => models).find((each) => each.table === table.options.name);
+  const before = schemas.flatMap(({ files }) => files).find(({ file }) => file === model?.file)?.text;
+  if (model === undefined || before === undefined)
+    return { refusals: [], changes: [], followUps: [adaptByHand(migration)] };
+  if (model.fields.includes(column.name)) return { refusals: [], changes: [], followUps: [] };
+  const lastField = new RegExp(
+    String.raw`\bmodel\s+${model.name}\s*\{[^]*?^([ \t]+)(${model.fields.at(-1) ?? ''}[ \t]+).*`,
+    'm',
+  );
+  const [type] = typeOf(column, table.options.dialect);
+  const after = before.replace(
+    lastField,
+    (head, indent: string, name: string) => `${head}\n${indent}${column.name.padEnd(name.length - 1)} ${type}?`,
+  );
+  return { refusals: [], changes: [{ file: model.file, before, after: withLineEndsOf(before, after) }], followUps: [] };
+}
 
 function databaseOf({ provider }: PrismaSchema, project: ToolProject): Dialect | null {
   const [first, second] = dialectsOf(provider);

@@ -20,7 +20,7 @@ export function namingOf({ models }: PrismaSchema): ModelNaming {
 }
 
 /** What Prisma calls a type, and its attribute for what the database has. */
-function typeOf({ type }: ColumnSpec, dialect: Dialect): readonly [type: string, native: string | null] {
+export function typeOf({ type }: ColumnSpec, dialect: Dialect): readonly [type: string, native: string | null] {
   const { name, size } = parseType(type[dialect]);
   switch (name) {
     case 'uuid':

@@ -1,8 +1,9 @@
 import { adapt } from '../../templates/place.js';
 import { codeStyleOf } from '../../templates/code-style.js';
-import { joinPath } from '../../workspace/paths.js';
+import { isInFolder, joinPath } from '../../workspace/paths.js';
 import { ormPackages } from '../../workspace/stacks.js';
 import { detectMigrationDirectory } from '../../workspace/storage.js';
+import { addToModel, toNewChanges } from '../add-column.js';
 import { foundIn } from '../script.js';
 import type { MigrationSource, MigrationTool } from '../tool.js';
 import { connectionFollowUps } from './data-source.js';
@@ -56,5 +57,20 @@ export const typeormTool: MigrationTool = {
       changes: [{ file, before: null, after: entity }],
       followUps: connectionFollowUps(workspace, root, { className, file }),
     };
+  },
+  addColumn(migration, found, project) {
+    const { workspace, root } = project;
+    const entities = workspace
+      .files()
+      .filter((file) => isInFolder(file, root) && /\.[cm]?[jt]s$/.test(file))
+      .map((file) => ({ file, text: workspace.read(file) ?? '' }))
+      .filter(({ text }) => /@Entity\(|\bnew EntitySchema\b/.test(text));
+    const model = addToModel(migration, entities, ({ text }) =>
+      adapt(
+        entityText(migration.table, { language: text.includes('@Entity(') ? 'ts' : 'esm', namesKeys: false }),
+        codeStyleOf(workspace, { root }),
+      ),
+    );
+    return { ...model, changes: [...toNewChanges(typeormTool.write(migration, found, project)), ...model.changes] };
   },
 };

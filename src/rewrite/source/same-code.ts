@@ -2,11 +2,11 @@ import { ts } from '../../core/typescript.js';
 
 /**
  * Whether two texts of a file differ at most in what formatters change: white space, quotes, semicolons, trailing commas, and brackets
- * and bars that say nothing. Of what is not TypeScript, just line ends.
+ * and bars that say nothing. Of what is not TypeScript or JavaScript, just line ends.
  */
 export function isSameCode(file: string, one: string, other: string): boolean {
   const [a, b] = [withLf(one), withLf(other)];
-  return a === b || (file.endsWith('.ts') && tokensOf(a).join('\n') === tokensOf(b).join('\n'));
+  return a === b || (/\.[jt]s$/.test(file) && tokensOf(a).join('\n') === tokensOf(b).join('\n'));
 }
 
 export function withLf(text: string): string {

@@ -20,7 +20,8 @@ export function columnSteps(live: LiveTable, wanted: NewTable): Step[] {
 
 const tableOf = ({ options: { dialect, schema, name } }: NewTable): string => qualifiedFor(dialect, schema, name);
 
-function addition(live: LiveTable, wanted: NewTable, column: ColumnSpec): Step {
+/** Adds a column to a table that has the given ones. */
+export function addition(live: Pick<LiveTable, 'columns'>, wanted: NewTable, column: ColumnSpec): Step {
   const { dialect } = wanted.options;
   const table = tableOf(wanted);
   const name = quoteFor(dialect, column.name);
@@ -40,7 +41,7 @@ function addition(live: LiveTable, wanted: NewTable, column: ColumnSpec): Step {
 }
 
 /** What an older relay has sent must not wait for the new one. */
-function alreadySent({ columns }: LiveTable, table: string): string[] {
+function alreadySent({ columns }: Pick<LiveTable, 'columns'>, table: string): string[] {
   return columns.some(({ name }) => name === 'sent_at')
     ? [`UPDATE ${table} SET status = 'sent' WHERE sent_at IS NOT NULL`]
     : [];

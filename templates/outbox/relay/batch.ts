@@ -1,5 +1,5 @@
 import { toTypeKey, type Breaker } from './breaker.js';
-import type { Destination } from './destinations.js';
+import { destinationOf, type Destination } from './destinations.js';
 import { BrokerFault, DestinationFull, reasonOf, within, type Publisher } from './publisher.js';
 import type { ClaimedRow } from './claimed-row.js';
 
@@ -40,20 +40,28 @@ export interface BatchParts {
 /** Publishes a batch all at once, so that the broker confirms its messages together. */
 export async function publishBatch(rows: readonly ClaimedRow[], parts: BatchParts): Promise<BatchResult> {
   const { breaker, timeoutMs } = parts;
-  const { items, unknown, heldBack } = sortOut(rows, parts);
+  const { items, unknown, refused, heldBack } = sortOut(rows, parts);
   const answers = await Promise.all(items.map((item) => publishOne(item, timeoutMs)));
   const doubted = await Promise.all(answers.map((answer) => doubt(answer, heldBack, breaker, timeoutMs)));
-  return { ...summarise(doubted.flat()), unknown, heldBack: heldBack.length };
+  const summary = summarise(doubted.flat());
+  return { ...summary, faulty: [...summary.faulty, ...refused], unknown, heldBack: heldBack.length };
 }
 
 function sortOut(rows: readonly ClaimedRow[], { destinations, breaker, trustsRetries = false }: BatchParts) {
   const items: Item[] = [];
   const unknown: ClaimedRow[] = [];
+  const refused: { row: ClaimedRow; reason: string }[] = [];
   const heldBack: Item[] = [];
   const tried = new Set<string>();
   const probes = findProbes(rows, breaker);
   for (const row of rows) {
-    const destination = destinations.get(row.type);
+    let destination: Destination | undefined;
+    try {
+      destination = destinationOf(destinations, row);
+    } catch (error) {
+      refused.push({ row, reason: reasonOf(error) });
+      continue;
+    }
     if (destination === undefined) {
       unknown.push(row);
     } else if (tried.has(destination.broker) || (probes.get(row.type) ?? row) !== row) {
@@ -63,7 +71,7 @@ function sortOut(rows: readonly ClaimedRow[], { destinations, breaker, trustsRet
       if ((row.attempts > 0 && !trustsRetries) || breaker.failures(destination.broker) > 0) tried.add(destination.broker);
     }
   }
-  return { items, unknown, heldBack };
+  return { items, unknown, refused, heldBack };
 }
 
 /**

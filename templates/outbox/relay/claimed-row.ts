@@ -2,6 +2,8 @@ import type { OutboxMessage } from './publisher.js';
 
 /** A row that this relay alone may publish: it is locked, or leased. */
 export interface ClaimedRow extends OutboxMessage {
+  /** The JSON in the column `delivery`, as text or as UTF-8. Missing if the table has no such column. */
+  readonly storedDelivery?: string | Uint8Array | null;
   /** Publishes so far that were begun and not confirmed. */
   readonly attempts: number;
   /** When it was stored, in milliseconds since 1970. */

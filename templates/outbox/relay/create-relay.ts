@@ -1,7 +1,8 @@
 import { routes } from '../routes.js';
+import { capturedRoutes } from './captured-routes.js';
 import { findDatabase } from './find-database.js';
 import { jsonLog } from './log.js';
-import { RelayMetrics } from './metrics.js';
+import type { RelayMetrics } from './metrics.js';
 import type { RelayOptions } from './options.js';
 import { createPublishers, type FindProvider } from './publishers.js';
 import type { Publisher } from './publisher.js';
@@ -17,7 +18,7 @@ export interface CreatedRelay {
 export function createRelay(find: FindProvider, options: RelayOptions, metrics: RelayMetrics): CreatedRelay {
   const database = findDatabase(find);
   const publishers = createPublishers(find);
-  const relay = new Relay({ database, routes, publishers, options, metrics, log: jsonLog });
+  const relay = new Relay({ database, routes, capturedRoutes, publishers, options, metrics, log: jsonLog });
   wakeOnCommit(database, () => relay.wake());
   return { publishers, relay };
 }

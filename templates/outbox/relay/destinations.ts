@@ -1,4 +1,6 @@
+import { allows, type CapturedRoute, type Delivery } from '../delivery.js';
 import type { Route } from '../routes.js';
+import type { ClaimedRow } from './claimed-row.js';
 import type { OutboxMessage, Publisher } from './publisher.js';
 
 /** Where the messages of one type go. */
@@ -6,21 +8,38 @@ export interface Destination {
   readonly broker: string;
   readonly publisher: Publisher;
   readonly deliver: (message: OutboxMessage) => Promise<void>;
+  /** Set if it serves rows that carry their own delivery, and no others. */
+  readonly route?: CapturedRoute;
+  /** Where such rows go, if the type also has an entry in routes.ts. */
+  readonly captured?: Destination;
+}
+
+export function brokersOf({ broker, captured }: Destination): string[] {
+  return captured === undefined ? [broker] : [broker, captured.broker];
 }
 
 /** The whitelist with a publisher for each type. Throws, naming them all, when some route can't be served. */
-export function findDestinations(routes: Readonly<Record<string, Route>>, publishers: readonly Publisher[]): ReadonlyMap<string, Destination> {
+export function findDestinations(routes: Readonly<Record<string, Route>>, publishers: readonly Publisher[], capturedRoutes: readonly CapturedRoute[] = []): ReadonlyMap<string, Destination> {
   const destinations = new Map<string, Destination>();
   const faults: string[] = [];
-  if (Object.keys(routes).length === 0) faults.push('There is none: no stored message would be published.');
-  for (const [type, route] of Object.entries(routes)) {
+  if (Object.keys(routes).length + capturedRoutes.length === 0) faults.push('There is none: no stored message would be published.');
+  const add = (type: string, find: () => Destination): void => {
     try {
-      destinations.set(type, findDestination(route, publishers));
+      destinations.set(type, find());
     } catch (error) {
       faults.push(`'${type}': ${error instanceof Error ? error.message : String(error)}`);
     }
+  };
+  for (const [type, route] of Object.entries(routes)) add(type, () => findDestination(route, publishers));
+  for (const route of capturedRoutes) {
+    add(route.type, () => {
+      const plain = destinations.get(route.type);
+      if ((plain?.route ?? plain?.captured) !== undefined) throw new Error('two files in routes/ have this type; keep one.');
+      const captured = findCapturedDestination(route, publishers);
+      return plain === undefined ? captured : { ...plain, captured };
+    });
   }
-  if (faults.length > 0) throw new Error(`The outbox relay does not start: routes.ts has entries that it can't serve. ${faults.join(' ')}`);
+  if (faults.length > 0) throw new Error(`The outbox relay does not start: ${capturedRoutes.length === 0 ? 'routes.ts has' : 'routes.ts and routes/ have'} entries that it can't serve. ${faults.join(' ')}`);
   return destinations;
 }
 
@@ -31,4 +50,42 @@ function findDestination(route: Route, publishers: readonly Publisher[]): Destin
     if (broker !== null) return { broker, publisher, deliver: (message) => publisher.publish(route, message) };
   }
   throw new Error(`no publisher in publishers.ts serves the transport '${route.transport}'.`);
+}
+
+function findCapturedDestination(route: CapturedRoute, publishers: readonly Publisher[]): Destination {
+  for (const publisher of publishers) {
+    const broker = publisher.brokerOfCaptured?.(route) ?? null;
+    const publishCaptured = publisher.publishCaptured?.bind(publisher);
+    if (broker === null || publishCaptured === undefined) continue;
+    const deliver = (message: OutboxMessage): Promise<void> => publishCaptured(route, { ...message, delivery: deliveryOf(message) });
+    return { broker, publisher, route, deliver };
+  }
+  throw new Error(`no publisher in publishers.ts sends captured messages over '${route.transport}'; run 'outboxify relay --write'.`);
+}
+
+/** Returns where a row goes, or undefined if a newer relay may know its type. Throws if the whitelist forbids the row. */
+export function destinationOf(destinations: ReadonlyMap<string, Destination>, row: ClaimedRow): Destination | undefined {
+  const known = destinations.get(row.type);
+  if (row.storedDelivery === undefined || row.storedDelivery === null) {
+    if (known?.route === undefined) return known;
+    throw new Error(`The row has no delivery, and '${row.type}' has no entry in routes.ts: its file in routes/ serves captured messages only.`);
+  }
+  const captured = known?.captured ?? known;
+  if (captured?.route === undefined) {
+    throw new Error(`The relay has no captured route for '${row.type}'. Add its file to routes/, run 'outboxify relay --write' and deploy the relay.`);
+  }
+  const { destination } = deliveryOf(row);
+  if (allows(captured.route, destination)) return captured;
+  throw new Error(`The route of '${row.type}' does not allow the destination '${destination}', only ${captured.route.destinations.map((each) => `'${each}'`).join(', ')}.`);
+}
+
+function deliveryOf({ storedDelivery }: OutboxMessage & Pick<ClaimedRow, 'storedDelivery'>): Delivery {
+  const text = typeof storedDelivery === 'string' ? storedDelivery : Buffer.from(storedDelivery ?? new Uint8Array()).toString();
+  try {
+    const delivery = JSON.parse(text) as Delivery;
+    if (typeof delivery.destination === 'string' && ['json', 'text', 'base64'].includes(delivery.encoding)) return delivery;
+  } catch {
+    // Reported below, like any other content that is no delivery.
+  }
+  throw new Error("The row's delivery is not a JSON object with a 'destination' and an 'encoding'.");
 }

@@ -1,4 +1,5 @@
 import { routes } from '../routes.js';
+import { capturedRoutes } from './captured-routes.js';
 import { jsonLog } from './log.js';
 import { RelayMetrics } from './metrics.js';
 import { openDatabase } from './open-database.js';
@@ -15,5 +16,5 @@ runProcess(readRelayOptions, async (options) => {
   const publishers = createPublishers(() => undefined);
   const { database, close } = await openDatabase(url);
   const metrics = new RelayMetrics();
-  return { relay: new Relay({ database, routes, publishers, options, metrics, log: jsonLog }), publishers, metrics, close };
+  return { relay: new Relay({ database, routes, capturedRoutes, publishers, options, metrics, log: jsonLog }), publishers, metrics, close };
 });

@@ -1,7 +1,8 @@
 import { inTransaction, type Database } from '../database.js';
+import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../routes.js';
 import { Breaker, toTypeKey } from './breaker.js';
-import { findDestinations, type Destination } from './destinations.js';
+import { brokersOf, findDestinations, type Destination } from './destinations.js';
 import { explain } from './fault.js';
 import type { Log } from './log.js';
 import type { RelayMetrics } from './metrics.js';
@@ -14,6 +15,8 @@ export interface RelayParts {
   readonly database: Database;
   /** The whitelist: message type to route. */
   readonly routes: Readonly<Record<string, Route>>;
+  /** The whitelist for rows that carry their own delivery. */
+  readonly capturedRoutes?: readonly CapturedRoute[];
   readonly publishers: readonly Publisher[];
   readonly options: RelayOptions;
   readonly metrics: RelayMetrics;
@@ -45,7 +48,7 @@ export class Relay {
 
   /** Throws when a route can't be served. */
   constructor(private readonly parts: RelayParts) {
-    this.destinations = findDestinations(parts.routes, parts.publishers);
+    this.destinations = findDestinations(parts.routes, parts.publishers, parts.capturedRoutes);
     this.breaker = new Breaker(parts.options.brokerWaitMs, parts.options.brokerWaitMaxMs);
     this.turns = new Turns(parts.database, parts.options, { destinations: this.destinations, breaker: this.breaker, timeoutMs: parts.options.publishTimeoutMs });
   }
@@ -97,11 +100,11 @@ export class Relay {
 
   /** One batch. Answers how long to wait before the next one: while events come, not at all. */
   private async cycle(): Promise<'idle' | number> {
-    const brokers = [...new Set([...this.destinations.values()].map((destination) => destination.broker))];
+    const brokers = [...new Set([...this.destinations.values()].flatMap(brokersOf))];
     const waits = brokers.map((broker) => this.breaker.waitFor(broker));
     if (waits.length > 0 && waits.every((wait) => wait > 0)) return Math.min(...waits);
     try {
-      const waiting = [...this.destinations].filter(([type, { broker }]) => this.breaker.waitFor(broker) > 0 || this.breaker.waitFor(toTypeKey(type)) > 0).map(([type]) => type);
+      const waiting = [...this.destinations].filter(([type, destination]) => [...brokersOf(destination), toTypeKey(type)].some((key) => this.breaker.waitFor(key) > 0)).map(([type]) => type);
       const turn = await this.turns.next([...waiting, ...this.unknownTypes]);
       this.breaker.answered('database');
       if (turn === null) return 'idle';

@@ -1,3 +1,4 @@
+import type { CapturedRoute, Delivery } from '../delivery.js';
 import type { Route } from '../routes.js';
 
 /** Where the instrumentation of a consumer looks for the trace context, by transport. */
@@ -16,6 +17,12 @@ const places: Readonly<Record<string, readonly [string, ...string[]]>> = {
 export function withTrace(route: Route, traceparent: string | null): Route {
   const place = places[route.transport];
   return !traceparent || place === undefined ? route : (put(route, place, traceparent) as Route);
+}
+
+/** The same for a captured message. A trace context that the publish itself has set stays. */
+export function withTracedHeaders({ transport }: CapturedRoute, delivery: Delivery, traceparent: string | null): Delivery {
+  const name = places[transport]?.slice(-1)[0];
+  return !traceparent || name === undefined ? delivery : { ...delivery, headers: { [name]: traceparent, ...delivery.headers } };
 }
 
 function put(holder: object, [field, ...inner]: readonly [string, ...string[]], value: string): object {

@@ -1,0 +1,52 @@
+import type { Reason } from '../../core/outcome.js';
+import { hasScope } from '../../templates/delivery.js';
+import { codeFile, readCodeFile } from '../../templates/language.js';
+import { readGenerated, type GeneratedCode } from '../../workspace/generated.js';
+import type { Change } from '../../workspace/sink.js';
+import { overlay, type Workspace } from '../../workspace/workspace.js';
+import { planUpdate } from '../update/plan.js';
+import type { MigrationRequest } from './plan.js';
+
+/** The changes of `migration`, and the record of the generated code after them. */
+export interface CodeChanges {
+  readonly changes: readonly Change[];
+  readonly generated: GeneratedCode | null;
+  readonly refusals: readonly Reason[];
+  /** Conflicts, and files that were left alone. */
+  readonly reasons: readonly Reason[];
+}
+
+/** What `withOutbox` needs of files that an older version may have written. */
+const needs = [
+  { name: 'rows', word: 'delivery', lack: "does not write the column 'delivery'" },
+  { name: 'store', word: 'toAggregateId', lack: "has no function 'toAggregateId'" },
+] as const;
+
+/** Where the changes add `withOutbox` to generated code that exists, merges that code with today's templates, as `update` does. */
+export async function withExistingCode(
+  { workspace, config, service }: MigrationRequest,
+  changes: readonly Change[],
+  generated: GeneratedCode | null,
+): Promise<CodeChanges> {
+  const changed = withChanges(workspace, changes);
+  if (generated === null || hasScope(workspace, service) || !hasScope(changed, service))
+    return { changes, generated, refusals: [], reasons: [] };
+  const update =
+    readGenerated(workspace, service) === null
+      ? { changes: [], generated, reasons: [] }
+      : await planUpdate({ workspace: changed, config }, service, generated);
+  const updated = withChanges(changed, update.changes);
+  const refusals = needs
+    .filter(({ name, word }) => readCodeFile(updated, service, name)?.includes(word) !== true)
+    .map(({ name, lack }) => ({
+      code: 'older-code',
+      message: `'${codeFile(workspace, service, name)}' ${lack}, and outboxify cannot merge it with its template. Move it away, run this again, and copy your edits into the new file.`,
+    }));
+  const byFile = new Map(changes.map((change) => [change.file, change]));
+  for (const change of update.changes) byFile.set(change.file, { ...change, before: workspace.read(change.file) });
+  return { changes: [...byFile.values()], generated: update.generated, refusals, reasons: update.reasons };
+}
+
+function withChanges(workspace: Workspace, changes: readonly Change[]): Workspace {
+  return overlay(workspace, new Map(changes.map(({ file, after }) => [file, after])));
+}

@@ -1,0 +1,30 @@
+import type { ServiceConfig } from '../core/config.js';
+import { shellWord } from '../core/invocation.js';
+import type { Workspace } from '../workspace/workspace.js';
+import { readCodeFile } from './language.js';
+
+/** Whether the service has the code of `withOutbox`, which is written only for a table with the column `delivery`. */
+export function hasScope(workspace: Pick<Workspace, 'read'>, service: Pick<ServiceConfig, 'outbox'>): boolean {
+  return readCodeFile(workspace, service, 'scope')?.includes('withOutbox') === true;
+}
+
+/** Returns the command that gives an older outbox the column `delivery` and the code of `withOutbox`. */
+export function upgradeCommand({ name }: Pick<ServiceConfig, 'name'>): string {
+  return `outboxify migration outbox --upgrade --service ${shellWord(name)} --write`;
+}
+
+/** Where the relay's claim selects the payload, and how it selects the delivery after it. */
+const claims: Readonly<Record<string, readonly [payload: string, delivery: string]>> = {
+  'outbox/relay/rows.ts': ['payload::text AS payload', 'delivery::text AS "storedDelivery"'],
+  'outbox/relay/rows.mysql.ts': [
+    '${payloadBytes} AS payload',
+    'CAST(CAST(delivery AS CHAR CHARACTER SET utf8mb4) AS BINARY) AS storedDelivery',
+  ],
+  'outbox/relay/rows.mongodb.ts': ['payload: 1', "storedDelivery: '$delivery'"],
+};
+
+/** Returns a template for a table that has the column `delivery`. */
+export function withDeliveryClaim(text: string, template: string): string {
+  const claim = claims[template];
+  return claim === undefined ? text : text.replaceAll(claim[0], () => claim.join(', '));
+}

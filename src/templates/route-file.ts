@@ -1,0 +1,61 @@
+import path from 'node:path';
+import type { ServiceConfig } from '../core/config.js';
+import type { NewFile } from '../core/outcome.js';
+import { joinPath } from '../workspace/paths.js';
+import type { Workspace } from '../workspace/workspace.js';
+import { codeStyleOf } from './code-style.js';
+import { inLanguage } from './javascript/convert.js';
+import { adapt } from './place.js';
+
+/** A route whose rows carry their own delivery. */
+export interface NewRoute {
+  /** The exported constant: `orderPlaced`. */
+  readonly name: string;
+  /** The file's name without its extension: `order-placed`. */
+  readonly stem: string;
+  readonly type: string;
+  readonly transport: string;
+  readonly destinations: readonly string[];
+  /** The injection token of Nest's ClientProxy. */
+  readonly client?: {
+    /** Source text: `'EVENTS'`, `EVENTS` or `Tokens.events`. */
+    readonly text: string;
+    /** The named export that the text needs, from a file (relative to the project, with its extension) or a package. */
+    readonly import?: { readonly name: string } & ({ readonly file: string } | { readonly package: string });
+  };
+}
+
+/** Returns `<outbox>/routes/<stem>`, in the project's language and style. */
+export function renderRouteFile(workspace: Workspace, service: ServiceConfig, route: NewRoute): NewFile {
+  const { name, stem, type, transport, destinations, client } = route;
+  const style = codeStyleOf(workspace, service);
+  const folder = joinPath(service.outbox, 'routes');
+  const imported = client?.import;
+  const lines = [
+    ...(imported === undefined
+      ? []
+      : [
+          `import { ${imported.name} } from ${quote('file' in imported ? specifierOf(folder, imported.file) : imported.package)};`,
+        ]),
+    "import type { CapturedRoute } from '../delivery.js';",
+    '',
+    `export const ${name}: CapturedRoute = {`,
+    `  type: ${quote(type)},`,
+    `  transport: ${quote(transport)},`,
+    `  destinations: [${destinations.map(quote).join(', ')}],`,
+    ...(client === undefined ? [] : [`  client: ${client.text},`]),
+    '};',
+    '',
+  ];
+  const typed = { file: joinPath(folder, `${stem}.ts`), content: adapt(lines.join('\n'), style) };
+  return inLanguage([typed], style)[0] ?? typed;
+}
+
+function specifierOf(folder: string, file: string): string {
+  const relative = path.posix.relative(folder, file).replace(/\.([cm]?)tsx?$/, '.$1js');
+  return relative.startsWith('../') ? relative : `./${relative}`;
+}
+
+function quote(text: string): string {
+  return `'${JSON.stringify(text).slice(1, -1).replaceAll('\\"', '"').replaceAll("'", "\\'")}'`;
+}
