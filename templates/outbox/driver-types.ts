@@ -1,4 +1,4 @@
-import type { Transaction } from './database.js';
+import type { Transaction as OwnTransaction } from './database.js';
 
 /** One link of a call chain: a property read, or a call if it has `args`. The name '' calls the value itself. */
 export interface Step {
@@ -12,28 +12,94 @@ export interface Query {
   readonly steps: readonly Step[];
 }
 
+/** The scope's transaction, for code that holds a connection or commits by hand. Its own transactions are savepoints. */
+export interface Session<Transaction = OwnTransaction> {
+  /** False after the scope has ended. */
+  isOpen(): boolean;
+  /** Whether `begin` was called, and neither `commit` nor `rollBack` since. */
+  isInTransaction(): boolean;
+  run<T>(work: (transaction: Transaction) => PromiseLike<T>): Promise<T>;
+  begin(): Promise<void>;
+  commit(): Promise<void>;
+  rollBack(): Promise<void>;
+}
+
 /** What a scope needs to know about the ORM. */
-export interface Driver {
-  /** Returns the connection pool behind an object, or null if the object belongs to a transaction already. */
-  ownerOf(target: object): object | null;
+export interface Driver<Transaction = OwnTransaction> {
+  /** Whether queries on an object can be enlisted. False for a transaction handle and for a test double. */
+  isRoot(target: object): boolean;
+  /** Returns the connection pool of a query, or null if the query has a transaction already. Throws if it cannot be enlisted. */
+  ownerOf(query: Query): object | null;
   /** Whether two pools reach the same database. By default, they have to be one object. */
   isSameDatabase?(one: object, other: object): boolean;
   /** Whether the ORM runs the query at its last call. Any other query runs when it is awaited. */
   isEager(query: Query): boolean;
-  /** A read does not begin the transaction. A `transaction` becomes a savepoint in the scope's. */
+  /** A read does not begin the transaction; in doubt, a query is a write. A `transaction` gets a savepoint. */
   kindOf(query: Query): 'read' | 'write' | 'transaction';
   /** Commits when `work` resolves and rolls back when it rejects. Calls `work` once. */
-  transaction(owner: object, work: (transaction: Transaction) => Promise<void>): Promise<void>;
+  transaction(owner: object, work: (transaction: Transaction) => Promise<void>): PromiseLike<unknown>;
   /** Runs a query in the transaction. */
   execute(query: Query, transaction: Transaction): unknown;
-  /** Runs `work` so that its failure leaves the transaction usable. Missing if the database has no savepoints. */
-  savepoint?<T>(transaction: Transaction, work: () => Promise<T>): Promise<T>;
+  /** Runs a statement such as `SAVEPOINT a`. Missing if the database has no savepoints. */
+  control?(transaction: Transaction, statement: string): PromiseLike<unknown>;
+  /** Without savepoints: whether the transaction is still usable after an error. */
+  survives?(error: unknown): boolean;
+  /** For a call that returns a connection or an open transaction, returns a function that builds its replacement. */
+  sessionFor?(query: Query): ((session: Session<Transaction>) => unknown) | null;
 }
 
-/** Performs the steps on an object. */
-export function replay(target: object, steps: readonly Step[]): unknown {
+/** The queries behind the values that `enlist` returns, for an ORM that takes queries as arguments. */
+export const recordedQueries = new WeakMap<object, Query>();
+
+/** Performs the steps on an object. `bind` may replace each value along the chain. */
+export function replay(target: unknown, steps: readonly Step[], bind = (value: unknown): unknown => value): unknown {
   return steps.reduce<unknown>((value, { name, args }) => {
     const member = name === '' ? value : (value as Record<string, unknown>)[name];
-    return args === undefined ? member : Reflect.apply(member as (...all: unknown[]) => unknown, value, args);
-  }, target);
+    return bind(args === undefined ? member : Reflect.apply(member as (...all: unknown[]) => unknown, value, args));
+  }, bind(target));
+}
+
+/** Returns the last step, or an empty one. */
+export function lastStep({ steps }: Query): Required<Step> {
+  const { name = '', args = [] } = steps[steps.length - 1] ?? {};
+  return { name, args };
+}
+
+/** Returns the arguments of all calls in a chain. */
+export function allArguments({ steps }: Query): unknown[] {
+  return steps.flatMap(({ args = [] }) => args);
+}
+
+/** Reads a property of any value. */
+export function propertyOf(value: unknown, name: string): unknown {
+  return value === null || value === undefined ? undefined : (value as Record<string, unknown>)[name];
+}
+
+/** Whether a value has a method. */
+export function hasMethod(value: unknown, name: string): boolean {
+  return typeof propertyOf(value, name) === 'function';
+}
+
+/** Returns the arguments with more properties in the options object at `index`. */
+export function withOptions(args: readonly unknown[], index: number, more: object): unknown[] {
+  const all = Array.from({ length: Math.max(args.length, index + 1) }, (_, at) => args[at]);
+  all[index] = { ...(args[index] as object | undefined), ...more };
+  return all;
+}
+
+/** Returns what a statement, or a query config, does to the transaction. Null for any other statement. */
+export function commandOf(statement: unknown): 'begin' | 'commit' | 'rollBack' | null {
+  const text = propertyOf(statement, 'text') ?? propertyOf(statement, 'sql') ?? statement;
+  if (typeof text !== 'string') return null;
+  if (/^\s*(?:begin|start\s+transaction)\b[\w\s,]*;?\s*$/i.test(text)) return 'begin';
+  if (/^\s*(?:commit|end)(?:\s+(?:work|transaction))?\s*;?\s*$/i.test(text)) return 'commit';
+  if (/^\s*(?:rollback|abort)(?:\s+(?:work|transaction))?\s*;?\s*$/i.test(text)) return 'rollBack';
+  // Several statements in one string would end the scope's transaction.
+  if (/^\s*(?:begin|start\s+transaction)\b[\w\s,]*;/i.test(text)) throw unsupported('A script with its own BEGIN', 'Send its statements one by one.');
+  return null;
+}
+
+/** The error for a call that cannot be part of a scope's transaction. */
+export function unsupported(subject: string, advice: string): Error {
+  return new Error(`${subject} cannot be used inside withOutbox. ${advice}`);
 }

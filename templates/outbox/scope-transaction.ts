@@ -5,8 +5,11 @@ const rollBack = new Error('The scope is rolled back.');
 
 /** The transaction of a scope. It begins at the first write, on the connection pool of that write. */
 export class ScopeTransaction {
-  /** How many writes were started. */
+  /** How many writes have succeeded. */
   writes = 0;
+  /** How many transactions the work has begun by hand and not yet ended. */
+  unfinished = 0;
+  private savepoints = 0;
   private begun: Begun | null = null;
 
   get hasBegun(): boolean {
@@ -25,9 +28,20 @@ export class ScopeTransaction {
     return this.begun.opened;
   }
 
+  /** Sets a savepoint. Returns null if the database has none. */
+  async savepoint(): Promise<Savepoint | null> {
+    if (this.begun === null || driver.control === undefined) return null;
+    const { handle } = await this.begun.opened;
+    const name = `outbox_${(this.savepoints += 1)}`;
+    const send = async (command: string): Promise<unknown> => driver.control?.(handle, `${command} ${name}`);
+    await send('SAVEPOINT');
+    return { release: () => send('RELEASE SAVEPOINT'), rollBack: () => send('ROLLBACK TO SAVEPOINT') };
+  }
+
   /** Runs the last statements and commits. Does nothing if there was no write. */
   async commit(last: (handle: Transaction) => Promise<void>): Promise<void> {
     if (this.begun === null) return;
+    if (this.unfinished > 0) throw new Error('A transaction was begun inside withOutbox and is still open at its end. Commit it or roll it back there.');
     await last((await this.begun.opened).handle);
     await this.begun.end(true);
   }
@@ -38,26 +52,32 @@ export class ScopeTransaction {
   }
 }
 
+export interface Savepoint {
+  release(): Promise<unknown>;
+  rollBack(): Promise<unknown>;
+}
+
 interface Begun {
   readonly owner: object;
   readonly opened: Promise<{ readonly handle: Transaction }>;
   /** Resolves when the database has answered. Only the first call decides. */
-  end(isCommit: boolean): Promise<void>;
+  end(isCommit: boolean): Promise<unknown>;
 }
 
 /** Holds the ORM's callback transaction open until `end` is called. */
 function begin(owner: object): Begun {
   let decide: (isCommit: boolean) => void = () => undefined;
   const decided = new Promise<boolean>((resolve) => (decide = resolve));
-  let ended: Promise<void> = Promise.resolve();
+  let ended: Promise<unknown> = Promise.resolve();
   const opened = new Promise<{ readonly handle: Transaction }>((resolve, reject) => {
-    ended = driver.transaction(owner, async (handle) => {
+    const hold = async (handle: Transaction): Promise<void> => {
       resolve({ handle });
       if (!(await decided)) throw rollBack;
-    });
-    ended.catch(reject);
+    };
+    ended = Promise.resolve(driver.transaction(owner, hold));
+    ended.then(() => reject(new Error('The ORM began no transaction for withOutbox. If it is a mock, make it call the callback of its transaction method.')), reject);
   });
-  const end = (isCommit: boolean): Promise<void> => {
+  const end = (isCommit: boolean): Promise<unknown> => {
     decide(isCommit);
     return ended;
   };

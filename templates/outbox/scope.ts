@@ -43,7 +43,13 @@ export interface Frame {
   readonly options: ScopeOptions;
   readonly parent: Frame | null;
   /** The queries of a level take turns on the one connection. */
-  readonly queue: { last: Promise<unknown> };
+  readonly queue: Queue;
+}
+
+export interface Queue {
+  last: Promise<unknown>;
+  /** Set when the level has ended. Queries that it left behind take their turns there. */
+  successor?: Queue;
 }
 
 export const frames = new AsyncLocalStorage<Frame>();
@@ -72,8 +78,10 @@ export async function withOutbox<T>(options: ScopeOptions, work: () => Promise<T
       scope.isOpen = false;
     }
     if (scope.failure !== null) throw scope.failure.error;
+    const rows = scope.deferred.flatMap((each) => each.rows);
     await transaction.commit(async (handle) => {
-      const rows = scope.deferred.flatMap((each) => each.rows);
+      // After a failed statement PostgreSQL answers COMMIT with a rollback and no error. Any other statement reports it.
+      if (rows.length === 0) await transaction.savepoint();
       for (let at = 0; at < rows.length; at += batchSize) await insertRows(handle, rows.slice(at, at + batchSize));
     });
   } catch (error) {
