@@ -87,6 +87,7 @@ describe('a command line and the options it becomes', () => {
         storage: { fillfactor: 80, autovacuum_vacuum_scale_factor: 0.1 },
       },
     ],
+    ['migration outbox --upgrade', 'migration', { ...usual, table: 'outbox', upgrade: true }],
     ['migration outbox --no-tests', 'migration', { ...usual, table: 'outbox', tests: false }],
     [
       'migration outbox --concurrently --db postgres://localhost/shop',

@@ -221,7 +221,7 @@ describe('options of the table', () => {
       const rows = renderOutboxFiles(service, { ...defaultTables, traceparent: true }, defaultCodeStyle).find(
         ({ file }) => file === 'outbox/rows.ts',
       )?.content;
-      for (const text of ['available_at, status, traceparent)', "'pending', ?)", 'type, payload, traceparent])'])
+      for (const text of ['available_at, status, traceparent)', "'pending', ?`", 'type, payload, traceparent])'])
         expect(rows).toContain(text);
     }
   });

@@ -298,11 +298,12 @@ describe('the database', () => {
 });
 
 describe('a table that is there', () => {
+  const withoutCode = (files: Record<string, string>): MigrationPlan => {
+    const whole = plan({ 'package.json': manifest(['knex', 'pg']), ...files });
+    return { ...whole, changes: whole.changes.filter(({ file }) => !file.startsWith('outbox/')) };
+  };
   const made = (up: string): MigrationPlan =>
-    plan({
-      'package.json': manifest(['knex', 'pg']),
-      'migrations/20240101000000_outbox.js': `exports.up = (knex) => ${up};\n`,
-    });
+    withoutCode({ 'migrations/20240101000000_outbox.js': `exports.up = (knex) => ${up};\n` });
   const builder = (
     more: string,
   ): string => `knex.schema.createTable('outbox', (t) => { t.uuid('id').primary(); t.string('aggregate_type').notNullable(); t.string('aggregate_id').notNullable(); t.string('message_type').notNullable();
@@ -332,7 +333,7 @@ describe('a table that is there', () => {
       'migrations/20240101000000_outbox.js': `exports.up = (knex) => ${builder('')};\n`,
       'migrations/20240102000000_gone.js': "exports.up = (knex) => knex.schema.dropTable('outbox');\n",
     };
-    expect(plan({ 'package.json': manifest(['knex', 'pg']), ...files }).changes.map(({ file }) => file)).toEqual([
+    expect(withoutCode(files).changes.map(({ file }) => file)).toEqual([
       'migrations/20250615150640_create_outbox.js',
     ]);
   });

@@ -228,14 +228,14 @@ describe('outboxify relay', () => {
     await expect(relay(temporaryProject(without))).rejects.toMatchObject({ code: 'outbox-missing' });
   });
 
-  it('does not send a service in JavaScript to a migration that has no code for it', async () => {
+  it('sends a service in JavaScript without an outbox to the migration', async () => {
     const cwd = temporaryProject({
       'package.json': '{"name":"x","dependencies":{"pg":"^8"}}',
       'src/orders.js': "import pg from 'pg';\nexport const pool = new pg.Pool();\n",
     });
     await expect(relay(cwd)).rejects.toMatchObject({
       code: 'outbox-missing',
-      hint: expect.stringContaining('the service in JavaScript') as string,
+      hint: expect.stringContaining('outboxify migration outbox --write') as string,
     });
   });
 
