@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -32,6 +33,11 @@ describe('the generated code of 0.1.0 after update --write', () => {
 
   it('is up to date, and no file is unknown to update', async () => {
     expect(await runOk(project.folder, ['update'])).toMatchObject({ outcome: 'nothing-to-do', reasons: [] });
+  });
+
+  it('has nothing that needs the column delivery, also after migration outbox', async () => {
+    expect(await runOk(project.folder, ['migration', 'outbox', '--write'])).toMatchObject({ outcome: 'nothing-to-do' });
+    expect(existsSync(path.join(project.folder, 'src/outbox/scope.ts'))).toBe(false);
   });
 
   const released = Object.entries(readJson<Record<string, string[]>>(fixture, 'surface/generated-code.json'));

@@ -345,14 +345,13 @@ describe('a table that is there', () => {
     expect(made("knex.schema.createTable('outbox', require('./columns').outbox)")).toMatchObject({
       refusals: [],
       changes: [],
-      followUps: [{ code: 'table-not-compared' }],
+      followUps: [{ code: 'table-not-compared' }, { code: 'no-delivery-column' }],
     });
   });
 
   it('of a longer name is another one', () => {
     expect(
-      plan({
-        'package.json': manifest(['knex', 'pg']),
+      withoutCode({
         'migrations/20240101000000_old.js': "exports.up = (knex) => knex.raw('CREATE TABLE outbox_old (id uuid)');\n",
       }).changes,
     ).toHaveLength(1);
