@@ -59,7 +59,7 @@ const relayFiles = [
   'rows.ts',
   'turns.ts',
 ] as const;
-/** Around them: the relay in an application of Nest, with its database and its clients, or by itself. */
+/** Around them: the relay in an application of Nest, with its database and its clients or with its clients alone, or by itself. */
 const frames = {
   nest: [
     ['create-relay.ts', 'create-relay.ts'],
@@ -68,6 +68,11 @@ const frames = {
     ['nest-providers.ts', 'nest-providers.ts'],
     ['relay.module.ts', 'relay.module.ts'],
     ['wake-on-commit.ts', 'wake-on-commit.ts'],
+  ],
+  'nest-clients': [
+    ['open-database.ts', 'open-database.ts'],
+    ['nest-providers.ts', 'nest-providers.ts'],
+    ['main.nest-clients.ts', 'main.ts'],
   ],
   standalone: [
     ['open-database.ts', 'open-database.ts'],
@@ -151,10 +156,17 @@ export function renderInboxFiles(service: ServiceConfig, tables: TablesConfig, s
   return inLanguage(placeWithImports({ service, tables, style }, inboxFiles), style);
 }
 
+/** Only TypeORM's connection can be taken from a Nest application; for any other ORM the relay opens its own. */
+export function relayFrame({ orm }: Pick<ServiceConfig, 'orm'>, appModule: AppModule | null): keyof typeof frames {
+  if (appModule === null) return 'standalone';
+  return orm === 'typeorm' ? 'nest' : 'nest-clients';
+}
+
 /** The relay, in the `relay` directory of the outbox. */
 export function renderRelayFiles(service: ServiceConfig, tables: TablesConfig, plan: RelayPlan): NewFile[] {
   const { style, transports, leaders: led = [], hasDelivery = false, routeFiles = [] } = plan;
-  const driver = plan.appModule === null ? relayDriver(service) : null;
+  const frame = relayFrame(service, plan.appModule);
+  const driver = frame !== 'nest' ? relayDriver(service) : null;
   const stack = driver === null ? service : { ...service, orm: driver };
   const place = (name: string, target = name): NewFile =>
     placeTemplate(
@@ -163,11 +175,11 @@ export function renderRelayFiles(service: ServiceConfig, tables: TablesConfig, p
     );
   const template = place('publishers.ts');
   const createPublishers = { ...template, content: onlyPublishers(template.content, transports) };
-  const hasSettings = plan.appModule === null || settingsIn(createPublishers.content).length > 0;
+  const hasSettings = frame !== 'nest' || settingsIn(createPublishers.content).length > 0;
   const shared = new Set<string>(relayFiles);
   const files = [
     ...[...relayFiles, ...(tables.traceparent === true ? ['traced-route.ts'] : [])].map((name) => place(name)),
-    ...frames[plan.appModule === null ? 'standalone' : 'nest'].map(([name, target]) => place(name, target)),
+    ...frames[frame].map(([name, target]) => place(name, target)),
     ...withImports([...publisherFiles(transports), ...led.map((name) => leaders[name].file)], shared).map((name) =>
       place(name),
     ),

@@ -8,6 +8,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { runMigration } from '../../src/cli/migration/index.js';
 import { temporaryProject } from '../project.js';
 import { linkPackages } from '../tools/link.js';
+import { upgradeOutbox, writeOlderOutbox } from './older-outbox.js';
 import { isHere, keepsApart, target, type Dialect, type Target } from './target.js';
 
 const run = promisify(execFile);
@@ -134,6 +135,21 @@ const snapshotIn = (root: string): string =>
   );
 
 describe('MikroORM, by its own migrator', () => {
+  it.skipIf(!isHere.postgresql).each(cases.filter(({ dialect }) => dialect === 'postgresql'))(
+    '$major, $form: adds the column delivery to an older outbox',
+    async (each) => {
+      const { root, at, compile, orm } = await project(each);
+      compile();
+      await orm('create');
+      await writeOlderOutbox(root, each.dialect);
+      expect(readFileSync(snapshotIn(root), 'utf8')).not.toContain('delivery');
+      await upgradeOutbox(root);
+      compile();
+      expect(await orm('isNeeded,up,diff,down,diff,up')).toEqual([false, 3, '', 1, expect.stringMatching(/add .*delivery/), 1]);
+      expect(await at.query('SELECT delivery FROM outbox')).toEqual([]);
+    },
+  );
+
   for (const each of cases) {
     it.skipIf(!isHere[each.dialect])(
       `${each.major} on ${each.dialect}, ${each.form}: up, down, up again, and then nothing to do`,

@@ -8,6 +8,7 @@ import { runMigration } from '../../src/cli/migration/index.js';
 import type { MigrationOptions } from '../../src/cli/options.js';
 import { isMysql } from '../../src/schema/tables.js';
 import { temporaryProject } from '../project.js';
+import { upgradeOutbox, writeOlderOutbox } from './older-outbox.js';
 import { withEngine } from './prisma-engine.js';
 import { isHere, keepsApart, postgres, target, type Dialect } from './target.js';
 
@@ -16,17 +17,22 @@ vi.spyOn(process.stdout, 'write').mockReturnValue(true);
 const filters = { externalTables: [], externalEnums: [] };
 const engines = { 6: 'prisma-engine-6', 7: '@prisma/schema-engine-wasm' } as const;
 
-/** A project with a table and its migration; the outbox and the inbox are written into it. */
-async function project(dialect: Dialect, version: 5 | 6 | 7, options: Partial<MigrationOptions> = {}): Promise<string> {
+/** A project with a table and its migration. */
+function bareProject(dialect: Dialect, version: 5 | 6 | 7): string {
   const provider = isMysql(dialect) ? 'mysql' : dialect;
   // Up to version 6 the schema has the address; version 7 refuses it there.
   const url = version === 7 ? '' : '  url      = env("DATABASE_URL")\n';
-  const root = temporaryProject({
+  return temporaryProject({
     'package.json': JSON.stringify({ name: 'app', devDependencies: { prisma: `^${version}.0.0` } }),
     'prisma/schema.prisma': `datasource db {\n  provider = "${provider}"\n${url}}\n\nmodel Order {\n  id        Int      @id\n  createdAt DateTime @map("created_at")\n\n  @@map("orders")\n}\n`,
     'prisma/migrations/migration_lock.toml': `provider = "${provider}"\n`,
     'prisma/migrations/20240101000000_first/migration.sql': `CREATE TABLE ${isMysql(dialect) ? 'orders (id INTEGER NOT NULL, created_at DATETIME(3) NOT NULL, PRIMARY KEY (id))' : `"orders" ("id" INTEGER NOT NULL, "created_at" ${dialect === 'sqlite' ? 'DATETIME' : 'TIMESTAMP(3)'} NOT NULL, CONSTRAINT "orders_pkey" PRIMARY KEY ("id"))`};\n`,
   });
+}
+
+/** The same with the outbox and the inbox. */
+async function project(dialect: Dialect, version: 5 | 6 | 7, options: Partial<MigrationOptions> = {}): Promise<string> {
+  const root = bareProject(dialect, version);
   for (const table of ['outbox', 'inbox'] as const) {
     expect(
       await runMigration(
@@ -110,6 +116,19 @@ describe.each([6, 7] as const)('migrations of Prisma, run by its engine of versi
       await keepsApart(at);
     },
   );
+
+  it.skipIf(!postgres.available).each(['postgresql', 'sqlite'] as const)('on %s: adds the column delivery to an older outbox', async (dialect) => {
+    const [at, root] = [await target(dialect), bareProject(dialect, version)];
+    writeFileSync(path.join(root, 'package.json'), JSON.stringify({ name: 'app', dependencies: { '@prisma/client': `^${version}.0.0` } }));
+    await writeOlderOutbox(root, dialect);
+    expect(schemaOf(root)[0]?.content).not.toContain('delivery');
+    await upgradeOutbox(root);
+    await withEngine(engines[version], { url: at.url, schema: schemaOf(root) }, async (engine) => {
+      expect(await diff(engine, root)).toMatchObject({ exitCode: 0 });
+      await engine.applyMigrations({ migrationsList: migrationsOf(root), filters });
+    });
+    expect(await at.query('SELECT delivery FROM outbox')).toEqual([]);
+  });
 
   it.skipIf(!postgres.available)('on postgresql, partitions are none of its business', async () => {
     const [at, root] = [await target('postgresql'), await project('postgresql', version, { partitions: 'procedure' })];

@@ -11,18 +11,22 @@ export async function withKnex(
   at: Pick<Target, 'dialect' | 'url'>,
   work: (db: Knex) => Promise<void>,
 ): Promise<void> {
-  const client = at.dialect === 'postgresql' ? 'pg' : at.dialect === 'sqlite' ? sqliteClient() : 'mysql2';
-  const db = knex({
-    client,
-    connection: at.dialect === 'sqlite' ? { filename: at.url } : at.url,
-    useNullAsDefault: true,
-    migrations: { directory },
-  } as Knex.Config);
+  const db = openKnex(at, directory);
   try {
     await work(db);
   } finally {
     await db.destroy();
   }
+}
+
+export function openKnex(at: Pick<Target, 'dialect' | 'url'>, directory?: string): Knex {
+  const client = at.dialect === 'postgresql' ? 'pg' : at.dialect === 'sqlite' ? sqliteClient() : 'mysql2';
+  return knex({
+    client,
+    connection: at.dialect === 'sqlite' ? { filename: at.url } : at.url,
+    useNullAsDefault: true,
+    migrations: { directory },
+  } as Knex.Config);
 }
 
 /** libsql has the interface of better-sqlite3, and needs no compiler. */

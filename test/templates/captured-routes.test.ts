@@ -99,7 +99,7 @@ export async function pay(id: string): Promise<void> {
   ])('to %s %s wait for the inbox of a subscriber by %s to %s: %s', (...[transport, allowed, bus, destination, waits]) => {
     const workspace = memoryWorkspace({ 'outbox/routes/a.js': routeText('a', 'order.placed', transport, allowed) });
     const routes = readRouteFiles(workspace, { outbox: 'outbox' }).map(toRouteEntry);
-    const subscriber = { name: 'onEvent', file: 'a.ts', line: 1, inbox: false, bus, destination } as Subscriber;
+    const subscriber = { name: 'onEvent', file: 'a.ts', line: 1, span: { start: 0, end: 1 }, inbox: false, bus, destination } as Subscriber;
     expect(relayGate(routes, [subscriber]).map(({ code }) => code)).toEqual(waits ? ['subscriber-without-inbox'] : []);
   });
 });

@@ -83,7 +83,7 @@ describe.each(['module', 'commonjs'])('a service in JavaScript of the type %s', 
     );
     expect(await runOk(root, ['update'])).toMatchObject({ outcome: 'nothing-to-do' });
     const files = readdirSync(root, { recursive: true, encoding: 'utf8' });
-    expect(files.filter((file) => /\.ts$|\btypes\.js$/.test(file))).toEqual([]);
+    expect(files.filter((file) => /\.ts$|[\\/]types\.js$/.test(file))).toEqual([]);
 
     symlinkSync(path.resolve('node_modules'), path.join(root, 'node_modules'), 'junction');
     await query(database.url, 'DROP SCHEMA public CASCADE; CREATE SCHEMA public');

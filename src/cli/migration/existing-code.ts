@@ -18,8 +18,9 @@ export interface CodeChanges {
 
 /** What `withOutbox` needs of files that an older version may have written. */
 const needs = [
-  { name: 'rows', word: 'delivery', lack: "does not write the column 'delivery'" },
-  { name: 'store', word: 'toAggregateId', lack: "has no function 'toAggregateId'" },
+  { name: 'rows', sign: /[{,]\s+delivery\b/, lack: "does not write the column 'delivery'" },
+  { name: 'store', sign: /\btoAggregateId\b/, lack: "has no function 'toAggregateId'" },
+  { name: 'relay/rows', sign: /\bstoredDelivery\b/, lack: "does not select the column 'delivery'" },
 ] as const;
 
 /** Where the changes add `withOutbox` to generated code that exists, merges that code with today's templates, as `update` does. */
@@ -37,10 +38,13 @@ export async function withExistingCode(
       : await planUpdate({ workspace: changed, config }, service, generated);
   const updated = withChanges(changed, update.changes);
   const refusals = needs
-    .filter(({ name, word }) => readCodeFile(updated, service, name)?.includes(word) !== true)
+    .filter(({ name, sign }) => {
+ const text = readCodeFile(updated, service, name);
+ return text !== null && !sign.test(text);
+ })
     .map(({ name, lack }) => ({
       code: 'older-code',
-      message: `'${codeFile(workspace, service, name)}' ${lack}, and outboxify cannot merge it with its template. Move it away, run this again, and copy your edits into the new file.`,
+      message: `'${codeFile(workspace, service, name)}' ${lack}, and outboxify cannot merge it with its template. Move it away, run ${name.startsWith('relay/') ? "this again and then 'outboxify relay --write'" : 'this again'}, and copy your edits into the new file.`,
     }));
   const byFile = new Map(changes.map((change) => [change.file, change]));
   for (const change of update.changes) byFile.set(change.file, { ...change, before: workspace.read(change.file) });

@@ -15,7 +15,7 @@ import { withFileNames } from '../../templates/javascript/convert.js';
 import { codeFile, outboxLanguage, readCodeFile } from '../../templates/language.js';
 import { chooseLeaders, leaders, leadersIn, type LeaderServer } from '../../templates/leaders.js';
 import { linesOfPublishers, withPublishers } from '../../templates/own-publishers.js';
-import { adapt, renderRelayFiles, renderRoutesFile } from '../../templates/place.js';
+import { adapt, relayFrame, renderRelayFiles, renderRoutesFile } from '../../templates/place.js';
 import { publishers, publishersIn, settingsIn, type RelayTransport } from '../../templates/publishers.js';
 import { routeTransports, withRouteTypes } from '../../templates/route-types.js';
 import { renderPresentBuses } from '../../templates/support-files.js';
@@ -115,7 +115,8 @@ export async function generateRelay(
     ...(extended === null ? [] : [{ file: publishersFile, before: own, after: extended }]),
     ...replaced.filter(({ file }) => file !== publishersFile),
   ];
-  const driver = plan.appModule === null ? relayDriver(service) : null;
+  const opensDatabase = relayFrame(service, plan.appModule) !== 'nest';
+  const driver = opensDatabase ? relayDriver(service) : null;
   const types = [
     ...routeTransports(known?.files.get(path.posix.basename(routesFile)) ?? ''),
     ...transports.map((name) => publishers[name].transport),
@@ -156,7 +157,7 @@ export async function generateRelay(
       missing: needed.filter((name) => !packages.has(name)),
       isEmpty: routes.length === 0,
       leader,
-      variable: plan.appModule === null ? service.databaseUrlEnv : null,
+      variable: opensDatabase ? service.databaseUrlEnv : null,
       appModule: plan.appModule,
     }).map((step) => withFileNames(step, style)),
     generated: recordFiles(workspace, service, {
@@ -196,7 +197,7 @@ function stepsFor({
     ...(appModule === null
       ? []
       : [
-          `check that ${appModule.file} starts no timer or consumer on import, or in the DataSource, the broker clients or the constructors of their dependencies: the relay's process runs that code too, and creates no other provider`,
+          `check that ${appModule.file} starts no timer or consumer on import, or in ${variable === null ? 'the DataSource, ' : ''}the broker clients or the constructors of their dependencies: the relay's process runs that code too, and creates no other provider`,
         ]),
     ...(settings.length > 0
       ? [`set ${settings.join(' and ')}; relay/publishers.ts has the place for passwords, certificates and the like`]
@@ -232,11 +233,6 @@ function appModuleFor(
         code: 'unsupported-stack',
         hint: "Inside an application of Nest, the relay is written in TypeScript. Name the broker's own client with '--transport'.",
       },
-    );
-  if (service.orm !== 'typeorm')
-    throw new ToolError(
-      `There is no relay for '${service.name}': its routes lead through clients of Nest, and it uses ${service.orm ?? 'no known ORM'}.`,
-      { code: 'unsupported-stack', hint: 'Inside an application of Nest, the relay is written for TypeORM.' },
     );
   return appModuleOf(context, service, module);
 }

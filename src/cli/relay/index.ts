@@ -52,7 +52,7 @@ export async function runRelay(options: RelayOptions): Promise<ExitCode> {
     passed: options.force ? reasons : [],
     warnings: findWarnings(context, service, result),
     steps: generated?.steps ?? [],
-    hasModule: (generated?.generated.module ?? null) !== null,
+    hasModule: generated?.generated.module != null && service.orm === 'typeorm',
   });
   return outcome.outcome === 'refused' ? exitCode.findings : exitCode.ok;
 }

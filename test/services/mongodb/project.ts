@@ -94,6 +94,7 @@ export function place({ orm, tool }: Stack, more: Readonly<Record<string, string
     style: codeStyleOf(workspace, service),
     transports: ['http'],
     appModule: null,
+    hasDelivery: true,
   }))
     files[file] = content;
   files['src/outbox/routes.ts'] = withRouteTypes(

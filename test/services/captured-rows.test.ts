@@ -1,0 +1,133 @@
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import path from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { TablesConfig } from '../../src/core/config.js';
+import { createStatements, newTable, withoutDelivery } from '../../src/schema/create.js';
+import { defaultTables } from '../../src/schema/tables.js';
+import { renderOutboxFiles, renderRelayFiles } from '../../src/templates/place.js';
+import type { Delivery } from '../../templates/outbox/delivery.js';
+import { integrationEvent } from '../../templates/outbox/integration-event.js';
+import { RelayMetrics } from '../../templates/outbox/relay/metrics.js';
+import type { RelayOptions } from '../../templates/outbox/relay/options.js';
+import type { OutboxMessage, Publisher } from '../../templates/outbox/relay/publisher.js';
+import type * as RelayModule from '../../templates/outbox/relay/relay.js';
+import type * as Rows from '../../templates/outbox/rows.js';
+import type { OutboxRow } from '../../templates/outbox/types.js';
+import { temporaryProject } from '../project.js';
+import { connect, stacks } from './mongodb/project.js';
+import { eventually, fakePublisher, quickOptions } from './relay-kit.js';
+import { service } from './service.js';
+import { isHere, target, type Dialect } from './target.js';
+import { openKnex } from './with-knex.js';
+
+const mongodb = await service('mongodb');
+
+const delivery: Delivery = { destination: 'orders.eu', key: 'größe 🎁', headers: { price: '$1 ?' }, encoding: 'text' };
+
+function row(type: string, given?: unknown): OutboxRow {
+  const stored = given === undefined ? {} : { delivery: JSON.stringify(given) };
+  return { id: integrationEvent({}).eventId, aggregateType: 'Order', aggregateId: '1', type, payload: '"body"', ...stored };
+}
+
+/** Rows in their order, each with the error that the relay has to give it. Null: it is sent. */
+const cases: readonly (readonly [OutboxRow, RegExp | null])[] = [
+  [row('both'), null],
+  [row('both', delivery), null],
+  [row('captured', { ...delivery, destination: 'payments' }), /does not allow the destination 'payments'/],
+  [row('captured'), /The row has no delivery/],
+  [row('captured', ['orders.eu']), /not a JSON object with a 'destination'/],
+  [row('plain', delivery), /no captured route for 'plain'/],
+  [row('unknown', delivery), /no captured route for 'unknown'/],
+  [row('captured', delivery), null],
+];
+
+interface Stack {
+  readonly database: never;
+  load<Module>(file: string): Module;
+  read(): Promise<readonly Record<string, unknown>[]>;
+}
+
+async function expectRelayed({ database, load, read }: Stack, options: Partial<RelayOptions> = {}): Promise<void> {
+  const sent: Pick<OutboxMessage, 'id' | 'payload' | 'delivery'>[] = [];
+  const publisher: Publisher = {
+    ...fakePublisher(async ({ id, payload }) => void sent.push({ id, payload })),
+    brokerOfCaptured: () => 'other',
+    publishCaptured: async (_, message) => void sent.push({ id: message.id, payload: message.payload, delivery: message.delivery }),
+  };
+  const plain = { transport: 'nest', client: 'BUS', pattern: 'orders' } as const;
+  const relay = new (load<typeof RelayModule>('relay/relay').Relay)({
+    database,
+    routes: { both: plain, plain },
+    capturedRoutes: ['both', 'captured'].map((type) => ({ type, transport: 'kafka', destinations: ['orders.*'] })),
+    publishers: [publisher],
+    metrics: new RelayMetrics(),
+    options: quickOptions({ maxAttempts: 1, ...options }),
+    log: () => undefined,
+  });
+  void relay.start();
+  const rows = await eventually(read, (all) => all.every(({ status }) => status !== 'pending')).finally(() => relay.stop());
+  expect(rows).toMatchObject(
+    cases.map(([, error]) => (error === null ? { status: 'sent' } : { status: 'failed', last_error: expect.stringMatching(error) })),
+  );
+  expect(sent).toEqual(
+    cases.flatMap(([{ id, payload, delivery: text }, error]) => (error === null ? [{ id, payload, ...(text && { delivery }) }] : [])),
+  );
+}
+
+/** The generated CommonJS of a service on Knex, with its table. */
+async function open(dialect: Dialect, tables: TablesConfig, hasDelivery: boolean) {
+  const at = await target(dialect);
+  const table = newTable(tables, 'outbox', dialect);
+  for (const statement of createStatements((hasDelivery ? table : withoutDelivery(table)).spec, table.options)) await at.run(statement);
+  const own = { name: 'a', root: '.', orm: 'knex', buses: [], database: dialect, migrations: null, outbox: '.', databaseUrlEnv: 'URL' } as const;
+  const style = { importExtension: '', quotes: 'single', language: 'cjs' } as const;
+  const root = temporaryProject({});
+  mkdirSync(path.join(root, 'relay'));
+  for (const { file, content } of [
+    ...renderOutboxFiles(own, tables, style, { hasDelivery }),
+    ...(dialect === 'sqlite' ? [] : renderRelayFiles(own, tables, { style, transports: ['http'], appModule: null, hasDelivery })),
+  ])
+    writeFileSync(path.join(root, file), content);
+  symlinkSync(path.resolve('node_modules'), path.join(root, 'node_modules'), 'junction');
+  const require = createRequire(path.join(root, 'index.js'));
+  const load = <Module>(file: string): Module => require(`./${file}`) as Module;
+  const knex = openKnex(at);
+  onTestFinished(() => knex.destroy());
+  const insert = (rows: readonly OutboxRow[]): Promise<void> =>
+    knex.transaction((transaction) => load<typeof Rows>('rows').insertRows(transaction as never, rows));
+  return { at, load, insert, database: knex as never, read: () => at.query('SELECT * FROM outbox ORDER BY id') };
+}
+
+describe.each(['postgresql', 'mysql', 'mariadb', 'sqlite'] as const)('captured rows on %s', (dialect) => {
+  it.skipIf(!isHere[dialect])('need the column delivery, and other rows do not', async () => {
+    const { insert, read } = await open(dialect, defaultTables, false);
+    await insert([row('plain')]);
+    await insert([row('plain'), row('plain')]);
+    await expect(insert([row('captured', delivery)])).rejects.toThrow('delivery');
+    expect(await read()).toHaveLength(3);
+  });
+
+  it.skipIf(!isHere[dialect]).each([
+    { name: 'the usual table', tables: defaultTables, options: {} },
+    {
+      name: "Debezium's names, a trace and the order of aggregates",
+      tables: { ...defaultTables, columns: 'debezium', traceparent: true },
+      options: { order: 'aggregate', afterFailed: 'skip' },
+    },
+  ] as const)('are stored, and sent only where a route allows it: $name', async ({ tables, options }) => {
+    const stack = await open(dialect, tables, true);
+    await stack.insert(cases.map(([each]) => each));
+    const stored = (await stack.read()).map((each) => (typeof each['delivery'] === 'string' ? JSON.parse(each['delivery']) : each['delivery']));
+    expect(stored).toEqual(cases.map(([each]) => JSON.parse(each.delivery ?? 'null')));
+    // SQLite has no relay.
+    if (dialect !== 'sqlite') await expectRelayed(stack, options);
+  });
+});
+
+it.skipIf(!mongodb.available)('captured documents on MongoDB are sent only where a route allows it', async () => {
+  const { database, load, transaction, documents } = await connect(stacks[0], mongodb.url);
+  await transaction((session) => load<typeof Rows>('rows').insertRows(session, cases.map(([each]) => each)));
+  const read = async (): Promise<Record<string, unknown>[]> => (await documents('outbox')).toSorted((a, b) => (a['_id'] < b['_id'] ? -1 : 1));
+  await expectRelayed({ database, load, read });
+});
