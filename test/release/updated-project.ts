@@ -15,15 +15,15 @@ export interface UpdatedProject {
   readonly errors: readonly string[];
 }
 
-/** Copies the project, runs `update --write` or another command on it and compiles it. */
-export async function updateProject(command = ['update', '--write']): Promise<UpdatedProject> {
+/** Copies the project, runs `update --write` on it and compiles it. */
+export async function updateProject(): Promise<UpdatedProject> {
   const folder = copyProject();
-  const { exitCode, stdout, stderr } = await run(folder, command);
+  const { exitCode, stdout, stderr } = await run(folder, ['update', '--write']);
   const mergedFile = readText(folder, userEdit.file);
   // A conflict is the right result only if the template has changed the lines next to the user's edit.
   const mayConflict = !readText('templates/outbox', 'store.ts').includes(linesAroundEdit);
   if (exitCode === 1 && mayConflict) editFile(folder, userEdit.file, (text) => text.replace(conflict, '$2'));
-  else if (exitCode !== 0) throw new Error(`'${command.join(' ')}' exited with ${exitCode}:\n${stdout}${stderr}`);
+  else if (exitCode !== 0) throw new Error(`'update --write' exited with ${exitCode}:\n${stdout}${stderr}`);
   symlinkSync(path.resolve('node_modules'), path.join(folder, 'node_modules'), 'junction');
   return { folder, mergedFile, errors: compile(folder) };
 }

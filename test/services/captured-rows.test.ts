@@ -80,17 +80,17 @@ async function open(dialect: Dialect, tables: TablesConfig, hasDelivery: boolean
   const at = await target(dialect);
   const table = newTable(tables, 'outbox', dialect);
   for (const statement of createStatements((hasDelivery ? table : withoutDelivery(table)).spec, table.options)) await at.run(statement);
-  const own = { name: 'a', root: '.', orm: 'knex', buses: [], database: dialect, migrations: null, outbox: '.', databaseUrlEnv: 'URL' } as const;
+  const own = { name: 'a', root: '.', orm: 'knex', buses: [], database: dialect, migrations: null, outbox: 'outbox', databaseUrlEnv: 'URL' } as const;
   const style = { importExtension: '', quotes: 'single', language: 'cjs' } as const;
   const root = temporaryProject({});
-  mkdirSync(path.join(root, 'relay'));
+  mkdirSync(path.join(root, 'outbox/relay'), { recursive: true });
   for (const { file, content } of [
     ...renderOutboxFiles(own, tables, style, { hasDelivery }),
     ...(dialect === 'sqlite' ? [] : renderRelayFiles(own, tables, { style, transports: ['http'], appModule: null, hasDelivery })),
   ])
     writeFileSync(path.join(root, file), content);
   symlinkSync(path.resolve('node_modules'), path.join(root, 'node_modules'), 'junction');
-  const require = createRequire(path.join(root, 'index.js'));
+  const require = createRequire(path.join(root, 'outbox/index.js'));
   const load = <Module>(file: string): Module => require(`./${file}`) as Module;
   const knex = openKnex(at);
   onTestFinished(() => knex.destroy());

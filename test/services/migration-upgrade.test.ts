@@ -136,7 +136,7 @@ describe.each(['postgresql', 'mysql', 'mariadb', 'sqlite'] as const)('a table th
     const other = temporaryProject({ 'package.json': manifest, 'src/app.js': '' });
     for (const role of ['outbox', 'inbox'] as const)
       expect(await migration(other, role, { db: dialect === 'sqlite' ? `sqlite:${at.url}` : at.url })).toMatchObject({
-        outcome: 'nothing-to-do',
+        reasons: [],
         files: [],
       });
   });
