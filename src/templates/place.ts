@@ -148,7 +148,9 @@ export function renderRoutesFile(service: ServiceConfig, style: CodeStyle, trans
 
 /** Whether a file belongs to outbox and inbox alike: the second finds that of the first, as the project has formatted it. */
 export function isShared(file: string): boolean {
-  return [...sharedFiles, 'trace-context.ts'].some((name) => path.posix.basename(file).replace(/\.js$/, '.ts') === name);
+  return [...sharedFiles, 'trace-context.ts'].some(
+    (name) => path.posix.basename(file).replace(/\.js$/, '.ts') === name,
+  );
 }
 
 /** The code of the subscribing side: the inbox guard. */

@@ -48,7 +48,11 @@ describe('migration outbox --upgrade on the project of 0.1.0', () => {
     const upgraded = (await openContext({ cwd: folder, quiet: true })).workspace;
     const route = { name: 'parcelShipped', stem: 'parcel-shipped', type: 'parcel.shipped', transport: 'nest' };
     for (const { file, content } of [
-      renderRouteFile(upgraded, service, { ...route, destinations: ['parcel.shipped.*'], client: { text: "'EVENTS'" } }),
+      renderRouteFile(upgraded, service, {
+        ...route,
+        destinations: ['parcel.shipped.*'],
+        client: { text: "'EVENTS'" },
+      }),
       ...renderSupportFiles(upgraded, service, config.tables, 'buses/nest.ts'),
       { file: 'src/parcels/shipping.ts', content: shipping },
     ]) {
@@ -72,27 +76,40 @@ describe('migration outbox --upgrade on the project of 0.1.0', () => {
     const before = await query<object>(database.url, 'SELECT * FROM outbox ORDER BY id');
     const load = createRequire(path.join(folder, 'dist/main.js'));
     load('reflect-metadata');
-    const dataSource: DataSource = new (load('typeorm').DataSource)({ ...load('./data-source').dataSourceOptions, url: database.url });
+    const dataSource: DataSource = new (load('typeorm').DataSource)({
+      ...load('./data-source').dataSourceOptions,
+      url: database.url,
+    });
     await dataSource.initialize();
     const service = await startService(folder, database.url);
     try {
       const missing = async (): Promise<string[]> =>
-        (await dataSource.driver.createSchemaBuilder().log()).upQueries.map((each) => each.query).filter((sql) => sql.includes('outbox'));
+        (await dataSource.driver.createSchemaBuilder().log()).upQueries
+          .map((each) => each.query)
+          .filter((sql) => sql.includes('outbox'));
       expect(await missing()).toEqual(['ALTER TABLE "outbox" ADD "delivery" jsonb']);
       expect(await runOk(folder, upgrade.concat('--db', database.url))).toMatchObject({ outcome: 'nothing-to-do' });
-      expect((await dataSource.runMigrations()).map(({ name }) => name)).toEqual([expect.stringContaining('AddOutboxDelivery')]);
+      expect((await dataSource.runMigrations()).map(({ name }) => name)).toEqual([
+        expect.stringContaining('AddOutboxDelivery'),
+      ]);
       expect(await missing()).toEqual([]);
-      expect(await query(database.url, 'SELECT * FROM outbox ORDER BY id')).toEqual(before.map((row) => ({ ...row, delivery: null })));
+      expect(await query(database.url, 'SELECT * FROM outbox ORDER BY id')).toEqual(
+        before.map((row) => ({ ...row, delivery: null })),
+      );
 
       const { ship } = load('./parcels/shipping');
       for (const pattern of ['parcel.shipped.express', 'payment.refunded'])
         await ship(dataSource.getRepository('Parcel'), {}, 'pending-1', pattern);
       const states = (): Promise<object[]> =>
-        query(database.url, "SELECT status, last_error FROM outbox WHERE delivery IS NOT NULL ORDER BY occurred_at");
+        query(database.url, 'SELECT status, last_error FROM outbox WHERE delivery IS NOT NULL ORDER BY occurred_at');
       await service.relayUntil(async () => {
         expect(await states()).toEqual([
           { status: 'sent', last_error: null },
-          { status: 'pending', last_error: "The route of 'parcel.shipped' does not allow the destination 'payment.refunded', only 'parcel.shipped.*'." },
+          {
+            status: 'pending',
+            last_error:
+              "The route of 'parcel.shipped' does not allow the destination 'payment.refunded', only 'parcel.shipped.*'.",
+          },
         ]);
       });
       expect(service.emitted.map(({ pattern, data }) => `${pattern} ${data.parcelId}`).sort()).toEqual([
@@ -115,7 +132,10 @@ describe('migration outbox --upgrade', () => {
     rmSync(path.join(folder, 'src/outbox/.generated.json'));
     const { exitCode, stdout } = await run(folder, upgrade);
     expect(exitCode).toBe(1);
-    expect(JSON.parse(stdout).reasons[0]).toEqual({ code: 'older-code', message: expect.stringContaining("'src/outbox/rows.ts' does not write") });
+    expect(JSON.parse(stdout).reasons[0]).toEqual({
+      code: 'older-code',
+      message: expect.stringContaining("'src/outbox/rows.ts' does not write"),
+    });
     expect(existsSync(path.join(folder, 'src/outbox/scope.ts'))).toBe(false);
   });
 
@@ -124,14 +144,21 @@ describe('migration outbox --upgrade', () => {
     editFile(folder, 'src/outbox/rows.ts', (text) => text.replace('rows.length > 1 ||', 'rows.length > 2 ||'));
     const { exitCode, stdout } = await run(folder, upgrade);
     expect(exitCode).toBe(1);
-    expect(JSON.parse(stdout).reasons).toContainEqual({ code: 'conflict', message: expect.stringContaining('src/outbox/rows.ts') });
+    expect(JSON.parse(stdout).reasons).toContainEqual({
+      code: 'conflict',
+      message: expect.stringContaining('src/outbox/rows.ts'),
+    });
     expect(readText(folder, 'src/outbox/rows.ts')).toContain('rows.length > 2 ||');
   });
 
   it("refuses a table with a column 'delivery' of the user's own", async () => {
     const folder = copyProject();
-    const [create = ''] = readdirSync(path.join(folder, 'src/migrations')).filter((file) => file.includes('create-outbox'));
-    editFile(folder, `src/migrations/${create}`, (text) => text.replace('"last_error" text,', '$& "delivery" integer,'));
+    const [create = ''] = readdirSync(path.join(folder, 'src/migrations')).filter((file) =>
+      file.includes('create-outbox'),
+    );
+    editFile(folder, `src/migrations/${create}`, (text) =>
+      text.replace('"last_error" text,', '$& "delivery" integer,'),
+    );
     expect(JSON.parse((await run(folder, upgrade)).stdout)).toMatchObject({
       outcome: 'refused',
       reasons: [{ message: expect.stringContaining("a column 'delivery' of your own (integer)") }],

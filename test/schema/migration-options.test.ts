@@ -308,7 +308,9 @@ describe('the index of a table that is in use', () => {
       isConcurrent: true,
     });
     expect(refusals).toEqual([]);
-    return Object.fromEntries(changes.filter(({ file }) => !file.startsWith('outbox/')).map(({ file, after }) => [file, after ?? '']));
+    return Object.fromEntries(
+      changes.filter(({ file }) => !file.startsWith('outbox/')).map(({ file, after }) => [file, after ?? '']),
+    );
   }
 
   it('is made by goose, Flyway and golang-migrate as each wants it outside of a transaction', () => {

@@ -333,9 +333,7 @@ describe('a table that is there', () => {
       'migrations/20240101000000_outbox.js': `exports.up = (knex) => ${builder('')};\n`,
       'migrations/20240102000000_gone.js': "exports.up = (knex) => knex.schema.dropTable('outbox');\n",
     };
-    expect(withoutCode(files).changes.map(({ file }) => file)).toEqual([
-      'migrations/20250615150640_create_outbox.js',
-    ]);
+    expect(withoutCode(files).changes.map(({ file }) => file)).toEqual(['migrations/20250615150640_create_outbox.js']);
   });
 
   it("is refused where it is somebody else's, and only mentioned where nothing tells what it is like", () => {
@@ -397,37 +395,38 @@ describe('the text', () => {
   it('of Knex in CommonJS on MariaDB has its backticks escaped', () => {
     expect(written(plan({ 'package.json': manifest(['knex', 'mysql2']) }, { database: 'mariadb' })))
       .toMatchInlineSnapshot(`
-      {
-        "migrations/20250615150640_create_outbox.js": "/** @param {import("knex").Knex} knex */
-      exports.up = async function (knex) {
-        // The index serves the relay.
-        await knex.raw(\`
-          CREATE TABLE outbox (
-            id binary(16) NOT NULL,
-            aggregate_type varchar(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin NOT NULL,
-            aggregate_id varchar(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin NOT NULL,
-            message_type varchar(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin NOT NULL,
-            payload json NOT NULL,
-            occurred_at datetime(6) NOT NULL DEFAULT CURRENT_TIMESTAMP(6),
-            available_at datetime(6) NOT NULL DEFAULT CURRENT_TIMESTAMP(6),
-            status varchar(16) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT 'pending',
-            attempts int NOT NULL DEFAULT 0,
-            last_error text NULL,
-            sent_at datetime(6) NULL,
-            PRIMARY KEY (id)
-          ) ENGINE=InnoDB
-        \`);
-        await knex.raw(\`CREATE INDEX idx_outbox_status_time ON outbox (status, occurred_at, available_at)\`);
-      };
+        {
+          "migrations/20250615150640_create_outbox.js": "/** @param {import("knex").Knex} knex */
+        exports.up = async function (knex) {
+          // The index serves the relay.
+          await knex.raw(\`
+            CREATE TABLE outbox (
+              id binary(16) NOT NULL,
+              aggregate_type varchar(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin NOT NULL,
+              aggregate_id varchar(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin NOT NULL,
+              message_type varchar(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin NOT NULL,
+              payload json NOT NULL,
+              occurred_at datetime(6) NOT NULL DEFAULT CURRENT_TIMESTAMP(6),
+              available_at datetime(6) NOT NULL DEFAULT CURRENT_TIMESTAMP(6),
+              status varchar(16) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT 'pending',
+              attempts int NOT NULL DEFAULT 0,
+              last_error text NULL,
+              sent_at datetime(6) NULL,
+              \\\`delivery\\\` json NULL,
+              PRIMARY KEY (id)
+            ) ENGINE=InnoDB
+          \`);
+          await knex.raw(\`CREATE INDEX idx_outbox_status_time ON outbox (status, occurred_at, available_at)\`);
+        };
 
-      /** @param {import("knex").Knex} knex */
-      exports.down = async function (knex) {
-        // Events that were not published yet are lost with the table.
-        await knex.raw(\`DROP TABLE outbox\`);
-      };
-      ",
-      }
-    `);
+        /** @param {import("knex").Knex} knex */
+        exports.down = async function (knex) {
+          // Events that were not published yet are lost with the table.
+          await knex.raw(\`DROP TABLE outbox\`);
+        };
+        ",
+        }
+      `);
   });
 
   it('of Sequelize is an object for its own command, and exports for Umzug', () => {

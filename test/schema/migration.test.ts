@@ -63,7 +63,9 @@ describe('the migration of the outbox', () => {
       'src/outbox/integration-event.ts',
       'src/outbox/store.ts',
       'src/outbox/routes.ts',
-      ...['scope', 'enlist', 'capture', 'delivery', 'scope-transaction', 'driver-types', 'driver'].map((name) => `src/outbox/${name}.ts`),
+      ...['scope', 'enlist', 'capture', 'delivery', 'scope-transaction', 'driver-types', 'driver'].map(
+        (name) => `src/outbox/${name}.ts`,
+      ),
     ]);
     expect(plan({}, { role: 'inbox' }).changes.map(({ file }) => file)).toEqual([
       'src/migrations/1750000000000-create-inbox.ts',
@@ -98,6 +100,7 @@ describe('the migration of the outbox', () => {
               "attempts" integer NOT NULL DEFAULT 0,
               "last_error" text,
               "sent_at" timestamp with time zone,
+              "delivery" jsonb,
               CONSTRAINT "pk_outbox" PRIMARY KEY ("id")
             ) WITH (fillfactor = 70, autovacuum_vacuum_scale_factor = 0.01, autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_cost_delay = 0)
           \`);
@@ -311,32 +314,33 @@ describe('the entity', () => {
   it('is a schema in JavaScript, which has no decorators', () => {
     expect(entityText(newTable(config.tables, 'outbox', 'sqlite'), { language: 'cjs', namesKeys: true }))
       .toMatchInlineSnapshot(`
-      "const { EntitySchema } = require('typeorm');
+        "const { EntitySchema } = require('typeorm');
 
-      /**
-       * An event that waits for the relay, or was published. Declared so that \`migration:generate\` leaves table, key and index as they are;
-       * rows are written by SQL, never through this entity.
-       */
-      module.exports = new EntitySchema({
-        name: 'OutboxMessage',
-        tableName: 'outbox',
-        columns: {
-          id: { type: 'blob', primary: true },
-          aggregateType: { name: 'aggregate_type', type: 'text' },
-          aggregateId: { name: 'aggregate_id', type: 'text' },
-          messageType: { name: 'message_type', type: 'text' },
-          payload: { type: 'text' },
-          occurredAt: { name: 'occurred_at', type: 'text', default: () => "strftime('%Y-%m-%d %H:%M:%f', 'now')" },
-          availableAt: { name: 'available_at', type: 'text', default: () => "strftime('%Y-%m-%d %H:%M:%f', 'now')" },
-          status: { type: 'text', default: 'pending' },
-          attempts: { type: 'integer', default: 0 },
-          lastError: { name: 'last_error', type: 'text', nullable: true },
-          sentAt: { name: 'sent_at', type: 'text', nullable: true },
-        },
-        indices: [{ name: 'idx_outbox_status_time', columns: ['status', 'occurredAt', 'availableAt'] }],
-      });
-      "
-    `);
+        /**
+         * An event that waits for the relay, or was published. Declared so that \`migration:generate\` leaves table, key and index as they are;
+         * rows are written by SQL, never through this entity.
+         */
+        module.exports = new EntitySchema({
+          name: 'OutboxMessage',
+          tableName: 'outbox',
+          columns: {
+            id: { type: 'blob', primary: true },
+            aggregateType: { name: 'aggregate_type', type: 'text' },
+            aggregateId: { name: 'aggregate_id', type: 'text' },
+            messageType: { name: 'message_type', type: 'text' },
+            payload: { type: 'text' },
+            occurredAt: { name: 'occurred_at', type: 'text', default: () => "strftime('%Y-%m-%d %H:%M:%f', 'now')" },
+            availableAt: { name: 'available_at', type: 'text', default: () => "strftime('%Y-%m-%d %H:%M:%f', 'now')" },
+            status: { type: 'text', default: 'pending' },
+            attempts: { type: 'integer', default: 0 },
+            lastError: { name: 'last_error', type: 'text', nullable: true },
+            sentAt: { name: 'sent_at', type: 'text', nullable: true },
+            delivery: { type: 'text', nullable: true },
+          },
+          indices: [{ name: 'idx_outbox_status_time', columns: ['status', 'occurredAt', 'availableAt'] }],
+        });
+        "
+      `);
   });
 
   it('has no names of keys before TypeORM 0.3, whose ormconfig.json is read', () => {

@@ -27,7 +27,14 @@ const delivery: Delivery = { destination: 'orders.eu', key: 'größe 🎁', head
 
 function row(type: string, given?: unknown): OutboxRow {
   const stored = given === undefined ? {} : { delivery: JSON.stringify(given) };
-  return { id: integrationEvent({}).eventId, aggregateType: 'Order', aggregateId: '1', type, payload: '"body"', ...stored };
+  return {
+    id: integrationEvent({}).eventId,
+    aggregateType: 'Order',
+    aggregateId: '1',
+    type,
+    payload: '"body"',
+    ...stored,
+  };
 }
 
 /** Rows in their order, each with the error that the relay has to give it. Null: it is sent. */
@@ -53,7 +60,8 @@ async function expectRelayed({ database, load, read }: Stack, options: Partial<R
   const publisher: Publisher = {
     ...fakePublisher(async ({ id, payload }) => void sent.push({ id, payload })),
     brokerOfCaptured: () => 'other',
-    publishCaptured: async (_, message) => void sent.push({ id: message.id, payload: message.payload, delivery: message.delivery }),
+    publishCaptured: async (_, message) =>
+      void sent.push({ id: message.id, payload: message.payload, delivery: message.delivery }),
   };
   const plain = { transport: 'nest', client: 'BUS', pattern: 'orders' } as const;
   const relay = new (load<typeof RelayModule>('relay/relay').Relay)({
@@ -66,12 +74,18 @@ async function expectRelayed({ database, load, read }: Stack, options: Partial<R
     log: () => undefined,
   });
   void relay.start();
-  const rows = await eventually(read, (all) => all.every(({ status }) => status !== 'pending')).finally(() => relay.stop());
+  const rows = await eventually(read, (all) => all.every(({ status }) => status !== 'pending')).finally(() =>
+    relay.stop(),
+  );
   expect(rows).toMatchObject(
-    cases.map(([, error]) => (error === null ? { status: 'sent' } : { status: 'failed', last_error: expect.stringMatching(error) })),
+    cases.map(([, error]) =>
+      error === null ? { status: 'sent' } : { status: 'failed', last_error: expect.stringMatching(error) },
+    ),
   );
   expect(sent).toEqual(
-    cases.flatMap(([{ id, payload, delivery: text }, error]) => (error === null ? [{ id, payload, ...(text && { delivery }) }] : [])),
+    cases.flatMap(([{ id, payload, delivery: text }, error]) =>
+      error === null ? [{ id, payload, ...(text && { delivery }) }] : [],
+    ),
   );
 }
 
@@ -79,14 +93,26 @@ async function expectRelayed({ database, load, read }: Stack, options: Partial<R
 async function open(dialect: Dialect, tables: TablesConfig, hasDelivery: boolean) {
   const at = await target(dialect);
   const table = newTable(tables, 'outbox', dialect);
-  for (const statement of createStatements((hasDelivery ? table : withoutDelivery(table)).spec, table.options)) await at.run(statement);
-  const own = { name: 'a', root: '.', orm: 'knex', buses: [], database: dialect, migrations: null, outbox: 'outbox', databaseUrlEnv: 'URL' } as const;
+  for (const statement of createStatements((hasDelivery ? table : withoutDelivery(table)).spec, table.options))
+    await at.run(statement);
+  const own = {
+    name: 'a',
+    root: '.',
+    orm: 'knex',
+    buses: [],
+    database: dialect,
+    migrations: null,
+    outbox: 'outbox',
+    databaseUrlEnv: 'URL',
+  } as const;
   const style = { importExtension: '', quotes: 'single', language: 'cjs' } as const;
   const root = temporaryProject({});
   mkdirSync(path.join(root, 'outbox/relay'), { recursive: true });
   for (const { file, content } of [
     ...renderOutboxFiles(own, tables, style, { hasDelivery }),
-    ...(dialect === 'sqlite' ? [] : renderRelayFiles(own, tables, { style, transports: ['http'], appModule: null, hasDelivery })),
+    ...(dialect === 'sqlite'
+      ? []
+      : renderRelayFiles(own, tables, { style, transports: ['http'], appModule: null, hasDelivery })),
   ])
     writeFileSync(path.join(root, file), content);
   symlinkSync(path.resolve('node_modules'), path.join(root, 'node_modules'), 'junction');
@@ -118,7 +144,9 @@ describe.each(['postgresql', 'mysql', 'mariadb', 'sqlite'] as const)('captured r
   ] as const)('are stored, and sent only where a route allows it: $name', async ({ tables, options }) => {
     const stack = await open(dialect, tables, true);
     await stack.insert(cases.map(([each]) => each));
-    const stored = (await stack.read()).map((each) => (typeof each['delivery'] === 'string' ? JSON.parse(each['delivery']) : each['delivery']));
+    const stored = (await stack.read()).map((each) =>
+      typeof each['delivery'] === 'string' ? JSON.parse(each['delivery']) : each['delivery'],
+    );
     expect(stored).toEqual(cases.map(([each]) => JSON.parse(each.delivery ?? 'null')));
     // SQLite has no relay.
     if (dialect !== 'sqlite') await expectRelayed(stack, options);
@@ -127,7 +155,13 @@ describe.each(['postgresql', 'mysql', 'mariadb', 'sqlite'] as const)('captured r
 
 it.skipIf(!mongodb.available)('captured documents on MongoDB are sent only where a route allows it', async () => {
   const { database, load, transaction, documents } = await connect(stacks[0], mongodb.url);
-  await transaction((session) => load<typeof Rows>('rows').insertRows(session, cases.map(([each]) => each)));
-  const read = async (): Promise<Record<string, unknown>[]> => (await documents('outbox')).toSorted((a, b) => (a['_id'] < b['_id'] ? -1 : 1));
+  await transaction((session) =>
+    load<typeof Rows>('rows').insertRows(
+      session,
+      cases.map(([each]) => each),
+    ),
+  );
+  const read = async (): Promise<Record<string, unknown>[]> =>
+    (await documents('outbox')).toSorted((a, b) => (a['_id'] < b['_id'] ? -1 : 1));
   await expectRelayed({ database, load, read });
 });

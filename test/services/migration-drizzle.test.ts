@@ -68,17 +68,20 @@ async function migrate(root: string): Promise<void> {
 const nothing = /No schema changes, nothing to migrate/;
 
 describe('Drizzle, by drizzle-kit itself', () => {
-  it.skipIf(!isHere.postgresql).each(['migrate', 'push'])('adds the column delivery to an older outbox by %s', async (command) => {
-    const { root, at, kit } = await project('postgresql');
-    if (command === 'migrate') await kit('generate');
-    await writeOlderOutbox(root, 'postgresql');
-    await kit(command);
-    await expect(at.query('SELECT delivery FROM outbox')).rejects.toThrow('delivery');
-    await upgradeOutbox(root);
-    if (command === 'migrate') expect(await kit('generate')).toMatch(nothing);
-    await kit(command);
-    expect(await at.query('SELECT delivery FROM outbox')).toEqual([]);
-  });
+  it.skipIf(!isHere.postgresql).each(['migrate', 'push'])(
+    'adds the column delivery to an older outbox by %s',
+    async (command) => {
+      const { root, at, kit } = await project('postgresql');
+      if (command === 'migrate') await kit('generate');
+      await writeOlderOutbox(root, 'postgresql');
+      await kit(command);
+      await expect(at.query('SELECT delivery FROM outbox')).rejects.toThrow('delivery');
+      await upgradeOutbox(root);
+      if (command === 'migrate') expect(await kit('generate')).toMatch(nothing);
+      await kit(command);
+      expect(await at.query('SELECT delivery FROM outbox')).toEqual([]);
+    },
+  );
 
   for (const dialect of ['postgresql', 'mysql', 'mariadb', 'sqlite'] as const) {
     it.skipIf(!isHere[dialect])(`on ${dialect}: migrates, and then has nothing to do`, async () => {

@@ -145,7 +145,14 @@ describe('MikroORM, by its own migrator', () => {
       expect(readFileSync(snapshotIn(root), 'utf8')).not.toContain('delivery');
       await upgradeOutbox(root);
       compile();
-      expect(await orm('isNeeded,up,diff,down,diff,up')).toEqual([false, 3, '', 1, expect.stringMatching(/add .*delivery/), 1]);
+      expect(await orm('isNeeded,up,diff,down,diff,up')).toEqual([
+        false,
+        3,
+        '',
+        1,
+        expect.stringMatching(/add .*delivery/),
+        1,
+      ]);
       expect(await at.query('SELECT delivery FROM outbox')).toEqual([]);
     },
   );

@@ -117,18 +117,24 @@ describe.each([6, 7] as const)('migrations of Prisma, run by its engine of versi
     },
   );
 
-  it.skipIf(!postgres.available).each(['postgresql', 'sqlite'] as const)('on %s: adds the column delivery to an older outbox', async (dialect) => {
-    const [at, root] = [await target(dialect), bareProject(dialect, version)];
-    writeFileSync(path.join(root, 'package.json'), JSON.stringify({ name: 'app', dependencies: { '@prisma/client': `^${version}.0.0` } }));
-    await writeOlderOutbox(root, dialect);
-    expect(schemaOf(root)[0]?.content).not.toContain('delivery');
-    await upgradeOutbox(root);
-    await withEngine(engines[version], { url: at.url, schema: schemaOf(root) }, async (engine) => {
-      expect(await diff(engine, root)).toMatchObject({ exitCode: 0 });
-      await engine.applyMigrations({ migrationsList: migrationsOf(root), filters });
-    });
-    expect(await at.query('SELECT delivery FROM outbox')).toEqual([]);
-  });
+  it.skipIf(!postgres.available).each(['postgresql', 'sqlite'] as const)(
+    'on %s: adds the column delivery to an older outbox',
+    async (dialect) => {
+      const [at, root] = [await target(dialect), bareProject(dialect, version)];
+      writeFileSync(
+        path.join(root, 'package.json'),
+        JSON.stringify({ name: 'app', dependencies: { '@prisma/client': `^${version}.0.0` } }),
+      );
+      await writeOlderOutbox(root, dialect);
+      expect(schemaOf(root)[0]?.content).not.toContain('delivery');
+      await upgradeOutbox(root);
+      await withEngine(engines[version], { url: at.url, schema: schemaOf(root) }, async (engine) => {
+        expect(await diff(engine, root)).toMatchObject({ exitCode: 0 });
+        await engine.applyMigrations({ migrationsList: migrationsOf(root), filters });
+      });
+      expect(await at.query('SELECT delivery FROM outbox')).toEqual([]);
+    },
+  );
 
   it.skipIf(!postgres.available)('on postgresql, partitions are none of its business', async () => {
     const [at, root] = [await target('postgresql'), await project('postgresql', version, { partitions: 'procedure' })];

@@ -38,37 +38,56 @@ class PrintingClient extends ClientProxy {
 export class AppModule {}
 `;
 
-it.skipIf(!isHere.postgresql)("a relay for Prisma opens the database itself and sends through the application's Nest client", async () => {
-  const root = temporaryProject({
-    'package.json': JSON.stringify({ name: 'orders', dependencies: { '@prisma/client': '^6', '@nestjs/microservices': '^11', pg: '^8' } }),
-    'tsconfig.json': JSON.stringify({
-      compilerOptions: { module: 'node16', target: 'es2022', strict: true, skipLibCheck: true, experimentalDecorators: true, types: ['node'], rootDir: 'src', outDir: 'dist' },
-      files: ['src/outbox/relay/main.ts'],
-    }),
-    'prisma/schema.prisma': 'datasource db {\n  provider = "postgresql"\n  url = env("DATABASE_URL")\n}\n',
-    'src/app.module.ts': appModule,
-    'src/tokens.ts': "export const EVENTS = Symbol('EVENTS');\n",
-    'src/outbox/routes/order-placed.ts':
-      "import { EVENTS } from '../../tokens';\nexport const orderPlaced = { type: 'order.placed', transport: 'nest', destinations: ['order.*'], client: EVENTS };\n",
-  });
-  await runOk(root, ['migration', 'outbox', '--write']);
-  await runOk(root, ['relay', '--write']);
-  expect(await runOk(root, ['update'])).toMatchObject({ outcome: 'nothing-to-do' });
-  symlinkSync(path.resolve('node_modules'), path.join(root, 'node_modules'), 'junction');
-  expect(compile(root)).toEqual([]);
+it.skipIf(!isHere.postgresql)(
+  "a relay for Prisma opens the database itself and sends through the application's Nest client",
+  async () => {
+    const root = temporaryProject({
+      'package.json': JSON.stringify({
+        name: 'orders',
+        dependencies: { '@prisma/client': '^6', '@nestjs/microservices': '^11', pg: '^8' },
+      }),
+      'tsconfig.json': JSON.stringify({
+        compilerOptions: {
+          module: 'node16',
+          target: 'es2022',
+          strict: true,
+          skipLibCheck: true,
+          experimentalDecorators: true,
+          types: ['node'],
+          rootDir: 'src',
+          outDir: 'dist',
+        },
+        files: ['src/outbox/relay/main.ts'],
+      }),
+      'prisma/schema.prisma': 'datasource db {\n  provider = "postgresql"\n  url = env("DATABASE_URL")\n}\n',
+      'src/app.module.ts': appModule,
+      'src/tokens.ts': "export const EVENTS = Symbol('EVENTS');\n",
+      'src/outbox/routes/order-placed.ts':
+        "import { EVENTS } from '../../tokens';\nexport const orderPlaced = { type: 'order.placed', transport: 'nest', destinations: ['order.*'], client: EVENTS };\n",
+    });
+    await runOk(root, ['migration', 'outbox', '--write']);
+    await runOk(root, ['relay', '--write']);
+    expect(await runOk(root, ['update'])).toMatchObject({ outcome: 'nothing-to-do' });
+    symlinkSync(path.resolve('node_modules'), path.join(root, 'node_modules'), 'junction');
+    expect(compile(root)).toEqual([]);
 
-  const at = await target('postgresql');
-  const { spec, options } = newTable(defaultTables, 'outbox');
-  for (const statement of createStatements(spec, options)) await at.run(statement);
-  await at.run(`INSERT INTO outbox (id, aggregate_type, aggregate_id, message_type, payload, delivery)
+    const at = await target('postgresql');
+    const { spec, options } = newTable(defaultTables, 'outbox');
+    for (const statement of createStatements(spec, options)) await at.run(statement);
+    await at.run(`INSERT INTO outbox (id, aggregate_type, aggregate_id, message_type, payload, delivery)
     VALUES (gen_random_uuid(), 'Order', '7', 'order.placed', '{"id":7}', '{"destination":"order.placed","encoding":"json"}')`);
-  const env = {
-    DATABASE_URL: at.url,
-    OUTBOX_CUT_OVER_AT: new Date(Date.now() - 60_000).toISOString(),
-    OUTBOX_TIME_LIMIT_MS: '1000',
-    OUTBOX_MONITORING_PORT: '0',
-  };
-  const { stdout, stderr } = await promisify(execFile)(process.execPath, ['dist/outbox/relay/main.js'], { cwd: root, env });
-  expect(stdout + stderr).toContain('emitted order.placed 7');
-  expect(await at.query('SELECT status FROM outbox')).toEqual([{ status: 'sent' }]);
-}, 120_000);
+    const env = {
+      DATABASE_URL: at.url,
+      OUTBOX_CUT_OVER_AT: new Date(Date.now() - 60_000).toISOString(),
+      OUTBOX_TIME_LIMIT_MS: '1000',
+      OUTBOX_MONITORING_PORT: '0',
+    };
+    const { stdout, stderr } = await promisify(execFile)(process.execPath, ['dist/outbox/relay/main.js'], {
+      cwd: root,
+      env,
+    });
+    expect(stdout + stderr).toContain('emitted order.placed 7');
+    expect(await at.query('SELECT status FROM outbox')).toEqual([{ status: 'sent' }]);
+  },
+  120_000,
+);

@@ -40,7 +40,9 @@ describe('the files in routes/', () => {
 
     write(root, 'src/outbox/routes/mail/order-placed.ts', routeText('orderPlaced', 'mail.order', 'bullmq'));
     expect(await runOk(root, ['update', '--write'])).toMatchObject({ reasons: [{ code: 'publisher-missing' }] });
-    expect(readText(root, whitelist)).toContain("import { orderPlaced as orderPlaced2 } from '../routes/order-placed';");
+    expect(readText(root, whitelist)).toContain(
+      "import { orderPlaced as orderPlaced2 } from '../routes/order-placed';",
+    );
     await runOk(root, ['relay', '--write']);
     expect(readText(root, 'src/outbox/relay/publishers.ts')).toContain('new BullmqPublisher');
 
@@ -56,7 +58,10 @@ describe('the files in routes/', () => {
     const root = await project();
     await runOk(root, ['relay', '--write']);
     write(root, 'src/outbox/routes/order-paid.ts', routeText('orderPaid', 'order.paid', 'kafka'));
-    write(root, 'src/main.ts', `import { Kafka } from 'kafkajs';
+    write(
+      root,
+      'src/main.ts',
+      `import { Kafka } from 'kafkajs';
 import knex from 'knex';
 import { kafkaBus } from './outbox/buses/kafkajs';
 import { capture } from './outbox/capture';
@@ -73,10 +78,18 @@ export async function pay(id: string): Promise<void> {
     await capture(kafkaBus, producer).send({ topic: 'orders', messages: [{ value: id }] });
   });
 }
-`);
+`,
+    );
     const missing = async (): Promise<unknown[]> =>
-      JSON.parse((await run(root, ['check'])).stdout).problems.filter(({ rule }: { rule: string }) => rule === 'missing-route');
-    expect(await missing()).toMatchObject([{ severity: 'error', message: expect.stringContaining("'src/outbox/routes/order-paid.ts' is not in the relay's whitelist") }]);
+      JSON.parse((await run(root, ['check'])).stdout).problems.filter(
+        ({ rule }: { rule: string }) => rule === 'missing-route',
+      );
+    expect(await missing()).toMatchObject([
+      {
+        severity: 'error',
+        message: expect.stringContaining("'src/outbox/routes/order-paid.ts' is not in the relay's whitelist"),
+      },
+    ]);
     await runOk(root, ['relay', '--write']);
     expect(await missing()).toEqual([]);
   });
@@ -85,7 +98,10 @@ export async function pay(id: string): Promise<void> {
     const { exitCode, stdout } = await run(await project(), ['relay', '--cdc', 'debezium', '--write']);
     expect(exitCode).toBe(1);
     expect((JSON.parse(stdout) as ChangeOutcome).reasons).toEqual([
-      { code: 'route-captured', message: expect.stringContaining("'order.placed' (src/outbox/routes/order-placed.ts)") },
+      {
+        code: 'route-captured',
+        message: expect.stringContaining("'order.placed' (src/outbox/routes/order-placed.ts)"),
+      },
     ]);
   });
 
@@ -96,10 +112,23 @@ export async function pay(id: string): Promise<void> {
     ['kafka', 'orders.*', 'kafkajs', 'payments.eu', false],
     ['kafka', '*', 'kafkajs', 'payments', true],
     ['amqp', 'events', 'amqplib', 'billing-queue', true],
-  ])('to %s %s wait for the inbox of a subscriber by %s to %s: %s', (...[transport, allowed, bus, destination, waits]) => {
-    const workspace = memoryWorkspace({ 'outbox/routes/a.js': routeText('a', 'order.placed', transport, allowed) });
-    const routes = readRouteFiles(workspace, { outbox: 'outbox' }).map(toRouteEntry);
-    const subscriber = { name: 'onEvent', file: 'a.ts', line: 1, span: { start: 0, end: 1 }, inbox: false, bus, destination } as Subscriber;
-    expect(relayGate(routes, [subscriber]).map(({ code }) => code)).toEqual(waits ? ['subscriber-without-inbox'] : []);
-  });
+  ])(
+    'to %s %s wait for the inbox of a subscriber by %s to %s: %s',
+    (...[transport, allowed, bus, destination, waits]) => {
+      const workspace = memoryWorkspace({ 'outbox/routes/a.js': routeText('a', 'order.placed', transport, allowed) });
+      const routes = readRouteFiles(workspace, { outbox: 'outbox' }).map(toRouteEntry);
+      const subscriber = {
+        name: 'onEvent',
+        file: 'a.ts',
+        line: 1,
+        span: { start: 0, end: 1 },
+        inbox: false,
+        bus,
+        destination,
+      } as Subscriber;
+      expect(relayGate(routes, [subscriber]).map(({ code }) => code)).toEqual(
+        waits ? ['subscriber-without-inbox'] : [],
+      );
+    },
+  );
 });

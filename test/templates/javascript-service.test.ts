@@ -54,53 +54,67 @@ const printing = `{
   }`;
 
 describe.each(['module', 'commonjs'])('a service in JavaScript of the type %s', (type) => {
-  it.skipIf(!database.available)('gets an outbox, an inbox and a relay that Node runs as they are', { timeout: 120_000 }, async () => {
-    const head = Object.entries(imports).map(([names, from]) =>
-      type === 'module' ? `import ${names} from '${from}';` : `const ${names} = require('${from}');`,
-    );
-    const root = temporaryProject({
-      'package.json': JSON.stringify({ name: 'orders', type, dependencies: { knex: '^3.1.0', pg: '^8' } }),
-      'src/app.js': head.join('\n') + main,
-    });
-    for (const table of ['outbox', 'inbox']) await runOk(root, ['migration', table, '--write']);
-    const { workspace, config } = await openContext({ cwd: root, quiet: true });
-    const [service] = resolveServices(workspace, config);
-    if (service === undefined) throw new Error('The project has no service.');
-    const route = { name: 'orderPlaced', stem: 'order-placed', type: 'order.placed', transport: 'kafka', destinations: ['orders'] };
-    for (const { file, content } of [
-      renderRouteFile(workspace, service, route),
-      ...renderSupportFiles(workspace, service, config.tables, 'buses/kafkajs.ts'),
-    ]) {
-      mkdirSync(path.dirname(path.join(root, file)), { recursive: true });
-      writeFileSync(path.join(root, file), content);
-    }
-    editFile(root, 'src/outbox/routes.js', (text) => text.replace('= {}', "= { 'order.paid': { transport: 'kafka', topic: 'payments' } }"));
-    await runOk(root, ['relay', '--write']);
-    await runOk(root, ['relay', '--transport', 'http', '--write']);
-    expect(readText(root, 'src/outbox/relay/publishers.js')).toMatch(/\{ HttpPublisher \}[^]*new KafkajsPublisher[^]*new HttpPublisher/);
-    editFile(root, 'src/outbox/relay/publishers.js', (text) =>
-      text.replace(/new KafkajsPublisher.*\)/, () => printing).replace(/.*\{ KafkajsPublisher \}.*\n/, ''),
-    );
-    expect(await runOk(root, ['update'])).toMatchObject({ outcome: 'nothing-to-do' });
-    const files = readdirSync(root, { recursive: true, encoding: 'utf8' });
-    expect(files.filter((file) => /\.ts$|[\\/]types\.js$/.test(file))).toEqual([]);
+  it.skipIf(!database.available)(
+    'gets an outbox, an inbox and a relay that Node runs as they are',
+    { timeout: 120_000 },
+    async () => {
+      const head = Object.entries(imports).map(([names, from]) =>
+        type === 'module' ? `import ${names} from '${from}';` : `const ${names} = require('${from}');`,
+      );
+      const root = temporaryProject({
+        'package.json': JSON.stringify({ name: 'orders', type, dependencies: { knex: '^3.1.0', pg: '^8' } }),
+        'src/app.js': head.join('\n') + main,
+      });
+      for (const table of ['outbox', 'inbox']) await runOk(root, ['migration', table, '--write']);
+      const { workspace, config } = await openContext({ cwd: root, quiet: true });
+      const [service] = resolveServices(workspace, config);
+      if (service === undefined) throw new Error('The project has no service.');
+      const route = {
+        name: 'orderPlaced',
+        stem: 'order-placed',
+        type: 'order.placed',
+        transport: 'kafka',
+        destinations: ['orders'],
+      };
+      for (const { file, content } of [
+        renderRouteFile(workspace, service, route),
+        ...renderSupportFiles(workspace, service, config.tables, 'buses/kafkajs.ts'),
+      ]) {
+        mkdirSync(path.dirname(path.join(root, file)), { recursive: true });
+        writeFileSync(path.join(root, file), content);
+      }
+      editFile(root, 'src/outbox/routes.js', (text) =>
+        text.replace('= {}', "= { 'order.paid': { transport: 'kafka', topic: 'payments' } }"),
+      );
+      await runOk(root, ['relay', '--write']);
+      await runOk(root, ['relay', '--transport', 'http', '--write']);
+      expect(readText(root, 'src/outbox/relay/publishers.js')).toMatch(
+        /\{ HttpPublisher \}[^]*new KafkajsPublisher[^]*new HttpPublisher/,
+      );
+      editFile(root, 'src/outbox/relay/publishers.js', (text) =>
+        text.replace(/new KafkajsPublisher.*\)/, () => printing).replace(/.*\{ KafkajsPublisher \}.*\n/, ''),
+      );
+      expect(await runOk(root, ['update'])).toMatchObject({ outcome: 'nothing-to-do' });
+      const files = readdirSync(root, { recursive: true, encoding: 'utf8' });
+      expect(files.filter((file) => /\.ts$|[\\/]types\.js$/.test(file))).toEqual([]);
 
-    symlinkSync(path.resolve('node_modules'), path.join(root, 'node_modules'), 'junction');
-    await query(database.url, 'DROP SCHEMA public CASCADE; CREATE SCHEMA public');
-    const env = {
-      DATABASE_URL: database.url,
-      OUTBOX_CUT_OVER_AT: new Date(Date.now() - 60_000).toISOString(),
-      OUTBOX_TIME_LIMIT_MS: '1000',
-      OUTBOX_MONITORING_PORT: '0',
-    };
-    const node = (file: string): Promise<{ stdout: string; stderr: string }> =>
-      promisify(execFile)(process.execPath, [file], { cwd: root, env });
-    expect((await node('src/app.js')).stdout).toBe('true\nfalse\n');
-    const [, entry = ''] = /command: \["node", "(.*)"\]/.exec(readText(root, 'deploy/outbox-relay.yaml')) ?? [];
-    const { stdout, stderr } = await node(entry);
-    expect(stdout + stderr).toMatch(/sent orders one \\?"plain text\\?"[^]*sent payments 1/);
-    expect(await query(database.url, 'SELECT status FROM outbox')).toEqual([{ status: 'sent' }, { status: 'sent' }]);
-    const checked = await run(root, ['check', '--db', database.url]);
-    expect(JSON.parse(checked.stdout).problems).toEqual([]);
-  });
+      symlinkSync(path.resolve('node_modules'), path.join(root, 'node_modules'), 'junction');
+      await query(database.url, 'DROP SCHEMA public CASCADE; CREATE SCHEMA public');
+      const env = {
+        DATABASE_URL: database.url,
+        OUTBOX_CUT_OVER_AT: new Date(Date.now() - 60_000).toISOString(),
+        OUTBOX_TIME_LIMIT_MS: '1000',
+        OUTBOX_MONITORING_PORT: '0',
+      };
+      const node = (file: string): Promise<{ stdout: string; stderr: string }> =>
+        promisify(execFile)(process.execPath, [file], { cwd: root, env });
+      expect((await node('src/app.js')).stdout).toBe('true\nfalse\n');
+      const [, entry = ''] = /command: \["node", "(.*)"\]/.exec(readText(root, 'deploy/outbox-relay.yaml')) ?? [];
+      const { stdout, stderr } = await node(entry);
+      expect(stdout + stderr).toMatch(/sent orders one \\?"plain text\\?"[^]*sent payments 1/);
+      expect(await query(database.url, 'SELECT status FROM outbox')).toEqual([{ status: 'sent' }, { status: 'sent' }]);
+      const checked = await run(root, ['check', '--db', database.url]);
+      expect(JSON.parse(checked.stdout).problems).toEqual([]);
+    },
+  );
 });

@@ -39,9 +39,9 @@ export async function withExistingCode(
   const updated = withChanges(changed, update.changes);
   const refusals = needs
     .filter(({ name, sign }) => {
- const text = readCodeFile(updated, service, name);
- return text !== null && !sign.test(text);
- })
+      const text = readCodeFile(updated, service, name);
+      return text !== null && !sign.test(text);
+    })
     .map(({ name, lack }) => ({
       code: 'older-code',
       message: `'${codeFile(workspace, service, name)}' ${lack}, and outboxify cannot merge it with its template. Move it away, run ${name.startsWith('relay/') ? "this again and then 'outboxify relay --write'" : 'this again'}, and copy your edits into the new file.`,
