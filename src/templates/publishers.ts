@@ -2,6 +2,8 @@
 interface PublisherTemplate {
   /** The transport of the routes that it serves. */
   readonly transport: string;
+  /** A second transport that it serves, for captured messages only. */
+  readonly alsoServes?: string;
   /** What it imports: the client, and what belongs to it. */
   readonly packages: readonly string[];
   readonly className: string;
@@ -27,12 +29,20 @@ const table = {
   },
   ioredis: {
     transport: 'redis-stream',
+    alsoServes: 'redis-pubsub',
     packages: ['ioredis'],
     className: 'IoredisPublisher',
     file: 'ioredis-publisher.ts',
   },
-  redis: { transport: 'redis-stream', packages: ['redis'], className: 'RedisPublisher', file: 'redis-publisher.ts' },
+  redis: {
+    transport: 'redis-stream',
+    alsoServes: 'redis-pubsub',
+    packages: ['redis'],
+    className: 'RedisPublisher',
+    file: 'redis-publisher.ts',
+  },
   bullmq: { transport: 'bullmq', packages: ['bullmq'], className: 'BullmqPublisher', file: 'bullmq-publisher.ts' },
+  bull: { transport: 'bull', packages: ['bull'], className: 'BullPublisher', file: 'bull-publisher.ts' },
   http: { transport: 'http', packages: [], className: 'HttpPublisher', file: 'http-publisher.ts' },
   nats: { transport: 'nats', packages: ['nats'], className: 'NatsPublisher', file: 'nats-publisher.ts' },
   'nats-io': {
@@ -70,6 +80,11 @@ export const publishers: Readonly<Record<RelayTransport, PublisherTemplate>> = t
 
 /** In the order in which the relay asks them. */
 export const relayTransports = Object.keys(table) as readonly RelayTransport[];
+
+/** Whether a publisher serves the routes of a transport. */
+export function serves(name: RelayTransport, transport: string | null): boolean {
+  return publishers[name].transport === transport || publishers[name].alsoServes === transport;
+}
 
 /** The files of these publishers. */
 export function publisherFiles(transports: readonly RelayTransport[]): readonly string[] {

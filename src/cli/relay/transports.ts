@@ -1,5 +1,5 @@
 import { UsageError } from '../../core/errors.js';
-import { publishers, relayTransports, type RelayTransport } from '../../templates/publishers.js';
+import { publishers, relayTransports, serves, type RelayTransport } from '../../templates/publishers.js';
 import type { RouteEntry } from '../../templates/routes.js';
 
 /** What tells how a relay reaches its brokers. */
@@ -19,7 +19,7 @@ export function chooseTransports({ routes, asked, present, packages }: Signs): r
     publishers[transport].packages.some((name) => packages.has(name));
   const chosen = new Set([...present, ...asked.map((name) => toTransport(name, isInstalled))]);
   for (const { transport } of routes) {
-    const able = relayTransports.filter((name) => publishers[name].transport === transport);
+    const able = relayTransports.filter((name) => serves(name, transport));
     const best = able.find((name) => chosen.has(name)) ?? able.find(isInstalled) ?? able[0];
     if (best !== undefined) chosen.add(best);
   }
@@ -27,8 +27,8 @@ export function chooseTransports({ routes, asked, present, packages }: Signs): r
 }
 
 function toTransport(name: string, isInstalled: (transport: RelayTransport) => boolean): RelayTransport {
-  const able = relayTransports.filter((transport) =>
-    [transport, ...publishers[transport].packages, publishers[transport].transport].includes(name),
+  const able = relayTransports.filter(
+    (transport) => [transport, ...publishers[transport].packages].includes(name) || serves(transport, name),
   );
   const found = able.find((transport) => transport === name) ?? able.find(isInstalled) ?? able[0];
   if (found !== undefined) return found;

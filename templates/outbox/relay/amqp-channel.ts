@@ -4,28 +4,28 @@ import { BrokerFault, DestinationFull, reasonOf } from './publisher.js';
 export interface AmqpSend {
   readonly exchange: string;
   readonly routingKey: string;
-  readonly id: string;
   readonly content: Buffer;
   readonly options: Options.Publish;
 }
 
 interface InFlight {
+  readonly send: AmqpSend;
   returned: string | null;
   readonly settle: (error: Error | null) => void;
 }
 
 /** A confirm channel that tells what became of each message. */
 export class AmqpChannel {
-  private readonly inFlight = new Map<string, InFlight>();
+  private readonly inFlight = new Set<InFlight>();
 
   constructor(
     private readonly channel: ConfirmChannel,
     private readonly forget: () => void,
   ) {
     channel.on('return', (message: Message) => {
-      const sent = this.inFlight.get(String(message.properties.messageId));
       // The return comes before the confirmation of the same message.
-      if (sent !== undefined) sent.returned = `no queue takes it (exchange '${message.fields.exchange}', routing key '${message.fields.routingKey}'): bind one, or have it dropped, as a plain publish would, by 'options: { mandatory: false }' in its route`;
+      const reason = `no queue takes it (exchange '${message.fields.exchange}', routing key '${message.fields.routingKey}'): bind one, or have it dropped, as a plain publish would, by 'options: { mandatory: false }' in its route`;
+      for (const sent of this.inFlight) if (isReturnOf(sent.send, message)) sent.returned = reason;
     });
     channel.on('error', (error: Error) => {
       this.end(error); // RabbitMQ closed the channel, not the connection: no such exchange, no permission, message too large
@@ -38,12 +38,12 @@ export class AmqpChannel {
   publish(send: AmqpSend): Promise<void> {
     return new Promise((resolve, reject) => {
       const settle = (error: Error | null): void => {
-        if (this.inFlight.get(send.id) === sent) this.inFlight.delete(send.id);
+        this.inFlight.delete(sent);
         if (error === null) resolve();
         else reject(error);
       };
-      const sent: InFlight = { returned: null, settle };
-      this.inFlight.set(send.id, sent);
+      const sent: InFlight = { send, returned: null, settle };
+      this.inFlight.add(sent);
       const onConfirm = (error: unknown): void => {
         this.confirmed(sent, error);
       };
@@ -75,7 +75,14 @@ export class AmqpChannel {
 
   private end(error: Error): void {
     this.forget();
-    for (const sent of [...this.inFlight.values()]) sent.settle(error);
+    for (const sent of [...this.inFlight]) sent.settle(error);
     this.inFlight.clear();
   }
+}
+
+/** A captured message can have the caller's own ids, which need not be unique. */
+function isReturnOf({ routingKey, content, options }: AmqpSend, { fields, properties, content: returned }: Message): boolean {
+  const { eventId } = (options.headers ?? {}) as { readonly eventId?: unknown };
+  const hasIds = options.messageId === properties.messageId && (typeof eventId !== 'string' || eventId === properties.headers?.['eventId']);
+  return hasIds && routingKey === fields.routingKey && content.equals(returned);
 }

@@ -1,7 +1,9 @@
 import { connect, type ConfirmChannel, type Options } from 'amqplib';
+import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../routes.js';
 import { AmqpChannel } from './amqp-channel.js';
-import { BrokerFault, reasonOf, within, type OutboxMessage, type Publisher } from './publisher.js';
+import { bytesOf, delayOf, headersOf, optionsOf } from './captured.js';
+import { BrokerFault, reasonOf, within, type CapturedOutboxMessage, type OutboxMessage, type Publisher } from './publisher.js';
 
 type Connection = Awaited<ReturnType<typeof connect>>;
 type AmqpRoute = Extract<Route, { transport: 'amqp' }>;
@@ -25,7 +27,19 @@ export class AmqpPublisher implements Publisher {
     if (route.transport !== 'amqp') throw new Error(`'${message.type}' does not go to RabbitMQ`);
     const { exchange, routingKey } = addressOf(route);
     const channel = await this.channelOf(exchange);
-    await channel.publish({ exchange, routingKey, id: message.id, content: Buffer.from(message.payload), options: toOptions(route, message.id) });
+    await channel.publish({ exchange, routingKey, content: Buffer.from(message.payload), options: toOptions(route, message.id) });
+  }
+
+  brokerOfCaptured(route: CapturedRoute): string | null {
+    return route.transport === 'amqp' ? broker : null;
+  }
+
+  async publishCaptured(route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
+    const { destination, name } = message.delivery;
+    const [exchange, routingKey] = name === undefined ? ['', destination] : [destination, name];
+    const content = bytesOf(message);
+    const channel = await this.channelOf(exchange);
+    await channel.publish({ exchange, routingKey, content, options: toCapturedOptions(route, message) });
   }
 
   /** A connection that stopped answering is left behind, not waited for. */
@@ -85,4 +99,17 @@ function addressOf(route: AmqpRoute): { exchange: string; routingKey: string } {
 
 function toOptions(route: AmqpRoute, id: string): Options.Publish {
   return { mandatory: true, persistent: true, ...route.options, messageId: id, headers: { ...route.options?.headers, eventId: id } };
+}
+
+/** A delayed-message exchange routes a message only when it is due, so it returns each mandatory one that has to wait. */
+function toCapturedOptions(route: CapturedRoute, { delivery }: CapturedOutboxMessage): Options.Publish {
+  const options = optionsOf(delivery);
+  const delay = delayOf(delivery);
+  return {
+    mandatory: !delay,
+    ...(options['deliveryMode'] === undefined ? { persistent: true } : {}),
+    ...options,
+    ...route.options,
+    headers: { ...headersOf(delivery), ...(delay === null ? {} : { 'x-delay': delay }) },
+  };
 }

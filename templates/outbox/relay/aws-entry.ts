@@ -1,6 +1,7 @@
 import type { MessageKey, TextFields } from '../routes.js';
+import { headersOf, optionsOf } from './captured.js';
 import { keyOf } from './message-key.js';
-import type { OutboxMessage } from './publisher.js';
+import type { CapturedOutboxMessage, OutboxMessage } from './publisher.js';
 
 /** What an entry for SNS and one for SQS have in common. */
 export interface AwsEntry {
@@ -15,6 +16,13 @@ export function toAwsEntry(destination: string, route: { readonly attributes?: T
   const attributes = Object.entries({ ...route.attributes, eventId: message.id }).map(([name, value]) => [name, { DataType: 'String', StringValue: value }] as const);
   const group = isFifo(destination) ? { MessageGroupId: keyOf(route.key, message) ?? message.id, MessageDeduplicationId: message.id } : {};
   return { Id: message.id, MessageAttributes: Object.fromEntries(attributes), ...group };
+}
+
+/** The entry as the service passed it, without its body. */
+export function toCapturedAwsEntry({ id, delivery }: CapturedOutboxMessage): Pick<AwsEntry, 'Id'> {
+  const { target: _target, ...options } = optionsOf(delivery);
+  const attributes = delivery.headers === undefined ? {} : { MessageAttributes: headersOf(delivery) };
+  return { ...options, ...attributes, ...(delivery.key === undefined ? {} : { MessageGroupId: delivery.key }), Id: id };
 }
 
 /** Whether a topic or queue keeps the order of each group. */

@@ -1,8 +1,16 @@
-import { Queue } from 'bullmq';
+import { Queue, type JobsOptions } from 'bullmq';
+import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../routes.js';
+import { jobOptionsOf, valueOf } from './captured.js';
 import { Connection } from './connection.js';
-import { BrokerFault, reasonOf, type OutboxMessage, type Publisher } from './publisher.js';
+import { BrokerFault, reasonOf, type CapturedOutboxMessage, type OutboxMessage, type Publisher } from './publisher.js';
 import { toRedisFault } from './redis-fault.js';
+
+interface Job {
+  readonly name: string;
+  readonly data: unknown;
+  readonly options: JobsOptions;
+}
 
 /** Adds jobs to queues of BullMQ. The id of the job is that of the event: as long as the job is kept, a copy of it is none. */
 export class BullmqPublisher implements Publisher {
@@ -20,10 +28,23 @@ export class BullmqPublisher implements Publisher {
 
   async publish(route: Route, message: OutboxMessage): Promise<void> {
     if (route.transport !== 'bullmq') throw new Error(`'${message.type}' does not go to a queue of BullMQ`);
-    const queue = await this.connectionOf(route.queue).get();
     const data: unknown = JSON.parse(message.payload);
+    await this.add(this.connectionOf(route.queue, this.prefix), { name: route.name, data, options: { ...route.options, jobId: message.id } });
+  }
+
+  brokerOfCaptured(route: CapturedRoute): string | null {
+    return route.transport === 'bullmq' ? 'bullmq' : null;
+  }
+
+  async publishCaptured(_route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
+    const { destination, prefix = this.prefix, name = '' } = message.delivery;
+    await this.add(this.connectionOf(destination, prefix), { name, data: valueOf(message), options: jobOptionsOf(message.delivery) });
+  }
+
+  private async add(connection: Connection<Queue>, { name, data, options }: Job): Promise<void> {
+    const queue = await connection.get();
     try {
-      await queue.add(route.name, data, { ...route.options, jobId: message.id });
+      await queue.add(name, data, options);
     } catch (error) {
       if (/^[A-Z]+ /.test(reasonOf(error))) throw toRedisFault(error);
       // BullMQ refuses options before it asks the server; when that still answers, the job is at fault.
@@ -42,18 +63,19 @@ export class BullmqPublisher implements Publisher {
     await Promise.all([...this.queues.values()].map((connection) => connection.close()));
   }
 
-  private connectionOf(name: string): Connection<Queue> {
-    const known = this.queues.get(name);
+  private connectionOf(name: string, prefix: string): Connection<Queue> {
+    const key = `${prefix}:${name}`;
+    const known = this.queues.get(key);
     if (known !== undefined) return known;
-    const connection = new Connection<Queue>({ make: () => this.make(name), connect: (queue) => queue.waitUntilReady(), end: (queue) => queue.close() });
-    this.queues.set(name, connection);
+    const connection = new Connection<Queue>({ make: () => this.make(name, prefix), connect: (queue) => queue.waitUntilReady(), end: (queue) => queue.close() });
+    this.queues.set(key, connection);
     return connection;
   }
 
   /** The relay waits and tries again by itself: a command without a connection is to fail at once. */
-  private make(name: string): Queue {
+  private make(name: string, prefix: string): Queue {
     const connection = { url: this.url, enableOfflineQueue: false, maxRetriesPerRequest: 0, retryStrategy: () => null };
-    const queue = new Queue(name, { connection, prefix: this.prefix });
+    const queue = new Queue(name, { connection, prefix });
     queue.on('error', () => undefined); // each job says by itself what became of it
     return queue;
   }

@@ -1,8 +1,9 @@
 import { KafkaJS } from '@confluentinc/kafka-javascript';
+import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../routes.js';
 import { Connection } from './connection.js';
-import { toKafkaMessage } from './kafka-message.js';
-import { BrokerFault, reasonOf, type OutboxMessage, type Publisher } from './publisher.js';
+import { toCapturedKafkaMessage, toKafkaMessage, type KafkaMessage } from './kafka-message.js';
+import { BrokerFault, reasonOf, type CapturedOutboxMessage, type OutboxMessage, type Publisher } from './publisher.js';
 
 const codes = KafkaJS.ErrorCodes;
 
@@ -29,10 +30,21 @@ export class ConfluentPublisher implements Publisher {
 
   async publish(route: Route, message: OutboxMessage): Promise<void> {
     if (route.transport !== 'kafka') throw new Error(`'${message.type}' does not go to Kafka`);
-    const sending = { topic: route.topic, messages: [toKafkaMessage(route, message)] };
+    await this.send(route.topic, toKafkaMessage(route, message));
+  }
+
+  brokerOfCaptured(route: CapturedRoute): string | null {
+    return route.transport === 'kafka' ? 'kafka' : null;
+  }
+
+  async publishCaptured(_route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
+    await this.send(message.delivery.destination, toCapturedKafkaMessage(message));
+  }
+
+  private async send(topic: string, message: KafkaMessage): Promise<void> {
     const producer = await this.connection.get();
     try {
-      await producer.send(sending);
+      await producer.send({ topic, messages: [message] });
     } catch (error) {
       const reason = reasonOf(error);
       throw messageFaults.includes((error as { code?: unknown }).code) ? new Error(`Kafka refused it: ${reason}`) : new BrokerFault(reason);

@@ -1,10 +1,12 @@
 import { EventBridgeClient, PutEventsCommand, type EventBridgeClientConfig, type PutEventsRequestEntry } from '@aws-sdk/client-eventbridge';
+import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../routes.js';
 import { batchLimits, inTime, toAnswer, toAwsFault, toUnconfirmedFault } from './aws-answers.js';
+import { bytesOf, optionsOf } from './captured.js';
 import { EventBuses } from './eventbridge-buses.js';
 import { Gathering, type Answer, type Outgoing } from './gathering.js';
 import { jsonLog, type Log } from './log.js';
-import type { OutboxMessage, Publisher } from './publisher.js';
+import type { CapturedOutboxMessage, OutboxMessage, Publisher } from './publisher.js';
 
 interface Sending extends Outgoing {
   readonly entry: PutEventsRequestEntry;
@@ -31,6 +33,17 @@ export class EventBridgePublisher implements Publisher {
     const { source, detailType, bus = 'default', resources = [] } = route;
     const entry = { Source: source, DetailType: detailType, Detail: message.payload, EventBusName: bus, Resources: [...resources] };
     await this.gathering.add({ destination: bus, bytes: Buffer.byteLength(message.payload) + 1_000, entry });
+  }
+
+  brokerOfCaptured(route: CapturedRoute): string | null {
+    return route.transport === 'eventbridge' ? 'eventbridge' : null;
+  }
+
+  async publishCaptured(_route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
+    const { destination, name = '' } = message.delivery;
+    const detail = bytesOf(message);
+    const entry = { ...optionsOf(message.delivery), DetailType: name, Detail: detail.toString(), EventBusName: destination };
+    await this.gathering.add({ destination, bytes: detail.length + 1_000, entry });
   }
 
   /** Each request finds a connection that works by itself. */

@@ -1,12 +1,13 @@
 import type { Redis, RedisOptions } from 'ioredis';
+import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../routes.js';
 import type { Connection } from './connection.js';
 import { ioredisConnection } from './ioredis-connection.js';
-import type { OutboxMessage, Publisher } from './publisher.js';
+import type { CapturedOutboxMessage, OutboxMessage, Publisher } from './publisher.js';
 import { toRedisFault } from './redis-fault.js';
-import { appendCommand } from './redis-stream.js';
+import { appendCommand, capturedCommand, isRedisRoute, type RedisArgument } from './redis-stream.js';
 
-/** Appends to Redis Streams with ioredis. Redis confirms what it has in memory; `appendfsync` says when that is on its disk. */
+/** Appends to Redis Streams, and publishes captured messages to channels, with ioredis. Redis confirms what it has in memory; `appendfsync` says when that is on its disk. */
 export class IoredisPublisher implements Publisher {
   private readonly connection: Connection<Redis>;
 
@@ -20,10 +21,21 @@ export class IoredisPublisher implements Publisher {
 
   async publish(route: Route, message: OutboxMessage): Promise<void> {
     if (route.transport !== 'redis-stream') throw new Error(`'${message.type}' does not go to a stream of Redis`);
+    await this.send(appendCommand(route, message));
+  }
+
+  brokerOfCaptured(route: CapturedRoute): string | null {
+    return isRedisRoute(route) ? 'redis' : null;
+  }
+
+  async publishCaptured(route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
+    await this.send(capturedCommand(route, message));
+  }
+
+  private async send([command = '', ...values]: readonly RedisArgument[]): Promise<void> {
     const redis = await this.connection.get();
-    const [command = '', ...values] = appendCommand(route, message);
     try {
-      await redis.call(command, ...values);
+      await redis.call(command.toString(), ...values);
     } catch (error) {
       throw toRedisFault(error);
     }

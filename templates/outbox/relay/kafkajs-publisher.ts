@@ -1,10 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Kafka, logLevel, Partitioners, type KafkaConfig, type PartitionerArgs, type Producer, type ProducerConfig, type RecordMetadata } from 'kafkajs';
+import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../routes.js';
 import { Connection } from './connection.js';
 import { Gathering, type Answer, type Outgoing } from './gathering.js';
-import { toKafkaMessage, type KafkaMessage } from './kafka-message.js';
-import { BrokerFault, reasonOf, type OutboxMessage, type Publisher } from './publisher.js';
+import { toCapturedKafkaMessage, toKafkaMessage, type KafkaMessage } from './kafka-message.js';
+import { BrokerFault, reasonOf, type CapturedOutboxMessage, type OutboxMessage, type Publisher } from './publisher.js';
 
 interface Sending extends Outgoing {
   readonly message: KafkaMessage;
@@ -50,6 +51,14 @@ export class KafkajsPublisher implements Publisher {
   async publish(route: Route, message: OutboxMessage): Promise<void> {
     if (route.transport !== 'kafka') throw new Error(`'${message.type}' does not go to Kafka`);
     await this.gathering.add({ destination: route.topic, bytes: Buffer.byteLength(message.payload), message: toKafkaMessage(route, message) });
+  }
+
+  brokerOfCaptured(route: CapturedRoute): string | null {
+    return route.transport === 'kafka' ? 'kafka' : null;
+  }
+
+  async publishCaptured(_route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
+    await this.gathering.add({ destination: message.delivery.destination, bytes: Buffer.byteLength(message.payload), message: toCapturedKafkaMessage(message) });
   }
 
   reset(): Promise<void> {

@@ -1,9 +1,11 @@
 import { jetstream, JetStreamApiError, type JetStreamClient, type PubAck } from '@nats-io/jetstream';
 import { connect, errors, headers, type ConnectionOptions, type NatsConnection } from '@nats-io/transport-node';
+import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../routes.js';
 import { Connection } from './connection.js';
 import { assertStored, toServerFault } from './nats-answers.js';
-import { reasonOf, type OutboxMessage, type Publisher } from './publisher.js';
+import { PublishDenied, publishToCore, toNatsMessage } from './nats-captured.js';
+import { reasonOf, type CapturedOutboxMessage, type OutboxMessage, type Publisher } from './publisher.js';
 
 /** What the client says when payload, subject or permission is wrong. */
 const messageFaults = [errors.InvalidArgumentError, errors.InvalidSubjectError, errors.PermissionViolationError];
@@ -34,6 +36,24 @@ export class NatsIoPublisher implements Publisher {
       throw toFault(error, route.subject);
     }
     assertStored(reply, route.subject);
+  }
+
+  brokerOfCaptured(route: CapturedRoute): string | null {
+    return route.transport === 'nats' ? 'nats' : null;
+  }
+
+  async publishCaptured(_route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
+    const sending = toNatsMessage(message, headers);
+    const { subject, data, options, isJetStream } = sending;
+    const connection = await this.connection.get();
+    let reply: PubAck;
+    try {
+      if (!isJetStream) return await publishToCore(connection, sending);
+      reply = await jetstream(connection).publish(subject, data, options);
+    } catch (error) {
+      throw error instanceof PublishDenied ? error : toFault(error, subject);
+    }
+    assertStored(reply, subject);
   }
 
   reset(): Promise<void> {

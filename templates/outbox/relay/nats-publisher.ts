@@ -1,8 +1,10 @@
 import { connect, headers, type ConnectionOptions, type JetStreamClient, type NatsConnection, type PubAck } from 'nats';
+import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../routes.js';
 import { Connection } from './connection.js';
 import { assertStored, toServerFault } from './nats-answers.js';
-import { reasonOf, type OutboxMessage, type Publisher } from './publisher.js';
+import { PublishDenied, publishToCore, toNatsMessage } from './nats-captured.js';
+import { reasonOf, type CapturedOutboxMessage, type OutboxMessage, type Publisher } from './publisher.js';
 
 /** Publishes to streams of NATS JetStream. Within its duplicate window, a stream takes each event once. */
 export class NatsPublisher implements Publisher {
@@ -30,6 +32,24 @@ export class NatsPublisher implements Publisher {
       throw toFault(error, route.subject);
     }
     assertStored(reply, route.subject);
+  }
+
+  brokerOfCaptured(route: CapturedRoute): string | null {
+    return route.transport === 'nats' ? 'nats' : null;
+  }
+
+  async publishCaptured(_route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
+    const sending = toNatsMessage(message, headers);
+    const { subject, data, options, isJetStream } = sending;
+    const connection = await this.connection.get();
+    let reply: PubAck;
+    try {
+      if (!isJetStream) return await publishToCore(connection, sending);
+      reply = await connection.jetstream().publish(subject, data, options);
+    } catch (error) {
+      throw error instanceof PublishDenied ? error : toFault(error, subject);
+    }
+    assertStored(reply, subject);
   }
 
   reset(): Promise<void> {

@@ -44,15 +44,16 @@ function prepareChannel(wrapper: object): Promise<void> {
     const given = args[optionsAt] as HasHeaders | undefined;
     const options = { messageId: id, ...given, persistent: true, mandatory: isMandatory, headers: { ...given?.headers, ...headers } };
     const attempt: { returned?: ReturnedMessage } = {};
-    const attempts = inFlight.get(id) ?? new Set();
-    inFlight.set(id, attempts.add(attempt));
+    const eventId = String(headers['eventId']);
+    const attempts = inFlight.get(eventId) ?? new Set();
+    inFlight.set(eventId, attempts.add(attempt));
     try {
       await call(...args.slice(0, optionsAt), options);
     } catch (error) {
       throw /nacked/.test(reasonOf(error)) ? new DestinationFull('RabbitMQ did not accept the message: a queue is full or unavailable') : error;
     } finally {
       attempts.delete(attempt);
-      if (attempts.size === 0) inFlight.delete(id);
+      if (attempts.size === 0) inFlight.delete(eventId);
     }
     if (attempt.returned !== undefined) throw unroutable(attempt.returned);
   };

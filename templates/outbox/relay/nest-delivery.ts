@@ -3,7 +3,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 /** One message on its way through a Nest client. */
 export interface Delivery {
   readonly id: string;
-  readonly headers: Readonly<Record<string, string>>;
+  readonly headers: Readonly<Record<string, unknown>>;
   /** Whether RabbitMQ has to route the message to a queue. */
   readonly isMandatory: boolean;
 }

@@ -1,12 +1,19 @@
-import { ClientKafka, ClientMqtt, ClientNats, ClientProxy, MqttRecordBuilder } from '@nestjs/microservices';
+import { ClientKafka, ClientMqtt, ClientNats, ClientProxy, MqttRecord, MqttRecordBuilder } from '@nestjs/microservices';
 import { lastValueFrom } from 'rxjs';
+import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../routes.js';
 import { jsonLog } from './log.js';
+import { toCapturedEmit, type CapturedEmit } from './nest-captured.js';
 import { enableConfirms } from './nest-confirms.js';
 import { deliver, MessageRejected } from './nest-delivery.js';
-import { BrokerFault, DestinationFull, reasonOf, within, type OutboxMessage, type Publisher } from './publisher.js';
+import { BrokerFault, DestinationFull, reasonOf, within, type CapturedOutboxMessage, type OutboxMessage, type Publisher } from './publisher.js';
 
 type NestRoute = Extract<Route, { transport: 'nest' }>;
+
+interface Sending extends CapturedEmit {
+  readonly broker: string;
+  readonly isMandatory: boolean;
+}
 
 const connectTimeoutMs = 5_000;
 
@@ -29,21 +36,39 @@ export class NestPublisher implements Publisher {
   constructor(private readonly find: (token: NestRoute['client']) => unknown) {}
 
   brokerOf(route: Route): string | null {
-    if (route.transport !== 'nest') return null;
-    const name = brokerName(route);
-    const client = this.clients.get(name) ?? this.find(route.client);
-    if (!isClient(client)) throw new Error(`the provider '${String(route.client)}' is not a ClientProxy.`);
-    this.clients.set(name, client);
-    return name;
+    return route.transport === 'nest' ? this.register(route.client) : null;
   }
 
   async publish(route: Route, message: OutboxMessage): Promise<void> {
     if (route.transport !== 'nest') throw new Error(`'${message.type}' does not go through a Nest client`);
-    const client: ClientProxy | undefined = this.clients.get(brokerName(route));
+    const data: unknown = route.body === 'text' ? message.payload : JSON.parse(message.payload);
+    await this.send({ broker: brokerName(route.client), pattern: route.pattern, data, eventId: message.id, isMandatory: route.options?.mandatory ?? true }, message);
+  }
+
+  brokerOfCaptured(route: CapturedRoute): string | null {
+    if (route.transport !== 'nest') return null;
+    if (route.client === undefined) throw new Error("the route has no 'client': set it to the injection token of the ClientProxy.");
+    return this.register(route.client);
+  }
+
+  async publishCaptured(route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
+    await this.send({ ...(await toCapturedEmit(message)), broker: brokerName(route.client ?? ''), isMandatory: route.options?.mandatory ?? true }, message);
+  }
+
+  private register(token: NestRoute['client']): string {
+    const name = brokerName(token);
+    const client = this.clients.get(name) ?? this.find(token);
+    if (!isClient(client)) throw new Error(`the provider '${String(token)}' is not a ClientProxy.`);
+    this.clients.set(name, client);
+    return name;
+  }
+
+  private async send(sending: Sending, message: OutboxMessage): Promise<void> {
+    const client: ClientProxy | undefined = this.clients.get(sending.broker);
     if (client === undefined) throw new Error(`no client for '${message.type}'`);
     await this.connect(client);
     try {
-      await this.emit(client, route, message);
+      await this.emit(client, sending, message.id);
     } catch (error) {
       if (error instanceof MessageRejected || error instanceof DestinationFull) throw error;
       if (isConnectionError(error)) throw new BrokerFault(reasonOf(error));
@@ -63,15 +88,15 @@ export class NestPublisher implements Publisher {
     return Promise.resolve();
   }
 
-  private async emit(client: ClientProxy, route: NestRoute, message: OutboxMessage): Promise<void> {
-    const emit = (): Promise<unknown> => lastValueFrom(client.emit<unknown, unknown>(route.pattern, toData(client, route, message)), { defaultValue: undefined });
+  private async emit(client: ClientProxy, { broker, pattern, data, eventId, isMandatory }: Sending, id: string): Promise<void> {
+    const emit = (): Promise<unknown> => lastValueFrom(client.emit<unknown, unknown>(pattern, toData(client, data, id)), { defaultValue: undefined });
     if (await enableConfirms(client)) {
-      await deliver({ id: message.id, headers: { eventId: message.id }, isMandatory: route.options?.mandatory ?? true }, emit);
+      await deliver({ id, headers: { eventId }, isMandatory }, emit);
       return;
     }
     if (!this.warned.has(client)) {
       this.warned.add(client);
-      jsonLog('warn', 'unconfirmed-transport', { broker: brokerName(route), meaning: 'rows are marked sent without proof that a broker has stored the message' });
+      jsonLog('warn', 'unconfirmed-transport', { broker, meaning: 'rows are marked sent without proof that a broker has stored the message' });
     }
     await emit();
     if (client instanceof ClientNats) await flush(client);
@@ -90,16 +115,15 @@ function isClient(value: unknown): value is ClientProxy {
   return value instanceof ClientProxy;
 }
 
-function brokerName(route: NestRoute): string {
-  return `nest:${typeof route.client === 'function' ? route.client.name : String(route.client)}`;
+function brokerName(token: NestRoute['client']): string {
+  return `nest:${typeof token === 'function' ? token.name : String(token)}`;
 }
 
 /** The body that the legacy publish sent. For MQTT it is wrapped in a record that carries the id. */
-function toData(client: ClientProxy, route: NestRoute, message: OutboxMessage): unknown {
-  const body: unknown = route.body === 'text' ? message.payload : JSON.parse(message.payload);
+function toData(client: ClientProxy, body: unknown, id: string): unknown {
   const serializer = client['serializer'].constructor.name; // one of the project's own may not know Nest's records
-  if (client instanceof ClientMqtt && serializer === 'MqttRecordSerializer') {
-    const properties = { userProperties: { eventId: message.id } };
+  if (client instanceof ClientMqtt && serializer === 'MqttRecordSerializer' && !(body instanceof MqttRecord)) {
+    const properties = { userProperties: { eventId: id } };
     return new MqttRecordBuilder(body).setProperties(properties).build();
   }
   return body;

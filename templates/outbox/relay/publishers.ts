@@ -1,4 +1,5 @@
 import { AmqpPublisher } from './amqp-publisher.js';
+import { BullPublisher } from './bull-publisher.js';
 import { BullmqPublisher } from './bullmq-publisher.js';
 import { ConfluentPublisher } from './confluent-publisher.js';
 import { EventBridgePublisher } from './eventbridge-publisher.js';
@@ -28,6 +29,7 @@ export const createPublishers: (find: FindProvider) => Publisher[] = (find) => [
   new IoredisPublisher(setting('REDIS_URL', 'redis://host:6379')),
   new RedisPublisher(setting('REDIS_URL', 'redis://host:6379')),
   new BullmqPublisher(setting('REDIS_URL', 'redis://host:6379')),
+  new BullPublisher(setting('REDIS_URL', 'redis://host:6379')),
   new HttpPublisher(),
   new NatsPublisher({ servers: setting('NATS_URL', 'host:4222,host:4222').split(',') }),
   new NatsIoPublisher({ servers: setting('NATS_URL', 'host:4222,host:4222').split(',') }),

@@ -1,9 +1,11 @@
 import { PubSub, v1, type ClientConfig } from '@google-cloud/pubsub';
+import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../routes.js';
+import { bytesOf, headersOf } from './captured.js';
 import { Connection } from './connection.js';
 import { Gathering, type Answer, type Outgoing } from './gathering.js';
 import { keyOf } from './message-key.js';
-import { BrokerFault, reasonOf, type OutboxMessage, type Publisher } from './publisher.js';
+import { BrokerFault, reasonOf, type CapturedOutboxMessage, type OutboxMessage, type Publisher } from './publisher.js';
 
 interface Sending extends Outgoing {
   readonly topic: string;
@@ -35,6 +37,17 @@ export class PubsubPublisher implements Publisher {
     const orderingKey = route.isOrdered === true ? (keyOf(route.key, message) ?? '') : '';
     const destination = `${route.topic} ${orderingKey}`; // all messages of a request must have the same ordering key
     await this.gathering.add({ destination, topic: route.topic, bytes: data.length + 1_000, data, orderingKey, attributes: { ...route.attributes, eventId: message.id } });
+  }
+
+  brokerOfCaptured(route: CapturedRoute): string | null {
+    return route.transport === 'pubsub' ? 'pubsub' : null;
+  }
+
+  async publishCaptured(_route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
+    const { destination: topic, key: orderingKey = '' } = message.delivery;
+    const data = bytesOf(message);
+    const attributes = headersOf(message.delivery) as Record<string, string>;
+    await this.gathering.add({ destination: `${topic} ${orderingKey}`, topic, bytes: data.length + 1_000, data, orderingKey, attributes });
   }
 
   reset(): Promise<void> {

@@ -1,11 +1,12 @@
+import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../routes.js';
 import type { Connection } from './connection.js';
-import type { OutboxMessage, Publisher } from './publisher.js';
+import type { CapturedOutboxMessage, OutboxMessage, Publisher } from './publisher.js';
 import { redisConnection, type RedisClient } from './redis-connection.js';
 import { toRedisFault } from './redis-fault.js';
-import { appendCommand } from './redis-stream.js';
+import { appendCommand, capturedCommand, isRedisRoute, type RedisArgument } from './redis-stream.js';
 
-/** Appends to Redis Streams with node-redis. Redis confirms what it has in memory; `appendfsync` says when that is on its disk. */
+/** Appends to Redis Streams, and publishes captured messages to channels, with node-redis. Redis confirms what it has in memory; `appendfsync` says when that is on its disk. */
 export class RedisPublisher implements Publisher {
   private readonly connection: Connection<RedisClient>;
 
@@ -19,9 +20,21 @@ export class RedisPublisher implements Publisher {
 
   async publish(route: Route, message: OutboxMessage): Promise<void> {
     if (route.transport !== 'redis-stream') throw new Error(`'${message.type}' does not go to a stream of Redis`);
+    await this.send(appendCommand(route, message));
+  }
+
+  brokerOfCaptured(route: CapturedRoute): string | null {
+    return isRedisRoute(route) ? 'redis' : null;
+  }
+
+  async publishCaptured(route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
+    await this.send(capturedCommand(route, message));
+  }
+
+  private async send(command: RedisArgument[]): Promise<void> {
     const client = await this.connection.get();
     try {
-      await client.sendCommand(appendCommand(route, message));
+      await client.sendCommand(command);
     } catch (error) {
       throw toRedisFault(error);
     }

@@ -1,9 +1,11 @@
 import { ServiceBusClient, type ServiceBusMessage, type ServiceBusSender } from '@azure/service-bus';
+import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../routes.js';
+import { bytesOf, headersOf, optionsOf } from './captured.js';
 import { Connection } from './connection.js';
 import { Gathering, type Answer, type Outgoing } from './gathering.js';
 import { keyOf } from './message-key.js';
-import { BrokerFault, reasonOf, requestTimeoutMs, within, type OutboxMessage, type Publisher } from './publisher.js';
+import { BrokerFault, reasonOf, requestTimeoutMs, within, type CapturedOutboxMessage, type OutboxMessage, type Publisher } from './publisher.js';
 
 interface Sending extends Outgoing {
   readonly entity: string;
@@ -26,6 +28,7 @@ const refusal = /^(?:InvalidOperation|InvalidField|Argument|ArgumentOutOfRange|P
 /** Sends to queues and topics of Azure Service Bus, many messages by one request. Where duplicate detection is on, each event arrives once. */
 export class ServiceBusPublisher implements Publisher {
   private readonly entities = new Map<string, Connection<Opened>>();
+  private readonly entitiesOfBroker = new Map<string, Set<string>>();
   private readonly gathering = new Gathering<Sending>({ limits, isOrdered: ({ message }) => message.sessionId !== undefined, send: (items) => this.send(items) });
 
   constructor(private readonly connectionString: string) {}
@@ -51,8 +54,24 @@ export class ServiceBusPublisher implements Publisher {
     });
   }
 
+  /** The entities of a route wait together. */
+  brokerOfCaptured(route: CapturedRoute): string | null {
+    return route.transport === 'service-bus' ? brokerName(route) : null;
+  }
+
+  async publishCaptured(route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
+    const { destination: entity, key = '' } = message.delivery;
+    const broker = brokerName(route);
+    this.entitiesOfBroker.set(broker, (this.entitiesOfBroker.get(broker) ?? new Set<string>()).add(entity));
+    const body = bytesOf(message);
+    const applicationProperties = headersOf(message.delivery) as Record<string, string>;
+    // A batch has one session or partition key.
+    await this.gathering.add({ entity, destination: `${entity} ${key}`, bytes: body.length + 1_000, message: { ...optionsOf(message.delivery), body, applicationProperties } });
+  }
+
   async reset(broker: string): Promise<void> {
-    await this.entities.get(broker.replace('service-bus:', ''))?.drop();
+    const entities = [broker.replace('service-bus:', ''), ...(this.entitiesOfBroker.get(broker) ?? [])];
+    for (const entity of entities) await this.entities.get(entity)?.drop();
   }
 
   async close(): Promise<void> {
@@ -84,4 +103,8 @@ export class ServiceBusPublisher implements Publisher {
     const client = new ServiceBusClient(this.connectionString, { retryOptions: { maxRetries: 0, timeoutInMs: timeoutMs } });
     return { client, sender: client.createSender(entity) };
   }
+}
+
+function brokerName({ destinations }: CapturedRoute): string {
+  return `service-bus:${destinations.join(',')}`;
 }

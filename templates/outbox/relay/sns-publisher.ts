@@ -1,9 +1,11 @@
-import { PublishBatchCommand, SNSClient, type PublishBatchRequestEntry, type SNSClientConfig } from '@aws-sdk/client-sns';
+import { PublishBatchCommand, PublishCommand, SNSClient, type PublishBatchRequestEntry, type SNSClientConfig } from '@aws-sdk/client-sns';
+import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../routes.js';
-import { batchLimits, inTime, toAwsFault, toBatchAnswer } from './aws-answers.js';
-import { isFifo, toAwsEntry } from './aws-entry.js';
+import { batchLimits, inTime, toAwsFault, toBatchAnswer, toUnconfirmedFault } from './aws-answers.js';
+import { isFifo, toAwsEntry, toCapturedAwsEntry } from './aws-entry.js';
+import { bytesOf, optionsOf } from './captured.js';
 import { Gathering, type Answer, type Outgoing } from './gathering.js';
-import type { OutboxMessage, Publisher } from './publisher.js';
+import type { CapturedOutboxMessage, OutboxMessage, Publisher } from './publisher.js';
 
 interface Sending extends Outgoing {
   readonly entry: PublishBatchRequestEntry & { readonly Id: string };
@@ -27,6 +29,23 @@ export class SnsPublisher implements Publisher {
     if (route.transport !== 'sns') throw new Error(`'${message.type}' does not go to SNS`);
     const entry = { ...toAwsEntry(route.topicArn, route, message), Message: message.payload, ...(route.subject === undefined ? {} : { Subject: route.subject }) };
     await this.gathering.add({ destination: route.topicArn, bytes: Buffer.byteLength(message.payload) + 1_000, entry });
+  }
+
+  brokerOfCaptured(route: CapturedRoute): string | null {
+    return route.transport === 'sns' ? 'sns' : null;
+  }
+
+  async publishCaptured(_route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
+    const { destination } = message.delivery;
+    const { target } = optionsOf(message.delivery);
+    const body = bytesOf(message);
+    const entry = { ...toCapturedAwsEntry(message), Message: body.toString() };
+    if (target !== 'TargetArn' && target !== 'PhoneNumber') return this.gathering.add({ destination, bytes: body.length + 1_000, entry });
+    // A batch can go only to a topic.
+    const answer = await this.client.send(new PublishCommand({ ...entry, TopicArn: undefined, [target]: destination } as typeof entry), inTime()).catch((error: unknown) => {
+      throw toAwsFault(error);
+    });
+    if (answer.MessageId === undefined) throw toUnconfirmedFault();
   }
 
   /** Each request finds a connection that works by itself. */

@@ -1,13 +1,18 @@
 import { SendMessageBatchCommand, SQSClient, type SendMessageBatchRequestEntry, type SQSClientConfig } from '@aws-sdk/client-sqs';
+import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../routes.js';
 import { batchLimits, inTime, toAwsFault, toBatchAnswer } from './aws-answers.js';
-import { isFifo, toAwsEntry } from './aws-entry.js';
+import { isFifo, toAwsEntry, toCapturedAwsEntry } from './aws-entry.js';
+import { bytesOf, delayOf } from './captured.js';
 import { Gathering, type Answer, type Outgoing } from './gathering.js';
-import type { OutboxMessage, Publisher } from './publisher.js';
+import type { CapturedOutboxMessage, OutboxMessage, Publisher } from './publisher.js';
 
 interface Sending extends Outgoing {
   readonly entry: SendMessageBatchRequestEntry & { readonly Id: string };
 }
+
+/** The limit of SQS. What is left of a delay can exceed it if the service's clock is ahead of the relay's. */
+const maxDelaySeconds = 900;
 
 /** Sends to queues of Amazon SQS, up to ten messages by one request. A FIFO queue takes each event once within five minutes. */
 export class SqsPublisher implements Publisher {
@@ -27,6 +32,17 @@ export class SqsPublisher implements Publisher {
     if (route.transport !== 'sqs') throw new Error(`'${message.type}' does not go to SQS`);
     const entry = { ...toAwsEntry(route.queueUrl, route, message), MessageBody: message.payload, ...(route.delaySeconds === undefined ? {} : { DelaySeconds: route.delaySeconds }) };
     await this.gathering.add({ destination: route.queueUrl, bytes: Buffer.byteLength(message.payload) + 1_000, entry });
+  }
+
+  brokerOfCaptured(route: CapturedRoute): string | null {
+    return route.transport === 'sqs' ? 'sqs' : null;
+  }
+
+  async publishCaptured(_route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
+    const body = bytesOf(message);
+    const delay = delayOf(message.delivery);
+    const entry = { ...toCapturedAwsEntry(message), MessageBody: body.toString(), ...(delay === null ? {} : { DelaySeconds: Math.min(Math.ceil(delay / 1_000), maxDelaySeconds) }) };
+    await this.gathering.add({ destination: message.delivery.destination, bytes: body.length + 1_000, entry });
   }
 
   /** Each request finds a connection that works by itself. */

@@ -1,0 +1,54 @@
+import { once } from 'node:events';
+import { describe, it, onTestFinished } from 'vitest';
+import { kafkaBus } from '../../templates/outbox/buses/kafkajs.js';
+import { rdkafkaBus } from '../../templates/outbox/buses/node-rdkafka.js';
+import { subscribeTo, variedMessages } from '../services/captured-kafka.js';
+import { buffers, sendThreeWays } from '../services/captured-kit.js';
+import { service } from '../services/service.js';
+
+const kafka = await service('kafka');
+const confluent = await service('kafka-javascript');
+const topic = 'captured-confluent';
+
+describe.skipIf(!kafka.available || !confluent.available)("captured messages of Confluent's client", () => {
+  const subscriber = subscribeTo(kafka.url, topic);
+  const kafkaJS = { brokers: [kafka.url] };
+  const now = Date.now();
+
+  // Imported late: the package loads only after the service has built its native part.
+  async function load() {
+    const { ConfluentPublisher } = await import('../../templates/outbox/relay/confluent-publisher.js');
+    const publisher = new ConfluentPublisher({ kafkaJS });
+    onTestFinished(() => publisher.close());
+    return { library: (await import('@confluentinc/kafka-javascript')).default, common: { ...subscriber, publisher } };
+  }
+
+  it('sends through the KafkaJS API', async () => {
+    const { library, common } = await load();
+    const client = new library.KafkaJS.Kafka({ kafkaJS: { ...kafkaJS, logLevel: 0 } }).producer();
+    await client.connect();
+    onTestFinished(() => client.disconnect());
+    const trial = { ...common, bus: kafkaBus, client };
+    await sendThreeWays({ ...trial, method: 'send', args: () => [{ topic, messages: variedMessages() }] });
+    await sendThreeWays({ ...trial, method: 'sendBatch', args: () => [{ topicMessages: [{ topic, messages: variedMessages() }] }] });
+  });
+
+  it("produces through node-rdkafka's API", async () => {
+    const { library, common } = await load();
+    const client = new library.Producer({ 'bootstrap.servers': kafka.url });
+    await once(client.connect(), 'ready');
+    onTestFinished(() => void client.disconnect());
+    const headers = () => [{ twice: 'a' }, { twice: Buffer.from([255]) }];
+    for (const [, body, hasId] of [...buffers, ['a tombstone', () => null, false] as const])
+      await sendThreeWays({ ...common, bus: rdkafkaBus, client, method: 'produce', args: () => [topic, 1, body(), Buffer.from([0, 255]), now, undefined, headers()] }, hasId);
+  });
+
+  it('produces through a HighLevelProducer with a serializer', async () => {
+    const { library, common } = await load();
+    const client = new library.HighLevelProducer({ 'bootstrap.servers': kafka.url });
+    client.setValueSerializer((value) => Buffer.from(JSON.stringify(value)));
+    await once(client.connect(), 'ready');
+    onTestFinished(() => void client.disconnect());
+    await sendThreeWays({ ...common, bus: rdkafkaBus, client, method: 'produce', args: () => [topic, 0, { id: 7 }, '7', now, () => undefined] }, true);
+  });
+});

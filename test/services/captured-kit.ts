@@ -1,0 +1,207 @@
+import pg from 'pg';
+import { afterAll, expect } from 'vitest';
+import { capture, type Bus } from '../../templates/outbox/capture.js';
+import type { CapturedRoute, Delivery } from '../../templates/outbox/delivery.js';
+import { BrokerFault, type CapturedOutboxMessage, type Publisher } from '../../templates/outbox/relay/publisher.js';
+import { openFrame, withOutbox } from '../../templates/outbox/scope.js';
+import type { OutboxRow } from '../../templates/outbox/types.js';
+import { eventually } from './relay-kit.js';
+import { freshDatabase } from './service.js';
+
+const database = await freshDatabase();
+const pool = new pg.Pool({ connectionString: database.url, max: 1 });
+afterAll(() => pool.end());
+
+/** What a subscriber sees of one message. */
+export interface Arrival {
+  readonly body: Buffer | null;
+  readonly [field: string]: unknown;
+}
+
+export interface Call {
+  readonly bus: Bus;
+  readonly client: object;
+  readonly method: string;
+  /** Makes the arguments afresh. */
+  args(): unknown[];
+  readonly route?: Partial<CapturedRoute>;
+}
+
+export interface Trial extends Call {
+  readonly publisher: Publisher;
+  /** Waits for this many messages, and leaves the destination empty. */
+  receive(count: number): Promise<readonly Arrival[]>;
+  /** Where a message has its id, besides the body. */
+  idOf?(arrival: Arrival): unknown;
+  /** Fields in which the copies may differ; the test checks them itself. */
+  readonly except?: readonly string[];
+}
+
+export interface Copies {
+  readonly rows: readonly CapturedOutboxMessage[];
+  readonly plain: readonly Arrival[];
+  readonly deferred: readonly Arrival[];
+  readonly relayed: readonly Arrival[];
+}
+
+class Money {
+  readonly #cents: number;
+  constructor(cents: number) {
+    this.#cents = cents;
+  }
+  toJSON(): object {
+    return { cents: this.#cents };
+  }
+}
+
+class Order {
+  id = 7;
+  placedAt = new Date(0);
+  total = new Money(1_250);
+  lines = [{ sku: 'ü😀' }];
+}
+
+/** Bodies for a client that takes text, and whether each gets the id. */
+export const texts: readonly (readonly [string, string, boolean])[] = [
+  ['a JSON object', '{ "zebra": 1,\n "a": {"b": [1.5, "ü😀"]} }\n', true],
+  ['JSON that a database would change', '{"a":"\\u0000\\ud800","a":12345678901234567890.10}', true],
+  ['an object with its own eventId', '{"eventId":42}', false],
+  ['plain text', 'order 7 "placed"', false],
+];
+
+/** Bodies for a client that takes a Buffer. */
+export const buffers: readonly (readonly [string, () => Buffer, boolean])[] = [
+  ...texts.map(([name, text, hasId]) => [name, () => Buffer.from(text), hasId] as const),
+  ['bytes', () => Buffer.from([0, 255, 254, 123]), false],
+];
+
+/** Bodies for a client that serializes them. */
+export const values: readonly (readonly [string, () => unknown, boolean])[] = [
+  ['an entity', () => new Order(), true],
+  ['an instance with toJSON', () => new Money(5), true],
+  ['an object with NUL', () => ({ note: 'a\0\ud800' }), true],
+  ['an array', () => [new Order(), 2], false],
+  ['a string', () => 'order 7', false],
+  ['JSON text', () => '{"id":7}', true],
+  ['a Buffer', () => Buffer.from([0, 255]), false],
+];
+
+export function routeOf({ bus, route }: Pick<Call, 'bus' | 'route'>): CapturedRoute {
+  return { type: 'order.placed', transport: bus.transport, destinations: ['*'], ...route };
+}
+
+/** Makes the call in a scope, and then overwrites its arguments. Returns the rows as they come back from jsonb columns. */
+export async function captureRows(call: Call, isSent = true): Promise<CapturedOutboxMessage[]> {
+  const rows = await withOutbox({ stage: 'dual-publish', events: [routeOf(call)] }, async () => {
+    const args = call.args();
+    await invoke(call, capture(call.bus, call.client), args);
+    expect(JSON.stringify(args, bigintsAsText)).toBe(JSON.stringify(call.args(), bigintsAsText));
+    overwrite(args);
+    const { deferred } = openFrame()?.scope ?? expect.unreachable();
+    return (isSent ? deferred : deferred.splice(0)).flatMap((each) => each.rows);
+  });
+  return Promise.all(rows.map(throughJsonb));
+}
+
+/** Sends a row as the relay does, and tells whose fault a failure was. */
+export async function relayRow(publisher: Publisher, route: CapturedRoute, row: CapturedOutboxMessage): Promise<string> {
+  expect(publisher.brokerOfCaptured?.(route)).toEqual(expect.any(String));
+  try {
+    await publisher.publishCaptured?.(route, row);
+    return 'sent';
+  } catch (error) {
+    return `${error instanceof BrokerFault ? 'broker' : 'message'}: ${(error as Error).message}`;
+  }
+}
+
+/** Captures a call without sending it, and gives its one row to the publisher. */
+export async function relayCall(publisher: Publisher, call: Call): Promise<string> {
+  const [row] = await captureRows(call, false);
+  return relayRow(publisher, routeOf(call), row ?? expect.unreachable());
+}
+
+/** Sends one call plainly, deferred, and from its rows. The three have to arrive the same, but for the id. */
+export async function sendThreeWays(trial: Trial, isIdInBody?: boolean): Promise<Copies> {
+  const rows = await captureRows(trial);
+  expect(rows.length).toBeGreaterThan(0);
+  const deferred = await trial.receive(rows.length);
+  for (const row of rows) expect(await relayRow(trial.publisher, routeOf(trial), row)).toBe('sent');
+  const relayed = await trial.receive(rows.length);
+  await invoke(trial, trial.client, trial.args());
+  const plain = await trial.receive(rows.length);
+  expect([plain.length, deferred.length, relayed.length]).toEqual([rows.length, rows.length, rows.length]);
+
+  const comparable = (arrival: Arrival): object =>
+    Object.fromEntries(Object.entries(arrival).filter(([name]) => name !== 'body' && !trial.except?.includes(name)));
+  rows.forEach(({ id, delivery }, at) => {
+    const [first, second, third] = [plain[at], deferred[at], relayed[at]] as [Arrival, Arrival, Arrival];
+    const spliced = new RegExp(`,?\\\\?"eventId\\\\?":\\\\?"${id}\\\\?"`);
+    expect(second.body?.toString('latin1').replace(spliced, '')).toBe(first.body?.toString('latin1'));
+    expect(withoutId(comparable(second), id)).toEqual(withoutId(comparable(first), id));
+    if (delivery.encoding === 'json') expect(parseDeep(third.body)).toEqual(parseDeep(second.body));
+    else expect(third.body).toEqual(second.body);
+    expect(comparable(third)).toEqual(comparable(second));
+    if (isIdInBody !== undefined) expect(second.body?.includes(id) ?? false).toBe(isIdInBody);
+    if (trial.idOf !== undefined) expect(String(trial.idOf(second))).toBe(id);
+  });
+  return { rows, plain, deferred, relayed };
+}
+
+/** A `receive` for a subscriber that appends to `seen`. */
+export function takeFrom(seen: Arrival[]): Trial['receive'] {
+  return async (count) => {
+    await eventually(
+      () => seen.length,
+      (length) => length >= count,
+    );
+    return seen.splice(0);
+  };
+}
+
+async function invoke({ bus, method }: Call, client: object, args: unknown[]): Promise<void> {
+  const result = (client as Record<string, (...given: unknown[]) => unknown>)[method]?.(...args);
+  await (bus.settle === undefined ? result : bus.settle(result));
+}
+
+async function throughJsonb(row: OutboxRow): Promise<CapturedOutboxMessage> {
+  await pool.query('CREATE TABLE IF NOT EXISTS stored (payload jsonb NOT NULL, delivery jsonb)');
+  const { rows } = await pool.query<{ payload: string; delivery: Delivery }>(
+    'INSERT INTO stored VALUES ($1, $2) RETURNING payload::text, delivery',
+    [row.payload, row.delivery],
+  );
+  return { id: row.id, type: row.type, aggregateId: row.aggregateId, ...(rows[0] ?? expect.unreachable()) };
+}
+
+function bigintsAsText(_: string, value: unknown): unknown {
+  return typeof value === 'bigint' ? String(value) : value;
+}
+
+function overwrite(value: unknown): void {
+  if (value instanceof Uint8Array) value.fill(120);
+  else if (value instanceof Date) value.setTime(1);
+  else if (value instanceof Map) value.clear();
+  else if (typeof value === 'object' && value !== null) {
+    for (const [name, field] of Object.entries(value)) {
+      if (name === 'middlewareStack' || name === 'schema') continue; // parts of an AWS command that are not the caller's
+      overwrite(field);
+      if (typeof field !== 'function') Reflect.set(value, name, 'overwritten');
+    }
+  }
+}
+
+/** Drops the fields that hold the id, and objects that are empty without them. */
+function withoutId(value: unknown, id: string): unknown {
+  if (typeof value !== 'object' || value === null || Buffer.isBuffer(value) || value instanceof Date) return value;
+  const entries = Object.entries(value)
+    .filter(([name, field]) => String(Array.isArray(field) ? field.at(-1) : (field?.toString?.() ?? '')) !== id && !(name === 'eventId' && JSON.stringify(field).includes(id)))
+    .map(([name, field]) => [name, withoutId(field, id)] as const)
+    .filter(([, field]) => field !== undefined);
+  return entries.length === 0 ? undefined : Object.fromEntries(entries);
+}
+
+/** Also parses JSON text inside JSON. */
+function parseDeep(body: Buffer | null): unknown {
+  const revive = (_: string, value: unknown): unknown =>
+    typeof value === 'string' && value.startsWith('{') ? { text: JSON.parse(value) as unknown } : value;
+  return JSON.parse(String(body), revive);
+}
