@@ -138,7 +138,9 @@ export async function sendThreeWays(trial: Trial, isIdInBody?: boolean): Promise
     const spliced = new RegExp(`,?\\\\?"eventId\\\\?":\\\\?"${id}\\\\?"`);
     expect(second.body?.toString('latin1').replace(spliced, '')).toBe(first.body?.toString('latin1'));
     expect(withoutId(comparable(second), id)).toEqual(withoutId(comparable(first), id));
-    if (delivery.encoding === 'json') expect(parseDeep(third.body)).toEqual(parseDeep(second.body));
+    // A JSON column may change spacing and the order of keys.
+    const isRespaced = delivery.encoding === 'json' && String(third.body) !== String(second.body);
+    if (isRespaced) expect(parseDeep(third.body)).toEqual(parseDeep(second.body));
     else expect(third.body).toEqual(second.body);
     expect(comparable(third)).toEqual(comparable(second));
     if (isIdInBody !== undefined) expect(second.body?.includes(id) ?? false).toBe(isIdInBody);

@@ -139,7 +139,7 @@ describe.skipIf(!redis.available)('captured messages on Redis', () => {
     it('blames a server that is absent or silent, and not the job', async () => {
       for (const address of [nowhere, await silentServer()]) {
         const down = create(`redis://${address}`);
-        expect(await relayCall(down, trial('add', () => ['welcome', {}]))).toMatch(/^broker: /);
+        expect(await relayCall(down, trial('add', () => ['welcome', {}]))).toMatch(/^broker: .*(?:ECONNREFUSED|closed|took longer)/);
         await down.close();
       }
     });
@@ -154,7 +154,7 @@ describe.skipIf(!redis.available)('captured messages on Redis', () => {
     it.runIf(bus === bullBus)('keeps one schedule for a repeatable job', async () => {
       const call = trial('add', () => ['digest', { n: 1 }, { repeat: { every: 3_600_000 } }]);
       await captureRows(call);
-      await relayCall(publisher, call);
+      expect(await relayCall(publisher, call)).toBe('sent');
       expect(await (queue as Bull.Queue).getRepeatableJobs()).toHaveLength(1);
       expect(await receive()).toMatchObject([{ body: Buffer.from('{"n":1}') }]);
     });

@@ -11,8 +11,8 @@ type Queue = bullPackage.Queue;
 /** The package exports a function, which is the module's default only with `esModuleInterop` or in an ES module. */
 const Bull = ((bullPackage as { readonly default?: unknown }).default ?? bullPackage) as new (name: string, url: string, options: bullPackage.QueueOptions) => Queue;
 
-/** The relay waits and tries again by itself: a command without a connection is to fail at once. */
-const failFast = { lazyConnect: true, enableOfflineQueue: false, maxRetriesPerRequest: 0, retryStrategy: () => null };
+/** The relay waits and tries again by itself: a lost connection is to fail its commands at once. */
+const failFast = { maxRetriesPerRequest: 0, retryStrategy: () => null };
 
 /** Adds captured jobs to queues of Bull. While a job is kept, Bull ignores a second one with its id. */
 export class BullPublisher implements Publisher {
@@ -74,10 +74,9 @@ export class BullPublisher implements Publisher {
 async function connect(queue: Queue): Promise<void> {
   let fault: unknown = null;
   queue.on('error', (error) => (fault = error));
-  await queue.client.connect().catch((error: unknown) => {
+  await queue.client.ping().catch((error: unknown) => {
     throw fault ?? error;
   });
-  await queue.client.ping();
 }
 
 function end(queue: Queue): Promise<void> {
