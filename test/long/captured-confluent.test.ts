@@ -30,7 +30,11 @@ describe.skipIf(!kafka.available || !confluent.available)("captured messages of 
     onTestFinished(() => client.disconnect());
     const trial = { ...common, bus: kafkaBus, client };
     await sendThreeWays({ ...trial, method: 'send', args: () => [{ topic, messages: variedMessages() }] });
-    await sendThreeWays({ ...trial, method: 'sendBatch', args: () => [{ topicMessages: [{ topic, messages: variedMessages() }] }] });
+    await sendThreeWays({
+      ...trial,
+      method: 'sendBatch',
+      args: () => [{ topicMessages: [{ topic, messages: variedMessages() }] }],
+    });
   });
 
   it("produces through node-rdkafka's API", async () => {
@@ -40,7 +44,16 @@ describe.skipIf(!kafka.available || !confluent.available)("captured messages of 
     onTestFinished(() => void client.disconnect());
     const headers = () => [{ twice: 'a' }, { twice: Buffer.from([255]) }];
     for (const [, body, hasId] of [...buffers, ['a tombstone', () => null, false] as const])
-      await sendThreeWays({ ...common, bus: rdkafkaBus, client, method: 'produce', args: () => [topic, 1, body(), Buffer.from([0, 255]), now, undefined, headers()] }, hasId);
+      await sendThreeWays(
+        {
+          ...common,
+          bus: rdkafkaBus,
+          client,
+          method: 'produce',
+          args: () => [topic, 1, body(), Buffer.from([0, 255]), now, undefined, headers()],
+        },
+        hasId,
+      );
   });
 
   it('produces through a HighLevelProducer with a serializer', async () => {
@@ -49,6 +62,15 @@ describe.skipIf(!kafka.available || !confluent.available)("captured messages of 
     client.setValueSerializer((value) => Buffer.from(JSON.stringify(value)));
     await once(client.connect(), 'ready');
     onTestFinished(() => void client.disconnect());
-    await sendThreeWays({ ...common, bus: rdkafkaBus, client, method: 'produce', args: () => [topic, 0, { id: 7 }, '7', now, () => undefined] }, true);
+    await sendThreeWays(
+      {
+        ...common,
+        bus: rdkafkaBus,
+        client,
+        method: 'produce',
+        args: () => [topic, 0, { id: 7 }, '7', now, () => undefined],
+      },
+      true,
+    );
   });
 });

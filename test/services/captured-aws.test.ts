@@ -8,39 +8,77 @@ import { nestSqsBus } from '../../templates/outbox/buses/nestjs-sqs.js';
 import { EventBridgePublisher } from '../../templates/outbox/relay/eventbridge-publisher.js';
 import { SnsPublisher } from '../../templates/outbox/relay/sns-publisher.js';
 import { SqsPublisher } from '../../templates/outbox/relay/sqs-publisher.js';
-import { captureRows, relayCall, relayRow, routeOf, sendThreeWays, texts, values, type Arrival } from './captured-kit.js';
+import {
+  captureRows,
+  relayCall,
+  relayRow,
+  routeOf,
+  sendThreeWays,
+  texts,
+  values,
+  type Arrival,
+} from './captured-kit.js';
 import { nowhere } from './publisher-kit.js';
 import { eventually } from './relay-kit.js';
 import { service } from './service.js';
 
 const aws = await service('aws');
-const config = { endpoint: aws.url || `http://${nowhere}`, region: 'eu-north-1', credentials: { accessKeyId: 'key', secretAccessKey: 'secret' } };
+const config = {
+  endpoint: aws.url || `http://${nowhere}`,
+  region: 'eu-north-1',
+  credentials: { accessKeyId: 'key', secretAccessKey: 'secret' },
+};
 const arn = (kind: string, name: string): string => `arn:aws:${kind}:eu-north-1:123456789012:${name}`;
 
 describe.skipIf(!aws.available)('captured messages on AWS', () => {
   const [sqs, sns, events] = [new SQS(config), new SNS(config), new EventBridge(config)];
-  const publishers = { sqs: new SqsPublisher(config), sns: new SnsPublisher(config), events: new EventBridgePublisher(config) };
+  const publishers = {
+    sqs: new SqsPublisher(config),
+    sns: new SnsPublisher(config),
+    events: new EventBridgePublisher(config),
+  };
   const QueueUrl = `${aws.url}/123456789012/captured`;
   const fifoUrl = `${QueueUrl}.fifo`;
   const TopicArn = arn('sns', 'captured');
-  const attributes = () => ({ tenant: { DataType: 'String', StringValue: 'north' }, bytes: { DataType: 'Binary', BinaryValue: new Uint8Array([0, 255]) } });
-  const idOf = (arrival: Arrival): unknown => (arrival['attributes'] as { eventId?: { StringValue: string } }).eventId?.StringValue;
+  const attributes = () => ({
+    tenant: { DataType: 'String', StringValue: 'north' },
+    bytes: { DataType: 'Binary', BinaryValue: new Uint8Array([0, 255]) },
+  });
+  const idOf = (arrival: Arrival): unknown =>
+    (arrival['attributes'] as { eventId?: { StringValue: string } }).eventId?.StringValue;
 
   beforeAll(async () => {
     await sqs.createQueue({ QueueName: 'captured' });
-    await sqs.createQueue({ QueueName: 'captured.fifo', Attributes: { FifoQueue: 'true', ContentBasedDeduplication: 'true' } });
+    await sqs.createQueue({
+      QueueName: 'captured.fifo',
+      Attributes: { FifoQueue: 'true', ContentBasedDeduplication: 'true' },
+    });
     await sns.createTopic({ Name: 'captured' });
-    await sns.subscribe({ TopicArn, Protocol: 'sqs', Endpoint: arn('sqs', 'captured'), Attributes: { RawMessageDelivery: 'true' } });
+    await sns.subscribe({
+      TopicArn,
+      Protocol: 'sqs',
+      Endpoint: arn('sqs', 'captured'),
+      Attributes: { RawMessageDelivery: 'true' },
+    });
     await events.createEventBus({ Name: 'captured' });
     await events.putRule({ Name: 'captured', EventBusName: 'captured', EventPattern: '{"source":["captured"]}' });
-    await events.putTargets({ Rule: 'captured', EventBusName: 'captured', Targets: [{ Id: 'queue', Arn: arn('sqs', 'captured') }] });
+    await events.putTargets({
+      Rule: 'captured',
+      EventBusName: 'captured',
+      Targets: [{ Id: 'queue', Arn: arn('sqs', 'captured') }],
+    });
   });
   afterAll(() => Promise.all(Object.values(publishers).map((each) => each.close())));
 
   async function receive(count: number, url = QueueUrl): Promise<Arrival[]> {
     const seen: Arrival[] = [];
     const poll = async (): Promise<number> => {
-      const { Messages = [] } = await sqs.receiveMessage({ QueueUrl: url, MaxNumberOfMessages: 10, MessageAttributeNames: ['All'], MessageSystemAttributeNames: ['All'] });
+      const { Messages = [] } = await sqs.receiveMessage({
+        QueueUrl: url,
+        MaxNumberOfMessages: 10,
+        MessageAttributeNames: ['All'],
+        MessageSystemAttributeNames: ['All'],
+      });
       for (const { Body = '', MessageAttributes, Attributes, ReceiptHandle } of Messages) {
         seen.push({ body: Buffer.from(Body), attributes: MessageAttributes, group: Attributes?.MessageGroupId });
         await sqs.deleteMessage({ QueueUrl: url, ReceiptHandle });
@@ -55,51 +93,112 @@ describe.skipIf(!aws.available)('captured messages on AWS', () => {
     const trial = { bus: sqsBus, client: sqs, method: 'send', publisher: publishers.sqs, receive };
 
     it.each(texts)('sends %s', async (_, MessageBody, hasId) => {
-      await sendThreeWays({ ...trial, idOf, args: () => [new SendMessageCommand({ QueueUrl, MessageBody, MessageAttributes: attributes() })] }, hasId);
+      await sendThreeWays(
+        {
+          ...trial,
+          idOf,
+          args: () => [new SendMessageCommand({ QueueUrl, MessageBody, MessageAttributes: attributes() })],
+        },
+        hasId,
+      );
     });
 
     it('sends batches, and through the aggregated client', async () => {
-      const batch = () => ({ QueueUrl, Entries: [{ Id: 'a', MessageBody: '{"n":1}' }, { Id: 'b', MessageBody: '{"n":2}', MessageAttributes: attributes() }] });
+      const batch = () => ({
+        QueueUrl,
+        Entries: [
+          { Id: 'a', MessageBody: '{"n":1}' },
+          { Id: 'b', MessageBody: '{"n":2}', MessageAttributes: attributes() },
+        ],
+      });
       await sendThreeWays({ ...trial, idOf, args: () => [new SendMessageBatchCommand(batch())] }, true);
       await sendThreeWays({ ...trial, idOf, method: 'sendMessageBatch', args: () => [batch()] }, true);
-      await sendThreeWays({ ...trial, idOf, method: 'sendMessage', args: () => [{ QueueUrl, MessageBody: '{}' }] }, true);
+      await sendThreeWays(
+        { ...trial, idOf, method: 'sendMessage', args: () => [{ QueueUrl, MessageBody: '{}' }] },
+        true,
+      );
     });
 
     it('adds no eleventh attribute, and no id to a message that fills the limit', async () => {
-      const ten = () => Object.fromEntries(Array.from({ length: 10 }, (_, at) => [`a${at}`, { DataType: 'String', StringValue: 'a' }]));
-      const { relayed } = await sendThreeWays({ ...trial, method: 'sendMessage', args: () => [{ QueueUrl, MessageBody: '{}', MessageAttributes: ten() }] }, true);
+      const ten = () =>
+        Object.fromEntries(Array.from({ length: 10 }, (_, at) => [`a${at}`, { DataType: 'String', StringValue: 'a' }]));
+      const { relayed } = await sendThreeWays(
+        { ...trial, method: 'sendMessage', args: () => [{ QueueUrl, MessageBody: '{}', MessageAttributes: ten() }] },
+        true,
+      );
       expect(relayed[0]?.['attributes']).toEqual(ten());
-      await sendThreeWays({ ...trial, method: 'sendMessage', args: () => [{ QueueUrl, MessageBody: `{"a":"${'a'.repeat(262_130)}"}` }] }, false);
+      await sendThreeWays(
+        { ...trial, method: 'sendMessage', args: () => [{ QueueUrl, MessageBody: `{"a":"${'a'.repeat(262_130)}"}` }] },
+        false,
+      );
     });
 
     it('gives a FIFO queue one of the two copies', async () => {
-      const [row] = await captureRows({ ...trial, method: 'sendMessage', args: () => [{ QueueUrl: fifoUrl, MessageBody: '{"b":1,"a":2}', MessageGroupId: '7' }] });
+      const [row] = await captureRows({
+        ...trial,
+        method: 'sendMessage',
+        args: () => [{ QueueUrl: fifoUrl, MessageBody: '{"b":1,"a":2}', MessageGroupId: '7' }],
+      });
       expect(await relayRow(publishers.sqs, routeOf(trial), row ?? expect.unreachable())).toBe('sent');
       expect(await receive(1, fifoUrl)).toMatchObject([{ group: '7' }]);
       expect(await receive(0, fifoUrl)).toEqual([]);
     });
 
     it('counts a delay from the original publish', async () => {
-      const [row] = await captureRows({ ...trial, method: 'sendMessage', args: () => [{ QueueUrl, MessageBody: 'late', DelaySeconds: 600 }] }, false);
+      const [row] = await captureRows(
+        { ...trial, method: 'sendMessage', args: () => [{ QueueUrl, MessageBody: 'late', DelaySeconds: 600 }] },
+        false,
+      );
       const { delivery, ...rest } = row ?? expect.unreachable();
       await relayRow(publishers.sqs, routeOf(trial), { ...rest, delivery });
       expect(await receive(0)).toEqual([]);
-      await relayRow(publishers.sqs, routeOf(trial), { ...rest, delivery: { ...delivery, dueAt: Number(delivery.dueAt) - 600_000 } });
+      await relayRow(publishers.sqs, routeOf(trial), {
+        ...rest,
+        delivery: { ...delivery, dueAt: Number(delivery.dueAt) - 600_000 },
+      });
       expect(await receive(1)).toHaveLength(1);
     });
 
     it('refuses a command that sends nothing, and fails a row for a missing queue', async () => {
-      await expect(captureRows({ ...trial, args: () => [new DeleteMessageCommand({ QueueUrl, ReceiptHandle: 'a' })] })).rejects.toThrow('Only a command that sends messages can be captured');
-      expect(await relayCall(publishers.sqs, { ...trial, method: 'sendMessage', args: () => [{ QueueUrl: `${QueueUrl}-missing`, MessageBody: 'a' }] })).toMatch(/^message: /);
+      await expect(
+        captureRows({ ...trial, args: () => [new DeleteMessageCommand({ QueueUrl, ReceiptHandle: 'a' })] }),
+      ).rejects.toThrow('Only a command that sends messages can be captured');
+      expect(
+        await relayCall(publishers.sqs, {
+          ...trial,
+          method: 'sendMessage',
+          args: () => [{ QueueUrl: `${QueueUrl}-missing`, MessageBody: 'a' }],
+        }),
+      ).toMatch(/^message: /);
     });
 
     it("sends through @ssut/nestjs-sqs to the producer's queue", async () => {
-      const client = new SqsService({ producers: [{ name: 'orders', queueUrl: QueueUrl, sqs }] }, { providerMethodsWithMetaAtKey: async () => [] } as never);
+      const client = new SqsService({ producers: [{ name: 'orders', queueUrl: QueueUrl, sqs }] }, {
+        providerMethodsWithMetaAtKey: async () => [],
+      } as never);
       await client.onModuleInit();
       const nest = { ...trial, bus: nestSqsBus, client, idOf };
-      for (const [, body, hasId] of values.slice(0, -1)) await sendThreeWays({ ...nest, args: () => ['orders', { id: 'a', body: body(), messageAttributes: attributes() }] }, hasId);
-      await sendThreeWays({ ...nest, args: () => ['orders', [{ id: 'a', body: { n: 1 } }, { id: 'b', body: { n: 2 } }]] }, true);
-      await expect(captureRows({ ...nest, args: () => ['other', { id: 'a', body: 'a' }] })).rejects.toThrow("SqsService has no producer 'other'");
+      for (const [, body, hasId] of values.slice(0, -1))
+        await sendThreeWays(
+          { ...nest, args: () => ['orders', { id: 'a', body: body(), messageAttributes: attributes() }] },
+          hasId,
+        );
+      await sendThreeWays(
+        {
+          ...nest,
+          args: () => [
+            'orders',
+            [
+              { id: 'a', body: { n: 1 } },
+              { id: 'b', body: { n: 2 } },
+            ],
+          ],
+        },
+        true,
+      );
+      await expect(captureRows({ ...nest, args: () => ['other', { id: 'a', body: 'a' }] })).rejects.toThrow(
+        "SqsService has no producer 'other'",
+      );
     });
   });
 
@@ -107,11 +206,25 @@ describe.skipIf(!aws.available)('captured messages on AWS', () => {
     const trial = { bus: snsBus, client: sns, method: 'send', publisher: publishers.sns, receive, idOf };
 
     it.each(texts)('publishes %s', async (_, Message, hasId) => {
-      await sendThreeWays({ ...trial, args: () => [new PublishCommand({ TopicArn, Message, Subject: 'a', MessageAttributes: { tenant: attributes().tenant } })] }, hasId);
+      await sendThreeWays(
+        {
+          ...trial,
+          args: () => [
+            new PublishCommand({ TopicArn, Message, Subject: 'a', MessageAttributes: { tenant: attributes().tenant } }),
+          ],
+        },
+        hasId,
+      );
     });
 
     it('publishes batches, to a TargetArn, and through the aggregated client', async () => {
-      const batch = () => ({ TopicArn, PublishBatchRequestEntries: [{ Id: 'a', Message: '{"n":1}' }, { Id: 'b', Message: '{"n":2}' }] });
+      const batch = () => ({
+        TopicArn,
+        PublishBatchRequestEntries: [
+          { Id: 'a', Message: '{"n":1}' },
+          { Id: 'b', Message: '{"n":2}' },
+        ],
+      });
       await sendThreeWays({ ...trial, args: () => [new PublishBatchCommand(batch())] }, true);
       await sendThreeWays({ ...trial, method: 'publishBatch', args: () => [batch()] }, true);
       await sendThreeWays({ ...trial, method: 'publish', args: () => [{ TargetArn: TopicArn, Message: '{}' }] }, true);
@@ -124,9 +237,19 @@ describe.skipIf(!aws.available)('captured messages on AWS', () => {
         const { detail, id: _id, ...rest } = JSON.parse(String(body)) as Record<string, unknown>;
         return { ...rest, body: Buffer.from(JSON.stringify(detail)) };
       });
-    const entry = (Detail: string) => ({ EventBusName: 'captured', Source: 'captured', DetailType: 'order.placed', Resources: ['a'], Time: new Date(5_000), Detail });
+    const entry = (Detail: string) => ({
+      EventBusName: 'captured',
+      Source: 'captured',
+      DetailType: 'order.placed',
+      Resources: ['a'],
+      Time: new Date(5_000),
+      Detail,
+    });
     const trial = { bus: eventBridgeBus, client: events, publisher: publishers.events, receive: receiveEvents };
-    const { rows } = await sendThreeWays({ ...trial, method: 'send', args: () => [new PutEventsCommand({ Entries: [entry('{"n":1}'), entry('{}')] })] }, true);
+    const { rows } = await sendThreeWays(
+      { ...trial, method: 'send', args: () => [new PutEventsCommand({ Entries: [entry('{"n":1}'), entry('{}')] })] },
+      true,
+    );
     expect(rows[0]?.delivery).toMatchObject({ destination: 'captured', name: 'order.placed' });
     await sendThreeWays({ ...trial, method: 'putEvents', args: () => [{ Entries: [entry('{"n":1}')] }] }, true);
   });

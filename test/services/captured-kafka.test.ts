@@ -24,17 +24,29 @@ describe.skipIf(!kafka.available)('captured messages on Kafka', () => {
     afterAll(() => Promise.all([producer.disconnect(), publisher.close()]));
 
     it.each(buffers)('sends %s', async (_, body, hasId) => {
-      await sendThreeWays({ ...trial, except: ['timestamp'], args: () => [{ topic, messages: [{ key: '7', value: body() }] }] }, hasId);
+      await sendThreeWays(
+        { ...trial, except: ['timestamp'], args: () => [{ topic, messages: [{ key: '7', value: body() }] }] },
+        hasId,
+      );
     });
 
     it('keeps keys, headers, partitions, timestamps and tombstones, in send and in sendBatch', async () => {
-      const { relayed } = await sendThreeWays({ ...trial, args: () => [{ topic, acks: 1, messages: variedMessages() }] });
+      const { relayed } = await sendThreeWays({
+        ...trial,
+        args: () => [{ topic, acks: 1, messages: variedMessages() }],
+      });
       expect(relayed[1]).toMatchObject({ key: Buffer.from('order-7'), body: null });
-      await sendThreeWays({ ...trial, method: 'sendBatch', args: () => [{ topicMessages: [{ topic, messages: variedMessages() }] }] });
+      await sendThreeWays({
+        ...trial,
+        method: 'sendBatch',
+        args: () => [{ topicMessages: [{ topic, messages: variedMessages() }] }],
+      });
     });
 
     it('fails a message for a partition that the topic lacks', async () => {
-      expect(await relayCall(publisher, { ...trial, args: () => [{ topic, messages: [{ value: 'a', partition: 9 }] }] })).toBe("message: the topic 'captured' has no partition 9");
+      expect(
+        await relayCall(publisher, { ...trial, args: () => [{ topic, messages: [{ value: 'a', partition: 9 }] }] }),
+      ).toBe("message: the topic 'captured' has no partition 9");
     });
   });
 
@@ -42,28 +54,56 @@ describe.skipIf(!kafka.available)('captured messages on Kafka', () => {
     const trialOf = (options: object = {}) => {
       const client = new ClientKafka({ client: config, producerOnlyMode: true, ...options });
       onTestFinished(() => client.close());
-      return { ...subscriber, bus: nestBus, client, method: 'emit', publisher: new NestPublisher(() => client), route: { client: 'EVENTS' } };
+      return {
+        ...subscriber,
+        bus: nestBus,
+        client,
+        method: 'emit',
+        publisher: new NestPublisher(() => client),
+        route: { client: 'EVENTS' },
+      };
     };
 
     it('emits each kind of body, alone and as the value of a record', async () => {
       const trial = trialOf();
       for (const [, body, hasId] of values) {
         await sendThreeWays({ ...trial, except: ['timestamp', 'partition'], args: () => [topic, body()] }, hasId);
-        await sendThreeWays({ ...trial, except: ['timestamp'], args: () => [topic, { key: { id: 7 }, value: body(), headers: { a: 'b' } }] }, hasId);
+        await sendThreeWays(
+          {
+            ...trial,
+            except: ['timestamp'],
+            args: () => [topic, { key: { id: 7 }, value: body(), headers: { a: 'b' } }],
+          },
+          hasId,
+        );
       }
-      for (const at of variedMessages().keys()) await sendThreeWays({ ...trial, args: () => [topic, variedMessages()[at]] });
+      for (const at of variedMessages().keys())
+        await sendThreeWays({ ...trial, args: () => [topic, variedMessages()[at]] });
     });
 
     it("sends a value by its own toString, and keeps the caller's eventId header", async () => {
       const { idOf: _idOf, ...trial } = trialOf();
-      const { relayed } = await sendThreeWays({ ...trial, except: ['timestamp'], args: () => [topic, { key: 7, value: new URL('http://a/'), headers: { eventId: 'own' } }] });
+      const { relayed } = await sendThreeWays({
+        ...trial,
+        except: ['timestamp'],
+        args: () => [topic, { key: 7, value: new URL('http://a/'), headers: { eventId: 'own' } }],
+      });
       expect(relayed).toMatchObject([{ body: Buffer.from('http://a/'), headers: { eventId: Buffer.from('own') } }]);
     });
 
     it("gives a serializer of the service's own the record that it expects", async () => {
-      const serializer = { serialize: ({ key, value }: { key: number; value: { id: number } }) => ({ key: `k${key + 1}`, value: `v${value.id}` }) };
+      const serializer = {
+        serialize: ({ key, value }: { key: number; value: { id: number } }) => ({
+          key: `k${key + 1}`,
+          value: `v${value.id}`,
+        }),
+      };
       const { idOf: _idOf, ...trial } = trialOf({ serializer });
-      const { relayed } = await sendThreeWays({ ...trial, except: ['timestamp', 'headers'], args: () => [topic, { key: 1, value: { id: 7 } }] });
+      const { relayed } = await sendThreeWays({
+        ...trial,
+        except: ['timestamp', 'headers'],
+        args: () => [topic, { key: 1, value: { id: 7 } }],
+      });
       expect(relayed).toMatchObject([{ key: Buffer.from('k2'), body: Buffer.from('v7') }]);
     });
   });

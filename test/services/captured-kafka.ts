@@ -20,7 +20,8 @@ export function subscribeTo(broker: string, topic: string): Pick<Trial, 'receive
   });
   afterAll(() => consumer.disconnect());
   return {
-    receive: async (count) => [...(await takeFrom(seen)(count))].sort((a, b) => Number(a['timestamp']) - Number(b['timestamp'])),
+    receive: async (count) =>
+      [...(await takeFrom(seen)(count))].sort((a, b) => Number(a['timestamp']) - Number(b['timestamp'])),
     idOf: ({ headers }) => (headers as { eventId?: Buffer }).eventId,
   };
 }

@@ -104,7 +104,11 @@ export async function captureRows(call: Call, isSent = true): Promise<CapturedOu
 }
 
 /** Sends a row as the relay does, and tells whose fault a failure was. */
-export async function relayRow(publisher: Publisher, route: CapturedRoute, row: CapturedOutboxMessage): Promise<string> {
+export async function relayRow(
+  publisher: Publisher,
+  route: CapturedRoute,
+  row: CapturedOutboxMessage,
+): Promise<string> {
   expect(publisher.brokerOfCaptured?.(route)).toEqual(expect.any(String));
   try {
     await publisher.publishCaptured?.(route, row);
@@ -195,7 +199,11 @@ function overwrite(value: unknown): void {
 function withoutId(value: unknown, id: string): unknown {
   if (typeof value !== 'object' || value === null || Buffer.isBuffer(value) || value instanceof Date) return value;
   const entries = Object.entries(value)
-    .filter(([name, field]) => String(Array.isArray(field) ? field.at(-1) : (field?.toString?.() ?? '')) !== id && !(name === 'eventId' && JSON.stringify(field).includes(id)))
+    .filter(
+      ([name, field]) =>
+        String(Array.isArray(field) ? field.at(-1) : (field?.toString?.() ?? '')) !== id &&
+        !(name === 'eventId' && JSON.stringify(field).includes(id)),
+    )
     .map(([name, field]) => [name, withoutId(field, id)] as const)
     .filter(([, field]) => field !== undefined);
   return entries.length === 0 ? undefined : Object.fromEntries(entries);

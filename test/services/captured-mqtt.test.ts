@@ -21,10 +21,23 @@ it("keeps the options of an MQTT record of Nest's client", async () => {
     broker.close();
     server.close();
   });
-  const trial = { bus: nestBus, client, method: 'emit', route: { client: 'EVENTS' }, publisher: new NestPublisher(() => client), receive: takeFrom(seen) };
+  const trial = {
+    bus: nestBus,
+    client,
+    method: 'emit',
+    route: { client: 'EVENTS' },
+    publisher: new NestPublisher(() => client),
+    receive: takeFrom(seen),
+  };
 
-  const record = await sendThreeWays({ ...trial, args: () => ['orders/7', new MqttRecordBuilder({ id: 7 }).setQoS(2).setRetain(true).build()] }, true);
-  const plain = await sendThreeWays({ ...trial, except: ['qos'], args: () => ['orders/7', { key: 'a', value: 1 }] }, true);
+  const record = await sendThreeWays(
+    { ...trial, args: () => ['orders/7', new MqttRecordBuilder({ id: 7 }).setQoS(2).setRetain(true).build()] },
+    true,
+  );
+  const plain = await sendThreeWays(
+    { ...trial, except: ['qos'], args: () => ['orders/7', { key: 'a', value: 1 }] },
+    true,
+  );
 
   expect(record.relayed).toMatchObject([{ qos: 2, retain: true }]);
   expect(plain.relayed).toMatchObject([{ qos: 1, retain: false }]);

@@ -21,7 +21,9 @@ for (const name of ['mysql', 'mariadb'] as const) {
     async function roundTrip(json: string): Promise<string> {
       await connection.query('DELETE FROM captured.stored');
       await connection.query('INSERT INTO captured.stored VALUES (?)', [json]);
-      const [rows] = await connection.query<RowDataPacket[]>('SELECT CAST(CAST(value AS char) AS binary) AS text FROM captured.stored');
+      const [rows] = await connection.query<RowDataPacket[]>(
+        'SELECT CAST(CAST(value AS char) AS binary) AS text FROM captured.stored',
+      );
       return String(rows[0]?.['text']);
     }
 

@@ -8,7 +8,16 @@ import { nestBus } from '../../templates/outbox/buses/nest.js';
 import { NatsIoPublisher } from '../../templates/outbox/relay/nats-io-publisher.js';
 import { NatsPublisher } from '../../templates/outbox/relay/nats-publisher.js';
 import { NestPublisher } from '../../templates/outbox/relay/nest-publisher.js';
-import { buffers, captureRows, relayCall, relayRow, routeOf, sendThreeWays, takeFrom, type Arrival } from './captured-kit.js';
+import {
+  buffers,
+  captureRows,
+  relayCall,
+  relayRow,
+  routeOf,
+  sendThreeWays,
+  takeFrom,
+  type Arrival,
+} from './captured-kit.js';
 import { nowhere } from './publisher-kit.js';
 import { service } from './service.js';
 
@@ -25,7 +34,8 @@ describe.skipIf(!server.available)('captured messages on NATS', () => {
   beforeAll(async () => {
     admin = await nats.connect({ servers });
     admin.subscribe('captured.core', {
-      callback: (_, { data, reply, headers }) => void seen.push({ body: Buffer.from(data), reply, headers: Object.fromEntries(headers ?? []) }),
+      callback: (_, { data, reply, headers }) =>
+        void seen.push({ body: Buffer.from(data), reply, headers: Object.fromEntries(headers ?? []) }),
     });
     manager = await admin.jetstreamManager();
     await manager.streams.add(stream);
@@ -35,7 +45,9 @@ describe.skipIf(!server.available)('captured messages on NATS', () => {
   /** A new stream also forgets the ids that the old one has seen. */
   async function takeStored(): Promise<Arrival[]> {
     const { state } = await manager.streams.info(stream.name);
-    const stored = await Promise.all(Array.from({ length: state.messages }, (_, at) => manager.streams.getMessage(stream.name, { seq: at + 1 })));
+    const stored = await Promise.all(
+      Array.from({ length: state.messages }, (_, at) => manager.streams.getMessage(stream.name, { seq: at + 1 })),
+    );
     await manager.streams.delete(stream.name);
     await manager.streams.add(stream);
     return stored.map(({ data, header }) => ({ body: Buffer.from(data), headers: Object.fromEntries(header ?? []) }));
@@ -49,8 +61,18 @@ describe.skipIf(!server.available)('captured messages on NATS', () => {
   }
 
   describe.each([
-    { name: 'nats', library: nats, Publisher: NatsPublisher, streamsOf: (client: unknown): object => (client as nats.NatsConnection).jetstream() },
-    { name: '@nats-io', library: natsIo, Publisher: NatsIoPublisher, streamsOf: (client: unknown): object => jetstream(client as natsIo.NatsConnection) },
+    {
+      name: 'nats',
+      library: nats,
+      Publisher: NatsPublisher,
+      streamsOf: (client: unknown): object => (client as nats.NatsConnection).jetstream(),
+    },
+    {
+      name: '@nats-io',
+      library: natsIo,
+      Publisher: NatsIoPublisher,
+      streamsOf: (client: unknown): object => jetstream(client as natsIo.NatsConnection),
+    },
   ])('$name', ({ library, Publisher, streamsOf }) => {
     const publisher = new Publisher({ servers });
     let client: nats.NatsConnection | natsIo.NatsConnection;
@@ -58,14 +80,32 @@ describe.skipIf(!server.available)('captured messages on NATS', () => {
       client = await library.connect({ servers });
     });
     afterAll(() => Promise.all([client.close(), publisher.close()]));
-    const core = (args: () => unknown[]) => ({ bus: natsBus, client, method: 'publish', args, publisher, receive: takeFrom(seen) });
-    const stored = (args: () => unknown[]) => ({ ...core(args), bus: jetStreamBus, client: streamsOf(client), receive: takeStored });
-
-    it.each([...buffers, ['a string', () => '{"id":7}', true] as const, ['nothing', () => undefined, false] as const])('publishes %s, with and without JetStream', async (_, body, hasId) => {
-      await sendThreeWays({ ...core(() => ['captured.core', body()]), idOf }, hasId);
-      await sendThreeWays({ ...core(() => ['captured.core', body(), { reply: 'answers', headers: headersOf(library) }]), idOf }, hasId);
-      await sendThreeWays({ ...stored(() => ['captured.stored', body()]), idOf }, hasId);
+    const core = (args: () => unknown[]) => ({
+      bus: natsBus,
+      client,
+      method: 'publish',
+      args,
+      publisher,
+      receive: takeFrom(seen),
     });
+    const stored = (args: () => unknown[]) => ({
+      ...core(args),
+      bus: jetStreamBus,
+      client: streamsOf(client),
+      receive: takeStored,
+    });
+
+    it.each([...buffers, ['a string', () => '{"id":7}', true] as const, ['nothing', () => undefined, false] as const])(
+      'publishes %s, with and without JetStream',
+      async (_, body, hasId) => {
+        await sendThreeWays({ ...core(() => ['captured.core', body()]), idOf }, hasId);
+        await sendThreeWays(
+          { ...core(() => ['captured.core', body(), { reply: 'answers', headers: headersOf(library) }]), idOf },
+          hasId,
+        );
+        await sendThreeWays({ ...stored(() => ['captured.stored', body()]), idOf }, hasId);
+      },
+    );
 
     it("stores one of the two copies, and keeps a caller's message id", async () => {
       const [row] = await captureRows(stored(() => ['captured.stored', 'a', { headers: headersOf(library) }]));
@@ -77,16 +117,42 @@ describe.skipIf(!server.available)('captured messages on NATS', () => {
 
     it("leaves the id out of a message that fills the server's limit", async () => {
       const body = JSON.stringify({ text: 'a'.repeat(Number(client.info?.max_payload) - 11) });
-      await sendThreeWays(core(() => ['captured.core', body.replace('aaaa', '')]), false);
+      await sendThreeWays(
+        core(() => ['captured.core', body.replace('aaaa', '')]),
+        false,
+      );
     });
 
     it('reports a subject without a stream, a missing permission and a server that is down', async () => {
-      const [guest, down] = [new Publisher({ servers, user: 'guest', pass: 'guest' }), new Publisher({ servers: nowhere })];
+      const [guest, down] = [
+        new Publisher({ servers, user: 'guest', pass: 'guest' }),
+        new Publisher({ servers: nowhere }),
+      ];
       onTestFinished(() => guest.close());
-      expect(await relayCall(publisher, stored(() => ['captured.nowhere', 'a']))).toMatch(/^message: no stream takes it/);
-      expect(await relayCall(guest, core(() => ['secret.plans', 'a']))).toMatch(/^message: .*no permission to publish to 'secret.plans'/);
-      expect(await relayCall(guest, core(() => ['captured.nowhere', 'a']))).toBe('sent');
-      expect(await relayCall(down, core(() => ['captured.core', 'a']))).toMatch(/^broker: /);
+      expect(
+        await relayCall(
+          publisher,
+          stored(() => ['captured.nowhere', 'a']),
+        ),
+      ).toMatch(/^message: no stream takes it/);
+      expect(
+        await relayCall(
+          guest,
+          core(() => ['secret.plans', 'a']),
+        ),
+      ).toMatch(/^message: .*no permission to publish to 'secret.plans'/);
+      expect(
+        await relayCall(
+          guest,
+          core(() => ['captured.nowhere', 'a']),
+        ),
+      ).toBe('sent');
+      expect(
+        await relayCall(
+          down,
+          core(() => ['captured.core', 'a']),
+        ),
+      ).toMatch(/^broker: /);
     });
   });
 
@@ -94,6 +160,18 @@ describe.skipIf(!server.available)('captured messages on NATS', () => {
     const client = new ClientNats({ servers: [servers], headers: { service: 'shop' } });
     onTestFinished(() => client.close());
     const args = () => ['captured.core', new NatsRecordBuilder({ id: 7 }).setHeaders(headersOf(nats)).build()];
-    await sendThreeWays({ bus: nestBus, client, method: 'emit', args, route: { client: 'EVENTS' }, publisher: new NestPublisher(() => client), receive: takeFrom(seen), idOf }, true);
+    await sendThreeWays(
+      {
+        bus: nestBus,
+        client,
+        method: 'emit',
+        args,
+        route: { client: 'EVENTS' },
+        publisher: new NestPublisher(() => client),
+        receive: takeFrom(seen),
+        idOf,
+      },
+      true,
+    );
   });
 });

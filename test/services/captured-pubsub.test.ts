@@ -1,6 +1,12 @@
 import { createRequire } from 'node:module';
 import { PubSub } from '@google-cloud/pubsub';
-import { Server, ServerCredentials, type sendUnaryData, type ServerUnaryCall, type ServiceDefinition } from '@grpc/grpc-js';
+import {
+  Server,
+  ServerCredentials,
+  type sendUnaryData,
+  type ServerUnaryCall,
+  type ServiceDefinition,
+} from '@grpc/grpc-js';
 import { fromJSON } from '@grpc/proto-loader';
 import { afterAll, expect, it } from 'vitest';
 import { pubSubBus } from '../../templates/outbox/buses/pubsub.js';
@@ -10,16 +16,25 @@ import { buffers, sendThreeWays, takeFrom, values, type Arrival } from './captur
 process.env['METADATA_SERVER_DETECTION'] = 'none'; // this is no machine of Google's
 
 const seen: Arrival[] = [];
-const definition = fromJSON(createRequire(import.meta.url)('@google-cloud/pubsub/build/protos/protos.json') as never, { defaults: true, longs: String });
+const definition = fromJSON(createRequire(import.meta.url)('@google-cloud/pubsub/build/protos/protos.json') as never, {
+  defaults: true,
+  longs: String,
+});
 const server = new Server();
 server.addService(definition['google.pubsub.v1.Publisher'] as unknown as ServiceDefinition, {
-  publish({ request }: ServerUnaryCall<{ topic: string; messages: { data: Buffer }[] }, object>, answer: sendUnaryData<object>) {
-    for (const { data, ...fields } of request.messages) seen.push({ ...fields, topic: request.topic, body: Buffer.from(data) });
+  publish(
+    { request }: ServerUnaryCall<{ topic: string; messages: { data: Buffer }[] }, object>,
+    answer: sendUnaryData<object>,
+  ) {
+    for (const { data, ...fields } of request.messages)
+      seen.push({ ...fields, topic: request.topic, body: Buffer.from(data) });
     answer(null, { messageIds: request.messages.map((_, index) => String(index)) });
   },
 });
 const port = await new Promise<number>((resolve, reject) => {
-  server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (error, bound) => (error === null ? resolve(bound) : reject(error)));
+  server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (error, bound) =>
+    error === null ? resolve(bound) : reject(error),
+  );
 });
 const config = { apiEndpoint: `http://127.0.0.1:${port}`, emulatorMode: true, projectId: 'shop' };
 const pubsub = new PubSub(config);
@@ -29,11 +44,20 @@ afterAll(async () => {
   server.forceShutdown();
 });
 
-const trial = { bus: pubSubBus, client: pubsub.topic('orders'), method: 'publishMessage', publisher, receive: takeFrom(seen) };
+const trial = {
+  bus: pubSubBus,
+  client: pubsub.topic('orders'),
+  method: 'publishMessage',
+  publisher,
+  receive: takeFrom(seen),
+};
 const idOf = ({ attributes }: Arrival): unknown => (attributes as { eventId?: string }).eventId;
 
 it.each(buffers)('publishes %s to Pub/Sub', async (_, body, hasId) => {
-  const { rows } = await sendThreeWays({ ...trial, idOf, args: () => [{ data: body(), orderingKey: '7', attributes: { tenant: 'north' } }] }, hasId);
+  const { rows } = await sendThreeWays(
+    { ...trial, idOf, args: () => [{ data: body(), orderingKey: '7', attributes: { tenant: 'north' } }] },
+    hasId,
+  );
   expect(rows[0]?.delivery).toMatchObject({ destination: 'orders', key: '7' });
   await sendThreeWays({ ...trial, idOf, method: 'publish', args: () => [body(), { tenant: 'north' }] }, hasId);
 });
@@ -45,7 +69,11 @@ it.each(values.filter(([, body]) => typeof body() === 'object'))('publishes %s a
 
 it("publishes attributes alone to another project's topic, and adds none to a hundred", async () => {
   const attributes = () => Object.fromEntries(Array.from({ length: 100 }, (_, at) => [`a${at}`, 'a']));
-  const { relayed } = await sendThreeWays({ ...trial, client: pubsub.topic('projects/other/topics/orders'), args: () => [{ attributes: attributes() }] });
+  const { relayed } = await sendThreeWays({
+    ...trial,
+    client: pubsub.topic('projects/other/topics/orders'),
+    args: () => [{ attributes: attributes() }],
+  });
   expect(relayed[0]?.['topic']).toBe('projects/other/topics/orders');
   expect(relayed[0]?.['attributes']).toEqual(attributes());
 });

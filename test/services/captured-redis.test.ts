@@ -12,7 +12,18 @@ import { BullPublisher } from '../../templates/outbox/relay/bull-publisher.js';
 import { BullmqPublisher } from '../../templates/outbox/relay/bullmq-publisher.js';
 import { IoredisPublisher } from '../../templates/outbox/relay/ioredis-publisher.js';
 import { RedisPublisher } from '../../templates/outbox/relay/redis-publisher.js';
-import { buffers, captureRows, relayCall, relayRow, routeOf, sendThreeWays, takeFrom, texts, values, type Arrival } from './captured-kit.js';
+import {
+  buffers,
+  captureRows,
+  relayCall,
+  relayRow,
+  routeOf,
+  sendThreeWays,
+  takeFrom,
+  texts,
+  values,
+  type Arrival,
+} from './captured-kit.js';
 import { nowhere, silentServer } from './publisher-kit.js';
 import { service } from './service.js';
 
@@ -22,7 +33,10 @@ describe.skipIf(!redis.available)('captured messages on Redis', () => {
   const admin = new Redis(redis.url, { lazyConnect: true });
   const nodeRedis = createClient({ url: redis.url });
   const publishers = { ioredis: new IoredisPublisher(redis.url), 'node-redis': new RedisPublisher(redis.url) };
-  const bodies = [...buffers, ...texts.map(([name, text, hasId]) => [`${name} as a string`, () => text, hasId] as const)];
+  const bodies = [
+    ...buffers,
+    ...texts.map(([name, text, hasId]) => [`${name} as a string`, () => text, hasId] as const),
+  ];
   beforeAll(() => nodeRedis.connect());
   afterAll(async () => {
     admin.disconnect();
@@ -39,18 +53,39 @@ describe.skipIf(!redis.available)('captured messages on Redis', () => {
     });
     afterAll(() => subscriber.disconnect());
 
-    it.each([['ioredis', admin], ['node-redis', nodeRedis]] as const)('%s publishes each kind of body', async (name, client) => {
+    it.each([
+      ['ioredis', admin],
+      ['node-redis', nodeRedis],
+    ] as const)('%s publishes each kind of body', async (name, client) => {
       for (const [, body, hasId] of bodies)
-        await sendThreeWays({ bus: redisPubSubBus, client, method: 'publish', args: () => ['captured', body()], publisher: publishers[name], receive: takeFrom(seen) }, hasId);
+        await sendThreeWays(
+          {
+            bus: redisPubSubBus,
+            client,
+            method: 'publish',
+            args: () => ['captured', body()],
+            publisher: publishers[name],
+            receive: takeFrom(seen),
+          },
+          hasId,
+        );
     });
 
     it('RedisPubSub publishes each kind of value, also with a serializer', async () => {
       const trial = { bus: graphqlRedisBus, method: 'publish', publisher: publishers.ioredis, receive: takeFrom(seen) };
       const client = new RedisPubSub({ publisher: admin, subscriber });
-      for (const [, body, hasId] of [...values, ['null', () => null, false] as const, ['nothing', () => undefined, false] as const])
+      for (const [, body, hasId] of [
+        ...values,
+        ['null', () => null, false] as const,
+        ['nothing', () => undefined, false] as const,
+      ])
         await sendThreeWays({ ...trial, client, args: () => ['captured', body()] }, hasId);
       const serializer = (value: unknown): string => `at ${(value as { at: Date }).at.getTime()}`;
-      const { relayed } = await sendThreeWays({ ...trial, client: new RedisPubSub({ publisher: admin, subscriber, serializer }), args: () => ['captured', { at: new Date(5) }] });
+      const { relayed } = await sendThreeWays({
+        ...trial,
+        client: new RedisPubSub({ publisher: admin, subscriber, serializer }),
+        args: () => ['captured', { at: new Date(5) }],
+      });
       expect(String(relayed[0]?.body)).toBe('at 5');
     });
   });
@@ -60,26 +95,69 @@ describe.skipIf(!redis.available)('captured messages on Redis', () => {
       const entries = await admin.xrangeBuffer(key, '-', '+');
       await admin.del(key);
       return entries.map(([, words]) => {
-        const fields = words.flatMap((name, at) => (at % 2 === 0 ? [[String(name), words[at + 1] as Buffer] as const] : []));
-        return { body: fields.find(([name]) => name === 'data')?.[1] ?? null, fields: fields.filter(([name]) => name !== 'data') };
+        const fields = words.flatMap((name, at) =>
+          at % 2 === 0 ? [[String(name), words[at + 1] as Buffer] as const] : [],
+        );
+        return {
+          body: fields.find(([name]) => name === 'data')?.[1] ?? null,
+          fields: fields.filter(([name]) => name !== 'data'),
+        };
       });
     };
-    const trial = { bus: redisStreamBus, receive: entriesOf('captured'), idOf: ({ fields }: Arrival) => new Map(fields as [string, Buffer][]).get('eventId') };
+    const trial = {
+      bus: redisStreamBus,
+      receive: entriesOf('captured'),
+      idOf: ({ fields }: Arrival) => new Map(fields as [string, Buffer][]).get('eventId'),
+    };
 
     it.each(bodies)('both clients append %s', async (_, body, hasId) => {
-      const xadd = () => ['captured', 'MAXLEN', '~', 1_000, 'LIMIT', 10, '*', 'tag', Buffer.from([255]), ['count', 3], 'data', body()];
-      const xAdd = () => ['captured', '*', { tag: Buffer.from([255]), data: body() }, { TRIM: { strategy: 'MAXLEN', strategyModifier: '~', threshold: 1_000 } }];
-      await sendThreeWays({ ...trial, client: admin, method: 'xadd', args: xadd, publisher: publishers.ioredis }, hasId);
-      await sendThreeWays({ ...trial, client: nodeRedis, method: 'xAdd', args: xAdd, publisher: publishers['node-redis'] }, hasId);
+      const xadd = () => [
+        'captured',
+        'MAXLEN',
+        '~',
+        1_000,
+        'LIMIT',
+        10,
+        '*',
+        'tag',
+        Buffer.from([255]),
+        ['count', 3],
+        'data',
+        body(),
+      ];
+      const xAdd = () => [
+        'captured',
+        '*',
+        { tag: Buffer.from([255]), data: body() },
+        { TRIM: { strategy: 'MAXLEN', strategyModifier: '~', threshold: 1_000 } },
+      ];
+      await sendThreeWays(
+        { ...trial, client: admin, method: 'xadd', args: xadd, publisher: publishers.ioredis },
+        hasId,
+      );
+      await sendThreeWays(
+        { ...trial, client: nodeRedis, method: 'xAdd', args: xAdd, publisher: publishers['node-redis'] },
+        hasId,
+      );
     });
 
     it("keeps the client's key prefix, and trims as the caller asked", async () => {
       const client = new Redis(redis.url, { keyPrefix: 'shop:' });
       onTestFinished(() => client.disconnect());
-      const call = { ...trial, client, method: 'xadd', args: () => ['captured', 'MAXLEN', 1, '*', 'meta', '{}', 'data', '{}'] };
+      const call = {
+        ...trial,
+        client,
+        method: 'xadd',
+        args: () => ['captured', 'MAXLEN', 1, '*', 'meta', '{}', 'data', '{}'],
+      };
       await sendThreeWays({ ...call, publisher: publishers.ioredis, receive: entriesOf('shop:captured') }, true);
       await relayCall(publishers.ioredis, call);
-      await relayCall(publishers.ioredis, { ...call, client: nodeRedis, method: 'xAdd', args: () => ['shop:captured', '*', { data: 'a' }, { TRIM: { strategy: 'MAXLEN', threshold: 1 } }] });
+      await relayCall(publishers.ioredis, {
+        ...call,
+        client: nodeRedis,
+        method: 'xAdd',
+        args: () => ['shop:captured', '*', { data: 'a' }, { TRIM: { strategy: 'MAXLEN', threshold: 1 } }],
+      });
       expect(await admin.xlen('shop:captured')).toBe(1);
     });
   });
@@ -87,8 +165,19 @@ describe.skipIf(!redis.available)('captured messages on Redis', () => {
   const defaultJobOptions = { attempts: 4, backoff: { type: 'fixed', delay: 10 }, removeOnComplete: 5 };
   const { hostname: host, port } = new URL(redis.url || 'redis://none');
   describe.each([
-    { name: 'BullMQ', bus: bullmqBus, create: (url: string) => new BullmqPublisher(url), open: () => new Queue('captured-mails', { connection: { host, port: Number(port) }, prefix: 'shop', defaultJobOptions }) },
-    { name: 'Bull', bus: bullBus, create: (url: string) => new BullPublisher(url), open: () => new Bull('captured-mails', redis.url, { prefix: 'shop', defaultJobOptions }) },
+    {
+      name: 'BullMQ',
+      bus: bullmqBus,
+      create: (url: string) => new BullmqPublisher(url),
+      open: () =>
+        new Queue('captured-mails', { connection: { host, port: Number(port) }, prefix: 'shop', defaultJobOptions }),
+    },
+    {
+      name: 'Bull',
+      bus: bullBus,
+      create: (url: string) => new BullPublisher(url),
+      open: () => new Bull('captured-mails', redis.url, { prefix: 'shop', defaultJobOptions }),
+    },
   ])('$name', ({ bus, create, open }) => {
     const publisher = create(redis.url);
     let queue: ReturnType<typeof open>;
@@ -103,18 +192,40 @@ describe.skipIf(!redis.available)('captured messages on Redis', () => {
       const jobs = await (queue as Queue).getJobs(['waiting', 'delayed']);
       await queue.obliterate({ force: true });
       return jobs
-        .map(({ id, name, data, opts: { timestamp: _timestamp, delay, ...options } }) => ({ id, name, body: Buffer.from(JSON.stringify(data)), options, delay }))
+        .map(({ id, name, data, opts: { timestamp: _timestamp, delay, ...options } }) => ({
+          id,
+          name,
+          body: Buffer.from(JSON.stringify(data)),
+          options,
+          delay,
+        }))
         .sort((a, b) => a.name.localeCompare(b.name));
     };
-    const trial = (method: string, args: () => unknown[]) => ({ bus, client: queue, method, args, publisher, receive, except: ['id'] });
+    const trial = (method: string, args: () => unknown[]) => ({
+      bus,
+      client: queue,
+      method,
+      args,
+      publisher,
+      receive,
+      except: ['id'],
+    });
 
     it.each(values)("adds %s with the queue's prefix and defaults", async (_, body, hasId) => {
-      const { rows, relayed } = await sendThreeWays({ ...trial('add', () => ['welcome', body(), { attempts: 2 }]), idOf: ({ id }) => id }, hasId);
-      expect(relayed).toMatchObject([{ id: rows[0]?.id, name: 'welcome', options: { attempts: 2, removeOnComplete: 5 } }]);
+      const { rows, relayed } = await sendThreeWays(
+        { ...trial('add', () => ['welcome', body(), { attempts: 2 }]), idOf: ({ id }) => id },
+        hasId,
+      );
+      expect(relayed).toMatchObject([
+        { id: rows[0]?.id, name: 'welcome', options: { attempts: 2, removeOnComplete: 5 } },
+      ]);
     });
 
     it("adds several jobs, and keeps a caller's job id", async () => {
-      const { rows, relayed } = await sendThreeWays(trial('addBulk', () => [[{ name: 'a', data: { n: 1 }, opts: { jobId: 'mine' } }, { name: 'b' }]]), true);
+      const { rows, relayed } = await sendThreeWays(
+        trial('addBulk', () => [[{ name: 'a', data: { n: 1 }, opts: { jobId: 'mine' } }, { name: 'b' }]]),
+        true,
+      );
       expect(relayed.map(({ id }) => id)).toEqual(['mine', rows[1]?.id]);
     });
 
@@ -129,7 +240,10 @@ describe.skipIf(!redis.available)('captured messages on Redis', () => {
       expect(await receive()).toMatchObject([{ delay: 60_000 }]);
       const { delivery, ...rest } = row ?? expect.unreachable();
       const relayAfter = async (milliseconds: number): Promise<unknown> => {
-        await relayRow(publisher, routeOf({ bus }), { ...rest, delivery: { ...delivery, dueAt: Number(delivery.dueAt) - milliseconds } });
+        await relayRow(publisher, routeOf({ bus }), {
+          ...rest,
+          delivery: { ...delivery, dueAt: Number(delivery.dueAt) - milliseconds },
+        });
         return (await receive())[0]?.['delay'];
       };
       expect(await relayAfter(40_000)).toSatisfy((delay: number) => delay > 10_000 && delay <= 20_000);
@@ -139,15 +253,26 @@ describe.skipIf(!redis.available)('captured messages on Redis', () => {
     it('blames a server that is absent or silent, and not the job', async () => {
       for (const address of [nowhere, await silentServer()]) {
         const down = create(`redis://${address}`);
-        expect(await relayCall(down, trial('add', () => ['welcome', {}]))).toMatch(/^broker: .*(?:ECONNREFUSED|closed|took longer)/);
+        expect(
+          await relayCall(
+            down,
+            trial('add', () => ['welcome', {}]),
+          ),
+        ).toMatch(/^broker: .*(?:ECONNREFUSED|closed|took longer)/);
         await down.close();
       }
     });
 
     it.runIf(bus === bullBus)('adds a job without a name, and one of a rate-limited group', async () => {
-      const client = new Bull('captured-mails', redis.url, { prefix: 'shop', limiter: { max: 1, duration: 1, groupKey: 'user.id' } });
+      const client = new Bull('captured-mails', redis.url, {
+        prefix: 'shop',
+        limiter: { max: 1, duration: 1, groupKey: 'user.id' },
+      });
       onTestFinished(() => client.close());
-      const { rows, relayed } = await sendThreeWays({ ...trial('add', () => [{ user: { id: 5 } }]), client, except: ['id', 'options'] }, true);
+      const { rows, relayed } = await sendThreeWays(
+        { ...trial('add', () => [{ user: { id: 5 } }]), client, except: ['id', 'options'] },
+        true,
+      );
       expect(relayed).toMatchObject([{ name: '__default__', id: `${rows[0]?.id}:5` }]);
     });
 

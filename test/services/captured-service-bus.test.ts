@@ -17,25 +17,55 @@ afterAll(async () => {
 async function receive(): Promise<Arrival[]> {
   return server.requests
     .splice(0)
-    .flatMap(({ entity, messages }) => messages.map(({ body, ...fields }) => ({ ...fields, entity, body: (body as { content: Buffer }).content })));
+    .flatMap(({ entity, messages }) =>
+      messages.map(({ body, ...fields }) => ({ ...fields, entity, body: (body as { content: Buffer }).content })),
+    );
 }
 
 const sender = client.createSender('orders');
-const trial = { bus: serviceBusBus, client: sender, method: 'sendMessages', publisher, receive, idOf: (arrival: Arrival) => (arrival['application_properties'] as { eventId: string }).eventId };
+const trial = {
+  bus: serviceBusBus,
+  client: sender,
+  method: 'sendMessages',
+  publisher,
+  receive,
+  idOf: (arrival: Arrival) => (arrival['application_properties'] as { eventId: string }).eventId,
+};
 
-it.each([...values, ['nothing', () => undefined, false] as const])('sends %s to Service Bus', async (_, body, hasId) => {
-  const { rows, relayed } = await sendThreeWays({ ...trial, args: () => [{ body: body(), subject: 'placed', applicationProperties: { at: new Date(5_000), count: 2 } }] }, hasId);
-  expect(relayed).toMatchObject([{ entity: 'orders', message_id: rows[0]?.id }]);
-});
+it.each([...values, ['nothing', () => undefined, false] as const])(
+  'sends %s to Service Bus',
+  async (_, body, hasId) => {
+    const { rows, relayed } = await sendThreeWays(
+      {
+        ...trial,
+        args: () => [{ body: body(), subject: 'placed', applicationProperties: { at: new Date(5_000), count: 2 } }],
+      },
+      hasId,
+    );
+    expect(relayed).toMatchObject([{ entity: 'orders', message_id: rows[0]?.id }]);
+  },
+);
 
 it("keeps the session, the schedule and the caller's message id of each message in an array", async () => {
-  const message = (messageId: string) => ({ body: { id: 7 }, messageId, sessionId: '7', contentType: 'a/b', scheduledEnqueueTimeUtc: new Date(4e12) });
+  const message = (messageId: string) => ({
+    body: { id: 7 },
+    messageId,
+    sessionId: '7',
+    contentType: 'a/b',
+    scheduledEnqueueTimeUtc: new Date(4e12),
+  });
   const { relayed } = await sendThreeWays({ ...trial, args: () => [[message('a'), message('b')]] }, true);
-  expect(relayed[1]).toMatchObject({ message_id: 'b', group_id: '7', message_annotations: { 'x-opt-scheduled-enqueue-time': new Date(4e12) } });
+  expect(relayed[1]).toMatchObject({
+    message_id: 'b',
+    group_id: '7',
+    message_annotations: { 'x-opt-scheduled-enqueue-time': new Date(4e12) },
+  });
 });
 
 it('refuses a batch object, and fails a row for a missing entity', async () => {
   const batch = await sender.createMessageBatch();
   await expect(captureRows({ ...trial, args: () => [batch] })).rejects.toThrow('Pass an array of messages');
-  expect(await relayCall(publisher, { ...trial, client: client.createSender('missing'), args: () => [{ body: 'a' }] })).toMatch(/^message: /);
+  expect(
+    await relayCall(publisher, { ...trial, client: client.createSender('missing'), args: () => [{ body: 'a' }] }),
+  ).toMatch(/^message: /);
 });

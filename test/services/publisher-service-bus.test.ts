@@ -4,7 +4,6 @@ import type { Route } from '../../templates/outbox/routes.js';
 import { FakeServiceBus } from './fake-service-bus.js';
 import { messageOf, nowhere, outcomeOf, publishWhenBack, silentServer } from './publisher-kit.js';
 
-
 describe('ServiceBusPublisher', () => {
   let bus: FakeServiceBus;
   let port: number;

@@ -12,11 +12,15 @@ import { freshDatabase } from '../services/service.js';
 import { bodies, expectStoredWhole } from './stored-bodies.js';
 
 const database = await freshDatabase();
-const options: ScopeOptions = { stage: 'dual-publish', events: [{ type: 'order.placed', transport: 'amqp', destinations: ['orders'] }] };
+const options: ScopeOptions = {
+  stage: 'dual-publish',
+  events: [{ type: 'order.placed', transport: 'amqp', destinations: ['orders'] }],
+};
 
 describe.skipIf(!database.available)('a captured message in jsonb', () => {
   const pool = new pg.Pool({ connectionString: database.url });
-  const roundTrip = async (json: string): Promise<string> => (await pool.query('SELECT $1::jsonb::text AS json', [json])).rows[0].json;
+  const roundTrip = async (json: string): Promise<string> =>
+    (await pool.query('SELECT $1::jsonb::text AS json', [json])).rows[0].json;
   afterAll(() => pool.end());
 
   it.each(bodies)('keeps %s', (_, body, encoding) => expectStoredWhole(roundTrip, body, encoding));

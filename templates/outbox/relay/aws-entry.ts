@@ -1,5 +1,5 @@
 import type { MessageKey, TextFields } from '../routes.js';
-import { headersOf, optionsOf } from './captured.js';
+import { headersOf, optionsOf, without } from './captured.js';
 import { keyOf } from './message-key.js';
 import type { CapturedOutboxMessage, OutboxMessage } from './publisher.js';
 
@@ -20,7 +20,7 @@ export function toAwsEntry(destination: string, route: { readonly attributes?: T
 
 /** The entry as the service passed it, without its body. */
 export function toCapturedAwsEntry({ id, delivery }: CapturedOutboxMessage): Pick<AwsEntry, 'Id'> {
-  const { target: _target, ...options } = optionsOf(delivery);
+  const options = without(optionsOf(delivery), 'target');
   const attributes = delivery.headers === undefined ? {} : { MessageAttributes: headersOf(delivery) };
   return { ...options, ...attributes, ...(delivery.key === undefined ? {} : { MessageGroupId: delivery.key }), Id: id };
 }

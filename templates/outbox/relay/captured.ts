@@ -46,8 +46,11 @@ export function delayOf({ dueAt }: Delivery): number | null {
 export function jobOptionsOf(delivery: Delivery): Fields {
   const delay = delayOf(delivery);
   const options = optionsOf(delivery);
-  const { timestamp: _timestamp, ...rest } = options;
-  return delay === null ? options : { ...rest, delay };
+  return delay === null ? options : { ...without(options, 'timestamp'), delay };
+}
+
+export function without(fields: Fields, omitted: string): Fields {
+  return Object.fromEntries(Object.entries(fields).filter(([name]) => name !== omitted));
 }
 
 function unpack(value: unknown): unknown {

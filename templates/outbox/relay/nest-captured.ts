@@ -55,6 +55,6 @@ async function toData(message: CapturedOutboxMessage, record: string | undefined
 /** The package is named by a variable, because only a service that uses NATS has it. */
 async function emptyNatsHeaders(): Promise<Parameters<typeof fillHeaders>[0]> {
   const name: string = 'nats';
-  const { headers } = (await import(name)) as { headers(): Parameters<typeof fillHeaders>[0] };
+  const { headers } = (await import(name)) as { readonly headers: () => Parameters<typeof fillHeaders>[0] };
   return headers();
 }

@@ -42,7 +42,7 @@ export class SnsPublisher implements Publisher {
     const entry = { ...toCapturedAwsEntry(message), Message: body.toString() };
     if (target !== 'TargetArn' && target !== 'PhoneNumber') return this.gathering.add({ destination, bytes: body.length + 1_000, entry });
     // A batch can go only to a topic.
-    const answer = await this.client.send(new PublishCommand({ ...entry, TopicArn: undefined, [target]: destination } as typeof entry), inTime()).catch((error: unknown) => {
+    const answer = await this.client.send(new PublishCommand({ ...entry, [target]: destination }), inTime()).catch((error: unknown) => {
       throw toAwsFault(error);
     });
     if (answer.MessageId === undefined) throw toUnconfirmedFault();
