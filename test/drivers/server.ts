@@ -1,0 +1,119 @@
+import { randomBytes } from 'node:crypto';
+import { createRequire } from 'node:module';
+import type { mongo as Mongo } from 'mongoose';
+import mysql from 'mysql2/promise';
+import pg from 'pg';
+import { createStatements } from '../../src/schema/create.js';
+import { deliveryColumn, tableSpecs } from '../../src/schema/tables.js';
+import { repository } from './runtime.js';
+
+export type Engine = 'postgresql' | 'mysql' | 'mariadb' | 'mongodb';
+export type Row = Readonly<Record<string, unknown>>;
+
+/** A database with an outbox and the tables `items` and `parts`, seen through a connection that no ORM has. */
+export interface TestDatabase {
+  readonly engine: Engine;
+  readonly url: string;
+  /** The committed rows of a table, by id. */
+  rows(table: 'items' | 'parts' | 'outbox'): Promise<Row[]>;
+  /** Leaves only the item 'seed'. */
+  reset(): Promise<void>;
+  /** How many transactions other connections have open. */
+  openTransactions(): Promise<number>;
+  /** Ends the other connections, as a restart of the server would. Missing for MongoDB. */
+  disconnectOthers?(): Promise<void>;
+  drop(): Promise<void>;
+}
+
+export async function createDatabase(engine: Engine, serverUrl: string): Promise<TestDatabase> {
+  const url = new URL(serverUrl);
+  const name = `scope_${randomBytes(5).toString('hex')}`;
+  url.pathname = `/${name}`;
+  if (engine === 'mongodb') return createMongodb(`${url.href}${url.search === '' ? '?' : '&'}appName=${name}`, name);
+  const server = await connect(engine, serverUrl);
+  await server.query(`CREATE DATABASE ${name}`);
+  const { query, end } = await connect(engine, url.href);
+  const outbox = { ...tableSpecs.outbox, columns: [...tableSpecs.outbox.columns, deliveryColumn] };
+  for (const statement of createStatements(outbox, { schema: null, name: 'outbox', dialect: engine }))
+    await query(statement);
+  await query('CREATE TABLE items (id varchar(64) PRIMARY KEY, amount integer NOT NULL DEFAULT 0)');
+  await query('CREATE TABLE parts (id varchar(64) PRIMARY KEY, item_id varchar(64))');
+  const isPostgres = engine === 'postgresql';
+  const others = isPostgres
+    ? `FROM pg_stat_activity WHERE datname = '${name}' AND pid <> pg_backend_pid()`
+    : `FROM information_schema.processlist WHERE db = '${name}' AND id <> CONNECTION_ID()`;
+  const disconnectOthers = async (): Promise<void> => {
+    for (const { id } of await query(`SELECT ${isPostgres ? 'pg_terminate_backend(pid, 5000) AS id' : 'id'} ${others}`))
+      if (!isPostgres) await query(`KILL ${String(id)}`).catch(() => undefined);
+  };
+  return {
+    engine,
+    url: url.href,
+    rows: async (table) => (await query(`SELECT * FROM ${table} ORDER BY id`)).map((row) => ({ ...row })),
+    async reset() {
+      await query("DELETE FROM outbox; DELETE FROM parts; DELETE FROM items; INSERT INTO items VALUES ('seed', 1)");
+    },
+    async openTransactions() {
+      if (isPostgres) return (await query(`SELECT pid ${others} AND state LIKE 'idle in transaction%'`)).length;
+      // InnoDB's list of transactions is cached, so this looks for their locks.
+      const probe = 'SELECT id FROM items FOR UPDATE NOWAIT; SELECT id FROM parts FOR UPDATE NOWAIT';
+      return query(probe).then(
+        () => 0,
+        () => 1,
+      );
+    },
+    disconnectOthers,
+    async drop() {
+      await disconnectOthers();
+      await end();
+      await server.query(`DROP DATABASE ${name}${isPostgres ? ' WITH (FORCE)' : ''}`);
+      await server.end();
+    },
+  };
+}
+
+interface Connection {
+  readonly query: (statement: string) => Promise<Row[]>;
+  readonly end: () => Promise<void>;
+}
+
+async function connect(engine: Engine, url: string): Promise<Connection> {
+  if (engine === 'postgresql') {
+    const client = new pg.Client({ connectionString: url });
+    await client.connect();
+    return { query: async (statement) => (await client.query<Row>(statement)).rows, end: () => client.end() };
+  }
+  const connection = await mysql.createConnection({ uri: url, multipleStatements: true });
+  return { query: async (statement) => (await connection.query(statement))[0] as Row[], end: () => connection.end() };
+}
+
+async function createMongodb(url: string, name: string): Promise<TestDatabase> {
+  const load = createRequire(`${repository}/test/tools/mongodb-6/package.json`);
+  const { MongoClient } = load('mongodb') as typeof Mongo;
+  const client = await new MongoClient(url).connect();
+  const collection = (table: string): Mongo.Collection<{ _id: string; amount?: number }> =>
+    client.db().collection(table);
+  const tables = ['items', 'parts', 'outbox'];
+  for (const table of tables) await client.db().createCollection(table);
+  const toRow = ({ _id: id, ...fields }: Row): Row => ({ id, ...fields });
+  return {
+    engine: 'mongodb',
+    url,
+    rows: async (table) => (await collection(table).find().sort('_id').toArray()).map(toRow),
+    async reset() {
+      await Promise.all(tables.map((table) => collection(table).deleteMany({})));
+      await collection('items').insertOne({ _id: 'seed', amount: 1 });
+    },
+    async openTransactions() {
+      const pipeline = [
+        { $currentOp: { idleSessions: true } },
+        { $match: { transaction: { $exists: true }, appName: name } },
+      ];
+      return (await client.db('admin').aggregate(pipeline).toArray()).length;
+    },
+    async drop() {
+      await client.db().dropDatabase();
+      await client.close();
+    },
+  };
+}

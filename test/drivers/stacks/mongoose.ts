@@ -1,0 +1,44 @@
+import type Library from 'mongoose';
+import type { Stack } from '../stack.js';
+
+export function mongoose(major: 8 | 9): Stack {
+  return {
+    name: `mongoose ${major}`,
+    orm: 'mongoose',
+    tool: major === 8 ? 'mongodb-6' : 'mongodb-7',
+    async connect({ enlist, load }, { url }) {
+      const library = load<typeof Library>('mongoose');
+      const connection = await library.createConnection(url, { maxPoolSize: 1 }).asPromise();
+      const options = { versionKey: false, autoCreate: false } as const;
+      const Item = connection.model('Item', new library.Schema({ _id: String, amount: { type: Number, min: 0 } }, options));
+      const Part = connection.model('Part', new library.Schema({ _id: String, item: { type: String, ref: 'Item' } }, options));
+      return {
+        insert: (_id) => enlist(Item).create({ _id }),
+        count: async () => enlist(Item).countDocuments(),
+        forms: {
+          'create many': () => enlist(Item).create([{ _id: 'b' }, { _id: 'c' }], { session: undefined }),
+          'create spread': () => enlist(Item).create({ _id: 'b' }, { _id: 'c' }),
+          insertMany: () => enlist(Item).insertMany([{ _id: 'b' }]),
+          bulkWrite: () => enlist(Item).bulkWrite([{ deleteMany: { filter: {} } }]),
+          findByIdAndUpdate: () => enlist(Item).findByIdAndUpdate('seed', { amount: 3 }).session(null).lean().exec(),
+          'read that becomes a write': () => enlist(Item).find({ _id: 'seed' }).updateOne({ amount: 3 }),
+          find: () => enlist(Item).find().sort('_id'),
+          aggregate: () => enlist(Item).aggregate().count('all'),
+          'query in a variable': () => enlist(Item.deleteMany({})),
+          'aggregate in a variable': () => enlist(Item.aggregate().count('all')).exec(),
+          save: () => enlist(new Item({ _id: 'b' })).save({ session: undefined }),
+          document: async () => {
+            const item = await enlist(Item).findById('seed').orFail();
+            await enlist(item).updateOne({ amount: 2 });
+            await enlist(item).set({ amount: 3 }).save();
+            return enlist(item).deleteOne();
+          },
+          populate: async () => enlist(await enlist(Part).create({ _id: 'p', item: 'a' })).populate('item'),
+          'caught validation error': () => enlist(Item).create({ _id: 'b', amount: -1 }).catch(String),
+        },
+        refused: { "'startSession'": () => enlist(connection).startSession() },
+        close: () => connection.close(),
+      };
+    },
+  };
+}
