@@ -1,5 +1,5 @@
 import type { EntityManager } from '@mikro-orm/core';
-import { hasMethod, lastStep, propertyOf, replay, unsupported, type Driver } from './driver-types.js';
+import { hasMethod, lastStep, propertyOf, replay, unsupported, type Driver, type Query } from './driver-types.js';
 
 const builderEnds = /^(?:execute|getResult(?:List|AndCount)?|getSingleResult|getCount)$/;
 const factories = /^(?:persist|remove|getRepository|repo|getEntityManager)$/;
@@ -24,17 +24,8 @@ export const driver: Driver<EntityManager> = {
   kindOf: (query) => (lastStep(query).name === 'transactional' ? 'transaction' : 'write'),
   // An empty fork holds the transaction, so that its commit flushes nothing that the work did not flush.
   transaction: (owner, work) => (owner as EntityManager).fork({ clear: true }).transactional(work),
-  async execute({ target, steps }, transaction) {
-    // The caller's manager knows the entities and their changes, so it borrows the transaction for one query.
-    const manager = managerOf(target) as EntityManager;
-    manager.setTransactionContext(contextOf(transaction));
-    try {
-      return await replay(target, steps);
-    } finally {
-      manager.resetTransactionContext();
-    }
-  },
-  control: (transaction, statement) => transaction.getConnection().execute(statement, [], 'run', contextOf(transaction)),
+  execute,
+  control: (transaction, statement) => transaction.getConnection().execute(statement, [], 'run', transaction.getTransactionContext()),
 };
 
 /** Returns the manager that does the work: that of the current request, if there is a RequestContext. */
@@ -43,7 +34,23 @@ function managerOf(target: object): EntityManager | null {
   return hasMethod(manager, 'setTransactionContext') ? (manager as EntityManager).getContext(false) : null;
 }
 
-/** Read from the field, because `getTransactionContext` answers for the nested transaction that is running, if any. */
-function contextOf(transaction: EntityManager): unknown {
-  return propertyOf(transaction, 'transactionContext');
+/** The nested transaction that is running. On Knex a savepoint waits for its open sibling, so a new one is set inside it. */
+const innermost = new WeakMap<EntityManager, unknown>();
+
+/** The caller's manager knows the entities and their changes, so it borrows the transaction for one query. */
+async function execute(query: Query, transaction: EntityManager): Promise<unknown> {
+  const { name, args: [work, ...rest] } = lastStep(query);
+  const manager = managerOf(query.target) as EntityManager;
+  const context: unknown = innermost.get(transaction) ?? transaction.getTransactionContext();
+  const nest = (nested: EntityManager): unknown => {
+    innermost.set(transaction, nested.getTransactionContext());
+    return (work as (manager: EntityManager) => unknown)(nested);
+  };
+  manager.setTransactionContext(context);
+  try {
+    return await replay(query.target, name === 'transactional' ? [...query.steps.slice(0, -1), { name, args: [nest, ...rest] }] : query.steps);
+  } finally {
+    manager.resetTransactionContext();
+    innermost.set(transaction, context);
+  }
 }

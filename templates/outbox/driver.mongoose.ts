@@ -66,7 +66,7 @@ async function execute(query: Query, session: ClientSession): Promise<unknown> {
   const index = optionsIndexes[name];
   if (index !== undefined) return run([{ name, args: withOptions(args, index, { session }) }]);
   // A builder in a variable can run again after the scope.
-  return run(steps.slice(-1)).finally(() => isBuilder(target) && target.session(null));
+  return run(steps.slice(-1)).finally(() => void (isBuilder(target) && target.session(null)));
 }
 
 /** `create` takes options only after an array, and in a transaction it must not save in parallel. */

@@ -19,7 +19,11 @@ export const driver: Driver<Transaction> = {
   },
   transaction: (owner, work) => (owner as Database).$transaction(work, limits),
   execute,
-  control: (transaction, statement) => transaction.$executeRawUnsafe(statement),
+  // Prisma prepares every statement, and MySQL, unlike MariaDB, cannot prepare SAVEPOINT (error 1295).
+  control: (transaction, statement) => transaction.$executeRawUnsafe(statement).then(undefined, (error: unknown) => {
+    if (/\b1295\b/.test(String(error))) return false;
+    throw error;
+  }),
 };
 
 /** Returns the name by which the client has a model, or null for a client. */

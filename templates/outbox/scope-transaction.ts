@@ -34,7 +34,7 @@ export class ScopeTransaction {
     const { handle } = await this.begun.opened;
     const name = `outbox_${(this.savepoints += 1)}`;
     const send = async (command: string): Promise<unknown> => driver.control?.(handle, `${command} ${name}`);
-    await send('SAVEPOINT');
+    if ((await send('SAVEPOINT')) === false) return null;
     return { release: () => send('RELEASE SAVEPOINT'), rollBack: () => send('ROLLBACK TO SAVEPOINT') };
   }
 

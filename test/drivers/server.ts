@@ -16,8 +16,10 @@ export interface TestDatabase {
   readonly url: string;
   /** The committed rows of a table, by id. */
   rows(table: 'items' | 'parts' | 'outbox'): Promise<Row[]>;
-  /** Leaves only the item 'seed'. */
-  reset(): Promise<void>;
+  /** Leaves only one item, by default 'seed'. */
+  reset(id?: string): Promise<void>;
+  /** Makes every insert into the outbox fail while `work` runs. Missing for MongoDB. */
+  withoutOutbox?<T>(work: () => Promise<T>): Promise<T>;
   /** How many transactions other connections have open. */
   openTransactions(): Promise<number>;
   /** Ends the other connections, as a restart of the server would. Missing for MongoDB. */
@@ -50,8 +52,12 @@ export async function createDatabase(engine: Engine, serverUrl: string): Promise
     engine,
     url: url.href,
     rows: async (table) => (await query(`SELECT * FROM ${table} ORDER BY id`)).map((row) => ({ ...row })),
-    async reset() {
-      await query("DELETE FROM outbox; DELETE FROM parts; DELETE FROM items; INSERT INTO items VALUES ('seed', 1)");
+    async reset(id = 'seed') {
+      await query(`DELETE FROM outbox; DELETE FROM parts; DELETE FROM items; INSERT INTO items VALUES ('${id}', 1)`);
+    },
+    async withoutOutbox(work) {
+      await query('ALTER TABLE outbox ADD CONSTRAINT refuse CHECK (attempts < 0)');
+      return work().finally(() => query('ALTER TABLE outbox DROP CONSTRAINT refuse'));
     },
     async openTransactions() {
       if (isPostgres) return (await query(`SELECT pid ${others} AND state LIKE 'idle in transaction%'`)).length;
@@ -100,9 +106,9 @@ async function createMongodb(url: string, name: string): Promise<TestDatabase> {
     engine: 'mongodb',
     url,
     rows: async (table) => (await collection(table).find().sort('_id').toArray()).map(toRow),
-    async reset() {
+    async reset(id = 'seed') {
       await Promise.all(tables.map((table) => collection(table).deleteMany({})));
-      await collection('items').insertOne({ _id: 'seed', amount: 1 });
+      await collection('items').insertOne({ _id: id, amount: 1 });
     },
     async openTransactions() {
       const pipeline = [

@@ -21,12 +21,12 @@ const ignore = (): undefined => undefined;
 
 /** The tests that the driver of every ORM has to pass. */
 export function describeDriver(stack: Stack, engine: Engine, server: { readonly available: boolean; readonly url: string }): void {
-  describe.skipIf(!server.available)(`a scope through ${stack.name} on ${engine}`, { timeout: 20_000 }, () => {
+  describe.skipIf(!server.available)(`a scope through ${stack.name} on ${engine}`, { timeout: 15_000 }, () => {
     let runtime: Runtime;
     let database: TestDatabase;
     let queries: Queries;
     let sent: string[];
-    const hasSavepoints = engine !== 'mongodb';
+    const hasSavepoints = engine !== 'mongodb' && !(engine === 'mysql' && stack.orm === 'prisma');
     const client = { send: (text: string): unknown => sent.push(text) };
     const publish = (text: string): unknown => runtime.capture(bus, client).send(text);
     const scope = <T>(work: () => Promise<T>, options: Partial<ScopeOptions> = {}): Promise<T> =>
@@ -135,7 +135,7 @@ export function describeDriver(stack: Stack, engine: Engine, server: { readonly 
       await expectOnly('a', 'b');
     });
 
-    it('makes nested transactions savepoints, also in parallel and in each other', async ({ skip }) => {
+    it.skipIf(!hasSavepoints)('makes nested transactions savepoints, also in parallel and in each other', async ({ skip }) => {
       const { transaction } = queries;
       if (transaction === undefined) return skip();
       await scope(async () => {
@@ -258,7 +258,7 @@ export function describeDriver(stack: Stack, engine: Engine, server: { readonly 
       expect(await scope(async () => runtime.enlist(double) === double)).toBe(true);
     });
 
-    it.skipIf(!hasSavepoints)('fails, and sends nothing, when the connection is lost before the commit', async () => {
+    it.skipIf(engine === 'mongodb')('fails, and sends nothing, when the connection is lost before the commit', async () => {
       vi.spyOn(console, 'warn').mockImplementation(ignore);
       vi.spyOn(console, 'log').mockImplementation(ignore);
       const work = async (): Promise<void> => {

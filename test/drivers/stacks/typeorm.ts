@@ -52,7 +52,7 @@ export function typeorm(name = 'typeorm'): Stack {
           "repository's manager": () => enlist(items).manager.transaction((manager) => manager.save(Item, { id: 'b' })),
           getRepository: () => enlist(source).getRepository(Item).save({ id: 'b' }),
           "source's manager": () => enlist(source).manager.save(Item, { id: 'b' }),
-          query: () => enlist(source).query('DELETE FROM items'),
+          query: () => enlist(source).query('DELETE FROM items').then(() => null),
           builder: () => enlist(source).createQueryBuilder().update(Item).set({ amount: 5 }).execute(),
           'builder in a variable': async () => {
             const builder = items.createQueryBuilder('item').orderBy('item.id');
