@@ -10,7 +10,9 @@ import type { Queries, Stack } from './stack.js';
 const bus: Bus = {
   transport: 'test',
   read: ({ args }, newId) => ({
-    messages: [{ id: newId(), payload: JSON.stringify({ text: args[0] }), delivery: { destination: 'items', encoding: 'json' } }],
+    messages: [
+      { id: newId(), payload: JSON.stringify({ text: args[0] }), delivery: { destination: 'items', encoding: 'json' } },
+    ],
     args,
     result: undefined,
   }),
@@ -20,7 +22,11 @@ const failure = new Error('no stock');
 const ignore = (): undefined => undefined;
 
 /** The tests that the driver of every ORM has to pass. */
-export function describeDriver(stack: Stack, engine: Engine, server: { readonly available: boolean; readonly url: string }): void {
+export function describeDriver(
+  stack: Stack,
+  engine: Engine,
+  server: { readonly available: boolean; readonly url: string },
+): void {
   describe.skipIf(!server.available)(`a scope through ${stack.name} on ${engine}`, { timeout: 15_000 }, () => {
     let runtime: Runtime;
     let database: TestDatabase;
@@ -36,13 +42,16 @@ export function describeDriver(stack: Stack, engine: Engine, server: { readonly 
       publish(id);
     };
     const storedTexts = async (): Promise<string[]> =>
-      (await database.rows('outbox')).map(({ payload }) => ((typeof payload === 'string' ? JSON.parse(payload) : payload) as { text: string }).text);
+      (await database.rows('outbox')).map(
+        ({ payload }) => ((typeof payload === 'string' ? JSON.parse(payload) : payload) as { text: string }).text,
+      );
     const state = async (): Promise<Record<string, unknown[]>> => ({
       items: (await database.rows('items')).map(({ id }) => id).filter((id) => id !== 'seed'),
       stored: (await storedTexts()).sort(),
       sent: [...sent].sort(),
     });
-    const expectOnly = async (...ids: string[]): Promise<void> => expect(await state()).toEqual({ items: ids, stored: ids, sent: ids });
+    const expectOnly = async (...ids: string[]): Promise<void> =>
+      expect(await state()).toEqual({ items: ids, stored: ids, sent: ids });
 
     beforeAll(async () => {
       runtime = placeRuntime(stack.orm, engine, stack.tool);
@@ -135,24 +144,27 @@ export function describeDriver(stack: Stack, engine: Engine, server: { readonly 
       await expectOnly('a', 'b');
     });
 
-    it.skipIf(!hasSavepoints)('makes nested transactions savepoints, also in parallel and in each other', async ({ skip }) => {
-      const { transaction } = queries;
-      if (transaction === undefined) return skip();
-      await scope(async () => {
-        await add('a');
-        const failing = transaction(async (insert) => {
-          await add('x', insert);
-          await insert('seed');
+    it.skipIf(!hasSavepoints)(
+      'makes nested transactions savepoints, also in parallel and in each other',
+      async ({ skip }) => {
+        const { transaction } = queries;
+        if (transaction === undefined) return skip();
+        await scope(async () => {
+          await add('a');
+          const failing = transaction(async (insert) => {
+            await add('x', insert);
+            await insert('seed');
+          });
+          const nesting = transaction(async (insert) => {
+            await add('b', insert);
+            await transaction((inner) => add('c', inner));
+            await transaction((inner) => add('y', inner).then(() => Promise.reject(failure))).then(ignore, ignore);
+          });
+          await Promise.all([failing.then(ignore, ignore), nesting, add('d')]);
         });
-        const nesting = transaction(async (insert) => {
-          await add('b', insert);
-          await transaction((inner) => add('c', inner));
-          await transaction((inner) => add('y', inner).then(() => Promise.reject(failure))).then(ignore, ignore);
-        });
-        await Promise.all([failing.then(ignore, ignore), nesting, add('d')]);
-      });
-      await expectOnly('a', 'b', 'c', 'd');
-    });
+        await expectOnly('a', 'b', 'c', 'd');
+      },
+    );
 
     it('makes a transaction that is ended by hand a savepoint', async ({ skip }) => {
       const { begin } = queries;
@@ -170,7 +182,9 @@ export function describeDriver(stack: Stack, engine: Engine, server: { readonly 
       await expectOnly('a', 'b');
     });
 
-    it('commits nothing if such a transaction is left open, or if its rollback undoes another write', async ({ skip }) => {
+    it('commits nothing if such a transaction is left open, or if its rollback undoes another write', async ({
+      skip,
+    }) => {
       const { begin } = queries;
       if (begin === undefined) return skip();
       await expect(scope(async () => add('a', (await begin()).insert))).rejects.toThrow('is still open at its end');
@@ -184,17 +198,23 @@ export function describeDriver(stack: Stack, engine: Engine, server: { readonly 
       await expectOnly();
     });
 
-    it.skipIf(engine !== 'postgresql')('does not report a commit that PostgreSQL turned into a rollback', async ({ skip }) => {
-      const { transaction } = queries;
-      if (transaction === undefined) return skip();
-      const work = async (): Promise<void> => {
-        let insertLater = queries.insert;
-        await transaction((insert) => Promise.resolve((insertLater = insert)).then(() => insert('a')));
-        await insertLater('seed').then(ignore, ignore);
-      };
-      const isCommitted = await scope(work).then(() => true, () => false);
-      expect((await state())['items']).toEqual(isCommitted ? ['a'] : []);
-    });
+    it.skipIf(engine !== 'postgresql')(
+      'does not report a commit that PostgreSQL turned into a rollback',
+      async ({ skip }) => {
+        const { transaction } = queries;
+        if (transaction === undefined) return skip();
+        const work = async (): Promise<void> => {
+          let insertLater = queries.insert;
+          await transaction((insert) => Promise.resolve((insertLater = insert)).then(() => insert('a')));
+          await insertLater('seed').then(ignore, ignore);
+        };
+        const isCommitted = await scope(work).then(
+          () => true,
+          () => false,
+        );
+        expect((await state())['items']).toEqual(isCommitted ? ['a'] : []);
+      },
+    );
 
     it('serves more requests than connections, each with reads and parallel queries', async () => {
       const warn = vi.spyOn(process, 'emitWarning');
@@ -258,16 +278,19 @@ export function describeDriver(stack: Stack, engine: Engine, server: { readonly 
       expect(await scope(async () => runtime.enlist(double) === double)).toBe(true);
     });
 
-    it.skipIf(engine === 'mongodb')('fails, and sends nothing, when the connection is lost before the commit', async () => {
-      vi.spyOn(console, 'warn').mockImplementation(ignore);
-      vi.spyOn(console, 'log').mockImplementation(ignore);
-      const work = async (): Promise<void> => {
-        await add('a');
-        await database.disconnectOthers?.();
-        await sleep(20);
-      };
-      await expect(scope(work)).rejects.toThrow();
-      await expectOnly();
-    });
+    it.skipIf(engine === 'mongodb')(
+      'fails, and sends nothing, when the connection is lost before the commit',
+      async () => {
+        vi.spyOn(console, 'warn').mockImplementation(ignore);
+        vi.spyOn(console, 'log').mockImplementation(ignore);
+        const work = async (): Promise<void> => {
+          await add('a');
+          await database.disconnectOthers?.();
+          await sleep(20);
+        };
+        await expect(scope(work)).rejects.toThrow();
+        await expectOnly();
+      },
+    );
   });
 }

@@ -19,10 +19,18 @@ const [postgres, mysql, mariadb, mongo, client] = await Promise.all([
   service('mongodb'),
   service('prisma'),
 ]);
-const everywhere = [objection, sequelize, drizzle, kysely, mikroOrm(7), ...(client.available ? [prisma(client.url)] : [])];
+const everywhere = [
+  objection,
+  sequelize,
+  drizzle,
+  kysely,
+  mikroOrm(7),
+  ...(client.available ? [prisma(client.url)] : []),
+];
 
 // test/database/scope.test.ts has TypeORM, Knex and pg on PostgreSQL.
-for (const stack of [...everywhere, typeorm('typeorm-1'), mikroOrm(5), mikroOrm(6)]) describeDriver(stack, 'postgresql', postgres);
+for (const stack of [...everywhere, typeorm('typeorm-1'), mikroOrm(5), mikroOrm(6)])
+  describeDriver(stack, 'postgresql', postgres);
 for (const stack of [...everywhere, typeorm(), knex, mysql2]) {
   describeDriver(stack, 'mysql', mysql);
   describeDriver(stack, 'mariadb', mariadb);

@@ -18,25 +18,46 @@ export const drizzle: Stack = {
     // The two dialects have the same methods, so the types of one serve for both.
     const items = isPostgres ? postgresItems : (mysqlItems as never);
     const open = (client: unknown): ReturnType<typeof drizzlePostgres<{ items: typeof postgresItems }>> =>
-      isPostgres ? drizzlePostgres(client as pg.Pool, { schema: { items } }) : (drizzleMysql(client as never, { schema: { items }, mode: 'planetscale' }) as never);
-    const pool = isPostgres ? new pg.Pool({ connectionString: url, max: 1 }) : createPool({ uri: url, connectionLimit: 1 });
+      isPostgres
+        ? drizzlePostgres(client as pg.Pool, { schema: { items } })
+        : (drizzleMysql(client as never, { schema: { items }, mode: 'planetscale' }) as never);
+    const pool = isPostgres
+      ? new pg.Pool({ connectionString: url, max: 1 })
+      : createPool({ uri: url, connectionLimit: 1 });
     const db = open(pool);
     return {
       insert: (id) => enlist(db).insert(items).values({ id }),
       count: async () => enlist(db).$count(items),
       transaction: (work) => enlist(db).transaction((tx) => work((id) => enlist(tx).insert(items).values({ id }))),
       forms: {
-        update: () => enlist(db).update(items).set({ amount: 3 }).where(eq(items.id, 'seed')).execute().then(() => null),
-        delete: () => enlist(db).delete(items).then(() => null),
+        update: () =>
+          enlist(db)
+            .update(items)
+            .set({ amount: 3 })
+            .where(eq(items.id, 'seed'))
+            .execute()
+            .then(() => null),
+        delete: () =>
+          enlist(db)
+            .delete(items)
+            .then(() => null),
         select: () => enlist(db).select().from(items).orderBy(items.id),
-        execute: () => enlist(db).execute(sql`DELETE FROM items`).then(() => null),
+        execute: () =>
+          enlist(db)
+            .execute(sql`DELETE FROM items`)
+            .then(() => null),
         query: () => enlist(db).query.items.findMany({ orderBy: items.id }),
-        rollback: () => enlist(db).transaction((tx) => tx.delete(items).then(() => tx.rollback())).catch(String),
+        rollback: () =>
+          enlist(db)
+            .transaction((tx) => tx.delete(items).then(() => tx.rollback()))
+            .catch(String),
       },
       refused: {
         'A single connection': async () => {
           const client = isPostgres ? new pg.Client({ connectionString: url }) : await createConnection(url);
-          await enlist(open(client)).delete(items).finally(() => client.end());
+          await enlist(open(client))
+            .delete(items)
+            .finally(() => client.end());
         },
       },
       close: () => pool.end(),

@@ -26,15 +26,26 @@ export const knex: Stack = {
       },
       forms: {
         update: () => enlist(db)('items').where({ id: 'seed' }).increment('amount', 2),
-        into: () => enlist(db).insert({ id: 'b' }).into('items').then(() => 'then'),
-        raw: () => enlist(db).raw('DELETE FROM items').then(() => null),
+        into: () =>
+          enlist(db)
+            .insert({ id: 'b' })
+            .into('items')
+            .then(() => 'then'),
+        raw: () =>
+          enlist(db)
+            .raw('DELETE FROM items')
+            .then(() => null),
         'raw in a variable': () => enlist(db.raw('DELETE FROM items')).then(() => null),
         'write in a variable': () => enlist(db('items').del()),
         'read that is used again': () => enlist(shared),
         first: () => enlist(db('items').orderBy('id')).first(),
         modify: () => enlist(db)('items').modify((builder) => void builder.del()),
-        batchInsert: () => enlist(db).batchInsert('items', [{ id: 'b' }, { id: 'c' }], 1).then(() => null),
-        'commit by callback': () => enlist(db).transaction((trx) => void trx('items').del().then(trx.commit, trx.rollback)),
+        batchInsert: () =>
+          enlist(db)
+            .batchInsert('items', [{ id: 'b' }, { id: 'c' }], 1)
+            .then(() => null),
+        'commit by callback': () =>
+          enlist(db).transaction((trx) => void trx('items').del().then(trx.commit, trx.rollback)),
         'other parameters': () => enlist(db.withUserParams({ user: 1 }))('items').del(),
       },
       close: () => db.destroy(),

@@ -16,9 +16,13 @@ export const kysely: Stack = {
     return {
       insert: (id) => enlist(db).insertInto('items').values({ id }).execute(),
       count: async () => (await enlist(db).selectFrom('items').select('id').execute()).length,
-      transaction: (work) => enlist(db).transaction().execute((trx) => work((id) => enlist(trx).insertInto('items').values({ id }).execute())),
+      transaction: (work) =>
+        enlist(db)
+          .transaction()
+          .execute((trx) => work((id) => enlist(trx).insertInto('items').values({ id }).execute())),
       forms: {
-        update: async () => String((await enlist(db).updateTable('items').set({ amount: 3 }).executeTakeFirstOrThrow()).numUpdatedRows),
+        update: async () =>
+          String((await enlist(db).updateTable('items').set({ amount: 3 }).executeTakeFirstOrThrow()).numUpdatedRows),
         select: () => enlist(db).selectFrom('items').selectAll().orderBy('id').executeTakeFirst(),
         raw: async () => String((await enlist(sql`DELETE FROM items`).execute(db)).numAffectedRows),
       },

@@ -15,9 +15,18 @@ export function mikroOrm(major: 5 | 6 | 7): Stack {
       const Item = new EntitySchema<{ id: string; amount: number }>({ name: 'Item', tableName: 'items', properties });
       const requests = new AsyncLocalStorage<Core.EntityManager>();
       const dbName = new URL(url).pathname.slice(1);
-      const orm = await MikroORM.init({ entities: [Item], clientUrl: url, dbName, pool: { min: 0, max: 1 }, context: () => requests.getStore() });
+      const orm = await MikroORM.init({
+        entities: [Item],
+        clientUrl: url,
+        dbName,
+        pool: { min: 0, max: 1 },
+        context: () => requests.getStore(),
+      });
       const fork = (): Library.EntityManager => orm.em.fork();
-      const add = (em: Library.EntityManager, id: string): Promise<void> => enlist(em).persist(em.create(Item, { id, amount: 0 })).flush();
+      const add = (em: Library.EntityManager, id: string): Promise<void> =>
+        enlist(em)
+          .persist(em.create(Item, { id, amount: 0 }))
+          .flush();
       const inRequest = (work: () => Promise<unknown>) => (): unknown => requests.run(fork(), work);
       return {
         insert: (id) => add(fork(), id),
@@ -32,11 +41,21 @@ export function mikroOrm(major: 5 | 6 | 7): Stack {
             orm.em.persist(orm.em.create(Item, { id: 'b', amount: 0 }));
             return enlist(orm.em).find(Item, {}, { orderBy: { id: 'asc' } });
           }),
-          'parallel queries': inRequest(() => Promise.all([enlist(orm.em).nativeDelete(Item, 'seed'), enlist(orm.em).count(Item, { id: 'a' })])),
+          'parallel queries': inRequest(() =>
+            Promise.all([enlist(orm.em).nativeDelete(Item, 'seed'), enlist(orm.em).count(Item, { id: 'a' })]),
+          ),
           repository: inRequest(() => enlist(orm.em.getRepository(Item)).nativeUpdate({ id: 'seed' }, { amount: 2 })),
           getRepository: () => enlist(fork()).getRepository(Item).nativeDelete({}),
-          builder: () => enlist(fork()).createQueryBuilder(Item).delete().execute().then(() => null),
-          execute: () => enlist(fork()).execute('DELETE FROM items').then(() => null),
+          builder: () =>
+            enlist(fork())
+              .createQueryBuilder(Item)
+              .delete()
+              .execute()
+              .then(() => null),
+          execute: () =>
+            enlist(fork())
+              .execute('DELETE FROM items')
+              .then(() => null),
         },
         refused: {
           'begin()': () => enlist(fork()).begin(),

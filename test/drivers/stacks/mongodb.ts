@@ -15,10 +15,14 @@ export function mongodb(major: 6 | 7): Stack {
         count: () => enlist(items).countDocuments(),
         forms: {
           updateOne: () => enlist(items).updateOne(seed, { $inc: { amount: 1 } }, { session: undefined }),
-          findOneAndUpdate: () => enlist(items).findOneAndUpdate(seed, { $set: { amount: 2 } }, { returnDocument: 'after' }),
+          findOneAndUpdate: () =>
+            enlist(items).findOneAndUpdate(seed, { $set: { amount: 2 } }, { returnDocument: 'after' }),
           bulkWrite: () => enlist(items).bulkWrite([{ insertOne: { document: { _id: 'b' } } }]),
           find: () => enlist(items).find().sort({ _id: 1 }).toArray(),
-          aggregate: () => enlist(items).aggregate([{ $count: 'all' }]).toArray(),
+          aggregate: () =>
+            enlist(items)
+              .aggregate([{ $count: 'all' }])
+              .toArray(),
           distinct: () => enlist(items).distinct('_id'),
           database: () => enlist(client.db()).collection('items').deleteMany(),
           client: () => enlist(client).db().collection('items').deleteMany({}),

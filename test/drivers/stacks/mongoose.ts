@@ -10,8 +10,14 @@ export function mongoose(major: 8 | 9): Stack {
       const library = load<typeof Library>('mongoose');
       const connection = await library.createConnection(url, { maxPoolSize: 1 }).asPromise();
       const options = { versionKey: false, autoCreate: false } as const;
-      const Item = connection.model('Item', new library.Schema({ _id: String, amount: { type: Number, min: 0 } }, options));
-      const Part = connection.model('Part', new library.Schema({ _id: String, item: { type: String, ref: 'Item' } }, options));
+      const Item = connection.model(
+        'Item',
+        new library.Schema({ _id: String, amount: { type: Number, min: 0 } }, options),
+      );
+      const Part = connection.model(
+        'Part',
+        new library.Schema({ _id: String, item: { type: String, ref: 'Item' } }, options),
+      );
       return {
         insert: (_id) => enlist(Item).create({ _id }),
         count: async () => enlist(Item).countDocuments(),

@@ -21,8 +21,15 @@ export const mysql2: Stack = {
         };
       },
       forms: {
-        query: () => enlist(pool).query(insert, ['b']).then(([header]) => (header as Mysql.ResultSetHeader).affectedRows),
-        'pool with callbacks': () => enlist(pool.pool).promise().query('DELETE FROM items').then(() => null),
+        query: () =>
+          enlist(pool)
+            .query(insert, ['b'])
+            .then(([header]) => (header as Mysql.ResultSetHeader).affectedRows),
+        'pool with callbacks': () =>
+          enlist(pool.pool)
+            .promise()
+            .query('DELETE FROM items')
+            .then(() => null),
         'connection without a transaction': async () => {
           const connection = await enlist(pool).getConnection();
           await connection.query(`DELETE FROM items WHERE id = ${connection.escape('seed')}`);
@@ -32,7 +39,9 @@ export const mysql2: Stack = {
       refused: {
         'A single mysql2 connection': async () => {
           const connection = await createConnection(url);
-          await enlist(connection).query(insert, ['b']).finally(() => connection.end());
+          await enlist(connection)
+            .query(insert, ['b'])
+            .finally(() => connection.end());
         },
       },
       close: () => pool.end(),

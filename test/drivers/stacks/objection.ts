@@ -33,15 +33,26 @@ export const objection: Stack = {
       transaction: (work) => enlist(Item).transaction((trx) => work((id) => enlist(Item).query(trx).insert({ id }))),
       async begin() {
         const trx = await enlist(Item).startTransaction();
-        return { insert: (id) => Item.query(trx).insert({ id }), commit: () => trx.commit(), rollBack: () => trx.rollback() };
+        return {
+          insert: (id) => Item.query(trx).insert({ id }),
+          commit: () => trx.commit(),
+          rollBack: () => trx.rollback(),
+        };
       },
       forms: {
         patchAndFetchById: () => enlist(Item).query().patchAndFetchById('seed', { amount: 4 }),
-        insertGraph: () => enlist(Item).query().insertGraph({ id: 'b', parts: [{ id: 'p' }] }),
+        insertGraph: () =>
+          enlist(Item)
+            .query()
+            .insertGraph({ id: 'b', parts: [{ id: 'p' }] }),
         $query: () => enlist(seed()).$query().delete().execute(),
         $relatedQuery: () => enlist(seed()).$relatedQuery('parts').insert({ id: 'p' }),
         $fetchGraph: () => enlist(seed()).$fetchGraph('parts'),
-        'no transaction given': () => enlist(Item).query(undefined).transacting(undefined as never).delete(),
+        'no transaction given': () =>
+          enlist(Item)
+            .query(undefined)
+            .transacting(undefined as never)
+            .delete(),
         'unbound model': () => enlist(Unbound).query(db).delete(),
         'write in a variable': () => enlist(Item.query().delete()),
         'read in a variable': () => enlist(Item.query().orderBy('id')).withGraphFetched('parts').first(),

@@ -27,21 +27,27 @@ export function prisma(folder: string): Stack {
         }
       }
       const [client, second] = [new PrismaService(), new PrismaService()];
-      const create = ({ args, query }: { args: { data: object }; query: Method }): unknown => query({ data: { ...args.data, amount: 7 } });
+      const create = ({ args, query }: { args: { data: object }; query: Method }): unknown =>
+        query({ data: { ...args.data, amount: 7 } });
       const extended = client.$extends({ query: { item: { create } } });
       const data = { id: 'b' };
       const name = 'item';
       return {
         insert: (id) => enlist(client).item.create({ data: { id } }),
         count: async () => Number(await enlist(client).item.count()),
-        transaction: (work) => enlist(client).$transaction((tx) => work((id) => enlist(tx.item).create({ data: { id } }))),
+        transaction: (work) =>
+          enlist(client).$transaction((tx) => work((id) => enlist(tx.item).create({ data: { id } }))),
         forms: {
           'nested write': () => enlist(client)[name].create({ data: { id: 'b', parts: { create: [{ id: 'p' }] } } }),
-          fluent: () => enlist(client).item.findUnique({ where: { id: 'a' } }).parts(),
+          fluent: () =>
+            enlist(client)
+              .item.findUnique({ where: { id: 'a' } })
+              .parts(),
           $executeRaw: () => enlist(client).$executeRaw`DELETE FROM items WHERE id = ${'seed'}`,
           $queryRaw: () => enlist(client).$queryRaw`SELECT id FROM items ORDER BY id`,
           batch: () => enlist(client).$transaction([enlist(client).item.create({ data }), enlist(client).item.count()]),
-          'batch that was built elsewhere': () => enlist(client).$transaction([client.item.create({ data }), client.item.count()]),
+          'batch that was built elsewhere': () =>
+            enlist(client).$transaction([client.item.create({ data }), client.item.count()]),
           model: () => enlist(client.item).create({ data }),
           extension: () => enlist(extended).item.create({ data }),
           "extension's model": () => enlist(extended.item).create({ data }),

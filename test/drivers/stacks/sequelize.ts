@@ -3,7 +3,10 @@ import { expect } from 'vitest';
 import type { Stack } from '../stack.js';
 
 /** The methods that `hasMany` and `belongsTo` add. */
-type Mixins = Record<'getParts' | 'setParts' | 'addPart' | 'createPart' | 'countParts' | 'getItem' | 'setItem', (value?: unknown) => Promise<unknown>>;
+type Mixins = Record<
+  'getParts' | 'setParts' | 'addPart' | 'createPart' | 'countParts' | 'getItem' | 'setItem',
+  (value?: unknown) => Promise<unknown>
+>;
 
 export const sequelize: Stack = {
   name: 'sequelize',
@@ -13,7 +16,11 @@ export const sequelize: Stack = {
     const db = new Sequelize(database.url, { logging: false, pool: { max: 1 }, define: { timestamps: false } });
     const id = (): Library.ModelAttributeColumnOptions => ({ type: DataTypes.STRING, primaryKey: true });
     const amount = { type: DataTypes.INTEGER, defaultValue: 0 };
-    const Item = db.define<Library.Model & Mixins>('item', { id: id(), amount }, { scopes: { stocked: { where: { amount: 1 } } } });
+    const Item = db.define<Library.Model & Mixins>(
+      'item',
+      { id: id(), amount },
+      { scopes: { stocked: { where: { amount: 1 } } } },
+    );
     const Part = db.define<Library.Model & Mixins>('part', { id: id() });
     Item.hasMany(Part, { foreignKey: 'item_id' });
     Part.belongsTo(Item, { foreignKey: 'item_id' });
@@ -22,10 +29,15 @@ export const sequelize: Stack = {
     return {
       insert: (id) => enlist(Item).create({ id }),
       count: () => enlist(Item).count(),
-      transaction: (work) => enlist(db).transaction((transaction) => work((id) => enlist(Item).create({ id }, { transaction }))),
+      transaction: (work) =>
+        enlist(db).transaction((transaction) => work((id) => enlist(Item).create({ id }, { transaction }))),
       async begin() {
         const transaction = await enlist(db).transaction();
-        return { insert: (id) => Item.create({ id }, { transaction }), commit: () => transaction.commit(), rollBack: () => transaction.rollback() };
+        return {
+          insert: (id) => Item.create({ id }, { transaction }),
+          commit: () => transaction.commit(),
+          rollBack: () => transaction.rollback(),
+        };
       },
       forms: {
         bulkCreate: () => enlist(Item).bulkCreate([{ id: 'b' }, { id: 'c' }]),
@@ -33,11 +45,20 @@ export const sequelize: Stack = {
         upsert: () => enlist(Item).upsert({ id: 'seed', amount: 3 }, { transaction: null }),
         increment: () => enlist(Item).increment('amount', { where }),
         findOrCreate: () => enlist(Item).findOrCreate({ where: { id: 'b' } }),
-        aggregates: async () => [await enlist(Item).sum('amount'), await enlist(Item).findAndCountAll({ order: ['id'] })],
+        aggregates: async () => [
+          await enlist(Item).sum('amount'),
+          await enlist(Item).findAndCountAll({ order: ['id'] }),
+        ],
         scope: () => enlist(Item).scope('stocked').destroy({ where: {} }),
         models: () => enlist(db).models['item']?.create({ id: 'b' }),
-        query: () => enlist(db).query('DELETE FROM items').then(() => null),
-        "model's query": () => enlist(Item).sequelize?.query('DELETE FROM items').then(() => null),
+        query: () =>
+          enlist(db)
+            .query('DELETE FROM items')
+            .then(() => null),
+        "model's query": () =>
+          enlist(Item)
+            .sequelize?.query('DELETE FROM items')
+            .then(() => null),
         build: () => enlist(Item).build({ id: 'b' }).save(),
         instance: async () => {
           const item = await seed();
@@ -60,7 +81,9 @@ export const sequelize: Stack = {
         afterCommit: () =>
           enlist(db).transaction(async (transaction) => {
             await Item.create({ id: 'b' }, { transaction });
-            transaction.afterCommit(async () => expect(await database.rows('items')).toContainEqual({ id: 'b', amount: 0 }));
+            transaction.afterCommit(async () =>
+              expect(await database.rows('items')).toContainEqual({ id: 'b', amount: 0 }),
+            );
           }),
       },
       close: () => db.close(),

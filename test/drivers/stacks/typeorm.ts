@@ -15,7 +15,12 @@ export function typeorm(name = 'typeorm'): Stack {
       const columns = { id: { type: String, primary: true }, amount: { type: Number, default: 0 } };
       const entities = [new EntitySchema<Item>({ name: 'Item', target: Item, tableName: 'items', columns })];
       const type = engine === 'postgresql' ? 'postgres' : (engine as 'mysql');
-      const source = await new DataSource({ type, url, entities, poolSize: 1 } as TypeOrm.DataSourceOptions).initialize();
+      const source = await new DataSource({
+        type,
+        url,
+        entities,
+        poolSize: 1,
+      } as TypeOrm.DataSourceOptions).initialize();
       const items = source.getRepository(Item);
       class Items extends Repository<Item> {
         constructor(dataSource: TypeOrm.DataSource) {
@@ -52,7 +57,10 @@ export function typeorm(name = 'typeorm'): Stack {
           "repository's manager": () => enlist(items).manager.transaction((manager) => manager.save(Item, { id: 'b' })),
           getRepository: () => enlist(source).getRepository(Item).save({ id: 'b' }),
           "source's manager": () => enlist(source).manager.save(Item, { id: 'b' }),
-          query: () => enlist(source).query('DELETE FROM items').then(() => null),
+          query: () =>
+            enlist(source)
+              .query('DELETE FROM items')
+              .then(() => null),
           builder: () => enlist(source).createQueryBuilder().update(Item).set({ amount: 5 }).execute(),
           'builder in a variable': async () => {
             const builder = items.createQueryBuilder('item').orderBy('item.id');
@@ -65,7 +73,8 @@ export function typeorm(name = 'typeorm'): Stack {
             return [item, await enlist(await enlist(Item).findOneByOrFail({ id: 'seed' })).remove()];
           },
           'runner without a transaction': () => runnerForm((runner) => runner.manager.save(Item, { id: 'b' })),
-          "caller's runner": () => runnerForm((runner) => enlist(items).createQueryBuilder('item', runner).delete().execute()),
+          "caller's runner": () =>
+            runnerForm((runner) => enlist(items).createQueryBuilder('item', runner).delete().execute()),
           'runner with statements': () =>
             runnerForm(async (runner) => {
               for (const statement of ['BEGIN', 'DELETE FROM items', 'COMMIT']) await runner.query(statement);

@@ -1,0 +1,105 @@
+// Generates handlers, rewrites them, and compares old and new on real databases. See "The oracle" in docs/development.md.
+//   npm run build && node bench/oracle.mjs [--orms typeorm,knex] [--count 420] [--seed 1] [--workers 2] [--by tool|hand] [--out <folder>]
+// `--count` is per ORM. Each difference is written to a file in `--out`. Exits with 1 if there is one.
+import { fork, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { register } from 'node:module';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
+import { installTestTools } from '../scripts/test-tools.mjs';
+
+const here = (file) => fileURLToPath(new URL(file, import.meta.url));
+register('./test-hooks.mjs', import.meta.url);
+const load = (file) => import(`../test/oracle/${file}`);
+const batchSize = 70;
+
+if (process.send === undefined) await main();
+else await work();
+
+async function work() {
+  const { programsFrom, ruleOf, runBatch } = await load('campaign.ts');
+  process.on('message', async ({ first, count, ...batch }) => {
+    const report = await runBatch({ ...batch, programs: programsFrom(first, count), shrink: 2 });
+    process.send({ ...report, failures: report.failures.map((each) => ({ ...each, rule: ruleOf(each) })) });
+  });
+  process.on('disconnect', () => process.exit());
+  process.send('ready');
+}
+
+async function main() {
+  const { orms } = await load('orms.ts');
+  const defaults = { orms: Object.keys(orms).join(), count: '420', seed: '1', workers: '2', by: 'tool', out: path.join(tmpdir(), 'outboxify-oracle') };
+  const { values } = parseArgs({ options: Object.fromEntries(Object.entries(defaults).map(([name, value]) => [name, { type: 'string', default: value }])) });
+  const names = values.orms.split(',');
+  const unknown = names.find((name) => !(name in orms));
+  if (unknown !== undefined) refuse(`Unknown ORM '${unknown}'. Choose from ${defaults.orms}.`);
+  if (!['tool', 'hand'].includes(values.by)) refuse(`--by is '${values.by}'. Give 'tool' or 'hand'.`);
+  for (const name of ['count', 'seed', 'workers']) if (!/^[1-9]\d*$/.test(values[name])) refuse(`--${name} is '${values[name]}'. Give a positive whole number.`);
+  installTestTools();
+  const ask = await startKeeper();
+  const batches = names.flatMap((orm, at) => batchesOf(orm, orms[orm], Number(values.seed) + at * Number(values.count), Number(values.count)));
+  const reports = [];
+  await Promise.all(Array.from({ length: Number(values.workers) }, async () => {
+    const worker = fork(here('oracle.mjs'));
+    worker.on('exit', (code) => code !== 0 && process.exit(2));
+    await once(worker, 'message');
+    for (let batch; (batch = batches.shift()) !== undefined; ) {
+      const serverUrl = await ask(batch.engine === 'postgresql' ? 'postgres' : batch.engine);
+      worker.send({ ...batch, by: values.by, serverUrl, prisma: batch.orm === 'prisma' ? await ask('prisma') : '' });
+      const [report] = await once(worker, 'message');
+      for (const failure of report.failures) save(values.out, batch, failure);
+      reports.push({ ...report, orm: batch.orm });
+    }
+    worker.disconnect();
+  }));
+  for (const orm of names) print(orm, reports.filter((each) => each.orm === orm));
+  print('all', reports);
+  process.exit(reports.some(({ failures }) => failures.length > 0) ? 1 : 0);
+}
+
+function refuse(message) {
+  console.error(message);
+  process.exit(2);
+}
+
+/** Every third batch is JavaScript, and every fourth runs on the ORM's second database, where it has them. */
+function batchesOf(orm, { engines, hasJavaScript = false }, first, count) {
+  const size = Math.min(batchSize, Math.ceil(count / 2));
+  return Array.from({ length: Math.ceil(count / size) }, (_, at) => ({
+    orm,
+    engine: at % 4 === 2 ? engines.at(-1) : engines[0],
+    isJavaScript: hasJavaScript && at % 3 === 1,
+    first: first + at * size,
+    count: Math.min(size, count - at * size),
+  }));
+}
+
+/** The keeper stops its servers when this process ends. */
+async function startKeeper() {
+  const keeper = spawn(process.execPath, [here('../scripts/services.mjs'), 'keep'], { detached: true, stdio: ['pipe', 'pipe', 'inherit'] });
+  const address = String(await once(keeper.stdout, 'data')).trim();
+  return async (name) => {
+    const { url, error } = await (await fetch(`${address}/${name}`, { method: 'POST' })).json();
+    return url ?? refuse(error);
+  };
+}
+
+function save(folder, { orm, engine }, { rule, program, difference, before, after }) {
+  const file = path.join(folder, `${orm}-${program.seed}-${rule}.txt`);
+  const listing = (title, files) => Object.entries(files).map(([name, text]) => `--- ${title}: ${name}\n${text}`);
+  const facts = typeof difference === 'string' ? [difference] : Object.entries(difference).map(([name, value]) => `${name}: ${JSON.stringify(value)}`);
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(file, [`${orm} on ${engine}`, ...facts, `program: ${JSON.stringify(program)}`, ...listing('before', before), ...listing('after', after)].join('\n'));
+  console.log(`difference: ${file}`);
+}
+
+function print(title, reports) {
+  const [codemods, refusals, failures] = ['codemods', 'refusals', 'failures'].map((name) => reports.flatMap((each) => each[name]));
+  const tally = (names) => [...new Set(names)].map((name) => [name, names.filter((each) => each === name).length]).sort((a, b) => b[1] - a[1]).map((each) => each.join(' ')).join(', ');
+  console.log(`${title}: ${codemods.length + refusals.length} generated, ${codemods.length} rewritten, ${failures.length} differences`);
+  for (const [label, names] of [['by codemod', codemods], ['refused', refusals], ['differences', failures.map(({ rule }) => rule)]])
+    if (names.length > 0) console.log(`  ${label}: ${tally(names)}`);
+}

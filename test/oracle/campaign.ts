@@ -1,0 +1,102 @@
+import { createDatabase, type Engine } from '../drivers/server.js';
+import { compare, type Difference } from './compare.js';
+import { generate, simplifications, type Program } from './grammar.js';
+import { createHost } from './host.js';
+import { orms, type OrmName, type OrmSyntax } from './orms.js';
+import { baseFiles, byHand, byTool, filesOf, type Rewrite } from './project.js';
+import { folderOf, type Files } from './render.js';
+
+export { generate, orms };
+
+/** Programs that share one project, one analysis and one database. */
+export interface Batch {
+  readonly orm: OrmName;
+  readonly engine: Engine;
+  readonly serverUrl: string;
+  /** The folder of `service('prisma')`, for that ORM. */
+  readonly prisma?: string;
+  readonly isJavaScript?: boolean;
+  readonly programs: readonly Program[];
+  /** Who rewrites: the tool, or the renderer, which puts the whole handler in a scope. */
+  readonly by: 'tool' | 'hand';
+  /** How many failing programs are shrunk. */
+  readonly shrink?: number;
+  /** Changes each rewritten file, to show that the oracle notices. */
+  readonly sabotage?: (text: string) => string;
+}
+
+export interface Failure {
+  readonly program: Program;
+  /** A string if the rewritten code does not load. */
+  readonly difference: Difference | string;
+  readonly before: Files;
+  readonly after: Files;
+}
+
+export interface Report {
+  /** The codemod of each rewritten program. */
+  readonly codemods: string[];
+  /** The reason for each other program. */
+  readonly refusals: string[];
+  readonly failures: Failure[];
+}
+
+export const ruleOf = ({ difference }: Failure): string =>
+  typeof difference === 'string' ? 'does-not-load' : difference.rule;
+
+export function programsFrom(first: number, count: number): Program[] {
+  return Array.from({ length: count }, (_, at) => generate(first + at));
+}
+
+export async function runBatch(batch: Batch): Promise<Report> {
+  const { engine, programs, sabotage = (text) => text, isJavaScript = false, prisma = '', shrink = 0 } = batch;
+  const setting = { syntax: orms[batch.orm] as OrmSyntax, engine, isJavaScript };
+  const base = baseFiles(setting);
+  const rewriter = batch.by === 'tool' ? byTool : byHand;
+  const allowances = { hasSavepoints: engine !== 'mongodb', keepsSendErrors: batch.by === 'tool' };
+  const database = await createDatabase(engine, batch.serverUrl);
+  const host = await createHost(setting, base, { database, prisma });
+
+  const check = async (program: Program, rewrite: Rewrite): Promise<Failure | null> => {
+    if ('refusal' in rewrite) return null;
+    const before = filesOf(program, setting);
+    const changes = Object.entries(rewrite.changes).map(([file, text]) => [file, sabotage(text)] as const);
+    const after = Object.fromEntries(changes.filter(([file]) => file.startsWith(`${folderOf(program)}/`)));
+    const old = host.load({ ...base, ...before }, program);
+    let rewritten;
+    try {
+      rewritten = host.load({ ...base, ...before, ...Object.fromEntries(changes) }, program);
+    } catch (error) {
+      return { program, difference: String(error), before, after };
+    }
+    const difference = await compare(program, { old, rewritten }, allowances);
+    return difference === null ? null : { program, difference, before, after };
+  };
+  const shrunk = async (failure: Failure): Promise<Failure> => {
+    const candidates = simplifications(failure.program.body).map((body, seed) => ({ ...failure.program, seed, body }));
+    const rewrite = rewriter(setting, base, candidates);
+    for (const candidate of candidates) {
+      const smaller = await check(candidate, rewrite(candidate));
+      if (smaller !== null && ruleOf(smaller) === ruleOf(failure)) return shrunk(smaller);
+    }
+    return failure;
+  };
+
+  const report: Report = { codemods: [], refusals: [], failures: [] };
+  try {
+    const rewriteOf = rewriter(setting, base, programs);
+    for (const program of programs) {
+      const rewrite = rewriteOf(program);
+      if ('refusal' in rewrite) report.refusals.push(rewrite.refusal);
+      else report.codemods.push(rewrite.codemod);
+      const failure = await check(program, rewrite);
+      if (failure === null) continue;
+      const smallest = report.failures.length < shrink ? await shrunk(failure) : failure;
+      report.failures.push({ ...smallest, program: { ...smallest.program, seed: program.seed } });
+    }
+  } finally {
+    await host.close().catch(() => undefined);
+    await database.drop();
+  }
+  return report;
+}

@@ -1,0 +1,111 @@
+import { isDeepStrictEqual } from 'node:util';
+import { all, type Program } from './grammar.js';
+import type { Outcome } from './host.js';
+import type { Fault, Message } from './recorder.js';
+
+export interface Difference {
+  readonly rule: keyof typeof rules;
+  readonly fault: Fault | null;
+  readonly old: Outcome;
+  readonly rewritten: Outcome;
+}
+
+export type Run = (fault: Fault | null) => Promise<Outcome>;
+
+export interface Allowances {
+  /** Without savepoints, a caught database error fails the scope. */
+  readonly hasSavepoints: boolean;
+  /** Whether a failed send has to reach the caller exactly if it did before. */
+  readonly keepsSendErrors: boolean;
+}
+
+interface Runs extends Allowances {
+  readonly fault: Fault | null;
+  /** The old handler without a fault. */
+  readonly undisturbed: Outcome;
+  readonly old: Outcome;
+  readonly rewritten: Outcome;
+  /** Work that is not awaited makes the order, and what a read sees, a matter of timing. */
+  readonly hasRace: boolean;
+  readonly hasUnawaitedWrite: boolean;
+}
+
+const isSame = (one: Message, other: Message): boolean =>
+  one.address === other.address && isDeepStrictEqual(one.body, other.body);
+const isAmong = (message: Message, others: readonly Message[]): boolean => others.some((each) => isSame(message, each));
+const isCalm = ({ fault, old }: Runs): boolean => fault === null && old.error === null;
+const isCommitted = ({ body }: Message, { items }: Outcome): boolean => items.includes(String(body['about']));
+
+/** Each rule returns true if it is broken. */
+const rules = {
+  stalled: ({ rewritten }: Runs) => rewritten.error === 'Error: stalled',
+  'leaked-transaction': ({ rewritten }: Runs) => rewritten.openTransactions > 0,
+  'other-result': ({ fault, old, rewritten, hasUnawaitedWrite }: Runs) =>
+    fault === null && (old.error !== rewritten.error || (!hasUnawaitedWrite && old.result !== rewritten.result)),
+  'other-rows': (runs: Runs) => isCalm(runs) && !isDeepStrictEqual(runs.old.items, runs.rewritten.items),
+  'other-external-calls': (runs: Runs) =>
+    isCalm(runs) && !isDeepStrictEqual([...runs.old.external].sort(), [...runs.rewritten.external].sort()),
+  'other-messages': (runs: Runs) => {
+    const { old, rewritten, hasRace } = runs;
+    const isMatched = (each: Message, at: number): boolean =>
+      isAmong(each, hasRace ? rewritten.sent : rewritten.sent.slice(at, at + 1));
+    return isCalm(runs) && (old.sent.length !== rewritten.sent.length || !old.sent.every(isMatched));
+  },
+  'sent-before-commit': ({ rewritten }: Runs) => rewritten.early.length > 0,
+  'row-differs-from-message': ({ rewritten: { sent, stored }, old, undisturbed }: Runs) =>
+    stored.some((row) =>
+      [...sent, ...old.sent, ...undisturbed.sent].some(
+        (each) => each.body['step'] === row.body['step'] && !isSame(each, row),
+      ),
+    ),
+  'message-without-write': ({ rewritten }: Runs) =>
+    [...rewritten.sent, ...rewritten.stored].some(
+      (each) => each.body['about'] !== null && !isCommitted(each, rewritten),
+    ),
+  'write-without-row': ({ old, rewritten, undisturbed }: Runs) => {
+    const due = [...old.sent, ...rewritten.sent, ...(rewritten.error === null ? [] : undisturbed.sent)];
+    return due.some((each) => isCommitted(each, rewritten) && !isAmong(each, rewritten.stored));
+  },
+  'sent-with-another-id': ({ rewritten: { sent, stored } }: Runs) =>
+    sent.some((each) => stored.some((row) => isSame(each, row) && each.id !== row.id)),
+  'error-lost': ({ fault, old, rewritten, keepsSendErrors }: Runs) =>
+    (keepsSendErrors || fault?.kind !== 'publish') && old.error !== null && rewritten.error === null,
+  'new-error': ({ fault, old, rewritten, hasSavepoints, keepsSendErrors, hasUnawaitedWrite }: Runs) => {
+    const isExpected = {
+      write: !hasSavepoints || hasUnawaitedWrite,
+      outbox: true,
+      publish: !keepsSendErrors,
+      external: false,
+    };
+    return fault !== null && !isExpected[fault.kind] && old.error === null && rewritten.error !== null;
+  },
+};
+
+/** Runs both handlers undisturbed, then with a fault at each write, publish and external call. Returns the first difference. */
+export async function compare(
+  program: Program,
+  handlers: { readonly old: Run; readonly rewritten: Run },
+  allowances: Allowances,
+): Promise<Difference | null> {
+  const undisturbed = await handlers.old(null);
+  if (undisturbed.error !== null && undisturbed.error !== 'Error: refused')
+    throw new Error(`The program of seed ${program.seed} fails before any rewrite: ${undisturbed.error}`);
+  const faults: (Fault | null)[] = [
+    null,
+    ...undisturbed.items.map((id) => ({ kind: 'write' as const, id })),
+    ...undisturbed.sent.map(({ body }) => ({ kind: 'publish' as const, id: String(body['step']) })),
+    ...undisturbed.external.map((id) => ({ kind: 'external' as const, id })),
+    { kind: 'outbox' },
+  ];
+  const statements = all(program.body);
+  const hasUnawaitedWrite = statements.some(({ kind }) => kind === 'unawaited-write');
+  const hasRace = statements.some((each) => each.kind === 'publish' && !each.isAwaited);
+  for (const fault of faults) {
+    const old = fault === null || fault.kind === 'outbox' ? undisturbed : await handlers.old(fault);
+    const rewritten = await handlers.rewritten(fault);
+    const runs = { ...allowances, fault, undisturbed, old, rewritten, hasRace, hasUnawaitedWrite };
+    const rule = (Object.keys(rules) as (keyof typeof rules)[]).find((name) => rules[name](runs));
+    if (rule !== undefined) return { rule, fault, old, rewritten };
+  }
+  return null;
+}

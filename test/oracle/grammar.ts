@@ -1,0 +1,114 @@
+import { createHash } from 'node:crypto';
+
+export type WritePath = 'direct' | 'helper' | 'port' | 'base-class';
+export type PublishPath = 'direct' | 'forwarding' | 'enriching' | 'connecting' | 'swallowing';
+export type Block = readonly Statement[];
+
+/** One statement of a handler. A condition is data of the request, so the tool cannot know it. */
+export type Statement =
+  | { readonly kind: 'write'; readonly id: string; readonly path: WritePath }
+  | { readonly kind: 'unawaited-write' | 'parallel-writes' | 'external'; readonly id: string }
+  | {
+      readonly kind: 'publish';
+      readonly id: string;
+      readonly path: PublishPath;
+      readonly isAwaited: boolean;
+      readonly isMutated: boolean;
+    }
+  | { readonly kind: 'read' }
+  | { readonly kind: 'return' | 'throw'; readonly isTaken: boolean }
+  | { readonly kind: 'if'; readonly isTaken: boolean; readonly body: Block }
+  | { readonly kind: 'loop'; readonly body: Block }
+  | { readonly kind: 'try'; readonly ending: 'swallow' | 'rethrow' | 'finally'; readonly body: Block }
+  | { readonly kind: 'transaction'; readonly isManaged: boolean; readonly body: Block };
+
+export interface Program {
+  readonly seed: number;
+  readonly bus: 'amqp' | 'kafka';
+  /** A method of a class, or a function of a module. */
+  readonly isMethod: boolean;
+  readonly body: Block;
+}
+
+/** The same seed always gives the same program. It has at least one write and one publish. */
+export function generate(seed: number): Program {
+  const random = createRandom(seed);
+  const chance = (share: number): boolean => random() < share;
+  const pick = <T>(...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)] as T;
+  let count = 0;
+  const id = (): string => `s${(count += 1)}`;
+  const isPlain = chance(0.35);
+  const write = (): Statement => ({
+    kind: 'write',
+    id: id(),
+    path: isPlain ? 'direct' : pick('direct', 'helper', 'port', 'base-class'),
+  });
+  const publish = (): Statement => ({
+    kind: 'publish',
+    id: id(),
+    path: isPlain ? 'direct' : pick('direct', 'forwarding', 'enriching', 'connecting', 'swallowing'),
+    // A change to the message of a publish that is still running would be a race in the old code.
+    ...(chance(0.85) ? { isAwaited: true, isMutated: chance(0.14) } : { isAwaited: false, isMutated: false }),
+  });
+  const filler = (): Block => {
+    if (chance(0.72)) return [];
+    return [
+      pick<() => Statement>(
+        write,
+        write,
+        () => ({ kind: 'read' }),
+        () => ({ kind: 'read' }),
+        () => ({ kind: 'external', id: id() }),
+        () => ({ kind: pick('return', 'throw'), isTaken: chance(0.3) }),
+        () => ({ kind: pick('parallel-writes', 'parallel-writes', 'unawaited-write'), id: id() }),
+      )(),
+    ];
+  };
+  const wrap = (body: Block, share: number): Block => {
+    if (!chance(share)) return body;
+    const kinds = all(body).map(({ kind }) => kind);
+    const kind = pick('if', 'loop', 'try', 'transaction', 'transaction');
+    if (kind === 'if') return [{ kind, isTaken: chance(0.75), body }];
+    if (kind === 'try') return [{ kind, ending: pick('swallow', 'rethrow', 'finally'), body }];
+    if (kind === 'loop') return kinds.includes(kind) ? body : [{ kind, body }];
+    const isSimple = !kinds.some((each) => ['transaction', 'return', 'unawaited-write'].includes(each));
+    return isSimple && kinds.includes('write') ? [{ kind, isManaged: chance(0.6), body }] : body;
+  };
+  const writes = (): Block => wrap([write(), ...filler()], 0.25);
+  const publishes = (): Block => wrap([publish()], 0.2);
+  const pair = (): Block => {
+    const parts = chance(0.9) ? [writes, filler, publishes] : [publishes, writes];
+    return wrap(
+      parts.flatMap((part) => part()),
+      0.25,
+    );
+  };
+  const body = [...filler(), ...pair(), ...(chance(0.15) ? pick(pair, publishes)() : []), ...filler()];
+  return { seed, bus: isPlain ? 'amqp' : pick('amqp', 'kafka', 'kafka'), isMethod: isPlain || chance(0.5), body };
+}
+
+/** Returns the statements of a block at every depth. */
+export function all(block: Block): Statement[] {
+  return block.flatMap((each) => [each, ...('body' in each ? all(each.body) : [])]);
+}
+
+/** Returns the blocks that are one step simpler: a statement is removed, unwrapped or made direct. */
+export function simplifications(block: Block): Block[] {
+  return block.flatMap((each, at) => {
+    const replacements: Block[] = [[]];
+    if ('body' in each) replacements.push(each.body, ...simplifications(each.body).map((body) => [{ ...each, body }]));
+    if ('path' in each && each.path !== 'direct') replacements.push([{ ...each, path: 'direct' }]);
+    return replacements.map((middle) => [...block.slice(0, at), ...middle, ...block.slice(at + 1)]);
+  });
+}
+
+/** Hashes a counter, so that neighbouring seeds give unrelated programs. */
+function createRandom(seed: number): () => number {
+  let count = 0;
+  return () =>
+    createHash('sha256')
+      .update(`${seed} ${(count += 1)}`)
+      .digest()
+      .readUInt32BE() /
+    2 ** 32;
+}

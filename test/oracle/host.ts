@@ -1,0 +1,170 @@
+import { rmSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import path from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { compileFunction } from 'node:vm';
+import { generateClient } from '../drivers/prisma-client.js';
+import { createFolder, toCommonJs } from '../drivers/runtime.js';
+import type { Row, TestDatabase } from '../drivers/server.js';
+import type { Program } from './grammar.js';
+import type { Setting } from './project.js';
+import { createRecorder, type Fault, type Message } from './recorder.js';
+import { folderOf, type Files } from './render.js';
+
+/** What one run of a handler did. */
+export interface Outcome {
+  /** JSON of the result, or null if the handler rejected. */
+  readonly result: string | null;
+  readonly error: string | null;
+  readonly items: readonly string[];
+  /** Every call of the broker's client, also one that was made to fail. */
+  readonly sent: readonly Message[];
+  readonly stored: readonly Message[];
+  /** The ids of messages that were sent before their row was committed. */
+  readonly early: readonly string[];
+  readonly external: readonly string[];
+  readonly openTransactions: number;
+}
+
+/** Runs the handlers of one project on its database. */
+export interface Host {
+  load(files: Files, program: Program): (fault: Fault | null) => Promise<Outcome>;
+  close(): Promise<void>;
+}
+
+type Exports = Record<string, unknown>;
+
+interface DbModule {
+  readonly db: { getRepository(entity: unknown): unknown };
+  readonly Item: unknown;
+  open?(): Promise<unknown>;
+  inRequest?(work: () => unknown): unknown;
+  close(): Promise<unknown>;
+}
+
+const input = { isUrgent: true, isGift: false, lines: ['a', 'b'] };
+const stallMs = 10_000;
+
+/** `prisma` is the folder of `service('prisma')`. */
+export async function createHost(
+  setting: Setting,
+  base: Files,
+  { database, prisma }: { database: TestDatabase; prisma: string },
+): Promise<Host> {
+  const folder = createFolder(setting.syntax.tool);
+  const requirePackage = createRequire(path.join(folder, 'package.json'));
+  const recorder = createRecorder(database);
+  const shared = new Map<string, { exports: Exports }>();
+  const decorators = {
+    Injectable: () => () => undefined,
+    InjectRepository: () => () => undefined,
+    InjectDataSource: () => () => undefined,
+  };
+  const globals = {
+    fetch: recorder.fetch,
+    console: { error: () => undefined },
+    process: { env: { DATABASE_URL: database.url } },
+  };
+
+  const loadPackage = (name: string): unknown => {
+    if (name.startsWith('@nestjs/')) return decorators;
+    if (name === '@prisma/client') return requirePackage(generateClient(prisma, setting.engine));
+    return name.startsWith('@prisma/') ? createRequire(path.join(prisma, 'package.json'))(name) : requirePackage(name);
+  };
+  /** Modules outside the handler's folder are loaded once, so that all handlers share the pool. */
+  const loadModule = (files: Files, name: string, own: typeof shared): Exports => {
+    if (name === 'src/broker') return recorder.clients;
+    const file = [`${name}.ts`, `${name}.js`].find((each) => each in files);
+    if (file === undefined) throw new Error(`The generated code imports '${name}', which does not exist.`);
+    const text = files[file] ?? '';
+    const [cache, key] = /^src\/(?:case-|outbox\/routes)/.test(file) ? [own, file] : [shared, file + text];
+    const known = cache.get(key);
+    if (known !== undefined) return known.exports;
+    const module = { exports: {} as Exports };
+    cache.set(key, module);
+    const require = (specifier: string): unknown =>
+      specifier.startsWith('.')
+        ? loadModule(files, path.posix.join(name, '..', specifier.replace(/\.js$/, '')), own)
+        : loadPackage(specifier);
+    const scope = { module, exports: module.exports, require, ...globals };
+    compileFunction(file.endsWith('.ts') ? toCommonJs(text) : text, Object.keys(scope), { filename: file })(
+      ...Object.values(scope),
+    );
+    // This is the helper that a handler may leave running.
+    const save = module.exports['saveItem'] as ((id: string) => Promise<unknown>) | undefined;
+    if (save !== undefined) module.exports['saveItem'] = (id: string) => recorder.track(save(id));
+    return module.exports;
+  };
+
+  const orm = loadModule(base, 'src/db', shared) as unknown as DbModule;
+  await orm.open?.();
+  const handlerOf = (files: Files, program: Program, own: typeof shared): (() => unknown) => {
+    const exported = loadModule(files, `${folderOf(program)}/orders`, own);
+    const Orders = exported[`Orders${program.seed}`] as (new (...dependencies: unknown[]) => Exports) | undefined;
+    const client = recorder.clients[program.bus === 'amqp' ? 'channel' : 'producer'];
+    const dependencies = setting.syntax.orm === 'typeorm' ? [orm.db.getRepository(orm.Item), orm.db, client] : [];
+    const holder = Orders === undefined ? exported : new Orders(...dependencies);
+    return () => (holder[`place${program.seed}`] as (request: unknown) => unknown)(input);
+  };
+
+  return {
+    load(files, program) {
+      const own: typeof shared = new Map();
+      const handler = handlerOf(files, program, own);
+      const routes = (): Routes => loadModule(files, 'src/outbox/routes', own)['routes'] as Routes;
+      const call = async (): Promise<Pick<Outcome, 'result' | 'error'>> => {
+        const ending = await withDeadline(Promise.resolve(orm.inRequest?.(handler) ?? handler())).then(
+          (result) => ({ result: JSON.stringify(result ?? 'undefined'), error: null }),
+          (error: unknown) => ({ result: null, error: String(error) }),
+        );
+        do await nextTurn();
+        while (await recorder.settle());
+        return ending;
+      };
+      return async (fault) => {
+        const taken = fault?.kind === 'write' ? fault.id : 'seed';
+        await database.reset(taken);
+        const record = recorder.start(fault);
+        const ending = await (fault?.kind === 'outbox' ? (database.withoutOutbox?.(call) ?? call()) : call());
+        const items = (await database.rows('items')).map(({ id }) => String(id)).filter((id) => id !== taken);
+        const stored = (await database.rows('outbox')).map((row) => toMessage(row, routes));
+        const early = record.unseen.filter((id) => stored.some((each) => each.id === id));
+        return {
+          ...ending,
+          items,
+          stored,
+          early,
+          sent: record.sent,
+          external: record.external,
+          openTransactions: await database.openTransactions(),
+        };
+      };
+    },
+    async close() {
+      await withDeadline(orm.close());
+      for (const { exports } of shared.values()) (exports['frames'] as { disable(): void } | undefined)?.disable();
+      rmSync(folder, { recursive: true });
+    },
+  };
+}
+
+type Routes = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
+
+/** Returns the message that a row stands for, by its `delivery` or else by its route. */
+function toMessage(row: Row, routes: () => Routes): Message {
+  const parse = (value: unknown): Row => (typeof value === 'string' ? JSON.parse(value) : value) as Row;
+  const delivery = row['delivery'] == null ? null : parse(row['delivery']);
+  const route = delivery === null ? routes()[String(row['message_type'])] : undefined;
+  const address =
+    delivery === null
+      ? [route?.['exchange'], route?.['routingKey']]
+      : [delivery['destination'], delivery['name'] ?? delivery['key']];
+  const { eventId, occurredAt: _, ...body } = parse(row['payload']);
+  return { id: String(eventId), address: address.join(' '), body };
+}
+
+function withDeadline<T>(work: Promise<T>): Promise<T> {
+  let timer: NodeJS.Timeout | undefined;
+  const stalled = new Promise<never>((_, reject) => (timer = setTimeout(() => reject(new Error('stalled')), stallMs)));
+  return Promise.race([work, stalled]).finally(() => clearTimeout(timer));
+}

@@ -1,0 +1,97 @@
+import { describe, expect, it } from 'vitest';
+import { service } from '../services/service.js';
+import { programsFrom, ruleOf, runBatch, type Batch } from './campaign.js';
+import { all, type Program } from './grammar.js';
+
+const postgres = await service('postgres');
+const onPostgres = { engine: 'postgresql', serverUrl: postgres.url } as const;
+
+describe.skipIf(!postgres.available)('the oracle', () => {
+  it("finds no difference in the tool's rewrites", async () => {
+    const reports = [
+      await runBatch({ ...onPostgres, by: 'tool', orm: 'typeorm', programs: programsFrom(1, 40) }),
+      await runBatch({ ...onPostgres, by: 'tool', orm: 'knex', programs: programsFrom(41, 15) }),
+      await runBatch({ ...onPostgres, by: 'tool', orm: 'pg', isJavaScript: true, programs: programsFrom(56, 15) }),
+    ];
+    expect(reports.flatMap(({ failures }) => failures)).toEqual([]);
+    expect(reports.flatMap(({ codemods }) => codemods).length).toBeGreaterThanOrEqual(8);
+  });
+
+  it.each(['typeorm', 'knex', 'pg'] as const)(
+    'finds no difference in a scope around whole handlers: %s',
+    async (orm) => {
+      const { failures } = await runBatch({ ...onPostgres, by: 'hand', orm, programs: programsFrom(100, 12) });
+      expect(failures).toEqual([]);
+    },
+  );
+
+  const write = { kind: 'write', id: 's1', path: 'direct' } as const;
+  const publish = { kind: 'publish', id: 's2', path: 'direct', isAwaited: true, isMutated: false } as const;
+  const plain: Program = { seed: 1, bus: 'amqp', isMethod: true, body: [write, publish] };
+  const inTransaction: Program = {
+    ...plain,
+    bus: 'kafka',
+    body: [
+      {
+        kind: 'try',
+        ending: 'swallow',
+        body: [{ kind: 'transaction', isManaged: true, body: [write, publish, { ...write, id: 's3' }] }],
+      },
+    ],
+  };
+  const sabotages: readonly (readonly [string, Batch['by'], Program, RegExp, string, string])[] = [
+    ['stores no rows', 'hand', plain, /await insertRows\(/, 'void (', 'write-without-row'],
+    ['ignores enlist', 'hand', plain, /return driver\.isRoot\(.*;/, 'return target;', 'write-without-row'],
+    [
+      'sends at once',
+      'hand',
+      inTransaction,
+      /run: \(\) => send\(args\)/,
+      'run: ((sent) => () => sent)(send(args))',
+      'sent-before-commit',
+    ],
+    [
+      'keeps the messages of a failed savepoint',
+      'hand',
+      inTransaction,
+      /discard\(frame\);/g,
+      '',
+      'message-without-write',
+    ],
+    [
+      'writes beside the transaction',
+      'tool',
+      plain,
+      /manager\.withRepository\(this\.items\)/,
+      'this.items',
+      'write-without-row',
+    ],
+  ];
+
+  it.each(sabotages)('fails for code that %s', async (...[, by, program, guard, replacement, rule]) => {
+    const batch = { ...onPostgres, by, orm: 'typeorm', programs: [program] } as const;
+    expect((await runBatch(batch)).failures).toEqual([]);
+    const { failures } = await runBatch({ ...batch, sabotage: (text) => text.replace(guard, replacement) });
+    // A send that does not wait for the commit may be caught by either of two rules.
+    expect(failures.map(ruleOf)).toEqual([
+      rule === 'sent-before-commit' ? expect.stringMatching(/^(?:sent-before-commit|message-without-write)$/) : rule,
+    ]);
+  });
+
+  it('shrinks a failing program', async () => {
+    const padded: Program = {
+      ...plain,
+      body: [{ kind: 'read' }, { kind: 'if', isTaken: true, body: [{ ...write, path: 'port' }, publish] }],
+    };
+    const sabotage = (text: string): string => text.replace('await insertRows(', 'void (');
+    const { failures } = await runBatch({
+      ...onPostgres,
+      by: 'hand',
+      orm: 'pg',
+      programs: [padded],
+      shrink: 1,
+      sabotage,
+    });
+    expect(failures.map(({ program }) => all(program.body))).toEqual([[write, publish]]);
+  });
+});

@@ -1,0 +1,150 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { analyse } from '../../src/analysis/analyse.js';
+import { planMigration } from '../../src/cli/migration/plan.js';
+import { contextFor, type RewriteInput } from '../../src/rewrite/execute.js';
+import { findingsOfHandler, planRewrite } from '../../src/rewrite/planner.js';
+import { toChanges } from '../../src/rewrite/verify.js';
+import { variantOf } from '../../src/templates/variants.js';
+import { defaultConfig } from '../../src/workspace/config.js';
+import { resolveServices } from '../../src/workspace/services.js';
+import { memoryWorkspace } from '../../src/workspace/workspace.js';
+import { itemModels } from '../drivers/prisma-client.js';
+import { repository } from '../drivers/runtime.js';
+import type { Engine } from '../drivers/server.js';
+import type { Program } from './grammar.js';
+import type { OrmSyntax } from './orms.js';
+import { folderOf, render, toFile, type Files } from './render.js';
+
+export interface Setting {
+  readonly syntax: OrmSyntax;
+  readonly engine: Engine;
+  readonly isJavaScript: boolean;
+}
+
+export type Rewrite =
+  | { readonly codemod: string; readonly changes: Files; readonly answers: Readonly<Record<string, string>> }
+  | { readonly refusal: string };
+
+/** Returns a function that rewrites each of the programs. */
+export type Rewriter = (setting: Setting, base: Files, programs: readonly Program[]) => (program: Program) => Rewrite;
+
+const broker = (
+  isJavaScript: boolean,
+): string => `import { connect${isJavaScript ? '' : ', type Channel, type ChannelModel'} } from 'amqplib';
+import { Kafka } from 'kafkajs';
+export const kafka = new Kafka({ brokers: [] });
+export const producer = kafka.producer();
+export const connection${isJavaScript ? '' : ': ChannelModel'} = await connect(process.env.AMQP_URL);
+export const channel${isJavaScript ? '' : ': Channel'} = await connection.createChannel();
+`;
+
+/** The files that all handlers share, with the outbox as `migration outbox` writes it. */
+export function baseFiles({ syntax, engine, isJavaScript }: Setting): Files {
+  const client = { postgresql: ['pg'], mysql: ['mysql2'], mariadb: ['mysql2'], mongodb: [] }[engine];
+  const packages = [...syntax.packages, ...client, 'amqplib', 'kafkajs', ...(isJavaScript ? [] : ['typescript'])];
+  const size =
+    'export const sizeOf = (found) => (found.rows ?? (Array.isArray(found[0]) ? found[0] : found)).length ?? found;\n';
+  const files: Record<string, string> = Object.fromEntries([
+    [
+      'package.json',
+      JSON.stringify({ name: 'orders', dependencies: Object.fromEntries(packages.map((name) => [name, '*'])) }),
+    ],
+    toFile('src/db', syntax.module(engine), isJavaScript),
+    toFile('src/broker', broker(isJavaScript), isJavaScript),
+    toFile('src/size', size, isJavaScript),
+  ]);
+  if (!isJavaScript)
+    files['tsconfig.json'] =
+      '{ "compilerOptions": { "module": "commonjs", "target": "ES2022", "experimentalDecorators": true } }';
+  if (syntax.orm === 'prisma')
+    files['prisma/schema.prisma'] = `datasource db {\n  provider = "postgresql"\n}\n\n${itemModels}`;
+  const workspace = memoryWorkspace(files);
+  const [service] = resolveServices(workspace, defaultConfig);
+  if (service === undefined) throw new Error('The generated project has no service.');
+  const wishes = {
+    role: 'outbox',
+    name: null,
+    now: 0,
+    tool: null,
+    database: null,
+    live: null,
+    isConcurrent: false,
+  } as const;
+  const { changes } = planMigration({ workspace, config: defaultConfig, service, ...wishes });
+  return { ...files, ...Object.fromEntries(changes.map(({ file, after }) => [file, after ?? ''])) };
+}
+
+export function filesOf(program: Program, { syntax, isJavaScript }: Setting): Files {
+  return render(program, { syntax, isJavaScript, isScoped: false });
+}
+
+/** Plans with the tool. One analysis serves all programs; the type check and the second analysis are left out. */
+export const byTool: Rewriter = (setting, base, programs) => {
+  const workspace = memoryWorkspace(
+    Object.assign({}, base, ...programs.map((each) => filesOf(each, setting))) as Files,
+  );
+  const input = { workspace, config: defaultConfig, analysis: analyse(workspace, defaultConfig) };
+  return (program) => plan(input, program, {});
+};
+
+/** What a result may hold besides edits. */
+interface Obstacles {
+  readonly reason?: { readonly code: string };
+  readonly reasons?: readonly { readonly code: string }[];
+  readonly questions?: readonly { readonly id: string; readonly choices: readonly { readonly value: string }[] }[];
+}
+
+/** Answers each question with its first choice. */
+function plan(input: RewriteInput, program: Program, answers: Readonly<Record<string, string>>): Rewrite {
+  const own = input.analysis.result.findings.filter(({ handler }) => handler.file.startsWith(`${folderOf(program)}/`));
+  const findings = own[0] === undefined ? null : findingsOfHandler(input.analysis, own[0]);
+  if (findings === null) return { refusal: 'no-finding' };
+  const wishes = { answers, gate: [] };
+  const { codemod, result } = planRewrite(
+    findings,
+    'dual-publish',
+    contextFor(input, findings[0].handler.file, wishes),
+  );
+  if (result.kind === 'edits') {
+    const changes = toChanges(input.workspace, result.edits, result.newFiles);
+    return {
+      codemod: codemod ?? '',
+      answers,
+      changes: Object.fromEntries(changes.map(({ file, after }) => [file, after ?? ''])),
+    };
+  }
+  const { reason, reasons = [], questions = [] } = result as Obstacles;
+  const open = questions.filter(({ id }) => !(id in answers));
+  if (open.length === 0 || reasons.length > 0) return { refusal: (reasons[0] ?? reason)?.code ?? 'unanswered' };
+  return plan(input, program, {
+    ...answers,
+    ...Object.fromEntries(open.map(({ id, choices }) => [id, choices[0]?.value ?? ''])),
+  });
+}
+
+/** Puts each whole handler in a scope, without the tool. This tests the run time on programs that the tool refuses. */
+export const byHand: Rewriter = ({ syntax, engine, isJavaScript }) => {
+  const templates = path.join(repository, 'templates/outbox');
+  const names = [
+    ...readdirSync(templates),
+    ...readdirSync(path.join(templates, 'buses')).map((name) => `buses/${name}`),
+  ];
+  const { orm } = syntax;
+  const read = (name: string): string => {
+    const variant =
+      name === 'driver.ts' && orm !== 'typeorm' ? `driver.${orm}.ts` : variantOf(name, { orm, database: engine });
+    return readFileSync(path.join(templates, variant), 'utf8').replaceAll(
+      /'\.\/database\.[\w-]+\.js'/g,
+      "'./database.js'",
+    );
+  };
+  const runtime = Object.fromEntries(
+    names.filter((name) => /^[\w/-]+\.ts$/.test(name)).map((name) => [`src/outbox/${name}`, read(name)]),
+  );
+  return (program) => ({
+    codemod: 'by-hand',
+    answers: {},
+    changes: { ...runtime, ...render(program, { syntax, isJavaScript, isScoped: true }) },
+  });
+};

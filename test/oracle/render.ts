@@ -1,0 +1,217 @@
+import { all, type Block, type Program, type Statement } from './grammar.js';
+import type { OrmSyntax, Root } from './orms.js';
+
+export type Files = Readonly<Record<string, string>>;
+
+export interface Style {
+  readonly syntax: OrmSyntax;
+  readonly isJavaScript: boolean;
+  /** Writes the program as a person would move it to the outbox: the whole handler is one scope. */
+  readonly isScoped: boolean;
+}
+
+/** Where a statement stands. */
+interface Place {
+  readonly isInLoop: boolean;
+  readonly isInTransaction: boolean;
+  /** The id of the last write that has succeeded on every path to here, as an expression. */
+  readonly written: string | null;
+}
+
+export const folderOf = ({ seed }: Program): string => `src/case-${seed}`;
+
+/** Returns the files of one handler, named `place<seed>`, and of its helpers. */
+export function render(program: Program, style: Style): Files {
+  const { syntax, isJavaScript, isScoped } = style;
+  const { bus, seed, isMethod } = program;
+  const isInjected = isMethod && syntax.orm === 'typeorm';
+  const type = (name: string): string => (isJavaScript ? '' : `: ${name}`);
+  const root: Root = (expression) => (isScoped ? `enlist(${expression})` : expression);
+  const own: Root = (expression) => root(isInjected ? `this.${expression}` : expression);
+  const client = bus === 'amqp' ? 'channel' : 'producer';
+  const argumentsOf = (body: string): string =>
+    bus === 'amqp'
+      ? `'items', 'item.added', Buffer.from(JSON.stringify(${body})), { persistent: true }`
+      : `{ topic: 'items', messages: [{ key: ${body}.step, value: JSON.stringify(${body}) }] }`;
+  const method = bus === 'amqp' ? 'publish' : 'send';
+  const send = (on: string, body: string): string =>
+    `${isScoped ? `capture(${bus}Bus, ${on})` : on}.${method}(${argumentsOf(body)})`;
+
+  const block = (statements: Block, start: Place): string => {
+    let place = start;
+    const lines = statements.map((each) => {
+      const text = statement(each, place);
+      const isCertain =
+        each.kind === 'transaction' && !all(each.body).some(({ kind }) => kind !== 'write' && kind !== 'read');
+      const write =
+        each.kind === 'write' ? each : isCertain ? each.body.find(({ kind }) => kind === 'write') : undefined;
+      if (write?.kind === 'write') place = { ...place, written: idOf(write.id, place) };
+      return text;
+    });
+    return lines.join('\n');
+  };
+  const insert = (id: string, place: Place): string => {
+    if (place.isInTransaction && syntax.own !== undefined) return syntax.own.insert(id);
+    return isInjected ? `${own('items')}.insert({ id: ${id} })` : syntax.insert(root, id);
+  };
+  const statement = (each: Statement, place: Place): string => {
+    const id = 'id' in each ? idOf(each.id, place) : '';
+    const condition = 'isTaken' in each && each.isTaken ? 'input.isUrgent' : 'input.isGift';
+    switch (each.kind) {
+      case 'write':
+        if (each.path === 'direct') return `await ${insert(id, place)};`;
+        if (place.isInTransaction) return `await saveItemIn(tx, ${id});`;
+        return `await ${{ helper: 'saveItem', port: 'itemPort.add', 'base-class': 'itemStore.add' }[each.path]}(${id});`;
+      case 'unawaited-write':
+        return `${isScoped ? `waitFor(saveItem(${id}))` : `saveItem(${id})`}.catch((error) => console.error(error));`;
+      case 'parallel-writes':
+        if (place.isInTransaction) return `await ${insert(id, place)};`;
+        return `await Promise.all([saveItem(${id}), saveItem(${idOf(`${each.id}b`, place)})]);`;
+      case 'read':
+        // Beside its own transaction, the old code would read through another connection and miss its writes.
+        if (place.isInTransaction) return '';
+        return `seen.push(sizeOf(await ${isInjected ? `${own('items')}.count()` : syntax.count(root)}));`;
+      case 'external':
+        return `await fetch('https://partner.invalid/' + ${id}, { method: 'POST' });`;
+      case 'publish':
+        return publish(each, `{ step: ${id}, about: ${place.written ?? 'null'}, tags: ['new'] }`);
+      case 'return':
+        return `if (${condition}) return { isEarly: true, seen };`;
+      case 'throw':
+        return `if (${condition}) throw new Error('refused');`;
+      case 'if':
+        return `if (${condition}) {\n${block(each.body, place)}\n}`;
+      case 'loop':
+        return `for (const line of input.lines) {\n${block(each.body, { ...place, isInLoop: true })}\n}`;
+      case 'try':
+        return `try {\n${block(each.body, place)}\n} ${endings[each.ending]}`;
+      case 'transaction':
+        return transaction(each, place);
+    }
+  };
+  const publish = (each: Extract<Statement, { kind: 'publish' }>, literal: string): string => {
+    const name = `message${each.id.slice(1)}`;
+    const isDirect = each.path === 'direct';
+    const isNamed = each.isMutated || (isDirect && bus === 'kafka');
+    const body = isNamed ? name : literal;
+    const call = isDirect ? send(isInjected ? `this.${client}` : client, body) : `events.${each.path}(${body})`;
+    const waited = each.isAwaited ? `await ${call};` : `${call}.catch((error) => console.error(error));`;
+    const lines = [
+      isNamed && `const ${name} = ${literal};`,
+      isDirect && bus === 'amqp' ? `${call};` : waited,
+      each.isMutated && `${name}.tags.push('sent');`,
+    ];
+    return lines.filter(Boolean).join('\n');
+  };
+  const transaction = ({ body, isManaged }: Extract<Statement, { kind: 'transaction' }>, place: Place): string => {
+    if (syntax.own === undefined) return block(body, place);
+    const inner = block(body, { ...place, isInTransaction: true });
+    const steps = isManaged && syntax.own.managed !== undefined ? undefined : syntax.own.unmanaged?.(own);
+    if (steps === undefined) return `await ${syntax.own.managed?.(own) ?? ''}(async (tx) => {\n${inner}\n});`;
+    const release = steps.release === '' ? '' : ` finally {\n${steps.release}\n}`;
+    const text = `${steps.begin}\ntry {\n${inner}\n${steps.commit}\n} catch (error) {\n${steps.rollBack}\nthrow error;\n}${release}`;
+    return all(program.body).filter(({ kind }) => kind === 'transaction').length > 1 ? `{\n${text}\n}` : text;
+  };
+
+  const statements = `${block(program.body, { isInLoop: false, isInTransaction: false, written: null })}\nreturn { isEarly: false, seen };`;
+  const scope = `{ stage: 'dual-publish', events: [{ type: 'item.added', transport: '${bus}', destinations: ['items'] }], savepoints: true, send: 'caught' }`;
+  const body = `const seen${type('number[]')} = [];\n${isScoped ? `return withOutbox(${scope}, async () => {\n${statements}\n});` : statements}`;
+  const signature = `place${seed}(input${type('{ isUrgent: boolean; isGift: boolean; lines: string[] }')})`;
+  const injection = `constructor(\n@InjectRepository(Item) private readonly items: Repository<Item>,\nprivate readonly db: DataSource,\nprivate readonly ${client}: ${bus === 'amqp' ? 'Channel' : 'Producer'},\n) {}\n\n`;
+  const handler = isMethod
+    ? `${isInjected ? '@Injectable()\n' : ''}export class Orders${seed} {\n${isInjected ? injection : ''}async ${signature} {\n${body}\n}\n}`
+    : `export async function ${signature} {\n${body}\n}`;
+
+  const [id, message] = [`id${type('string')}`, `message${type('{ step: string; tags: string[] }')}`];
+  const [open, close] =
+    bus === 'amqp'
+      ? ['const own = await connection.createChannel();', 'await own.close();']
+      : ['const own = kafka.producer();\nawait own.connect();', 'await own.disconnect();'];
+  const connecting = isScoped
+    ? `await captureCall(${bus}Bus, { method: '${method}', args: [${argumentsOf('message')}] }, async (...args) => {\n${open}\nawait own.${method}(...args);\n${close}\n});`
+    : `${open}\nawait ${send('own', 'message')};\n${close}`;
+  const used = (parts: Readonly<Record<string, string>>): string[] =>
+    Object.entries(parts).flatMap(([use, text]) => (handler.includes(use) ? [text] : []));
+  const wrappers = used({
+    'events.forwarding': `async forwarding(${message}) {\nawait ${send(client, 'message')};\n}`,
+    'events.enriching': `async enriching(${message}) {\nconst envelope = { ...message, source: 'orders', version: 2 };\nawait ${send(client, 'envelope')};\n}`,
+    'events.connecting': `async connecting(${message}) {\n${connecting}\n}`,
+    'events.swallowing': `async swallowing(${message}) {\ntry {\nawait ${send(client, 'message')};\n} catch (error) {\nconsole.error(error);\n}\n}`,
+  });
+  const add = `async add(${id}) {\nawait ${syntax.insert(root, 'id')};\n}`;
+  const stores = used({
+    'saveItem(': `export async function saveItem(${id}) {\nawait ${syntax.insert(root, 'id')};\n}`,
+    'saveItemIn(': `${isJavaScript ? '' : `${syntax.own?.type[0] ?? ''}\n`}export async function saveItemIn(tx${type(syntax.own?.type[1] ?? '')}, ${id}) {\nawait ${syntax.own?.insert('id') ?? ''};\n}`,
+    itemPort: isJavaScript
+      ? `export const itemPort = {\n${add},\n};`
+      : `export interface ItemPort {\nadd(id: string): Promise<void>;\n}\n\nclass StoredItems implements ItemPort {\n${add}\n}\n\nexport const itemPort: ItemPort = new StoredItems();`,
+    itemStore: `class BaseStore {\n${add}\n}\n\nclass ItemStore extends BaseStore {}\n\nexport const itemStore = new ItemStore();`,
+  });
+  const modules = {
+    orders: handler,
+    items: stores.join('\n\n'),
+    events:
+      wrappers.length === 0 ? '' : `class Events {\n${wrappers.join('\n\n')}\n}\n\nexport const events = new Events();`,
+  };
+  const entries = Object.entries(modules).filter(([, text]) => text !== '');
+  return Object.fromEntries(
+    entries.map(([name, text]) =>
+      toFile(`${folderOf(program)}/${name}`, `${importsOf(text, name)}\n\n${indent(text)}\n`, isJavaScript),
+    ),
+  );
+}
+
+const endings = {
+  swallow: 'catch (error) {\nconsole.error(error);\n}',
+  rethrow: 'catch (error) {\nconsole.error(error);\nthrow error;\n}',
+  finally: "finally {\nconsole.error('done');\n}",
+};
+
+function idOf(id: string, { isInLoop }: Place): string {
+  return isInLoop ? `'${id}-' + line` : `'${id}'`;
+}
+
+const sources: Readonly<Record<string, readonly string[]>> = {
+  '@nestjs/common': ['Injectable'],
+  '@nestjs/typeorm': ['InjectRepository'],
+  amqplib: ['Channel'],
+  kafkajs: ['Producer'],
+  typeorm: ['DataSource', 'Repository'],
+  '../broker': ['channel', 'connection', 'kafka', 'producer'],
+  '../db': ['db', 'Item'],
+  '../size': ['sizeOf'],
+  './events': ['events'],
+  './items': ['itemPort', 'itemStore', 'saveItem', 'saveItemIn'],
+  '../outbox/scope': ['waitFor', 'withOutbox'],
+  '../outbox/enlist': ['enlist'],
+  '../outbox/capture': ['capture', 'captureCall'],
+  '../outbox/buses/amqplib': ['amqpBus'],
+  '../outbox/buses/kafkajs': ['kafkaBus'],
+};
+
+function importsOf(text: string, own: string): string {
+  const isUsed = (name: string): boolean => new RegExp(`(?<![.'\\w]|readonly )${name}\\b(?!:)`).test(text);
+  return Object.entries(sources)
+    .map(([source, names]) => [source, names.filter(isUsed)] as const)
+    .filter(([source, names]) => names.length > 0 && source !== `./${own}`)
+    .map(([source, names]) => `import { ${names.join(', ')} } from '${source}';`)
+    .join('\n');
+}
+
+function indent(text: string): string {
+  let depth = 0;
+  return text.replace(/^.+$/gm, (line) => {
+    if (/^[})]/.test(line)) depth -= 1;
+    const indented = '  '.repeat(depth) + line;
+    if (/[{(]$/.test(line)) depth += 1;
+    return indented;
+  });
+}
+
+/** Returns the name and text of a module. JavaScript is written as CommonJS. */
+export function toFile(name: string, text: string, isJavaScript: boolean): [string, string] {
+  if (!isJavaScript) return [`${name}.ts`, text];
+  const names = [...text.matchAll(/^export (?:const|class|async function|function) (\w+)/gm)].map(([, each]) => each);
+  const plain = text.replace(/^import (\{.*\}) from (.*);$/gm, 'const $1 = require($2);').replace(/^export /gm, '');
+  return [`${name}.js`, `${plain}\nmodule.exports = { ${names.join(', ')} };\n`];
+}
