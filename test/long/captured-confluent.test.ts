@@ -1,4 +1,6 @@
 import { once } from 'node:events';
+import { createRequire } from 'node:module';
+import type * as Confluent from '@confluentinc/kafka-javascript';
 import { describe, it, onTestFinished } from 'vitest';
 import { kafkaBus } from '../../templates/outbox/buses/kafkajs.js';
 import { rdkafkaBus } from '../../templates/outbox/buses/node-rdkafka.js';
@@ -20,7 +22,10 @@ describe.skipIf(!kafka.available || !confluent.available)("captured messages of 
     const { ConfluentPublisher } = await import('../../templates/outbox/relay/confluent-publisher.js');
     const publisher = new ConfluentPublisher({ kafkaJS });
     onTestFinished(() => publisher.close());
-    return { library: (await import('@confluentinc/kafka-javascript')).default, common: { ...subscriber, publisher } };
+    return {
+      library: createRequire(import.meta.url)(confluent.url) as typeof Confluent,
+      common: { ...subscriber, publisher },
+    };
   }
 
   it('sends through the KafkaJS API', async () => {

@@ -1,7 +1,7 @@
 import type { Bus } from '../capture.js';
 import { readAmqp, splitArguments } from './amqplib.js';
 import { contentWithId, toJson, valueWithId } from './body.js';
-import { answerCallback, assertMethod, cannotStore, clientOf, describe } from './message.js';
+import { answerCallback, assertMethod, cannotStore, clientOf, describe, toText } from './message.js';
 import { isObject } from './snapshot.js';
 
 /** `publish` and `sendToQueue` of a ChannelWrapper of amqp-connection-manager. */
@@ -25,5 +25,5 @@ export const channelWrapperBus: Bus = {
 function toBytes(body: unknown): Buffer {
   if (Buffer.isBuffer(body)) return body;
   if (body === undefined || body === null) throw cannotStore(`its content is ${describe(body)}`);
-  return Buffer.from(typeof body === 'string' || isObject(body) ? String(body) : (toJson(body) ?? ''));
+  return Buffer.from(typeof body === 'string' || isObject(body) ? toText(body) : (toJson(body) ?? ''));
 }

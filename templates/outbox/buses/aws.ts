@@ -90,17 +90,19 @@ export function hasRoomForIds(entries: readonly Fields[], bodyField: string): bo
 export function readSqsEntry(entry: Fields, queueUrl: unknown, ids: Ids): ReadEntry {
   const body = contentWithId(String(entry['MessageBody']), ids.addedId);
   const sent: Fields = { ...entry, ...idFields(entry, queueUrl, ids), MessageBody: body };
-  const { Id: _id, QueueUrl: _url, MessageBody: _body, MessageAttributes: headers, MessageGroupId: key, ...options } = sent;
+  const { MessageAttributes: headers, MessageGroupId: key, ...options } = without(sent, ['Id', 'QueueUrl', 'MessageBody']);
   const envelope = { destination: queueUrl, key, headers: fieldsOf(headers), options, dueAt: dueAfter(Number(entry['DelaySeconds']) * 1_000) };
   return { sent, message: toMessage(ids.id, storeContent(body), envelope) };
 }
 
+const targets = ['TopicArn', 'TargetArn', 'PhoneNumber'];
+
 function readSnsEntry(entry: Fields, request: Fields, ids: Ids): ReadEntry {
-  const target = ['TopicArn', 'TargetArn', 'PhoneNumber'].find((name) => request[name] !== undefined) ?? 'TopicArn';
+  const target = targets.find((name) => request[name] !== undefined) ?? 'TopicArn';
   // With this structure, the keys of the object are protocols.
   const body = contentWithId(String(entry['Message']), entry['MessageStructure'] === 'json' ? null : ids.addedId);
   const sent: Fields = { ...entry, ...idFields(entry, request[target], ids), Message: body };
-  const { Id: _id, TopicArn: _topic, TargetArn: _target, PhoneNumber: _phone, Message: _body, MessageAttributes: headers, MessageGroupId: key, ...rest } = sent;
+  const { MessageAttributes: headers, MessageGroupId: key, ...rest } = without(sent, ['Id', 'Message', ...targets]);
   const options = target === 'TopicArn' ? rest : { ...rest, target };
   return { sent, message: toMessage(ids.id, storeContent(body), { destination: request[target], key, headers: fieldsOf(headers), options }) };
 }
@@ -109,6 +111,10 @@ function readEvent(entry: Fields, _request: Fields, { id, addedId }: Ids): ReadE
   const { EventBusName: destination = 'default', DetailType: name, Detail: detail, ...options } = entry;
   const body = contentWithId(String(detail), addedId);
   return { sent: { ...entry, Detail: body }, message: toMessage(id, storeContent(body), { destination, name, options }) };
+}
+
+function without(fields: Fields, names: readonly string[]): Fields {
+  return Object.fromEntries(Object.entries(fields).filter(([name]) => !names.includes(name)));
 }
 
 /** SQS takes ten attributes, also from SNS. A FIFO queue or topic recognises the second copy by its deduplication id. */

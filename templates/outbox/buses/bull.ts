@@ -1,6 +1,6 @@
 import type { Bus } from '../capture.js';
 import { readJob, type QueueSettings, type ReadJob } from './jobs.js';
-import { assertMethod, clientOf, fieldsOf, listOf } from './message.js';
+import { assertMethod, clientOf, fieldsOf, listOf, toText } from './message.js';
 import type { Fields } from './snapshot.js';
 
 /** Bull's name for a job without one. */
@@ -30,5 +30,5 @@ function settingsOf(client: Fields): QueueSettings {
   const { groupKey } = fieldsOf(client['limiter']);
   if (typeof groupKey !== 'string' || groupKey === '') return settings;
   const groupOf = (data: unknown): unknown => groupKey.split(/[.[\]]+/).filter(Boolean).reduce((value, name) => fieldsOf(value)[name], data);
-  return { ...settings, storedId: (jobId, data) => (jobId === undefined ? undefined : `${String(jobId)}:${String(groupOf(data))}`) };
+  return { ...settings, storedId: (jobId, data) => (jobId === undefined ? undefined : `${toText(jobId)}:${String(groupOf(data))}`) };
 }

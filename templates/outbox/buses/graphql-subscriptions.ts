@@ -1,6 +1,6 @@
 import type { Bus } from '../capture.js';
 import { isContent, storeContent, toJson, valueWithId, type Content } from './body.js';
-import { assertMethod, fieldsOf, toMessage } from './message.js';
+import { assertMethod, fieldsOf, toMessage, toText } from './message.js';
 
 /** `RedisPubSub.publish` of graphql-redis-subscriptions. */
 export const graphqlRedisBus: Bus = {
@@ -18,5 +18,5 @@ export const graphqlRedisBus: Bus = {
 function serialize(payload: unknown, client: unknown): Content {
   const { serializer } = fieldsOf(client);
   const content: unknown = typeof serializer === 'function' ? serializer.call(client, payload) : Buffer.isBuffer(payload) ? payload : toJson(payload);
-  return isContent(content) ? Buffer.from(content) : String(content ?? '');
+  return isContent(content) ? Buffer.from(content) : toText(content ?? '');
 }

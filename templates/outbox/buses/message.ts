@@ -38,7 +38,7 @@ function checkedName(what: string, value: unknown): string {
 
 function storeKey(key: unknown): Pick<Delivery, 'key' | 'keyEncoding'> {
   if (key === undefined || key === null) return {};
-  const bytes = key instanceof Uint8Array ? Buffer.from(key) : Buffer.from(String(key));
+  const bytes = key instanceof Uint8Array ? Buffer.from(key) : Buffer.from(toText(key));
   const text = textOf(bytes);
   return text !== null && isStorable(text) ? { key: text } : { key: bytes.toString('base64'), keyEncoding: 'base64' };
 }
@@ -99,6 +99,11 @@ export function clientOf(bus: string, { client }: ClientCall): Fields {
 
 export function cannotStore(reason: string): TypeError {
   return new TypeError(`Cannot store a message in the outbox: ${reason}.`);
+}
+
+/** Converts a value as a client does that takes only text. */
+export function toText(value: unknown): string {
+  return String(value);
 }
 
 export function describe(value: unknown): string {

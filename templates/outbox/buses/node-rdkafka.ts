@@ -1,6 +1,6 @@
 import type { Bus } from '../capture.js';
 import { contentWithId, isContent, storeContent, valueWithId, type Content } from './body.js';
-import { answerCallback, assertMethod, cannotStore, describe, fieldsOf, listOf, logFailure, toMessage } from './message.js';
+import { answerCallback, assertMethod, cannotStore, describe, fieldsOf, listOf, logFailure, toMessage, toText } from './message.js';
 import { snapshot, type Fields } from './snapshot.js';
 
 /** `produce` of a Producer or HighLevelProducer of node-rdkafka, or of Confluent's client with the same API. */
@@ -22,7 +22,7 @@ export const rdkafkaBus: Bus = {
       destination: topic,
       key: serialize('key', { topic, value: key }, keySerializer),
       headers: toRecord(headers),
-      options: { partition: typeof partition === 'number' && partition >= 0 ? partition : undefined, timestamp: timestamp ? String(timestamp) : undefined },
+      options: { partition: typeof partition === 'number' && partition >= 0 ? partition : undefined, timestamp: timestamp ? toText(timestamp) : undefined },
     });
     answerCallback(call.args);
     const rest = isHighLevel ? [headers, logFailure] : [call.args[5], headers];
@@ -34,7 +34,7 @@ export const rdkafkaBus: Bus = {
 function serialize(what: string, { topic, value }: Fields, serializer: unknown): Content | null {
   const { apply, needsTopic, async: takesCallback } = fieldsOf(serializer);
   if (takesCallback === true) throw cannotStore(`the producer's ${what} serializer is asynchronous; serialize the ${what} before the call`);
-  const content: unknown = typeof apply === 'function' ? apply(...(needsTopic === true ? [topic, value] : [value])) : value;
+  const content: unknown = typeof apply === 'function' ? Reflect.apply(apply, serializer, needsTopic === true ? [topic, value] : [value]) : value;
   if (content === null || (content === undefined && what === 'key')) return null;
   if (!isContent(content)) throw cannotStore(`its ${what} is ${describe(content)}, not a Buffer, a string or null`);
   return contentWithId(content, null);
