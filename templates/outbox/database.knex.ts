@@ -16,7 +16,7 @@ export function isActive(transaction: Transaction): Promise<boolean> {
 export async function run<Row>(transaction: Transaction | Database, statement: string, values: readonly unknown[] = []): Promise<Result<Row>> {
   // Knex has '?' where PostgreSQL has numbers.
   const inOrder = [...statement.matchAll(/\$(\d+)/g)].map(([, number]) => values[Number(number) - 1]);
-  const raw: unknown = await transaction.raw(statement.replaceAll(/\$\d+/g, '?'), (inOrder.length > 0 ? inOrder : [...values]) as Knex.RawBinding[]);
+  const raw: unknown = await transaction.raw(statement.replace(/\$\d+/g, '?'), (inOrder.length > 0 ? inOrder : [...values]) as Knex.RawBinding[]);
   return toResult<Row>(raw);
 }
 

@@ -20,7 +20,7 @@ export async function run<Row>(handle: Transaction | Database, statement: string
   const [sequelize, transaction] = handle instanceof SequelizeTransaction ? [(handle as unknown as Inside).sequelize, handle] : [handle, null];
   let count = 0;
   // Sequelize numbers its parameters for every database.
-  const numbered = statement.includes('$1') ? statement : statement.replaceAll('?', () => `$${(count += 1)}`);
+  const numbered = statement.includes('$1') ? statement : statement.replace(/\?/g, () => `$${(count += 1)}`);
   const [answer, metadata]: [unknown, unknown] = await sequelize.query(numbered, { bind: [...values], transaction });
   // The driver 'mariadb' has the count in its answer.
   const { rowCount, affectedRows } = (metadata ?? answer ?? {}) as { readonly rowCount?: number; readonly affectedRows?: number };

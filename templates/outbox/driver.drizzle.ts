@@ -1,3 +1,4 @@
+import { EventEmitter } from 'node:events';
 import { sql } from 'drizzle-orm';
 import type { Database, Transaction } from './database.drizzle.js';
 import { hasMethod, lastStep, propertyOf, replay, unsupported, type Driver } from './driver-types.js';
@@ -19,7 +20,7 @@ export const driver: Driver<Transaction> = {
     if (name === 'transaction') return 'transaction';
     return /^(?:select(?:Distinct(?:On)?)?|query|\$count)$/.test(name) ? 'read' : 'write';
   },
-  transaction: (owner, work) => (owner as Database).transaction(work),
+  transaction: (owner, work) => inTransaction(owner as Database, work),
   execute(query, transaction) {
     const { name, args: [work] } = lastStep(query);
     return name === 'transaction' ? (work as (transaction: Transaction) => unknown)(transaction) : replay(transaction, query.steps);
@@ -29,4 +30,19 @@ export const driver: Driver<Transaction> = {
 
 function clientOf(database: object): unknown {
   return propertyOf(propertyOf(database, 'session'), 'client') ?? database;
+}
+
+/** Drizzle does not listen to a pg client, so a connection that is lost between two statements would end the process. */
+async function inTransaction(database: Database, work: (transaction: Transaction) => Promise<void>): Promise<void> {
+  const ignore = (): void => undefined;
+  const clients: EventEmitter[] = [];
+  try {
+    await database.transaction((transaction) => {
+      const client = clientOf(transaction);
+      if (client instanceof EventEmitter) clients.push(client.on('error', ignore));
+      return work(transaction);
+    });
+  } finally {
+    for (const client of clients) client.off('error', ignore);
+  }
 }

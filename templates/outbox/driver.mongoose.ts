@@ -61,7 +61,7 @@ async function execute(query: Query, session: ClientSession): Promise<unknown> {
     else if (isDocument(value)) value.$session(session);
     return value;
   };
-  const run = async (last: readonly Step[]): Promise<unknown> => replay(target, [...steps.slice(0, -1), ...last], bind);
+  const run = async (last: readonly Step[]): Promise<unknown> => await replay(target, [...steps.slice(0, -1), ...last], bind);
   if (name === 'create') return create(args, session, (all) => run([{ name, args: all }]));
   const index = optionsIndexes[name];
   if (index !== undefined) return run([{ name, args: withOptions(args, index, { session }) }]);

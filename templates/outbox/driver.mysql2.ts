@@ -54,7 +54,7 @@ async function inTransaction(pool: Pool, work: (connection: Connection) => Promi
 function connect(pool: Pool, session: Session<Connection>): unknown {
   let own: Promise<PoolConnection> | undefined;
   const sender = (name: string) => async (...args: unknown[]): Promise<unknown> => {
-    const send = async (connection: Connection): Promise<unknown> => replay(connection, [{ name, args }]);
+    const send = async (connection: Connection): Promise<unknown> => await replay(connection, [{ name, args }]);
     if (!session.isOpen() && !session.isInTransaction()) return send(await (own ??= pool.getConnection()));
     const command = commandOf(args[0]);
     if (command === null) return session.run(send);

@@ -43,7 +43,7 @@ async function inTransaction(pool: Pool, work: (client: ClientBase) => Promise<v
 async function connect(pool: Pool, session: Session<ClientBase>): Promise<unknown> {
   let own: Promise<PoolClient> | undefined;
   const query = async (...args: unknown[]): Promise<unknown> => {
-    const send = async (client: ClientBase): Promise<unknown> => replay(client, [{ name: 'query', args }]);
+    const send = async (client: ClientBase): Promise<unknown> => await replay(client, [{ name: 'query', args }]);
     if (!session.isOpen() && !session.isInTransaction()) return send(await (own ??= pool.connect()));
     const command = commandOf(args[0]);
     if (command === null) return session.run(send);

@@ -43,7 +43,7 @@ async function execute(query: Query, transaction: Transaction): Promise<unknown>
   const model = modelNameOf(target);
   const isOwnClient = model === null && propertyOf(target, '_extensions') === propertyOf(transaction, '_extensions');
   const isOtherEngine = propertyOf(clientOf(target), '_engine') !== propertyOf(transaction, '_engine');
-  if (isOwnClient || isOtherEngine) return replay(model === null ? transaction : propertyOf(transaction, model), steps);
+  if (isOwnClient || isOtherEngine) return await replay(model === null ? transaction : propertyOf(transaction, model), steps);
   // The transaction's client may lack the extensions of this one, so the query is built where it was written.
   const built = replay(target, steps);
   return hasMethod(built, 'requestTransaction') ? adopt(built, transaction) : built;

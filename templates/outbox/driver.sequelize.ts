@@ -84,7 +84,7 @@ function execute(query: Query, transaction: Transaction): unknown {
 }
 
 function runManaged(transaction: Transaction, work: (nested: Transaction) => unknown): Promise<unknown> {
-  return sequelizeOfTransaction(transaction).transaction({ transaction }, async (nested) => work(postponeHooks(nested, transaction)));
+  return sequelizeOfTransaction(transaction).transaction({ transaction }, async (nested) => await work(postponeHooks(nested, transaction)));
 }
 
 async function beginUnmanaged(session: Session<Transaction>): Promise<Transaction> {

@@ -81,7 +81,7 @@ function join(runner: QueryRunner, session: Session): QueryRunner {
     rollbackTransaction: () => control('rollBack'),
     async query(...args) {
       const command = commandOf(args[0]);
-      return command === null ? session.run(async ({ queryRunner }) => replay(queryRunner, [{ name: 'query', args }])) : control(command);
+      return command === null ? session.run(async ({ queryRunner }) => await replay(queryRunner, [{ name: 'query', args }])) : control(command);
     },
   };
   for (const [name, method] of Object.entries(methods)) {

@@ -11,7 +11,7 @@ import { discard, frames, openFrame, track, type Deferred, type Frame, type Queu
 export function enlist<T>(target: T): T {
   const frame = openFrame();
   if (frame === null || target === null || (typeof target !== 'object' && typeof target !== 'function')) return target;
-  return driver.isRoot(target as object) ? (record(frame, { target: target as object, steps: [] }) as T) : target;
+  return driver.isRoot(target) ? (record(frame, { target, steps: [] }) as T) : target;
 }
 
 /** The transaction may not have begun yet, so the calls are recorded, and replayed on it when the ORM would run them. */

@@ -119,7 +119,7 @@ async function join<T>(frame: Frame, work: () => Promise<T>): Promise<T> {
 async function runAll(deferred: readonly Deferred[]): Promise<void> {
   const errors: unknown[] = [];
   for (const each of deferred) {
-    const running = (async () => each.run())().catch((error: unknown) => {
+    const running = (async () => await each.run())().catch((error: unknown) => {
       if (each.mode === 'awaited' && errors.length === 0) errors.push(error);
       else console.error(`outbox: ${each.rows[0]?.type ?? 'a call'} failed after the commit.`, error);
     });

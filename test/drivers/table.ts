@@ -273,6 +273,11 @@ export function describeDriver(
       await expectOnly('a', 'b');
     });
 
+    it.runIf(stack.orm === 'prisma' && engine === 'postgresql')("outlasts Prisma's default timeout", async () => {
+      await scope(() => add('a').then(() => sleep(5200)));
+      await expectOnly('a');
+    });
+
     it('passes a test double through', async () => {
       const double = { save: ignore, query: ignore, connect: ignore, manager: {}, order: { create: ignore } };
       expect(await scope(async () => runtime.enlist(double) === double)).toBe(true);

@@ -33,6 +33,7 @@ for (const stack of [...everywhere, typeorm('typeorm-1'), mikroOrm(5), mikroOrm(
   describeDriver(stack, 'postgresql', postgres);
 for (const stack of [...everywhere, typeorm(), knex, mysql2]) {
   describeDriver(stack, 'mysql', mysql);
-  describeDriver(stack, 'mariadb', mariadb);
+  // Only Prisma differs between the two: it has savepoints on MariaDB.
+  if (stack.orm === 'prisma' || stack.orm === 'mysql2') describeDriver(stack, 'mariadb', mariadb);
 }
 for (const stack of [mongodb(6), mongodb(7), mongoose(8), mongoose(9)]) describeDriver(stack, 'mongodb', mongo);

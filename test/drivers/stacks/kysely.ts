@@ -3,6 +3,9 @@ import { createPool } from 'mysql2';
 import pg from 'pg';
 import type { Stack } from '../stack.js';
 
+/** Kysely does not listen to the clients that it takes from the pool, in a scope or not. */
+const ignoreErrors = (client: pg.PoolClient): unknown => client.on('error', () => undefined);
+
 export const kysely: Stack = {
   name: 'kysely',
   orm: 'kysely',
@@ -10,7 +13,7 @@ export const kysely: Stack = {
     const { Kysely, MysqlDialect, PostgresDialect, sql } = load<typeof Library>('kysely');
     const dialect =
       engine === 'postgresql'
-        ? new PostgresDialect({ pool: new pg.Pool({ connectionString: url, max: 1 }) })
+        ? new PostgresDialect({ pool: new pg.Pool({ connectionString: url, max: 1 }).on('connect', ignoreErrors) })
         : new MysqlDialect({ pool: createPool({ uri: url, connectionLimit: 1 }) as never });
     const db = new Kysely<{ items: { id: string; amount?: number } }>({ dialect });
     return {
