@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { createRequire } from 'node:module';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { mongo as Mongo } from 'mongoose';
 import mysql from 'mysql2/promise';
 import pg from 'pg';
@@ -70,6 +71,8 @@ export async function createDatabase(engine: Engine, serverUrl: string): Promise
     },
     disconnectOthers,
     async drop() {
+      // A pool that has ended may still be closing its connections, and would report their loss as an error.
+      for (let tries = 0; tries < 100 && (await query(`SELECT 1 ${others}`)).length > 0; tries += 1) await sleep(10);
       await disconnectOthers();
       await end();
       await server.query(`DROP DATABASE ${name}${isPostgres ? ' WITH (FORCE)' : ''}`);

@@ -100,10 +100,16 @@ export async function compare(
   const statements = all(program.body);
   const hasUnawaitedWrite = statements.some(({ kind }) => kind === 'unawaited-write');
   const hasRace = statements.some((each) => each.kind === 'publish' && !each.isAwaited);
+  // PostgreSQL rolled such a transaction back without an error. A rewrite may report it.
+  const swallowsInTransaction = statements.some(
+    (each) =>
+      each.kind === 'transaction' && all(each.body).some((inner) => inner.kind === 'try' && inner.ending === 'swallow'),
+  );
+  const hasSavepoints = allowances.hasSavepoints && !swallowsInTransaction;
   for (const fault of faults) {
     const old = fault === null || fault.kind === 'outbox' ? undisturbed : await handlers.old(fault);
     const rewritten = await handlers.rewritten(fault);
-    const runs = { ...allowances, fault, undisturbed, old, rewritten, hasRace, hasUnawaitedWrite };
+    const runs = { ...allowances, hasSavepoints, fault, undisturbed, old, rewritten, hasRace, hasUnawaitedWrite };
     const rule = (Object.keys(rules) as (keyof typeof rules)[]).find((name) => rules[name](runs));
     if (rule !== undefined) return { rule, fault, old, rewritten };
   }
