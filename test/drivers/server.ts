@@ -90,7 +90,13 @@ async function connect(engine: Engine, url: string): Promise<Connection> {
   if (engine === 'postgresql') {
     const client = new pg.Client({ connectionString: url });
     await client.connect();
-    return { query: async (statement) => (await client.query<Row>(statement)).rows, end: () => client.end() };
+    let last: Promise<unknown> = Promise.resolve();
+    const query = async (statement: string): Promise<Row[]> => {
+      const running = last.then(() => client.query<Row>(statement));
+      last = running.catch(() => undefined);
+      return (await running).rows;
+    };
+    return { query, end: () => client.end() };
   }
   const connection = await mysql.createConnection({ uri: url, multipleStatements: true });
   return { query: async (statement) => (await connection.query(statement))[0] as Row[], end: () => connection.end() };
