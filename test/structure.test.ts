@@ -19,9 +19,8 @@ const layers: Readonly<Record<string, readonly string[]>> = {
   'src/history': ['src/plan', 'src/outboxes', 'src/analysis', 'src/schema', 'src/workspace', 'src/core'],
   'src/outboxes': ['src/analysis', 'src/workspace', 'src/core'],
   'src/report': ['src/workspace', 'src/core'],
-  codemods: ['src/rewrite', 'src/analysis', 'src/adapters', 'src/workspace', 'src/core'],
+  codemods: ['src/rewrite'],
   'src/rewrite': [
-    'codemods',
     'src/templates',
     'src/analysis',
     'src/adapters',

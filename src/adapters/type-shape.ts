@@ -12,6 +12,8 @@ export interface TypeShape {
   readonly fluent?: boolean;
   /** Members that are not listed are of this type, and their name is the entity or table: `prisma.order`. */
   readonly anyMember?: ExternalName;
+  /** It is reached from a client of that type by so many property accesses. */
+  readonly memberOf?: { readonly client: ExternalName; readonly depth: number };
   /** Members that take the handle of a transaction among their arguments: what they yield is in that, `query(trx)`, `.transacting(trx)`. */
   readonly joins?: readonly string[];
   /** Members that run a query at once, unless somebody waits for them: `db.update(orders).set({ state }).run()`. */

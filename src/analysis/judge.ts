@@ -94,7 +94,10 @@ export function judge({
     unresolved: [...unresolvedOf(entries, findings, { safe, undecided }), ...cutShort(machine, entries)].sort((a, b) =>
       a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line,
     ),
-    calls: [...machine.calls.values()],
+    calls: [...machine.calls.values()].map((call) => {
+      const deliveries = call.effects.publish ? machine.deliveries.get(spanKey(call.span)) : undefined;
+      return deliveries === undefined ? call : { ...call, deliveries };
+    }),
     notAnalysed: [...[...machine.tooDeep].map(tooDeep), ...[...machine.failures.values()].map(toSkippedFile)],
   };
 }
@@ -143,6 +146,7 @@ function newMachine(
     claimed: new Set(),
     transactions: new Map(),
     calls: new Map(),
+    deliveries: new Map(),
     scopeCalls: noScopeCalls(),
     subscribers: new Map(),
     subscribed: new Map(),

@@ -65,6 +65,8 @@ export interface RewriteOptions extends ChangeOptions {
   readonly force?: string;
   /** Connection string of the service's database, for the gate; else the environment variable that the configuration names. */
   readonly db?: string;
+  /** Answers to the rewrite's questions, each as `id=value`. */
+  readonly answer?: readonly string[];
   /** Message type, when the code does not name one. */
   readonly event?: string;
   readonly aggregateType?: string;

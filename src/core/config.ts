@@ -9,6 +9,8 @@ export interface Config {
   readonly writers: readonly WrapperConfig[];
   readonly tables: TablesConfig;
   readonly services: readonly ServiceConfig[];
+  /** Answers to the questions of `rewrite`, by question id. */
+  readonly answers?: Readonly<Record<string, string>>;
 }
 
 export interface WrapperConfig {

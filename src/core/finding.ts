@@ -96,6 +96,8 @@ export interface Receiver {
   /** Module and export of its type, e.g. `typeorm` and `Repository`. */
   readonly module: string;
   readonly type: string;
+  /** The client that the receiver is a member of: `prisma` in `prisma.order`. */
+  readonly owner?: Span;
 }
 
 /** One numbered step of the proof that a finding is real. */
@@ -213,6 +215,14 @@ export interface ResolvedCall {
     readonly store: boolean;
     readonly transaction: boolean;
   };
+  /** Of a publish to an in-process bus: the listeners of each event that it may publish. */
+  readonly deliveries?: readonly InProcessDelivery[];
+}
+
+export interface InProcessDelivery {
+  /** Null if the code does not tell, in which case the listeners are not known. */
+  readonly destination: string | null;
+  readonly listeners: readonly FunctionRef[];
 }
 
 /** A function of the project. */
@@ -231,4 +241,10 @@ export interface FunctionRef {
  */
 export function isForOutbox({ publish, confidence }: Pick<Finding, 'publish' | 'confidence'>): boolean {
   return publish.transport !== 'in-process' && confidence !== 'low';
+}
+
+/** Returns the name under which subscribers and the outbox know an event, or null if the code does not tell. */
+export function findEventName({ route, destination }: Publish): string | null {
+  // A fanout exchange is published to with an empty routing key: that names nothing.
+  return [route.pattern, route.routingKey, route.queue, destination].find((name) => name !== null && name !== '') ?? null;
 }

@@ -7,6 +7,20 @@ export interface Reason {
   readonly message: string;
 }
 
+/** A fact that only the owner of the code knows, and on which a rewrite depends. */
+export interface Question {
+  /** Stable across edits that keep the names. */
+  readonly id: string;
+  readonly text: string;
+  readonly choices: readonly Choice[];
+}
+
+export interface Choice {
+  readonly value: string;
+  /** What changes in behaviour. */
+  readonly text: string;
+}
+
 /** A file that does not exist yet. */
 export interface NewFile {
   readonly file: string;
@@ -20,6 +34,16 @@ export type CodemodResult =
       readonly edits: readonly Edit[];
       readonly newFiles?: readonly NewFile[];
       readonly followUps: readonly string[];
+      /** The answers that the edits rest on. */
+      readonly answers?: Readonly<Record<string, string>>;
+    }
+  | {
+      readonly kind: 'blocked';
+      /** Empty if answers to the questions are all that is missing. */
+      readonly reasons: readonly Reason[];
+      readonly questions: readonly Question[];
+      /** The code to write by hand. */
+      readonly snippet: string | null;
     }
   | { readonly kind: 'suggest'; readonly range: Span; readonly text: string; readonly reason: Reason }
   | { readonly kind: 'skip'; readonly reason: Reason };
@@ -28,6 +52,8 @@ export type CodemodResult =
 export interface ChangeOutcome {
   readonly outcome: 'written' | 'dry-run' | 'refused' | 'nothing-to-do';
   readonly reasons: readonly Reason[];
+  readonly questions?: readonly Question[];
+  readonly snippet?: string;
   readonly files: readonly { readonly path: string; readonly change: 'created' | 'modified' | 'deleted' }[];
   /** Unified diff that `git apply` takes. */
   readonly patch: string;

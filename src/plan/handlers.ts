@@ -1,5 +1,6 @@
 import type { ServiceConfig } from '../core/config.js';
 import {
+  findEventName,
   isForOutbox,
   type Entry,
   type Finding,
@@ -53,12 +54,7 @@ export function handlersOf(result: ScanResult, services: readonly ServiceConfig[
 
 /** Name of the event that a finding is about, as its subscribers and the outbox know it. */
 export function eventOf({ publish }: Finding): string {
-  const { route } = publish;
-  // A fanout exchange is published to with an empty routing key: that names nothing.
-  return (
-    [route.pattern, route.routingKey, route.queue, publish.destination].find((name) => name !== null && name !== '') ??
-    'an event without a name'
-  );
+  return findEventName(publish) ?? 'an event without a name';
 }
 
 /** Whether bindings of the broker decide who gets the event. */

@@ -1,6 +1,6 @@
 import type { Finding, SafePublish, Subscriber } from '../core/finding.js';
 import type { OutboxPlace, OutboxSeen } from '../core/outbox.js';
-import type { Reason } from '../core/outcome.js';
+import type { Question, Reason } from '../core/outcome.js';
 import type { CallSite } from '../core/place.js';
 import { passedOver, type ScanResult } from '../core/report.js';
 import { stackSentence } from '../core/stacks.js';
@@ -9,6 +9,8 @@ import { stackSentence } from '../core/stacks.js';
 export interface RewriteVerdict {
   readonly possible: boolean;
   readonly reasons: readonly Reason[];
+  /** With no reasons, answers to these are all that is missing. */
+  readonly questions?: readonly Question[];
 }
 
 export type RewriteOf = (finding: Finding) => RewriteVerdict;
@@ -102,7 +104,7 @@ export function toJsonFinding(finding: Finding, rewrite: RewriteVerdict): object
     })),
     witness: witness.map(({ step, file, line, text }) => ({ step, file, line, text })),
     stage,
-    rewrite: { possible: rewrite.possible, reasons: rewrite.reasons.map(({ code, message }) => ({ code, message })) },
+    rewrite: { possible: rewrite.possible, reasons: rewrite.reasons.map(({ code, message }) => ({ code, message })), ...(rewrite.questions?.length ? { questions: rewrite.questions } : {}) },
   };
 }
 

@@ -1,8 +1,11 @@
 import type { Analysis } from '../analysis/analysis.js';
-import type { ServiceConfig } from '../core/config.js';
+import type { ServiceConfig, TablesConfig } from '../core/config.js';
 import type { Finding, Subscriber } from '../core/finding.js';
 import type { CodemodResult, Reason } from '../core/outcome.js';
 import type { Workspace } from '../workspace/workspace.js';
+
+/** `explicit` calls `store` in the handler. `captured` reads the message at run time, in a `withOutbox` scope. */
+export type RewriteForm = 'explicit' | 'captured';
 
 /** What a codemod may look at. It reads nothing else. */
 export interface CodemodContext {
@@ -16,6 +19,11 @@ export interface CodemodContext {
   readonly gate: readonly Reason[];
   /** Why the user overrides a gate; null: they do not. */
   readonly force: string | null;
+  /** Null: the explicit form where it applies, else the captured one. */
+  readonly form: RewriteForm | null;
+  readonly tables: TablesConfig;
+  /** Answers to questions, by their ids. */
+  readonly answers: Readonly<Record<string, string>>;
   /** The aggregate of the stored event. */
   readonly aggregate: {
     /** What the user says; null: told from the code. */

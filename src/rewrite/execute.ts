@@ -1,12 +1,13 @@
 import type { Analysis } from '../analysis/analysis.js';
 import type { Config, ServiceConfig } from '../core/config.js';
 import { isForOutbox, type Finding, type Subscriber } from '../core/finding.js';
-import type { CodemodResult, Reason } from '../core/outcome.js';
+import type { CodemodResult, Question, Reason } from '../core/outcome.js';
 import { resolveServices, serviceOf } from '../workspace/services.js';
 import type { Change } from '../workspace/sink.js';
 import { toPatch } from '../workspace/patch.js';
 import type { Workspace } from '../workspace/workspace.js';
-import type { CodemodContext, HandlerFindings } from './codemod.js';
+import type { CodemodContext, HandlerFindings, RewriteForm } from './codemod.js';
+import { dualPublishScope } from './codemods/dual-publish-scope.js';
 import { encodingProblems } from './source/encoding.js';
 import { formatChanges } from './source/format.js';
 import { findingsOfHandler, planInbox, planRewrite, type Planned, type RewriteStage } from './planner.js';
@@ -24,6 +25,9 @@ export interface RewriteWishes {
   readonly aggregateType?: string;
   readonly aggregateId?: string;
   readonly force?: string;
+  readonly form?: RewriteForm;
+  /** Answers to questions, in addition to those in the configuration. */
+  readonly answers?: Readonly<Record<string, string>>;
   /** What is not met yet of the gate before outbox-only; missing: nothing is known about the relay. */
   readonly gate?: readonly Reason[];
 }
@@ -39,6 +43,11 @@ export interface Prepared {
   readonly changes: readonly Change[];
   /** Why nothing is changed; empty when there are changes. */
   readonly reasons: readonly Reason[];
+  readonly questions?: readonly Question[];
+  /** The code to write by hand. */
+  readonly snippet?: string;
+  /** The answers that the changes rest on. */
+  readonly answers?: Readonly<Record<string, string>>;
   readonly codemod: string | null;
   readonly followUps: readonly string[];
   /** Whether types could be checked. */
@@ -53,9 +62,9 @@ export async function prepareRewrite(
   wishes: RewriteWishes = {},
 ): Promise<Prepared> {
   const context = contextFor(input, findings[0].handler.file, wishes);
-  const attempt = (infer: boolean): Promise<Prepared> =>
+  const attempt = (infer: boolean, form = context.form): Promise<Prepared> =>
     prepare(input, {
-      planned: planRewrite(findings, to, { ...context, aggregate: { ...context.aggregate, infer } }),
+      planned: planRewrite(findings, to, { ...context, form, aggregate: { ...context.aggregate, infer } }),
       service: context.service,
       promised: { kind: 'handler', findings, stage: to },
       again: (analysis, workspace) =>
@@ -67,10 +76,13 @@ export async function prepareRewrite(
         ),
     });
   const prepared = await attempt(true);
+  const failsTypes = prepared.reasons.some(({ code }) => code === 'type-errors' || code === 'message-has-event-id');
+  if (!failsTypes || prepared.codemod === dualPublishScope.id) return prepared;
   // The aggregate's id is the one thing that is told from names: where its type does not fit, the event's own id does.
-  if (!prepared.reasons.some(({ code }) => code === 'type-errors') || wishes.aggregateId !== undefined) return prepared;
-  const second = await attempt(false);
-  return second.reasons.length === 0 ? second : prepared;
+  const second = wishes.aggregateId === undefined ? await attempt(false) : prepared;
+  if (second.reasons.length === 0) return second;
+  const captured = to === 'dual-publish' && context.form === null ? await attempt(true, 'captured') : prepared;
+  return captured.reasons.length === 0 ? captured : prepared;
 }
 
 /** Plans and proves the rewrite of a subscriber. Writes nothing. */
@@ -106,6 +118,11 @@ interface Step {
 
 async function prepare(input: RewriteInput, step: Step): Promise<Prepared> {
   const { result, codemod } = step.planned;
+  if (result.kind === 'blocked') {
+    const { questions, snippet } = result;
+    const reasons = [...result.reasons, ...questions.map(({ text }) => ({ code: 'unanswered', message: text }))];
+    return { changes: [], reasons, questions, ...(snippet === null ? {} : { snippet }), codemod, followUps: [], typesChecked: false };
+  }
   if (result.kind !== 'edits')
     return { changes: [], reasons: [result.reason], codemod, followUps: [], typesChecked: false };
   const plain = toChanges(input.workspace, result.edits, result.newFiles);
@@ -129,6 +146,7 @@ async function prepare(input: RewriteInput, step: Step): Promise<Prepared> {
     changes,
     reasons: [],
     codemod,
+    answers: result.answers ?? {},
     followUps: [...result.followUps, ...unresolvedRoutes(changes)],
     typesChecked: proof.typesChecked,
   };
@@ -146,7 +164,7 @@ function unresolvedRoutes(changes: readonly Change[]): readonly string[] {
 }
 
 function secondRun(planned: Planned | null): readonly Reason[] {
-  if (planned === null || planned.result.kind === 'skip') return [];
+  if (planned === null || planned.result.kind === 'skip' || planned.result.kind === 'blocked') return [];
   return [
     { code: 'not-idempotent', message: `A second run of '${planned.codemod ?? ''}' would change the result again.` },
   ];
@@ -178,6 +196,9 @@ export function contextFor(
     workspace,
     analysis,
     service,
+    form: wishes.form ?? null,
+    tables: config.tables,
+    answers: { ...config.answers, ...wishes.answers },
     event: wishes.event ?? null,
     force: wishes.force ?? null,
     gate: wishes.gate ?? [relayUnknown],
@@ -189,6 +210,8 @@ export function contextFor(
 export interface RewritePreview {
   readonly possible: boolean;
   readonly reasons: readonly Reason[];
+  readonly questions?: readonly Question[];
+  readonly snippet?: string;
   /** Unified diff; empty when it is not possible. */
   readonly patch: string;
 }
@@ -210,6 +233,10 @@ export function previewInbox(input: RewriteInput, subscriber: Subscriber): Rewri
 }
 
 function preview(workspace: Workspace, result: CodemodResult): RewritePreview {
+  if (result.kind === 'blocked') {
+    const { reasons, questions, snippet } = result;
+    return { possible: false, reasons, questions, ...(snippet === null ? {} : { snippet }), patch: '' };
+  }
   if (result.kind !== 'edits') return { possible: false, reasons: [result.reason], patch: '' };
   return { possible: true, reasons: [], patch: toPatch(toChanges(workspace, result.edits, result.newFiles)) };
 }

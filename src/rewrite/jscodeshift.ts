@@ -2,7 +2,7 @@ import path from 'node:path';
 import type { API, FileInfo, Options } from 'jscodeshift';
 import { shellWord } from '../core/invocation.js';
 import type { HandlerCodemod, SubscriberCodemod } from './codemod.js';
-import type { Prepared, RewriteInput } from './execute.js';
+import type { Prepared, RewriteInput, RewriteWishes } from './execute.js';
 
 /** A transform of jscodeshift. `undefined` leaves the file alone. */
 export type Transform = (file: FileInfo, api: API, options: Options) => Promise<string | undefined>;
@@ -70,8 +70,11 @@ interface Next {
 async function prepareNext(input: RewriteInput, scope: Scope): Promise<Next | null> {
   const { contextFor, prepareInbox, prepareRewrite } = await import('./execute.js');
   const { findingsOfHandler, planInbox, planRewrite } = await import('./planner.js');
-  const force = typeof scope.options['force'] === 'string' ? { force: scope.options['force'] } : {};
-  const context = contextFor(input, scope.file, force);
+  const wishes: RewriteWishes = {
+    form: scope.codemod === 'dual-publish-scope' ? 'captured' : 'explicit',
+    ...(typeof scope.options['force'] === 'string' ? { force: scope.options['force'] } : {}),
+  };
+  const context = contextFor(input, scope.file, wishes);
   for (const finding of input.analysis.result.findings) {
     const { name, file } = finding.handler;
     const findings = findingsOfHandler(input.analysis, finding);
@@ -81,7 +84,7 @@ async function prepareNext(input: RewriteInput, scope: Scope): Promise<Next | nu
     return {
       name,
       command: `rewrite ${shellWord(name)} --to ${to}`,
-      prepared: await prepareRewrite(input, findings, to, force),
+      prepared: await prepareRewrite(input, findings, to, wishes),
     };
   }
   for (const subscriber of input.analysis.result.subscribers) {
@@ -93,7 +96,7 @@ async function prepareNext(input: RewriteInput, scope: Scope): Promise<Next | nu
       planInbox(subscriber, context).codemod !== scope.codemod
     )
       continue;
-    return { name, command: `inbox ${shellWord(name)}`, prepared: await prepareInbox(input, subscriber, force) };
+    return { name, command: `inbox ${shellWord(name)}`, prepared: await prepareInbox(input, subscriber, wishes) };
   }
   return null;
 }

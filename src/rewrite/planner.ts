@@ -1,11 +1,12 @@
-import { dualPublishDirect } from '../../codemods/dual-publish-direct/index.js';
-import { inboxAmqpConsume } from '../../codemods/inbox-amqp-consume/index.js';
-import { inboxEventPattern } from '../../codemods/inbox-event-pattern/index.js';
-import { inboxRabbitSubscribe } from '../../codemods/inbox-rabbit-subscribe/index.js';
-import { joinCallback } from '../../codemods/join-callback/index.js';
-import { joinQueryRunner } from '../../codemods/join-query-runner/index.js';
-import { joinAmbient } from '../../codemods/join-ambient/index.js';
-import { outboxOnly } from '../../codemods/outbox-only/index.js';
+import { dualPublishDirect } from './codemods/dual-publish-direct.js';
+import { dualPublishScope } from './codemods/dual-publish-scope.js';
+import { inboxAmqpConsume } from './codemods/inbox-amqp-consume.js';
+import { inboxEventPattern } from './codemods/inbox-event-pattern.js';
+import { inboxRabbitSubscribe } from './codemods/inbox-rabbit-subscribe.js';
+import { joinCallback } from './codemods/join-callback.js';
+import { joinQueryRunner } from './codemods/join-query-runner.js';
+import { joinAmbient } from './codemods/join-ambient.js';
+import { outboxOnly } from './codemods/outbox-only.js';
 import { adapters } from '../adapters/registry.js';
 import type { Analysis } from '../analysis/analysis.js';
 import {
@@ -17,10 +18,12 @@ import {
   type Write,
 } from '../core/finding.js';
 import { shellWord } from '../core/invocation.js';
-import type { CodemodResult } from '../core/outcome.js';
+import type { CodemodResult, Reason } from '../core/outcome.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings, SubscriberCodemod } from './codemod.js';
 import { guarded, refuse } from './refusal.js';
-import { inboxCodemods, isUnroutable } from './supported.js';
+import { findStages } from './scope/outbox-only.js';
+import { renderSnippet } from './scope/snippet.js';
+import { hasExplicitCodemod, inboxCodemods, isUnroutable } from './supported.js';
 
 export type RewriteStage = 'dual-publish' | 'outbox-only';
 
@@ -40,23 +43,48 @@ export function findingsOfHandler(analysis: Analysis, { handler }: Finding): Han
   return first === undefined ? null : [first, ...rest];
 }
 
-/** Chooses the codemod for a handler by its transactions, and plans with it. */
+/** Refusals of the explicit form that hold for the captured one, too. */
+const FINAL: ReadonlySet<string> = new Set(['no-outbox', 'already-there', 'nothing-to-rewrite', 'gate-not-met']);
+
+/** Plans a handler's rewrite. The explicit form reads best, so it comes first; the captured form takes the rest. */
 export function planRewrite(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
-  let codemod: HandlerCodemod | null = null;
-  const result = guarded(() => {
-    codemod = choose(findings, to);
-    return codemod.plan(findings, context);
+  const refusal = guarded(() => {
+    findings.forEach(guardBus);
+    guardStage(findings, to);
+    return { kind: 'edits', edits: [], followUps: [] };
   });
-  return { codemod: codemodId(codemod), result };
+  if (refusal.kind === 'skip' && context.form === 'explicit') return { codemod: null, result: refusal };
+  if (refusal.kind === 'skip') return { codemod: null, result: withSnippet(refusal.reason, findings, context) };
+  if (to === 'outbox-only') return planExplicit(findings, () => outboxOnly, context);
+  const isExplicit = context.form === null ? findings.every(hasExplicitCodemod) : context.form === 'explicit';
+  const explicit = isExplicit ? planExplicit(findings, byTransaction, context) : null;
+  const isSettled = explicit?.result.kind !== 'skip' || FINAL.has(explicit.result.reason.code);
+  if (explicit !== null && (isSettled || context.form === 'explicit')) return explicit;
+  return { codemod: dualPublishScope.id, result: dualPublishScope.plan(findings, context) };
 }
 
-function codemodId(codemod: HandlerCodemod | null): string | null {
-  return codemod === null ? null : codemod.id;
+function withSnippet(reason: Reason, findings: HandlerFindings, context: CodemodContext): CodemodResult {
+  if (FINAL.has(reason.code) || reason.code === 'in-process') return { kind: 'skip', reason };
+  return { kind: 'blocked', reasons: [reason], questions: [], snippet: renderSnippet(findings, context) };
 }
 
-function choose(findings: HandlerFindings, to: RewriteStage): HandlerCodemod {
+function planExplicit(
+  findings: HandlerFindings,
+  choose: (findings: HandlerFindings) => HandlerCodemod,
+  context: CodemodContext,
+): Planned {
+  let codemod: string | null = null;
+  const result = guarded(() => {
+    const chosen = choose(findings);
+    codemod = chosen.id;
+    if (findStages(findings, context).length === 0) findings.forEach(guardRoute);
+    return chosen.plan(findings, context);
+  });
+  return { codemod, result };
+}
+
+function guardStage(findings: HandlerFindings, to: RewriteStage): void {
   const [{ handler }] = findings;
-  findings.forEach(guardBus);
   const stages = new Set(findings.map(({ stage }) => stage));
   if (stages.size > 1)
     refuse(
@@ -70,22 +98,15 @@ function choose(findings: HandlerFindings, to: RewriteStage): HandlerCodemod {
         'nothing-to-rewrite',
         `'${handler.name}' (${handler.file}:${handler.line}) is at '${stage ?? 'legacy'}'; run 'outboxify rewrite ${shellWord(handler.name)} --to dual-publish' first.`,
       );
-    return outboxOnly;
+    return;
   }
   if (stage !== 'legacy')
     refuse('already-there', `'${handler.name}' (${handler.file}:${handler.line}) stores its event already.`);
-  return byTransaction(findings);
 }
 
 /** What carries the event must be something that a relay can hand it to. */
-function guardBus({ handler, publish, writes, confidence, stage }: Finding): void {
+function guardBus({ handler, publish, writes, confidence }: Finding): void {
   const at = `(${publish.file}:${publish.line})`;
-  const bridge = publish.path.find(({ bus }) => bus !== undefined);
-  if (bridge !== undefined)
-    refuse(
-      'bridge',
-      `Between '${handler.name}' and the publish ${at} stands '${bridge.bus ?? ''}' (${bridge.file}:${bridge.line}), an in-process bus. Publish in '${handler.name}' itself, or store the event there by hand.`,
-    );
   if (publish.transport === 'in-process')
     refuse(
       'in-process',
@@ -108,6 +129,17 @@ function guardBus({ handler, publish, writes, confidence, stage }: Finding): voi
     refuse(
       'hook',
       `'${handler.name}' is called by the ORM around each write (${hooked.operation}): whoever writes has to store the event. Publish where the write is, and run this again for that handler.`,
+    );
+}
+
+/** The explicit form needs a route that the source fixes. */
+function guardRoute({ handler, publish, stage }: Finding): void {
+  const at = `(${publish.file}:${publish.line})`;
+  const bridge = publish.path.find(({ bus }) => bus !== undefined);
+  if (bridge !== undefined)
+    refuse(
+      'bridge',
+      `Between '${handler.name}' and the publish ${at} stands '${bridge.bus ?? ''}' (${bridge.file}:${bridge.line}), an in-process bus. Publish in '${handler.name}' itself, or store the event there by hand.`,
     );
   const byHand =
     stage === 'dual-publish'

@@ -1,7 +1,9 @@
 import { adapters } from '../adapters/registry.js';
 import { OUTBOX, type Finding, type Publish, type Subscriber, type Write } from '../core/finding.js';
+import { capturedBuses } from './stacks/buses.js';
+import { ormRewriters } from './stacks/orms.js';
 
-/** Buses that adapters know, and codemods don't. */
+/** Buses that adapters know, and the explicit codemods don't. */
 const unroutable: ReadonlySet<string> = new Set(
   adapters.flatMap(({ effects }) =>
     (effects ?? []).flatMap((effect) =>
@@ -11,7 +13,14 @@ const unroutable: ReadonlySet<string> = new Set(
 );
 
 /** Whether codemods exist for the language and the libraries of a finding. Whether one can prove its rewrite, only a preview tells. */
-export function hasCodemod({ handler, publish, writes }: Finding): boolean {
+export function hasCodemod({ publish, writes }: Finding): boolean {
+  const isCapturable = capturedBuses.has(publish.bus) || publish.route.transport !== 'unknown';
+  const isEnlistable = ({ orm }: Write): boolean => ormRewriters.some(({ id, modules }) => [id, ...modules].some((name) => name.replace(/2$/, '') === orm));
+  return isCapturable && writes.every(isEnlistable);
+}
+
+/** Whether the explicit form knows the language and the libraries of a finding. */
+export function hasExplicitCodemod({ handler, publish, writes }: Finding): boolean {
   return !isJavaScript(handler.file) && !isUnroutable(publish) && writes.every(isRewritable);
 }
 

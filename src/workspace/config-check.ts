@@ -117,6 +117,10 @@ const config = object<Partial<ConfigText>>({
   writers: list(wrapper),
   tables: (value, at) => ({ outbox: 'outbox', inbox: 'inbox', schema: null, ...tables(value, at) }),
   services: list(service),
+  answers: (value, at) =>
+    isObject(value)
+      ? Object.fromEntries(Object.entries(value).map(([id, answer]) => [id, text(answer, { ...at, path: `${at.path}.${id}` })]))
+      : fail(at, 'an object', value),
 });
 
 const flag: Reader<boolean> = (value, at) => (typeof value === 'boolean' ? value : fail(at, 'true or false', value));

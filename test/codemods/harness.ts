@@ -129,8 +129,14 @@ export function findSubscriber(input: RewriteInput, fixture: Case): Subscriber |
   return input.analysis.result.subscribers.find(({ name }) => name === fixture.subscriber);
 }
 
+/** A case tests its own codemod, without the fallback to the other form. */
+function formOf({ codemod }: Case): 'captured' | 'explicit' {
+  return codemod === 'dual-publish-scope' ? 'captured' : 'explicit';
+}
+
 export async function prepareCase(input: RewriteInput, fixture: Case): Promise<Prepared> {
   const wishes = {
+    form: formOf(fixture),
     ...(fixture.event === undefined ? {} : { event: fixture.event }),
     ...(fixture.force === undefined ? {} : { force: fixture.force }),
   };
@@ -165,6 +171,7 @@ export function planCase(input: RewriteInput, fixture: Case): Planned | null {
         findings,
         fixture.to ?? 'dual-publish',
         contextFor(input, finding.handler.file, {
+          form: formOf(fixture),
           ...(fixture.event === undefined ? {} : { event: fixture.event }),
           ...(fixture.force === undefined ? {} : { force: fixture.force }),
         }),

@@ -76,7 +76,7 @@ const drizzle = {
     },
     'drizzle-orm:Select': { members: {}, fluent: true, isQuery: true, targetOf: ['from'] },
     'drizzle-orm:Queries': { members: {}, anyMember: 'drizzle-orm:RelationalQuery' },
-    'drizzle-orm:RelationalQuery': { members: {} },
+    'drizzle-orm:RelationalQuery': { members: {}, memberOf: { client: DATABASE, depth: 2 } },
     'drizzle-orm:Schema': { members: { 'table()': 'drizzle-orm:Table' }, targetOf: ['table'] },
   },
   aliases: Object.fromEntries(DATABASES.map((name): [ExternalName, ExternalName] => [`drizzle-orm:${name}`, DATABASE])),

@@ -1,10 +1,10 @@
-import { oncePerObject } from '../../core/memo.js';
+import { getOrMake, oncePerObject } from '../../core/memo.js';
 import { listenerFinder } from './destinations.js';
 import type { CallNode, PublishEffect } from '../effects/effects.js';
 import { actionsFor } from './actions.js';
 import { mayBeOne } from './emitters.js';
 import { noteDecoratedServices } from '../injection/decorated-services.js';
-import { functionRef, type Machine, type Summary } from '../run/machine.js';
+import { functionRef, spanKey, type Machine, type Summary } from '../run/machine.js';
 import { listenersOf, runListener, type Listener } from './subscribers.js';
 import type { Deliver } from '../paths/around.js';
 
@@ -24,11 +24,18 @@ export const deliveryOf = oncePerObject((machine: Machine): Deliver => {
   };
   return oncePerObject((effect: PublishEffect) => {
     const asked = actionsFor(machine, effect);
-    return (asked.length > 0 ? asked : hearing(effect)).flatMap((listener) =>
-      callOf(machine, effect, listener, run(listener)),
-    );
+    const listeners = asked.length > 0 ? asked : hearing(effect);
+    if (effect.transport === 'in-process') recordDelivery(machine, effect, listeners);
+    return listeners.flatMap((listener) => callOf(machine, effect, listener, run(listener)));
   });
 });
+
+/** The rewrite has to know what else runs when an event is published. */
+function recordDelivery(machine: Machine, { span, destination }: PublishEffect, listeners: readonly Listener[]): void {
+  const deliveries = getOrMake(machine.deliveries, spanKey(span), () => []);
+  if (deliveries.some((each) => each.destination === destination)) return;
+  deliveries.push({ destination, listeners: listeners.map(({ value, fact }) => functionRef(machine, value.file, fact)) });
+}
 
 function callOf(
   machine: Machine,

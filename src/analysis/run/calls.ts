@@ -1,3 +1,4 @@
+import type { Span } from '../../core/place.js';
 import { classesAmong } from './classes-among.js';
 import { callUnknown } from './unknown-calls.js';
 import { specifiersLike, withThoseAlike } from '../values/folders.js';
@@ -300,7 +301,12 @@ export function callMember(machine: Machine, frame: Frame, object: Value, call: 
     const receiver =
       call.receiver === null
         ? null
-        : { span: spanOf(frame.file, call.receiver), module: external.module, type: external.type };
+        : {
+            span: spanOf(frame.file, call.receiver),
+            module: external.module,
+            type: external.type,
+            ...ownerOf(machine, frame, external, call.receiver),
+          };
     return { value, callee: calleeOf(external, method), receiver };
   }
   if (object.kind === 'symbol') {
@@ -319,6 +325,24 @@ export function callMember(machine: Machine, frame: Frame, object: Value, call: 
   const isOfLanguage =
     object.kind === 'array' || object.kind === 'map' || object.kind === 'string' || object.kind === 'template';
   return { value, callee: { kind: 'unknown', text: method, isOfLanguage }, receiver: null };
+}
+
+/** Finds the client in a receiver such as `this.prisma.order`. A delegate that is kept in a field has none. */
+function ownerOf(machine: Machine, frame: Frame, { module, type }: ExternalValue, receiver: Expression): { owner?: Span } {
+  const { client, depth = 0 } = machine.catalog.type(`${module}:${type}`)?.memberOf ?? {};
+  if (client === undefined) return {};
+  let owner = receiver;
+  for (let level = 0; level < depth; level += 1) {
+    if (owner.kind !== 'member' && owner.kind !== 'index') return {};
+    owner = owner.object;
+  }
+  let value: Value = UNKNOWN;
+  // Its effects were recorded when the receiver was evaluated.
+  collect(frame, () => (value = evaluate(machine, frame, owner)));
+  const isClient = alternatives(value)
+    .map((each) => externalOfReceiver(machine, each))
+    .some((each) => each !== null && `${each.module}:${each.type}` === client);
+  return isClient ? { owner: spanOf(frame.file, owner) } : {};
 }
 
 /** What a call gives, or else what the ports of the class say of it. */

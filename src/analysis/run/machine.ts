@@ -3,7 +3,7 @@ import type { ContainerMatcher, ServiceMatcher, Use } from '../../adapters/wirin
 import type { Catalog } from '../../adapters/catalog.js';
 import type { ScopeCalls, ScopeFunction } from '../effects/scope-calls.js';
 import type { Contexts } from '../injection/contexts.js';
-import type { FunctionRef, ResolvedCall } from '../../core/finding.js';
+import type { FunctionRef, InProcessDelivery, ResolvedCall } from '../../core/finding.js';
 import type { Span } from '../../core/place.js';
 import type { Node, Transaction } from '../effects/effects.js';
 import type { CallFact, Expression, FunctionFact, Range } from '../facts.js';
@@ -98,6 +98,8 @@ export interface Machine {
   readonly transactions: Map<string, Transaction>;
   readonly calls: Map<CallFact, ResolvedCall>;
   readonly scopeCalls: ScopeCalls;
+  /** By the span of an in-process publish. */
+  readonly deliveries: Map<string, InProcessDelivery[]>;
   readonly subscribers: Map<string, CallbackSubscriber>;
   /** The functions that have been among them, with the keys that they had there. */
   readonly subscribed: Map<string, Set<string>>;

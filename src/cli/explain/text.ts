@@ -3,6 +3,7 @@ import { shellWord } from '../../core/invocation.js';
 import { findingSentence } from '../../report/annotation.js';
 import { findingRules, safeReasons, stageTexts } from '../../report/rules.js';
 import { cut, pad, printable, type TextStyle } from '../../report/text.js';
+import { questionLines } from '../rewrite/answers.js';
 import type { Preview } from './preview.js';
 import type { ExplainedRule } from './rules.js';
 
@@ -90,7 +91,9 @@ function rewriteSection({ stage }: Finding, { rewrite, subject, style }: Finding
   const next = stage === 'legacy' ? 'dual-publish' : 'outbox-only';
   const command = `outboxify rewrite ${shellWord(subject)} --to ${next}`;
   const reasons = rewrite.reasons.map(({ code, message }) => `${code}: ${printable(message)}`);
-  if (!rewrite.possible) return section(`Why '${command}' can't do it`, reasons, style);
+  const questions = (rewrite.questions ?? []).flatMap(questionLines).map(printable);
+  if (!rewrite.possible && reasons.length === 0) return section(`What '${command}' asks`, questions, style);
+  if (!rewrite.possible) return section(`Why '${command}' can't do it`, [...reasons, ...questions], style);
   const lines = [`'${command}' prints this patch once it is proved, and writes it with --write.`, ...reasons];
   return [
     section('What the rewrite would do', lines, style),

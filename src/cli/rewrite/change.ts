@@ -19,6 +19,7 @@ import {
 import { diskSink, dryRunSink, type Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
 import type { ChangeOptions } from '../options.js';
+import { keepAnswers, questionLines } from './answers.js';
 
 /** What is told about a change, besides its files. */
 export interface ChangeSubject extends UndoSubject {
@@ -26,6 +27,7 @@ export interface ChangeSubject extends UndoSubject {
   readonly subject: string;
   /** Why a gate was passed; it goes into the commit. */
   readonly force: string | undefined;
+  readonly answers?: Readonly<Record<string, string>>;
 }
 
 const uncheckedTypes = 'Types were not checked: the dependencies are not installed. Compile before you commit.';
@@ -40,16 +42,21 @@ export async function finishChange(
   prepared: Prepared,
   about: ChangeSubject,
 ): Promise<ExitCode> {
-  if (prepared.reasons.length > 0) return report(context, options, { outcome: refused(prepared.reasons), notes: [] });
+  const { reasons, questions = [], snippet, answers = {} } = prepared;
+  if (reasons.length > 0) {
+    const more = { ...(questions.length > 0 ? { questions } : {}), ...(snippet === undefined ? {} : { snippet }) };
+    return report(context, options, { outcome: { ...refused(reasons), ...more }, notes: [] });
+  }
+  const edited = [...prepared.changes, ...keepAnswers(context, answers)];
   const writes = options.write === true || wantsCommit(options);
   const changes = writes
-    ? [...prepared.changes, recordUndo(context.workspace, about, prepared.changes)]
-    : prepared.changes;
+    ? [...edited, recordUndo(context.workspace, about, prepared.changes)]
+    : edited;
   if (wantsCommit(options)) await prepareCommit(context, options, changes);
   const outcome = (writes ? diskSink(context.cwd) : dryRunSink(context.cwd)).apply(changes);
   const notes = [...prepared.followUps, ...(prepared.typesChecked ? [] : [uncheckedTypes])];
   if (about.stage === 'dual-publish' && changes.length > 0) notes.push(otherBytes);
-  if (wantsCommit(options)) notes.push(...(await commitChange(context, options, changes, about)));
+  if (wantsCommit(options)) notes.push(...(await commitChange(context, options, changes, { ...about, answers })));
   return report(context, options, { outcome, notes });
 }
 
@@ -124,7 +131,11 @@ async function commitChange(
   changes: readonly Change[],
   about: ChangeSubject,
 ): Promise<readonly string[]> {
-  const body = about.force === undefined ? '' : `\n\nGate passed by hand: ${about.force}`;
+  const lines = [
+    ...(about.force === undefined ? [] : [`Gate passed by hand: ${about.force}`]),
+    ...Object.entries(about.answers ?? {}).map(([id, value]) => `Answer: ${id}=${value}`),
+  ];
+  const body = lines.length === 0 ? '' : `\n\n${lines.join('\n')}`;
   const hash = await commit(
     cwd,
     changes.map(({ file }) => file),
@@ -154,14 +165,16 @@ function report(
   if (options.format === 'json') {
     out.print(
       JSON.stringify(
-        { outcome: outcome.outcome, reasons: outcome.reasons, files: outcome.files, patch: outcome.patch },
+        { outcome: outcome.outcome, reasons: outcome.reasons, questions: outcome.questions, snippet: outcome.snippet, files: outcome.files, patch: outcome.patch },
         null,
         2,
       ),
     );
     return code;
   }
-  for (const { code: id, message } of outcome.reasons) out.print(`Refused (${id}): ${message}`);
+  for (const { code: id, message } of outcome.reasons) if (id !== 'unanswered') out.print(`Refused (${id}): ${message}`);
+  for (const line of (outcome.questions ?? []).flatMap(questionLines)) out.print(line);
+  if (outcome.snippet !== undefined) out.print(`\nTo do it by hand:\n\n${outcome.snippet}`);
   if (outcome.outcome === 'dry-run') out.print(outcome.patch.replace(/\n$/, ''));
   if (outcome.outcome === 'written') for (const { path, change } of outcome.files) out.print(`${change} ${path}`);
   for (const note of notes) out.note(note);

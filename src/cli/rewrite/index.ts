@@ -10,6 +10,7 @@ import { findingsOfHandler } from '../../rewrite/planner.js';
 import { hasCodemod } from '../../rewrite/supported.js';
 import { assertProject, assertServices, openContext } from '../context.js';
 import type { RewriteOptions } from '../options.js';
+import { assertAnswersFit, parseAnswers } from './answers.js';
 import { finishChange, undoChange } from './change.js';
 import { gateReasons, refusedBy } from './gate.js';
 
@@ -29,6 +30,7 @@ export async function runRewrite(options: RewriteOptions): Promise<ExitCode> {
       code: 'stage-missing',
       hint: "Add '--to dual-publish' or '--to outbox-only'.",
     });
+  const answers = parseAnswers(options.answer);
   assertProject(context);
   assertServices(context);
   const { workspace, config, out } = context;
@@ -44,8 +46,9 @@ export async function runRewrite(options: RewriteOptions): Promise<ExitCode> {
   const prepared =
     closed.length > 0
       ? refusedBy(closed)
-      : await prepareRewrite({ workspace, config, analysis }, findings, to, { ...options, gate: [] });
+      : await prepareRewrite({ workspace, config, analysis }, findings, to, { ...options, answers, gate: [] });
   out.progress(null);
+  assertAnswersFit(answers, prepared);
   return finishChange(context, options, prepared, {
     name: finding.handler.name,
     file: finding.handler.file,

@@ -1,0 +1,80 @@
+import { ts } from '../../core/typescript.js';
+import type { CodemodContext, SubscriberCodemod } from '../codemod.js';
+import { decoratorNames, lineOf } from '../source/ast.js';
+import { planSubscriber } from '../inbox/inbox.js';
+import { parameterDecorator, payloadName } from '../inbox/payload.js';
+import { guarded, refuse } from '../refusal.js';
+import { isInFolder } from '../../workspace/paths.js';
+import { withDerived, type Delivery, type SubscriberCode } from '../inbox/subscriber.js';
+
+/** Puts a subscriber of Nest's transports behind the inbox. */
+export const inboxEventPattern = {
+  id: 'inbox-event-pattern',
+  title: "Ask the inbox first, in the transaction of an '@EventPattern' method",
+  plan: (subscriber, context) =>
+    guarded(() => planSubscriber(subscriber, context, (code) => readDelivery(code, context))),
+} as const satisfies SubscriberCodemod;
+
+function readDelivery(code: SubscriberCode, context: CodemodContext): Delivery {
+  const { fn } = code;
+  const at = `${code.file}:${lineOf(fn)}`;
+  if (decoratorNames(fn).includes('MessagePattern'))
+    refuse(
+      'subscriber-result-used',
+      `'${code.name}' (${at}) also answers requests, and a duplicate would get no answer. Give the event a method of its own.`,
+    );
+  guardResult(code, at);
+  const payload =
+    fn.parameters.find((parameter) => parameterDecorator(parameter, 'Payload') !== undefined) ??
+    (fn.parameters.some(isDecorated) ? undefined : fn.parameters[0]);
+  if (payload === undefined)
+    refuse(
+      'message-part',
+      `'${code.name}' (${at}) does not take its message. Take it with '@Payload()', so that its eventId can be seen.`,
+    );
+  const contexts = fn.parameters.filter(
+    (parameter) =>
+      parameter !== payload && (parameterDecorator(parameter, 'Ctx') !== undefined || !isDecorated(parameter)),
+  );
+  const handles = withDerived(
+    fn,
+    contexts.flatMap(({ name }) => (ts.isIdentifier(name) ? [name.text] : [])),
+  );
+  return {
+    message: payloadName(code, payload, 'Payload', context),
+    declaration: null,
+    inline: null,
+    handles,
+    followUps: noAckNote(context),
+  };
+}
+
+/** Unless it is told otherwise, Nest has RabbitMQ forget a message when it hands it out: the inbox keeps out copies, and can not bring one back. */
+function noAckNote({ workspace, service }: CodemodContext): readonly string[] {
+  const isServer = (text: string): boolean =>
+    /\b(?:create|connect)Microservice\b/.test(text) &&
+    /\bTransport\.RMQ\b/.test(text) &&
+    !/\bnoAck\s*:\s*false\b/.test(text);
+  const file = workspace
+    .files()
+    .find((each) => each.endsWith('.ts') && isInFolder(each, service.root) && isServer(workspace.read(each) ?? ''));
+  if (file === undefined) return [];
+  return [
+    `${file} takes messages of RabbitMQ without 'noAck: false': a crash in the work still loses the message, because the broker forgets it when it hands it out. Set that, and acknowledge behind the transaction: 'context.getChannelRef().ack(context.getMessage())' with '@Ctx() context: RmqContext'.`,
+  ];
+}
+
+function isDecorated(parameter: ts.ParameterDeclaration): boolean {
+  return decoratorNames(parameter).length > 0;
+}
+
+/** Nest looks at what an event's method returns in no way; code of the project that calls the method may. */
+function guardResult({ fn, name }: SubscriberCode, at: string): void {
+  const type = fn.type?.getText().replace(/\s+/g, '') ?? 'Promise<void>';
+  if (!/^Promise<(?:void|any|unknown|undefined)>$/.test(type))
+    refuse(
+      'subscriber-result-used',
+      `'${name}' (${at}) is declared to return '${type}', and a duplicate has no such value. Declare it as 'Promise<void>'; nobody gets the value of an event's method.`,
+    );
+}
+

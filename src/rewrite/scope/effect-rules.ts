@@ -1,0 +1,109 @@
+import { ts } from '../../core/typescript.js';
+import { findIn, isAsync } from '../source/ast.js';
+import { quoted } from '../source/style.js';
+import { methodOf } from './external-calls.js';
+import { flowOf, type Flow } from './flow.js';
+import { handlerQuestionId, writesBefore, type PlanState } from './plan-state.js';
+import { isUndoneWith, skipsPublish } from './query-rules.js';
+import { describe, fileOf, isInFailurePath, isInFrame, isPublish, isQuery, isWrite, levelsOf, type ExternalStep, type Step } from './trace.js';
+import { useOf } from './uses.js';
+
+export type SendMode = 'awaited' | 'caught' | 'unawaited';
+
+export function modeOf({ isUnawaited, swallowers }: Flow): SendMode {
+  return isUnawaited ? 'unawaited' : swallowers.some(({ node }) => !isRetry(node)) ? 'caught' : 'awaited';
+}
+
+/** A retry passes the last error on. */
+function isRetry(node: ts.Node): boolean {
+  return ts.isCallExpression(node) && !/^(?:then|catch|allSettled)$/.test(methodOf(node));
+}
+
+const AFTER = {
+  value: 'after',
+  text: 'It runs after the commit, in order with the messages, and not at all after a rollback. Its failure no longer stops the publish.',
+};
+const INSIDE = {
+  value: 'inside',
+  text: 'It runs before the commit and holds the transaction open. It cannot see the write, and its failure rolls the write back.',
+};
+
+/** Decides where each external call runs. `deferred` holds those that a send's block has taken along. */
+export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>): void {
+  const { steps, verdict } = state;
+  for (const [index, step] of steps.entries()) {
+    if (step.kind !== 'external' || deferred.has(step) || isInCatch(step)) continue;
+    const flow = flowOf(step, true);
+    const isAfterPublish = steps.slice(0, index).some(isPublish);
+    const canDefer = isDeferrable(step);
+    if (step.role === 'broker' && canDefer && (isAfterPublish || isOnClient(steps, step))) {
+      defer(state, step, flow);
+      continue;
+    }
+    // Closing the connection, or acknowledging a message, must not overtake the commit and the send.
+    const mustDefer = step.role === 'answer' || (isAfterPublish && /disconnect|close|quit/i.test(step.node.getText()));
+    if (writesBefore(state, step).length === 0 && !(mustDefer && isAfterPublish)) continue;
+    const canStay = !mustDefer && !(flow.swallowers.length > 0 && skipsPublish(state, step, flow)) && flow.detached.every(({ node }) => node === step.node);
+    const [first, ...rest] = [...(canDefer ? [AFTER] : []), ...(canStay ? [INSIDE] : [])];
+    if (first === undefined) {
+      verdict.refuse('external-await', `${describe(step.node)} can neither run inside the transaction nor wait for the commit. Move it before the write or after the publish.`);
+      continue;
+    }
+    const text = `${describe(step.node)} runs after a write and may reach outside the process. Where should it run?`;
+    if (verdict.ask(handlerQuestionId(state, 'external', step.node), text, [first, ...rest]) === 'after') defer(state, step, flow);
+  }
+}
+
+/** What a `catch` does is a response to a failure, and stays where it is. */
+function isInCatch(step: Step): boolean {
+  return isInFailurePath(step) && levelsOf(step).some(({ frame, node }) => (frame.kind === 'catch' && methodOf(frame.site as ts.CallExpression) !== 'finally') || ts.findAncestor(node, (each) => (each === frame.fn ? 'quit' : ts.isCatchClause(each))));
+}
+
+/** A call can wait if nothing reads its result and a callback can evaluate its arguments. */
+function isDeferrable({ node }: ExternalStep): boolean {
+  const use = useOf(node);
+  const statement = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
+  const isAnswer = statement === 'returned' && /^(?:res|response|reply)\./.test(node.getText());
+  const isPlain = ts.isCallExpression(node) && !use.isRead && findIn(node, ts.isAwaitExpression) === undefined;
+  return isPlain && (statement === 'discarded' || isAnswer);
+}
+
+/** `producer.connect()` before `producer.send(…)`: the client exists either way. */
+function isOnClient(steps: readonly Step[], { node }: ExternalStep): boolean {
+  const callee = ts.isCallExpression(node) ? node.expression : node;
+  const receiver = ts.isPropertyAccessExpression(callee) ? callee.expression.getText() : null;
+  return steps.some((step) => isPublish(step) && step.client.getText() === receiver);
+}
+
+function defer({ edits, steps, verdict }: PlanState, step: ExternalStep, flow: Flow): void {
+  const use = useOf(step.node);
+  const node = use.kind === 'awaited' ? (use.node as ts.AwaitExpression).expression : use.node;
+  if (steps.some((each) => (isQuery(each) || isPublish(each)) && each.frame === step.frame && each.node.pos >= node.pos && each.node.end <= node.end))
+    return verdict.refuse('external-await', `${describe(step.node)} shares one expression with a query or publish. Give it a statement of its own.`);
+  // The callback holds the whole expression, with its own `catch`.
+  const mode = modeOf({ ...flow, swallowers: flow.swallowers.filter((each) => !use.swallowers.includes(each.node as ts.CallExpression)) });
+  const { style } = edits.set.open(fileOf(node));
+  edits.wrap(node, 'afterCommit', '() => ', mode === 'awaited' ? '' : `, ${quoted(style, mode)}`);
+}
+
+/** Names of functions that only convert a value. An error there is a fault, not a decision. */
+const CONVERSION = /^(?:to|map|from|serialize|transform|format|build|make|create|get)(?:[A-Z]|$)/;
+
+/** Asks before a deliberate `throw` may undo a write that survives it today. */
+export function checkThrows(state: PlanState): void {
+  const { steps, verdict } = state;
+  const throwing = steps.find((step) => {
+    if (step.kind !== 'throw' || isInFailurePath(step) || flowOf(step, false).swallowers.length > 0) return false;
+    const isHarmless = levelsOf(step).some(({ frame }) => {
+      if (frame.kind !== 'call' || frame.site === null) return false;
+      const inner = steps.filter((each) => isInFrame(each, frame));
+      const converts = !isAsync(frame.fn) && !inner.some(isQuery) && CONVERSION.test(frame.fn.name?.getText() ?? '');
+      return converts || (inner.some(isPublish) && !inner.some(isQuery));
+    });
+    return !isHarmless && writesBefore(state, step).some((write) => isWrite(write) && !isUndoneWith(state, write, step));
+  });
+  if (throwing !== undefined)
+    verdict.ask(handlerQuestionId(state, 'throw'), `${describe(throwing.node)} can run after a write, which stays committed today. May it roll that write back?`, [
+      { value: 'roll-back', text: 'A throw after the write undoes the write, and no message is sent.' },
+    ]);
+}

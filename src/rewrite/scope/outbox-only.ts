@@ -1,0 +1,30 @@
+import type { CodemodResult } from '../../core/outcome.js';
+import { isWithin } from '../../core/place.js';
+import { ts } from '../../core/typescript.js';
+import type { CodemodContext, HandlerFindings } from '../codemod.js';
+import { walk } from '../source/ast.js';
+import { Code } from './code.js';
+import { propertyOf } from './constants.js';
+import { rangeOf } from './trace.js';
+
+/** Returns the `stage` of each `withOutbox` in a handler through which one of its publishes runs. */
+export function findStages(findings: HandlerFindings, context: CodemodContext): readonly ts.StringLiteralLike[] {
+  const code = new Code(context);
+  const handler = code.functionAt(findings[0].handler.span);
+  const sites = findings.flatMap(({ publish }) => [...publish.path, publish]);
+  const stages: ts.StringLiteralLike[] = [];
+  if (handler === null) return stages;
+  walk(handler, (node) => {
+    const [options] = ts.isCallExpression(node) && code.generatedName(node) === 'withOutbox' ? node.arguments : [];
+    if (options === undefined || !sites.some(({ span }) => isWithin(span, rangeOf(node)))) return;
+    const stage = propertyOf(code, { node: options, frame: null }, 'stage')?.node;
+    if (stage !== undefined && ts.isStringLiteralLike(stage)) stages.push(stage);
+  });
+  return stages;
+}
+
+/** The wrapper keeps its legacy send, which its other callers still use. */
+export function toOutboxOnly(stages: readonly ts.StringLiteralLike[]): CodemodResult {
+  const edits = stages.map(rangeOf).map(({ file, start, end }) => ({ file, start: start + 1, end: end - 1, text: 'outbox-only' }));
+  return { kind: 'edits', edits, followUps: [] };
+}

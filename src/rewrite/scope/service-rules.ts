@@ -1,0 +1,112 @@
+import { oncePerObject } from '../../core/memo.js';
+import { isWithin } from '../../core/place.js';
+import { ts } from '../../core/typescript.js';
+import { isInFolder } from '../../workspace/paths.js';
+import { decoratorNames, findIn, isFunctionNode, walk } from '../source/ast.js';
+import { isSource, isTestFile, type Project } from '../source/project.js';
+import type { OrmRewriter } from '../stacks/seams.js';
+import type { Code } from './code.js';
+import { injectionsOf } from './constants.js';
+import { methodOf } from './external-calls.js';
+import type { PlanState } from './plan-state.js';
+import { describe, isQuery, isWrite, rangeOf, type QueryStep } from './trace.js';
+import { questionId } from './verdict.js';
+
+/** Files that only a migration tool, a seed or a script loads. */
+const TOOLING = /(?:^|[/.-])(?:migrat\w*|seed\w*|scripts?|cli|ormconfig|knexfile|tools?)(?:[/.-]|$)/i;
+
+/** Checks that all queries of the span go to the one database that holds the outbox, and that nothing else joins them unseen. */
+export function checkService(state: PlanState): void {
+  const { code, steps, verdict } = state;
+  const { service } = code.context;
+  const queries = steps.filter(isQuery);
+  const orm = steps.find(isWrite)?.orm;
+  if (orm === undefined) return;
+  const foreign = queries.find((step) => step.orm.id !== service.orm && state.edits.isEnlisted(step));
+  if (foreign !== undefined)
+    return verdict.refuse('several-data-sources', `${describe(foreign.node)} goes through ${foreign.orm.id}, and the outbox of '${service.name}' through ${service.orm ?? 'no known ORM'}. One transaction cannot span both. If that is wrong, set 'orm' of the service in outboxify.json.`);
+  if (service.database === null || service.database === 'sqlite')
+    verdict.refuse('database-unsupported', `The database of '${service.name}' is ${service.database === null ? "not known. Set 'database' of the service in outboxify.json" : 'SQLite, whose one connection cannot hold a transaction for each request. Store the event by hand'}.`);
+  const ambient = orm.ambient === undefined ? undefined : sourcesOf(code).find(({ text }) => orm.ambient?.test(text));
+  if (ambient !== undefined)
+    verdict.refuse('transaction-handed-in', `'${ambient.file}' sets up an ambient transaction, which a caller may have open. Put the handler's writes into that transaction, and call 'store' in it.`);
+  checkConnections(state, orm, queries.filter((step) => state.edits.isEnlisted(step)));
+  checkHooks(state, orm);
+  if (service.database === 'mongodb')
+    verdict.ask(questionId('replica-set', service.name), `Is the MongoDB of '${service.name}' a replica set or a sharded cluster, in every environment? A standalone server has no transactions.`, [
+      { value: 'yes', text: 'The writes run in a MongoDB transaction. Of two requests that write one document at the same time, one now fails with a write conflict.' },
+    ]);
+}
+
+const textsOf = oncePerObject((project: Project) =>
+  project.workspace
+    .files()
+    .filter((file) => isSource(file) && !isTestFile(file) && !TOOLING.test(file))
+    .map((file) => ({ file, text: project.workspace.read(file) ?? '' })),
+);
+
+function sourcesOf(code: Code): readonly { readonly file: string; readonly text: string }[] {
+  return textsOf(code.project).filter(({ file }) => isInFolder(file, code.context.service.root) && !code.isGenerated(file));
+}
+
+function checkConnections({ code, verdict }: PlanState, orm: OrmRewriter, queries: readonly QueryStep[]): void {
+  const nameOf = ({ root }: QueryStep): string | undefined => {
+    const field = findIn(root, (node) => ts.isPropertyAccessExpression(node) && node.expression.getText() === 'this');
+    const [injection] = field === undefined ? [] : injectionsOf(field as ts.Expression);
+    const index = orm.injectors?.[injection?.expression.getText() ?? ''];
+    return index === undefined ? undefined : (injection?.arguments[index]?.getText() ?? 'default');
+  };
+  const names = [...new Set(queries.map(nameOf))];
+  const [one, other] = names.filter((name) => name !== undefined);
+  if (other !== undefined)
+    return verdict.refuse('several-data-sources', `The handler uses the connections ${one ?? ''} and ${other}, and one transaction cannot span both. Use one of them between the write and the publish.`);
+  const pools = sourcesOf(code).flatMap(({ file, text }) => (isLoaded(code, file) ? (text.match(orm.pool) ?? []).map(() => file) : []));
+  if (names.every((name) => name === 'default') || (pools.length < 2 && (one ?? 'default') === 'default')) return;
+  const roots = [...new Set(queries.map(({ root }) => root.getText()))].sort();
+  verdict.ask(
+    questionId('database', code.context.service.name, one ?? roots.join('+').replaceAll('this.', '')),
+    `The service has several connections (${[...new Set(pools)].join(', ')}). Do ${roots.map((root) => `'${root}'`).join(', ')} use one connection pool, to the database that holds the outbox?`,
+    [{ value: 'yes', text: 'The event is stored through the connection pool of the first write.' }],
+  );
+}
+
+/** A file that only exports a connection, and that no source file imports, configures the migration tool. */
+function isLoaded(code: Code, file: string): boolean {
+  const stem = file.replace(/(?:\/index)?\.\w+$/, '').split('/').at(-1) ?? '';
+  if (/^(?:main|app|server|src)$/.test(stem) || !file.includes('/')) return !/data-?source|config/i.test(stem) || isImported(code, file, stem);
+  return isImported(code, file, stem);
+}
+
+function isImported(code: Code, file: string, stem: string): boolean {
+  return sourcesOf(code).some(
+    ({ file: from, text }) =>
+      text.includes(stem) && [...text.matchAll(/(?:from |require\(|import\()['"]([^'"]+)['"]/g)].some(([, specifier = '']) => code.project.resolve(specifier, from) === file),
+  );
+}
+
+/** A hook runs during the write, so before the commit, and its own queries would use another connection. */
+function checkHooks({ code, findings, verdict }: PlanState, { hooks }: OrmRewriter): void {
+  if (hooks === undefined) return;
+  const targets = findings.flatMap(({ writes }) => writes.map(({ target }) => target?.toLowerCase() ?? ''));
+  const mayHook = ({ text }: { readonly text: string }): boolean =>
+    (text.match(/[\w$]+(?=['"(:\s])/g) ?? []).some((word) => hooks.test(word)) &&
+    (/Subscriber|\$use|\$allOperations/.test(text) || targets.some((target) => text.toLowerCase().includes(target)));
+  for (const { file } of sourcesOf(code).filter(mayHook)) {
+    const source = code.project.source(file);
+    if (source === null) continue;
+    const calls = code.context.analysis.callsIn(rangeOf(source)).filter(({ effects }) => effects.read || effects.write || effects.publish);
+    walk(source, (node) => {
+      if (!isFunctionNode(node) || !hookNames(node).some((name) => hooks.test(name))) return;
+      const joins = /\btransaction\b|\bevent\.(?:manager|queryRunner)|\bsession\b/.test(node.getText());
+      if (calls.some(({ span, effects }) => isWithin(span, rangeOf(node)) && (effects.publish || !joins)))
+        verdict.refuse('hook', `The hook ${describe(node)} publishes or queries by itself, and would do so before the commit. Move that work into the handler.`);
+    });
+  }
+}
+
+function hookNames(fn: ts.FunctionLikeDeclaration): readonly string[] {
+  const { parent } = fn;
+  const registered = ts.isCallExpression(parent) ? [methodOf(parent), ...parent.arguments.filter(ts.isStringLiteral).map(({ text }) => text)] : [];
+  const named = ts.isPropertyAssignment(parent) || ts.isPropertyDeclaration(parent) ? parent : fn;
+  return [...registered, named.name?.getText() ?? '', ...decoratorNames(named)];
+}

@@ -1,0 +1,36 @@
+import { groupBy } from '../../core/group.js';
+import { ts } from '../../core/typescript.js';
+import { refuse } from '../refusal.js';
+import type { EditSet, NeededImport } from './edits.js';
+import { declaredNames, moduleNames } from './scope.js';
+import { quoted } from './style.js';
+
+/** Whether a file is JavaScript without `import` or `export`. */
+export function isCommonJs(source: ts.SourceFile): boolean {
+  return /\.c?jsx?$/.test(source.fileName) && !ts.isExternalModule(source);
+}
+
+/** Adds `const { … } = require(…)` after the requires at the top of a file. Names that it has already are left alone. */
+export function addRequires(edits: EditSet, file: string, needed: readonly NeededImport[]): void {
+  const { source, text, style } = edits.open(file);
+  const lines = [...groupBy(needed, ({ module }) => module)].flatMap(([module, imports]) => {
+    const same = source.statements.filter((statement) => requiredBy(statement)?.replace(/\.js$/, '') === module);
+    const names = [...new Set(imports.map(({ name }) => name))].filter((name) => !same.flatMap(declaredNames).includes(name));
+    const taken = names.find((name) => moduleNames(source).has(name));
+    if (taken !== undefined) refuse('name-taken', `'${taken}' means something else in ${file}. Rename it there.`);
+    return names.length === 0 ? [] : `const { ${names.join(', ')} } = require(${quoted(style, module)})${style.semicolon}`;
+  });
+  if (lines.length === 0) return;
+  const isHead = (statement: ts.Statement): boolean =>
+    requiredBy(statement) !== null || (ts.isExpressionStatement(statement) && ts.isStringLiteral(statement.expression));
+  const count = source.statements.findIndex((statement) => !isHead(statement));
+  const last = source.statements[count - 1];
+  if (last === undefined) return edits.insert(file, source.statements[0]?.getStart() ?? 0, [...lines, '', ''].join(style.eol));
+  const end = ts.getTrailingCommentRanges(text, last.end)?.at(-1)?.end ?? last.end;
+  edits.insert(file, end, ['', ...lines].join(style.eol));
+}
+
+function requiredBy(statement: ts.Statement): string | null {
+  const isPlain = ts.isVariableStatement(statement) || ts.isExpressionStatement(statement);
+  return isPlain ? (/^(?:[^=(]*=\s*)?require\((['"])(.*?)\1\)/.exec(statement.getText())?.[2] ?? null) : null;
+}

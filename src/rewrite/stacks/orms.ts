@@ -1,0 +1,156 @@
+import type { OrmRewriter } from './seams.js';
+
+const typeorm: OrmRewriter = {
+  id: 'typeorm',
+  modules: ['typeorm'],
+  roots: /^(?:Repository|EntityManager|DataSource|BaseEntity|\w+QueryBuilder)$/,
+  sessions: /^QueryRunner$/,
+  opensSession: /^createQueryRunner$/,
+  local: /^(?:create|merge|hasId|getId|get\w*Repository|withRepository)$/,
+  unsupported: /^(?:stream|clear|synchronize|initialize|destroy|useTransaction|cache)$/,
+  hooks: /^(?:after|before)(?:Insert|Update|Remove|SoftRemove|Recover)$/i,
+  pool: /\bnew DataSource\(|\bcreateConnection\(|TypeOrmModule\.forRoot/g,
+  ambient: /typeorm-transactional|@nestjs-cls\/transactional/,
+  injectors: { InjectRepository: 1, InjectDataSource: 0, InjectEntityManager: 0, InjectConnection: 0 },
+};
+
+const prisma: OrmRewriter = {
+  id: 'prisma',
+  modules: ['@prisma/client'],
+  roots: /^(?:PrismaClient|Delegate)$/,
+  lazy: /^(?:Delegate|PrismaClient)$/,
+  local: /^\$on$/,
+  unsupported: /^\$(?:connect|disconnect|extends|runCommandRaw)$/,
+  hooks: /^\$(?:use|allOperations)$/,
+  pool: /\bdatasources\s*:|\bdatasourceUrl\b|\.\$extends\(/g,
+  ambient: /@nestjs-cls\/transactional/,
+};
+
+const sequelize: OrmRewriter = {
+  id: 'sequelize',
+  modules: ['sequelize'],
+  roots: /^(?:Model|Sequelize)$/,
+  sessions: /^Transaction$/,
+  reads: /^(?:\$(?:get|count|has|set|add|remove|create)$|(?:get|count|has)(?!DataValue|Attributes|TableName|Dialect)[A-Z])/,
+  local: /^(?:build|set|get|toJSON|changed|previous|setDataValue|getDataValue|validate)$/,
+  unsupported: /^(?:truncate|sync|drop|afterCommit|close)$/,
+  hooks: /^(?:after|before)(?:Bulk)?(?:Create|Update|Save|Upsert|Destroy|Restore)$/i,
+  pool: /\bnew Sequelize\(|SequelizeModule\.forRoot/g,
+  ambient: /\.useCLS\(/,
+  injectors: { InjectModel: 1, InjectConnection: 0 },
+};
+
+const knex: OrmRewriter = {
+  id: 'knex',
+  modules: ['knex', 'objection'],
+  roots: /^(?:Knex|Knex\.QueryBuilder|Model|QueryBuilder)$/,
+  sessions: /^Knex\.Transaction$/,
+  lazy: /^(?:Knex\.QueryBuilder|QueryBuilder|Knex\.Raw)$/,
+  reads: /^(?:\$?query|\$?relatedQuery|\$fetchGraph|raw|batchInsert)$/,
+  local: /^(?:fromJson|toJSON|\$toJson|\$set|toSQL|toString|toQuery|ref|now)$/,
+  unsupported: /^(?:stream|pipe|asCallback|truncate|destroy|transactionProvider|connection)$/,
+  hooks: /^\$?(?:after|before)(?:Insert|Update|Delete)$/,
+  pool: /\b[kK]nex\(\s*(?:\{|\w*[cC]onfig)|require\(['"]knex['"]\)\(/g,
+  ambient: /@nestjs-cls\/transactional/,
+};
+
+const drizzle: OrmRewriter = {
+  id: 'drizzle',
+  modules: ['drizzle-orm'],
+  roots: /^Database$/,
+  lazy: /^(?:Query|Select|RelationalQuery|Database)$/,
+  reads: /^(?:select\w*|\$count)$/,
+  local: /^(?:toSQL|getSQL|as|\$with|rollback)$/,
+  unsupported: /^(?:batch|prepare|iterator|refreshMaterializedView)$/,
+  pool: /\bdrizzle\(/g,
+  ambient: /@nestjs-cls\/transactional/,
+};
+
+const kysely: OrmRewriter = {
+  id: 'kysely',
+  modules: ['kysely'],
+  roots: /^Kysely$/,
+  reads: /^execute\w*$/,
+  local: /^(?:compile|as)$/,
+  unsupported: /^(?:stream|startTransaction|connection|destroy|setIsolationLevel|setAccessMode)$/,
+  pool: /\bnew Kysely\b/g,
+  ambient: /@nestjs-cls\/transactional/,
+};
+
+const mikroOrm: OrmRewriter = {
+  id: 'mikro-orm',
+  modules: ['@mikro-orm/core'],
+  roots: /^(?:EntityManager|EntityRepository)$/,
+  local: /^(?:create|assign|merge|map|getReference|getRepository|persist|remove|clear)$/,
+  unsupported: /^(?:fork|begin|commit|rollback|stream|getConnection|getKnex)$/,
+  hooks: /^(?:after|before|on)(?:Create|Update|Delete|Upsert|Flush)$/i,
+  pool: /\bMikroORM\.init(?:Sync)?\b|MikroOrmModule\.forRoot/g,
+  ambient: /@Transactional\(/,
+  injectors: { InjectRepository: 1, InjectEntityManager: 0 },
+};
+
+const mongoose: OrmRewriter = {
+  id: 'mongoose',
+  modules: ['mongoose'],
+  roots: /^(?:Model|Query)$/,
+  lazy: /^Query$/,
+  reads: /^populate$/,
+  local: /^(?:set|get|toJSON|toObject|markModified|isModified|validate|validateSync)$/,
+  unsupported: /^(?:cursor|watch|session|\$session|startSession|transaction|syncIndexes|createCollection)$/,
+  hooks: /^(?:pre|post)$/,
+  pool: /\bcreateConnection\(|\bmongoose\.connect\(|MongooseModule\.forRoot|\.useDb\(/g,
+  ambient: /transactionAsyncLocalStorage|@nestjs-cls\/transactional/,
+  injectors: { InjectModel: 1, InjectConnection: 0 },
+};
+
+const mongodb: OrmRewriter = {
+  id: 'mongodb',
+  modules: ['mongodb'],
+  roots: /^(?:Collection|Db)$/,
+  lazy: /^FindCursor$/,
+  local: /^(?:collection|db)$/,
+  unsupported: /^(?:stream|watch|forEach|next|hasNext|startSession|withSession|withTransaction|createIndex\w*|drop\w*)$/,
+  pool: /\bnew MongoClient\(|\bMongoClient\.connect\(/g,
+};
+
+const pg: OrmRewriter = {
+  id: 'pg',
+  modules: ['pg'],
+  roots: /^Pool$/,
+  sessions: /^PoolClient$/,
+  opensSession: /^connect$/,
+  reads: /^query$/,
+  local: /^escape\w+$/,
+  unsupported: /^(?:end|transact)$/,
+  pool: /\bnew (?:pg\.)?Pool\(/g,
+};
+
+const mysql2: OrmRewriter = {
+  id: 'mysql2',
+  modules: ['mysql2'],
+  roots: /^Pool$/,
+  sessions: /^Connection$/,
+  opensSession: /^getConnection$/,
+  reads: /^(?:query|execute)$/,
+  local: /^(?:escape\w*|format)$/,
+  unsupported: /^(?:end|promise|stream|destroy)$/,
+  pool: /\bcreatePool\(/g,
+};
+
+export const ormRewriters: readonly OrmRewriter[] = [
+  typeorm,
+  prisma,
+  sequelize,
+  knex,
+  drizzle,
+  kysely,
+  mikroOrm,
+  mongoose,
+  mongodb,
+  pg,
+  mysql2,
+];
+
+export function findOrmRewriter(module: string): OrmRewriter | undefined {
+  return ormRewriters.find(({ modules }) => modules.includes(module));
+}
