@@ -1,0 +1,81 @@
+import { execFile, spawn } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { expect, onTestFinished } from 'vitest';
+import { temporaryProject } from '../project.js';
+import { eventually, freePort } from './relay-kit.js';
+
+export interface Started {
+  output(): string;
+  /** Resolves with the signal that ended the process, if any. */
+  readonly ended: Promise<string | null>;
+  stop(): Promise<unknown>;
+}
+
+/** A copy of a service of `fixtures/apps`, with its packages linked in. */
+export class ExampleApp {
+  readonly root = temporaryProject({});
+
+  /** `tools` is a further folder with packages. */
+  constructor(
+    name: string,
+    private readonly env: Readonly<Record<string, string>>,
+    tools: string,
+  ) {
+    cpSync(path.resolve('fixtures/apps', name), this.root, { recursive: true });
+    const manifest = JSON.parse(readFileSync(path.join(this.root, 'package.json'), 'utf8')) as Record<string, object>;
+    for (const dependency of Object.keys({ ...manifest['dependencies'], ...manifest['devDependencies'] })) {
+      const installed = [tools, '.'].map((each) => path.resolve(each, 'node_modules', dependency)).find(existsSync);
+      const link = path.join(this.root, 'node_modules', dependency);
+      mkdirSync(path.dirname(link), { recursive: true });
+      symlinkSync(installed ?? expect.unreachable(`'${dependency}' is not installed`), link, 'junction');
+    }
+  }
+
+  /** Runs Node in the service's folder until it ends, and returns what it printed. */
+  async node(...args: string[]): Promise<string> {
+    const env = { ...process.env, ...this.env };
+    const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: this.root, env }).catch(
+      (error: Error & { stdout: string }) => expect.unreachable(error.message + error.stdout),
+    );
+    return stdout;
+  }
+
+  outboxify(...args: string[]): Promise<string> {
+    return this.node(path.resolve('bin/outboxify.js'), ...args);
+  }
+
+  start(args: readonly string[], env: Readonly<Record<string, string>>): Started {
+    const child = spawn(process.execPath, args, { cwd: this.root, env: { ...this.env, ...env } });
+    let output = '';
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += String(chunk)));
+    const ended = new Promise<string | null>((resolve) => child.once('exit', (_, signal) => resolve(signal)));
+    const stop = (): Promise<unknown> => {
+      child.kill('SIGKILL');
+      return ended;
+    };
+    onTestFinished(async () => void (await stop()));
+    return { output: () => output, ended, stop };
+  }
+
+  /** Starts the HTTP server. `post` returns the status of the response, or null if there was none. */
+  async serve(
+    args: readonly string[],
+    route: string,
+  ): Promise<Started & { post(title: string): Promise<number | null> }> {
+    const port = await freePort();
+    const server = this.start(args, { PORT: String(port) });
+    await eventually(server.output, (text) => text.includes('listening'), 60_000);
+    const post = (title: string): Promise<number | null> =>
+      fetch(`http://127.0.0.1:${port}${route}`, {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body: JSON.stringify({ title }),
+      }).then(
+        ({ status }) => status,
+        () => null,
+      );
+    return { ...server, post };
+  }
+}
