@@ -20,14 +20,7 @@ const layers: Readonly<Record<string, readonly string[]>> = {
   'src/outboxes': ['src/analysis', 'src/workspace', 'src/core'],
   'src/report': ['src/workspace', 'src/core'],
   codemods: ['src/rewrite'],
-  'src/rewrite': [
-    'src/templates',
-    'src/analysis',
-    'src/adapters',
-    'src/schema',
-    'src/workspace',
-    'src/core',
-  ],
+  'src/rewrite': ['src/templates', 'src/analysis', 'src/adapters', 'src/schema', 'src/workspace', 'src/core'],
   'src/plan': [
     'src/migrations',
     'src/rewrite',

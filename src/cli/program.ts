@@ -108,7 +108,10 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
     .addOption(new Option('--to <stage>', 'stage to bring the handler to').choices(['dual-publish', 'outbox-only']))
     .option('--force <why>', 'pass a gate that is not met, and say why')
     .option('--db <url>', 'connection string, for the gate of outbox-only')
-    .option('--answer <id=value>', 'answer a question of the rewrite; repeatable', (value, all?: string[]) => [...(all ?? []), value])
+    .option('--answer <id=value>', 'answer a question of the rewrite; repeatable', (value, all?: string[]) => [
+      ...(all ?? []),
+      value,
+    ])
     .option('--event <name>', 'message type')
     .option('--aggregate-type <name>', 'aggregate type')
     .option('--aggregate-id <expression>', 'expression for the id of the aggregate')

@@ -246,5 +246,7 @@ export function isForOutbox({ publish, confidence }: Pick<Finding, 'publish' | '
 /** Returns the name under which subscribers and the outbox know an event, or null if the code does not tell. */
 export function findEventName({ route, destination }: Publish): string | null {
   // A fanout exchange is published to with an empty routing key: that names nothing.
-  return [route.pattern, route.routingKey, route.queue, destination].find((name) => name !== null && name !== '') ?? null;
+  return (
+    [route.pattern, route.routingKey, route.queue, destination].find((name) => name !== null && name !== '') ?? null
+  );
 }

@@ -104,7 +104,11 @@ export function toJsonFinding(finding: Finding, rewrite: RewriteVerdict): object
     })),
     witness: witness.map(({ step, file, line, text }) => ({ step, file, line, text })),
     stage,
-    rewrite: { possible: rewrite.possible, reasons: rewrite.reasons.map(({ code, message }) => ({ code, message })), ...(rewrite.questions?.length ? { questions: rewrite.questions } : {}) },
+    rewrite: {
+      possible: rewrite.possible,
+      reasons: rewrite.reasons.map(({ code, message }) => ({ code, message })),
+      ...(rewrite.questions?.length ? { questions: rewrite.questions } : {}),
+    },
   };
 }
 

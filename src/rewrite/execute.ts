@@ -121,7 +121,15 @@ async function prepare(input: RewriteInput, step: Step): Promise<Prepared> {
   if (result.kind === 'blocked') {
     const { questions, snippet } = result;
     const reasons = [...result.reasons, ...questions.map(({ text }) => ({ code: 'unanswered', message: text }))];
-    return { changes: [], reasons, questions, ...(snippet === null ? {} : { snippet }), codemod, followUps: [], typesChecked: false };
+    return {
+      changes: [],
+      reasons,
+      questions,
+      ...(snippet === null ? {} : { snippet }),
+      codemod,
+      followUps: [],
+      typesChecked: false,
+    };
   }
   if (result.kind !== 'edits')
     return { changes: [], reasons: [result.reason], codemod, followUps: [], typesChecked: false };

@@ -4,8 +4,10 @@ export const refusalReasons = {
   'no-delivery-column':
     "The rewrite stores each message's destination in the column `delivery`, which this outbox lacks. `migration outbox --upgrade` adds it.",
   unanswered: 'The rewrite depends on a fact that only you know. Answer the question with `--answer id=value`.',
-  'query-unsupported': 'A query between the write and the publish cannot run in a transaction: a stream, DDL, a lock or a session setting.',
-  'database-unsupported': 'The database of the service is not known, or is SQLite, which cannot hold a transaction for each request.',
+  'query-unsupported':
+    'A query between the write and the publish cannot run in a transaction: a stream, DDL, a lock or a session setting.',
+  'database-unsupported':
+    'The database of the service is not known, or is SQLite, which cannot hold a transaction for each request.',
   'span-too-large': 'Too much code runs between the first write and the publish to check all of it.',
   'shared-library': "A query or publish is in a package that cannot import the service's outbox folder.",
   'client-unknown': "The relay finds Nest's client by its injection token, and the code does not show that token.",

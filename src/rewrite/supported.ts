@@ -15,7 +15,8 @@ const unroutable: ReadonlySet<string> = new Set(
 /** Whether codemods exist for the language and the libraries of a finding. Whether one can prove its rewrite, only a preview tells. */
 export function hasCodemod({ publish, writes }: Finding): boolean {
   const isCapturable = capturedBuses.has(publish.bus) || publish.route.transport !== 'unknown';
-  const isEnlistable = ({ orm }: Write): boolean => ormRewriters.some(({ id, modules }) => [id, ...modules].some((name) => name.replace(/2$/, '') === orm));
+  const isEnlistable = ({ orm }: Write): boolean =>
+    ormRewriters.some(({ id, modules }) => [id, ...modules].some((name) => name.replace(/2$/, '') === orm));
   return isCapturable && writes.every(isEnlistable);
 }
 

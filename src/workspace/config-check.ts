@@ -119,7 +119,9 @@ const config = object<Partial<ConfigText>>({
   services: list(service),
   answers: (value, at) =>
     isObject(value)
-      ? Object.fromEntries(Object.entries(value).map(([id, answer]) => [id, text(answer, { ...at, path: `${at.path}.${id}` })]))
+      ? Object.fromEntries(
+          Object.entries(value).map(([id, answer]) => [id, text(answer, { ...at, path: `${at.path}.${id}` })]),
+        )
       : fail(at, 'an object', value),
 });
 

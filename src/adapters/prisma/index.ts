@@ -68,7 +68,11 @@ const prisma = {
       anyMember: '@prisma/client:Delegate',
       extendsMembers: { call: '$extends', property: 'model', all: '$allModels' },
     },
-    '@prisma/client:Delegate': { members: {}, memberOf: { client: '@prisma/client:PrismaClient', depth: 1 }, castBy: '@prisma/client:Prisma.getExtensionContext' },
+    '@prisma/client:Delegate': {
+      members: {},
+      memberOf: { client: '@prisma/client:PrismaClient', depth: 1 },
+      castBy: '@prisma/client:Prisma.getExtensionContext',
+    },
     '@prisma/client:Query': { members: { '()': 'database:Row' } },
     'nestjs-prisma:CustomPrismaService': { members: { client: '@prisma/client:PrismaClient' } },
   },

@@ -34,7 +34,10 @@ export const deliveryOf = oncePerObject((machine: Machine): Deliver => {
 function recordDelivery(machine: Machine, { span, destination }: PublishEffect, listeners: readonly Listener[]): void {
   const deliveries = getOrMake(machine.deliveries, spanKey(span), () => []);
   if (deliveries.some((each) => each.destination === destination)) return;
-  deliveries.push({ destination, listeners: listeners.map(({ value, fact }) => functionRef(machine, value.file, fact)) });
+  deliveries.push({
+    destination,
+    listeners: listeners.map(({ value, fact }) => functionRef(machine, value.file, fact)),
+  });
 }
 
 function callOf(

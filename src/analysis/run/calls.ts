@@ -328,7 +328,12 @@ export function callMember(machine: Machine, frame: Frame, object: Value, call: 
 }
 
 /** Finds the client in a receiver such as `this.prisma.order`. A delegate that is kept in a field has none. */
-function ownerOf(machine: Machine, frame: Frame, { module, type }: ExternalValue, receiver: Expression): { owner?: Span } {
+function ownerOf(
+  machine: Machine,
+  frame: Frame,
+  { module, type }: ExternalValue,
+  receiver: Expression,
+): { owner?: Span } {
   const { client, depth = 0 } = machine.catalog.type(`${module}:${type}`)?.memberOf ?? {};
   if (client === undefined) return {};
   let owner = receiver;

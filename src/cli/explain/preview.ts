@@ -3,6 +3,8 @@ import type { Config } from '../../core/config.js';
 import type { Finding, Subscriber } from '../../core/finding.js';
 import { shellWord } from '../../core/invocation.js';
 import type { RewriteVerdict } from '../../report/json.js';
+import { codeFile, findCodeFile } from '../../templates/language.js';
+import { hasCodeFor } from '../../templates/variants.js';
 import { joinPath } from '../../workspace/paths.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import { overlay, type Workspace } from '../../workspace/workspace.js';
@@ -33,8 +35,8 @@ export async function createPreview(
   const previewOf = (finding: Finding): Preview => {
     const planned = previewRewrite({ analysis, workspace: withOutbox, config: complete }, finding);
     const service = serviceOf(services, finding.handler.file);
-    if (!planned.possible || !service || workspace.read(storeOf(service.outbox)) !== null) return planned;
-    const message = `'${storeOf(service.outbox)}' is missing. Run 'outboxify migration outbox --service ${shellWord(service.name)} --write' first.`;
+    if (!planned.possible || !service || findCodeFile(workspace, service, 'store') !== null) return planned;
+    const message = `'${codeFile(workspace, service, 'store')}' is missing. Run 'outboxify migration outbox --service ${shellWord(service.name)} --write' first.`;
     return { ...planned, reasons: [{ code: 'no-outbox', message }] };
   };
   return (finding) => {
@@ -63,7 +65,9 @@ export async function createInboxPreview(
 }
 
 async function addOutbox(workspace: Workspace, { services, tables }: Config): Promise<Workspace> {
-  const missing = services.filter(({ orm, outbox }) => orm === 'typeorm' && workspace.read(storeOf(outbox)) === null);
+  const missing = services.filter(
+    ({ orm, outbox }) => hasCodeFor({ orm }) && findCodeFile(workspace, { outbox }, 'store') === null,
+  );
   if (missing.length === 0) return workspace;
   const [{ renderOutboxFiles }, { codeStyleOf }] = await Promise.all([
     import('../../templates/place.js'),
@@ -71,8 +75,4 @@ async function addOutbox(workspace: Workspace, { services, tables }: Config): Pr
   ]);
   const files = missing.flatMap((service) => renderOutboxFiles(service, tables, codeStyleOf(workspace, service)));
   return overlay(workspace, new Map(files.map(({ file, content }) => [file, content])));
-}
-
-function storeOf(outbox: string): string {
-  return joinPath(outbox, 'store.ts');
 }

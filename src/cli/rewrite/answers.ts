@@ -41,7 +41,10 @@ export function assertAnswersFit(given: Answers, { questions = [], answers = {},
 }
 
 /** Returns the change that keeps new answers in the configuration, or none. */
-export function keepAnswers({ workspace, config, configFile }: CommandContext, answers: Answers = {}): readonly Change[] {
+export function keepAnswers(
+  { workspace, config, configFile }: CommandContext,
+  answers: Answers = {},
+): readonly Change[] {
   const fresh = Object.entries(answers).filter(([id, value]) => config.answers?.[id] !== value);
   const before = workspace.read(configFile);
   if (fresh.length === 0 || (before === null && configFile !== 'outboxify.json')) return [];

@@ -49,9 +49,7 @@ export async function finishChange(
   }
   const edited = [...prepared.changes, ...keepAnswers(context, answers)];
   const writes = options.write === true || wantsCommit(options);
-  const changes = writes
-    ? [...edited, recordUndo(context.workspace, about, prepared.changes)]
-    : edited;
+  const changes = writes ? [...edited, recordUndo(context.workspace, about, prepared.changes)] : edited;
   if (wantsCommit(options)) await prepareCommit(context, options, changes);
   const outcome = (writes ? diskSink(context.cwd) : dryRunSink(context.cwd)).apply(changes);
   const notes = [...prepared.followUps, ...(prepared.typesChecked ? [] : [uncheckedTypes])];
@@ -165,14 +163,22 @@ function report(
   if (options.format === 'json') {
     out.print(
       JSON.stringify(
-        { outcome: outcome.outcome, reasons: outcome.reasons, questions: outcome.questions, snippet: outcome.snippet, files: outcome.files, patch: outcome.patch },
+        {
+          outcome: outcome.outcome,
+          reasons: outcome.reasons,
+          questions: outcome.questions,
+          snippet: outcome.snippet,
+          files: outcome.files,
+          patch: outcome.patch,
+        },
         null,
         2,
       ),
     );
     return code;
   }
-  for (const { code: id, message } of outcome.reasons) if (id !== 'unanswered') out.print(`Refused (${id}): ${message}`);
+  for (const { code: id, message } of outcome.reasons)
+    if (id !== 'unanswered') out.print(`Refused (${id}): ${message}`);
   for (const line of (outcome.questions ?? []).flatMap(questionLines)) out.print(line);
   if (outcome.snippet !== undefined) out.print(`\nTo do it by hand:\n\n${outcome.snippet}`);
   if (outcome.outcome === 'dry-run') out.print(outcome.patch.replace(/\n$/, ''));

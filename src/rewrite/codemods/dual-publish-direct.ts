@@ -251,4 +251,3 @@ function guardMovable(code: HandlerCode, region: Region): void {
       );
   }
 }
-

@@ -35,13 +35,21 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   const code = new Code(context);
   const blocked = (): CodemodResult => {
     const { reasons, questions } = verdict;
-    return { kind: 'blocked', reasons, questions, snippet: reasons.length > 0 ? renderSnippet(findings, context) : null };
+    return {
+      kind: 'blocked',
+      reasons,
+      questions,
+      snippet: reasons.length > 0 ? renderSnippet(findings, context) : null,
+    };
   };
   const [{ handler }] = findings;
   const fn = code.functionAt(handler.span);
   const span = fn === null ? null : findSpan(code, fn, findings);
   if (span === null) {
-    verdict.refuse('publish-not-found', `The write and the publish of '${handler.name}' (${handler.file}:${handler.line}) are not statements of one function body. Put them into one async function.`);
+    verdict.refuse(
+      'publish-not-found',
+      `The write and the publish of '${handler.name}' (${handler.file}:${handler.line}) are not statements of one function body. Put them into one async function.`,
+    );
     return blocked();
   }
   checkMovable(span, verdict);
@@ -75,9 +83,15 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
 function checkOutbox({ workspace, service }: CodemodContext, verdict: Verdict): void {
   if (hasScope(workspace, service)) return;
   if (findCodeFile(workspace, service, 'store') === null)
-    verdict.refuse('no-outbox', `'${service.outbox}' has no outbox to store the event in. Run 'outboxify migration outbox --write'.`);
+    verdict.refuse(
+      'no-outbox',
+      `'${service.outbox}' has no outbox to store the event in. Run 'outboxify migration outbox --write'.`,
+    );
   else
-    verdict.refuse('no-delivery-column', `This rewrite stores each message's destination with it, in the column 'delivery', which the outbox of '${service.name}' lacks. Run '${upgradeCommand(service)}'.`);
+    verdict.refuse(
+      'no-delivery-column',
+      `This rewrite stores each message's destination with it, in the column 'delivery', which the outbox of '${service.name}' lacks. Run '${upgradeCommand(service)}'.`,
+    );
 }
 
 /** The routes, and the code that reads the calls of each bus, which comes with its first use. */

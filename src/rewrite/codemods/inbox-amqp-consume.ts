@@ -96,4 +96,3 @@ function noAckNote(code: SubscriberCode, consume: ts.CallExpression | null): rea
     `${code.file}:${lineOf(options)} consumes with 'noAck: true': a crash in the work still loses the message, because the broker forgets it when it hands it out. Acknowledge behind the transaction instead.`,
   ];
 }
-

@@ -77,4 +77,3 @@ function guardResult({ fn, name }: SubscriberCode, at: string): void {
       `'${name}' (${at}) is declared to return '${type}', and a duplicate has no such value. Declare it as 'Promise<void>'; nobody gets the value of an event's method.`,
     );
 }
-

@@ -62,4 +62,3 @@ function guardResult({ fn, body, name, file }: SubscriberCode, at: string): void
       `'${nack.getText()}' (${file}:${lineOf(nack)}) may give the broker a 'Nack'. Declare that the method returns 'Promise<void>', and throw where the message is to be rejected.`,
     );
 }
-

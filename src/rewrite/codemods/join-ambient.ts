@@ -96,4 +96,3 @@ function storeInPlace(code: HandlerCode, event: PlannedEvent, manager: string): 
   const lines = eventLines(code, event, { indent, manager }).slice(indent.length);
   edits.replace(file, range(statement), `${lines}${style.eol}${indent}${hook}`);
 }
-

@@ -1,15 +1,7 @@
 import { ts } from '../../core/typescript.js';
 import type { CodemodResult } from '../../core/outcome.js';
 import { guardNotAmbient } from '../transaction/ambient-decorator.js';
-import {
-  hasEffect,
-  isInside,
-  findCall,
-  isStatementList,
-  lineOf,
-  unwrap,
-  type FunctionNode,
-} from '../source/ast.js';
+import { hasEffect, isInside, findCall, isStatementList, lineOf, unwrap, type FunctionNode } from '../source/ast.js';
 import { ambientManager } from '../transaction/ambient-callback.js';
 import { guardReturnAwaited, isAwaited } from '../handler/calls.js';
 import { guardClosuresBehind } from '../handler/closures.js';
@@ -24,14 +16,7 @@ import {
   type PlannedEvent,
 } from '../handler/handler.js';
 import { finishEdits } from '../source/imports.js';
-import {
-  eventLines,
-  guardJoined,
-  guardMovable,
-  guardNoEarlyExit,
-  publishText,
-  range,
-} from '../handler/join.js';
+import { eventLines, guardJoined, guardMovable, guardNoEarlyExit, publishText, range } from '../handler/join.js';
 import { short } from '../message/message.js';
 import { guarded, refuse } from '../refusal.js';
 import { guardBehind } from '../handler/region.js';
@@ -432,4 +417,3 @@ function returnEvents(
   const returns = leaves ? `${style.eol}${indent}${['return', ...names].join(' ')}${style.semicolon}` : '';
   if (how.behind !== '' || returns !== '') edits.insert(file, statement.getEnd(), how.behind + returns);
 }
-

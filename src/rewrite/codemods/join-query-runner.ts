@@ -4,15 +4,7 @@ import { isLogging } from '../message/publish.js';
 import { ts } from '../../core/typescript.js';
 import type { CodemodResult } from '../../core/outcome.js';
 import { guardNotAmbient } from '../transaction/ambient-decorator.js';
-import {
-  findIn,
-  isAssignment,
-  isStatementList,
-  lineOf,
-  unwrap,
-  walk,
-  type StatementList,
-} from '../source/ast.js';
+import { findIn, isAssignment, isStatementList, lineOf, unwrap, walk, type StatementList } from '../source/ast.js';
 import { guardClosuresBehind } from '../handler/closures.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../codemod.js';
 import { guardFailuresBehind } from '../handler/failures.js';
@@ -250,4 +242,3 @@ function declareBefore(code: HandlerCode, around: ts.TryStatement, events: reado
   const declarations = events.map(({ variable }) => `let ${variable}${style.semicolon}${style.eol}${indent}`);
   code.edits.insert(code.file, around.getStart(), declarations.join(''));
 }
-

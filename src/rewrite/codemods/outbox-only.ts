@@ -162,4 +162,3 @@ function keepType(edits: EditSet, file: string, fn: FunctionNode, publish: ts.St
     }
   });
 }
-

@@ -55,7 +55,9 @@ export class Code {
   generatedName(node: ts.Node): string | null {
     const callee = this.resolved(node)?.callee;
     const [fn] = callee?.kind === 'project' ? callee.functions : [];
-    return fn !== undefined && /(?:^|\/)(?:scope|enlist|capture|store|inbox)\.[jt]s$/.test(fn.file) && this.isGenerated(fn.file)
+    return fn !== undefined &&
+      /(?:^|\/)(?:scope|enlist|capture|store|inbox)\.[jt]s$/.test(fn.file) &&
+      this.isGenerated(fn.file)
       ? fn.name
       : null;
   }

@@ -5,7 +5,18 @@ import { methodOf } from './external-calls.js';
 import { flowOf, type Flow } from './flow.js';
 import { handlerQuestionId, writesBefore, type PlanState } from './plan-state.js';
 import { isUndoneWith, skipsPublish } from './query-rules.js';
-import { describe, fileOf, isInFailurePath, isInFrame, isPublish, isQuery, isWrite, levelsOf, type ExternalStep, type Step } from './trace.js';
+import {
+  describe,
+  fileOf,
+  isInFailurePath,
+  isInFrame,
+  isPublish,
+  isQuery,
+  isWrite,
+  levelsOf,
+  type ExternalStep,
+  type Step,
+} from './trace.js';
 import { useOf } from './uses.js';
 
 export type SendMode = 'awaited' | 'caught' | 'unawaited';
@@ -43,20 +54,34 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
     // Closing the connection, or acknowledging a message, must not overtake the commit and the send.
     const mustDefer = step.role === 'answer' || (isAfterPublish && /disconnect|close|quit/i.test(step.node.getText()));
     if (writesBefore(state, step).length === 0 && !(mustDefer && isAfterPublish)) continue;
-    const canStay = !mustDefer && !(flow.swallowers.length > 0 && skipsPublish(state, step, flow)) && flow.detached.every(({ node }) => node === step.node);
+    const canStay =
+      !mustDefer &&
+      !(flow.swallowers.length > 0 && skipsPublish(state, step, flow)) &&
+      flow.detached.every(({ node }) => node === step.node);
     const [first, ...rest] = [...(canDefer ? [AFTER] : []), ...(canStay ? [INSIDE] : [])];
     if (first === undefined) {
-      verdict.refuse('external-await', `${describe(step.node)} can neither run inside the transaction nor wait for the commit. Move it before the write or after the publish.`);
+      verdict.refuse(
+        'external-await',
+        `${describe(step.node)} can neither run inside the transaction nor wait for the commit. Move it before the write or after the publish.`,
+      );
       continue;
     }
     const text = `${describe(step.node)} runs after a write and may reach outside the process. Where should it run?`;
-    if (verdict.ask(handlerQuestionId(state, 'external', step.node), text, [first, ...rest]) === 'after') defer(state, step, flow);
+    if (verdict.ask(handlerQuestionId(state, 'external', step.node), text, [first, ...rest]) === 'after')
+      defer(state, step, flow);
   }
 }
 
 /** What a `catch` does is a response to a failure, and stays where it is. */
 function isInCatch(step: Step): boolean {
-  return isInFailurePath(step) && levelsOf(step).some(({ frame, node }) => (frame.kind === 'catch' && methodOf(frame.site as ts.CallExpression) !== 'finally') || ts.findAncestor(node, (each) => (each === frame.fn ? 'quit' : ts.isCatchClause(each))));
+  return (
+    isInFailurePath(step) &&
+    levelsOf(step).some(
+      ({ frame, node }) =>
+        (frame.kind === 'catch' && methodOf(frame.site as ts.CallExpression) !== 'finally') ||
+        ts.findAncestor(node, (each) => (each === frame.fn ? 'quit' : ts.isCatchClause(each))),
+    )
+  );
 }
 
 /** A call can wait if nothing reads its result and a callback can evaluate its arguments. */
@@ -78,10 +103,24 @@ function isOnClient(steps: readonly Step[], { node }: ExternalStep): boolean {
 function defer({ edits, steps, verdict }: PlanState, step: ExternalStep, flow: Flow): void {
   const use = useOf(step.node);
   const node = use.kind === 'awaited' ? (use.node as ts.AwaitExpression).expression : use.node;
-  if (steps.some((each) => (isQuery(each) || isPublish(each)) && each.frame === step.frame && each.node.pos >= node.pos && each.node.end <= node.end))
-    return verdict.refuse('external-await', `${describe(step.node)} shares one expression with a query or publish. Give it a statement of its own.`);
+  if (
+    steps.some(
+      (each) =>
+        (isQuery(each) || isPublish(each)) &&
+        each.frame === step.frame &&
+        each.node.pos >= node.pos &&
+        each.node.end <= node.end,
+    )
+  )
+    return verdict.refuse(
+      'external-await',
+      `${describe(step.node)} shares one expression with a query or publish. Give it a statement of its own.`,
+    );
   // The callback holds the whole expression, with its own `catch`.
-  const mode = modeOf({ ...flow, swallowers: flow.swallowers.filter((each) => !use.swallowers.includes(each.node as ts.CallExpression)) });
+  const mode = modeOf({
+    ...flow,
+    swallowers: flow.swallowers.filter((each) => !use.swallowers.includes(each.node as ts.CallExpression)),
+  });
   const { style } = edits.set.open(fileOf(node));
   edits.wrap(node, 'afterCommit', '() => ', mode === 'awaited' ? '' : `, ${quoted(style, mode)}`);
 }
@@ -100,10 +139,14 @@ export function checkThrows(state: PlanState): void {
       const converts = !isAsync(frame.fn) && !inner.some(isQuery) && CONVERSION.test(frame.fn.name?.getText() ?? '');
       return converts || (inner.some(isPublish) && !inner.some(isQuery));
     });
-    return !isHarmless && writesBefore(state, step).some((write) => isWrite(write) && !isUndoneWith(state, write, step));
+    return (
+      !isHarmless && writesBefore(state, step).some((write) => isWrite(write) && !isUndoneWith(state, write, step))
+    );
   });
   if (throwing !== undefined)
-    verdict.ask(handlerQuestionId(state, 'throw'), `${describe(throwing.node)} can run after a write, which stays committed today. May it roll that write back?`, [
-      { value: 'roll-back', text: 'A throw after the write undoes the write, and no message is sent.' },
-    ]);
+    verdict.ask(
+      handlerQuestionId(state, 'throw'),
+      `${describe(throwing.node)} can run after a write, which stays committed today. May it roll that write back?`,
+      [{ value: 'roll-back', text: 'A throw after the write undoes the write, and no message is sent.' }],
+    );
 }

@@ -15,7 +15,8 @@ const TIMERS = /^(?:setTimeout|setImmediate|setInterval|queueMicrotask|process\.
 /** Methods of built-in objects that are called for their effect on the object. */
 const MUTATORS =
   /^(?:push|unshift|pop|shift|splice|sort|reverse|fill|forEach|map|assign|append|set(?:UTC)?(?:Hours|Minutes|Seconds|Date|Time|Month|FullYear))$/;
-const TELEMETRY = /(?:^|\.)_?(?:span|tracer|trace|telemetry|metrics?|statsd|\w*(?:[cC]ounter|[hH]istogram|[gG]auge|[pP]rofiler))\??\./;
+const TELEMETRY =
+  /(?:^|\.)_?(?:span|tracer|trace|telemetry|metrics?|statsd|\w*(?:[cC]ounter|[hH]istogram|[gG]auge|[pP]rofiler))\??\./;
 const VALIDATION = /^(?:validate(?:Async|OrReject|Sync)?|(?:safeP|p)arse(?:Async)?)$/;
 const ANSWER_METHODS = /^(?:ack|nack|reject|commitOffsets?|resolveOffset|completeMessage|done|next|callback|cb)$/;
 const RESPONSES = /^(?:res|response|reply|ctx\.(?:redirect|throw))\b/;

@@ -35,7 +35,8 @@ export function flowOf(step: Level, startsAsPromise: boolean): Flow {
       hasResult = rest === 'returned' && reader === null;
     }
     if (isPromise) swallowers.push(...use.swallowers.map((node) => ({ frame, node })));
-    if (!isPromise || kind === 'awaited') swallowers.push(...swallowingTries({ frame, node: isPromise ? use.node : level.node }));
+    if (!isPromise || kind === 'awaited')
+      swallowers.push(...swallowingTries({ frame, node: isPromise ? use.node : level.node }));
     if (isPromise && kind === 'discarded') detached.push(level);
     if (isPromise && kind === 'value') lost ??= level;
     const isLeft = isPromise && kind !== 'awaited' && kind !== 'returned';
@@ -67,6 +68,8 @@ function kindIn(frame: Frame, use: Use): Use['kind'] {
 function swallowingTries(level: Level): readonly Level[] {
   return ancestorsOf(level)
     .filter(ts.isTryStatement)
-    .filter(({ tryBlock, catchClause }) => isInside(level.node, tryBlock) && catchClause && !alwaysFails(catchClause.block))
+    .filter(
+      ({ tryBlock, catchClause }) => isInside(level.node, tryBlock) && catchClause && !alwaysFails(catchClause.block),
+    )
     .map((node) => ({ frame: level.frame, node }));
 }

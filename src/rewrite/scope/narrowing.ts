@@ -15,10 +15,13 @@ export function narrowingGuards(code: Code, { fn, statements }: StatementSpan): 
   for (let node: ts.Node = statements[0]; node !== fn; node = node.parent) {
     const { parent, pos } = node;
     if (ts.isIfStatement(parent)) guards.push(parent);
-    if (isStatementList(parent)) guards.push(...parent.statements.filter(ts.isIfStatement).filter(({ end }) => end <= pos));
+    if (isStatementList(parent))
+      guards.push(...parent.statements.filter(ts.isIfStatement).filter(({ end }) => end <= pos));
   }
   const isReliedOn = (path: string): boolean =>
-    statements.some((statement) => findIn(statement, (node) => ts.isPropertyAccessExpression(node) && node.getText() === path));
+    statements.some((statement) =>
+      findIn(statement, (node) => ts.isPropertyAccessExpression(node) && node.getText() === path),
+    );
   return guards.filter(({ expression }) => narrowedPaths(expression).some(isReliedOn));
 }
 
@@ -30,7 +33,8 @@ function narrowedPaths(condition: ts.Expression): readonly string[] {
   if (!ts.isBinaryExpression(node)) return [];
   const operator = node.operatorToken.getText();
   if (operator === '&&' || operator === '||') return [...narrowedPaths(node.left), ...narrowedPaths(node.right)];
-  const narrows = operator === 'instanceof' || ts.isTypeOfExpression(node.left) || /^(?:null|undefined)$/.test(node.right.getText());
+  const narrows =
+    operator === 'instanceof' || ts.isTypeOfExpression(node.left) || /^(?:null|undefined)$/.test(node.right.getText());
   return narrows ? narrowedPaths(node.left) : [];
 }
 

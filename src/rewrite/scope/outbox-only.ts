@@ -25,6 +25,8 @@ export function findStages(findings: HandlerFindings, context: CodemodContext): 
 
 /** The wrapper keeps its legacy send, which its other callers still use. */
 export function toOutboxOnly(stages: readonly ts.StringLiteralLike[]): CodemodResult {
-  const edits = stages.map(rangeOf).map(({ file, start, end }) => ({ file, start: start + 1, end: end - 1, text: 'outbox-only' }));
+  const edits = stages
+    .map(rangeOf)
+    .map(({ file, start, end }) => ({ file, start: start + 1, end: end - 1, text: 'outbox-only' }));
   return { kind: 'edits', edits, followUps: [] };
 }

@@ -5,7 +5,20 @@ import { modeOf, type SendMode } from './effect-rules.js';
 import { flowOf, type Flow } from './flow.js';
 import type { PlanState } from './plan-state.js';
 import { asksForClient, findSendBlock, writeSendBlock, type SendBlock } from './send-block.js';
-import { ancestorsOf, describe, isInFailurePath, isPublish, isQuery, isUnder, levelsOf, rangeOf, sharesLoop, type Level, type PublishStep, type Step } from './trace.js';
+import {
+  ancestorsOf,
+  describe,
+  isInFailurePath,
+  isPublish,
+  isQuery,
+  isUnder,
+  levelsOf,
+  rangeOf,
+  sharesLoop,
+  type Level,
+  type PublishStep,
+  type Step,
+} from './trace.js';
 import { hasExit } from './uses.js';
 
 export interface Captured {
@@ -24,7 +37,8 @@ export function capturePublishes(state: PlanState): Captured {
   for (const step of publishes) {
     const block = step.isCaptured ? null : findSendBlock(state, step);
     const statements = block === null ? [] : [...block.moved, ...block.statements];
-    for (const each of steps) if (statements.some((node) => isUnder(each, { frame: step.frame, node }))) deferred.add(each);
+    for (const each of steps)
+      if (statements.some((node) => isUnder(each, { frame: step.frame, node }))) deferred.add(each);
     const flow = flowOfSend(step, block);
     checkPublish(state, step, flow, block);
     waitForLateCapture(state, step, flow, deferred);
@@ -36,7 +50,10 @@ export function capturePublishes(state: PlanState): Captured {
   }
   for (const { publish } of findings)
     if (!publishes.some(({ call }) => isSameSpan(rangeOf(call), publish.span)))
-      verdict.refuse('no-codemod', `The publish to '${publish.bus}' (${publish.file}:${publish.line}) is not a call that can be captured. Store the event by hand, with 'store' beside the write; 'outboxify relay --transport <name>' writes what publishes it.`);
+      verdict.refuse(
+        'no-codemod',
+        `The publish to '${publish.bus}' (${publish.file}:${publish.line}) is not a call that can be captured. Store the event by hand, with 'store' beside the write; 'outboxify relay --transport <name>' writes what publishes it.`,
+      );
   return { modes, deferred };
 }
 
@@ -45,7 +62,9 @@ function flowOfSend(step: PublishStep, block: SendBlock | null): Flow {
   if (block === null) return flowOf(step, step.node === step.call ? step.bus.isAsync : isAsync(step.frame.fn));
   const flow = flowOf({ frame: step.frame, node: block.statements[0] }, false);
   const { site, parent } = step.frame;
-  const returnsValue = block.statements.some((each) => findIn(each, (node) => ts.isReturnStatement(node) && node.expression !== undefined));
+  const returnsValue = block.statements.some((each) =>
+    findIn(each, (node) => ts.isReturnStatement(node) && node.expression !== undefined),
+  );
   const above = returnsValue && site !== null && parent !== null ? flowOf({ frame: parent, node: site }, true) : null;
   return { ...flow, reader: above?.reader ?? null };
 }
@@ -53,46 +72,98 @@ function flowOfSend(step: PublishStep, block: SendBlock | null): Flow {
 function checkPublish({ verdict, steps }: PlanState, step: PublishStep, flow: Flow, block: SendBlock | null): void {
   const { call, client, bus } = step;
   if (flow.reader !== null)
-    verdict.refuse('publish-result-used', `The code reads the result of ${describe(flow.reader.node)}, and the broker answers only after the commit. Stop using the result.`);
+    verdict.refuse(
+      'publish-result-used',
+      `The code reads the result of ${describe(flow.reader.node)}, and the broker answers only after the commit. Stop using the result.`,
+    );
   if (isInFailurePath(step) || levelsOf(step).some(isBeforeThrow))
-    verdict.refuse('publish-in-catch', `${describe(call)} announces a failure, and a rollback would discard it. Publish it after the transaction, in a 'catch' around the write and the other publishes.`);
-  if (call.arguments.some(isFunctionNode) || findIn(client, ts.isOptionalChain) !== undefined || client.kind === ts.SyntaxKind.SuperKeyword)
-    verdict.refuse('publish-options', `${describe(call)} takes a callback, or is made on 'super' or an optional chain. Await a plain call on the client.`);
+    verdict.refuse(
+      'publish-in-catch',
+      `${describe(call)} announces a failure, and a rollback would discard it. Publish it after the transaction, in a 'catch' around the write and the other publishes.`,
+    );
+  if (
+    call.arguments.some(isFunctionNode) ||
+    findIn(client, ts.isOptionalChain) !== undefined ||
+    client.kind === ts.SyntaxKind.SuperKeyword
+  )
+    verdict.refuse(
+      'publish-options',
+      `${describe(call)} takes a callback, or is made on 'super' or an optional chain. Await a plain call on the client.`,
+    );
   const guard = block === null && !step.isCaptured ? clientGuard(step) : undefined;
   if (guard !== undefined)
-    verdict.refuse('publisher-does-more', `${describe(guard)} skips the publish while the client is not connected, so the write would commit without its event. Build the message before that check.`);
+    verdict.refuse(
+      'publisher-does-more',
+      `${describe(guard)} skips the publish while the client is not connected, so the write would commit without its event. Build the message before that check.`,
+    );
   // Only a callback's rollback is seen at run time, and drops what was captured in it.
-  const commit = steps.slice(steps.indexOf(step)).find((each) => isQuery(each) && (each.action === 'commit' || each.action === 'transaction'));
-  if (commit !== undefined && isQuery(commit) && commit.action === 'commit' && flowOf(commit, true).swallowers.length > 0)
-    verdict.refuse('transaction-shape', `${describe(call)} is inside a transaction whose failure is caught. Publish after the commit.`);
+  const commit = steps
+    .slice(steps.indexOf(step))
+    .find((each) => isQuery(each) && (each.action === 'commit' || each.action === 'transaction'));
+  if (
+    commit !== undefined &&
+    isQuery(commit) &&
+    commit.action === 'commit' &&
+    flowOf(commit, true).swallowers.length > 0
+  )
+    verdict.refuse(
+      'transaction-shape',
+      `${describe(call)} is inside a transaction whose failure is caught. Publish after the commit.`,
+    );
   if (bus.isFleeting === true)
-    verdict.notes.add(`${bus.transport} keeps nothing for a subscriber that is not connected: the outbox guarantees the publish, not its receipt.`);
+    verdict.notes.add(
+      `${bus.transport} keeps nothing for a subscriber that is not connected: the outbox guarantees the publish, not its receipt.`,
+    );
   if (levelsOf(step).some(({ frame }) => frame.kind === 'retry'))
     verdict.notes.add(`The retry around ${describe(call)} no longer sees a failed send. The relay retries it.`);
 }
 
 function isBeforeThrow({ node, frame }: Level): boolean {
   const place = statementOf(node);
-  const isInSpan = frame.statements === undefined || frame.statements.some((top) => place !== null && top.pos <= place.list.pos);
-  return place !== null && isInSpan && place.list.statements.some((each) => each.pos >= node.end && ts.isThrowStatement(each));
+  const isInSpan =
+    frame.statements === undefined || frame.statements.some((top) => place !== null && top.pos <= place.list.pos);
+  return (
+    place !== null &&
+    isInSpan &&
+    place.list.statements.some((each) => each.pos >= node.end && ts.isThrowStatement(each))
+  );
 }
 
 /** Returns a condition around or before a publish that silently skips it, depending on the client's state. */
 function clientGuard(step: PublishStep): ts.Node | undefined {
   const { call } = step;
   const ancestors = [call, ...ancestorsOf(step)];
-  const earlier = ancestors.filter(isStatementList).flatMap(({ statements }) => statements.filter((each) => each.end <= call.pos && hasExit(each)));
-  return [...ancestors, ...earlier].filter(ts.isIfStatement).map(({ expression }) => expression).find((condition) => asksForClient(step, condition));
+  const earlier = ancestors
+    .filter(isStatementList)
+    .flatMap(({ statements }) => statements.filter((each) => each.end <= call.pos && hasExit(each)));
+  return [...ancestors, ...earlier]
+    .filter(ts.isIfStatement)
+    .map(({ expression }) => expression)
+    .find((condition) => asksForClient(step, condition));
 }
 
 /** A publisher that nobody awaits captures in time if it does not pause first. Otherwise the scope has to wait for it. */
-function waitForLateCapture({ steps, edits, verdict }: PlanState, step: PublishStep, flow: Flow, deferred: ReadonlySet<Step>): void {
+function waitForLateCapture(
+  { steps, edits, verdict }: PlanState,
+  step: PublishStep,
+  flow: Flow,
+  deferred: ReadonlySet<Step>,
+): void {
   const index = steps.indexOf(step);
-  const pauses = steps.filter((each, at) => each.kind === 'await' && !deferred.has(each) && (at < index || sharesLoop(each, step)));
-  const isOwn = (pause: Step): boolean => isUnder(step, pause) && ancestorsOf(pause).every((node) => !ts.isIterationStatement(node, false));
+  const pauses = steps.filter(
+    (each, at) => each.kind === 'await' && !deferred.has(each) && (at < index || sharesLoop(each, step)),
+  );
+  const isOwn = (pause: Step): boolean =>
+    isUnder(step, pause) && ancestorsOf(pause).every((node) => !ts.isIterationStatement(node, false));
   const isLate = (level: Level): boolean =>
-    pauses.some((pause) => pause.frame !== level.frame && isUnder(pause, level) && (steps.indexOf(pause) < index || !isOwn(pause)));
+    pauses.some(
+      (pause) =>
+        pause.frame !== level.frame && isUnder(pause, level) && (steps.indexOf(pause) < index || !isOwn(pause)),
+    );
   for (const level of flow.detached.filter(isLate)) edits.wrap(level.node, 'waitFor');
   if (flow.lost !== null && isLate(flow.lost))
-    verdict.refuse('publish-in-closure', `Nothing can wait for ${describe(flow.lost.node)}, which publishes only after a pause. Await it.`);
+    verdict.refuse(
+      'publish-in-closure',
+      `Nothing can wait for ${describe(flow.lost.node)}, which publishes only after a pause. Await it.`,
+    );
 }

@@ -43,13 +43,14 @@ export function argumentsOf(node: Invocation): readonly ts.Expression[] {
 /** Returns the chain that ends at a call, or null if none of its calls is made on an object of an ORM. */
 export function findChain(code: Code, node: Invocation): Chain | null {
   const calls: Invocation[] = [];
-  for (let each: ts.Expression = node; ; ) {
+  for (let each: ts.Expression = node; ;) {
     if (isInvocation(each)) {
       const callee = code.resolved(each)?.callee;
       if (callee?.kind === 'project') break;
       calls.unshift(each);
       each = calleeOf(each);
-    } else if (ts.isPropertyAccessExpression(each) || ts.isElementAccessExpression(each)) each = unwrap(each.expression);
+    } else if (ts.isPropertyAccessExpression(each) || ts.isElementAccessExpression(each))
+      each = unwrap(each.expression);
     else break;
   }
   const links = calls.map((each) => toLink(code, each));
@@ -86,25 +87,44 @@ export function readQuery(code: Code, chain: Chain, verdict: Verdict): Omit<Quer
   const { node, orm, links, receiver } = chain;
   const type = links[0].type ?? '';
   const isSession = orm.sessions?.test(type) === true;
-  const isLazy = links.some((link) => link.type !== null && orm.lazy?.test(link.type)) && !/^exec|^toArray$|transaction$/i.test(links.at(-1)?.method ?? '');
+  const isLazy =
+    links.some((link) => link.type !== null && orm.lazy?.test(link.type)) &&
+    !/^exec|^toArray$|transaction$/i.test(links.at(-1)?.method ?? '');
   const unsupported = links.find((link) => link.type !== null && orm.unsupported.test(link.method));
   const action = actionOf(chain, isSession, isLazy);
   if (unsupported !== undefined || (action !== null && links.some(hasUnsupportedSql))) {
-    verdict.refuse('query-unsupported', `${describe(node)} cannot run inside the transaction. Move it before the write or after the publish.`);
+    verdict.refuse(
+      'query-unsupported',
+      `${describe(node)} cannot run inside the transaction. Move it before the write or after the publish.`,
+    );
     return null;
   }
   if (action === null) return null;
   if (action === 'transaction' && links.some(hasTransactionOptions))
-    verdict.refuse('transaction-shape', `${describe(node)} sets options, such as an isolation level, that a savepoint cannot have. Call 'store' inside this transaction by hand.`);
-  if (action !== 'transaction' && !isLazy && argumentsOf(links.at(-1)?.node ?? node).some(isFunctionNode) && useOf(node).kind === 'discarded')
-    verdict.refuse('write-in-closure', `${describe(node)} reports its result to a callback. Await its promise instead.`);
+    verdict.refuse(
+      'transaction-shape',
+      `${describe(node)} sets options, such as an isolation level, that a savepoint cannot have. Call 'store' inside this transaction by hand.`,
+    );
+  if (
+    action !== 'transaction' &&
+    !isLazy &&
+    argumentsOf(links.at(-1)?.node ?? node).some(isFunctionNode) &&
+    useOf(node).kind === 'discarded'
+  )
+    verdict.refuse(
+      'write-in-closure',
+      `${describe(node)} reports its result to a callback. Await its promise instead.`,
+    );
   const root = rootOf(chain) ?? receiver;
   const step = { kind: 'query', node, orm, action, root, isLazy } as const;
   if (isSession) return { ...step, enlistment: 'session' };
   if (code.generatedName(unwrap(root)) === 'enlist') return { ...step, enlistment: 'present' };
   if (isHandle(code, root)) return { ...step, enlistment: 'handle' };
   if (rootOf(chain) === null)
-    verdict.refuse('receiver-unknown', `${describe(node)} does not start from an object that can join a transaction. Write the whole query in one expression, starting from the client, repository or model.`);
+    verdict.refuse(
+      'receiver-unknown',
+      `${describe(node)} does not start from an object that can join a transaction. Write the whole query in one expression, starting from the client, repository or model.`,
+    );
   return { ...step, enlistment: 'needed' };
 }
 
@@ -155,7 +175,9 @@ function isHandle(code: Code, root: ts.Expression): boolean {
   if (declaration === null) return false;
   if (ts.isParameter(declaration)) {
     const host = declaration.parent.parent;
-    return ts.isCallExpression(host) && findChain(code, host) !== null && code.resolved(host)?.effects.transaction === true;
+    return (
+      ts.isCallExpression(host) && findChain(code, host) !== null && code.resolved(host)?.effects.transaction === true
+    );
   }
   return sessionOf(code, declaration) !== null;
 }

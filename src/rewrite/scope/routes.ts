@@ -34,16 +34,26 @@ export function planEvents(state: PlanState, modes: ReadonlyMap<PublishStep, Sen
     const rival = publishes.find(
       (other) =>
         (other.type === one.type && (other.mode !== one.mode || other.step.bus.transport !== one.step.bus.transport)) ||
-        (other.step.bus.transport === one.step.bus.transport && overlaps(other) && other.client?.text !== one.client?.text),
+        (other.step.bus.transport === one.step.bus.transport &&
+          overlaps(other) &&
+          other.client?.text !== one.client?.text),
     );
     if (rival !== undefined && publishes.indexOf(rival) > publishes.indexOf(one))
-      verdict.refuse('route-conflict', `${describe(one.step.call)} and ${describe(rival.step.call)} cannot be told apart at run time, yet differ in their client or in how their errors are treated. Publish them in the same way.`);
+      verdict.refuse(
+        'route-conflict',
+        `${describe(one.step.call)} and ${describe(rival.step.call)} cannot be told apart at run time, yet differ in their client or in how their errors are treated. Publish them in the same way.`,
+      );
   }
   return [...groupBy(publishes, ({ type }) => type)].flatMap(([type, [first, ...rest]]) => {
     if (first === undefined) return [];
     const all = [...new Set([first, ...rest].map(({ destination }) => destination))];
-    const words = type.replace(/([a-z\d])([A-Z])/g, '$1 $2').toLowerCase().match(/[a-z\d]+/g) ?? ['event'];
-    const camel = words.map((word, index) => (index === 0 ? word : word.charAt(0).toUpperCase() + word.slice(1))).join('');
+    const words = type
+      .replace(/([a-z\d])([A-Z])/g, '$1 $2')
+      .toLowerCase()
+      .match(/[a-z\d]+/g) ?? ['event'];
+    const camel = words
+      .map((word, index) => (index === 0 ? word : word.charAt(0).toUpperCase() + word.slice(1)))
+      .join('');
     const route: NewRoute = {
       name: `${/^\d/.test(camel) ? 'event' : ''}${camel}Route`,
       stem: words.join('-').slice(0, 100),
@@ -61,22 +71,32 @@ function fileFor({ code, verdict }: PlanState, route: NewRoute): NewFile | null 
   const file = renderRouteFile(workspace, service, route);
   const present = workspace.read(file.file);
   const has = (value: string): boolean => [`'${value}'`, `"${value}"`].some((text) => present?.includes(text));
-  const isListed = readRoutes(readCodeFile(workspace, service, 'routes') ?? '')?.some(({ type }) => type === route.type);
+  const isListed = readRoutes(readCodeFile(workspace, service, 'routes') ?? '')?.some(
+    ({ type }) => type === route.type,
+  );
   const token = route.client?.text.replace(/['"]/g, '') ?? '';
-  const fits = has(route.type) && has(route.transport) && present?.includes(token) && (has('*') || route.destinations.every(has));
+  const fits =
+    has(route.type) && has(route.transport) && present?.includes(token) && (has('*') || route.destinations.every(has));
   if (isListed === true || (present !== null && fits !== true))
-    verdict.refuse('route-conflict', `'${route.type}' has another route already, in ${isListed === true ? "'routes.ts'" : `'${file.file}'`}. Give this event a name of its own with '--event <name>'.`);
+    verdict.refuse(
+      'route-conflict',
+      `'${route.type}' has another route already, in ${isListed === true ? "'routes.ts'" : `'${file.file}'`}. Give this event a name of its own with '--event <name>'.`,
+    );
   if (present === null && route.destinations.includes('*'))
-    verdict.notes.add(`${file.file}: the destination is computed at run time, so the route allows any. Narrow 'destinations' if you can.`);
+    verdict.notes.add(
+      `${file.file}: the destination is computed at run time, so the route allows any. Narrow 'destinations' if you can.`,
+    );
   return present === null ? file : null;
 }
 
 function typeOf({ code, findings }: PlanState, step: PublishStep, destination: string): string {
   const spans = levelsOf(step).map(({ node }) => rangeOf(node));
   const isOwn = ({ publish }: Finding): boolean => isSameSpan(publish.span, rangeOf(step.call));
-  const isOnPath = ({ publish }: Finding): boolean => publish.path.every(({ span }) => spans.some((each) => isSameSpan(each, span)));
+  const isOnPath = ({ publish }: Finding): boolean =>
+    publish.path.every(({ span }) => spans.some((each) => isSameSpan(each, span)));
   const finding = findings.filter(isOwn).find(isOnPath) ?? findings.find(isOwn);
-  const named = code.context.event !== null && findings.length === 1 && finding !== undefined ? code.context.event : null;
+  const named =
+    code.context.event !== null && findings.length === 1 && finding !== undefined ? code.context.event : null;
   const fixed = destination.includes('*') || destination === '' ? null : destination;
   return (named ?? (finding && findEventName(finding.publish)) ?? fixed ?? findings[0].handler.name).slice(0, 255);
 }
@@ -87,12 +107,18 @@ function destinationOf(code: Code, { bus, method, call, client, frame }: Publish
   if (path === null || path === undefined) return '*';
   if (path === 'client') return toPattern(code, clientArgument(code, { node: client, frame }));
   const host = ts.findAncestor(call, (node) => ts.isCallExpression(node) && code.generatedName(node) === 'captureCall');
-  const given = host !== undefined && ts.isCallExpression(host) && host.arguments[1] ? propertyOf(code, { node: host.arguments[1], frame }, 'args')?.node : undefined;
+  const given =
+    host !== undefined && ts.isCallExpression(host) && host.arguments[1]
+      ? propertyOf(code, { node: host.arguments[1], frame }, 'args')?.node
+      : undefined;
   const args = given !== undefined && ts.isArrayLiteralExpression(given) ? given.elements : call.arguments;
   const at = ([index, ...properties]: typeof path): string => {
     const node = args[index];
     const start = node === undefined || args.slice(0, index + 1).some(ts.isSpreadElement) ? null : { node, frame };
-    return toPattern(code, properties.reduce<Bound | null>((value, name) => value && propertyOf(code, value, name), start));
+    return toPattern(
+      code,
+      properties.reduce<Bound | null>((value, name) => value && propertyOf(code, value, name), start),
+    );
   };
   // The default exchange has no name: there the routing key is the queue.
   return at(path) === '' ? at([path[0] + 1]) : at(path);
@@ -102,7 +128,10 @@ function destinationOf(code: Code, { bus, method, call, client, frame }: Publish
 function clientArgument(code: Code, client: Bound): Bound | null {
   const { node } = follow(code, unwrapCapture(code, client));
   const maker = injectionsOf(node).find(({ expression }) => expression.getText() === 'InjectQueue') ?? node;
-  const name = ts.isCallOrNewExpression(maker) && /(?:Queue|Bull|createSender)$/.test(maker.expression.getText()) ? maker.arguments?.[0] : undefined;
+  const name =
+    ts.isCallOrNewExpression(maker) && /(?:Queue|Bull|createSender)$/.test(maker.expression.getText())
+      ? maker.arguments?.[0]
+      : undefined;
   return name === undefined ? null : { node: name, frame: null };
 }
 
@@ -121,6 +150,9 @@ function tokenOf({ code, verdict }: PlanState, step: PublishStep): NewRoute['cli
   const declaration = token === undefined ? null : (findVariable(token, name) ?? topLevel(code, fileOf(token), name));
   const isExported = declaration !== null && (ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.Export) !== 0;
   if (token !== undefined && isExported) return { text: token.getText(), import: { name, file: fileOf(declaration) } };
-  verdict.refuse('client-unknown', `The relay finds a client by its injection token, and that of ${describe(step.client)} is not known. Inject it with '@Inject(token)', where the token is a string or an exported constant.`);
+  verdict.refuse(
+    'client-unknown',
+    `The relay finds a client by its injection token, and that of ${describe(step.client)} is not known. Inject it with '@Inject(token)', where the token is a string or an exported constant.`,
+  );
   return undefined;
 }

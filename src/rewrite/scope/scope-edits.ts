@@ -68,9 +68,16 @@ export class ScopeEdits {
     if (declared !== null && !declared.parent.parent.getText().includes(`/${stem}`))
       this.verdict.refuse('name-taken', `${describe(declared.name)} hides the generated '${name}'. Rename it.`);
     if (packageOf(this.code, file) !== packageOf(this.code, target) || !isInFolder(file, sourceRoot(service)))
-      this.verdict.refuse('shared-library', `'${file}' would have to import '${target}', which belongs to another package or service. Set 'outbox' of the service in outboxify.json to a folder that both can import.`);
+      this.verdict.refuse(
+        'shared-library',
+        `'${file}' would have to import '${target}', which belongs to another package or service. Set 'outbox' of the service in outboxify.json to a folder that both can import.`,
+      );
     const specifier = specifierOf(this.code.project, file, target, at.getSourceFile()).replace(/\.js\.js$/, '.js');
-    this.set.need(file, name, language === 'cjs' && isCommonJs(at.getSourceFile()) ? specifier.replace(/\.js$/, '') : specifier);
+    this.set.need(
+      file,
+      name,
+      language === 'cjs' && isCommonJs(at.getSourceFile()) ? specifier.replace(/\.js$/, '') : specifier,
+    );
   }
 
   finish(): readonly Edit[] {

@@ -1,6 +1,15 @@
 import { ts } from '../../core/typescript.js';
 import { isLogging } from '../message/publish.js';
-import { findIn, isAsync, isFunctionNode, isInTry, isInside, statementOf, unwrap, type StatementList } from '../source/ast.js';
+import {
+  findIn,
+  isAsync,
+  isFunctionNode,
+  isInTry,
+  isInside,
+  statementOf,
+  unwrap,
+  type StatementList,
+} from '../source/ast.js';
 import { assignedNames, declaredNames, findVariable, freeName, takenNames } from '../source/scope.js';
 import { linesAround } from '../source/edits.js';
 import { indentAt, quoted } from '../source/style.js';
@@ -40,18 +49,24 @@ interface Place {
 /** A block can take in a `try` around the publish, or an `if` that only asks whether the client is there. */
 function canLift(state: PlanState, step: PublishStep, { statement, list }: Place): boolean {
   const { parent } = list;
-  const isWrapper = ts.isTryStatement(parent) ? parent.tryBlock === list : ts.isIfStatement(parent) && asksForClient(step, parent.expression);
+  const isWrapper = ts.isTryStatement(parent)
+    ? parent.tryBlock === list
+    : ts.isIfStatement(parent) && asksForClient(step, parent.expression);
   const before = list.statements.slice(0, list.statements.indexOf(statement));
   return isWrapper && before.every((each) => isUpkeep(state, step, each) || isLog(each));
 }
 
 function isLog(statement: ts.Statement): boolean {
-  return ts.isExpressionStatement(statement) && ts.isCallExpression(statement.expression) && isLogging(statement.expression);
+  return (
+    ts.isExpressionStatement(statement) && ts.isCallExpression(statement.expression) && isLogging(statement.expression)
+  );
 }
 
 export function asksForClient({ client }: PublishStep, condition: ts.Node): boolean {
   const text = unwrap(client).getText();
-  const isMatch = (node: ts.Node): boolean => node.getText() === text || (ts.isIdentifier(node) && /^_?(?:is)?(?:connected|ready|open)$|^isConnecting$/i.test(node.text));
+  const isMatch = (node: ts.Node): boolean =>
+    node.getText() === text ||
+    (ts.isIdentifier(node) && /^_?(?:is)?(?:connected|ready|open)$|^isConnecting$/i.test(node.text));
   return findIn(condition, isMatch) !== undefined;
 }
 
@@ -71,7 +86,8 @@ function blockAt(state: PlanState, step: PublishStep, { statement, list }: Place
   const index = siblings.indexOf(statement);
   const names = new Set<string>();
   const mentions = (node: ts.Node): boolean => identifiersIn(node).some(({ text }) => names.has(text));
-  const add = (each: ts.Statement): void => [...declaredNames(each), ...assignedNames(each)].forEach((name) => names.add(name));
+  const add = (each: ts.Statement): void =>
+    [...declaredNames(each), ...assignedNames(each)].forEach((name) => names.add(name));
   const moved: ts.Statement[] = [];
   for (const each of siblings.slice(0, index)) {
     if (!isUpkeep(state, step, each) && !mentions(each)) continue;
@@ -80,9 +96,15 @@ function blockAt(state: PlanState, step: PublishStep, { statement, list }: Place
   }
   const isHoistable = (node: ts.Node): boolean =>
     !mentions(node) &&
-    identifiersIn(node).every((name) => !isInside(findVariable(name, name.text) ?? list, statement) || isInside(findVariable(name, name.text) ?? list, node));
+    identifiersIn(node).every(
+      (name) =>
+        !isInside(findVariable(name, name.text) ?? list, statement) ||
+        isInside(findVariable(name, name.text) ?? list, node),
+    );
   const hasClient = isHoistable(step.client) && moved.every((each) => !mayAssign(each, step));
-  const canHoist = step.call.arguments.every((each) => isHoistable(each) && !ts.isSpreadElement(each) && !isFunctionNode(each));
+  const canHoist = step.call.arguments.every(
+    (each) => isHoistable(each) && !ts.isSpreadElement(each) && !isFunctionNode(each),
+  );
   add(statement);
   let last = index;
   for (const [at, each] of siblings.entries()) {
@@ -94,16 +116,25 @@ function blockAt(state: PlanState, step: PublishStep, { statement, list }: Place
   const tail = siblings.slice(index + 1, isReturned ? undefined : last + 1);
   const all = [...moved, statement, ...tail];
   const isLifted = statementOf(step.call)?.statement !== statement;
-  const hasOwnUpkeep = isLifted && (ts.isIfStatement(statement) || (ts.isTryStatement(statement) && statement.finallyBlock !== undefined && isUpkeep(state, step, statement.finallyBlock)));
+  const hasOwnUpkeep =
+    isLifted &&
+    (ts.isIfStatement(statement) ||
+      (ts.isTryStatement(statement) &&
+        statement.finallyBlock !== undefined &&
+        isUpkeep(state, step, statement.finallyBlock)));
   if (moved.length + tail.length === 0 && !hasOwnUpkeep) return null;
   if (moved.length === 0 && !hasOwnUpkeep && last === index) return null;
-  const stays = siblings.slice(moved[0] === undefined ? index : siblings.indexOf(moved[0]), index).filter((each) => !moved.includes(each));
+  const stays = siblings
+    .slice(moved[0] === undefined ? index : siblings.indexOf(moved[0]), index)
+    .filter((each) => !moved.includes(each));
   const isSound =
     canHoist &&
     (hasClient || step.bus.needsClient !== true) &&
     isUnconditional(step, isLifted ? (statementOf(step.call)?.statement ?? statement) : statement) &&
     (!isReturned || (step.frame.parent !== null && isTail(all.at(-1) ?? statement, step.frame.fn))) &&
-    all.every((each) => stepsIn(state, step, each).every((inner) => inner === step || !(isQuery(inner) || isPublish(inner)))) &&
+    all.every((each) =>
+      stepsIn(state, step, each).every((inner) => inner === step || !(isQuery(inner) || isPublish(inner))),
+    ) &&
     stays.every((each) => !each.getText().includes(step.client.getText())) &&
     !list.statements.some((each) => each.pos >= (all.at(-1) ?? statement).end && mentions(each)) &&
     !all.some((each) => [...assignedNames(each)].some((name) => isUsedLater(step, name, all)));
@@ -112,12 +143,18 @@ function blockAt(state: PlanState, step: PublishStep, { statement, list }: Place
 
 /** Set-up that is not a call on the client itself may be what creates it. */
 function mayAssign(statement: ts.Statement, { client }: PublishStep): boolean {
-  return !statement.getText().replace(/^await /, '').startsWith(`${client.getText()}.`);
+  return !statement
+    .getText()
+    .replace(/^await /, '')
+    .startsWith(`${client.getText()}.`);
 }
 
 function isUnconditional({ call }: PublishStep, statement: ts.Statement): boolean {
-  const isSimple = ts.isExpressionStatement(statement) || ts.isVariableStatement(statement) || ts.isReturnStatement(statement);
-  const branch = ts.findAncestor(call, (node) => (node === statement ? 'quit' : ts.isConditionalExpression(node) || ts.isBinaryExpression(node)));
+  const isSimple =
+    ts.isExpressionStatement(statement) || ts.isVariableStatement(statement) || ts.isReturnStatement(statement);
+  const branch = ts.findAncestor(call, (node) =>
+    node === statement ? 'quit' : ts.isConditionalExpression(node) || ts.isBinaryExpression(node),
+  );
   return isSimple && branch === undefined;
 }
 
@@ -140,7 +177,9 @@ export function writeSendBlock({ edits }: PlanState, step: PublishStep, block: S
   const indent = indentAt(text, range.start);
   const args = freeName(['args', 'message'], takenNames(frame.fn));
   const send = `${text.slice(range.start, call.arguments.pos)}...${args}${text.slice(call.end - 1, range.end)}`;
-  const body = [...moved.map(withComments).map(({ start, end }) => text.slice(start, end)), send].join(`${style.eol}${indent}`);
+  const body = [...moved.map(withComments).map(({ start, end }) => text.slice(start, end)), send].join(
+    `${style.eol}${indent}`,
+  );
   const given = text.slice(call.arguments.pos, call.end - 1);
   const fields = `${hasClient && (bus.needsClient === true || !/^(?:kafkajs|amqplib)$/.test(bus.file)) ? `client: ${client.getText()}, ` : ''}method: ${quoted(style, method)}, args: [${given}]`;
   const isAwaited = isAsync(frame.fn) && (!isReturned || isInTry(statements[0]));
@@ -152,7 +191,10 @@ export function writeSendBlock({ edits }: PlanState, step: PublishStep, block: S
 }
 
 /** A statement's lines and the blank lines after them. */
-function linesOf(text: string, range: { readonly start: number; readonly end: number }): { start: number; end: number } {
+function linesOf(
+  text: string,
+  range: { readonly start: number; readonly end: number },
+): { start: number; end: number } {
   const { start } = linesAround(text, range);
   if (start === range.start && !/(?:^|\n)$/.test(text.slice(start - 1, start))) return range;
   const rest = /^(?:[ \t]*\r?\n)+/.exec(text.slice(range.end))?.[0] ?? '';

@@ -24,18 +24,38 @@ export function checkService(state: PlanState): void {
   if (orm === undefined) return;
   const foreign = queries.find((step) => step.orm.id !== service.orm && state.edits.isEnlisted(step));
   if (foreign !== undefined)
-    return verdict.refuse('several-data-sources', `${describe(foreign.node)} goes through ${foreign.orm.id}, and the outbox of '${service.name}' through ${service.orm ?? 'no known ORM'}. One transaction cannot span both. If that is wrong, set 'orm' of the service in outboxify.json.`);
+    return verdict.refuse(
+      'several-data-sources',
+      `${describe(foreign.node)} goes through ${foreign.orm.id}, and the outbox of '${service.name}' through ${service.orm ?? 'no known ORM'}. One transaction cannot span both. If that is wrong, set 'orm' of the service in outboxify.json.`,
+    );
   if (service.database === null || service.database === 'sqlite')
-    verdict.refuse('database-unsupported', `The database of '${service.name}' is ${service.database === null ? "not known. Set 'database' of the service in outboxify.json" : 'SQLite, whose one connection cannot hold a transaction for each request. Store the event by hand'}.`);
+    verdict.refuse(
+      'database-unsupported',
+      `The database of '${service.name}' is ${service.database === null ? "not known. Set 'database' of the service in outboxify.json" : 'SQLite, whose one connection cannot hold a transaction for each request. Store the event by hand'}.`,
+    );
   const ambient = orm.ambient === undefined ? undefined : sourcesOf(code).find(({ text }) => orm.ambient?.test(text));
   if (ambient !== undefined)
-    verdict.refuse('transaction-handed-in', `'${ambient.file}' sets up an ambient transaction, which a caller may have open. Put the handler's writes into that transaction, and call 'store' in it.`);
-  checkConnections(state, orm, queries.filter((step) => state.edits.isEnlisted(step)));
+    verdict.refuse(
+      'transaction-handed-in',
+      `'${ambient.file}' sets up an ambient transaction, which a caller may have open. Put the handler's writes into that transaction, and call 'store' in it.`,
+    );
+  checkConnections(
+    state,
+    orm,
+    queries.filter((step) => state.edits.isEnlisted(step)),
+  );
   checkHooks(state, orm);
   if (service.database === 'mongodb')
-    verdict.ask(questionId('replica-set', service.name), `Is the MongoDB of '${service.name}' a replica set or a sharded cluster, in every environment? A standalone server has no transactions.`, [
-      { value: 'yes', text: 'The writes run in a MongoDB transaction. Of two requests that write one document at the same time, one now fails with a write conflict.' },
-    ]);
+    verdict.ask(
+      questionId('replica-set', service.name),
+      `Is the MongoDB of '${service.name}' a replica set or a sharded cluster, in every environment? A standalone server has no transactions.`,
+      [
+        {
+          value: 'yes',
+          text: 'The writes run in a MongoDB transaction. Of two requests that write one document at the same time, one now fails with a write conflict.',
+        },
+      ],
+    );
 }
 
 const textsOf = oncePerObject((project: Project) =>
@@ -46,7 +66,9 @@ const textsOf = oncePerObject((project: Project) =>
 );
 
 function sourcesOf(code: Code): readonly { readonly file: string; readonly text: string }[] {
-  return textsOf(code.project).filter(({ file }) => isInFolder(file, code.context.service.root) && !code.isGenerated(file));
+  return textsOf(code.project).filter(
+    ({ file }) => isInFolder(file, code.context.service.root) && !code.isGenerated(file),
+  );
 }
 
 function checkConnections({ code, verdict }: PlanState, orm: OrmRewriter, queries: readonly QueryStep[]): void {
@@ -59,8 +81,13 @@ function checkConnections({ code, verdict }: PlanState, orm: OrmRewriter, querie
   const names = [...new Set(queries.map(nameOf))];
   const [one, other] = names.filter((name) => name !== undefined);
   if (other !== undefined)
-    return verdict.refuse('several-data-sources', `The handler uses the connections ${one ?? ''} and ${other}, and one transaction cannot span both. Use one of them between the write and the publish.`);
-  const pools = sourcesOf(code).flatMap(({ file, text }) => (isLoaded(code, file) ? (text.match(orm.pool) ?? []).map(() => file) : []));
+    return verdict.refuse(
+      'several-data-sources',
+      `The handler uses the connections ${one ?? ''} and ${other}, and one transaction cannot span both. Use one of them between the write and the publish.`,
+    );
+  const pools = sourcesOf(code).flatMap(({ file, text }) =>
+    isLoaded(code, file) ? (text.match(orm.pool) ?? []).map(() => file) : [],
+  );
   if (names.every((name) => name === 'default') || (pools.length < 2 && (one ?? 'default') === 'default')) return;
   const roots = [...new Set(queries.map(({ root }) => root.getText()))].sort();
   verdict.ask(
@@ -72,15 +99,23 @@ function checkConnections({ code, verdict }: PlanState, orm: OrmRewriter, querie
 
 /** A file that only exports a connection, and that no source file imports, configures the migration tool. */
 function isLoaded(code: Code, file: string): boolean {
-  const stem = file.replace(/(?:\/index)?\.\w+$/, '').split('/').at(-1) ?? '';
-  if (/^(?:main|app|server|src)$/.test(stem) || !file.includes('/')) return !/data-?source|config/i.test(stem) || isImported(code, file, stem);
+  const stem =
+    file
+      .replace(/(?:\/index)?\.\w+$/, '')
+      .split('/')
+      .at(-1) ?? '';
+  if (/^(?:main|app|server|src)$/.test(stem) || !file.includes('/'))
+    return !/data-?source|config/i.test(stem) || isImported(code, file, stem);
   return isImported(code, file, stem);
 }
 
 function isImported(code: Code, file: string, stem: string): boolean {
   return sourcesOf(code).some(
     ({ file: from, text }) =>
-      text.includes(stem) && [...text.matchAll(/(?:from |require\(|import\()['"]([^'"]+)['"]/g)].some(([, specifier = '']) => code.project.resolve(specifier, from) === file),
+      text.includes(stem) &&
+      [...text.matchAll(/(?:from |require\(|import\()['"]([^'"]+)['"]/g)].some(
+        ([, specifier = '']) => code.project.resolve(specifier, from) === file,
+      ),
   );
 }
 
@@ -94,19 +129,26 @@ function checkHooks({ code, findings, verdict }: PlanState, { hooks }: OrmRewrit
   for (const { file } of sourcesOf(code).filter(mayHook)) {
     const source = code.project.source(file);
     if (source === null) continue;
-    const calls = code.context.analysis.callsIn(rangeOf(source)).filter(({ effects }) => effects.read || effects.write || effects.publish);
+    const calls = code.context.analysis
+      .callsIn(rangeOf(source))
+      .filter(({ effects }) => effects.read || effects.write || effects.publish);
     walk(source, (node) => {
       if (!isFunctionNode(node) || !hookNames(node).some((name) => hooks.test(name))) return;
       const joins = /\btransaction\b|\bevent\.(?:manager|queryRunner)|\bsession\b/.test(node.getText());
       if (calls.some(({ span, effects }) => isWithin(span, rangeOf(node)) && (effects.publish || !joins)))
-        verdict.refuse('hook', `The hook ${describe(node)} publishes or queries by itself, and would do so before the commit. Move that work into the handler.`);
+        verdict.refuse(
+          'hook',
+          `The hook ${describe(node)} publishes or queries by itself, and would do so before the commit. Move that work into the handler.`,
+        );
     });
   }
 }
 
 function hookNames(fn: ts.FunctionLikeDeclaration): readonly string[] {
   const { parent } = fn;
-  const registered = ts.isCallExpression(parent) ? [methodOf(parent), ...parent.arguments.filter(ts.isStringLiteral).map(({ text }) => text)] : [];
+  const registered = ts.isCallExpression(parent)
+    ? [methodOf(parent), ...parent.arguments.filter(ts.isStringLiteral).map(({ text }) => text)]
+    : [];
   const named = ts.isPropertyAssignment(parent) || ts.isPropertyDeclaration(parent) ? parent : fn;
   return [...registered, named.name?.getText() ?? '', ...decoratorNames(named)];
 }

@@ -2,7 +2,10 @@ import { findEventName } from '../../core/finding.js';
 import type { CodemodContext, HandlerFindings } from '../codemod.js';
 
 /** Returns the code to write by hand for a handler that cannot be rewritten. */
-export function renderSnippet([{ handler, publish, writes }]: HandlerFindings, { service, event }: CodemodContext): string {
+export function renderSnippet(
+  [{ handler, publish, writes }]: HandlerFindings,
+  { service, event }: CodemodContext,
+): string {
   const type = (event ?? findEventName(publish) ?? 'event-name').replace(/['\\]/g, '\\$&');
   const places = [...new Set(writes.map(({ file, line }) => `${file}:${line}`))];
   const aggregate = (writes[0]?.target ?? 'Aggregate').replace(/\W/g, '');

@@ -1,7 +1,17 @@
 import type { Finding } from '../../core/finding.js';
 import { isWithin, type Span } from '../../core/place.js';
 import { ts } from '../../core/typescript.js';
-import { enclosingFunction, findIn, findNode, isInside, isStatementList, statementIndex, walk, type FunctionNode, type StatementList } from '../source/ast.js';
+import {
+  enclosingFunction,
+  findIn,
+  findNode,
+  isInside,
+  isStatementList,
+  statementIndex,
+  walk,
+  type FunctionNode,
+  type StatementList,
+} from '../source/ast.js';
 import { assignedNames, findVariable, isReference } from '../source/scope.js';
 import type { Code } from './code.js';
 import { narrowingGuards } from './narrowing.js';
@@ -22,7 +32,8 @@ export function findSpan(code: Code, handler: FunctionNode, findings: readonly F
   const anchors = new Set(anchorsOf(handler, findings));
   for (;;) {
     const span = spanAround([...anchors], handler);
-    const more = span === null ? [] : requiredWith(code, span).filter((node) => !covers(span, node) && !anchors.has(node));
+    const more =
+      span === null ? [] : requiredWith(code, span).filter((node) => !covers(span, node) && !anchors.has(node));
     if (more.length === 0) return span;
     for (const node of more) anchors.add(node);
   }
@@ -67,8 +78,10 @@ function requiredWith(code: Code, span: StatementSpan): readonly ts.Node[] {
     const declaration = findVariable(name, name.text);
     if (declaration === null || enclosingFunction(declaration) !== fn || ts.isParameter(declaration)) continue;
     // A connection is taken and released inside the scope. A type that was narrowed by an assignment ends at a callback.
-    if (holdsSession(code, declaration)) required.push(declaration, ...identifiersIn(fn).filter(({ text }) => text === name.text));
-    else if (isTyped && reassigned.has(name.text) && ts.isVariableStatement(declaration.parent.parent)) required.push(declaration);
+    if (holdsSession(code, declaration))
+      required.push(declaration, ...identifiersIn(fn).filter(({ text }) => text === name.text));
+    else if (isTyped && reassigned.has(name.text) && ts.isVariableStatement(declaration.parent.parent))
+      required.push(declaration);
   }
   return [...required, ...(isTyped ? narrowingGuards(code, span) : [])];
 }

@@ -107,7 +107,9 @@ export function ancestorsOf({ frame, node }: Level): readonly ts.Node[] {
 
 /** Whether a step runs inside a node of a frame, directly or through calls. */
 export function isUnder(step: Level, { frame, node }: Level): boolean {
-  return levelsOf(step).some((level) => level.frame === frame && level.node.pos >= node.pos && level.node.end <= node.end);
+  return levelsOf(step).some(
+    (level) => level.frame === frame && level.node.pos >= node.pos && level.node.end <= node.end,
+  );
 }
 
 export function isInFrame(step: Level, frame: Frame): boolean {

@@ -37,7 +37,7 @@ export class Tracer {
     if (ts.isFunctionLike(node) || ts.isClassLike(node) || ts.isTypeNode(node)) return;
     if (isInvocation(node)) return this.visitCall(node, frame);
     if (ts.isNewExpression(node) && node.expression.getText().endsWith('Promise')) {
-      for (const executor of (node.arguments ?? []).filter(isCallback)) this.enter(executor, node, frame, 'executor');
+      for (const executor of node.arguments?.filter(isCallback) ?? []) this.enter(executor, node, frame, 'executor');
       return;
     }
     node.forEachChild((child) => this.visit(child, frame));
@@ -54,7 +54,10 @@ export class Tracer {
     const declaration = ts.isIdentifier(operand) ? findVariable(operand, operand.text) : null;
     const origin = declaration?.initializer;
     if (origin !== undefined && isInvocation(unwrap(origin)) && this.isBuilder(unwrap(origin)))
-      this.verdict.refuse('query-builder-outside', `${describe(node)} runs a query that is kept in a variable. Build and await it in one expression.`);
+      this.verdict.refuse(
+        'query-builder-outside',
+        `${describe(node)} runs a query that is kept in a variable. Build and await it in one expression.`,
+      );
     const isOwn = origin !== undefined && (frame.statements ?? [frame.fn]).some((each) => isInside(origin, each));
     if (!isOwn && (ts.isIdentifier(operand) || ts.isPropertyAccessExpression(operand)))
       this.steps.push({ kind: 'external', role: 'other', node: operand, frame });
@@ -68,7 +71,10 @@ export class Tracer {
 
   private visitCall(node: ts.CallExpression | ts.TaggedTemplateExpression, frame: Frame): void {
     if ((this.calls += 1) === MAX_CALLS)
-      this.verdict.refuse('span-too-large', 'Too much code runs between the first write and the publish to check it. Move the write next to the publish.');
+      this.verdict.refuse(
+        'span-too-large',
+        'Too much code runs between the first write and the publish to check it. Move the write next to the publish.',
+      );
     if (this.calls >= MAX_CALLS) return;
     const isContinued = ts.isCallExpression(node) && /^(?:then|catch|finally)$/.test(methodOf(node));
     const chain = isContinued ? null : findChain(this.code, node);
@@ -108,7 +114,10 @@ export class Tracer {
     if (name === 'captureCall' && callback !== undefined)
       findIn(callback, (each) => ts.isCallExpression(each) && this.visitPublish(each, node, frame));
     if (/^(?:store|storeAll|isFirstDelivery)$/.test(name))
-      this.verdict.refuse('mixed-transactions', `${describe(node)} uses the outbox or inbox in a transaction of its own. Store this handler's event there by hand.`);
+      this.verdict.refuse(
+        'mixed-transactions',
+        `${describe(node)} uses the outbox or inbox in a transaction of its own. Store this handler's event there by hand.`,
+      );
   }
 
   /** Returns whether `call` is a publish that can be captured. */
@@ -154,29 +163,44 @@ export class Tracer {
     const inner = this.steps.slice(before);
     const takesCallback = ts.isCallExpression(site) && site.arguments.some(isFunctionNode);
     if (inner.length === 0 && !takesCallback) this.inert.add(fn);
-    const decorator = decoratorsOf(fn).find((each) => /Transaction|RequestContext|async|nextTick|promisify/.test(each.getText()));
+    const decorator = decoratorsOf(fn).find((each) =>
+      /Transaction|RequestContext|async|nextTick|promisify/.test(each.getText()),
+    );
     if (decorator !== undefined && inner.some((step) => isQuery(step) || isPublish(step)))
-      this.verdict.refuse('helper-decorated', `${describe(decorator)} changes when, or in which transaction, its function runs. Store the event in that function by hand.`);
+      this.verdict.refuse(
+        'helper-decorated',
+        `${describe(decorator)} changes when, or in which transaction, its function runs. Store the event in that function by hand.`,
+      );
   }
 
   /** Listeners run inside the transaction only if one of them passes the event on to a broker. */
   private visitListeners({ deliveries = [], span }: ResolvedCall, node: ts.CallExpression, frame: Frame): void {
     const bridged = this.findings.flatMap(({ publish }) =>
-      publish.path.flatMap((site, index) => (isSameSpan(site.span, span) ? (publish.path[index + 1] ?? publish).span : [])),
+      publish.path.flatMap((site, index) =>
+        isSameSpan(site.span, span) ? (publish.path[index + 1] ?? publish).span : [],
+      ),
     );
     if (bridged.length === 0) return void this.steps.push({ kind: 'external', role: 'other', node, frame });
     const [{ handler } = { handler: null }] = this.findings;
     const published = this.code.context.analysis.result.findings
-      .filter((each) => handler !== null && isSameSpan(each.handler.span, handler.span) && isSameSpan(each.publish.span, span))
+      .filter(
+        (each) =>
+          handler !== null && isSameSpan(each.handler.span, handler.span) && isSameSpan(each.publish.span, span),
+      )
       .map(({ publish }) => publish.destination);
     const own = deliveries.filter(
       ({ destination, listeners }) =>
-        published.includes(destination) || listeners.some((listener) => bridged.some((inner) => isWithin(inner, listener.span))),
+        published.includes(destination) ||
+        listeners.some((listener) => bridged.some((inner) => isWithin(inner, listener.span))),
     );
     const sagas = this.code.project.filesMentioning('@Saga(', this.code.context.service.root);
-    const isHeardBySaga = (name: string): boolean => sagas.some((file) => this.code.project.source(file)?.text.includes(name));
+    const isHeardBySaga = (name: string): boolean =>
+      sagas.some((file) => this.code.project.source(file)?.text.includes(name));
     if (own.some(({ destination }) => destination === null || isHeardBySaga(destination)))
-      this.verdict.refuse('bridge', `Not all listeners of ${describe(node)} can be followed, and they would run before the commit. Publish to the broker in the handler itself.`);
+      this.verdict.refuse(
+        'bridge',
+        `Not all listeners of ${describe(node)} can be followed, and they would run before the commit. Publish to the broker in the handler itself.`,
+      );
     for (const { span: listener } of own.flatMap(({ listeners }) => listeners)) {
       const fn = this.code.functionAt(listener);
       if (fn !== null) this.enter(fn, node, frame, 'listener');
@@ -191,7 +215,10 @@ export class Tracer {
       const kind = callbackKind(node, call, index);
       this.enter(argument, node, frame, kind ?? 'for-each');
       if (kind === null && this.steps.slice(before).some((step) => isQuery(step) || isPublish(step)))
-        this.verdict.refuse('write-in-closure', `${describe(node)} gets a callback that queries or publishes, and decides when it runs. Do that work in the function itself.`);
+        this.verdict.refuse(
+          'write-in-closure',
+          `${describe(node)} gets a callback that queries or publishes, and decides when it runs. Do that work in the function itself.`,
+        );
     }
     if (role === null) return;
     this.steps.push({ kind: 'external', role, node, frame });
@@ -204,10 +231,15 @@ export class Tracer {
     const { read, write, publish } = call.effects;
     const lacksQuery = (read || write) && !steps.some(isQuery);
     const lacksPublish = publish && steps.length === 0 && useOf(node).kind !== 'value';
-    const isOwn = this.findings.some((each) => [each.publish, ...each.writes].some(({ span }) => isSameSpan(span, rangeOf(node))));
+    const isOwn = this.findings.some((each) =>
+      [each.publish, ...each.writes].some(({ span }) => isSameSpan(span, rangeOf(node))),
+    );
     // A function that is already being traced, or a callback of another caller, has no steps here.
     if (call.callee.kind === 'project' || isOwn || !(lacksQuery || lacksPublish)) return;
-    this.verdict.refuse('unknown-call', `${describe(node)} ${lacksQuery ? 'uses the database' : 'publishes'} in a way that cannot be followed. Call the function directly.`);
+    this.verdict.refuse(
+      'unknown-call',
+      `${describe(node)} ${lacksQuery ? 'uses the database' : 'publishes'} in a way that cannot be followed. Call the function directly.`,
+    );
   }
 }
 

@@ -25,7 +25,7 @@ export function useOf(start: ts.Node): Use {
   let isRead = false;
   let isStarted = false;
   const use = (kind: Use['kind'], node: ts.Node): Use => ({ kind, node, swallowers, isRead, isStarted });
-  for (let node = start; ; ) {
+  for (let node = start; ;) {
     const { parent } = node;
     const continued = continuationOf(node);
     if (continued !== null) {
@@ -72,7 +72,8 @@ export function isContinuation(method: string): boolean {
 
 function isTransparent(parent: ts.Node, node: ts.Node): boolean {
   if (ts.isConditionalExpression(parent)) return parent.condition !== node;
-  if (ts.isBinaryExpression(parent)) return parent.right === node && /^(?:&&|\|\||\?\?)$/.test(parent.operatorToken.getText());
+  if (ts.isBinaryExpression(parent))
+    return parent.right === node && /^(?:&&|\|\||\?\?)$/.test(parent.operatorToken.getText());
   return (
     ts.isParenthesizedExpression(parent) ||
     ts.isAsExpression(parent) ||
@@ -121,7 +122,9 @@ export function alwaysFails(statement: ts.Statement): boolean {
   if (ts.isExpressionStatement(statement) || ts.isReturnStatement(statement))
     return statement.expression !== undefined && isRejection(statement.expression);
   if (ts.isIfStatement(statement))
-    return statement.elseStatement !== undefined && [statement.thenStatement, statement.elseStatement].every(alwaysFails);
+    return (
+      statement.elseStatement !== undefined && [statement.thenStatement, statement.elseStatement].every(alwaysFails)
+    );
   if (!ts.isBlock(statement)) return false;
   const index = statement.statements.findIndex(alwaysFails);
   return index >= 0 && !statement.statements.slice(0, index).some(hasExit);

@@ -16,20 +16,40 @@ export function checkMovable(span: StatementSpan, verdict: Verdict): void {
   const each = (test: (node: ts.Node) => boolean): readonly ts.Node[] =>
     statements.flatMap((statement) => findIn(statement, (node) => isOwn(node) && test(node)) ?? []);
   if (!isAsync(fn) && !(statements.length === 1 && ts.isReturnStatement(last)))
-    verdict.refuse('not-async', `The function around ${describe(statements[0])} is not async, so it cannot await a transaction. Make it async, and await its writes.`);
+    verdict.refuse(
+      'not-async',
+      `The function around ${describe(statements[0])} is not async, so it cannot await a transaction. Make it async, and await its writes.`,
+    );
   if (isReturned && !ts.isReturnStatement(last) && !ts.isThrowStatement(last) && !isTail(last, fn))
     for (const node of each(ts.isReturnStatement))
-      verdict.refuse('exit-in-span', `${describe(node)} leaves the function between the write and the publish, and more code follows the block. Move the block into a function of its own.`);
+      verdict.refuse(
+        'exit-in-span',
+        `${describe(node)} leaves the function between the write and the publish, and more code follows the block. Move the block into a function of its own.`,
+      );
   for (const node of each((inner) => ts.isBreakOrContinueStatement(inner) && !covers(span, targetOf(inner))))
-    verdict.refuse('exit-in-span', `${describe(node)} leaves a loop or switch between the write and the publish. Use an 'if' around the rest instead.`);
+    verdict.refuse(
+      'exit-in-span',
+      `${describe(node)} leaves a loop or switch between the write and the publish. Use an 'if' around the rest instead.`,
+    );
   if (isInTry(statements[0]))
     for (const node of each(returnsPromise))
-      verdict.refuse('exit-in-span', `The 'try' around ${describe(node)} does not await that call today, and would then. Write 'return await' if its 'catch' should see the error.`);
+      verdict.refuse(
+        'exit-in-span',
+        `The 'try' around ${describe(node)} does not await that call today, and would then. Write 'return await' if its 'catch' should see the error.`,
+      );
   for (const node of each((inner) => isHoisted(inner) && isUsedOutside(span, inner)))
-    verdict.refuse('declaration-in-span', `${describe(node)} is declared between the write and the publish, and used outside. Declare it before the write.`);
-  const early = identifiersIn(span.list).find(({ text, end }) => end <= statements[0].pos && statements.flatMap(declaredNames).includes(text));
+    verdict.refuse(
+      'declaration-in-span',
+      `${describe(node)} is declared between the write and the publish, and used outside. Declare it before the write.`,
+    );
+  const early = identifiersIn(span.list).find(
+    ({ text, end }) => end <= statements[0].pos && statements.flatMap(declaredNames).includes(text),
+  );
   if (early !== undefined && ts.findAncestor(early, ts.isFunctionLike) !== fn)
-    verdict.refuse('declaration-in-span', `A function uses ${describe(early)} before its declaration, which would move into the callback. Declare it before the write.`);
+    verdict.refuse(
+      'declaration-in-span',
+      `A function uses ${describe(early)} before its declaration, which would move into the callback. Declare it before the write.`,
+    );
 }
 
 function returnsPromise(node: ts.Node): boolean {
@@ -47,13 +67,23 @@ function targetOf(jump: ts.BreakOrContinueStatement): ts.Node {
 
 function isHoisted(node: ts.Node): boolean {
   if (ts.isVariableDeclarationList(node)) return (node.flags & (ts.NodeFlags.Let | ts.NodeFlags.Const)) === 0;
-  return ts.isFunctionDeclaration(node) || ts.isClassDeclaration(node) || ts.isEnumDeclaration(node) || ts.isTypeAliasDeclaration(node) || ts.isInterfaceDeclaration(node);
+  return (
+    ts.isFunctionDeclaration(node) ||
+    ts.isClassDeclaration(node) ||
+    ts.isEnumDeclaration(node) ||
+    ts.isTypeAliasDeclaration(node) ||
+    ts.isInterfaceDeclaration(node)
+  );
 }
 
 function isUsedOutside(span: StatementSpan, declaration: ts.Node): boolean {
-  const declarations = ts.isVariableDeclarationList(declaration) ? declaration.declarations : [declaration as ts.NamedDeclaration];
+  const declarations = ts.isVariableDeclarationList(declaration)
+    ? declaration.declarations
+    : [declaration as ts.NamedDeclaration];
   const names = declarations.flatMap(({ name }) => name?.getText().match(/[\w$]+/g) ?? []);
-  return findIn(span.fn, (node) => ts.isIdentifier(node) && names.includes(node.text) && !covers(span, node)) !== undefined;
+  return (
+    findIn(span.fn, (node) => ts.isIdentifier(node) && names.includes(node.text) && !covers(span, node)) !== undefined
+  );
 }
 
 /** Moves the span into the callback of `withOutbox`. The variables that later code uses are returned from it. */
@@ -63,20 +93,32 @@ export function wrapSpan(edits: EditSet, span: StatementSpan, options: string): 
   const { text, style } = edits.open(file);
   const { end } = statements.at(-1) ?? statements[0];
   const range = { start: statements[0].getStart(), end: ts.getTrailingCommentRanges(text, end)?.at(-1)?.end ?? end };
-  const later = (ts.isCaseOrDefaultClause(list) ? list.parent.clauses.flatMap((clause) => [...clause.statements]) : list.statements).filter(({ pos }) => pos >= end);
+  const later = (
+    ts.isCaseOrDefaultClause(list) ? list.parent.clauses.flatMap((clause) => [...clause.statements]) : list.statements
+  ).filter(({ pos }) => pos >= end);
   const used = new Set(later.flatMap(identifiersIn).map((name) => name.text));
-  const names = statements.filter(ts.isVariableStatement).flatMap(declaredNames).filter((name) => used.has(name));
+  const names = statements
+    .filter(ts.isVariableStatement)
+    .flatMap(declaredNames)
+    .filter((name) => used.has(name));
   const value = names.length === 1 ? names.join('') : `{ ${names.join(', ')} }`;
   const keyword = later.some((statement) => names.some((name) => assignedNames(statement).has(name))) ? 'let' : 'const';
   const head = isReturned
     ? `return ${isAsync(fn) && isInTry(statements[0]) ? 'await ' : ''}`
     : `${names.length > 0 ? `${keyword} ${value} = ` : ''}await `;
   const indent = indentAt(text, range.start);
-  const body = [edits.rendered(file, range), ...(names.length > 0 && !isReturned ? [`${indent}return ${value}${style.semicolon}`] : [])];
+  const body = [
+    edits.rendered(file, range),
+    ...(names.length > 0 && !isReturned ? [`${indent}return ${value}${style.semicolon}`] : []),
+  ];
   // Without semicolons, the end of the line is what ends a statement.
   const semicolon = /^[ \t]*[^\s}]/.test(text.slice(range.end)) ? ';' : style.semicolon;
   edits.drop(file, range);
-  edits.replace(file, range, `${head}withOutbox(${options}, async () => ${toBlock(body.join(style.eol), indent, style)})${semicolon}`);
+  edits.replace(
+    file,
+    range,
+    `${head}withOutbox(${options}, async () => ${toBlock(body.join(style.eol), indent, style)})${semicolon}`,
+  );
 }
 
 /** Puts statements between braces, one level deeper. The first line has no indentation yet; the others have theirs. */
@@ -86,8 +128,13 @@ export function toBlock(statements: string, indent: string, style: TextStyle): s
   const isInLiteral = (offset: number): boolean => {
     const place = { pos: offset + prefix.length, end: offset + prefix.length + 1 } as ts.Node;
     const holds = (node: ts.Node): boolean => isInside(place, node) && node.getStart() <= place.pos;
-    return findIn(source, (node) => (ts.isTemplateLiteralToken(node) || ts.isStringLiteral(node)) && holds(node)) !== undefined;
+    return (
+      findIn(source, (node) => (ts.isTemplateLiteralToken(node) || ts.isStringLiteral(node)) && holds(node)) !==
+      undefined
+    );
   };
-  const deeper = statements.replace(/\n(?=[ \t]*[^\s])/g, (newline, offset: number) => (isInLiteral(offset) ? newline : `\n${style.indent}`));
+  const deeper = statements.replace(/\n(?=[ \t]*[^\s])/g, (newline, offset: number) =>
+    isInLiteral(offset) ? newline : `\n${style.indent}`,
+  );
   return `{${style.eol}${indent}${style.indent}${deeper}${style.eol}${indent}}`;
 }

@@ -15,17 +15,22 @@ export function addRequires(edits: EditSet, file: string, needed: readonly Neede
   const { source, text, style } = edits.open(file);
   const lines = [...groupBy(needed, ({ module }) => module)].flatMap(([module, imports]) => {
     const same = source.statements.filter((statement) => requiredBy(statement)?.replace(/\.js$/, '') === module);
-    const names = [...new Set(imports.map(({ name }) => name))].filter((name) => !same.flatMap(declaredNames).includes(name));
+    const names = [...new Set(imports.map(({ name }) => name))].filter(
+      (name) => !same.flatMap(declaredNames).includes(name),
+    );
     const taken = names.find((name) => moduleNames(source).has(name));
     if (taken !== undefined) refuse('name-taken', `'${taken}' means something else in ${file}. Rename it there.`);
-    return names.length === 0 ? [] : `const { ${names.join(', ')} } = require(${quoted(style, module)})${style.semicolon}`;
+    return names.length === 0
+      ? []
+      : `const { ${names.join(', ')} } = require(${quoted(style, module)})${style.semicolon}`;
   });
   if (lines.length === 0) return;
   const isHead = (statement: ts.Statement): boolean =>
     requiredBy(statement) !== null || (ts.isExpressionStatement(statement) && ts.isStringLiteral(statement.expression));
   const count = source.statements.findIndex((statement) => !isHead(statement));
   const last = source.statements[count - 1];
-  if (last === undefined) return edits.insert(file, source.statements[0]?.getStart() ?? 0, [...lines, '', ''].join(style.eol));
+  if (last === undefined)
+    return edits.insert(file, source.statements[0]?.getStart() ?? 0, [...lines, '', ''].join(style.eol));
   const end = ts.getTrailingCommentRanges(text, last.end)?.at(-1)?.end ?? last.end;
   edits.insert(file, end, ['', ...lines].join(style.eol));
 }

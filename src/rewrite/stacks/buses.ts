@@ -170,7 +170,22 @@ export const busRewriters: readonly BusRewriter[] = [
 ];
 
 /** The buses of these clients, as findings name them. */
-export const capturedBuses: ReadonlySet<string> = new Set(['kafkajs', 'node-rdkafka', 'amqplib', 'amqp-connection-manager', 'golevelup-rabbitmq', 'nest-clientproxy', 'bullmq', 'redis', 'aws-sqs', 'aws-sns', 'aws-eventbridge', 'nats', 'azure-service-bus', 'google-pubsub']);
+export const capturedBuses: ReadonlySet<string> = new Set([
+  'kafkajs',
+  'node-rdkafka',
+  'amqplib',
+  'amqp-connection-manager',
+  'golevelup-rabbitmq',
+  'nest-clientproxy',
+  'bullmq',
+  'redis',
+  'aws-sqs',
+  'aws-sns',
+  'aws-eventbridge',
+  'nats',
+  'azure-service-bus',
+  'google-pubsub',
+]);
 
 /** Returns the rewriter for a call of `method` on a client of type `module:Type`. */
 export function findBusRewriter(client: string, method: string): BusRewriter | undefined {

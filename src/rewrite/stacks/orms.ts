@@ -31,7 +31,8 @@ const sequelize: OrmRewriter = {
   modules: ['sequelize'],
   roots: /^(?:Model|Sequelize)$/,
   sessions: /^Transaction$/,
-  reads: /^(?:\$(?:get|count|has|set|add|remove|create)$|(?:get|count|has)(?!DataValue|Attributes|TableName|Dialect)[A-Z])/,
+  reads:
+    /^(?:\$(?:get|count|has|set|add|remove|create)$|(?:get|count|has)(?!DataValue|Attributes|TableName|Dialect)[A-Z])/,
   local: /^(?:build|set|get|toJSON|changed|previous|setDataValue|getDataValue|validate)$/,
   unsupported: /^(?:truncate|sync|drop|afterCommit|close)$/,
   hooks: /^(?:after|before)(?:Bulk)?(?:Create|Update|Save|Upsert|Destroy|Restore)$/i,
@@ -109,7 +110,8 @@ const mongodb: OrmRewriter = {
   roots: /^(?:Collection|Db)$/,
   lazy: /^FindCursor$/,
   local: /^(?:collection|db)$/,
-  unsupported: /^(?:stream|watch|forEach|next|hasNext|startSession|withSession|withTransaction|createIndex\w*|drop\w*)$/,
+  unsupported:
+    /^(?:stream|watch|forEach|next|hasNext|startSession|withSession|withTransaction|createIndex\w*|drop\w*)$/,
   pool: /\bnew MongoClient\(|\bMongoClient\.connect\(/g,
 };
 
