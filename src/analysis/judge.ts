@@ -91,8 +91,8 @@ export function judge({
     safe: [...safe, ...staged.safe],
     subscribers,
     stored: [...findStoredEvents(entries), ...staged.stored],
-    unresolved: [...unresolvedOf(entries, findings, { safe, undecided }), ...cutShort(machine, entries)].sort((a, b) =>
-      a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line,
+    unresolved: [...unresolvedOf(entries, findings, { safe, undecided, isRelay }), ...cutShort(machine, entries)].sort(
+      (a, b) => (a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line),
     ),
     calls: [...machine.calls.values()].map((call) => {
       const deliveries = call.effects.publish ? machine.deliveries.get(spanKey(call.span)) : undefined;

@@ -14,7 +14,7 @@ const ACROSS_ROUNDS =
 export function unresolvedOf(
   entries: readonly EntryWalk[],
   findings: readonly Finding[],
-  { safe, undecided }: Classified,
+  { safe, undecided, isRelay }: Classified & { readonly isRelay: (file: string) => boolean },
 ): Unresolved[] {
   // By the call in the handler: a helper that publishes has many callers, of which some are findings.
   const reported = new Set(findings.map(({ publish }) => spanKey((publish.path[0] ?? publish).span)));
@@ -37,8 +37,10 @@ export function unresolvedOf(
     for (const effect of walk.acrossRounds)
       if (!effect.isRequest && !reported.has(spanKey(effect.span)))
         found.set(spanKey(effect.span), toUnresolved({ ...effect, text: textOf(effect) }, ACROSS_ROUNDS));
+    // A call in the relay is safe whether it publishes or not.
     for (const { effect } of walk.unclear)
-      if (!found.has(spanKey(effect.span))) found.set(spanKey(effect.span), toUnresolved(effect, publishHint(effect)));
+      if (!isRelay(effect.span.file) && !found.has(spanKey(effect.span)))
+        found.set(spanKey(effect.span), toUnresolved(effect, publishHint(effect)));
   }
   for (const each of undecided) {
     // One finding stands for all the alternative publishes behind its call.
