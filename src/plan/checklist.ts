@@ -1,6 +1,6 @@
 import { escapeControlCharacters } from '../core/control-characters.js';
 import { invocation, shellWord } from '../core/invocation.js';
-import type { Reason } from '../core/outcome.js';
+import type { Question, Reason } from '../core/outcome.js';
 import type { Finding, Subscriber } from '../core/finding.js';
 import { subscriberSubject } from '../core/subject.js';
 import { cutOverOf, type ProjectFacts, type ServiceFacts } from './facts.js';
@@ -15,6 +15,7 @@ import { isNamed, subscribersOf } from './subscriptions.js';
 export interface RewriteVerdict {
   readonly possible: boolean;
   readonly reasons: readonly Reason[];
+  readonly questions?: readonly Question[];
 }
 
 export interface ChecklistInput {
@@ -150,6 +151,7 @@ function handlerBlock(handler: HandlerState, key: string, { facts, rewriteOf }: 
     code(handler.file),
   ];
   const first = handler.stage === 'legacy' ? verdictOf(handler, rewriteOf) : null;
+  const questions = handler.stage === 'legacy' && first === null ? questionsOf(handler, rewriteOf) : [];
   return {
     key,
     lines: [
@@ -157,7 +159,11 @@ function handlerBlock(handler: HandlerState, key: string, { facts, rewriteOf }: 
       '',
       about.join(' · '),
       '',
-      ...rewriteLines(handler, 'dual-publish', { verdict: first, gates: gatesFor('dual-publish', handler, facts) }),
+      ...rewriteLines(handler, 'dual-publish', {
+        verdict: first,
+        questions,
+        gates: gatesFor('dual-publish', handler, facts),
+      }),
       ...rewriteLines(handler, 'outbox-only', {
         verdict: handler.stage === 'dual-publish' ? verdictOf(handler, rewriteOf) : null,
         gates: gatesFor('outbox-only', handler, facts),
@@ -176,14 +182,28 @@ function verdictOf({ findings }: HandlerState, rewriteOf: (finding: Finding) => 
   );
 }
 
+/** What the rewrite asks before it changes a handler, each question once. */
+function questionsOf({ findings }: HandlerState, rewriteOf: (finding: Finding) => RewriteVerdict): readonly Question[] {
+  const asked = findings.flatMap((finding) => rewriteOf(finding).questions ?? []);
+  return [...new Map(asked.map((question) => [question.id, question])).values()];
+}
+
+function questionLine({ id, text: wording, choices }: Question): string {
+  const answers = choices.map(({ value }) => code(`--answer ${shellWord(`${id}=${value}`)}`));
+  return `  ${text(wording)} Add ${answers.join(' or ')}.`;
+}
+
+interface Outlook {
+  readonly verdict: Reason | null;
+  readonly questions?: readonly Question[];
+  readonly gates: readonly Gate[];
+  readonly isLater?: boolean;
+}
+
 function rewriteLines(
   handler: HandlerState,
   stage: 'dual-publish' | 'outbox-only',
-  {
-    verdict,
-    gates,
-    isLater = false,
-  }: { readonly verdict: Reason | null; readonly gates: readonly Gate[]; readonly isLater?: boolean },
+  { verdict, questions = [], gates, isLater = false }: Outlook,
 ): readonly Line[] {
   const order = ['legacy', 'dual-publish', 'outbox-only'];
   const done = order.indexOf(handler.stage) >= order.indexOf(stage);
@@ -192,8 +212,10 @@ function rewriteLines(
     verdict === null || done
       ? command(`rewrite ${shellWord(handler.subject)} --to ${stage} --commit`)
       : 'by hand, since no rewrite of it can be proved';
+  const when = questions.length === 0 ? '' : `, once you have answered ${count(questions.length, 'question')}`;
   return [
-    { text: `${stage}: ${how}`, done },
+    { text: `${stage}: ${how}${when}`, done },
+    ...questions.map(questionLine),
     ...(verdict === null || done ? [] : [`  ${text(verdict.message)} (${verdict.code})`]),
     ...(done ? [] : gateLine(gates)),
   ];

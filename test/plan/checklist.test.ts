@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { checklist } from '../../src/plan/checklist.js';
+import { checklist, type RewriteVerdict } from '../../src/plan/checklist.js';
 import { facts, finding, subscriber } from './handlers.js';
 
 const verdict = { possible: true, reasons: [] };
@@ -31,4 +31,28 @@ test('a queue that may be bound to the exchange of an event is named with the fu
     'inbox of `main`: `npx --no-install outboxify inbox src/order.placed.ts#main --commit`',
     'inbox of `main`, if what it listens to gets this event, which the code does not tell: `npx --no-install outboxify inbox src/any.ts#main --commit`',
   ]);
+});
+
+test('a handler that only waits for answers gets the command and its questions, and is not manual work', () => {
+  const choices = ['inside', 'after-commit'].map((value) => ({ value, text: value }));
+  const questions = [{ id: 'mailer.send', text: 'When should the mail be sent?', choices }];
+  const linesFor = (reasons: RewriteVerdict['reasons']) =>
+    checklist({
+      facts: facts({ result: { findings: [finding({ name: 'Orders.place' })] } }),
+      rewriteOf: () => ({ possible: false, reasons, questions }),
+      inboxOf: () => verdict,
+      hasBaseline: false,
+    })
+      .find(({ key }) => key.startsWith('handler '))
+      ?.lines.map((line) => (typeof line === 'string' ? line : line.text))
+      .join('\n');
+
+  const asked = linesFor([]);
+  expect(asked).toContain('--to dual-publish --commit`, once you have answered 1 question');
+  expect(asked).toMatch(/be sent\? Add `--answer '?mailer.send=inside'?` or `--answer '?mailer.send=after-commit'?`/);
+  expect(asked).not.toContain('by hand');
+
+  const refused = linesFor([{ code: 'two-databases', message: 'It writes to two databases.' }]);
+  expect(refused).toContain('dual-publish: by hand');
+  expect(refused).not.toContain('--answer');
 });
