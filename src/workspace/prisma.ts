@@ -1,4 +1,5 @@
 import { databaseTypes, type Database } from './data-source.js';
+import { isInFolder, joinPath } from './paths.js';
 import { filesIn, type Workspace } from './workspace.js';
 
 /** What a schema of Prisma says of its datasource, without comments; null: it has none. */
@@ -13,9 +14,20 @@ export function providerIn(datasource: string): string | null {
 
 /** The database of a service's schema: Prisma brings its own driver, so that the packages don't tell. Null: there is none, or several differ. */
 export function prismaDatabase(workspace: Workspace, root: string): Database | null {
-  const datasources = filesIn(workspace, root)
-    .filter((file) => file.endsWith('.prisma'))
-    .flatMap((file) => datasourceIn(workspace.read(file) ?? '') ?? []);
-  const [provider, other] = new Set(datasources.map(providerIn));
+  const [provider, other] = new Set(datasourcesFor(workspace, root).map(providerIn));
   return other === undefined ? (databaseTypes[provider ?? ''] ?? null) : null;
+}
+
+/** Returns the service's own datasources, else those in the nearest folder above it or in that folder's `prisma/`. */
+function datasourcesFor(workspace: Workspace, root: string): readonly string[] {
+  const schemas = filesIn(workspace, '.').filter((file) => file.endsWith('.prisma'));
+  const among = (isNear: (file: string) => boolean): readonly string[] =>
+    schemas.filter(isNear).flatMap((file) => datasourceIn(workspace.read(file) ?? '') ?? []);
+  let found = among((file) => isInFolder(file, root));
+  for (let folder = root; found.length === 0 && folder !== '.' && !folder.startsWith('..');) {
+    const above = joinPath(folder, '..');
+    found = among((file) => joinPath(file, '..') === above || isInFolder(file, joinPath(above, 'prisma')));
+    folder = above;
+  }
+  return found;
 }

@@ -1,9 +1,10 @@
-import { ormIds, type Config, type ServiceConfig } from '../core/config.js';
+import type { Config, ServiceConfig } from '../core/config.js';
 import { composerDatabase, findComposerManifests } from './composer.js';
 import type { PartialServiceConfig } from './config.js';
 import { findDatabaseVariable, variablesIn } from './database-variable.js';
 import { findManifests, findManifestsBeside, findNestProjects, type Manifest } from './manifests.js';
 import { parseLooseJson, toObject, toStrings } from './json.js';
+import { detectOrm } from './orm.js';
 import { isInFolder, joinPath } from './paths.js';
 import { prismaDatabase } from './prisma.js';
 import { busPackages, ormPackages } from './stacks.js';
@@ -44,7 +45,11 @@ export function completeServices(
   if (partial.length === 0) return [];
   const manifests = manifestsOf(workspace);
   return partial.map((service) => ({
-    ...describe(workspace, { root: service.root, name: service.name, manifest: manifestOf(manifests, service.root) }),
+    ...describe(
+      workspace,
+      { root: service.root, name: service.name, manifest: manifestOf(manifests, service.root) },
+      service.orm,
+    ),
     ...service,
   }));
 }
@@ -163,10 +168,14 @@ function manifestOf(manifests: readonly Manifest[], root: string): Manifest {
   return around[0] ?? { root: '.', name: null, dependencies: new Set() };
 }
 
-function describe(workspace: Workspace, { root, name, manifest }: Candidate): ServiceConfig {
+function describe(
+  workspace: Workspace,
+  { root, name, manifest }: Candidate,
+  configured?: ServiceConfig['orm'],
+): ServiceConfig {
   const { dependencies } = manifest;
   const source = sourceFolder(workspace, root);
-  const orm = ormOf(dependencies);
+  const orm = configured ?? detectOrm(workspace, { root, outbox: outboxIn(source) }, dependencies);
   const connection = orm === 'typeorm' ? detectConnection(workspace, root).value : null;
   const variables = new Set(
     connection === null || isInInnerPackage(workspace, root, connection.file)
@@ -215,7 +224,7 @@ export interface Guess {
 /** Returns where `detectServices` guesses. */
 export function findGuesses(workspace: Workspace): readonly Guess[] {
   return findCandidates(workspace).flatMap(({ name, root, manifest: { dependencies } }) => {
-    const orm = ormOf(dependencies);
+    const orm = detectOrm(workspace, { root, outbox: outboxIn(sourceFolder(workspace, root)) }, dependencies);
     const reasons = {
       database: detectDatabase(workspace, { root, orm }, dependencies).guess,
       migrations:
@@ -228,10 +237,6 @@ export function findGuesses(workspace: Workspace): readonly Guess[] {
       return reason === undefined ? [] : [{ service: name, field, reason }];
     });
   });
-}
-
-function ormOf(dependencies: ReadonlySet<string>): ServiceConfig['orm'] {
-  return ormIds.find((id) => ormPackages[id].some((dependency) => dependencies.has(dependency))) ?? null;
 }
 
 /** Where the service's code lies: nest-cli's sourceRoot, tsconfig's rootDir or first include, a folder with the usual name, else the root. */

@@ -17,6 +17,50 @@ interface Case {
 
 const cases: readonly Case[] = [
   {
+    name: 'of several ORMs, the one that the sources import, before its driver',
+    files: {
+      'package.json': json({ dependencies: { typeorm: '0.3', 'drizzle-orm': '0.44', pg: '8' } }),
+      'src/schema.ts': "import { pgTable } from 'drizzle-orm/pg-core';",
+      'src/pool.ts': "import { Pool } from 'pg';\n// import { DataSource } from 'typeorm';",
+      'src/health.ts': "import { Pool } from 'pg';",
+      'test/old.spec.ts': "import { DataSource } from 'typeorm';",
+    },
+    services: [{ orm: 'drizzle', database: 'postgresql', migrations: null }],
+  },
+  {
+    name: 'of two drivers, the one that more files import',
+    files: {
+      'package.json': json({ dependencies: { mongodb: '6', pg: '8' } }),
+      'src/pool.js': "const pg = require('pg');",
+      'src/users.js': "const mongodb = require('mongodb');",
+      'src/todos.js': "const mongodb = require('mongodb');",
+    },
+    services: [{ orm: 'mongodb', database: 'mongodb' }],
+  },
+  {
+    name: 'of several ORMs, the one that the outbox was generated for',
+    files: {
+      'package.json': json({ dependencies: { typeorm: '0.3', mongoose: '8', pg: '8' } }),
+      'src/log.ts': "import { model } from 'mongoose';",
+      'src/outbox/.generated.json': json({ orm: 'typeorm' }),
+    },
+    services: [{ orm: 'typeorm' }],
+  },
+  {
+    name: "the database of a Prisma schema at the monorepo's root, unless the service has its own",
+    files: {
+      'package.json': json({ dependencies: { '@prisma/client': '6', bull: '4' } }),
+      'prisma/schema.prisma': 'datasource db {\n  provider = "postgresql"\n}',
+      'apps/api/tsconfig.json': '{}',
+      'apps/shop/tsconfig.json': '{}',
+      'apps/shop/prisma/schema.prisma': 'datasource db {\n  provider = "sqlite"\n}',
+    },
+    services: [
+      { root: 'apps/api', database: 'postgresql' },
+      { root: 'apps/shop', database: 'sqlite' },
+    ],
+  },
+  {
     name: 'one service',
     files: { 'package.json': typeorm, 'src/main.ts': '' },
     services: [

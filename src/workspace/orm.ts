@@ -1,0 +1,52 @@
+import { ormIds, type OrmId, type ServiceConfig } from '../core/config.js';
+import { parseLooseJson, toObject } from './json.js';
+import { isInFolder, isOfTests, joinPath } from './paths.js';
+import { ormPackages } from './stacks.js';
+import { filesIn, type Workspace } from './workspace.js';
+
+const sqlDrivers: readonly OrmId[] = ['pg', 'mysql2'];
+
+/** The drivers that a project installs for an ORM. */
+const standsOn: Readonly<Partial<Record<OrmId, readonly OrmId[]>>> = {
+  typeorm: [...sqlDrivers, 'mongodb'],
+  'mikro-orm': [...sqlDrivers, 'mongodb', 'knex', 'kysely'],
+  prisma: sqlDrivers,
+  sequelize: sqlDrivers,
+  drizzle: sqlDrivers,
+  kysely: sqlDrivers,
+  knex: sqlDrivers,
+  mongoose: ['mongodb'],
+};
+
+/**
+ * Returns the ORM or driver that a service writes through. An ORM comes before its driver. Of several that remain, it is
+ * the one that the service's outbox was generated for, else the one that most of its source files import.
+ */
+export function detectOrm(
+  workspace: Workspace,
+  { root, outbox }: Pick<ServiceConfig, 'root' | 'outbox'>,
+  dependencies: ReadonlySet<string>,
+): OrmId | null {
+  const declared = ormIds.filter((id) => ormPackages[id].some((name) => dependencies.has(name)));
+  const candidates = declared.filter((id) => !declared.some((orm) => standsOn[orm]?.includes(id)));
+  if (candidates.length < 2) return candidates[0] ?? null;
+  const record = toObject(parseLooseJson(workspace.read(joinPath(outbox, '.generated.json')) ?? ''));
+  const recorded = candidates.find((id) => id === record['orm']);
+  if (recorded !== undefined) return recorded;
+  const imports = filesIn(workspace, root)
+    .filter((file) => /\.[cm]?[jt]sx?$/.test(file) && !isOfTests(file) && !isInFolder(file, outbox))
+    .map((file) => importsIn(workspace.read(file) ?? ''));
+  const counts = candidates.map((id) => imports.filter((names) => names.some((name) => isOf(id, name))).length);
+  return candidates[counts.indexOf(Math.max(...counts))] ?? null;
+}
+
+function importsIn(text: string): readonly string[] {
+  const code = text.replaceAll(/^[ \t]*\/\/.*$/gm, '');
+  return [...code.matchAll(/\b(?:from\s*|require\(|import\()['"]([^'"\n]+)['"]/g)].map(([, name = '']) => name);
+}
+
+function isOf(id: OrmId, specifier: string): boolean {
+  // Prisma's client may be generated into the project.
+  if (id === 'prisma' && /\bprisma\b/.test(specifier)) return true;
+  return ormPackages[id].some((name) => specifier === name || specifier.startsWith(`${name}/`));
+}
