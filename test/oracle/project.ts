@@ -66,7 +66,7 @@ export function baseFiles({ syntax, engine, isJavaScript }: Setting): Files {
     role: 'outbox',
     name: null,
     now: 0,
-    tool: null,
+    tool: syntax.packages.length === 0 ? 'sql' : null,
     database: null,
     live: null,
     isConcurrent: false,

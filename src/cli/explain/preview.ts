@@ -36,6 +36,10 @@ export async function createPreview(
     const planned = previewRewrite({ analysis, workspace: withOutbox, config: complete }, finding);
     const service = serviceOf(services, finding.handler.file);
     if (!planned.possible || !service || findCodeFile(workspace, service, 'store') !== null) return planned;
+    if (service.database === null) {
+      const message = `The database of '${service.name}' is not known, so its outbox cannot be generated. Set 'database' of the service in outboxify.json.`;
+      return { possible: false, reasons: [{ code: 'database-unsupported', message }], patch: '' };
+    }
     const message = `'${codeFile(workspace, service, 'store')}' is missing. Run 'outboxify migration outbox --service ${shellWord(service.name)} --write' first.`;
     return { ...planned, reasons: [{ code: 'no-outbox', message }] };
   };

@@ -26,7 +26,9 @@ const envelopeFields = new Set(['key', 'value', 'headers', 'partition', 'timesta
 const nestFields = new Set(['pattern', 'data', 'id', 'options']);
 
 /** Guards: the message has to be an object that can take an `eventId`, and whose shape is written down in the code. */
-export function readMessage(edits: EditSet, file: string, node: ts.Expression, context: CodemodContext): Message {
+export function readMessage(edits: EditSet, file: string, given: ts.Expression, context: CodemodContext): Message {
+  // `satisfies` checks the message as it is written, so it moves with it.
+  const node = ts.isSatisfiesExpression(given.parent) ? given.parent : given;
   const at = `${file}:${lineOf(node)}`;
   const project = projectOf(context.workspace);
   const made = madeByFactory(file, node, context);

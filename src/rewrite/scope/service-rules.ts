@@ -45,6 +45,12 @@ export function checkService(state: PlanState): void {
     queries.filter((step) => state.edits.isEnlisted(step)),
   );
   checkHooks(state, orm);
+  const stripped = sourcesOf(code).find(({ text }) => /from ['"]\.[^'"]*\.ts['"]/.test(text));
+  if (stripped !== undefined)
+    verdict.refuse(
+      'no-codemod',
+      `'${stripped.file}' imports files with the extension '.ts', which the generated code does not, so Node may be unable to load it. Store the event by hand.`,
+    );
   if (service.database === 'mongodb')
     verdict.ask(
       questionId('replica-set', service.name),
@@ -124,7 +130,10 @@ function checkHooks({ code, findings, verdict }: PlanState, { hooks }: OrmRewrit
   if (hooks === undefined) return;
   const targets = findings.flatMap(({ writes }) => writes.map(({ target }) => target?.toLowerCase() ?? ''));
   const mayHook = ({ text }: { readonly text: string }): boolean =>
-    (text.match(/[\w$]+(?=['"(:\s])/g) ?? []).some((word) => hooks.test(word)) &&
+    [
+      ...(text.match(/[\w$]+/g) ?? []),
+      ...[...text.matchAll(/(\w+)\(['"](\w+)/g)].map(([, ...parts]) => parts.join(':')),
+    ].some((word) => hooks.test(word)) &&
     (/Subscriber|\$use|\$allOperations/.test(text) || targets.some((target) => text.toLowerCase().includes(target)));
   for (const { file } of sourcesOf(code).filter(mayHook)) {
     const source = code.project.source(file);
@@ -147,7 +156,10 @@ function checkHooks({ code, findings, verdict }: PlanState, { hooks }: OrmRewrit
 function hookNames(fn: ts.FunctionLikeDeclaration): readonly string[] {
   const { parent } = fn;
   const registered = ts.isCallExpression(parent)
-    ? [methodOf(parent), ...parent.arguments.filter(ts.isStringLiteral).map(({ text }) => text)]
+    ? [
+        methodOf(parent),
+        ...parent.arguments.filter(ts.isStringLiteral).flatMap(({ text }) => [text, `${methodOf(parent)}:${text}`]),
+      ]
     : [];
   const named = ts.isPropertyAssignment(parent) || ts.isPropertyDeclaration(parent) ? parent : fn;
   return [...registered, named.name?.getText() ?? '', ...decoratorNames(named)];

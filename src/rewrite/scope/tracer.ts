@@ -1,14 +1,24 @@
 import type { Finding, FunctionRef, ResolvedCall } from '../../core/finding.js';
 import { isSameSpan, isWithin } from '../../core/place.js';
 import { ts } from '../../core/typescript.js';
-import { decoratorsOf, findIn, isFunctionNode, isInside, unwrap, type FunctionNode } from '../source/ast.js';
+import { decoratorsOf, findIn, isAsync, isFunctionNode, isInside, unwrap, type FunctionNode } from '../source/ast.js';
 import { findVariable } from '../source/scope.js';
 import { findBusRewriter } from '../stacks/buses.js';
 import { callbackKind } from './callbacks.js';
 import type { Code } from './code.js';
 import { externalRole, methodOf } from './external-calls.js';
 import { argumentsOf, findChain, isInvocation, readQuery, type Chain } from './queries.js';
-import { describe, fileOf, isPublish, isQuery, rangeOf, type Frame, type FrameKind, type Step } from './trace.js';
+import {
+  describe,
+  fileOf,
+  isPublish,
+  isQuery,
+  isWrite,
+  rangeOf,
+  type Frame,
+  type FrameKind,
+  type Step,
+} from './trace.js';
 import { isRejection, useOf } from './uses.js';
 import type { Verdict } from './verdict.js';
 
@@ -102,8 +112,11 @@ export class Tracer {
     if (!isBatch) for (const argument of given) this.visit(argument, frame);
     if (query !== null) this.steps.push({ ...query, frame });
     if (isBatch) for (const argument of given) this.visit(argument, frame);
+    const before = this.steps.length;
     for (const callback of given.map(unwrap).filter(isCallback))
       this.enter(callback, chain.node, frame, isBatch ? 'transaction' : 'for-each');
+    // Any other callback of a query only builds a part of it.
+    if (!isBatch) this.steps.push(...this.steps.splice(before).filter((step) => isPublish(step) || isWrite(step)));
   }
 
   private visitGenerated(name: string, node: ts.CallExpression, frame: Frame): void {
@@ -147,6 +160,13 @@ export class Tracer {
     const inner = this.steps.slice(before);
     const roles = inner.flatMap((step) => (step.kind === 'external' ? step.role : []));
     if (inner.some((step) => isQuery(step) || isPublish(step)) || roles.length === 0) return;
+    // A value that is returned and used at once is no promise.
+    const { kind, isStarted } = useOf(node);
+    const isPlainValue = (step: Step): boolean =>
+      step.kind !== 'await' &&
+      (step.kind !== 'external' || (!isAsync(step.frame.fn) && useOf(step.node).kind === 'returned'));
+    if (kind === 'value' && !isStarted && inner.every(isPlainValue))
+      return void this.steps.push(...this.steps.splice(before).filter((step) => step.kind !== 'external'));
     const isUpkeep = roles.includes('broker') && roles.every((role) => role === 'broker' || role === 'timer');
     const role = isUpkeep ? 'broker' : roles.includes('answer') ? 'answer' : 'other';
     this.steps.splice(before, inner.length, { kind: 'external', role, node, frame });
@@ -220,7 +240,7 @@ export class Tracer {
           `${describe(node)} gets a callback that queries or publishes, and decides when it runs. Do that work in the function itself.`,
         );
     }
-    if (role === null) return;
+    if (role === null || (node.arguments.some(isFunctionNode) && callbackKind(node, call, 0) !== null)) return;
     this.steps.push({ kind: 'external', role, node, frame });
     this.collapse(before, node, frame);
   }

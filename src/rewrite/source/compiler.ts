@@ -33,6 +33,9 @@ export function programOf(texts: ReadonlyMap<string, string>, options: ts.Compil
     readFile,
     jsDocParsingMode: ts.JSDocParsingMode.ParseForTypeErrors,
     fileExists: (file) => inMemory.has(path.resolve(file)) || ts.sys.fileExists(file),
+    directoryExists: (folder) =>
+      ts.sys.directoryExists(folder) ||
+      [...texts.keys()].some((file) => file.startsWith(path.resolve(folder) + path.sep)),
     getDefaultLibLocation: () => libFolderInMemoryPath,
     getDefaultLibFileName: () => `${libFolderInMemoryPath}/${ts.getDefaultLibFileName(options)}`,
     getSourceFile(file, how) {

@@ -178,12 +178,17 @@ function sharedEnd(specifier: string, file: string): { readonly path: string; re
 
 function relativeSpecifier(from: string, to: string, source: ts.SourceFile): string {
   const fromParts = from.split('/').slice(0, -1);
-  const toParts = to.replace(/\.[cm]?tsx?$/, '').split('/');
+  const toParts = to.replace(/\.(?:[cm]?tsx?|js)$/, '').split('/');
   let shared = 0;
   while (shared < fromParts.length && shared < toParts.length - 1 && fromParts[shared] === toParts[shared]) shared += 1;
   const up = fromParts.slice(shared).map(() => '..');
   const path = [...(up.length > 0 ? up : ['.']), ...toParts.slice(shared)].join('/');
-  return usesExtensions(source) ? `${path}.js` : path;
+  // Node's own loader needs the extension in every ES module.
+  const isNative =
+    to.endsWith('.js') &&
+    ts.isExternalModule(source) &&
+    !/from ['"]\.[^'"]*(?<!\.[cm]?js|\.json)['"]/.test(source.text);
+  return isNative || usesExtensions(source) ? `${path}.js` : path;
 }
 
 /** Whether the file writes `./x.js` in its relative imports, as NodeNext asks for. */

@@ -3,7 +3,7 @@ import { ts } from '../../core/typescript.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { compilerOptions, programOf } from './compiler.js';
-import { directoriesUp } from './style.js';
+import { directoriesUp, parseJson, property } from './style.js';
 
 /** Messages of the syntax errors of a file. */
 export function syntaxErrors(source: ts.SourceFile): readonly string[] {
@@ -40,7 +40,7 @@ export interface TypesCheck {
 
 /**
  * Type errors that the changed files have after and had not before, each under the tsconfig that is nearest to it. Null when types
- * can't be had: no tsconfig, or TypeORM is not installed. The files on disk are not touched.
+ * can't be had: no tsconfig, or none of the project's dependencies is installed. The files on disk are not touched.
  */
 export function checkTypes(workspace: Workspace, changes: readonly Change[], serviceRoot: string): TypesCheck | null {
   const files = changes.filter(({ file }) => /\.[cm]?tsx?$/.test(file));
@@ -64,8 +64,13 @@ function checkUnder(
 ): TypesCheck | null {
   const absolute = (file: string): string => path.resolve(workspace.root, file);
   const options = compilerOptions(absolute(tsconfig));
-  if (ts.resolveModuleName('typeorm', absolute(own[0]?.file ?? ''), options, ts.sys).resolvedModule === undefined)
-    return null;
+  const from = own[0]?.file ?? '';
+  const isInstalled = (name: string): boolean =>
+    ts.resolveModuleName(name, absolute(from), options, ts.sys).resolvedModule?.isExternalLibraryImport === true;
+  const declared = directoriesUp(from).flatMap((directory) =>
+    Object.keys(property(parseJson(workspace.read(`${directory}package.json`)), 'dependencies') ?? {}),
+  );
+  if (!declared.some(isInstalled)) return null;
   const texts = (when: 'before' | 'after'): ReadonlyMap<string, string> =>
     new Map(files.map((change) => [absolute(change.file), change[when] ?? '']));
   const after = programOf(texts('after'), options);

@@ -98,7 +98,7 @@ const mongoose: OrmRewriter = {
   reads: /^populate$/,
   local: /^(?:set|get|toJSON|toObject|markModified|isModified|validate|validateSync)$/,
   unsupported: /^(?:cursor|watch|session|\$session|startSession|transaction|syncIndexes|createCollection)$/,
-  hooks: /^(?:pre|post)$/,
+  hooks: /^(?:pre|post):\w+$/,
   pool: /\bcreateConnection\(|\bmongoose\.connect\(|MongooseModule\.forRoot|\.useDb\(/g,
   ambient: /transactionAsyncLocalStorage|@nestjs-cls\/transactional/,
   injectors: { InjectModel: 1, InjectConnection: 0 },

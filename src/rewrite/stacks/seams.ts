@@ -19,7 +19,7 @@ export interface OrmRewriter {
   readonly local: RegExp;
   /** Methods that cannot run in the scope's transaction. */
   readonly unsupported: RegExp;
-  /** Names of entity hooks, as a decorator, a method, or an argument of a registration. */
+  /** Names of entity hooks, as a decorator, a method, an argument of a registration, or `method:argument`. */
   readonly hooks?: RegExp;
   /** Source text that makes a connection pool. */
   readonly pool: RegExp;
