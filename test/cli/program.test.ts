@@ -124,6 +124,11 @@ describe('a command line and the options it becomes', () => {
       'rewrite',
       { ...usual, handler: 'a', to: 'outbox-only', db: 'postgres://x', aggregateId: 'order.id' },
     ],
+    [
+      'rewrite a --to dual-publish --answer b=yes --answer c=no',
+      'rewrite',
+      { ...usual, handler: 'a', to: 'dual-publish', answer: ['b=yes', 'c=no'] },
+    ],
     ['rewrite a --undo', 'rewrite', { ...usual, handler: 'a', undo: true }],
     [
       'rewrite a --to dual-publish --event order.placed --aggregate-type Order',
