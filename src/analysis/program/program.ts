@@ -1,4 +1,5 @@
 import { getOrMake } from '../../core/memo.js';
+import { isDeclaration } from '../../workspace/paths.js';
 import { assignersOf, exportsByName } from './assignments.js';
 import { autoImports } from './auto-imports.js';
 import type { Span } from '../../core/place.js';
@@ -174,6 +175,9 @@ export class Program {
       const module = this.generated.get(name) ?? (isPath(specifier) ? unreadModule(specifier) : packageName(specifier));
       return module === null ? null : { kind: 'external', module, name };
     }
+    // A client that has been generated, such as Prisma's, is the same client as before it was.
+    const generator = isDeclaration(file) ? this.generated.get(name) : undefined;
+    if (generator !== undefined) return { kind: 'external', module: generator, name };
     if (!this.files.has(file)) {
       const module = unreadModule(specifier);
       return module === null ? null : { kind: 'external', module, name };
