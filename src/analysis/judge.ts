@@ -3,6 +3,7 @@ import type { Config } from '../core/config.js';
 import type { ResolvedCall, Unresolved } from '../core/finding.js';
 import type { Span } from '../core/place.js';
 import type { ScanResult, SkippedFile } from '../core/report.js';
+import { libraryOutboxes } from '../workspace/library-outboxes.js';
 import { findManifests, findParts } from '../workspace/manifests.js';
 import { outboxFolders } from '../workspace/services.js';
 import type { Workspace } from '../workspace/workspace.js';
@@ -59,7 +60,7 @@ export function judge({
   /** Files that were not read. */
   readonly skipped: readonly SkippedFile[];
 }): Judged {
-  const outboxes = outboxFolders(workspace, config);
+  const outboxes = [...outboxFolders(workspace, config), ...libraryOutboxes(workspace)];
   const manifests = findManifests(workspace);
   const packageOf = nearest(manifests.map(({ root }) => root));
   const isDependency = (name: string): boolean => manifests.some(({ dependencies }) => dependencies.has(name));

@@ -9,7 +9,8 @@ export const refusalReasons = {
   'database-unsupported':
     'The database of the service is not known, or is SQLite, which cannot hold a transaction for each request.',
   'span-too-large': 'Too much code runs between the first write and the publish to check all of it.',
-  'shared-library': "A query or publish is in a package that cannot import the service's outbox folder.",
+  'shared-library':
+    'The handler is in a shared library, or a query or publish is in a library that the rewrite cannot edit.',
   'client-unknown': "The relay finds Nest's client by its injection token, and the code does not show that token.",
   'no-inbox': 'The inbox code of the service is missing: the rewrite calls its `isFirstDelivery`.',
   'nothing-to-rewrite': 'No finding of this handler is at the stage that the rewrite starts from.',

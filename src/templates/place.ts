@@ -127,7 +127,7 @@ export function placeWithImports(surroundings: Surroundings, names: readonly str
 }
 
 /** Returns the generated files that a file imports; all paths are relative to the outbox folder. */
-function importsOf(target: string, content: string): readonly string[] {
+export function importsOf(target: string, content: string): readonly string[] {
   return [...content.matchAll(/^(?:import|export|\}) .*?from ['"](\.{1,2}\/[^'"]+?)(?:\.js)?['"]/gm)].map(
     ([, specifier = '']) => path.posix.join(path.posix.dirname(target), `${specifier}.ts`),
   );

@@ -240,7 +240,7 @@ export function findGuesses(workspace: Workspace): readonly Guess[] {
 }
 
 /** Where the service's code lies: nest-cli's sourceRoot, tsconfig's rootDir or first include, a folder with the usual name, else the root. */
-function sourceFolder(workspace: Workspace, root: string): string {
+export function sourceFolder(workspace: Workspace, root: string): string {
   const nest = toObject(parseLooseJson(workspace.read(joinPath(root, 'nest-cli.json')) ?? ''));
   const project = findNestProjects(workspace).find((item) => item.root === root);
   const compiler = toObject(parseLooseJson(workspace.read(joinPath(root, 'tsconfig.json')) ?? ''));

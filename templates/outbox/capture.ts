@@ -1,6 +1,6 @@
 import { allows, type CapturedRoute, type Delivery } from './delivery.js';
 import { integrationEvent } from './integration-event.js';
-import { frames, type Frame, type SendMode } from './scope.js';
+import { frames, runtime, type Frame, type SendMode } from './scope.js';
 import { toAggregateId } from './store.js';
 import type { OutboxRow } from './types.js';
 
@@ -59,6 +59,8 @@ export function captureCall<Args extends unknown[] | [], Result>(bus: Bus, call:
   defer(frame, bus, call, (sent) => send(...(sent as Args)));
   return Promise.resolve() as Result;
 }
+
+Object.assign(runtime, { capture, captureCall });
 
 function frameFor({ transport }: Bus): Frame | null {
   const frame = frames.getStore();

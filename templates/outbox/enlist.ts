@@ -2,7 +2,7 @@ import type { Transaction } from './database.js';
 import { commandOf, lastStep, recordedQueries, replay, unsupported, type Query, type Session } from './driver-types.js';
 import { driver } from './driver.js';
 import type { Savepoint } from './scope-transaction.js';
-import { discard, frames, openFrame, track, type Deferred, type Frame, type Queue, type Scope } from './scope.js';
+import { discard, frames, openFrame, runIn, runtime, track, type Deferred, type Frame, type Queue, type Scope } from './scope.js';
 
 /**
  * Makes one query part of the current `withOutbox` scope: `await enlist(this.orders).save(order)`. Outside a scope it
@@ -13,6 +13,8 @@ export function enlist<T>(target: T): T {
   if (frame === null || target === null || (typeof target !== 'object' && typeof target !== 'function')) return target;
   return driver.isRoot(target) ? (record(frame, { target, steps: [] }) as T) : target;
 }
+
+runtime['enlist'] = enlist;
 
 /** The transaction may not have begun yet, so the calls are recorded, and replayed on it when the ORM would run them. */
 function record(frame: Frame, query: Query): unknown {
@@ -76,7 +78,7 @@ function takeTurn<T>(origin: Frame, work: (frame: Frame) => Promise<T>): Promise
   let { queue } = frame;
   while (queue.successor !== undefined) queue = queue.successor;
   const inner: Frame = { ...frame, parent: frame, queue: { last: Promise.resolve() } };
-  const running = queue.last.then(() => frames.run(inner, () => work(inner))).finally(() => drain(inner.queue, queue));
+  const running = queue.last.then(() => runIn(inner, () => work(inner))).finally(() => drain(inner.queue, queue));
   queue.last = running.catch(() => undefined);
   return track(frame.scope, running);
 }

@@ -54,6 +54,17 @@ export interface Queue {
 
 export const frames = new AsyncLocalStorage<Frame>();
 
+/** What shared libraries forward to, as they cannot import this folder. Each file adds its functions when it is loaded. */
+export const runtime: Record<string, unknown> = { waitFor, afterCommit };
+
+/** One for the process, so that with several services in it a library finds the one whose scope is running. */
+const shared = globalThis as unknown as Record<symbol, AsyncLocalStorage<object> | undefined>;
+const runtimes = (shared[Symbol.for('outboxify.runtime.v1')] ??= new AsyncLocalStorage<object>());
+
+export function runIn<T>(frame: Frame, work: () => T): T {
+  return runtimes.run(runtime, () => frames.run(frame, work));
+}
+
 /** Returns the caller's frame. Work that outlives its scope has none. */
 export function openFrame(): Frame | null {
   const frame = frames.getStore();
@@ -72,7 +83,7 @@ export async function withOutbox<T>(options: ScopeOptions, work: () => Promise<T
   let result: T;
   try {
     try {
-      result = await frames.run({ scope, options, parent: null, queue: { last: Promise.resolve() } }, work);
+      result = await runIn({ scope, options, parent: null, queue: { last: Promise.resolve() } }, work);
     } finally {
       while (scope.pending.size > 0) await Promise.allSettled(Array.from(scope.pending));
       scope.isOpen = false;
@@ -107,7 +118,7 @@ async function join<T>(frame: Frame, work: () => Promise<T>): Promise<T> {
   const { scope } = frame;
   const { writes } = scope.transaction;
   try {
-    return await track(scope, frames.run(frame, work));
+    return await track(scope, runIn(frame, work));
   } catch (error) {
     discard(frame);
     if (scope.transaction.writes > writes) scope.failure ??= { error };

@@ -1,7 +1,6 @@
-import type { CodemodResult, NewFile } from '../../core/outcome.js';
+import type { CodemodResult } from '../../core/outcome.js';
 import { hasScope, upgradeCommand } from '../../templates/delivery.js';
 import { findCodeFile } from '../../templates/language.js';
-import { renderSupportFiles } from '../../templates/support-files.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../codemod.js';
 import { guarded } from '../refusal.js';
 import { Code } from '../scope/code.js';
@@ -10,12 +9,12 @@ import { renderOptions } from '../scope/options.js';
 import type { PlanState } from '../scope/plan-state.js';
 import { capturePublishes } from '../scope/publish-rules.js';
 import { enlistQueries } from '../scope/query-rules.js';
-import { planEvents, type ScopeEvent } from '../scope/routes.js';
+import { planEvents } from '../scope/routes.js';
 import { ScopeEdits } from '../scope/scope-edits.js';
 import { checkService } from '../scope/service-rules.js';
 import { renderSnippet } from '../scope/snippet.js';
 import { findSpan } from '../scope/span.js';
-import { fileOf, isPublish } from '../scope/trace.js';
+import { fileOf } from '../scope/trace.js';
 import { Tracer } from '../scope/tracer.js';
 import { Verdict } from '../scope/verdict.js';
 import { checkMovable, wrapSpan } from '../scope/wrap.js';
@@ -63,6 +62,7 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   checkService(state);
   const events = planEvents(state, modes);
   state.edits.needFunction(span.fn, 'withOutbox');
+  state.edits.loadForLibraries(span.fn, steps);
   for (const { route } of events) state.edits.need(span.fn, route.name, `routes/${route.stem}`);
   if (verdict.reasons.length === 0) checkOutbox(context, verdict);
   if (verdict.reasons.length > 0 || verdict.questions.length > 0) return blocked();
@@ -74,7 +74,7 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   return {
     kind: 'edits',
     edits: state.edits.finish(),
-    newFiles: newFilesOf(state, events),
+    newFiles: [...events.flatMap(({ file }) => file ?? []), ...state.edits.supportFiles()],
     followUps: [ALL_OR_NOTHING, ...verdict.notes],
     answers: verdict.answered,
   };
@@ -92,12 +92,4 @@ function checkOutbox({ workspace, service }: CodemodContext, verdict: Verdict): 
       'no-delivery-column',
       `This rewrite stores each message's destination with it, in the column 'delivery', which the outbox of '${service.name}' lacks. Run '${upgradeCommand(service)}'.`,
     );
-}
-
-/** The routes, and the code that reads the calls of each bus, which comes with its first use. */
-function newFilesOf({ code, steps }: PlanState, events: readonly ScopeEvent[]): readonly NewFile[] {
-  const { workspace, service, tables } = code.context;
-  const buses = new Set(steps.filter(isPublish).map(({ bus }) => `buses/${bus.file}.ts`));
-  const support = [...buses].flatMap((template) => renderSupportFiles(workspace, service, tables, template));
-  return [...events.flatMap(({ file }) => file ?? []), ...new Map(support.map((each) => [each.file, each])).values()];
 }

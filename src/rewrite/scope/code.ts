@@ -4,6 +4,7 @@ import { groupBy } from '../../core/group.js';
 import { oncePerObject } from '../../core/memo.js';
 import type { Span } from '../../core/place.js';
 import type { ts } from '../../core/typescript.js';
+import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import type { CodemodContext } from '../codemod.js';
 import { findCall, findFunction, type FunctionNode } from '../source/ast.js';
 import { projectOf, type Project } from '../source/project.js';
@@ -63,6 +64,7 @@ export class Code {
   }
 
   isGenerated(file: string): boolean {
-    return file.startsWith(`${this.context.service.outbox}/`);
+    const { service, workspace } = this.context;
+    return [service.outbox, ...libraryOutboxes(workspace)].some((folder) => file.startsWith(`${folder}/`));
   }
 }

@@ -1,15 +1,18 @@
 import path from 'node:path';
+import type { ServiceConfig } from '../../core/config.js';
 import type { Edit } from '../../core/edit.js';
+import type { NewFile } from '../../core/outcome.js';
 import type { ts } from '../../core/typescript.js';
-import { outboxLanguage } from '../../templates/language.js';
-import { findManifests } from '../../workspace/manifests.js';
-import { isInFolder } from '../../workspace/paths.js';
+import { outboxLanguage, readCodeFile } from '../../templates/language.js';
+import { renderLibraryFiles } from '../../templates/library.js';
+import { renderSupportFiles } from '../../templates/support-files.js';
 import { EditSet } from '../source/edits.js';
 import { finishEdits, specifierOf } from '../source/imports.js';
-import { addRequires, isCommonJs } from '../source/requires.js';
+import { addLoads, addRequires, isCommonJs } from '../source/requires.js';
 import { findVariable } from '../source/scope.js';
 import type { Code } from './code.js';
-import { describe, fileOf, rangeOf, type QueryStep } from './trace.js';
+import { canImportOutbox, findLibrary, packageOf } from './libraries.js';
+import { describe, fileOf, isPublish, isQuery, rangeOf, type QueryStep, type Step } from './trace.js';
 import type { Verdict } from './verdict.js';
 
 /** The generated file that exports each function. */
@@ -26,6 +29,10 @@ const EXPORTED_BY = {
 export class ScopeEdits {
   readonly set: EditSet;
   private readonly wrapped = new Set<string>();
+  /** The generated files that are imported, by their folder. */
+  private readonly used = new Map<string, { readonly owner: ServiceConfig; readonly stems: Set<string> }>();
+  /** The handler, if it reaches a shared library. */
+  private loader: ts.Node | null = null;
 
   constructor(
     private readonly code: Code,
@@ -58,50 +65,96 @@ export class ScopeEdits {
     this.need(at, name, EXPORTED_BY[name]);
   }
 
-  /** Imports a name from a file of the outbox folder, given without extension. */
+  /** Imports a name from a file of the outbox folder, given without extension. A shared library gets a folder of its own. */
   need(at: ts.Node, name: string, stem: string): void {
-    const { workspace, service } = this.code.context;
-    const file = fileOf(at);
-    const language = outboxLanguage(workspace, service);
-    const target = path.posix.join(service.outbox, `${stem}.${language === 'ts' ? 'ts' : 'js'}`);
     const declared = findVariable(at, name);
     if (declared !== null && !declared.parent.parent.getText().includes(`/${stem}`))
       this.verdict.refuse('name-taken', `${describe(declared.name)} hides the generated '${name}'. Rename it.`);
-    if (packageOf(this.code, file) !== packageOf(this.code, target) || !isInFolder(file, sourceRoot(service)))
+    const isForwarded = name !== 'withOutbox' && !stem.startsWith('routes/');
+    const owner = this.ownerOf(fileOf(at), isForwarded);
+    const used = this.used.get(owner.outbox) ?? { owner, stems: new Set() };
+    this.used.set(owner.outbox, used);
+    used.stems.add(stem);
+    this.set.need(fileOf(at), name, this.specifier(at, owner, stem));
+  }
+
+  /** A library forwards to the service's `capture` and `enlist`, so the handler loads them even if it does not call them. */
+  loadForLibraries(handler: ts.Node, steps: readonly Step[]): void {
+    const { workspace, service } = this.code.context;
+    const files = steps.filter((step) => isQuery(step) || isPublish(step)).map(({ node }) => fileOf(node));
+    const shared = [...new Set(files)].filter((file) => !canImportOutbox(workspace, service, file));
+    if (shared.length === 0) return;
+    this.loader = handler;
+    // An earlier rewrite may have edited the library, for a service that gets it in another way.
+    for (const file of shared) if (workspace.read(file)?.includes('/outbox') === true) this.ownerOf(file, true);
+    if (readCodeFile(workspace, service, 'scope')?.includes('outboxify.runtime') === false)
       this.verdict.refuse(
         'shared-library',
-        `'${file}' would have to import '${target}', which belongs to another package or service. Set 'outbox' of the service in outboxify.json to a folder that both can import.`,
+        `The code in '${service.outbox}' is too old for a shared library to reach. Run 'outboxify update --write'.`,
       );
-    const specifier = specifierOf(this.code.project, file, target, at.getSourceFile()).replace(/\.js\.js$/, '.js');
-    this.set.need(
-      file,
-      name,
-      language === 'cjs' && isCommonJs(at.getSourceFile()) ? specifier.replace(/\.js$/, '') : specifier,
-    );
+  }
+
+  /** Returns the generated files that the imports need and that are missing. */
+  supportFiles(): readonly NewFile[] {
+    const { workspace, service, tables } = this.code.context;
+    const files = [...this.used.values()].flatMap(({ owner, stems }) => {
+      const names = [...stems].map((stem) => `${stem}.ts`);
+      return owner === service
+        ? names
+            .filter((name) => name.startsWith('buses/'))
+            .flatMap((name) => renderSupportFiles(workspace, service, tables, name))
+        : renderLibraryFiles(workspace, owner, tables, names);
+    });
+    return [...new Map(files.map((each) => [each.file, each])).values()];
   }
 
   finish(): readonly Edit[] {
+    const { loader } = this;
+    const loaded = loader === null ? [] : this.missingLoads(loader);
     for (const [file, needed] of this.set.imports) {
       if (!isCommonJs(this.set.open(file).source)) continue;
       addRequires(this.set, file, needed);
       this.set.imports.delete(file);
     }
-    return finishEdits(this.set);
+    finishEdits(this.set);
+    if (loader !== null) addLoads(this.set, fileOf(loader), loaded);
+    return this.set.all();
+  }
+
+  private missingLoads(at: ts.Node): readonly string[] {
+    const needed = this.set.imports.get(fileOf(at)) ?? [];
+    return ['capture', 'enlist']
+      .map((stem) => this.specifier(at, this.code.context.service, stem))
+      .filter((specifier) => !needed.some(({ module }) => module === specifier));
+  }
+
+  /** Returns the service, or the library whose generated folder a file imports from. */
+  private ownerOf(file: string, isForwarded: boolean): ServiceConfig {
+    const { workspace, service } = this.code.context;
+    if (canImportOutbox(workspace, service, file)) return service;
+    const library = isForwarded
+      ? findLibrary(workspace, service, file)
+      : `The handler in '${file}' would have to import '${service.outbox}', which belongs to another package or service. Move the handler into the service, or set 'outbox' of the service in outboxify.json to a folder that both can import.`;
+    if (typeof library === 'string') {
+      this.verdict.refuse('shared-library', library);
+      return service;
+    }
+    if (packageOf(workspace, file)?.root !== packageOf(workspace, service.root)?.root)
+      this.verdict.notes.add(
+        `Rebuild '${library.root}', and reinstall it if '${service.name}' has a copy of it. An old build would write and send outside the transaction.`,
+      );
+    return library;
+  }
+
+  private specifier(at: ts.Node, owner: ServiceConfig, stem: string): string {
+    const language = outboxLanguage(this.code.context.workspace, owner);
+    const target = path.posix.join(owner.outbox, `${stem}.${language === 'ts' ? 'ts' : 'js'}`);
+    const source = at.getSourceFile();
+    const specifier = specifierOf(this.code.project, fileOf(at), target, source).replace(/\.js\.js$/, '.js');
+    return language === 'cjs' && isCommonJs(source) ? specifier.replace(/\.js$/, '') : specifier;
   }
 }
 
 function keyOf(node: ts.Node, purpose: string): string {
   return `${purpose}:${fileOf(node)}:${node.getStart()}:${node.end}`;
-}
-
-function packageOf({ context }: Code, file: string): string | undefined {
-  return findManifests(context.workspace)
-    .map(({ root }) => root)
-    .filter((root) => isInFolder(file, root))
-    .sort((a, b) => b.length - a.length)[0];
-}
-
-/** An outbox that is configured outside its service is meant to be shared. */
-function sourceRoot({ root, outbox }: Code['context']['service']): string {
-  return isInFolder(outbox, root) ? root : '.';
 }

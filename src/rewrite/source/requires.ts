@@ -12,7 +12,7 @@ export function isCommonJs(source: ts.SourceFile): boolean {
 
 /** Adds `const { … } = require(…)` after the requires at the top of a file. Names that it has already are left alone. */
 export function addRequires(edits: EditSet, file: string, needed: readonly NeededImport[]): void {
-  const { source, text, style } = edits.open(file);
+  const { source, style } = edits.open(file);
   const lines = [...groupBy(needed, ({ module }) => module)].flatMap(([module, imports]) => {
     const same = source.statements.filter((statement) => requiredBy(statement)?.replace(/\.js$/, '') === module);
     const names = [...new Set(imports.map(({ name }) => name))].filter(
@@ -24,7 +24,37 @@ export function addRequires(edits: EditSet, file: string, needed: readonly Neede
       ? []
       : `const { ${names.join(', ')} } = require(${quoted(style, module)})${style.semicolon}`;
   });
+  insertRequires(edits, file, lines);
+}
+
+/** Loads modules for their effect, after the file's last import or leading require, unless it loads them already. */
+export function addLoads(edits: EditSet, file: string, modules: readonly string[]): void {
+  const { source, text, style } = edits.open(file);
+  const imports = source.statements.filter(ts.isImportDeclaration);
+  // The compiler drops an import whose names are not used as values, so only a bare one counts.
+  const loaded = [
+    ...source.statements.map(requiredBy),
+    ...imports
+      .filter((each) => each.importClause === undefined)
+      .map((each) => each.moduleSpecifier.getText().slice(1, -1)),
+  ];
+  const missing = modules.filter((module) => !loaded.includes(module)).map((module) => quoted(style, module));
+  if (isCommonJs(source))
+    return insertRequires(
+      edits,
+      file,
+      missing.map((module) => `require(${module})${style.semicolon}`),
+    );
+  const last = imports.at(-1);
+  for (const line of missing.map((module) => `import ${module}${style.semicolon}`)) {
+    if (last === undefined) edits.insert(file, source.statements[0]?.getStart() ?? 0, line + style.eol);
+    else edits.insert(file, ts.getTrailingCommentRanges(text, last.end)?.at(-1)?.end ?? last.end, style.eol + line);
+  }
+}
+
+function insertRequires(edits: EditSet, file: string, lines: readonly string[]): void {
   if (lines.length === 0) return;
+  const { source, text, style } = edits.open(file);
   const isHead = (statement: ts.Statement): boolean =>
     requiredBy(statement) !== null || (ts.isExpressionStatement(statement) && ts.isStringLiteral(statement.expression));
   const count = source.statements.findIndex((statement) => !isHead(statement));

@@ -1,0 +1,39 @@
+import type { ServiceConfig, TablesConfig } from '../core/config.js';
+import type { NewFile } from '../core/outcome.js';
+import { joinPath } from '../workspace/paths.js';
+import type { Workspace } from '../workspace/workspace.js';
+import { codeStyleOf } from './code-style.js';
+import { hasTemplate, readTemplate } from './files.js';
+import { inLanguage } from './javascript/convert.js';
+import { adapt, importsOf, placeTemplate } from './place.js';
+
+/** Returns the named files of a shared library's outbox folder and what they import, except those that it has. */
+export function renderLibraryFiles(
+  workspace: Workspace,
+  library: ServiceConfig,
+  tables: TablesConfig,
+  names: readonly string[],
+): NewFile[] {
+  const style = codeStyleOf(workspace, library);
+  const files: NewFile[] = [];
+  // The loop also visits the names that it adds.
+  const targets = new Set(names);
+  for (const target of targets) {
+    const placed = hasTemplate(`outbox/library/${target}`)
+      ? { file: joinPath(library.outbox, target), content: adapt(forwarder(target), style) }
+      : placeTemplate({ service: library, tables, style }, { template: `outbox/${target}`, target });
+    files.push(placed);
+    for (const name of importsOf(target, placed.content)) targets.add(name);
+  }
+  return inLanguage(files, style).filter(({ file }) => workspace.read(file) === null);
+}
+
+/** The bus files take their types from `capture.ts`, so the library's gets a copy of the service's types. */
+function forwarder(name: string): string {
+  const text = readTemplate(`outbox/library/${name}`);
+  if (name !== 'capture.ts') return text;
+  const types = readTemplate('outbox/capture.ts').match(/^(?:\/\*\*.*\*\/\n)?export interface [^]*?^\}\n/gm) ?? [];
+  return text
+    .replace(/^import type .*/, "import type { Delivery } from './delivery.js';")
+    .replace('\n\n', () => `\n\n${types.join('\n')}\n`);
+}
