@@ -1,4 +1,5 @@
-import type { Span } from '../../core/place.js';
+import { isWithin, type Span } from '../../core/place.js';
+import type { Expression } from '../facts.js';
 import { runInPlace } from '../run/callbacks.js';
 import type { Call } from '../run/calls.js';
 import { spanKey, spanOf, type Frame, type Machine } from '../run/machine.js';
@@ -21,10 +22,12 @@ export interface ScopeCalls {
   readonly enlisted: Map<string, Span>;
   /** Calls of `capture` and `captureCall`. */
   readonly captured: Map<string, Span>;
+  /** The `captureCall` whose block is running, with the expressions in its `args`. */
+  sending: { readonly span: Span; readonly args: readonly Expression[] } | null;
 }
 
 export function noScopeCalls(): ScopeCalls {
-  return { scopes: new Map(), enlisted: new Map(), captured: new Map() };
+  return { scopes: new Map(), enlisted: new Map(), captured: new Map(), sending: null };
 }
 
 export function callScopeFunction(machine: Machine, frame: Frame, kind: ScopeFunction, call: Call): Value {
@@ -52,14 +55,43 @@ export function callScopeFunction(machine: Machine, frame: Frame, kind: ScopeFun
     case 'capture':
       captured.set(spanKey(span), span);
       return second;
-    case 'capture-call':
+    case 'capture-call': {
       captured.set(spanKey(span), span);
-      return run(third, itemsOf(fieldOf(second, 'args')));
+      const outer = machine.scopeCalls.sending;
+      machine.scopeCalls.sending = { span, args: writtenArguments(call) };
+      const value = run(third, itemsOf(fieldOf(second, 'args')));
+      machine.scopeCalls.sending = outer;
+      return value;
+    }
     case 'wait-for':
       return first;
     case 'after-commit':
       return run(first, []);
   }
+}
+
+function writtenArguments({
+  fact: {
+    args: [, described],
+  },
+}: Call): readonly Expression[] {
+  const list =
+    described?.kind === 'object' ? described.properties.find(({ name }) => name === 'args')?.value : undefined;
+  return list?.kind === 'array' ? list.items : [];
+}
+
+/** Reads `channel.publish(...args)` in the block of a `captureCall` as if the expressions of its `args` stood there. */
+export function withCapturedArguments(
+  machine: Machine,
+  file: string,
+  call: Pick<Call, 'fact' | 'args'>,
+): Pick<Call, 'fact' | 'args'> {
+  const { sending } = machine.scopeCalls;
+  const { fact } = call;
+  if (sending === null || sending.args.length !== fact.args.length || !isWithin(spanOf(file, fact), sending.span))
+    return call;
+  const isForwarded = fact.args.every((arg) => arg.kind === 'spread' && arg.of.kind === 'name');
+  return isForwarded ? { ...call, fact: { ...fact, args: sending.args } } : call;
 }
 
 function fieldOf(value: Value, name: string): Value {

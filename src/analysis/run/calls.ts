@@ -22,6 +22,7 @@ import { hungOn } from '../values/hung.js';
 import { kindsIn, type CallNode, type Node } from '../effects/effects.js';
 import { runDescribed } from './described-work.js';
 import { asMethod, bound } from '../values/prototypes.js';
+import { withCapturedArguments } from '../effects/scope-calls.js';
 import { continueQuery, isDone, isWrittenQuery } from '../effects/queries.js';
 import { resolve } from './promises.js';
 import { collect, pushChoice } from './steps.js';
@@ -104,7 +105,7 @@ export function evaluateCall(machine: Machine, frame: Frame, written: CallFact):
   const isBatch = method !== null && alternatives(object).some((each) => takesBatch(machine, each, method));
   const start = frame.nodes.length;
   if (!isBatch) frame.nodes.push(...batch);
-  const spread = spreadOut(fact, args);
+  const spread = withCapturedArguments(machine, frame.file, spreadOut(fact, args));
   const before = frame.nodes.length;
   const outcomes: Outcome[] = [];
   const readsBefore = frame.reads;
