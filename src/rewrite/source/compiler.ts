@@ -6,13 +6,14 @@ import { ts } from '../../core/typescript.js';
 /** The options of a tsconfig, for a run that writes nothing. */
 export function compilerOptions(tsconfig: string): ts.CompilerOptions {
   const own = { noEmit: true, incremental: false, composite: false };
-  return (
+  const options =
     ts.getParsedCommandLineOfConfigFile(tsconfig, own, {
       ...ts.sys,
       readDirectory: () => [],
       onUnRecoverableConfigFileDiagnostic: () => undefined,
-    })?.options ?? own
-  );
+    })?.options ?? own;
+  // Before TypeScript 6, a tsconfig without `types` meant every package in `@types`.
+  return { types: ['*'], ...options };
 }
 
 /** Typings are most of a program, and the same before and after a rewrite and for the next one: they are parsed once. */
