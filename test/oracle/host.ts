@@ -91,8 +91,8 @@ export async function createHost(
       ...Object.values(scope),
     );
     // This is the helper that a handler may leave running.
-    const save = module.exports['saveItem'] as ((id: string) => Promise<unknown>) | undefined;
-    if (save !== undefined) module.exports['saveItem'] = (id: string) => recorder.track(save(id));
+    const save = module.exports['saveItem'] as ((...args: unknown[]) => Promise<unknown>) | undefined;
+    if (save !== undefined) module.exports['saveItem'] = (...args: unknown[]) => recorder.track(save(...args));
     return module.exports;
   };
 
