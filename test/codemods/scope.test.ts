@@ -10,7 +10,7 @@ import { readTree, root } from './harness.js';
 
 const head = `const axios = require('axios');
 const { db } = require('./db');
-const { announce, enqueue } = require('./events');
+const { announce, cancel, enqueue } = require('./events');
 `;
 
 async function service(handlers: Readonly<Record<string, string>>) {
@@ -27,6 +27,7 @@ const queue = new Queue('mail');
 exports.announce = async (body) => {
   await producer.send({ topic: 'orders', messages: [{ value: JSON.stringify(body) }] });
 };
+exports.cancel = (id) => queue.remove(id);
 exports.enqueue = (data) => queue.add('send', data);
 `,
     'src/orders.js': [head, ...functions].join('\n'),
@@ -95,6 +96,8 @@ test('each hazard gets its question or its reason', async () => {
       `(order) {\n${save}\ntry { await db('log').insert(order); await announce(order); } catch {}\n}`,
       'failure',
     ],
+    marksSent: [`(order) {\nawait announce(order);\n${save}\n}`, 'order'],
+    replaces: [between('await cancel(order.id);'), 'publisher-does-more'],
     neverRuns: [between("db('log').insert(order);"), 'write-not-awaited'],
     timer: [between("setTimeout(async () => { await db('log').insert(order); });"), 'write-in-closure'],
     truncates: [between("await db('log').truncate();"), 'query-unsupported'],

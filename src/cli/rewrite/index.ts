@@ -30,6 +30,11 @@ export async function runRewrite(options: RewriteOptions): Promise<ExitCode> {
       code: 'stage-missing',
       hint: "Add '--to dual-publish' or '--to outbox-only'.",
     });
+  if (options.force?.startsWith('--') === true)
+    throw new UsageError(`--force needs a reason, and took '${options.force}' for it.`, {
+      code: 'reason-missing',
+      hint: `Write --force 'why' ${options.force}.`,
+    });
   const answers = parseAnswers(options.answer);
   assertProject(context);
   assertServices(context);

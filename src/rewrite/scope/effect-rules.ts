@@ -43,6 +43,11 @@ const INSIDE = {
 export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>): void {
   const { steps, verdict } = state;
   for (const [index, step] of steps.entries()) {
+    if (step.kind === 'external' && step.role === 'queue' && !isInCatch(step))
+      verdict.refuse(
+        'publisher-does-more',
+        `${describe(step.node)} removes messages from the broker, and the relay could not keep its order with the publish. Let the subscriber skip outdated messages instead.`,
+      );
     if (step.kind !== 'external' || deferred.has(step) || isInCatch(step)) continue;
     const flow = flowOf(step, true);
     const isAfterPublish = steps.slice(0, index).some(isPublish);

@@ -2,7 +2,7 @@ import type { ResolvedCall } from '../../core/finding.js';
 import { ts } from '../../core/typescript.js';
 import { isLogging } from '../message/publish.js';
 import { enclosingFunction, isAsync, unwrap } from '../source/ast.js';
-import { isBrokerUpkeep } from '../stacks/buses.js';
+import { isBrokerUpkeep, removesMessages } from '../stacks/buses.js';
 import type { ExternalStep } from './trace.js';
 import { isContinuation, useOf } from './uses.js';
 
@@ -30,6 +30,7 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   if (isLogging(node) || GLOBALS.test(text) || TELEMETRY.test(text) || isContinuation(method)) return null;
   if (callee.kind === 'unknown' && callee.isOfLanguage === true) return null;
   if (callee.kind === 'external' && LOCAL_MODULES.test(callee.module)) return null;
+  if (callee.kind === 'external' && removesMessages(callee.module, callee.member ?? '')) return 'queue';
   const { kind, isStarted } = useOf(node);
   const isUpkeep = callee.kind === 'external' && isBrokerUpkeep(callee.module, callee.type, callee.member ?? '');
   if (kind === 'value' && !isStarted) return text === 'fetch' ? 'other' : null;

@@ -3,7 +3,7 @@ import { ts } from '../../core/typescript.js';
 import { findIn, isAsync, isFunctionNode, isStatementList, statementOf } from '../source/ast.js';
 import { modeOf, type SendMode } from './effect-rules.js';
 import { flowOf, type Flow } from './flow.js';
-import type { PlanState } from './plan-state.js';
+import { handlerQuestionId, type PlanState } from './plan-state.js';
 import { asksForClient, findSendBlock, writeSendBlock, type SendBlock } from './send-block.js';
 import {
   ancestorsOf,
@@ -12,6 +12,7 @@ import {
   isPublish,
   isQuery,
   isUnder,
+  isWrite,
   levelsOf,
   rangeOf,
   sharesLoop,
@@ -42,6 +43,7 @@ export function capturePublishes(state: PlanState): Captured {
     const flow = flowOfSend(step, block);
     checkPublish(state, step, flow, block);
     waitForLateCapture(state, step, flow, deferred);
+    if (!flow.isUnawaited && (step.bus.isAsync || block !== null)) askForLaterWrite(state, step);
     if (!levelsOf(step).some(({ frame }) => frame.kind === 'scope')) modes.set(step, modeOf(flow));
     if (step.isCaptured || !edits.isNew(step.call, 'send')) continue;
     if (block === null) edits.wrap(step.client, 'capture', `${step.bus.name}, `);
@@ -116,6 +118,22 @@ function checkPublish({ verdict, steps }: PlanState, step: PublishStep, flow: Fl
     );
   if (levelsOf(step).some(({ frame }) => frame.kind === 'retry'))
     verdict.notes.add(`The retry around ${describe(call)} no longer sees a failed send. The relay retries it.`);
+}
+
+/** A write that follows an awaited publish may record that the broker has the message. */
+function askForLaterWrite(state: PlanState, step: PublishStep): void {
+  const write = state.steps.slice(state.steps.indexOf(step)).find(isWrite);
+  if (write === undefined) return;
+  state.verdict.ask(
+    handlerQuestionId(state, 'order'),
+    `${describe(write.node)} runs only after the broker has answered ${describe(step.call)}. May it commit before the message is sent?`,
+    [
+      {
+        value: 'commit-first',
+        text: 'The write commits even if the broker is down. The message then waits in the outbox until the relay sends it.',
+      },
+    ],
+  );
 }
 
 function isBeforeThrow({ node, frame }: Level): boolean {

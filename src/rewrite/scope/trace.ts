@@ -65,8 +65,8 @@ export interface PublishStep extends Level {
 export interface ExternalStep extends Level {
   readonly kind: 'external';
   readonly node: ts.Expression;
-  /** `answer` acknowledges a message or answers a request. `broker` connects to a broker or disconnects. */
-  readonly role: 'broker' | 'answer' | 'timer' | 'other';
+  /** `broker` connects or disconnects. `queue` removes messages. `answer` acknowledges a message or answers a request. */
+  readonly role: 'broker' | 'queue' | 'answer' | 'timer' | 'other';
 }
 
 export interface MarkStep extends Level {

@@ -168,7 +168,9 @@ export class Tracer {
     if (kind === 'value' && !isStarted && inner.every(isPlainValue))
       return void this.steps.push(...this.steps.splice(before).filter((step) => step.kind !== 'external'));
     const isUpkeep = roles.includes('broker') && roles.every((role) => role === 'broker' || role === 'timer');
-    const role = isUpkeep ? 'broker' : roles.includes('answer') ? 'answer' : 'other';
+    const role = isUpkeep
+      ? 'broker'
+      : (roles.find((each) => each === 'queue') ?? roles.find((each) => each === 'answer') ?? 'other');
     this.steps.splice(before, inner.length, { kind: 'external', role, node, frame });
   }
 

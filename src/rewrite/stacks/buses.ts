@@ -196,6 +196,14 @@ const BROKER_MODULES =
   /^(?:kafkajs|@confluentinc\/.*|node-rdkafka|amqplib.*|amqp-connection-manager|@golevelup\/nestjs-rabbitmq|bullmq|bull|nats|@azure\/service-bus|@google-cloud\/pubsub)$/;
 const CONNECTION_METHODS = /^(?:connect|disconnect|close|quit)$/;
 
+/** Whether a call takes messages out of a broker, so that its order with a publish matters. */
+export function removesMessages(module: string, method: string): boolean {
+  return (
+    BROKER_MODULES.test(module) &&
+    /^(?:remove(?!Listener|AllListeners)|purge|delete|clean$|empty$|obliterate$|drain$)/.test(method)
+  );
+}
+
 /** Whether a call prepares or ends a publish: it connects, opens a channel, declares a queue, or closes one of them. */
 export function isBrokerUpkeep(module: string, type: string | null, method: string): boolean {
   if (BROKER_MODULES.test(module))
