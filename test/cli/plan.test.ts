@@ -63,10 +63,9 @@ describe('plan', () => {
   });
 
   test('what no command can do is left to people, and says why', async () => {
-    const inLoop = (orderProject['src/order.service.ts'] ?? '').replace(
-      "this.client.emit('order.placed', { orderId: order.id });",
-      "for (const copy of [1, 2]) this.client.emit('order.placed', { orderId: order.id, copy });",
-    );
+    const pausing = (orderProject['src/order.service.ts'] ?? '')
+      .replace('async place(order: Order): Promise<void>', 'async *place(order: Order): AsyncGenerator<Order>')
+      .replace('await this.orders.save(order);', 'await this.orders.save(order);\n    yield order;');
     const own = subscriberSource
       .replace('await this.orders.update(event.orderId, {});', 'await this.mark(event);')
       .replace(
@@ -80,10 +79,10 @@ describe('plan', () => {
 }
 `,
       );
-    const root = temporaryProject({ ...project, 'src/order.service.ts': inLoop, 'src/mail.controller.ts': own });
+    const root = temporaryProject({ ...project, 'src/order.service.ts': pausing, 'src/mail.controller.ts': own });
     await run(root, ['plan']);
     const plan = read(root, 'OUTBOX-MIGRATION.md');
-    expect(plan).toContain('- [ ] dual-publish: by hand, since no rewrite of it can be proved\n  The publish');
+    expect(plan).toMatch(/- \[ \] dual-publish: by hand, since no rewrite of it can be proved\n .*\(generator\)\n/);
     expect(plan).toContain('- [ ] outbox-only: once dual-publish is done by hand, this plan says how\n');
     expect(plan).toContain(
       "- [ ] inbox of `MailController.onPlaced`: by hand, since no rewrite of it can be proved\n  'this.mark(event)'",
