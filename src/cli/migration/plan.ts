@@ -80,8 +80,10 @@ export function planMigration(request: MigrationRequest): MigrationPlan {
   });
   if ('code' in chosen) return refused(chosen);
   const { tool, found } = chosen;
+  // With TypeORM, the outbox is the same on MySQL and MariaDB, so the user need not say which it is.
+  const isEither = role === 'outbox' && tool.id === 'typeorm' && service.database === 'mysql';
   const dialect = chooseDatabase(project, {
-    wanted: request.database ?? found.database ?? null,
+    wanted: request.database ?? found.database ?? (isEither ? 'mysql' : null),
     detected: service.database ?? (tool.databases.length === 1 ? (tool.databases[0] ?? null) : null),
   });
   if (typeof dialect !== 'string') return refused(dialect);
