@@ -1,7 +1,5 @@
-import { existsSync } from 'node:fs';
-import path from 'node:path';
 import type { ServiceConfig } from '../core/config.js';
-import { packageRoot, readPackageFile } from '../workspace/package.js';
+import { hasPackageFile, readPackageFile } from '../workspace/package.js';
 
 /** Text of a shipped template, relative to `templates/`. */
 export function readTemplate(template: string): string {
@@ -10,7 +8,7 @@ export function readTemplate(template: string): string {
 
 /** Whether a template is shipped; relative to `templates/`. */
 export function hasTemplate(template: string): boolean {
-  return existsSync(path.join(packageRoot(), 'templates', template));
+  return hasPackageFile(`templates/${template}`);
 }
 
 /** Names the variable that the service itself has the address of its database from: in one environment for several, another one leads to another database. */

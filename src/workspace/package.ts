@@ -42,3 +42,8 @@ export function buildOf(folder: string): string {
     }),
   ].join('\n');
 }
+
+/** Whether the package ships a file; relative to its root. */
+export function hasPackageFile(file: string): boolean {
+  return existsSync(path.join(packageRoot(), file));
+}
