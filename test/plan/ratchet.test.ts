@@ -97,7 +97,8 @@ describe('the ratchet', () => {
           .handlers,
         [],
       ).map(({ fix }) => fix);
-    expect([fixes('typeorm'), fixes('knex')]).toEqual([
+    expect([fixes('typeorm'), fixes('knex'), fixes('firestore')]).toEqual([
+      ['npx --no-install outboxify rewrite Orders.place --to dual-publish --write'],
       ['npx --no-install outboxify rewrite Orders.place --to dual-publish --write'],
       [`npx --no-install outboxify explain ${sketched.id}`],
     ]);
