@@ -19,10 +19,12 @@ const all = readTemplate('outbox/relay/publishers.ts');
 describe('the publishers of a relay', () => {
   it('are in the template, each with its class, and serve a transport that routes.ts has', () => {
     expect(publishersIn(all)).toEqual(relayTransports);
-    for (const { transport, className, file } of Object.values(publishers)) {
+    for (const { className, file } of Object.values(publishers))
       expect(readTemplate(`outbox/relay/${file}`)).toContain(`export class ${className} implements Publisher`);
-      expect(routes).toContain(`{ readonly transport: '${transport}';`);
-    }
+    // Bull's publisher sends captured messages only, whose routes are not in routes.ts.
+    expect(
+      relayTransports.filter((name) => !routes.includes(`{ readonly transport: '${publishers[name].transport}';`)),
+    ).toEqual(['bull']);
   });
 
   it('bring what reads their settings, where they have any', () => {
