@@ -14,7 +14,7 @@ describe.skipIf(!postgres.available)('the oracle', () => {
       await runBatch({ ...onPostgres, by: 'tool', orm: 'pg', isJavaScript: true, programs: programsFrom(56, 15) }),
     ];
     expect(reports.flatMap(({ failures }) => failures)).toEqual([]);
-    expect(reports.flatMap(({ codemods }) => codemods).length).toBeGreaterThanOrEqual(8);
+    expect(reports.flatMap(({ codemods }) => codemods).length).toBeGreaterThanOrEqual(30);
   });
 
   it.each(['typeorm', 'knex', 'pg'] as const)(

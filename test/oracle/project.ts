@@ -67,7 +67,7 @@ export function baseFiles({ syntax, engine, isJavaScript }: Setting): Files {
     name: null,
     now: 0,
     tool: syntax.packages.length === 0 ? 'sql' : null,
-    database: null,
+    database: engine === 'mongodb' ? null : engine,
     live: null,
     isConcurrent: false,
   } as const;
