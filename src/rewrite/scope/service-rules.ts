@@ -64,6 +64,11 @@ export function checkService(state: PlanState): void {
     );
 }
 
+interface Source {
+  readonly file: string;
+  readonly text: string;
+}
+
 const textsOf = oncePerObject((project: Project) =>
   project.workspace
     .files()
@@ -71,7 +76,7 @@ const textsOf = oncePerObject((project: Project) =>
     .map((file) => ({ file, text: project.workspace.read(file) ?? '' })),
 );
 
-function sourcesOf(code: Code): readonly { readonly file: string; readonly text: string }[] {
+function sourcesOf(code: Code): readonly Source[] {
   return textsOf(code.project).filter(
     ({ file }) => isInFolder(file, code.context.service.root) && !code.isGenerated(file),
   );
@@ -91,9 +96,9 @@ function checkConnections({ code, verdict }: PlanState, orm: OrmRewriter, querie
       'several-data-sources',
       `The handler uses the connections ${one ?? ''} and ${other}, and one transaction cannot span both. Use one of them between the write and the publish.`,
     );
-  const pools = sourcesOf(code).flatMap(({ file, text }) =>
-    isLoaded(code, file) ? (text.match(orm.pool) ?? []).map(() => file) : [],
-  );
+  const pools = sourcesOf(code)
+    .flatMap(({ file, text }) => (text.match(orm.pool) ?? []).map(() => file))
+    .filter((file) => isLoaded(code, file));
   if (names.every((name) => name === 'default') || (pools.length < 2 && (one ?? 'default') === 'default')) return;
   const roots = [...new Set(queries.map(({ root }) => root.getText()))].sort();
   verdict.ask(
@@ -129,13 +134,9 @@ function isImported(code: Code, file: string, stem: string): boolean {
 function checkHooks({ code, findings, verdict }: PlanState, { hooks }: OrmRewriter): void {
   if (hooks === undefined) return;
   const targets = findings.flatMap(({ writes }) => writes.map(({ target }) => target?.toLowerCase() ?? ''));
-  const mayHook = ({ text }: { readonly text: string }): boolean =>
-    [
-      ...(text.match(/[\w$]+/g) ?? []),
-      ...[...text.matchAll(/(\w+)\(['"](\w+)/g)].map(([, ...parts]) => parts.join(':')),
-    ].some((word) => hooks.test(word)) &&
-    (/Subscriber|\$use|\$allOperations/.test(text) || targets.some((target) => text.toLowerCase().includes(target)));
-  for (const { file } of sourcesOf(code).filter(mayHook)) {
+  const mayConcern = ({ text }: Source): boolean =>
+    /Subscriber|\$use|\$allOperations/.test(text) || targets.some((target) => text.toLowerCase().includes(target));
+  for (const { file } of sourcesOf(code).filter(mentions(hooks)).filter(mayConcern)) {
     const source = code.project.source(file);
     if (source === null) continue;
     const calls = code.context.analysis
@@ -152,6 +153,16 @@ function checkHooks({ code, findings, verdict }: PlanState, { hooks }: OrmRewrit
     });
   }
 }
+
+/** Returns a test for files with a name that matches. It is memoized: a scan asks once for every handler. */
+const mentions = oncePerObject((names: RegExp) =>
+  oncePerObject(({ text }: Source) =>
+    [
+      ...new Set(text.match(/[\w$]+/g)),
+      ...[...text.matchAll(/\.(\w+)\(['"](\w+)/g)].map(([, ...parts]) => parts.join(':')),
+    ].some((word) => names.test(word)),
+  ),
+);
 
 function hookNames(fn: ts.FunctionLikeDeclaration): readonly string[] {
   const { parent } = fn;
