@@ -333,6 +333,7 @@ async function generated(
     database: orm.startsWith('typeorm') ? 'database.ts' : `database.${orm.split(' ')[0] ?? ''}.ts`,
     rows,
     'relay/rows': dialect === 'sqlite' ? 'relay/rows.ts' : `relay/${rows}`,
+    delivery: 'delivery.ts',
     store: 'store.ts',
     inbox: 'inbox.ts',
     'inbox-metrics': 'inbox-metrics.ts',
