@@ -84,8 +84,14 @@ export interface Write extends Place {
   readonly receiver: Receiver | null;
   /** Internal. Null: autocommit. */
   readonly transaction: TransactionSite | null;
+  /** Internal. Set if the transaction depends on who calls the handler: all that were seen. */
+  readonly transactions?: readonly (TransactionSite | null)[];
   /** What had become of it when the event was published; `after`: it came later. Internal. */
   readonly order: WriteOrder;
+}
+
+export function transactionsOf({ transaction, transactions }: Write): readonly (TransactionSite | null)[] {
+  return transactions ?? [transaction];
 }
 
 export type WriteOrder = 'committed' | 'pending' | 'started' | 'after';

@@ -105,17 +105,12 @@ function guardStage(findings: HandlerFindings, to: RewriteStage): void {
 }
 
 /** What carries the event must be something that a relay can hand it to. */
-function guardBus({ handler, publish, writes, confidence }: Finding): void {
+function guardBus({ handler, publish, writes }: Finding): void {
   const at = `(${publish.file}:${publish.line})`;
   if (publish.transport === 'in-process')
     refuse(
       'in-process',
       `'${publish.bus}' ${at} is an in-process bus: nobody outside of this process hears of it, so a relay has nobody to publish to.`,
-    );
-  if (confidence === 'low')
-    refuse(
-      'by-name',
-      `Only names say that '${publish.bus}' ${at} publishes, or that its handler writes: no adapter knows the package. Name what publishes under 'publishers', and what writes under 'writers', in outboxify.json.`,
     );
   if (publish.bus === OUTBOX)
     refuse(
@@ -133,8 +128,13 @@ function guardBus({ handler, publish, writes, confidence }: Finding): void {
 }
 
 /** The explicit form needs a route that the source fixes. */
-function guardRoute({ handler, publish, stage }: Finding): void {
+function guardRoute({ handler, publish, stage, confidence }: Finding): void {
   const at = `(${publish.file}:${publish.line})`;
+  if (confidence === 'low')
+    refuse(
+      'by-name',
+      `Only names say that '${publish.bus}' ${at} publishes, or that its handler writes: no adapter knows the package. Name what publishes under 'publishers', and what writes under 'writers', in outboxify.json.`,
+    );
   const bridge = publish.path.find(({ bus }) => bus !== undefined);
   if (bridge !== undefined)
     refuse(

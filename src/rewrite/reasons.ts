@@ -11,7 +11,8 @@ export const refusalReasons = {
   'span-too-large': 'Too much code runs between the first write and the publish to check all of it.',
   'shared-library':
     'The handler is in a shared library, or a query or publish is in a library that the rewrite cannot edit.',
-  'client-unknown': "The relay finds Nest's client by its injection token, and the code does not show that token.",
+  'client-unknown':
+    'The relay needs the client that the handler publishes through, and can neither import nor inject it.',
   'no-inbox': 'The inbox code of the service is missing: the rewrite calls its `isFirstDelivery`.',
   'nothing-to-rewrite': 'No finding of this handler is at the stage that the rewrite starts from.',
   'already-there': 'The handler or subscriber is already at the stage that was asked for.',

@@ -12,17 +12,26 @@ const unroutable: ReadonlySet<string> = new Set(
   ),
 );
 
+const knownBuses: ReadonlySet<string> = new Set(
+  adapters.flatMap(({ effects = [] }) => effects.flatMap((effect) => (effect.effect === 'publish' ? effect.bus : []))),
+);
+
+/** Whether a publish goes through a package or wrapper that no adapter knows. */
+export function isOfPackage({ bus, transport }: Publish): boolean {
+  return (transport === 'unknown' || transport === 'broker') && bus !== OUTBOX && !knownBuses.has(bus);
+}
+
 /** Whether codemods exist for the language and the libraries of a finding. Whether one can prove its rewrite, only a preview tells. */
 export function hasCodemod({ publish, writes }: Finding): boolean {
-  const isCapturable = capturedBuses.has(publish.bus) || publish.route.transport !== 'unknown';
+  const isCapturable = capturedBuses.has(publish.bus) || isOfPackage(publish) || publish.route.transport !== 'unknown';
   const isEnlistable = ({ orm }: Write): boolean =>
     ormRewriters.some(({ id, modules }) => [id, ...modules].some((name) => name.replace(/2$/, '') === orm));
   return isCapturable && writes.every(isEnlistable);
 }
 
 /** Whether the explicit form knows the language and the libraries of a finding. */
-export function hasExplicitCodemod({ handler, publish, writes }: Finding): boolean {
-  return !isJavaScript(handler.file) && !isUnroutable(publish) && writes.every(isRewritable);
+export function hasExplicitCodemod({ handler, publish, writes, confidence }: Finding): boolean {
+  return confidence !== 'low' && !isJavaScript(handler.file) && !isUnroutable(publish) && writes.every(isRewritable);
 }
 
 /** The outbox's code and the codemods are TypeScript. */

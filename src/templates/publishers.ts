@@ -71,6 +71,7 @@ const table = {
     className: 'ServiceBusPublisher',
     file: 'service-bus-publisher.ts',
   },
+  call: { transport: 'call', packages: [], className: 'CallPublisher', file: 'call-publisher.ts' },
 } as const satisfies Readonly<Record<string, PublisherTemplate>>;
 
 /** How a relay reaches a broker: `--transport` takes these names. */

@@ -7,6 +7,19 @@ import { codeStyleOf } from './code-style.js';
 import { inLanguage } from './javascript/convert.js';
 import { adapt } from './place.js';
 
+/** An import from a file (relative to the project, with its extension) or a package. */
+export type RouteImport = {
+  readonly name: string;
+  /** The export behind the name, if it differs: another name, `default` or `*`. */
+  readonly exported?: string;
+} & ({ readonly file: string } | { readonly package: string });
+
+/** An expression that gives a client, and the imports that it needs. It may call `find`. */
+export interface ClientSource {
+  readonly text: string;
+  readonly imports: readonly RouteImport[];
+}
+
 /** A route whose rows carry their own delivery. */
 export interface NewRoute {
   /** The exported constant: `orderPlaced`. */
@@ -20,23 +33,19 @@ export interface NewRoute {
   readonly client?: {
     /** Source text: `'EVENTS'`, `EVENTS` or `Tokens.events`. */
     readonly text: string;
-    /** The named export that the text needs, from a file (relative to the project, with its extension) or a package. */
-    readonly import?: { readonly name: string } & ({ readonly file: string } | { readonly package: string });
+    readonly import?: RouteImport;
   };
+  readonly findClient?: ClientSource;
 }
 
 /** Returns `<outbox>/routes/<stem>`, in the project's language and style. */
 export function renderRouteFile(workspace: Workspace, service: ServiceConfig, route: NewRoute): NewFile {
-  const { name, stem, type, transport, destinations, client } = route;
+  const { name, stem, type, transport, destinations, client, findClient } = route;
   const style = codeStyleOf(workspace, service);
   const folder = joinPath(service.outbox, 'routes');
-  const imported = client?.import;
+  const imports = findClient?.imports ?? (client?.import === undefined ? [] : [client.import]);
   const lines = [
-    ...(imported === undefined
-      ? []
-      : [
-          `import { ${imported.name} } from ${quote('file' in imported ? specifierOf(folder, imported.file) : imported.package)};`,
-        ]),
+    ...imports.map((each) => renderImport(folder, each)),
     "import type { CapturedRoute } from '../delivery.js';",
     '',
     `export const ${name}: CapturedRoute = {`,
@@ -44,11 +53,21 @@ export function renderRouteFile(workspace: Workspace, service: ServiceConfig, ro
     `  transport: ${quote(transport)},`,
     `  destinations: [${destinations.map(quote).join(', ')}],`,
     ...(client === undefined ? [] : [`  client: ${client.text},`]),
+    ...(findClient === undefined
+      ? []
+      : [`  findClient: (${/(?<![.\w])find\(/.test(findClient.text) ? 'find' : ''}) => ${findClient.text},`]),
     '};',
     '',
   ];
   const typed = { file: joinPath(folder, `${stem}.ts`), content: adapt(lines.join('\n'), style) };
   return inLanguage([typed], style)[0] ?? typed;
+}
+
+function renderImport(folder: string, imported: RouteImport): string {
+  const { name, exported = name } = imported;
+  const named = exported === name ? `{ ${name} }` : `{ ${exported} as ${name} }`;
+  const clause = exported === 'default' ? name : exported === '*' ? `* as ${name}` : named;
+  return `import ${clause} from ${quote('file' in imported ? specifierOf(folder, imported.file) : imported.package)};`;
 }
 
 function specifierOf(folder: string, file: string): string {

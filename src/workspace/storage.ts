@@ -65,7 +65,7 @@ const drivers: Readonly<Record<string, Database>> = {
   sqlite3: 'sqlite',
 };
 
-/** Returns a service's database by its drivers. If it has several, the `client` or `dialect` in its settings decides. */
+/** Returns a service's database by its drivers. If it has none or several, the `client` or `dialect` in its settings decides. */
 export function databaseByDrivers(
   workspace: Workspace,
   root: string,
@@ -73,7 +73,7 @@ export function databaseByDrivers(
 ): Detected<Database | null> {
   const installed = Object.keys(drivers).filter((driver) => dependencies.has(driver));
   const databases = [...new Set(installed.flatMap((driver) => drivers[driver] ?? []))];
-  if (databases.length <= 1) return { value: databases[0] ?? null };
+  if (databases.length === 1) return { value: databases[0] ?? null };
   const named = new Set(
     filesIn(workspace, root)
       .filter((file) => /\.(?:[cm]?[jt]s|json)$/.test(file) && !isOfTests(file))
@@ -86,6 +86,7 @@ export function databaseByDrivers(
   if (named.size > 1) named.delete('sqlite');
   const [first] = named;
   if (first !== undefined && named.size === 1) return { value: first };
+  if (databases.length === 0) return { value: null };
   return { value: first ?? databases[0] ?? null, guess: `the service has several drivers: ${installed.join(', ')}` };
 }
 

@@ -31,6 +31,9 @@ export interface Delivery {
   readonly given?: 'string' | 'buffer';
 }
 
+/** Resolves an injection token of a Nest application. */
+export type FindDependency = <T = unknown>(token: string | symbol | (abstract new (...args: never[]) => T)) => T;
+
 /** A message type whose rows carry their own delivery. Each has a file in `routes/`. */
 export interface CapturedRoute {
   readonly type: string;
@@ -39,6 +42,8 @@ export interface CapturedRoute {
   readonly destinations: readonly string[];
   /** The injection token of Nest's ClientProxy. */
   readonly client?: string | symbol | (abstract new (...args: never[]) => unknown);
+  /** Returns the object whose method the transport 'call' repeats, or a ClientProxy that has no token. */
+  readonly findClient?: (find: FindDependency) => unknown;
   /** RabbitMQ: with `mandatory: false`, a message that no queue takes is dropped. By default it counts as a failure. */
   readonly options?: { readonly mandatory?: boolean };
 }

@@ -153,10 +153,18 @@ export function discard(frame: Frame): void {
   frame.scope.deferred = frame.scope.deferred.filter((each) => !isBelow(each.frame));
 }
 
-/** Makes the scope wait for work that its caller does not await. If that work fails, the scope rolls back. */
+/**
+ * Makes the scope wait for work that its caller does not await: a promise, or each call of a callback, such as that of
+ * `forEach`. If that work fails, the scope rolls back.
+ */
 export function waitFor<T>(work: T): T {
   const scope = openFrame()?.scope;
   if (scope === undefined) return work;
+  if (typeof work === 'function' && Reflect.get(work, 'then') === undefined) {
+    return function (this: unknown, ...args: unknown[]): unknown {
+      return waitFor<unknown>(Reflect.apply(work, this, args));
+    } as T;
+  }
   const watched = Promise.resolve(work).catch((error: unknown) => {
     scope.failure ??= { error };
   });

@@ -1,6 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { runInNewContext } from 'node:vm';
+import ts from 'typescript';
 import { expect, test } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
@@ -70,6 +72,70 @@ test('undo restores the sources', async () => {
   expect(readTree(path.join(cwd, 'src'))).toEqual(before);
 });
 
+const joined = "(order, trx) {\n  await trx('orders').insert(order);\n  await announce(order);\n}";
+const caller = '(order) {\n  await db.transaction(async (trx) => {\n    await exports.place(order, trx);\n  });\n}';
+
+test("a handler that runs in its callers' transactions gets its scopes there, and each of them counts", async () => {
+  const { run, stages, file } = await service({ place: joined, one: caller, other: caller });
+  await run('rewrite', 'place', '--to', 'dual-publish', '--write');
+  expect(await stages()).toEqual(['place dual-publish']);
+  const rewritten = readFileSync(file, 'utf8');
+  writeFileSync(file, `${rewritten}\nexports.third = async function third${caller};\n`);
+  expect(await stages()).toEqual(['place legacy']);
+  writeFileSync(file, rewritten);
+  await run('rewrite', 'place', '--to', 'outbox-only', '--force', 'test', '--write');
+  expect(await stages()).toEqual([]);
+  expect(readFileSync(file, 'utf8').match(/'outbox-only'/g)).toHaveLength(2);
+});
+
+test('a handler that only some callers run in a transaction is refused', async () => {
+  const { run } = await service({
+    place: joined,
+    one: caller,
+    other: '(order) {\n  await exports.place(order, db);\n}',
+  });
+  const { reasons } = await run('rewrite', 'place', '--to', 'dual-publish');
+  expect(reasons.map(({ code }) => code)).toContain('transaction-handed-in');
+});
+
+test.each([
+  [
+    'a factory',
+    'private readonly client: ClientProxy;',
+    "constructor(config: ConfigService) {\nthis.client = ClientProxyFactory.create({ options: { urls: [config.get('URL')] } });\n}",
+  ],
+  ['a decorator', '@Client({ options: { urls: [process.env.URL] } }) client: ClientProxy;', ''],
+])('a Nest client made by %s gets a route that makes the same one', async (_, field, constructor) => {
+  const cwd = temporaryProject({
+    'package.json': JSON.stringify({
+      name: 'orders',
+      dependencies: { knex: '3', pg: '8', '@nestjs/microservices': '11', typescript: '5' },
+    }),
+    'tsconfig.json': '{}',
+    'src/db.ts': "import knex from 'knex';\nexport const db = knex({ client: 'pg' });\n",
+    'src/orders.ts': `import { Injectable } from '@nestjs/common';
+import { ConfigService } from '@nestjs/config';
+import { Client, ClientProxy, ClientProxyFactory } from '@nestjs/microservices';
+import { db } from './db';
+@Injectable()
+export class Orders {\n${field}\n${constructor}\nasync place(order: object) {\n${save}\nthis.client.emit('placed', order);\n}\n}\n`,
+  });
+  for (const args of [
+    ['init'],
+    ['migration', 'outbox', '--write'],
+    ['rewrite', 'Orders.place', '--to', 'dual-publish', '--write'],
+  ])
+    expect((await outboxify(args, { cwd })).code).toBe(0);
+  const route = { exports: {} };
+  const code = ts.transpile(readFileSync(path.join(cwd, 'src/outbox/routes/placed.ts'), 'utf8'), {
+    module: ts.ModuleKind.CommonJS,
+  });
+  const modules = { ClientProxyFactory: { create: (options) => options }, ConfigService: 'config' };
+  runInNewContext(code, { ...route, require: () => modules, process: { env: { URL: 'amqp://broker' } } });
+  const find = (token) => (token === 'config' ? { get: () => 'amqp://broker' } : undefined);
+  expect(route.exports.placedRoute.findClient(find)).toEqual({ options: { urls: ['amqp://broker'] } });
+});
+
 test('a question is listed by scan, checked, and its answer is kept', async () => {
   const { cwd, run, stages } = await service({
     place: `(order) {\n  ${save}\n  await axios.post('/audit', order);\n  await announce(order);\n}`,
@@ -92,6 +158,7 @@ test('each hazard gets its question or its reason', async () => {
   const expected = {
     throws: [between("if (order.late) throw new Error('late');"), 'throw'],
     unawaited: [between("db('log').insert(order).then(() => {});"), 'unawaited'],
+    forEach: [between("order.lines.forEach(async (line) => { await db('log').insert(line); });"), 'unawaited'],
     caught: [
       `(order) {\n${save}\ntry { await db('log').insert(order); await announce(order); } catch {}\n}`,
       'failure',
@@ -119,6 +186,17 @@ test('each hazard gets its question or its reason', async () => {
     const found = reasons.length > 0 ? reasons.map(({ code }) => code) : questions.map(({ id }) => id.split(':')[0]);
     expect.soft(found, name).toContain(verdict);
   }
+});
+
+test('a call is not deferred if it may change what the span uses, or if its variables change', async () => {
+  const { run } = await service({
+    changes: `(order) {\n${save}\nawait order.recalculate();\nawait announce(order);\n}`,
+    reads: `(order) {\nlet step = 1;\n${save}\nawait axios.post('/audit', step);\nstep = 2;\nawait announce(order);\n}`,
+  });
+  const choices = (await run('scan')).findings.map(({ rewrite }) =>
+    rewrite.questions[0].choices.map(({ value }) => value),
+  );
+  expect(choices).toEqual([['inside'], ['inside']]);
 });
 
 test('a refusal has all of its reasons and a snippet, and touches no file', async () => {

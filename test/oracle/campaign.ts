@@ -69,7 +69,10 @@ export async function runBatch(batch: Batch): Promise<Report> {
     } catch (error) {
       return { program, difference: String(error), before, after };
     }
-    const difference = await compare(program, { old, rewritten }, allowances);
+    // This answer says that a caught failure may fail the handler, as it does without savepoints.
+    const mayFail = Object.keys(rewrite.answers).some((id) => id.startsWith('failure:'));
+    const hasSavepoints = allowances.hasSavepoints && !mayFail;
+    const difference = await compare(program, { old, rewritten }, { ...allowances, hasSavepoints });
     return difference === null ? null : { program, difference, before, after };
   };
   const shrunk = async (failure: Failure): Promise<Failure> => {

@@ -98,7 +98,7 @@ export async function compare(
     { kind: 'outbox' },
   ];
   const statements = all(program.body);
-  const hasUnawaitedWrite = statements.some(({ kind }) => kind === 'unawaited-write');
+  const hasUnawaitedWrite = statements.some(({ kind }) => kind === 'unawaited-write' || kind === 'for-each-write');
   const hasRace = statements.some((each) => each.kind === 'publish' && !each.isAwaited);
   // PostgreSQL rolled such a transaction back without an error. A rewrite may report it.
   const swallowsInTransaction = statements.some(

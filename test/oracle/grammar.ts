@@ -7,7 +7,7 @@ export type Block = readonly Statement[];
 /** One statement of a handler. A condition is data of the request, so the tool cannot know it. */
 export type Statement =
   | { readonly kind: 'write'; readonly id: string; readonly path: WritePath }
-  | { readonly kind: 'unawaited-write' | 'parallel-writes' | 'external'; readonly id: string }
+  | { readonly kind: 'unawaited-write' | 'for-each-write' | 'parallel-writes' | 'external'; readonly id: string }
   | {
       readonly kind: 'publish';
       readonly id: string;
@@ -19,6 +19,8 @@ export type Statement =
   | { readonly kind: 'return' | 'throw'; readonly isTaken: boolean }
   | { readonly kind: 'if'; readonly isTaken: boolean; readonly body: Block }
   | { readonly kind: 'loop'; readonly body: Block }
+  /** A function that gets the transaction around it as a parameter. */
+  | { readonly kind: 'call'; readonly body: Block }
   | { readonly kind: 'try'; readonly ending: 'swallow' | 'rethrow' | 'finally'; readonly body: Block }
   | { readonly kind: 'transaction'; readonly isManaged: boolean; readonly body: Block };
 
@@ -60,7 +62,7 @@ export function generate(seed: number): Program {
         () => ({ kind: 'read' }),
         () => ({ kind: 'external', id: id() }),
         () => ({ kind: pick('return', 'throw'), isTaken: chance(0.3) }),
-        () => ({ kind: pick('parallel-writes', 'parallel-writes', 'unawaited-write'), id: id() }),
+        () => ({ kind: pick('parallel-writes', 'parallel-writes', 'unawaited-write', 'for-each-write'), id: id() }),
       )(),
     ];
   };
@@ -71,7 +73,9 @@ export function generate(seed: number): Program {
     if (kind === 'if') return [{ kind, isTaken: chance(0.75), body }];
     if (kind === 'try') return [{ kind, ending: pick('swallow', 'rethrow', 'finally'), body }];
     if (kind === 'loop') return kinds.includes(kind) ? body : [{ kind, body }];
-    const isSimple = !kinds.some((each) => ['transaction', 'return', 'unawaited-write'].includes(each));
+    const isSimple = !kinds.some((each) =>
+      ['transaction', 'return', 'unawaited-write', 'for-each-write'].includes(each),
+    );
     return isSimple && kinds.includes('write') ? [{ kind, isManaged: chance(0.6), body }] : body;
   };
   const writes = (): Block => wrap([write(), ...filler()], 0.25);
@@ -83,7 +87,15 @@ export function generate(seed: number): Program {
       0.25,
     );
   };
-  const body = [...filler(), ...pair(), ...(chance(0.15) ? pick(pair, publishes)() : []), ...filler()];
+  const inCallersTransaction = (): Block => {
+    const call: Statement = { kind: 'call', body: [write(), publish()] };
+    const after = chance(0.5) ? [write()] : [];
+    return [{ kind: 'transaction', isManaged: chance(0.6), body: [call, ...after] }];
+  };
+  const body =
+    seed % 12 === 0
+      ? inCallersTransaction()
+      : [...filler(), ...pair(), ...(chance(0.15) ? pick(pair, publishes)() : []), ...filler()];
   return { seed, bus: isPlain ? 'amqp' : pick('amqp', 'kafka', 'kafka'), isMethod: isPlain || chance(0.5), body };
 }
 

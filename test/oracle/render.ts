@@ -37,6 +37,7 @@ export function render(program: Program, style: Style): Files {
   const send = (on: string, body: string): string =>
     `${isScoped ? `capture(${bus}Bus, ${on})` : on}.${method}(${argumentsOf(body)})`;
 
+  const called: string[] = [];
   const block = (statements: Block, start: Place): string => {
     let place = start;
     const lines = statements.map((each) => {
@@ -64,6 +65,18 @@ export function render(program: Program, style: Style): Files {
         return `await ${{ helper: 'saveItem', port: 'itemPort.add', 'base-class': 'itemStore.add' }[each.path]}(${id});`;
       case 'unawaited-write':
         return `${isScoped ? `waitFor(saveItem(${id}))` : `saveItem(${id})`}.catch((error) => console.error(error));`;
+      case 'for-each-write': {
+        const callback = `async (each) => {\nawait saveItem(each).catch((error) => console.error(error));\n}`;
+        return `[${id}].forEach(${isScoped ? `waitFor(${callback})` : callback});`;
+      }
+      case 'call': {
+        if (!place.isInTransaction) return block(each.body, place);
+        const inner = block(each.body, place);
+        called.push(
+          `${isMethod ? 'async' : 'async function'} handle(tx${type(syntax.own?.type[1] ?? '')}) {\n${inner}\n}`,
+        );
+        return `await ${isMethod ? 'this.' : ''}handle(tx);`;
+      }
       case 'parallel-writes':
         if (place.isInTransaction) return `await ${insert(id, place)};`;
         return `await Promise.all([saveItem(${id}), saveItem(${idOf(`${each.id}b`, place)})]);`;
@@ -118,9 +131,10 @@ export function render(program: Program, style: Style): Files {
   const body = `const seen${type('number[]')} = [];\n${isScoped ? `return withOutbox(${scope}, async () => {\n${statements}\n});` : statements}`;
   const signature = `place${seed}(input${type('{ isUrgent: boolean; isGift: boolean; lines: string[] }')})`;
   const injection = `constructor(\n@InjectRepository(Item) private readonly items: Repository<Item>,\nprivate readonly db: DataSource,\nprivate readonly ${client}: ${bus === 'amqp' ? 'Channel' : 'Producer'},\n) {}\n\n`;
+  const others = called.map((text) => `\n\n${text}`).join('');
   const handler = isMethod
-    ? `${isInjected ? '@Injectable()\n' : ''}export class Orders${seed} {\n${isInjected ? injection : ''}async ${signature} {\n${body}\n}\n}`
-    : `export async function ${signature} {\n${body}\n}`;
+    ? `${isInjected ? '@Injectable()\n' : ''}export class Orders${seed} {\n${isInjected ? injection : ''}async ${signature} {\n${body}\n}${others}\n}`
+    : `export async function ${signature} {\n${body}\n}${others}`;
 
   const [id, message] = [`id${type('string')}`, `message${type('{ step: string; tags: string[] }')}`];
   const [open, close] =
@@ -148,7 +162,7 @@ export function render(program: Program, style: Style): Files {
     itemStore: `class BaseStore {\n${add}\n}\n\nclass ItemStore extends BaseStore {}\n\nexport const itemStore = new ItemStore();`,
   });
   const modules = {
-    orders: handler,
+    orders: called.length === 0 || isJavaScript ? handler : `${syntax.own?.type[0] ?? ''}\n\n${handler}`,
     items: stores.join('\n\n'),
     events:
       wrappers.length === 0 ? '' : `class Events {\n${wrappers.join('\n\n')}\n}\n\nexport const events = new Events();`,

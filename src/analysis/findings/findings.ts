@@ -328,6 +328,7 @@ function isStored(walk: EntryWalk['walk'], publish: Occurrence<PublishEffect>, p
 
 function uniqueWrites(pairs: readonly Pair[], depth: number): Write[] {
   const byPlace = new Map<string, Write>();
+  const sites = new Map<string, Map<string, Write['transaction']>>();
   for (const { write, order } of pairs) {
     const { effect } = write;
     const path = pathOf(write.stack, depth);
@@ -335,6 +336,9 @@ function uniqueWrites(pairs: readonly Pair[], depth: number): Write[] {
     const key = [path[0]?.span, effect.span]
       .map((span) => (span === undefined ? '' : `${span.file}:${span.start}`))
       .join('>');
+    const site = write.transaction?.site ?? null;
+    const seen = sites.get(key) ?? new Map<string, Write['transaction']>();
+    sites.set(key, seen.set(site === null ? '' : `${site.span.file}:${site.span.start}`, site));
     const known = byPlace.get(key);
     // Where runs differ, what decides the finding.
     if (
@@ -352,11 +356,14 @@ function uniqueWrites(pairs: readonly Pair[], depth: number): Write[] {
       path,
       span: effect.span,
       receiver: effect.receiver,
-      transaction: write.transaction?.site ?? null,
+      transaction: site,
       order,
     });
   }
-  return [...byPlace.values()];
+  return [...byPlace].map(([key, write]) => {
+    const transactions = [...(sites.get(key)?.values() ?? [])];
+    return transactions.length > 1 ? { ...write, transactions } : write;
+  });
 }
 
 function pathOf(stack: readonly CallNode[], depth: number): CallSite[] {

@@ -1,4 +1,11 @@
-import { OUTBOX, type Finding, type SafePublish, type StoredEvent, type Write } from '../../core/finding.js';
+import {
+  OUTBOX,
+  transactionsOf,
+  type Finding,
+  type SafePublish,
+  type StoredEvent,
+  type Write,
+} from '../../core/finding.js';
 import { isWithin, type Span } from '../../core/place.js';
 import type { ScopeCall, ScopeCalls } from '../effects/scope-calls.js';
 
@@ -36,23 +43,36 @@ export function applyScopes(all: readonly Finding[], calls: ScopeCalls): Staged 
       kind: 'lost-event',
       stage: 'dual-publish',
       severity: 'warning',
+      // Whoever wrapped the calls has confirmed what their names suggest.
+      confidence: finding.confidence === 'low' ? 'medium' : finding.confidence,
       witness: witness.map((step) => (step.role === 'crash' ? { ...step, text: NOTHING_LOST } : step)),
     });
   }
   return { findings, safe, stored };
 }
 
-function scopeOf({ publish, writes }: Finding, calls: ScopeCalls): ScopeCall | undefined {
+function scopeOf({ handler, publish, writes }: Finding, calls: ScopeCalls): ScopeCall | undefined {
   if (calls.scopes.size === 0) return undefined;
   const isCaptured = [...calls.captured.values()].some(
     (span) => beginsWith(publish.span, span) || isWithin(publish.span, span),
   );
-  if (!isCaptured || !writes.every((write) => isEnlisted(write, calls))) return undefined;
-  return [...calls.scopes.values()].find(
-    (scope) =>
-      scope.events.length > 0 &&
-      [publish, ...writes].every((effect) => [effect, ...effect.path].some(({ span }) => isWithin(span, scope.span))),
+  const isJoined = (write: Write): boolean =>
+    transactionsOf(write).every((transaction) => isEnlisted({ ...write, transaction }, calls));
+  if (!isCaptured || !writes.every(isJoined)) return undefined;
+  const scopes = [...calls.scopes.values()].filter(({ events }) => events.length > 0);
+  const own = scopes.find((scope) =>
+    [publish, ...writes].every((effect) => [effect, ...effect.path].some(({ span }) => isWithin(span, scope.span))),
   );
+  if (own !== undefined) return own;
+  // A handler that runs in its caller's transaction has its scope there.
+  const around = writes
+    .flatMap(transactionsOf)
+    .map((transaction) =>
+      transaction === null || isWithin(transaction.span, handler.span)
+        ? undefined
+        : scopes.find(({ span }) => isWithin(transaction.span, span)),
+    );
+  return around.includes(undefined) ? undefined : around[0];
 }
 
 /** A write takes part if its own call chain begins with `enlist`, or the one that opens its transaction does. */

@@ -103,7 +103,7 @@ function openTransaction(code: HandlerCode, transaction: TransactionCode, contex
   }
   const manager = freeName(['manager', 'entityManager', 'transactionManager'], takenNames(code.fn));
   const calls = callsOf(code.edits, transaction, context);
-  guardHandedIn(code.file, calls);
+  guardHandedIn(code.file, calls, context);
   const direct = calls.filter(({ call }) => call.callee.kind !== 'project' && usesDatabase(call));
   const owner = findOwner(code.edits, code.file, code.fn, direct, context);
   enlist(

@@ -3,17 +3,18 @@ import { hasScope, upgradeCommand } from '../../templates/delivery.js';
 import { findCodeFile } from '../../templates/language.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../codemod.js';
 import { guarded } from '../refusal.js';
+import { findTransactionCallers } from '../scope/callers.js';
 import { Code } from '../scope/code.js';
 import { checkThrows, placeExternalCalls } from '../scope/effect-rules.js';
 import { renderOptions } from '../scope/options.js';
 import type { PlanState } from '../scope/plan-state.js';
 import { capturePublishes } from '../scope/publish-rules.js';
 import { enlistQueries } from '../scope/query-rules.js';
-import { planEvents } from '../scope/routes.js';
+import { planEvents, type ScopeEvent } from '../scope/routes.js';
 import { ScopeEdits } from '../scope/scope-edits.js';
 import { checkService } from '../scope/service-rules.js';
 import { renderSnippet } from '../scope/snippet.js';
-import { findSpan } from '../scope/span.js';
+import { anchorsOf, covers, findSpan, type StatementSpan } from '../scope/span.js';
 import { fileOf } from '../scope/trace.js';
 import { Tracer } from '../scope/tracer.js';
 import { Verdict } from '../scope/verdict.js';
@@ -41,43 +42,83 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
       snippet: reasons.length > 0 ? renderSnippet(findings, context) : null,
     };
   };
+  const edits = new ScopeEdits(code, verdict);
   const [{ handler }] = findings;
   const fn = code.functionAt(handler.span);
-  const span = fn === null ? null : findSpan(code, fn, findings);
-  if (span === null) {
+  const callers = findTransactionCallers(code, findings);
+  const hosts = callers.length > 0 || fn === null ? callers : [{ fn, anchors: anchorsOf(fn, findings) }];
+  const scopes = hosts.flatMap(({ fn: host, anchors }) => {
+    const span = findSpan(code, host, anchors);
+    if (span === null) return [];
+    checkMovable(span, verdict);
+    const root = { parent: null, site: null, kind: 'root', fn: span.fn, statements: span.statements } as const;
+    const steps = new Tracer(code, findings, verdict).trace(root);
+    return planScope({ code, findings, host, isAtCaller: callers.length > 0, span, steps, verdict, edits });
+  });
+  if (scopes.length === 0 || scopes.length < hosts.length)
     verdict.refuse(
       'publish-not-found',
       `The write and the publish of '${handler.name}' (${handler.file}:${handler.line}) are not statements of one function body. Put them into one async function.`,
     );
-    return blocked();
-  }
-  checkMovable(span, verdict);
-  const root = { parent: null, site: null, kind: 'root', fn: span.fn, statements: span.statements } as const;
-  const steps = new Tracer(code, findings, verdict).trace(root);
-  const state: PlanState = { code, findings, span, steps, verdict, edits: new ScopeEdits(code, verdict) };
+  if (
+    scopes.some(({ span }, at) =>
+      scopes
+        .slice(0, at)
+        .some(
+          (other) => other.span.statements.some((each) => covers(span, each)) || covers(other.span, span.statements[0]),
+        ),
+    )
+  )
+    verdict.refuse(
+      'mixed-transactions',
+      `The transactions in which '${handler.name}' is called overlap. Give each a function of its own.`,
+    );
+  const routes = new Map(
+    scopes.flatMap(({ events }) => events.flatMap(({ file }) => (file === null ? [] : [[file.file, file] as const]))),
+  );
+  if (
+    scopes.some(({ events }) =>
+      events.some(({ file }) => file !== null && routes.get(file.file)?.content !== file.content),
+    )
+  )
+    verdict.refuse(
+      'route-conflict',
+      `The callers of '${handler.name}' send one event to different destinations. Store it by hand.`,
+    );
+  if (verdict.reasons.length === 0) checkOutbox(context, verdict);
+  if (verdict.reasons.length > 0 || verdict.questions.length > 0) return blocked();
+  const { workspace, service } = context;
+  if (findCodeFile(workspace, service, 'relay/relay') !== null && routes.size > 0)
+    verdict.notes.add("Run 'outboxify relay --write' to add the new route to the relay's whitelist.");
+  for (const { span, events, needsSavepoints } of scopes)
+    wrapSpan(edits.set, span, renderOptions(events, needsSavepoints, edits.set.open(fileOf(span.fn)).style));
+  return {
+    kind: 'edits',
+    edits: edits.finish(),
+    newFiles: [...routes.values(), ...edits.supportFiles()],
+    followUps: [ALL_OR_NOTHING, ...verdict.notes],
+    answers: verdict.answered,
+  };
+}
+
+interface PlannedScope {
+  readonly span: StatementSpan;
+  readonly events: readonly ScopeEvent[];
+  readonly needsSavepoints: boolean;
+}
+
+function planScope(state: PlanState): PlannedScope {
+  const { span, steps, edits } = state;
   const { modes, deferred } = capturePublishes(state);
   placeExternalCalls(state, deferred);
   const needsSavepoints = enlistQueries(state);
   checkThrows(state);
   checkService(state);
   const events = planEvents(state, modes);
-  state.edits.needFunction(span.fn, 'withOutbox');
-  state.edits.loadForLibraries(span.fn, steps);
-  for (const { route } of events) state.edits.need(span.fn, route.name, `routes/${route.stem}`);
-  if (verdict.reasons.length === 0) checkOutbox(context, verdict);
-  if (verdict.reasons.length > 0 || verdict.questions.length > 0) return blocked();
-  const { workspace, service } = context;
-  if (findCodeFile(workspace, service, 'relay/relay') !== null && events.some(({ file }) => file !== null))
-    verdict.notes.add("Run 'outboxify relay --write' to add the new route to the relay's whitelist.");
-  const { set } = state.edits;
-  wrapSpan(set, span, renderOptions(events, needsSavepoints, set.open(fileOf(span.fn)).style));
-  return {
-    kind: 'edits',
-    edits: state.edits.finish(),
-    newFiles: [...events.flatMap(({ file }) => file ?? []), ...state.edits.supportFiles()],
-    followUps: [ALL_OR_NOTHING, ...verdict.notes],
-    answers: verdict.answered,
-  };
+  edits.needFunction(span.fn, 'withOutbox');
+  edits.loadForLibraries(span.fn, steps);
+  for (const { route } of events) edits.need(span.fn, route.name, `routes/${route.stem}`);
+  return { span, events, needsSavepoints };
 }
 
 function checkOutbox({ workspace, service }: CodemodContext, verdict: Verdict): void {

@@ -1,5 +1,8 @@
 import { ts } from '../../core/typescript.js';
-import { lineOf, unwrap, walk } from '../source/ast.js';
+import type { CodemodContext } from '../codemod.js';
+import { Code } from '../scope/code.js';
+import { describe } from '../scope/trace.js';
+import { enclosingFunction, findIn, lineOf, unwrap, walk } from '../source/ast.js';
 import { usesDatabase, type LocatedCall } from './calls.js';
 import { short } from '../message/message.js';
 import { refuse } from '../refusal.js';
@@ -15,7 +18,7 @@ const OWN: Origin = { kind: 'own' };
  * Guards: a transaction that the handler's caller may have opened is neither left nor split. Code that writes through a manager
  * or repository that was handed in does so in all of its database calls; and which one it is, is decided before.
  */
-export function guardHandedIn(file: string, calls: readonly LocatedCall[]): void {
+export function guardHandedIn(file: string, calls: readonly LocatedCall[], context: CodemodContext): void {
   const used = calls.filter(({ call }) => usesDatabase(call));
   const direct = used
     .filter(({ call }) => call.callee.kind === 'external')
@@ -23,6 +26,7 @@ export function guardHandedIn(file: string, calls: readonly LocatedCall[]): void
   const handed = direct.find(({ origin }) => origin.kind === 'handed');
   if (handed?.origin.kind !== 'handed') return;
   const { by } = handed.origin;
+  guardCallers(by, new Code(context));
   const other =
     direct.find(({ origin }) => origin.kind !== 'handed' || origin.by !== by)?.node ??
     used.find(({ call }) => call.callee.kind === 'project')?.node;
@@ -31,6 +35,30 @@ export function guardHandedIn(file: string, calls: readonly LocatedCall[]): void
     'transaction-handed-in',
     `'${short(handed.node)}' (${file}:${lineOf(handed.node)}) goes through what the caller hands in, perhaps in a transaction, and '${short(other)}' (${file}:${lineOf(other)}) does not. Send all of them through the same manager.`,
   );
+}
+
+/** The publish could not wait for the commit of a caller that has a transaction open. */
+function guardCallers(handed: ts.Node, code: Code): void {
+  const fn = enclosingFunction(handed);
+  const opensTransaction = (node: ts.Node): boolean =>
+    ts.isCallExpression(node) &&
+    code.resolved(node)?.callee.kind === 'external' &&
+    code.resolved(node)?.effects.transaction === true;
+  const caller = (fn === null ? [] : code.callersOf(fn)).find(
+    (call) =>
+      ts.findAncestor(call, opensTransaction) !== undefined ||
+      findIn(
+        enclosingFunction(call) ?? call,
+        (node) =>
+          node.end <= call.pos &&
+          /\.startTransaction$/.test(ts.isCallExpression(node) ? node.expression.getText() : ''),
+      ) !== undefined,
+  );
+  if (caller !== undefined)
+    refuse(
+      'transaction-handed-in',
+      `${describe(caller)} calls the handler inside its own transaction, and the publish cannot wait for that commit. Move the publish to the callers, after their transactions.`,
+    );
 }
 
 function originOf(file: string, node: ts.CallExpression): Origin {

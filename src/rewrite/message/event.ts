@@ -127,7 +127,11 @@ function tableless({ operation, target }: Write): string | null {
 function classOfOperand(call: ts.CallExpression): string | null {
   const [operand] = operands(call);
   if (operand === undefined) return null;
-  const value = ts.isIdentifier(operand) ? declarationOf(operand)?.initializer : operand;
+  const declaration = ts.isIdentifier(operand) ? declarationOf(operand) : null;
+  const declared = declaration?.type?.getText() ?? '';
+  if (declaration?.initializer === undefined && /^[A-Z]\w*$/.test(declared) && !/Dto$|Input$/.test(declared))
+    return declared;
+  const value = ts.isIdentifier(operand) ? declaration?.initializer : operand;
   const made = value === undefined ? null : unwrap(ts.isAwaitExpression(value) ? value.expression : value);
   if (made === null) return null;
   if (ts.isNewExpression(made)) return ts.isIdentifier(made.expression) ? made.expression.text : null;

@@ -1,10 +1,12 @@
 import { ts } from '../../core/typescript.js';
-import { findIn, isAsync } from '../source/ast.js';
+import { enclosingFunction, findIn, isAsync } from '../source/ast.js';
+import { assignedNames, findVariable } from '../source/scope.js';
 import { quoted } from '../source/style.js';
 import { methodOf } from './external-calls.js';
 import { flowOf, type Flow } from './flow.js';
 import { handlerQuestionId, writesBefore, type PlanState } from './plan-state.js';
 import { isUndoneWith, skipsPublish } from './query-rules.js';
+import { identifiersIn } from './span.js';
 import {
   describe,
   fileOf,
@@ -51,7 +53,7 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
     if (step.kind !== 'external' || deferred.has(step) || isInCatch(step)) continue;
     const flow = flowOf(step, true);
     const isAfterPublish = steps.slice(0, index).some(isPublish);
-    const canDefer = isDeferrable(step);
+    const canDefer = isDeferrable(step) && (step.role !== 'other' || !sharesState(state, step));
     if (step.role === 'broker' && canDefer && (isAfterPublish || isOnClient(steps, step))) {
       defer(state, step, flow);
       continue;
@@ -96,6 +98,21 @@ function isDeferrable({ node }: ExternalStep): boolean {
   const isAnswer = statement === 'returned' && /^(?:res|response|reply)\./.test(node.getText());
   const isPlain = ts.isCallExpression(node) && !use.isRead && findIn(node, ts.isAwaitExpression) === undefined;
   return isPlain && (statement === 'discarded' || isAnswer);
+}
+
+/** Whether a call may change an object that the span goes on to use, or reads a variable that has changed by the commit. */
+function sharesState({ span }: PlanState, { node, frame }: ExternalStep): boolean {
+  const names = identifiersIn(node).flatMap((name) => {
+    const declaration = findVariable(name, name.text);
+    return declaration !== null && enclosingFunction(declaration) !== null ? [{ name, declaration }] : [];
+  });
+  const assigned = assignedNames(frame.fn);
+  const isPerRound = (declaration: ts.Node): boolean =>
+    ts.isForStatement(declaration.parent.parent) && (declaration.parent.flags & ts.NodeFlags.Let) !== 0;
+  if (names.some(({ name, declaration }) => assigned.has(name.text) && !isPerRound(declaration))) return true;
+  const receiver = names.find(({ name }) => name.getStart() === node.getStart())?.name.text;
+  const region = frame.parent === null ? span.statements : [frame.fn];
+  return region.flatMap(identifiersIn).some(({ text, pos }) => text === receiver && pos >= node.end);
 }
 
 /** `producer.connect()` before `producer.send(…)`: the client exists either way. */

@@ -29,6 +29,9 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   if (TIMERS.test(text) || (callee.kind === 'external' && /^(?:node:)?timers/.test(callee.module))) return 'timer';
   if (isLogging(node) || GLOBALS.test(text) || TELEMETRY.test(text) || isContinuation(method)) return null;
   if (callee.kind === 'unknown' && callee.isOfLanguage === true) return null;
+  // A row whose model the analysis has lost track of.
+  if (callee.kind === 'external' && callee.module === 'database' && /^(?:set|get|to[A-Z]\w*)$/.test(method))
+    return null;
   if (callee.kind === 'external' && LOCAL_MODULES.test(callee.module)) return null;
   if (callee.kind === 'external' && removesMessages(callee.module, callee.member ?? '')) return 'queue';
   const { kind, isStarted } = useOf(node);

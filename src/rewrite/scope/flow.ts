@@ -1,12 +1,17 @@
 import { ts } from '../../core/typescript.js';
 import { isAsync, isInside } from '../source/ast.js';
+import { methodOf } from './external-calls.js';
 import { ancestorsOf, levelsOf, type Frame, type Level } from './trace.js';
 import { alwaysFails, isTail, useOf, type Use } from './uses.js';
 
+export interface Detached extends Level {
+  readonly callback?: ts.Node;
+}
+
 /** What becomes of a step's promise, error and result on the way up to the span. */
 export interface Flow {
-  /** Calls whose promise nobody awaits. `waitFor` can wrap each of them. */
-  readonly detached: readonly Level[];
+  /** Calls whose promise nobody awaits. `waitFor` can wrap each of them, or for `forEach` its callback. */
+  readonly detached: readonly Detached[];
   /** Where the promise is dropped or passed on in a way that cannot be followed. */
   readonly lost: Level | null;
   /** Whether the code that started the step goes on without it. */
@@ -18,7 +23,7 @@ export interface Flow {
 }
 
 export function flowOf(step: Level, startsAsPromise: boolean): Flow {
-  const detached: Level[] = [];
+  const detached: Detached[] = [];
   const swallowers: Level[] = [];
   let lost: Level | null = null;
   let reader: Level | null = null;
@@ -47,12 +52,19 @@ export function flowOf(step: Level, startsAsPromise: boolean): Flow {
     const site = { frame: frame.parent, node: frame.site };
     if (frame.kind === 'retry') swallowers.push(site);
     if (frame.kind === 'for-each' || frame.kind === 'listener') {
-      if (isPromise) lost ??= site;
+      const isTracked = useOf(frame.fn).kind === 'tracked';
+      if (isPromise && !isTracked && isForEach(frame.site)) detached.push({ ...site, callback: frame.fn });
+      else if (isPromise && !isTracked) lost ??= site;
       isUnawaited ||= isPromise || frame.kind === 'listener';
       isPromise = hasResult = false;
     }
   }
   return { detached, lost, isUnawaited, swallowers, reader };
+}
+
+/** `forEach` calls its callback at once and ignores the result, so `waitFor` can wrap that callback. */
+function isForEach(site: ts.Expression): boolean {
+  return ts.isCallExpression(site) && methodOf(site) === 'forEach';
 }
 
 const RUNS_AT_ONCE: ReadonlySet<Frame['kind']> = new Set(['call', 'map', 'for-each', 'listener']);

@@ -3,23 +3,28 @@ import { isWithin } from '../../core/place.js';
 import { ts } from '../../core/typescript.js';
 import type { CodemodContext, HandlerFindings } from '../codemod.js';
 import { walk } from '../source/ast.js';
+import { findTransactionCallers } from './callers.js';
 import { Code } from './code.js';
 import { propertyOf } from './constants.js';
 import { rangeOf } from './trace.js';
 
-/** Returns the `stage` of each `withOutbox` in a handler through which one of its publishes runs. */
+/** Returns the `stage` of each `withOutbox` through which a publish of a handler runs: its own, or else its callers'. */
 export function findStages(findings: HandlerFindings, context: CodemodContext): readonly ts.StringLiteralLike[] {
   const code = new Code(context);
   const handler = code.functionAt(findings[0].handler.span);
   const sites = findings.flatMap(({ publish }) => [...publish.path, publish]);
   const stages: ts.StringLiteralLike[] = [];
-  if (handler === null) return stages;
-  walk(handler, (node) => {
+  const add = (node: ts.Node): void => {
     const [options] = ts.isCallExpression(node) && code.generatedName(node) === 'withOutbox' ? node.arguments : [];
-    if (options === undefined || !sites.some(({ span }) => isWithin(span, rangeOf(node)))) return;
-    const stage = propertyOf(code, { node: options, frame: null }, 'stage')?.node;
-    if (stage !== undefined && ts.isStringLiteralLike(stage)) stages.push(stage);
-  });
+    const stage = options && propertyOf(code, { node: options, frame: null }, 'stage')?.node;
+    if (stage !== undefined && ts.isStringLiteralLike(stage) && !stages.includes(stage)) stages.push(stage);
+  };
+  if (handler !== null)
+    walk(handler, (node) => {
+      if (ts.isCallExpression(node) && sites.some(({ span }) => isWithin(span, rangeOf(node)))) add(node);
+    });
+  if (stages.length > 0) return stages;
+  for (const { fn } of findTransactionCallers(code, findings)) add(fn.parent);
   return stages;
 }
 

@@ -1,5 +1,6 @@
 import type { ts } from '../../core/typescript.js';
 import type { HandlerFindings } from '../codemod.js';
+import type { FunctionNode } from '../source/ast.js';
 import type { Code } from './code.js';
 import type { ScopeEdits } from './scope-edits.js';
 import type { StatementSpan } from './span.js';
@@ -10,6 +11,9 @@ import { questionId, type Verdict } from './verdict.js';
 export interface PlanState {
   readonly code: Code;
   readonly findings: HandlerFindings;
+  /** The function that gets the scope: the handler, or a caller whose transaction it runs in. */
+  readonly host: FunctionNode;
+  readonly isAtCaller: boolean;
   readonly span: StatementSpan;
   readonly steps: readonly Step[];
   readonly verdict: Verdict;

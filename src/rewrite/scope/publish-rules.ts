@@ -1,8 +1,10 @@
-import { isSameSpan } from '../../core/place.js';
+import { isSameSpan, isWithin } from '../../core/place.js';
 import { ts } from '../../core/typescript.js';
 import { findIn, isAsync, isFunctionNode, isStatementList, statementOf } from '../source/ast.js';
+import { callBusRewriter } from '../stacks/buses.js';
 import { modeOf, type SendMode } from './effect-rules.js';
 import { flowOf, type Flow } from './flow.js';
+import { capturePackagePublish } from './package-publish.js';
 import { handlerQuestionId, type PlanState } from './plan-state.js';
 import { asksForClient, findSendBlock, writeSendBlock, type SendBlock } from './send-block.js';
 import {
@@ -36,16 +38,23 @@ export function capturePublishes(state: PlanState): Captured {
   const deferred = new Set<Step>();
   const publishes = steps.filter(isPublish);
   for (const step of publishes) {
-    const block = step.isCaptured ? null : findSendBlock(state, step);
+    const isCall = step.bus === callBusRewriter;
+    const block = step.isCaptured || isCall ? null : findSendBlock(state, step);
     const statements = block === null ? [] : [...block.moved, ...block.statements];
     for (const each of steps)
       if (statements.some((node) => isUnder(each, { frame: step.frame, node }))) deferred.add(each);
     const flow = flowOfSend(step, block);
     checkPublish(state, step, flow, block);
+    if (state.isAtCaller && !levelsOf(step).some(({ node }) => isWithin(rangeOf(node), findings[0].handler.span)))
+      verdict.refuse(
+        'several-publishes',
+        `The caller's transaction also reaches ${describe(step.call)}, which belongs to another handler. Move both publishes into the function that opens the transaction.`,
+      );
     waitForLateCapture(state, step, flow, deferred);
     if (!flow.isUnawaited && (step.bus.isAsync || block !== null)) askForLaterWrite(state, step);
     if (!levelsOf(step).some(({ frame }) => frame.kind === 'scope')) modes.set(step, modeOf(flow));
-    if (step.isCaptured || !edits.isNew(step.call, 'send')) continue;
+    if (isCall) capturePackagePublish(state, step);
+    if (isCall || step.isCaptured || !edits.isNew(step.call, 'send')) continue;
     if (block === null) edits.wrap(step.client, 'capture', `${step.bus.name}, `);
     else writeSendBlock(state, step, block);
     edits.need(step.call, step.bus.name, `buses/${step.bus.file}`);
@@ -178,7 +187,7 @@ function waitForLateCapture(
       (pause) =>
         pause.frame !== level.frame && isUnder(pause, level) && (steps.indexOf(pause) < index || !isOwn(pause)),
     );
-  for (const level of flow.detached.filter(isLate)) edits.wrap(level.node, 'waitFor');
+  for (const level of flow.detached.filter(isLate)) edits.wrap(level.callback ?? level.node, 'waitFor');
   if (flow.lost !== null && isLate(flow.lost))
     verdict.refuse(
       'publish-in-closure',

@@ -1,7 +1,9 @@
+import { transactionsOf } from '../../core/finding.js';
 import { isWithin } from '../../core/place.js';
 import { ts } from '../../core/typescript.js';
 import { findIn, isAsync, isInside } from '../source/ast.js';
 import { flowOf, type Flow } from './flow.js';
+import { confirmQuery } from './inferred-queries.js';
 import { handlerQuestionId, publishesAfter, writesBefore, type PlanState } from './plan-state.js';
 import {
   ancestorsOf,
@@ -39,6 +41,7 @@ export function enlistQueries(state: PlanState): boolean {
   }
   for (const step of queries) {
     checkHandle(state, step, caught.includes(step));
+    if (step.isInferred === true) confirmQuery(state, step);
     if (step.enlistment === 'needed') edits.wrap(step.root, 'enlist');
   }
   checkCovered(state);
@@ -65,11 +68,12 @@ export function enlistQueries(state: PlanState): boolean {
       'catch-in-span',
       `${describe(withoutSavepoints.node)} has its error caught or opens a transaction, and MongoDB has no savepoints. Store the event by hand.`,
     );
-  const { orm, database } = code.context.service;
-  if (orm === 'prisma' && database === 'mysql' && caught[0] !== undefined)
+  const { database } = code.context.service;
+  const unguarded = caught.find(({ orm }) => database !== null && orm.lacksSavepointsOn === database);
+  if (unguarded !== undefined)
     verdict.refuse(
       'catch-in-span',
-      `The error of ${describe(caught[0].node)} is caught, and Prisma has no savepoints on MySQL. Let the error pass.`,
+      `The error of ${describe(unguarded.node)} is caught, and ${unguarded.orm.id} has no savepoints on ${database ?? ''}. Let the error pass.`,
     );
   return caught.length > 0;
 }
@@ -104,7 +108,7 @@ function checkAwaited(state: PlanState, step: QueryStep, { lost, detached }: Flo
         `${describe(builder)} goes on building the query that ${describe(step.node)} returns. Give the two uses a function each.`,
       );
   }
-  for (const { node } of detached) {
+  for (const { node, callback } of detached) {
     verdict.ask(
       handlerQuestionId(state, 'unawaited', node),
       `${describe(node)} uses the database and is not awaited. May the handler wait for it?`,
@@ -115,7 +119,7 @@ function checkAwaited(state: PlanState, step: QueryStep, { lost, detached }: Flo
         },
       ],
     );
-    edits.wrap(node, 'waitFor');
+    edits.wrap(callback ?? node, 'waitFor');
   }
 }
 
@@ -181,9 +185,12 @@ function checkHandle({ steps, verdict }: PlanState, step: QueryStep, isCaught: b
 }
 
 /** Every write that the scan reports has to be one of the traced queries, in a transaction that the span opens or in none. */
-function checkCovered({ findings, steps, verdict, span, code }: PlanState): void {
+function checkCovered({ findings, steps, verdict, span, host, isAtCaller }: PlanState): void {
   const queries = steps.filter(isQuery);
-  for (const write of findings.flatMap(({ writes }) => writes)) {
+  const runs = findings.flatMap(({ writes }) =>
+    writes.flatMap((write) => transactionsOf(write).map((transaction) => ({ ...write, transaction }))),
+  );
+  for (const write of runs) {
     const { transaction, file, line, orm } = write;
     const own = queries.filter(({ node }) => isWithin(write.span, rangeOf(node)));
     if (own.length === 0 && verdict.reasons.length === 0)
@@ -196,13 +203,13 @@ function checkCovered({ findings, steps, verdict, span, code }: PlanState): void
         'mixed-transactions',
         `The write at ${file}:${line} bypasses the transaction around it and survives its rollback today. Move it out of that transaction's callback.`,
       );
-    if (transaction !== null && !queries.some(({ node }) => isWithin(transaction.span, rangeOf(node))))
+    if (transaction !== null && !isAtCaller && !queries.some(({ node }) => isWithin(transaction.span, rangeOf(node))))
       verdict.refuse(
         'transaction-handed-in',
-        `The write at ${file}:${line} runs in a transaction that '${transaction.function}' opens outside the handler. Call 'store' with that transaction by hand.`,
+        `The write at ${file}:${line} runs in a transaction that '${transaction.function}' opens, and not every caller of the handler is known to hand in one of its own. Call 'store' with that transaction by hand.`,
       );
   }
-  const handle = code.functionAt(findings[0].handler.span)?.parameters.map(({ name }) => name.getText());
+  const handle = host.parameters.map(({ name }) => name.getText());
   const isGiven = (node: ts.Node): boolean => {
     const isPath = ts.isIdentifier(node) || ts.isPropertyAccessExpression(node);
     const names =
@@ -212,7 +219,7 @@ function checkCovered({ findings, steps, verdict, span, code }: PlanState): void
         : [];
     return (
       HANDLE.test(names.at(-1) ?? '') &&
-      handle?.some((text) => text.split(/\W+/).includes(names[0] ?? '')) === true &&
+      handle.some((text) => text.split(/\W+/).includes(names[0] ?? '')) &&
       !/^req/.test(names[0] ?? '')
     );
   };
@@ -220,7 +227,7 @@ function checkCovered({ findings, steps, verdict, span, code }: PlanState): void
   if (given !== undefined)
     verdict.refuse(
       'transaction-handed-in',
-      `Callers can pass their own transaction as ${describe(given)}, and the publish cannot wait for its commit. Rewrite those callers, or call 'store' with it by hand.`,
+      `Callers can pass their own transaction as ${describe(given)}, and the publish cannot wait for its commit. Move the publish to those callers, after their transactions, or call 'store' with it by hand.`,
     );
 }
 

@@ -7,9 +7,12 @@ import { readCodeFile } from '../../templates/language.js';
 import { renderRouteFile, type NewRoute } from '../../templates/route-file.js';
 import { readRoutes } from '../../templates/routes.js';
 import { findVariable } from '../source/scope.js';
+import { callBusRewriter } from '../stacks/buses.js';
+import { findClientSource } from './client-source.js';
 import type { Code } from './code.js';
 import { follow, injectionsOf, propertyOf, topLevel, toPattern, type Bound } from './constants.js';
 import type { SendMode } from './effect-rules.js';
+import { calledObject, callName, isPlainFunction } from './package-publish.js';
 import type { PlanState } from './plan-state.js';
 import { describe, fileOf, levelsOf, rangeOf, type PublishStep } from './trace.js';
 
@@ -26,17 +29,19 @@ export function planEvents(state: PlanState, modes: ReadonlyMap<PublishStep, Sen
   const { code, verdict } = state;
   const publishes = [...modes].map(([step, mode]) => {
     const destination = destinationOf(code, step);
-    return { step, mode, destination, type: typeOf(state, step, destination), client: tokenOf(state, step) };
+    return { step, mode, destination, type: typeOf(state, step, destination), client: clientOf(state, step) };
   });
   for (const one of publishes) {
     const overlaps = (other: typeof one): boolean =>
-      other.type === one.type || [one, other].some(({ destination }) => destination.includes('*'));
+      other.type === one.type ||
+      other.destination === one.destination ||
+      [one, other].some(({ destination }) => destination.includes('*'));
     const rival = publishes.find(
       (other) =>
         (other.type === one.type && (other.mode !== one.mode || other.step.bus.transport !== one.step.bus.transport)) ||
         (other.step.bus.transport === one.step.bus.transport &&
           overlaps(other) &&
-          other.client?.text !== one.client?.text),
+          textOf(other.client) !== textOf(one.client)),
     );
     if (rival !== undefined && publishes.indexOf(rival) > publishes.indexOf(one))
       verdict.refuse(
@@ -60,7 +65,7 @@ export function planEvents(state: PlanState, modes: ReadonlyMap<PublishStep, Sen
       type,
       transport: first.step.bus.transport,
       destinations: all.includes('*') ? ['*'] : all,
-      ...(first.client === undefined ? {} : { client: first.client }),
+      ...first.client,
     };
     return { route, mode: first.mode, file: fileFor(state, route) };
   });
@@ -74,10 +79,13 @@ function fileFor({ code, verdict }: PlanState, route: NewRoute): NewFile | null 
   const isListed = readRoutes(readCodeFile(workspace, service, 'routes') ?? '')?.some(
     ({ type }) => type === route.type,
   );
-  const token = route.client?.text.replace(/['"]/g, '') ?? '';
+  const bare = (text: string): string => text.replace(/['",\s]/g, '');
   const fits =
-    has(route.type) && has(route.transport) && present?.includes(token) && (has('*') || route.destinations.every(has));
-  if (isListed === true || (present !== null && fits !== true))
+    has(route.type) &&
+    has(route.transport) &&
+    bare(present ?? '').includes(bare(textOf(route))) &&
+    (has('*') || route.destinations.every(has));
+  if (isListed === true || (present !== null && !fits))
     verdict.refuse(
       'route-conflict',
       `'${route.type}' has another route already, in ${isListed === true ? "'routes.ts'" : `'${file.file}'`}. Give this event a name of its own with '--event <name>'.`,
@@ -102,7 +110,9 @@ function typeOf({ code, findings }: PlanState, step: PublishStep, destination: s
 }
 
 /** Returns a pattern of the destinations that a publish can have. */
-function destinationOf(code: Code, { bus, method, call, client, frame }: PublishStep): string {
+function destinationOf(code: Code, step: PublishStep): string {
+  const { bus, method, call, client, frame } = step;
+  if (bus === callBusRewriter) return callName(code, step);
   const path = bus.methods[method];
   if (path === null || path === undefined) return '*';
   if (path === 'client') return toPattern(code, clientArgument(code, { node: client, frame }));
@@ -140,19 +150,40 @@ function unwrapCapture(code: Code, { node, frame }: Bound): Bound {
   return { node: (isWrapped ? node.arguments[1] : node) ?? node, frame };
 }
 
-function tokenOf({ code, verdict }: PlanState, step: PublishStep): NewRoute['client'] {
-  if (step.bus.needsToken !== true) return undefined;
-  const { node } = follow(code, unwrapCapture(code, { node: step.client, frame: step.frame }));
-  const token = injectionsOf(node).find(({ expression }) => expression.getText() === 'Inject')?.arguments[0];
-  const value = token === undefined ? '*' : toPattern(code, { node: token, frame: null });
-  if (!value.includes('*')) return { text: `'${value.replace(/['\\]/g, '\\$&')}'` };
-  const name = token?.getText().split('.')[0] ?? '';
-  const declaration = token === undefined ? null : (findVariable(token, name) ?? topLevel(code, fileOf(token), name));
-  const isExported = declaration !== null && (ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.Export) !== 0;
-  if (token !== undefined && isExported) return { text: token.getText(), import: { name, file: fileOf(declaration) } };
+type RouteClient = Pick<NewRoute, 'client' | 'findClient'>;
+
+function textOf({ client, findClient }: RouteClient): string {
+  return (client ?? findClient)?.text ?? '';
+}
+
+/** Returns how the relay finds a client that it cannot make itself. */
+function clientOf({ code, verdict, span }: PlanState, step: PublishStep): RouteClient {
+  const isCall = step.bus === callBusRewriter;
+  if (!isCall && step.bus.needsToken !== true) return {};
+  const written = isCall
+    ? calledObject(code, step)
+    : unwrapCapture(code, { node: step.client, frame: step.frame }).node;
+  const client = isCall ? undefined : tokenOf(code, follow(code, { node: written, frame: step.frame }).node);
+  if (client !== undefined) return { client };
+  const source = findClientSource(code, written, fileOf(span.fn));
+  if (source !== null)
+    return { findClient: isCall && isPlainFunction(step) ? { ...source, text: `({ ${step.method} })` } : source };
   verdict.refuse(
     'client-unknown',
-    `The relay finds a client by its injection token, and that of ${describe(step.client)} is not known. Inject it with '@Inject(token)', where the token is a string or an exported constant.`,
+    isCall
+      ? `The relay has to repeat ${describe(step.call)}, and cannot get at ${describe(written)}. Export that object from a module of its own, or let Nest inject it.`
+      : `The relay cannot get at ${describe(written)}. Inject it with '@Inject(token)', where the token is a string or an exported constant.`,
   );
-  return undefined;
+  return {};
+}
+
+function tokenOf(code: Code, client: ts.Expression): NewRoute['client'] {
+  const token = injectionsOf(client).find(({ expression }) => expression.getText() === 'Inject')?.arguments[0];
+  if (token === undefined) return undefined;
+  const value = toPattern(code, { node: token, frame: null });
+  if (!value.includes('*')) return { text: `'${value.replace(/['\\]/g, '\\$&')}'` };
+  const name = token.getText().split('.')[0] ?? '';
+  const declaration = findVariable(token, name) ?? topLevel(code, fileOf(token), name);
+  const isExported = declaration !== null && (ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.Export) !== 0;
+  return isExported ? { text: token.getText(), import: { name, file: fileOf(declaration) } } : undefined;
 }

@@ -31,8 +31,8 @@ export class ScopeEdits {
   private readonly wrapped = new Set<string>();
   /** The generated files that are imported, by their folder. */
   private readonly used = new Map<string, { readonly owner: ServiceConfig; readonly stems: Set<string> }>();
-  /** The handler, if it reaches a shared library. */
-  private loader: ts.Node | null = null;
+  /** For each file, a function with a scope that reaches a shared library. */
+  private readonly loaders = new Map<string, ts.Node>();
 
   constructor(
     private readonly code: Code,
@@ -84,7 +84,7 @@ export class ScopeEdits {
     const files = steps.filter((step) => isQuery(step) || isPublish(step)).map(({ node }) => fileOf(node));
     const shared = [...new Set(files)].filter((file) => !canImportOutbox(workspace, service, file));
     if (shared.length === 0) return;
-    this.loader = handler;
+    this.loaders.set(fileOf(handler), handler);
     // An earlier rewrite may have edited the library, for a service that gets it in another way.
     for (const file of shared) if (workspace.read(file)?.includes('/outbox') === true) this.ownerOf(file, true);
     if (readCodeFile(workspace, service, 'scope')?.includes('outboxify.runtime') === false)
@@ -109,15 +109,14 @@ export class ScopeEdits {
   }
 
   finish(): readonly Edit[] {
-    const { loader } = this;
-    const loaded = loader === null ? [] : this.missingLoads(loader);
+    const loads = [...this.loaders].map(([file, loader]) => [file, this.missingLoads(loader)] as const);
     for (const [file, needed] of this.set.imports) {
       if (!isCommonJs(this.set.open(file).source)) continue;
       addRequires(this.set, file, needed);
       this.set.imports.delete(file);
     }
     finishEdits(this.set);
-    if (loader !== null) addLoads(this.set, fileOf(loader), loaded);
+    for (const [file, loaded] of loads) addLoads(this.set, file, loaded);
     return this.set.all();
   }
 

@@ -51,17 +51,23 @@ export function checkService(state: PlanState): void {
       'no-codemod',
       `'${stripped.file}' imports files with the extension '.ts', which the generated code does not, so Node may be unable to load it. Store the event by hand.`,
     );
-  if (service.database === 'mongodb')
+  if (service.database === 'mongodb' && hasReplicaSet(code)) verdict.notes.add(MONGO_TRANSACTION);
+  else if (service.database === 'mongodb')
     verdict.ask(
       questionId('replica-set', service.name),
       `Is the MongoDB of '${service.name}' a replica set or a sharded cluster, in every environment? A standalone server has no transactions.`,
-      [
-        {
-          value: 'yes',
-          text: 'The writes run in a MongoDB transaction. Of two requests that write one document at the same time, one now fails with a write conflict.',
-        },
-      ],
+      [{ value: 'yes', text: MONGO_TRANSACTION }],
     );
+}
+
+const MONGO_TRANSACTION =
+  'The writes run in a MongoDB transaction, which needs a replica set. Of two requests that write one document at the same time, one now fails with a write conflict.';
+
+/** A service that opens transactions already, or names a replica set in its source, cannot run on a standalone server. */
+function hasReplicaSet(code: Code): boolean {
+  return sourcesOf(code).some(({ text }) =>
+    /^(?!\s*(?:\/\/|\/?\*)).*(?:[sS]ession\.(?:start|with)Transaction\(|[?&]replicaSet=\w)/m.test(text),
+  );
 }
 
 interface Source {
@@ -97,7 +103,7 @@ function checkConnections({ code, verdict }: PlanState, orm: OrmRewriter, querie
       `The handler uses the connections ${one ?? ''} and ${other}, and one transaction cannot span both. Use one of them between the write and the publish.`,
     );
   const pools = sourcesOf(code)
-    .flatMap(({ file, text }) => (text.match(orm.pool) ?? []).map(() => file))
+    .flatMap(({ file, text }) => poolsIn(text, orm).map(() => file))
     .filter((file) => isLoaded(code, file));
   if (names.every((name) => name === 'default') || (pools.length < 2 && (one ?? 'default') === 'default')) return;
   const roots = [...new Set(queries.map(({ root }) => root.getText()))].sort();
@@ -106,6 +112,13 @@ function checkConnections({ code, verdict }: PlanState, orm: OrmRewriter, querie
     `The service has several connections (${[...new Set(pools)].join(', ')}). Do ${roots.map((root) => `'${root}'`).join(', ')} use one connection pool, to the database that holds the outbox?`,
     [{ value: 'yes', text: 'The event is stored through the connection pool of the first write.' }],
   );
+}
+
+/** A dynamic module of Nest makes its pool either in `forRoot` or in `forRootAsync`. */
+function poolsIn(text: string, { pool }: OrmRewriter): readonly string[] {
+  const found = text.match(pool) ?? [];
+  const hasBoth = /static forRoot\(/.test(text) && /static forRootAsync\(/.test(text);
+  return hasBoth && found.length === 2 ? found.slice(1) : found;
 }
 
 /** A file that only exports a connection, and that no source file imports, configures the migration tool. */

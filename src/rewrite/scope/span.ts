@@ -27,9 +27,9 @@ export interface StatementSpan {
   readonly isReturned: boolean;
 }
 
-/** Returns the smallest span around the handler's writes and publishes that can move into a callback. */
-export function findSpan(code: Code, handler: FunctionNode, findings: readonly Finding[]): StatementSpan | null {
-  const anchors = new Set(anchorsOf(handler, findings));
+/** Returns the smallest span around some nodes of a function that can move into a callback. */
+export function findSpan(code: Code, handler: FunctionNode, nodes: readonly ts.Node[]): StatementSpan | null {
+  const anchors = new Set(nodes);
   for (;;) {
     const span = spanAround([...anchors], handler);
     const more =
@@ -44,7 +44,7 @@ export function covers({ statements }: StatementSpan, node: ts.Node): boolean {
 }
 
 /** The calls in the handler that lead to a write or a publish, and those that open the writes' transactions. */
-function anchorsOf(handler: FunctionNode, findings: readonly Finding[]): readonly ts.Node[] {
+export function anchorsOf(handler: FunctionNode, findings: readonly Finding[]): readonly ts.Node[] {
   const own = rangeOf(handler);
   const isOwn = (span: Span | undefined): span is Span => span !== undefined && isWithin(span, own);
   const spans = findings.flatMap(({ publish, writes }) => [
@@ -86,7 +86,7 @@ function requiredWith(code: Code, span: StatementSpan): readonly ts.Node[] {
   return [...required, ...(isTyped ? narrowingGuards(code, span) : [])];
 }
 
-function holdsSession(code: Code, declaration: ts.Node): boolean {
+export function holdsSession(code: Code, declaration: ts.Node): boolean {
   if (sessionOf(code, declaration) !== null) return true;
   const name = ts.isVariableDeclaration(declaration) ? declaration.name.getText() : null;
   const isUsedAsSession = (node: ts.Node): boolean => {

@@ -48,6 +48,8 @@ export interface QueryStep extends Level {
   /** `needed`: the root has to be wrapped in `enlist`. `handle`: it belongs to a transaction of the span. */
   readonly enlistment: 'needed' | 'present' | 'handle' | 'session';
   readonly isLazy: boolean;
+  /** Only the name of its method says that it is a query. */
+  readonly isInferred?: boolean;
 }
 
 export interface PublishStep extends Level {

@@ -7,6 +7,8 @@ import { findBusRewriter } from '../stacks/buses.js';
 import { callbackKind } from './callbacks.js';
 import type { Code } from './code.js';
 import { externalRole, methodOf } from './external-calls.js';
+import { inferQuery } from './inferred-queries.js';
+import { findPackagePublish } from './package-publish.js';
 import { argumentsOf, findChain, isInvocation, readQuery, type Chain } from './queries.js';
 import {
   describe,
@@ -97,9 +99,11 @@ export class Tracer {
     for (const argument of node.arguments) this.visit(argument, frame);
     const call = this.code.resolved(node);
     if (isRejection(node)) this.steps.push({ kind: 'throw', node, frame });
+    if (call?.deliveries === undefined && this.visitPublish(node, node, frame)) return;
+    const inferred = inferQuery(this.code, node, this.verdict);
+    if (inferred !== null) return void this.steps.push({ ...inferred, frame });
     if (call?.callee.kind === 'project') this.visitFunctions(call.callee.functions, node, frame);
     else if (call?.deliveries !== undefined) return this.visitListeners(call, node, frame);
-    else if (this.visitPublish(node, node, frame)) return;
     else this.visitForeign(node, call, frame);
     this.checkComplete(node, call, this.steps.slice(before));
   }
@@ -135,6 +139,11 @@ export class Tracer {
 
   /** Returns whether `call` is a publish that can be captured. */
   private visitPublish(call: ts.CallExpression, node: ts.CallExpression, frame: Frame): boolean {
+    const ofPackage = findPackagePublish(this.code, this.findings, call, frame);
+    if (ofPackage !== null) {
+      this.steps.push({ ...ofPackage, node, isCaptured: node !== call || ofPackage.isCaptured });
+      return true;
+    }
     const resolved = this.code.resolved(call);
     const callee = unwrap(call.expression);
     if (resolved?.callee.kind !== 'external' || !resolved.effects.publish || !ts.isPropertyAccessExpression(callee))
@@ -232,7 +241,9 @@ export class Tracer {
   private visitForeign(node: ts.CallExpression, call: ResolvedCall | undefined, frame: Frame): void {
     const role = externalRole(node, call);
     const before = this.steps.length;
-    for (const [index, argument] of node.arguments.map(unwrap).entries()) {
+    for (const [index, given] of node.arguments.map(unwrap).entries()) {
+      const [tracked] = this.code.generatedName(given) === 'waitFor' ? (given as ts.CallExpression).arguments : [];
+      const argument = tracked ?? given;
       if (!isFunctionNode(argument)) continue;
       const kind = callbackKind(node, call, index);
       this.enter(argument, node, frame, kind ?? 'for-each');

@@ -15,6 +15,10 @@ export class Verdict {
     if (!this.reasons.some((reason) => reason.message === message)) this.reasons.push({ code, message });
   }
 
+  answerTo(id: string): string | undefined {
+    return this.answers[id];
+  }
+
   /** Returns the answer. Without one, records the question and returns the first choice, so that planning goes on. */
   ask(id: string, text: string, choices: readonly [Choice, ...Choice[]]): string {
     const given = choices.find(({ value }) => value === this.answers[id]);

@@ -169,6 +169,16 @@ export const busRewriters: readonly BusRewriter[] = [
   },
 ];
 
+/** A call into a package that no adapter knows. The relay repeats it. */
+export const callBusRewriter: BusRewriter = {
+  client: /^$/,
+  methods: {},
+  transport: 'call',
+  file: 'call',
+  name: 'callBus',
+  isAsync: true,
+};
+
 /** The buses of these clients, as findings name them. */
 export const capturedBuses: ReadonlySet<string> = new Set([
   'kafkajs',

@@ -21,6 +21,7 @@ const prisma: OrmRewriter = {
   lazy: /^(?:Delegate|PrismaClient)$/,
   local: /^\$on$/,
   unsupported: /^\$(?:connect|disconnect|extends|runCommandRaw)$/,
+  lacksSavepointsOn: 'mysql',
   hooks: /^\$(?:use|allOperations)$/,
   pool: /\bdatasources\s*:|\bdatasourceUrl\b|\.\$extends\(/g,
   ambient: /@nestjs-cls\/transactional/,
@@ -33,6 +34,8 @@ const sequelize: OrmRewriter = {
   sessions: /^Transaction$/,
   reads:
     /^(?:\$(?:get|count|has|set|add|remove|create)$|(?:get|count|has)(?!DataValue|Attributes|TableName|Dialect)[A-Z])/,
+  modelMethods:
+    /^(?:find(?:All|One|ByPk|AndCountAll|OrCreate)|count|create|bulkCreate|upsert|update|destroy|restore|save|reload|(?:in|de)crement)$/,
   local: /^(?:build|set|get|toJSON|changed|previous|setDataValue|getDataValue|validate)$/,
   unsupported: /^(?:truncate|sync|drop|afterCommit|close)$/,
   hooks: /^(?:after|before)(?:Bulk)?(?:Create|Update|Save|Upsert|Destroy|Restore)$/i,
@@ -96,6 +99,8 @@ const mongoose: OrmRewriter = {
   roots: /^(?:Model|Query)$/,
   lazy: /^Query$/,
   reads: /^populate$/,
+  modelMethods:
+    /^(?:save|create|insertMany|countDocuments|find(?:One|ById)(?:And(?:Update|Delete))?|(?:update|delete)(?:One|Many))$/,
   local: /^(?:set|get|toJSON|toObject|markModified|isModified|validate|validateSync)$/,
   unsupported: /^(?:cursor|watch|session|\$session|startSession|transaction|syncIndexes|createCollection)$/,
   hooks: /^(?:pre|post):\w+$/,
@@ -109,6 +114,8 @@ const mongodb: OrmRewriter = {
   modules: ['mongodb'],
   roots: /^(?:Collection|Db)$/,
   lazy: /^FindCursor$/,
+  modelMethods:
+    /^(?:(?:insert|update|delete)(?:One|Many)|replaceOne|bulkWrite|countDocuments|findOne(?:And(?:Update|Replace|Delete))?)$/,
   local: /^(?:collection|db)$/,
   unsupported:
     /^(?:stream|watch|forEach|next|hasNext|startSession|withSession|withTransaction|createIndex\w*|drop\w*)$/,

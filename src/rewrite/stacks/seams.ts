@@ -15,10 +15,14 @@ export interface OrmRewriter {
   readonly lazy?: RegExp;
   /** Methods that query, besides those that the adapter knows. */
   readonly reads?: RegExp;
+  /** Methods of models and their instances, for an ORM whose `enlist` tells those from other objects. */
+  readonly modelMethods?: RegExp;
   /** Methods that never reach the database, even if the code awaits them. */
   readonly local: RegExp;
   /** Methods that cannot run in the scope's transaction. */
   readonly unsupported: RegExp;
+  /** A database whose savepoints it cannot use. */
+  readonly lacksSavepointsOn?: string;
   /** Names of entity hooks, as a decorator, a method, an argument of a registration, or `method:argument`. */
   readonly hooks?: RegExp;
   /** Source text that makes a connection pool. */

@@ -83,7 +83,7 @@ function deliveryOf({ storedDelivery }: OutboxMessage & Pick<ClaimedRow, 'stored
   const text = typeof storedDelivery === 'string' ? storedDelivery : Buffer.from(storedDelivery ?? new Uint8Array()).toString();
   try {
     const delivery = JSON.parse(text) as Delivery;
-    if (typeof delivery.destination === 'string' && ['json', 'text', 'base64'].includes(delivery.encoding)) return delivery;
+    if (typeof delivery.destination === 'string' && ['json', 'text', 'base64', 'none'].includes(delivery.encoding)) return delivery;
   } catch {
     // Reported below, like any other content that is no delivery.
   }

@@ -1,6 +1,6 @@
 import { ClientKafka, ClientMqtt, ClientNats, ClientProxy, MqttRecord, MqttRecordBuilder } from '@nestjs/microservices';
 import { lastValueFrom } from 'rxjs';
-import type { CapturedRoute } from '../delivery.js';
+import type { CapturedRoute, FindDependency } from '../delivery.js';
 import type { Route } from '../routes.js';
 import { jsonLog } from './log.js';
 import { toCapturedEmit, type CapturedEmit } from './nest-captured.js';
@@ -30,6 +30,8 @@ const connectionCodes = /^(?:ECONN|EPIPE|ETIMEDOUT|ENOTFOUND|EHOST|ENET|EAI_|CON
  */
 export class NestPublisher implements Publisher {
   private readonly clients = new Map<string, ClientProxy>();
+  /** Those that a route has made for the relay. */
+  private readonly own = new Set<ClientProxy>();
   private readonly warned = new Set<ClientProxy>();
 
   /** `find` resolves an injection token. */
@@ -47,12 +49,13 @@ export class NestPublisher implements Publisher {
 
   brokerOfCaptured(route: CapturedRoute): string | null {
     if (route.transport !== 'nest') return null;
+    if (route.findClient !== undefined) return this.registerFound(route, route.findClient);
     if (route.client === undefined) throw new Error("the route has no 'client': set it to the injection token of the ClientProxy.");
     return this.register(route.client);
   }
 
   async publishCaptured(route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
-    await this.send({ ...(await toCapturedEmit(message)), broker: brokerName(route.client ?? ''), isMandatory: route.options?.mandatory ?? true }, message);
+    await this.send({ ...(await toCapturedEmit(message)), broker: brokerName(route.findClient === undefined ? (route.client ?? '') : route.type), isMandatory: route.options?.mandatory ?? true }, message);
   }
 
   private register(token: NestRoute['client']): string {
@@ -61,6 +64,19 @@ export class NestPublisher implements Publisher {
     if (!isClient(client)) throw new Error(`the provider '${String(token)}' is not a ClientProxy.`);
     this.clients.set(name, client);
     return name;
+  }
+
+  private registerFound({ type }: CapturedRoute, findClient: NonNullable<CapturedRoute['findClient']>): string {
+    const client = findClient(this.find as FindDependency);
+    if (!isClient(client)) throw new Error("the route's 'findClient' does not return a ClientProxy.");
+    // A client connects on first use, so making a second one costs nothing.
+    if (findClient(this.find as FindDependency) !== client) {
+      this.own.add(client);
+      // In the group for replies it would take partitions away from the service.
+      if (client instanceof ClientKafka) Reflect.set(client, 'producerOnlyMode', true);
+    }
+    this.clients.set(brokerName(type), client);
+    return brokerName(type);
   }
 
   private async send(sending: Sending, message: OutboxMessage): Promise<void> {
@@ -83,9 +99,9 @@ export class NestPublisher implements Publisher {
     if (client instanceof ClientKafka) await client.close();
   }
 
-  /** The application closes its clients. */
-  close(): Promise<void> {
-    return Promise.resolve();
+  /** The application closes the other clients. */
+  async close(): Promise<void> {
+    for (const client of Array.from(this.own)) await client.close();
   }
 
   private async emit(client: ClientProxy, { broker, pattern, data, eventId, isMandatory }: Sending, id: string): Promise<void> {

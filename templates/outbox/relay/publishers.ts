@@ -1,6 +1,7 @@
 import { AmqpPublisher } from './amqp-publisher.js';
 import { BullPublisher } from './bull-publisher.js';
 import { BullmqPublisher } from './bullmq-publisher.js';
+import { CallPublisher } from './call-publisher.js';
 import { ConfluentPublisher } from './confluent-publisher.js';
 import { EventBridgePublisher } from './eventbridge-publisher.js';
 import { HttpPublisher } from './http-publisher.js';
@@ -38,4 +39,5 @@ export const createPublishers: (find: FindProvider) => Publisher[] = (find) => [
   new EventBridgePublisher(),
   new PubsubPublisher(),
   new ServiceBusPublisher(setting('SERVICE_BUS_CONNECTION', 'Endpoint=sb:…;SharedAccessKeyName=…;SharedAccessKey=…')),
+  new CallPublisher(find),
 ];

@@ -1,0 +1,114 @@
+import type { Finding } from '../../core/finding.js';
+import { isSameSpan } from '../../core/place.js';
+import { ts } from '../../core/typescript.js';
+import { isFunctionNode, unwrap } from '../source/ast.js';
+import { quoted } from '../source/style.js';
+import { callBusRewriter } from '../stacks/buses.js';
+import { isOfPackage } from '../supported.js';
+import type { Code } from './code.js';
+import { follow, toPattern } from './constants.js';
+import type { PlanState } from './plan-state.js';
+import { describe, fileOf, rangeOf, type Frame, type PublishStep } from './trace.js';
+import { questionId } from './verdict.js';
+
+/** Parameters that say where a message goes. */
+const DESTINATION = /(?:topic|subject|queue|channel|exchange|pattern|type|name|key)\w*$/i;
+
+/** Returns the step of a call that publishes through a package that no adapter knows, or null for any other call. */
+export function findPackagePublish(
+  code: Code,
+  findings: readonly Finding[],
+  call: ts.CallExpression,
+  frame: Frame,
+): PublishStep | null {
+  const resolved = code.resolved(call);
+  const isSameCallee = ({ publish }: Finding): boolean =>
+    isOfPackage(publish) &&
+    (isSameSpan(publish.span, rangeOf(call)) ||
+      (resolved?.callee.kind === 'external' && resolved.callee.module === publish.bus));
+  if (resolved?.effects.publish !== true || resolved.effects.write || !findings.some(isSameCallee)) return null;
+  const callee = unwrap(call.expression);
+  if (!ts.isPropertyAccessExpression(callee) && !ts.isIdentifier(callee)) return null;
+  const [client, method] = ts.isIdentifier(callee) ? [callee, callee.text] : [callee.expression, callee.name.text];
+  const isCaptured = code.generatedName(unwrap(client)) === 'capture';
+  return { kind: 'publish', node: call, call, client, method, bus: callBusRewriter, isCaptured, frame };
+}
+
+/** Returns the object that a publish is made on, without its `capture`. For a plain function, the function. */
+export function calledObject(code: Code, { client }: PublishStep): ts.Expression {
+  const given = unwrap(client);
+  return (ts.isCallExpression(given) && code.generatedName(given) === 'capture' ? given.arguments[1] : null) ?? client;
+}
+
+export function isPlainFunction({ client, call }: PublishStep): boolean {
+  return client === unwrap(call.expression);
+}
+
+/** Returns the destination of a call's rows, such as `EventPublisher.publish`. */
+export function callName(code: Code, step: PublishStep): string {
+  if (isPlainFunction(step)) return step.method;
+  const object = calledObject(code, step);
+  const { node } = follow(code, { node: object, frame: null });
+  const name = (ts.isNewExpression(node) ? node.expression : object).getText().replace(/^this\.|\([^]*/g, '');
+  return `${name}.${step.method}`;
+}
+
+/** Asks whether the relay may repeat a call, and wraps it. */
+export function capturePackagePublish({ code, verdict, edits }: PlanState, step: PublishStep): void {
+  const { call, client, method } = step;
+  if (step.isCaptured) return;
+  const bodyAt = findBody(code, step);
+  const body = call.arguments[bodyAt];
+  if (body === undefined)
+    return verdict.refuse(
+      'by-name',
+      `${describe(call)} publishes through a package that no adapter knows, and it is not clear which argument is the message. Pass it one object, besides a destination and constants.`,
+    );
+  const name = callName(code, step);
+  const callee = code.resolved(call)?.callee;
+  verdict.ask(
+    questionId('package', callee?.kind === 'external' ? callee.module : name, method),
+    `No adapter knows ${describe(call)}. Does it only publish its ${ordinal(bodyAt)}argument as JSON, pass an added field 'eventId' on to subscribers, and resolve once the broker has the message?`,
+    [
+      {
+        value: 'yes',
+        text: "The arguments are stored, and the relay repeats the call with the message as plain JSON. If the client has to be connected first, do that in the route's 'findClient'.",
+      },
+    ],
+  );
+  if (!edits.isNew(call, 'send')) return;
+  const { style } = edits.set.open(fileOf(call));
+  const bus = `callBus(${quoted(style, name)}${bodyAt === 0 ? '' : `, ${bodyAt}`}), `;
+  if (isPlainFunction(step)) {
+    const { file, start, end } = rangeOf(call);
+    const head = `captureCall(${bus}{ method: ${quoted(style, method)}, args: [`;
+    edits.set.replace(file, { start, end: call.arguments.pos }, head);
+    edits.set.replace(
+      file,
+      { start: end - 1, end },
+      `] }, (...args) => ${call.getText().slice(0, call.arguments.pos - start)}...args))`,
+    );
+    edits.needFunction(call, 'captureCall');
+  } else edits.wrap(client, 'capture', bus);
+  edits.need(call, 'callBus', 'buses/call');
+}
+
+function ordinal(index: number): string {
+  return ['first ', 'second ', 'third '][index] ?? `${index + 1}th `;
+}
+
+/** The message is the one argument that is neither a destination nor a constant. Returns -1 if there is not exactly one. */
+function findBody(code: Code, { call, frame }: PublishStep): number {
+  if (call.arguments.some((each) => ts.isSpreadElement(each) || isFunctionNode(each))) return -1;
+  const isConstant = (node: ts.Expression): boolean =>
+    ts.isLiteralExpression(node) ||
+    /^(?:true|false|null)$/.test(node.getText()) ||
+    toPattern(code, { node, frame }) !== '*' ||
+    (ts.isObjectLiteralExpression(node) &&
+      node.properties.every((each) => ts.isPropertyAssignment(each) && isConstant(each.initializer)));
+  const isDestination = (node: ts.Expression): boolean =>
+    (ts.isIdentifier(node) || ts.isPropertyAccessExpression(node)) && DESTINATION.test(node.getText());
+  const [only, other] = call.arguments.filter((each) => !isConstant(each) && !isDestination(each));
+  if (call.arguments.length === 1) return 0;
+  return only === undefined || other !== undefined ? -1 : call.arguments.indexOf(only);
+}
