@@ -2,18 +2,19 @@ import { createRequire } from 'node:module';
 import path from 'node:path';
 import type * as Common from '@ts-morph/common';
 import { ts } from '../../core/typescript.js';
+import { globalTypePackages } from './global-types.js';
 
 /** The options of a tsconfig, for a run that writes nothing. */
 export function compilerOptions(tsconfig: string): ts.CompilerOptions {
   const own = { noEmit: true, incremental: false, composite: false };
-  const options =
+  const options: ts.CompilerOptions =
     ts.getParsedCommandLineOfConfigFile(tsconfig, own, {
       ...ts.sys,
       readDirectory: () => [],
       onUnRecoverableConfigFileDiagnostic: () => undefined,
     })?.options ?? own;
   // Before TypeScript 6, a tsconfig without `types` meant every package in `@types`.
-  return { types: ['*'], ...options };
+  return { ...options, types: options.types ?? globalTypePackages(options) };
 }
 
 /** Typings are most of a program, and the same before and after a rewrite and for the next one: they are parsed once. */
