@@ -15,6 +15,7 @@ import { startMysql } from './mysql.mjs';
 import { sharedNats, startNats } from './nats.mjs';
 import { startBinlogMariadb, startMariadb } from './mariadb.mjs';
 import { startPgbouncer } from './pgbouncer.mjs';
+import { findStrippingNode } from './node.mjs';
 import { findPhp } from './php.mjs';
 import { startEmbeddedPostgres, startLogicalPostgres, startPostgres } from './postgres.mjs';
 import { findPrisma } from './prisma.mjs';
@@ -54,6 +55,7 @@ export async function keep({ attached, onAddress }) {
     'POST /mongodb': async () => ({ url: (await once('mongodb', startMongodb)).url }),
     'POST /kafka-javascript': async () => ({ url: (await once('kafka-javascript', findKafkaJavascript)).url }),
     'POST /prisma': async () => ({ url: (await once('prisma', findPrisma)).url }),
+    'POST /stripping-node': async () => ({ url: (await once('stripping-node', findStrippingNode)).url }),
     'POST /jest': async () => ({ url: (await once('jest', findJest)).url }),
     'POST /php': async () => ({ url: (await once('php', findPhp)).url }),
     'POST /promtool': async () => ({ url: (await once('promtool', findPromtool)).url }),

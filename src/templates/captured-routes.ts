@@ -94,7 +94,7 @@ export function withRouteFiles(
 /** Whether the relay of a service imports a route. */
 export function isInWhitelist(workspace: Workspace, service: ServiceConfig, route: RouteFile): boolean {
   const text = readCodeFile(workspace, service, whitelistName) ?? '';
-  const imports = [...text.matchAll(/\{([^}]*)\}\s*(?:from\s*|=\s*require\()['"]([^'"]+?)(?:\.js)?['"]/g)];
+  const imports = [...text.matchAll(/\{([^}]*)\}\s*(?:from\s*|=\s*require\()['"]([^'"]+?)(?:\.[jt]s)?['"]/g)];
   return imports.some(
     ([, names = '', from]) => from === specifierOf(service, route) && names.split(/[^\w$]+/).includes(route.name),
   );

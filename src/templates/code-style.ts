@@ -1,12 +1,13 @@
 import type { ServiceConfig } from '../core/config.js';
 import { parseLooseJson, toObject } from '../workspace/json.js';
+import { isInFolder, joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { outboxLanguage, type Language } from './language.js';
 
 /** What generated code takes over from the code around it. */
 export interface CodeStyle {
-  /** Extension of relative imports: none, or `.js` where Node's own ESM resolution applies. */
-  readonly importExtension: '' | '.js';
+  /** Extension of relative imports: none, `.js` where Node's own ESM resolution applies, or `.ts` where sources run uncompiled. */
+  readonly importExtension: '' | '.js' | '.ts';
   readonly quotes: 'single' | 'double';
   /** Missing: TypeScript. */
   readonly language?: Language;
@@ -18,7 +19,10 @@ export interface CodeStyle {
 
 export const defaultCodeStyle: CodeStyle = { importExtension: '', quotes: 'single' };
 
+type ImportCount = Readonly<Record<'js' | 'ts' | 'none' | 'single' | 'double', number>>;
+
 const sampleSize = 60;
+const importPattern = /(?:^\s*(?:import|export|\}).*?\bfrom\s+|= require\()(['"])([^'"\n]+)\1/gm;
 
 /** The style of a service, by majority of what its own sources do; its configuration decides where there are none. */
 export function codeStyleOf(
@@ -29,17 +33,17 @@ export function codeStyleOf(
   const language = outbox === undefined ? 'ts' : outboxLanguage(workspace, { root, outbox });
   const ending = language === 'ts' ? /\.[cm]?tsx?$/ : /\.[cm]?jsx?$/;
   const prefix = service.root === '.' ? '' : `${service.root}/`;
-  const sources = workspace
-    .files()
-    .filter((file) => file.startsWith(prefix) && ending.test(file))
-    .slice(0, sampleSize);
-  const count = { js: 0, none: 0, single: 0, double: 0 };
-  for (const file of sources) countImports(workspace.read(file) ?? '', count);
+  const sources = workspace.files().filter((file) => file.startsWith(prefix) && ending.test(file));
+  const count = countImports(workspace, sources);
   const common = {
     quotes: count.double > count.single ? ('double' as const) : ('single' as const),
     ...librariesOf(workspace, prefix),
   };
   if (language !== 'ts') return { language, importExtension: extension(language === 'esm'), ...common };
+  // Code that an older version generated has no `.ts` imports, and must not outvote the service's own.
+  const own = sources.filter((file) => outbox === undefined || !isInFolder(file, outbox));
+  if (importsTypeScript(workspace, root, own.length === sources.length ? count : countImports(workspace, own)))
+    return { importExtension: '.ts', ...common };
   return {
     importExtension:
       count.js + count.none > 0 ? extension(count.js > count.none) : extension(isNodeEsm(workspace, prefix)),
@@ -74,16 +78,31 @@ function extension(isJs: boolean): '' | '.js' {
   return isJs ? '.js' : '';
 }
 
-function countImports(text: string, count: { js: number; none: number; single: number; double: number }): void {
-  for (const [, quote, specifier = ''] of text.matchAll(
-    /(?:^\s*(?:import|export|\}).*?\bfrom\s+|= require\()(['"])([^'"\n]+)\1/gm,
-  )) {
-    if (quote === '"') count.double += 1;
-    else count.single += 1;
-    if (!specifier.startsWith('.')) continue;
-    if (/\.[cm]?js$/.test(specifier)) count.js += 1;
-    else count.none += 1;
+/** Counts the quotes of imports, and the extensions of relative ones, in a sample of the files. */
+function countImports(workspace: Workspace, files: readonly string[]): ImportCount {
+  const count = { js: 0, ts: 0, none: 0, single: 0, double: 0 };
+  for (const file of files.slice(0, sampleSize)) {
+    for (const [, quote, specifier = ''] of (workspace.read(file) ?? '').matchAll(importPattern)) {
+      count[quote === '"' ? 'double' : 'single'] += 1;
+      if (!specifier.startsWith('.')) continue;
+      if (/\.[cm]?js$/.test(specifier)) count.js += 1;
+      else if (/\.[cm]?tsx?$/.test(specifier)) count.ts += 1;
+      else count.none += 1;
+    }
   }
+  return count;
+}
+
+function importsTypeScript(workspace: Workspace, root: string, { js, ts, none }: ImportCount): boolean {
+  if (js + ts + none > 0) return ts > js + none;
+  const options = compilerOptionsOf(workspace, root);
+  return options['allowImportingTsExtensions'] === true || options['rewriteRelativeImportExtensions'] === true;
+}
+
+/** Returns the options that the service's tsconfig sets itself. */
+export function compilerOptionsOf(workspace: Workspace, root: string): Readonly<Record<string, unknown>> {
+  const text = workspace.read(joinPath(root, 'tsconfig.json')) ?? workspace.read('tsconfig.json') ?? '';
+  return toObject(toObject(parseLooseJson(text))['compilerOptions']);
 }
 
 /** Whether Node resolves the service's imports by itself: `type: module`, and not a bundler's resolution. */

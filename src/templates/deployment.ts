@@ -4,9 +4,10 @@ import type { NewFile } from '../core/outcome.js';
 import { parseLooseJson, toObject, toStrings } from '../workspace/json.js';
 import { joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
+import { codeStyleOf, compilerOptionsOf } from './code-style.js';
 import { readTemplate, withDatabaseVariable } from './files.js';
 import { withFileNames } from './javascript/convert.js';
-import { outboxLanguage } from './language.js';
+import { extensionOf, outboxLanguage } from './language.js';
 
 const units = [
   'outbox-relay.service',
@@ -22,9 +23,9 @@ const longestName = 50;
 export function renderDeploymentFiles(workspace: Workspace, service: ServiceConfig): NewFile[] {
   const language = outboxLanguage(workspace, service);
   const entry =
-    language === 'ts'
+    language === 'ts' && !runsUncompiled(workspace, service)
       ? compiledEntry(workspace, service)
-      : path.posix.relative(service.root, joinPath(service.outbox, 'relay/main.js'));
+      : path.posix.relative(service.root, joinPath(service.outbox, `relay/main${extensionOf(language)}`));
   const fill = (text: string): string =>
     withDatabaseVariable(withFileNames(text, { language }), service)
       .replaceAll('example-service', unitName(service.name))
@@ -45,6 +46,14 @@ export function unitName(name: string): string {
     .replaceAll(/[^a-z0-9]+/g, '-')
     .replaceAll(/^[^a-z]+|-+$/g, '');
   return kebab.slice(0, longestName).replace(/-+$/, '') || 'service';
+}
+
+/** The compiler emits nothing for `.ts` imports unless it is told to rewrite them. */
+function runsUncompiled(workspace: Workspace, service: ServiceConfig): boolean {
+  return (
+    codeStyleOf(workspace, service).importExtension === '.ts' &&
+    compilerOptionsOf(workspace, service.root)['rewriteRelativeImportExtensions'] !== true
+  );
 }
 
 /** Where the compiler puts the relay's entry, relative to the service. */

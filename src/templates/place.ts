@@ -12,6 +12,7 @@ import { unitName } from './deployment.js';
 import { readTemplate, withDatabaseVariable, withImports } from './files.js';
 import { inLanguage, withFileNames } from './javascript/convert.js';
 import { leaders, onlyLeaders, type RelayLeader } from './leaders.js';
+import { withoutParameterProperties } from './parameter-properties.js';
 import { onlyPublishers, publisherFiles, settingsIn, type RelayTransport } from './publishers.js';
 import { onlyRouteTypes } from './route-types.js';
 import { withTraceContext } from './trace-context.js';
@@ -128,7 +129,7 @@ export function placeWithImports(surroundings: Surroundings, names: readonly str
 
 /** Returns the generated files that a file imports; all paths are relative to the outbox folder. */
 export function importsOf(target: string, content: string): readonly string[] {
-  return [...content.matchAll(/^(?:import|export|\}) .*?from ['"](\.{1,2}\/[^'"]+?)(?:\.js)?['"]/gm)].map(
+  return [...content.matchAll(/^(?:import|export|\}) .*?from ['"](\.{1,2}\/[^'"]+?)(?:\.[jt]s)?['"]/gm)].map(
     ([, specifier = '']) => path.posix.join(path.posix.dirname(target), `${specifier}.ts`),
   );
 }
@@ -228,7 +229,7 @@ function withAppModule({ file, content }: NewFile, appModule: AppModule, style: 
   const relative = path.posix.relative(path.posix.dirname(file), appModule.file.replace(/\.ts$/, ''));
   const specifier = `${relative.startsWith('.') ? relative : `./${relative}`}${style.importExtension}`;
   const filled = content
-    .replace(/(['"])\.\.\/\.\.\/app\.module(?:\.js)?\1/, (_, quote: string) => `${quote}${specifier}${quote}`)
+    .replace(/(['"])\.\.\/\.\.\/app\.module(?:\.[jt]s)?\1/, (_, quote: string) => `${quote}${specifier}${quote}`)
     .replaceAll(/\bAppModule\b/g, () => appModule.name);
   return { file, content: filled };
 }
@@ -272,10 +273,11 @@ function fillTables(text: string, tables: TablesConfig): string {
   return isOutbox ? named.split('\n').map(rename).join('\n') : named;
 }
 
-/** Takes over import extension and quotes of the code around. */
+/** Takes over import extension and quotes of the code around. Code with `.ts` imports gets only syntax that Node can strip. */
 export function adapt(text: string, style: CodeStyle): string {
-  const imports = style.importExtension === '.js' ? text : text.replaceAll(/(from '\.{1,2}\/[^'\n]+)\.js'/g, "$1'");
-  return style.quotes === 'single' ? imports : withDoubleQuotes(imports);
+  const imports = text.replaceAll(/(from '\.{1,2}\/[^'\n]+)\.js'/g, `$1${style.importExtension}'`);
+  const code = style.importExtension === '.ts' ? withoutParameterProperties(imports) : imports;
+  return style.quotes === 'single' ? code : withDoubleQuotes(code);
 }
 
 /** Single-quoted strings become double-quoted, except where that would need an escape (what Prettier does, too). */

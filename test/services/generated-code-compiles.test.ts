@@ -115,9 +115,9 @@ const cases: readonly Case[] = [
     leaders: ['redis'],
   },
   {
-    name: 'ESM by Node with every broker',
-    compilerOptions: nodeEsm,
-    style: { importExtension: '.js', quotes: 'double' },
+    name: 'ESM with type stripping and every broker',
+    compilerOptions: { ...nodeEsm, allowImportingTsExtensions: true, erasableSyntaxOnly: true, noEmit: true },
+    style: { importExtension: '.ts', quotes: 'double' },
     transports: relayTransports,
     esm: true,
     traceparent: true,

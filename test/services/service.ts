@@ -45,6 +45,7 @@ export async function service(
     | 'promtool'
     | 'connect'
     | 'etcd'
+    | 'stripping-node'
     | 'jest',
 ): Promise<Service> {
   try {

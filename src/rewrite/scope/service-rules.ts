@@ -45,12 +45,6 @@ export function checkService(state: PlanState): void {
     queries.filter((step) => state.edits.isEnlisted(step)),
   );
   checkHooks(state, orm);
-  const stripped = sourcesOf(code).find(({ text }) => /from ['"]\.[^'"]*\.ts['"]/.test(text));
-  if (stripped !== undefined)
-    verdict.refuse(
-      'no-codemod',
-      `'${stripped.file}' imports files with the extension '.ts', which the generated code does not, so Node may be unable to load it. Store the event by hand.`,
-    );
   if (service.database === 'mongodb' && hasReplicaSet(code)) verdict.notes.add(MONGO_TRANSACTION);
   else if (service.database === 'mongodb')
     verdict.ask(

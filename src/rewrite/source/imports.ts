@@ -1,10 +1,15 @@
+import { isCode, moduleResolver, type ModuleResolver } from '../../analysis/program/resolve-modules.js';
 import { ts } from '../../core/typescript.js';
 import type { Edit } from '../../core/edit.js';
+import { codeStyleOf } from '../../templates/code-style.js';
+import { isNodeModule } from '../../workspace/module-kind.js';
+import { joinPath } from '../../workspace/paths.js';
+import { overlay } from '../../workspace/workspace.js';
 import type { EditSet, NeededImport } from './edits.js';
 import type { Project } from './project.js';
 import { refuse } from '../refusal.js';
 import { moduleNames } from './scope.js';
-import { quoted, type TextStyle } from './style.js';
+import { directoriesUp, quoted, type TextStyle } from './style.js';
 
 /** All edits, those for the imports that were asked for included. */
 export function finishEdits(edits: EditSet): readonly Edit[] {
@@ -140,7 +145,7 @@ function isSorted(names: readonly string[]): boolean {
 
 /** The specifier by which a file of the project imports another one: through an alias that the file uses already, or by a relative path. */
 export function specifierOf(project: Project, from: string, to: string, source: ts.SourceFile): string {
-  const relative = relativeSpecifier(from, to, source);
+  const relative = relativeSpecifier(project, from, to, source);
   if (!relative.startsWith('../../')) return relative;
   for (const statement of source.statements) {
     if (
@@ -156,9 +161,14 @@ export function specifierOf(project: Project, from: string, to: string, source: 
     const base = file.slice(0, file.length - rest.extension.length - rest.path.length);
     if (base === '' || !to.startsWith(base)) continue;
     const candidate = used.slice(0, used.length - rest.path.length) + to.slice(base.length).replace(/\.[cm]?tsx?$/, '');
-    if (project.resolve(candidate, from) === to) return candidate;
+    if (resolverWith(project, to)(candidate, from) === to) return candidate;
   }
   return relative;
+}
+
+/** Returns a resolver that also finds a file which the rewrite is about to create. */
+function resolverWith({ workspace, resolve }: Project, file: string): ModuleResolver {
+  return workspace.read(file) === null ? moduleResolver(overlay(workspace, new Map([[file, '']]))) : resolve;
 }
 
 /** The longest path that a specifier and the file it means end with. */
@@ -176,7 +186,7 @@ function sharedEnd(specifier: string, file: string): { readonly path: string; re
   return shared === 0 ? null : { path: stem.slice(stem.length - shared).join('/'), extension };
 }
 
-function relativeSpecifier(from: string, to: string, source: ts.SourceFile): string {
+function relativeSpecifier(project: Project, from: string, to: string, source: ts.SourceFile): string {
   const fromParts = from.split('/').slice(0, -1);
   const toParts = to.replace(/\.(?:[cm]?tsx?|js)$/, '').split('/');
   let shared = 0;
@@ -188,15 +198,22 @@ function relativeSpecifier(from: string, to: string, source: ts.SourceFile): str
     to.endsWith('.js') &&
     ts.isExternalModule(source) &&
     !/from ['"]\.[^'"]*(?<!\.[cm]?js|\.json)['"]/.test(source.text);
-  return isNative || usesExtensions(source) ? `${path}.js` : path;
+  return isNative ? `${path}.js` : path + importExtension(project, from, to, source);
 }
 
-/** Whether the file writes `./x.js` in its relative imports, as NodeNext asks for. */
-function usesExtensions(source: ts.SourceFile): boolean {
-  return source.statements.some(
-    (statement) =>
-      ts.isImportDeclaration(statement) &&
-      ts.isStringLiteral(statement.moduleSpecifier) &&
-      /^\.{1,2}\/.*\.js$/.test(statement.moduleSpecifier.text),
-  );
+/** Returns the extension that the file's relative imports have; if it has none, that of its package. */
+function importExtension({ workspace }: Project, from: string, to: string, source: ts.SourceFile): string {
+  const specifiers = source.statements
+    .filter(ts.isImportDeclaration)
+    .flatMap(({ moduleSpecifier }) => (ts.isStringLiteral(moduleSpecifier) ? [moduleSpecifier.text] : []))
+    .filter((specifier) => specifier.startsWith('.') && isCode(specifier));
+  const isTypeScript = to.endsWith('.ts');
+  if (isTypeScript && specifiers.some((specifier) => /\.[cm]?tsx?$/.test(specifier))) return '.ts';
+  if (specifiers.some((specifier) => specifier.endsWith('.js'))) return '.js';
+  if (specifiers.length > 0 || !isTypeScript) return '';
+  const folder = directoriesUp(from).find((each) => workspace.read(`${each}package.json`) !== null) ?? '';
+  const root = joinPath(folder, '.');
+  const usual = codeStyleOf(workspace, { root }).importExtension;
+  // Only ES modules need `.js`.
+  return usual === '.js' && !isNodeModule(workspace, root) ? '' : usual;
 }
