@@ -2,7 +2,6 @@ import type { Config, ServiceConfig } from '../../core/config.js';
 import type { NewFile, Reason } from '../../core/outcome.js';
 import { playedTable, type PlayedTable } from '../../history/table.js';
 import { toNewChanges } from '../../migrations/add-column.js';
-import { chooseDatabase, chooseTool, toolProject } from '../../migrations/choose.js';
 import { createsTable } from '../../migrations/existing.js';
 import type { FoundTool, MigrationTool, ModelPlan, NewMigration, ToolProject } from '../../migrations/tool.js';
 import { createStatements, dropStatements, newTable, withoutDelivery, type NewTable } from '../../schema/create.js';
@@ -17,8 +16,10 @@ import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { codeBeside, inTheWay, withNewNames, withoutTrace } from './code.js';
 import { planCollection } from './collections.js';
+import { withAdvice } from './command.js';
 import { hasDeliveryColumn, hasOlderCode, planDeliveryColumn, refusedUpgrade, upgradeHint } from './delivery.js';
 import { refusedOptions } from './refusals.js';
+import { chooseStack } from './stack.js';
 import { planUpgrade } from './upgrade.js';
 
 export interface MigrationRequest {
@@ -71,27 +72,9 @@ export function planMigration(request: MigrationRequest): MigrationPlan {
   } = request;
   if (service.database === 'mongodb') return planCollection(request);
   tableName(tables, role);
-  const project = toolProject(workspace, service);
-  const configured = service.migrations?.tool ?? (service.orm === 'typeorm' ? service.orm : null);
-  const wanted = request.tool ?? configured;
-  const chosen = chooseTool(project, {
-    wanted,
-    directory: wanted === configured ? (service.migrations?.directory ?? null) : null,
-  });
-  if ('code' in chosen) return refused(chosen);
-  const { tool, found } = chosen;
-  // With TypeORM, the outbox is the same on MySQL and MariaDB, so the user need not say which it is.
-  const isEither = role === 'outbox' && tool.id === 'typeorm' && service.database === 'mysql';
-  const dialect = chooseDatabase(project, {
-    wanted: request.database ?? found.database ?? (isEither ? 'mysql' : null),
-    detected: service.database ?? (tool.databases.length === 1 ? (tool.databases[0] ?? null) : null),
-  });
-  if (typeof dialect !== 'string') return refused(dialect);
-  if (!tool.databases.includes(dialect))
-    return refused({
-      code: 'unsupported-database',
-      message: `Migrations of ${tool.title} are not written for ${dialect}.`,
-    });
+  const stack = chooseStack(request);
+  if ('code' in stack) return refused(request.isUpgrade === true ? stack : withAdvice(stack, request));
+  const { project, tool, found, dialect } = stack;
 
   const inMigrations = migratedTable(request, found, dialect);
   const present: PlayedTable =
