@@ -1,6 +1,7 @@
+import path from 'node:path';
 import type { ServiceConfig, TablesConfig } from '../core/config.js';
 import type { NewFile } from '../core/outcome.js';
-import { joinPath } from '../workspace/paths.js';
+import { isInFolder, joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { codeStyleOf } from './code-style.js';
 import { hasTemplate, readTemplate } from './files.js';
@@ -9,6 +10,25 @@ import { adapt, importsOf, placeTemplate } from './place.js';
 
 /** Returns the named files of a shared library's outbox folder and what they import, except those that it has. */
 export function renderLibraryFiles(
+  workspace: Workspace,
+  library: ServiceConfig,
+  tables: TablesConfig,
+  names: readonly string[],
+): NewFile[] {
+  return placeLibraryFiles(workspace, library, tables, names).filter(({ file }) => workspace.read(file) === null);
+}
+
+/** Returns the generated files that a shared library has, and what they import, as they are written today. */
+export function renderPresentLibrary(workspace: Workspace, library: ServiceConfig, tables: TablesConfig): NewFile[] {
+  const names = workspace
+    .files()
+    .filter((file) => isInFolder(file, library.outbox))
+    .map((file) => path.posix.relative(library.outbox, file).replace(/\.js$/, '.ts'))
+    .filter((name) => hasTemplate(name.startsWith('buses/') ? `outbox/${name}` : `outbox/library/${name}`));
+  return placeLibraryFiles(workspace, library, tables, names);
+}
+
+function placeLibraryFiles(
   workspace: Workspace,
   library: ServiceConfig,
   tables: TablesConfig,
@@ -25,7 +45,7 @@ export function renderLibraryFiles(
     files.push(placed);
     for (const name of importsOf(target, placed.content)) targets.add(name);
   }
-  return inLanguage(files, style).filter(({ file }) => workspace.read(file) === null);
+  return inLanguage(files, style);
 }
 
 /** The bus files take their types from `capture.ts`, so the library's gets a copy of the service's types. */

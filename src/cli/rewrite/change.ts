@@ -19,7 +19,9 @@ import {
 import { diskSink, dryRunSink, type Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
 import type { ChangeOptions } from '../options.js';
+import { recordLibraries } from '../update/libraries.js';
 import { keepAnswers, questionLines } from './answers.js';
+import { withMigrationFlags } from './missing-table.js';
 
 /** What is told about a change, besides its files. */
 export interface ChangeSubject extends UndoSubject {
@@ -30,7 +32,10 @@ export interface ChangeSubject extends UndoSubject {
   readonly answers?: Readonly<Record<string, string>>;
 }
 
-const uncheckedTypes = 'Types were not checked: the dependencies are not installed. Compile before you commit.';
+const uncheckedTypes =
+  'Types were not checked: the dependencies are not installed, or there is no tsconfig.json. Compile before you commit.';
+
+const untyped = 'The changed files are JavaScript, so there was no type check. Run your tests before you commit.';
 
 const otherBytes =
   'The relay sends the same JSON values, not the same bytes: the database changes key order, spacing and number notation, and replaces NUL and half of a surrogate pair with U+FFFD. Check subscribers that hash or sign the body.';
@@ -42,17 +47,20 @@ export async function finishChange(
   prepared: Prepared,
   about: ChangeSubject,
 ): Promise<ExitCode> {
-  const { reasons, questions = [], snippet, answers = {} } = prepared;
+  const { questions = [], snippet, answers = {} } = prepared;
+  const reasons = await Promise.all(prepared.reasons.map((reason) => withMigrationFlags(context, about.file, reason)));
   if (reasons.length > 0) {
     const more = { ...(questions.length > 0 ? { questions } : {}), ...(snippet === undefined ? {} : { snippet }) };
     return report(context, options, { outcome: { ...refused(reasons), ...more }, notes: [] });
   }
-  const edited = [...prepared.changes, ...keepAnswers(context, answers)];
+  const edited = inReadingOrder([...prepared.changes, ...keepAnswers(context, answers)], about.file);
   const writes = options.write === true || wantsCommit(options);
-  const changes = writes ? [...edited, recordUndo(context.workspace, about, prepared.changes)] : edited;
+  const changes = writes
+    ? [...edited, ...recordLibraries(context, prepared.changes), recordUndo(context.workspace, about, prepared.changes)]
+    : edited;
   if (wantsCommit(options)) await prepareCommit(context, options, changes);
   const outcome = (writes ? diskSink(context.cwd) : dryRunSink(context.cwd)).apply(changes);
-  const notes = [...prepared.followUps, ...(prepared.typesChecked ? [] : [uncheckedTypes])];
+  const notes = [...prepared.followUps, ...typeNotes(prepared.typesChecked, prepared.changes)];
   if (about.stage === 'dual-publish' && changes.length > 0) notes.push(otherBytes);
   if (wantsCommit(options)) notes.push(...(await commitChange(context, options, changes, { ...about, answers })));
   return report(context, options, { outcome, notes });
@@ -66,16 +74,36 @@ export async function undoChange(
   stages: readonly string[],
 ): Promise<ExitCode> {
   const plan = prepareUndo(context.workspace, wanted, stages);
-  const { record, changes } = plan;
+  const { record } = plan;
   const proof = proveUndo(context.workspace, context.config, plan);
   if (proof.reasons.length > 0) return report(context, options, { outcome: refused(proof.reasons), notes: [] });
   const writes = options.write === true || wantsCommit(options);
+  const changes = [...plan.changes, ...(writes ? recordLibraries(context, plan.changes) : [])];
   if (wantsCommit(options)) await prepareCommit(context, options, changes);
   const outcome = (writes ? diskSink(context.cwd) : dryRunSink(context.cwd)).apply(changes);
   const about = { ...record, subject: `outbox: undo ${record.stage} ${record.name}`, force: undefined };
-  const notes = proof.typesChecked ? [] : [uncheckedTypes];
+  const notes = typeNotes(proof.typesChecked, changes);
   if (wantsCommit(options)) notes.push(...(await commitChange(context, options, changes, about)));
   return report(context, options, { outcome, notes });
+}
+
+/** The handler's file comes first, then the other edited files, then the new ones. */
+function inReadingOrder(changes: readonly Change[], handlerFile: string): readonly Change[] {
+  const rank = ({ file, before }: Change): number => (file === handlerFile ? 0 : before === null ? 2 : 1);
+  return changes.toSorted((a, b) => rank(a) - rank(b));
+}
+
+/** New files can push the edits off the screen, so the end of a preview says where those are. */
+function previewSummary({ files }: ChangeOutcome): string | null {
+  const edited = files.filter(({ change }) => change === 'modified').map(({ path }) => path);
+  const created = files.filter(({ change }) => change === 'created').length;
+  if (edited.length === 0 || created === 0) return null;
+  return `The diff starts with the edits of ${edited.join(', ')}. The rest is ${created} new generated ${created === 1 ? 'file' : 'files'}.`;
+}
+
+function typeNotes(isChecked: boolean, changes: readonly Change[]): string[] {
+  if (isChecked) return [];
+  return [changes.some(({ file }) => /\.[cm]?tsx?$/.test(file)) ? uncheckedTypes : untyped];
 }
 
 function wantsCommit(options: ChangeOptions): boolean {
@@ -170,6 +198,7 @@ function report(
           snippet: outcome.snippet,
           files: outcome.files,
           patch: outcome.patch,
+          notes: notes.length > 0 ? notes : undefined,
         },
         null,
         2,
@@ -183,7 +212,8 @@ function report(
   if (outcome.snippet !== undefined) out.print(`\nTo do it by hand:\n\n${outcome.snippet}`);
   if (outcome.outcome === 'dry-run') out.print(outcome.patch.replace(/\n$/, ''));
   if (outcome.outcome === 'written') for (const { path, change } of outcome.files) out.print(`${change} ${path}`);
-  for (const note of notes) out.note(note);
+  const summary = outcome.outcome === 'dry-run' ? previewSummary(outcome) : null;
+  for (const note of summary === null ? notes : [summary, ...notes]) out.note(note);
   if (outcome.outcome === 'dry-run') out.note("Nothing was written. Add '--write', or '--commit' to write and commit.");
   return code;
 }

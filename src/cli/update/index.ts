@@ -4,19 +4,24 @@ import { ToolError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import { generatedFile, readGenerated, recordName, writeGenerated } from '../../workspace/generated.js';
+import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import { resolveServices } from '../../workspace/services.js';
 import { diskSink, dryRunSink, type Change } from '../../workspace/sink.js';
 import { assertServices, openContext, type CommandContext } from '../context.js';
 import type { UpdateOptions } from '../options.js';
 import { serviceNamed } from '../service.js';
+import { generatedLibraries } from './libraries.js';
 import { planUpdate } from './plan.js';
 
-/** `outboxify update`: the generated code of each service, merged with the templates of this version. */
+/** `outboxify update`: the generated code of each service and shared library, merged with the templates of this version. */
 export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
   const context = await openContext(options);
   assertServices(context);
   const { workspace } = context;
-  const services = chooseServices(context, options.service);
+  const services = [
+    ...chooseServices(context, options.service),
+    ...(options.service === undefined ? generatedLibraries(context) : []),
+  ];
   const moved = movedRecords(context);
   const plans = [];
   for (const { service, generated } of services)
@@ -37,7 +42,8 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
 
 /** Code whose folder was renamed has its record with it. */
 function movedRecords({ workspace, config }: Pick<CommandContext, 'workspace' | 'config'>): readonly Reason[] {
-  const known = resolveServices(workspace, config).map(generatedFile);
+  const libraries = libraryOutboxes(workspace).map((outbox) => ({ outbox }));
+  const known = [...resolveServices(workspace, config), ...libraries].map(generatedFile);
   const moved = workspace.files().filter((file) => path.posix.basename(file) === recordName && !known.includes(file));
   return moved.map((file) => ({
     code: 'moved',

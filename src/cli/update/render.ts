@@ -8,12 +8,14 @@ import { hasScope } from '../../templates/delivery.js';
 import { renderDeploymentFiles } from '../../templates/deployment.js';
 import { extensionOf } from '../../templates/language.js';
 import { leadersIn } from '../../templates/leaders.js';
+import { renderPresentLibrary } from '../../templates/library.js';
 import { renderInboxFiles, renderOutboxFiles, renderRelayFiles, renderRoutesFile } from '../../templates/place.js';
 import { publishersIn } from '../../templates/publishers.js';
 import { routeTransports } from '../../templates/route-types.js';
 import { renderPresentBuses } from '../../templates/support-files.js';
 import { renderTests, testAmong } from '../../templates/tests.js';
 import { readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';
+import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import { joinPath } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { CommandContext } from '../context.js';
@@ -28,6 +30,7 @@ export function renderAgain(
 ): readonly NewFile[] {
   const { stack, module, files } = generated;
   const tables = tablesOf(config, generated);
+  if (libraryOutboxes(workspace).includes(given.outbox)) return renderPresentLibrary(workspace, given, tables);
   const service = { ...given, ...stack };
   const style = codeStyleOf(workspace, service);
   const extension = extensionOf(style.language);

@@ -1,0 +1,21 @@
+import type { Reason } from '../../core/outcome.js';
+import { resolveServices, serviceOf } from '../../workspace/services.js';
+import type { CommandContext } from '../context.js';
+
+const plainAdvice = /Run 'outboxify migration (outbox|inbox) --write'\./;
+
+/** Completes the `migration` command that a refusal names with the flags that this project needs. */
+export async function withMigrationFlags(
+  { workspace, config }: Pick<CommandContext, 'workspace' | 'config'>,
+  file: string,
+  reason: Reason,
+): Promise<Reason> {
+  const role = plainAdvice.exec(reason.message)?.[1];
+  if (role !== 'outbox' && role !== 'inbox') return reason;
+  const services = resolveServices(workspace, config);
+  const service = serviceOf(services, file) ?? services[0];
+  if (service === undefined) return reason;
+  const { migrationAdvice } = await import('../migration/command.js');
+  const advice = migrationAdvice({ workspace, config, service, role, tool: null, database: null });
+  return { ...reason, message: reason.message.replace(plainAdvice, () => advice) };
+}

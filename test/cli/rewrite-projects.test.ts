@@ -1,0 +1,171 @@
+import { existsSync } from 'node:fs';
+import path from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { openContext } from '../../src/cli/context.js';
+import { readGenerated, writeGenerated } from '../../src/workspace/generated.js';
+import { temporaryProject } from '../project.js';
+import { run, runOk } from '../release/command-line.js';
+import { editFile, readText } from '../release/fixture.js';
+import { orderProject } from './project.js';
+
+interface Outcome {
+  readonly reasons: readonly { readonly code: string; readonly message: string }[];
+  readonly files: readonly { readonly path: string; readonly change: string }[];
+  readonly notes: readonly string[];
+}
+
+const manifest = (name: string, ...packages: string[]): string =>
+  JSON.stringify({ name, type: 'module', dependencies: Object.fromEntries(packages.map((each) => [each, '*'])) });
+
+const events = `import { Queue } from 'bullmq';
+
+const queue = new Queue('orders');
+
+export async function announce(id) {
+  await queue.add('placed', { id });
+}
+`;
+
+const knex = "import knex from 'knex';\n\nconst db = knex({ client: 'pg' });";
+
+const handler = (from: string, database = knex, write = "db('orders').insert({ id })"): string =>
+  `import { announce } from '${from}';
+${database}
+
+export async function place(id) {
+  await ${write};
+  await announce(id);
+}
+`;
+
+const rewrite = ['rewrite', 'place', '--to', 'dual-publish', '--write'];
+const outcomeOf = async (root: string, args: readonly string[]): Promise<Outcome> =>
+  JSON.parse((await run(root, args)).stdout) as Outcome;
+const commandIn = ({ reasons }: Outcome): string[] =>
+  /Run 'outboxify ([^']+)'/.exec(reasons[0]?.message ?? '')?.[1]?.split(' ') ?? [];
+
+describe('the command that a missing outbox asks for', () => {
+  const pg = {
+    'package.json': manifest('orders', 'pg', 'bullmq'),
+    'src/events.js': events,
+    'src/orders.js': handler(
+      './events.js',
+      "import pg from 'pg';\n\nconst pool = new pg.Pool();",
+      "pool.query('INSERT INTO orders VALUES ($1)', [id])",
+    ),
+  };
+  const mysql = {
+    'package.json': manifest('orders', 'mysql2', 'bullmq'),
+    'src/events.js': events,
+    'src/orders.js': handler(
+      './events.js',
+      "import mysql from 'mysql2/promise';\n\nconst pool = mysql.createPool({});",
+      "pool.query('INSERT INTO orders VALUES (?)', [id])",
+    ),
+  };
+  const twoServices = {
+    ...Object.fromEntries(Object.entries(pg).map(([file, text]) => [`services/orders/${file}`, text])),
+    'package.json': JSON.stringify({ workspaces: ['services/*'] }),
+    'services/users/package.json': manifest('users', 'knex', 'pg', 'bullmq'),
+    'services/users/src/main.js': knex,
+  };
+
+  it.each([
+    ['pg without a migration tool', pg, '--tool sql'],
+    ['MySQL or MariaDB', mysql, '--tool sql --database mysql'],
+    ['one of two services', twoServices, '--service orders --tool sql'],
+  ])('works as it is printed: %s', async (_, files, flags) => {
+    const root = temporaryProject(files);
+    const command = commandIn(await outcomeOf(root, rewrite));
+    expect(command.join(' ')).toBe(`migration outbox ${flags} --write`);
+    const refused = await outcomeOf(root, ['migration', 'outbox', '--service', 'orders', '--write']);
+    expect(commandIn(refused)).toEqual(command);
+    await runOk(root, command);
+    expect(await runOk(root, rewrite)).toMatchObject({ outcome: 'written' });
+  });
+
+  it('offers MariaDB as well', async () => {
+    const { reasons } = await outcomeOf(temporaryProject(mysql), rewrite);
+    expect(reasons[0]?.message).toContain("or the same with '--database mariadb'");
+  });
+
+  it("needs no '--database' for TypeORM's outbox, which is the same on MySQL and MariaDB, but for its inbox", async () => {
+    const files = { ...orderProject, 'package.json': manifest('orders', 'typeorm', 'mysql2', '@nestjs/microservices') };
+    const root = temporaryProject(files);
+    const migrationOf = async (...flags: string[]): Promise<string[]> => {
+      const { patch } = (await runOk(root, ['migration', 'outbox', ...flags])) as { patch: string };
+      return patch.match(/CREATE TABLE[^]*?`\);/g) ?? expect.unreachable(patch);
+    };
+    expect(await migrationOf()).toEqual(await migrationOf('--database', 'mariadb'));
+    expect((await outcomeOf(root, ['migration', 'inbox'])).reasons).toMatchObject([{ code: 'unknown-database' }]);
+  });
+});
+
+it('reports the handler first, and notes that fit a JavaScript project', async () => {
+  const root = temporaryProject({
+    'package.json': manifest('orders', 'knex', 'pg', 'bullmq'),
+    'src/events.js': events,
+    'src/orders.js': handler('./events.js'),
+  });
+  await runOk(root, ['migration', 'outbox', '--write']);
+  const { files, notes } = await outcomeOf(root, rewrite);
+  expect(files.slice(0, 2).map((file) => file.path)).toEqual(['src/orders.js', 'src/events.js']);
+  expect(notes.join('\n')).toMatch(/now commit together[^]*JavaScript, so there was no type check/);
+  expect(notes.join('\n')).not.toContain('not installed');
+});
+
+it('imports the files that a rewrite creates through the same alias as those that exist', async () => {
+  const root = temporaryProject({
+    'package.json': manifest('orders', 'knex', 'pg', 'bullmq'),
+    'tsconfig.json': JSON.stringify({ compilerOptions: { paths: { '@app/*': ['./src/*'] } } }),
+    'src/events.ts': events,
+    'src/shop/orders/place.ts': handler('@app/events'),
+  });
+  await runOk(root, ['migration', 'outbox', '--write']);
+  await runOk(root, rewrite);
+  const specifiers = readText(root, 'src/shop/orders/place.ts').match(/[^']*\/outbox\/[^'/]*/g);
+  expect(specifiers?.sort()).toEqual(['@app/outbox/enlist', '@app/outbox/routes', '@app/outbox/scope']);
+});
+
+describe("a shared library's outbox folder", () => {
+  const library = { root: 'packages/events', outbox: 'packages/events/src/outbox' };
+  const rewritten = async (): Promise<string> => {
+    const root = temporaryProject({
+      'package.json': JSON.stringify({ workspaces: ['packages/*', 'services/*'] }),
+      'packages/events/package.json': JSON.stringify({ name: 'events-lib', type: 'module', main: 'src/index.js' }),
+      'packages/events/src/index.js': events,
+      'services/orders/package.json': manifest('orders', 'knex', 'pg', 'bullmq', 'events-lib'),
+      'services/orders/src/orders.js': handler('events-lib'),
+    });
+    await runOk(root, ['migration', 'outbox', '--service', 'orders', '--write']);
+    await runOk(root, rewrite);
+    return root;
+  };
+
+  it("is merged with newer templates by 'update', which keeps the user's edits", async () => {
+    const root = await rewritten();
+    expect(await runOk(root, ['update'])).toMatchObject({ outcome: 'nothing-to-do', reasons: [] });
+    const file = `${library.outbox}/capture.js`;
+    const current = readText(root, file);
+    const older = `${current}export const removedSince = 1;\n`;
+    const { workspace } = await openContext({ cwd: root, quiet: true });
+    const generated = readGenerated(workspace, library) ?? expect.unreachable('the rewrite left no record');
+    const files = new Map([...generated.files, ['capture.js', older]]);
+    const record = writeGenerated(workspace, library, { ...generated, files });
+    editFile(root, record.file, () => record.after ?? '');
+    editFile(root, file, () => `export const mine = 1;\n${older}`);
+
+    await runOk(root, ['update', '--write']);
+    expect(readText(root, file)).toBe(`export const mine = 1;\n${current}`);
+  });
+
+  it('loses its record when the rewrite is undone', async () => {
+    const root = await rewritten();
+    await runOk(root, ['rewrite', 'place', '--undo', '--write']);
+    const hasCode = existsSync(path.join(root, library.outbox, 'service-scope.js'));
+    expect({ hasCode, hasRecord: existsSync(path.join(root, library.outbox, '.generated.json')) }).toEqual({
+      hasCode: false,
+      hasRecord: false,
+    });
+  });
+});
