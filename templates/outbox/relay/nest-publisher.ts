@@ -69,13 +69,13 @@ export class NestPublisher implements Publisher {
   private registerFound({ type }: CapturedRoute, findClient: NonNullable<CapturedRoute['findClient']>): string {
     const client = findClient(this.find as FindDependency);
     if (!isClient(client)) throw new Error("the route's 'findClient' does not return a ClientProxy.");
+    this.clients.set(brokerName(type), client);
     // A client connects on first use, so making a second one costs nothing.
     if (findClient(this.find as FindDependency) !== client) {
       this.own.add(client);
       // In the group for replies it would take partitions away from the service.
       if (client instanceof ClientKafka) Reflect.set(client, 'producerOnlyMode', true);
     }
-    this.clients.set(brokerName(type), client);
     return brokerName(type);
   }
 
