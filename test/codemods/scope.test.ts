@@ -152,6 +152,37 @@ test('a question is listed by scan, checked, and its answer is kept', async () =
   expect(await stages()).toEqual(['place dual-publish']);
 });
 
+const ownCommit = (parameters: string, onError: string) => `(${parameters}) {
+const trx = await db.transaction();
+try {
+await trx('orders').insert(order);
+await trx.commit();
+await announce(order);
+} catch (error) {
+await trx.rollback();
+${onError}
+}
+}`;
+
+test('a failed commit goes to next, and a query on a choice of handles is enlisted', async () => {
+  const { run, stages, file } = await service({
+    pay: ownCommit('order, res, next', 'next(error);'),
+    place: '(order) {\nawait exports.insert(order);\nawait announce(order);\n}',
+    insert: "(order, given) {\nawait (given ?? db)('orders').insert(order);\n}",
+  });
+  await run('rewrite', 'pay', '--to', 'dual-publish', '--answer', 'send:src/orders.js:pay=go-on', '--write');
+  await run('rewrite', 'place', '--to', 'dual-publish', '--write');
+  expect(await stages()).toEqual(['pay dual-publish', 'place dual-publish']);
+  const failure = new Error('commit');
+  const [exports, seen] = [{}, []];
+  runInNewContext(readFileSync(file, 'utf8'), {
+    exports,
+    require: () => ({ withOutbox: () => Promise.reject(failure) }),
+  });
+  await exports.pay({}, {}, (error) => seen.push(error));
+  expect(seen).toEqual([failure]);
+});
+
 test('each hazard gets its question or its reason', async () => {
   const between = (code: string, parameters = 'order') =>
     `(${parameters}) {\n${save}\n${code}\nawait announce(order);\n}`;
@@ -162,6 +193,15 @@ test('each hazard gets its question or its reason', async () => {
     caught: [
       `(order) {\n${save}\ntry { await db('log').insert(order); await announce(order); } catch {}\n}`,
       'failure',
+    ],
+    reportsSend: [
+      `(order) {\n${save}\ntry { await announce(order); } catch { return false; }\nreturn true;\n}`,
+      'send',
+    ],
+    ownCommit: [ownCommit('order', 'console.error(error);'), 'commit'],
+    marksSentLater: [
+      `(order) {\n${save}\n(async () => { await announce(order); await db('log').insert(order); })();\n}`,
+      'order',
     ],
     marksSent: [`(order) {\nawait announce(order);\n${save}\n}`, 'order'],
     replaces: [between('await cancel(order.id);'), 'publisher-does-more'],

@@ -4,6 +4,7 @@ import { findCodeFile } from '../../templates/language.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../codemod.js';
 import { guarded } from '../refusal.js';
 import { findTransactionCallers } from '../scope/callers.js';
+import { checkCatches } from '../scope/catch-rules.js';
 import { Code } from '../scope/code.js';
 import { checkThrows, placeExternalCalls } from '../scope/effect-rules.js';
 import { renderOptions } from '../scope/options.js';
@@ -90,8 +91,14 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   const { workspace, service } = context;
   if (findCodeFile(workspace, service, 'relay/relay') !== null && routes.size > 0)
     verdict.notes.add("Run 'outboxify relay --write' to add the new route to the relay's whitelist.");
-  for (const { span, events, needsSavepoints } of scopes)
-    wrapSpan(edits.set, span, renderOptions(events, needsSavepoints, edits.set.open(fileOf(span.fn)).style));
+  for (const { span, events, needsSavepoints, onError } of scopes) {
+    const options = renderOptions(events, needsSavepoints, edits.set.open(fileOf(span.fn)).style);
+    wrapSpan(
+      edits.set,
+      span,
+      (work) => `withOutbox(${options}, ${work})${onError === null ? '' : `.catch(${onError})`}`,
+    );
+  }
   return {
     kind: 'edits',
     edits: edits.finish(),
@@ -105,6 +112,8 @@ interface PlannedScope {
   readonly span: StatementSpan;
   readonly events: readonly ScopeEvent[];
   readonly needsSavepoints: boolean;
+  /** The callback that gets an error of the scope. */
+  readonly onError: string | null;
 }
 
 function planScope(state: PlanState): PlannedScope {
@@ -118,7 +127,7 @@ function planScope(state: PlanState): PlannedScope {
   edits.needFunction(span.fn, 'withOutbox');
   edits.loadForLibraries(span.fn, steps);
   for (const { route } of events) edits.need(span.fn, route.name, `routes/${route.stem}`);
-  return { span, events, needsSavepoints };
+  return { span, events, needsSavepoints, onError: checkCatches(state) };
 }
 
 function checkOutbox({ workspace, service }: CodemodContext, verdict: Verdict): void {

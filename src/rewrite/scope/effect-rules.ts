@@ -73,7 +73,8 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
       );
       continue;
     }
-    const text = `${describe(step.node)} runs after a write and may reach outside the process. Where should it run?`;
+    const what = step.role === 'answer' ? 'answers the caller or the broker' : 'may reach outside the process';
+    const text = `${describe(step.node)} runs after a write and ${what}. ${rest.length > 0 ? 'Where should it run?' : `May it run ${first.value === 'after' ? 'after the commit' : 'inside the transaction'}?`}`;
     if (verdict.ask(handlerQuestionId(state, 'external', step.node), text, [first, ...rest]) === 'after')
       defer(state, step, flow);
   }

@@ -51,7 +51,7 @@ export function capturePublishes(state: PlanState): Captured {
         `The caller's transaction also reaches ${describe(step.call)}, which belongs to another handler. Move both publishes into the function that opens the transaction.`,
       );
     waitForLateCapture(state, step, flow, deferred);
-    if (!flow.isUnawaited && (step.bus.isAsync || block !== null)) askForLaterWrite(state, step);
+    if (step.bus.isAsync || block !== null) askForLaterWrite(state, step, flow);
     if (!levelsOf(step).some(({ frame }) => frame.kind === 'scope')) modes.set(step, modeOf(flow));
     if (isCall) capturePackagePublish(state, step);
     if (isCall || step.isCaptured || !edits.isNew(step.call, 'send')) continue;
@@ -121,6 +121,13 @@ function checkPublish({ verdict, steps }: PlanState, step: PublishStep, flow: Fl
       'transaction-shape',
       `${describe(call)} is inside a transaction whose failure is caught. Publish after the commit.`,
     );
+  if (
+    block !== null &&
+    [...block.moved, ...block.statements].some((each) => /\.assert(?:Exchange|Queue)\(/.test(each.getText()))
+  )
+    verdict.notes.add(
+      `The relay does not declare the exchange or queue of ${describe(call)}. Before outbox-only, make it durable or have its subscribers declare it.`,
+    );
   if (bus.isFleeting === true)
     verdict.notes.add(
       `${bus.transport} keeps nothing for a subscriber that is not connected: the outbox guarantees the publish, not its receipt.`,
@@ -130,8 +137,9 @@ function checkPublish({ verdict, steps }: PlanState, step: PublishStep, flow: Fl
 }
 
 /** A write that follows an awaited publish may record that the broker has the message. */
-function askForLaterWrite(state: PlanState, step: PublishStep): void {
-  const write = state.steps.slice(state.steps.indexOf(step)).find(isWrite);
+function askForLaterWrite(state: PlanState, step: PublishStep, { isUnawaited, detached: [left] }: Flow): void {
+  const waits = (write: Step): boolean => !isUnawaited || (left !== undefined && isUnder(write, left));
+  const write = state.steps.slice(state.steps.indexOf(step)).filter(isWrite).find(waits);
   if (write === undefined) return;
   state.verdict.ask(
     handlerQuestionId(state, 'order'),

@@ -2,10 +2,11 @@ import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
 import type { Edit } from '../../core/edit.js';
 import type { NewFile } from '../../core/outcome.js';
-import type { ts } from '../../core/typescript.js';
+import { ts } from '../../core/typescript.js';
 import { outboxLanguage, readCodeFile } from '../../templates/language.js';
 import { renderLibraryFiles } from '../../templates/library.js';
 import { renderSupportFiles } from '../../templates/support-files.js';
+import { unwrap } from '../source/ast.js';
 import { EditSet } from '../source/edits.js';
 import { finishEdits, specifierOf } from '../source/imports.js';
 import { addLoads, addRequires, isCommonJs } from '../source/requires.js';
@@ -50,9 +51,13 @@ export class ScopeEdits {
   /** Turns `node` into `name(before node after)`. Of two wraps that start at one offset, the outer one must come first. */
   wrap(node: ts.Node, name: keyof typeof EXPORTED_BY, before = '', after = ''): void {
     if (!this.isNew(node, name)) return;
-    const { file, start, end } = rangeOf(node);
-    this.set.insert(file, start, `${name}(${before}`);
-    this.set.insert(file, end, `${after})`);
+    // The scan looks for the call at the start of its chain, so it takes over parentheses that are there.
+    const parentheses = name === 'enlist' || name === 'capture' ? parenthesesAround(node) : null;
+    const { file, start, end } = rangeOf(parentheses ?? node);
+    if (parentheses === null) {
+      this.set.insert(file, start, `${name}(${before}`);
+      this.set.insert(file, end, `${after})`);
+    } else this.set.replace(file, { start, end: start + 1 }, `${name}(${before}`);
     this.needFunction(node, name);
   }
 
@@ -152,6 +157,17 @@ export class ScopeEdits {
     const specifier = specifierOf(this.code.project, fileOf(at), target, source).replace(/\.js\.js$/, '.js');
     return language === 'cjs' && isCommonJs(source) ? specifier.replace(/\.js$/, '') : specifier;
   }
+}
+
+function parenthesesAround(node: ts.Node): ts.Node | null {
+  let found = ts.isParenthesizedExpression(node) ? node : null;
+  for (
+    let each = node.parent;
+    ts.isExpression(each) && unwrap(each) === unwrap(node as ts.Expression);
+    each = each.parent
+  )
+    if (ts.isParenthesizedExpression(each)) found = each;
+  return found;
 }
 
 function keyOf(node: ts.Node, purpose: string): string {

@@ -100,7 +100,7 @@ function checkConnections({ code, verdict }: PlanState, orm: OrmRewriter, querie
     .flatMap(({ file, text }) => poolsIn(text, orm).map(() => file))
     .filter((file) => isLoaded(code, file));
   if (names.every((name) => name === 'default') || (pools.length < 2 && (one ?? 'default') === 'default')) return;
-  const roots = [...new Set(queries.map(({ root }) => root.getText()))].sort();
+  const roots = [...new Set(queries.map(({ root }) => root.getText().replace(/^enlist\(([^]*)\)$/, '$1')))].sort();
   verdict.ask(
     questionId('database', code.context.service.name, one ?? roots.join('+').replaceAll('this.', '')),
     `The service has several connections (${[...new Set(pools)].join(', ')}). Do ${roots.map((root) => `'${root}'`).join(', ')} use one connection pool, to the database that holds the outbox?`,
@@ -108,9 +108,13 @@ function checkConnections({ code, verdict }: PlanState, orm: OrmRewriter, querie
   );
 }
 
-/** A dynamic module of Nest makes its pool either in `forRoot` or in `forRootAsync`. */
 function poolsIn(text: string, { pool }: OrmRewriter): readonly string[] {
-  const found = text.match(pool) ?? [];
+  // The branches of an `if` may assign one variable.
+  const targets = [...text.matchAll(pool)].map(
+    ({ index }) => /^\s*([\w.$]+) = $/.exec(text.slice(text.lastIndexOf('\n', index) + 1, index))?.[1] ?? String(index),
+  );
+  const found = [...new Set(targets)];
+  // A dynamic module of Nest makes its pool either in `forRoot` or in `forRootAsync`.
   const hasBoth = /static forRoot\(/.test(text) && /static forRootAsync\(/.test(text);
   return hasBoth && found.length === 2 ? found.slice(1) : found;
 }

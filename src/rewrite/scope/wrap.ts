@@ -86,8 +86,8 @@ function isUsedOutside(span: StatementSpan, declaration: ts.Node): boolean {
   );
 }
 
-/** Moves the span into the callback of `withOutbox`. The variables that later code uses are returned from it. */
-export function wrapSpan(edits: EditSet, span: StatementSpan, options: string): void {
+/** Moves the span into a callback, for which `toCall` gives the call. The variables that later code uses are returned from it. */
+export function wrapSpan(edits: EditSet, span: StatementSpan, toCall: (work: string) => string): void {
   const { fn, list, statements, isReturned } = span;
   const file = fileOf(fn);
   const { text, style } = edits.open(file);
@@ -117,7 +117,7 @@ export function wrapSpan(edits: EditSet, span: StatementSpan, options: string): 
   edits.replace(
     file,
     range,
-    `${head}withOutbox(${options}, async () => ${toBlock(body.join(style.eol), indent, style)})${semicolon}`,
+    `${head}${toCall(`async () => ${toBlock(body.join(style.eol), indent, style)}`)}${semicolon}`,
   );
 }
 
