@@ -3,9 +3,12 @@ import { shellWord } from '../core/invocation.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { readCodeFile } from './language.js';
 
-/** Whether the service has the code of `withOutbox`, which is written only for a table with the column `delivery`. */
+/** Whether the service can use `withOutbox`: it has the code, and its table has the column `delivery`. */
 export function hasScope(workspace: Pick<Workspace, 'read'>, service: Pick<ServiceConfig, 'outbox'>): boolean {
-  return readCodeFile(workspace, service, 'scope')?.includes('withOutbox') === true;
+  const scope = readCodeFile(workspace, service, 'scope') ?? '';
+  // A scope that can serve `withInbox` is also written for a service with an older outbox, or with none.
+  const servesInbox = scope.includes('runScope');
+  return scope.includes('withOutbox') && (!servesInbox || readCodeFile(workspace, service, 'delivery-column') !== null);
 }
 
 /** Returns the command that gives an older outbox the column `delivery` and the code of `withOutbox`. */

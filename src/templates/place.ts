@@ -38,7 +38,19 @@ interface Surroundings {
 const sharedFiles = ['types.ts', 'database.ts', 'rows.ts'] as const;
 
 const outboxFiles = [...sharedFiles, 'integration-event.ts', 'store.ts', 'routes.ts'] as const;
-const scopeFiles = ['scope.ts', 'enlist.ts', 'capture.ts'] as const;
+const scopeFiles = ['scope.ts', 'enlist.ts', 'capture.ts', 'delivery-column.ts'] as const;
+/** What a rewrite adds for `withInbox`, and an outbox has, too. */
+const inboxScopeFiles = [
+  'aggregate-id.ts',
+  'capture.ts',
+  'delivery.ts',
+  'driver-types.ts',
+  'driver.ts',
+  'enlist.ts',
+  'integration-event.ts',
+  'scope-transaction.ts',
+  'scope.ts',
+] as const;
 const inboxFiles = [...sharedFiles, 'inbox.ts', 'inbox-metrics.ts'] as const;
 const relayFiles = [
   'batch.ts',
@@ -149,7 +161,7 @@ export function renderRoutesFile(service: ServiceConfig, style: CodeStyle, trans
 
 /** Whether a file belongs to outbox and inbox alike: the second finds that of the first, as the project has formatted it. */
 export function isShared(file: string): boolean {
-  return [...sharedFiles, 'trace-context.ts'].some(
+  return [...sharedFiles, ...inboxScopeFiles, 'trace-context.ts'].some(
     (name) => path.posix.basename(file).replace(/\.js$/, '.ts') === name,
   );
 }

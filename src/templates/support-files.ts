@@ -6,6 +6,7 @@ import type { Workspace } from '../workspace/workspace.js';
 import { codeStyleOf } from './code-style.js';
 import { hasTemplate } from './files.js';
 import { inLanguage } from './javascript/convert.js';
+import { findCodeFile } from './language.js';
 import { placeWithImports } from './place.js';
 
 /** Returns a template such as `buses/kafkajs.ts` and the templates that it imports, except those that the service has. */
@@ -29,4 +30,13 @@ export function renderPresentBuses(workspace: Workspace, service: ServiceConfig,
     .map((file) => path.posix.relative(service.outbox, file).replace(/\.js$/, '.ts'))
     .filter((name) => hasTemplate(`outbox/${name}`));
   return inLanguage(placeWithImports({ service, tables, style }, names), style);
+}
+
+/** Returns the files of `withInbox` that rewrites have added to a service, and what they import, as they are written today. */
+export function renderPresentInboxScope(workspace: Workspace, service: ServiceConfig, tables: TablesConfig): NewFile[] {
+  const style = codeStyleOf(workspace, service);
+  const names = ['with-inbox', 'scope', 'enlist', 'capture']
+    .filter((name) => findCodeFile(workspace, service, name) !== null)
+    .map((name) => `${name}.ts`);
+  return names.includes('with-inbox.ts') ? inLanguage(placeWithImports({ service, tables, style }, names), style) : [];
 }

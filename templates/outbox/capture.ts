@@ -1,7 +1,7 @@
+import { toAggregateId } from './aggregate-id.js';
 import { allows, type CapturedRoute, type Delivery } from './delivery.js';
 import { integrationEvent } from './integration-event.js';
 import { frames, runtime, type Frame, type SendMode } from './scope.js';
-import { toAggregateId } from './store.js';
 import type { OutboxRow } from './types.js';
 
 /** A call of a broker's client. */
@@ -39,6 +39,7 @@ export interface Bus {
 /**
  * Inside `withOutbox`, stores the message of one call and sends it after the commit:
  * `await capture(kafkaBus, producer).send(record)`. Outside a scope it returns the client.
+ * Directly in `withInbox` it only waits with the send until the commit.
  */
 export function capture<Client>(bus: Bus, client: Client): Client {
   const frame = frameFor(bus);
@@ -72,6 +73,7 @@ function frameFor({ transport }: Bus): Frame | null {
 
 function defer(frame: Frame, bus: Bus, call: ClientCall, send: (args: readonly unknown[]) => unknown): unknown {
   const { scope, options } = frame;
+  if (options.inbox !== undefined) return postpone(frame, bus, call, send);
   const routes = options.events.filter(({ transport }) => transport === bus.transport);
   const [fallback] = routes;
   try {
@@ -87,6 +89,23 @@ function defer(frame: Frame, bus: Bus, call: ClientCall, send: (args: readonly u
   }
 }
 
+/** Defers a send as it is written. The bus is asked only for what the caller gets in place of the broker's answer. */
+function postpone(frame: Frame, bus: Bus, call: ClientCall, send: (args: readonly unknown[]) => unknown): unknown {
+  const callback = call.args[call.args.length - 1];
+  const hasCallback = typeof callback === 'function';
+  const report = (error: unknown): void => {
+    if (error !== null && error !== undefined) console.error('outbox: a send failed after the commit.', error);
+  };
+  frame.scope.deferred.push({ rows: [], mode: 'caught', frame, run: () => send(hasCallback ? [...call.args.slice(0, -1), report] : call.args) });
+  try {
+    return bus.read(call, () => integrationEvent({}).eventId).result;
+  } catch {
+    // Nothing is stored, so it is for the client to refuse the call. A callback cannot wait for that: the commit may wait for it.
+    if (hasCallback) process.nextTick(callback, null);
+    return Promise.resolve();
+  }
+}
+
 /** A message that no route allows is stored all the same. The relay then marks it as failed, and it can be retried. */
 function routeOf(routes: readonly CapturedRoute[], { destination, name }: Delivery): CapturedRoute | undefined {
   const allowing = routes.filter((route) => allows(route, destination));
@@ -97,7 +116,7 @@ function modeOf({ options: { send = 'awaited' } }: Frame, type: string): SendMod
   return typeof send === 'string' ? send : (send[type] ?? 'awaited');
 }
 
-function toRow({ type }: CapturedRoute, { id, payload, delivery }: CapturedMessage): OutboxRow {
+function toRow({ type }: CapturedRoute, { id, payload, delivery }: CapturedMessage): OutboxRow & { readonly delivery: string } {
   const aggregateId = toAggregateId(delivery.key === undefined || delivery.key === '' ? id : delivery.key);
   return { id, aggregateType: type, aggregateId, type, payload, delivery: JSON.stringify(delivery) };
 }

@@ -30,6 +30,8 @@ export interface Driver<Transaction = OwnTransaction> {
   isRoot(target: object): boolean;
   /** Returns the connection pool of a query, or null if the query has a transaction already. Throws if it cannot be enlisted. */
   ownerOf(query: Query): object | null;
+  /** Returns the pool on which the inbox begins, or null. By default it is the owner of an empty query on a root. */
+  poolOf?(target: object): object | null;
   /** Whether two pools reach the same database. By default, they have to be one object. */
   isSameDatabase?(one: object, other: object): boolean;
   /** Whether the ORM runs the query at its last call. Any other query runs when it is awaited. */

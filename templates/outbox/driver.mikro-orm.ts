@@ -16,6 +16,7 @@ export const driver: Driver<EntityManager> = {
       throw unsupported('The global entity manager', "Other requests would run in this request's transaction. Use a RequestContext or em.fork().");
     return manager;
   },
+  poolOf: (target) => managerOf(target) ?? managerOf((propertyOf(target, 'em') as object | undefined) ?? {}),
   isSameDatabase: (one, other) => (one as EntityManager).getDriver() === (other as EntityManager).getDriver(),
   isEager(query) {
     const { name } = lastStep(query);

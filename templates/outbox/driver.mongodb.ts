@@ -20,6 +20,7 @@ export const driver: Driver<ClientSession> = {
     if (!steps.some(({ name }) => name in optionsIndexes)) throw unsupported(`MongoDB's '${lastStep(query).name}'`, 'Call it outside, or use a method of a collection.');
     return clientOf(target);
   },
+  poolOf: clientOf,
   isEager(query) {
     const { name } = lastStep(query);
     return query.steps.some((step) => cursors.test(step.name)) ? cursorEnds.test(name) : name !== 'db' && name !== 'collection';

@@ -18,6 +18,7 @@ export const driver: Driver<ClientSession> = {
     if (query.steps.some(({ name }) => name === 'estimatedDocumentCount')) return null;
     return hasOwnSession(query) ? null : connectionOf(query.target);
   },
+  poolOf: (target) => connectionOf(target) ?? connectionOf((propertyOf(target, 'connection') as object | undefined) ?? {}),
   isSameDatabase: (one, other) => (one as Connection).getClient() === (other as Connection).getClient(),
   isEager(query) {
     const { name } = lastStep(query);

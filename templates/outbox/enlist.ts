@@ -1,11 +1,11 @@
 import type { Transaction } from './database.js';
 import { commandOf, lastStep, recordedQueries, replay, unsupported, type Query, type Session } from './driver-types.js';
 import { driver } from './driver.js';
-import type { Savepoint } from './scope-transaction.js';
+import type { Savepoint, ScopeTransaction } from './scope-transaction.js';
 import { discard, frames, openFrame, runIn, runtime, track, type Deferred, type Frame, type Queue, type Scope } from './scope.js';
 
 /**
- * Makes one query part of the current `withOutbox` scope: `await enlist(this.orders).save(order)`. Outside a scope it
+ * Makes one query part of the current `withOutbox` or `withInbox`: `await enlist(this.orders).save(order)`. Outside a scope it
  * returns its argument. Write the whole query in one expression; do not keep the result of `enlist` in a variable.
  */
 export function enlist<T>(target: T): T {
@@ -52,6 +52,19 @@ async function start(origin: Frame, query: Query): Promise<unknown> {
     const result = await runInTransaction(frame, owner, hasSavepoint, (handle) => driver.execute(query, handle));
     if (kind !== 'read') scope.transaction.writes += 1;
     return result;
+  });
+}
+
+/** Runs a write of the generated code between the queries of the current scope. If it fails, the scope cannot commit. */
+export function inOwnTurn<T>(write: (transaction: ScopeTransaction) => Promise<T>): Promise<T> {
+  const origin = openFrame();
+  if (origin === null) return Promise.reject(new Error('The scope has ended.'));
+  return takeTurn(origin, async ({ scope }) => {
+    if (scope.failure !== null) throw scope.failure.error;
+    scope.transaction.writes += 1;
+    return write(scope.transaction).catch((error: unknown) => {
+      throw fail(scope, error);
+    });
   });
 }
 

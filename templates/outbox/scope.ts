@@ -16,6 +16,8 @@ export interface ScopeOptions {
   readonly send?: SendMode | Readonly<Record<string, SendMode>>;
   /** Gives each query a savepoint, for work that catches a database error and goes on. */
   readonly savepoints?: boolean;
+  /** Set by `withInbox`, whose own level stores no messages: whether its transaction holds a record of the delivery. */
+  readonly inbox?: 'recorded' | 'unrecorded';
 }
 
 /** A send or another call that waits for the commit. */
@@ -27,7 +29,7 @@ export interface Deferred {
   run(): unknown;
 }
 
-/** The state of one outermost `withOutbox`. */
+/** The state of one outermost `withOutbox` or `withInbox`. */
 export interface Scope {
   readonly transaction: ScopeTransaction;
   readonly pending: Set<Promise<unknown>>;
@@ -78,7 +80,11 @@ export function openFrame(): Frame | null {
 export async function withOutbox<T>(options: ScopeOptions, work: () => Promise<T>): Promise<T> {
   const outer = openFrame();
   if (outer !== null) return join({ ...outer, options: joinedOptions(outer.options, options), parent: outer }, work);
-  const transaction = new ScopeTransaction();
+  return runScope(options, work, new ScopeTransaction());
+}
+
+/** Runs an outermost scope and ends its transaction, which may have begun. */
+export async function runScope<T>(options: ScopeOptions, work: () => Promise<T>, transaction: ScopeTransaction): Promise<T> {
   const scope: Scope = { transaction, pending: new Set(), deferred: [], failure: null, isOpen: true };
   let result: T;
   try {
@@ -102,7 +108,11 @@ export async function withOutbox<T>(options: ScopeOptions, work: () => Promise<T
   // Work that wrote nothing has no transaction, so its messages were not stored.
   const isRelayed = ({ rows, frame }: Deferred): boolean =>
     transaction.hasBegun && rows.length > 0 && frame.options.stage === 'outbox-only';
-  await runAll(scope.deferred.filter((each) => !isRelayed(each)));
+  // A subscriber's error brings the message back. That repairs nothing once the delivery is recorded, or the event stored.
+  const isSettled = ({ rows, mode }: Deferred): boolean =>
+    mode === 'awaited' && (options.inbox === 'recorded' || (options.inbox !== undefined && transaction.hasBegun && rows.length > 0));
+  const due = scope.deferred.filter((each) => !isRelayed(each));
+  await runAll(due.map((each) => (isSettled(each) ? { ...each, mode: 'caught' } : each)));
   return result;
 }
 

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { isStorable, maxNameLength, toAggregateId } from './aggregate-id.js';
 import { isActive, type Transaction } from './database.js';
 import { isUuid, type IntegrationEvent } from './integration-event.js';
 import { insertRows } from './rows.js';
@@ -11,8 +11,6 @@ export interface OutboxEntry {
   readonly aggregateType: string;
   readonly aggregateId: string | number;
 }
-
-const maxNameLength = 255;
 
 /**
  * Stores an event in the outbox, in the caller's transaction: it is published if and only if that transaction commits.
@@ -60,20 +58,4 @@ function serialise(event: IntegrationEvent, type: string): string {
   if (text === undefined || typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) throw refuse('it is not a JSON object.');
   if ((parsed as { eventId?: unknown }).eventId !== event.eventId) throw refuse("its toJSON() loses the 'eventId'.");
   return text;
-}
-
-/** Returns the id as its column can hold it. One that has to be changed ends in a hash, so that different ids stay different. */
-export function toAggregateId(value: string | number | null | undefined): string {
-  const isMissing = value === undefined || value === null || Number.isNaN(value);
-  if (isMissing) throw new TypeError(`Cannot store an event: its aggregateId is ${String(value)}.`);
-  const text = String(value);
-  if (text === '') throw new TypeError('Cannot store an event: its aggregateId has no characters.');
-  if (text.length <= maxNameLength && isStorable(text)) return text;
-  const hash = createHash('sha256').update(text, 'utf16le').digest('hex');
-  return [...text.slice(0, maxNameLength - hash.length)].filter(isStorable).join('') + hash;
-}
-
-/** PostgreSQL has no text with these characters. */
-function isStorable(value: unknown): boolean {
-  return typeof value !== 'string' || (!value.includes('\0') && !/[\ud800-\udfff]/u.test(value));
 }

@@ -12,7 +12,7 @@ import { renderPresentLibrary } from '../../templates/library.js';
 import { renderInboxFiles, renderOutboxFiles, renderRelayFiles, renderRoutesFile } from '../../templates/place.js';
 import { publishersIn } from '../../templates/publishers.js';
 import { routeTransports } from '../../templates/route-types.js';
-import { renderPresentBuses } from '../../templates/support-files.js';
+import { renderPresentBuses, renderPresentInboxScope } from '../../templates/support-files.js';
 import { renderTests, testAmong } from '../../templates/tests.js';
 import { readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
@@ -36,7 +36,7 @@ export function renderAgain(
   const extension = extensionOf(style.language);
   const has = (name: string): boolean => files.has(`${name}${extension}`);
   const textOf = (name: string): string => files.get(name) ?? '';
-  const hasDelivery = has('scope') || hasScope(workspace, service);
+  const hasDelivery = has('delivery-column') || hasScope(workspace, service);
   const [file = '', name = ''] = module?.split('#') ?? [];
   const relay = {
     style,
@@ -60,7 +60,8 @@ export function renderAgain(
   });
   const rendered = [
     ...tests,
-    ...(hasDelivery ? renderPresentBuses(workspace, service, tables) : []),
+    ...renderPresentBuses(workspace, service, tables),
+    ...renderPresentInboxScope(workspace, service, tables),
     ...(has('store') ? renderOutboxFiles(service, tables, style, { hasDelivery }) : []),
     ...(has('inbox') ? renderInboxFiles(service, tables, style) : []),
     ...([...files.keys()].some((key) => key.startsWith('relay/'))

@@ -1,0 +1,116 @@
+import { propertyOf } from './driver-types.js';
+import { driver } from './driver.js';
+import { inOwnTurn } from './enlist.js';
+import { countDelivery } from './inbox-metrics.js';
+import { messageIdOf } from './message-id.js';
+import { recordDelivery } from './rows.js';
+import { ScopeTransaction } from './scope-transaction.js';
+import { afterCommit, openFrame, runScope, withOutbox, type ScopeOptions } from './scope.js';
+
+export interface InboxOptions {
+  /** Names the subscriber. Each has its own record; keep the name when you move or rename the code. */
+  readonly consumer: string;
+  /** What the subscriber was given. A message without an id is always a first delivery. */
+  readonly message: unknown;
+  /** Returns what the work writes to, or a promise of it: a pool, a client, a repository or a model. */
+  readonly database: () => unknown;
+  /** Recorded for people who read the table. */
+  readonly type?: string;
+  /** Gives each query a savepoint, for work that catches a database error and goes on. */
+  readonly savepoints?: boolean;
+  /** Commits the record before the work, which then runs at most once. For effects outside the database, such as mail. */
+  readonly record?: 'before';
+  /** Runs in place of the work, after the duplicate is counted. For an acknowledgement that is part of the work. */
+  readonly onDuplicate?: () => unknown;
+}
+
+/**
+ * Runs `work` once for each message: its `enlist`ed writes commit together with the record of the delivery. For a
+ * duplicate it skips the work and resolves to undefined. Acknowledge the message after it has resolved.
+ */
+export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>): Promise<T | undefined> {
+  const scope: ScopeOptions = { stage: 'dual-publish', events: [], savepoints: options.savepoints === true, inbox: 'unrecorded' };
+  const id = messageIdOf(options.message);
+  if (id === null) return withOutbox(scope, work);
+  const delivery = { id, options, owner: (await ownerOf(options)).owner };
+  if (options.record !== 'before' && openFrame() !== null) return withOutbox(scope, () => joinWith(delivery, work));
+  const { transaction, isFirst } = await beginWith(delivery);
+  if (isFirst && options.record !== 'before') return runScope({ ...scope, inbox: 'recorded' }, work, transaction);
+  await transaction.commit(() => Promise.resolve());
+  if (isFirst) return withOutbox(scope, work);
+  await options.onDuplicate?.();
+  return undefined;
+}
+
+interface Delivery {
+  readonly id: string;
+  readonly options: InboxOptions;
+  /** The connection pool. */
+  readonly owner: object;
+}
+
+async function record({ id, options: { consumer, type }, owner }: Delivery, transaction: ScopeTransaction): Promise<boolean> {
+  const { handle } = await transaction.open(owner);
+  const isFirst = await recordDelivery(handle, id, consumer, type?.slice(0, 255));
+  countDelivery(consumer, isFirst);
+  return isFirst;
+}
+
+/** How long a delivery waits for another one of the same message, where the database does not make it wait. */
+const patienceMs = 120_000;
+
+/** Begins a transaction whose first statement records the delivery. */
+async function beginWith(delivery: Delivery): Promise<{ readonly transaction: ScopeTransaction; readonly isFirst: boolean }> {
+  const deadline = Date.now() + patienceMs;
+  for (let pauseMs = 5; ; pauseMs = Math.min(2 * pauseMs, 500)) {
+    const transaction = new ScopeTransaction();
+    try {
+      return { transaction, isFirst: await record(delivery, transaction) };
+    } catch (error) {
+      await transaction.rollBack();
+      if (!isConflict(error) || Date.now() > deadline) throw error;
+    }
+    await new Promise((resolve) => setTimeout(resolve, pauseMs * (0.5 + Math.random())));
+  }
+}
+
+/** MongoDB refuses the second of two deliveries at once. So may MySQL with three, and PostgreSQL above READ COMMITTED. */
+function isConflict(error: unknown): boolean {
+  return [error, propertyOf(error, 'cause')].some((each) => {
+    const code = propertyOf(each, 'code');
+    return code === 112 || code === 11000 || /deadlock|could not serialize|record has changed/i.test(String(propertyOf(each, 'message')));
+  });
+}
+
+/** Records the delivery in the transaction of the scope around it. If the work fails, that scope cannot commit. */
+async function joinWith<T>(delivery: Delivery, work: () => Promise<T>): Promise<T | undefined> {
+  const { consumer, onDuplicate } = delivery.options;
+  const isFirst = await inOwnTurn(async (transaction) => {
+    if (!transaction.accepts(delivery.owner)) throw new Error(`The inbox of '${consumer}' is in another database than the scope around it. Call the subscriber outside that scope.`);
+    return record(delivery, transaction);
+  });
+  if (isFirst) return work();
+  if (onDuplicate !== undefined) afterCommit(onDuplicate);
+  return undefined;
+}
+
+/** Returns the pool in a box, and awaits only what is not the ORM's: some of its objects are thenable. */
+async function ownerOf({ consumer, database }: InboxOptions): Promise<{ readonly owner: object }> {
+  const given = database();
+  const owner = poolOf(given) ?? (given instanceof Promise || !isRoot(given) ? poolOf(await given) : null);
+  if (owner !== null) return { owner };
+  throw new TypeError(`The inbox of '${consumer}' cannot begin a transaction on what 'database' returned. Return the pool, client, repository or model that the work writes to, not a transaction or a mock.`);
+}
+
+function isObject(value: unknown): value is object {
+  return (typeof value === 'object' && value !== null) || typeof value === 'function';
+}
+
+function isRoot(value: unknown): value is object {
+  return isObject(value) && driver.isRoot(value);
+}
+
+function poolOf(target: unknown): object | null {
+  if (driver.poolOf !== undefined) return isObject(target) ? driver.poolOf(target) : null;
+  return isRoot(target) ? driver.ownerOf({ target, steps: [] }) : null;
+}
