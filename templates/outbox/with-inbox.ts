@@ -1,3 +1,4 @@
+import type { Transaction } from './database.js';
 import { propertyOf } from './driver-types.js';
 import { driver } from './driver.js';
 import { inOwnTurn } from './enlist.js';
@@ -49,9 +50,12 @@ interface Delivery {
   readonly owner: object;
 }
 
+/** An older `rows` file takes no type. */
+const recordWithType: (transaction: Transaction, id: string, consumer: string, type?: string) => Promise<boolean> = recordDelivery;
+
 async function record({ id, options: { consumer, type }, owner }: Delivery, transaction: ScopeTransaction): Promise<boolean> {
   const { handle } = await transaction.open(owner);
-  const isFirst = await recordDelivery(handle, id, consumer, type?.slice(0, 255));
+  const isFirst = await recordWithType(handle, id, consumer, type?.slice(0, 255));
   countDelivery(consumer, isFirst);
   return isFirst;
 }

@@ -63,9 +63,17 @@ describe('the migration of the outbox', () => {
       'src/outbox/integration-event.ts',
       'src/outbox/store.ts',
       'src/outbox/routes.ts',
-      ...['scope', 'enlist', 'capture', 'delivery', 'scope-transaction', 'driver-types', 'driver'].map(
-        (name) => `src/outbox/${name}.ts`,
-      ),
+      ...[
+        'scope',
+        'enlist',
+        'capture',
+        'delivery-column',
+        'aggregate-id',
+        'delivery',
+        'scope-transaction',
+        'driver-types',
+        'driver',
+      ].map((name) => `src/outbox/${name}.ts`),
     ]);
     expect(plan({}, { role: 'inbox' }).changes.map(({ file }) => file)).toEqual([
       'src/migrations/1750000000000-create-inbox.ts',

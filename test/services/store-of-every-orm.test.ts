@@ -338,6 +338,7 @@ async function generated(
     inbox: 'inbox.ts',
     'inbox-metrics': 'inbox-metrics.ts',
     'integration-event': 'integration-event.ts',
+    'aggregate-id': 'aggregate-id.ts',
     ...Object.fromEntries(relay),
   };
   mkdirSync(path.join(folder, 'relay'));
