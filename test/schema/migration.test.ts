@@ -204,7 +204,7 @@ describe('what is there already', () => {
       'src/migrations/1740000000000-own.ts': `export class Own1740000000000 { async up(queryRunner) { ${body} } }`,
     };
     expect(plan(files).changes.map(({ file }) => file)).not.toContainEqual(expect.stringContaining('migrations/'));
-    expect(plan(files)).toMatchObject({ refusals: [], changes: { length: 6 } });
+    expect(plan(files)).toMatchObject({ refusals: [], changes: { length: 7 } });
   });
 
   it('a second table of another name is known to the statements that both share', () => {
