@@ -77,6 +77,9 @@ export interface RewriteOptions extends ChangeOptions {
 export interface InboxOptions extends ChangeOptions {
   /** `Class.method`, or the name of the subscriber's function. */
   readonly subscriber: string;
+  readonly answer?: readonly string[];
+  /** Why the subscriber needs no inbox. */
+  readonly idempotent?: string;
 }
 
 export interface CiOptions extends WriteOptions {

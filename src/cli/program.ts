@@ -116,9 +116,13 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
     .option('--aggregate-type <name>', 'aggregate type')
     .option('--aggregate-id <expression>', 'expression for the id of the aggregate')
     .action((handler, options) => run(commands.rewrite)({ ...options, handler }));
-  change(program.command('inbox').argument('<subscriber>', 'Class.method, or file:line')).action(
-    (subscriber, options) => run(commands.inbox)({ ...options, subscriber }),
-  );
+  change(program.command('inbox').argument('<subscriber>', 'Class.method, or file:line'))
+    .option('--answer <id=value>', 'answer a question of the rewrite; repeatable', (value, all?: string[]) => [
+      ...(all ?? []),
+      value,
+    ])
+    .option('--idempotent <reason>', 'mark the subscriber as one that needs no inbox, and say why')
+    .action((subscriber, options) => run(commands.inbox)({ ...options, subscriber }));
   common(program.command('relay'), dataFormats)
     .option('--write', 'write the files; without it, print the patch')
     .option('--service <name>', 'service to write for')

@@ -173,10 +173,21 @@ export interface Subscriber extends Place {
   readonly inbox: boolean;
   /** If it asks the inbox, the writes that are not. Internal. */
   readonly unguardedWrites?: readonly Place[];
+  /** Why it needs no inbox, if a comment `outboxify-idempotent: <reason>` in it says so. */
+  readonly idempotent?: string;
+  /** The call by which a wrapper of the project hands it the message. Internal. */
+  readonly via?: Span;
+  /** It takes the messages of a subscription in a loop. Internal. */
+  readonly isLoop?: boolean;
   /** Whether it reaches a write. */
   readonly writes: boolean;
   /** The function. Internal. */
   readonly span: Span;
+}
+
+/** Whether a second copy of a message does no harm to a subscriber. */
+export function bearsCopies({ inbox, idempotent }: Subscriber): boolean {
+  return inbox || idempotent !== undefined;
 }
 
 /** A call of the generated `store`. */

@@ -1,7 +1,7 @@
 import { escapeControlCharacters } from '../core/control-characters.js';
 import { invocation, shellWord } from '../core/invocation.js';
 import type { Question, Reason } from '../core/outcome.js';
-import type { Finding, Subscriber } from '../core/finding.js';
+import { bearsCopies, type Finding, type Subscriber } from '../core/finding.js';
 import { subscriberSubject } from '../core/subject.js';
 import { cutOverOf, type ProjectFacts, type ServiceFacts } from './facts.js';
 import { cutOver, gatesFor, inboxes, relayStable, type Gate } from './gates.js';
@@ -255,15 +255,17 @@ function inboxLines(
   const unsure = isNamed
     ? ''
     : `, if ${subscriber.destination === null ? 'what it listens to' : code(subscriber.destination)} gets this event, which the code does not tell`;
-  const verdict = subscriber.inbox || possible ? undefined : reasons.find(({ code: id }) => id !== 'no-inbox');
+  const verdict = bearsCopies(subscriber) || possible ? undefined : reasons.find(({ code: id }) => id !== 'no-inbox');
   // It waits for another rewrite, and can be done behind that.
   const isLater = verdict?.code === 'publish-on';
   const how =
-    verdict === undefined || isLater
-      ? command(`inbox ${shellWord(subscriberSubject(subscriber, all))} --commit`)
-      : 'by hand, since no rewrite of it can be proved';
+    subscriber.idempotent !== undefined
+      ? `not needed: ${text(subscriber.idempotent)}`
+      : verdict === undefined || isLater
+        ? command(`inbox ${shellWord(subscriberSubject(subscriber, all))} --commit`)
+        : 'by hand, since no rewrite of it can be proved';
   return [
-    { text: `inbox of ${code(subscriber.name)}${unsure}: ${how}`, done: subscriber.inbox },
+    { text: `inbox of ${code(subscriber.name)}${unsure}: ${how}`, done: bearsCopies(subscriber) },
     ...(verdict === undefined ? [] : [`  ${isLater ? 'Not yet: ' : ''}${text(verdict.message)} (${verdict.code})`]),
   ];
 }

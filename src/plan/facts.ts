@@ -91,7 +91,10 @@ export function factsOf({ workspace, config, result, evidence, figures = new Map
 /** The name that a subscriber's own code gives to its inbox, by whoever wrote it. Null: it gives none, or not as a text. */
 function consumerIn(workspace: Workspace, { file, span }: Subscriber): string | null {
   const code = workspace.read(file)?.slice(span.start, span.end) ?? '';
-  return /\bisFirstDelivery\([^'"`;]*,\s*(['"`])([^'"`$]+)\1\s*[,)]/.exec(code)?.[2] ?? null;
+  const found =
+    /\bisFirstDelivery\([^'"`;]*,\s*(['"`])([^'"`$]+)\1\s*[,)]/.exec(code) ??
+    /\bwithInbox\(\s*\{[^]*?\bconsumer:\s*(['"`])([^'"`]+)\1/.exec(code);
+  return found?.[2] ?? null;
 }
 
 function tableFacts(

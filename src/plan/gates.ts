@@ -1,4 +1,4 @@
-import type { Stage, Subscriber } from '../core/finding.js';
+import { bearsCopies, type Stage, type Subscriber } from '../core/finding.js';
 import { invocation, shellWord } from '../core/invocation.js';
 import type { Reason } from '../core/outcome.js';
 import { isWithin } from '../core/place.js';
@@ -109,7 +109,7 @@ function outboxTableReasons(service: string, facts: ProjectFacts): readonly Reas
 
 /** A copy that comes through the relay must find an inbox everywhere. */
 export function inboxes({ subscribers }: Pick<HandlerState, 'subscribers'>, facts: ProjectFacts): Gate {
-  const open = subscribers.filter(({ inbox }) => !inbox);
+  const open = subscribers.filter((subscriber) => !bearsCopies(subscriber));
   return {
     id: 'inboxes',
     title: 'inbox of every subscriber',

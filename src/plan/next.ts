@@ -1,4 +1,4 @@
-import type { Subscriber } from '../core/finding.js';
+import { bearsCopies, type Subscriber } from '../core/finding.js';
 import { invocation } from '../core/invocation.js';
 import { labelOf, subscriberSubject } from '../core/subject.js';
 import { cutOverOf, type ProjectFacts, type ServiceFacts } from './facts.js';
@@ -74,7 +74,9 @@ export function nextSteps(progress: Progress): readonly Step[] {
     step(
       'inbox-table',
       services
-        .filter((service) => service.subscribers.some(({ inbox }) => !inbox) && !service.inbox.hasCode)
+        .filter(
+          (service) => service.subscribers.some((subscriber) => !bearsCopies(subscriber)) && !service.inbox.hasCode,
+        )
         .map((service) => forService(service, ['migration', 'inbox'], ['--write'])),
     ),
     step('inbox', openSubscribers(progress)),
@@ -195,7 +197,7 @@ function rewritable(
 function openSubscribers({ facts, canInbox }: Progress): readonly Target[] {
   const open = facts.services
     .filter(({ inbox }) => inbox.hasCode)
-    .flatMap(({ subscribers }) => subscribers.filter((subscriber) => !subscriber.inbox && canInbox(subscriber)));
+    .flatMap(({ subscribers }) => subscribers.filter((subscriber) => !bearsCopies(subscriber) && canInbox(subscriber)));
   return open.map((subscriber) => {
     const name = subscriberSubject(subscriber, facts.subscribers);
     return {

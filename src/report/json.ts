@@ -116,8 +116,17 @@ export function toJsonSafe({ file, line, bus, destination, reason }: SafePublish
   return { file, line, bus, destination, reason };
 }
 
-export function toJsonSubscriber({ file, line, name, bus, destination, inbox, writes }: Subscriber): object {
-  return { file, line, name, bus, destination, inbox, writes };
+export function toJsonSubscriber({
+  file,
+  line,
+  name,
+  bus,
+  destination,
+  inbox,
+  writes,
+  idempotent,
+}: Subscriber): object {
+  return { file, line, name, bus, destination, inbox, writes, ...(idempotent === undefined ? {} : { idempotent }) };
 }
 
 function toJsonOutbox({ role, name, declared, inserts, relays, guards }: OutboxSeen): object {

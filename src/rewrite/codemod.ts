@@ -21,6 +21,8 @@ export interface CodemodContext {
   readonly force: string | null;
   /** Null: the explicit form where it applies, else the captured one. */
   readonly form: RewriteForm | null;
+  /** Why a subscriber needs no inbox, if the user says so. */
+  readonly idempotent: string | null;
   readonly tables: TablesConfig;
   /** Answers to questions, by their ids. */
   readonly answers: Readonly<Record<string, string>>;

@@ -26,6 +26,7 @@ export interface RewriteWishes {
   readonly aggregateId?: string;
   readonly force?: string;
   readonly form?: RewriteForm;
+  readonly idempotent?: string;
   /** Answers to questions, in addition to those in the configuration. */
   readonly answers?: Readonly<Record<string, string>>;
   /** What is not met yet of the gate before outbox-only; missing: nothing is known about the relay. */
@@ -205,6 +206,7 @@ export function contextFor(
     analysis,
     service,
     form: wishes.form ?? null,
+    idempotent: wishes.idempotent ?? null,
     tables: config.tables,
     answers: { ...config.answers, ...wishes.answers },
     event: wishes.event ?? null,

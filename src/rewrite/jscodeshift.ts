@@ -71,7 +71,7 @@ async function prepareNext(input: RewriteInput, scope: Scope): Promise<Next | nu
   const { contextFor, prepareInbox, prepareRewrite } = await import('./execute.js');
   const { findingsOfHandler, planInbox, planRewrite } = await import('./planner.js');
   const wishes: RewriteWishes = {
-    form: scope.codemod === 'dual-publish-scope' ? 'captured' : 'explicit',
+    form: scope.codemod.endsWith('-scope') ? 'captured' : 'explicit',
     ...(typeof scope.options['force'] === 'string' ? { force: scope.options['force'] } : {}),
   };
   const context = contextFor(input, scope.file, wishes);

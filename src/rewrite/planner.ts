@@ -3,6 +3,7 @@ import { dualPublishScope } from './codemods/dual-publish-scope.js';
 import { inboxAmqpConsume } from './codemods/inbox-amqp-consume.js';
 import { inboxEventPattern } from './codemods/inbox-event-pattern.js';
 import { inboxRabbitSubscribe } from './codemods/inbox-rabbit-subscribe.js';
+import { inboxScope } from './codemods/inbox-scope.js';
 import { joinCallback } from './codemods/join-callback.js';
 import { joinQueryRunner } from './codemods/join-query-runner.js';
 import { joinAmbient } from './codemods/join-ambient.js';
@@ -20,10 +21,11 @@ import {
 import { shellWord } from '../core/invocation.js';
 import type { CodemodResult, Reason } from '../core/outcome.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings, SubscriberCodemod } from './codemod.js';
+import { guardSubscriber } from './inbox/subscriber.js';
 import { guarded, refuse } from './refusal.js';
 import { findStages } from './scope/outbox-only.js';
 import { renderSnippet } from './scope/snippet.js';
-import { hasExplicitCodemod, inboxCodemods, isUnroutable } from './supported.js';
+import { hasExplicitCodemod, hasInboxCodemod, inboxCodemods, isJavaScript, isUnroutable } from './supported.js';
 
 export type RewriteStage = 'dual-publish' | 'outbox-only';
 
@@ -194,19 +196,29 @@ function places(writes: readonly Write[]): string {
   ].join(', ');
 }
 
-/** Chooses the codemod for a subscriber, and plans with it. */
+/** Plans a subscriber's inbox: in the explicit form where that applies, else in a `withInbox` scope. */
 export function planInbox(subscriber: Subscriber, context: CodemodContext): Planned {
-  const codemod = subscriberCodemods.find(({ id }) => id === inboxCodemods[subscriber.bus]);
-  if (codemod !== undefined) return { codemod: codemod.id, result: codemod.plan(subscriber, context) };
-  return {
-    codemod: null,
-    result: guarded(() =>
+  const { name, file, line, bus, via } = subscriber;
+  const isForExplicit =
+    context.form === 'explicit' ||
+    (context.form === null &&
+      context.idempotent === null &&
+      via === undefined &&
+      context.service.orm === 'typeorm' &&
+      !isJavaScript(file));
+  const codemod = isForExplicit ? subscriberCodemods.find(({ id }) => id === inboxCodemods[bus]) : undefined;
+  const explicit = codemod === undefined ? null : { codemod: codemod.id, result: codemod.plan(subscriber, context) };
+  if (explicit !== null && (explicit.result.kind !== 'skip' || context.form === 'explicit')) return explicit;
+  const result = guarded(() => {
+    guardSubscriber(subscriber, context);
+    if (context.idempotent === null && (context.form === 'explicit' || !hasInboxCodemod(subscriber)))
       refuse(
         'no-codemod',
-        `'${subscriber.name}' (${subscriber.file}:${subscriber.line}) gets its messages from '${subscriber.bus}', whose subscribers no codemod knows. Await 'isFirstDelivery' of the inbox by hand, at the beginning of the transaction that does its work.`,
-      ),
-    ),
-  };
+        `'${name}' (${file}:${line}) gets its messages from '${bus}', whose subscribers no codemod knows. Await 'isFirstDelivery' of the inbox by hand, at the beginning of the transaction that does its work, or pass '--idempotent <reason>'.`,
+      );
+    return inboxScope.plan(subscriber, context);
+  });
+  return { codemod: result.kind === 'skip' ? (explicit?.codemod ?? null) : inboxScope.id, result };
 }
 
 const subscriberCodemods: readonly SubscriberCodemod[] = [inboxEventPattern, inboxRabbitSubscribe, inboxAmqpConsume];

@@ -47,7 +47,7 @@ export function isUnroutable({ bus, route }: Publish): boolean {
   return route.transport === 'unknown' && (unroutable.has(bus) || bus === OUTBOX);
 }
 
-/** Buses whose subscribers a codemod gives an inbox, with its id. */
+/** Buses whose subscribers a codemod gives an inbox of the explicit form, with its id. */
 export const inboxCodemods: Readonly<Record<string, string>> = {
   'nest-clientproxy': 'inbox-event-pattern',
   'golevelup-rabbitmq': 'inbox-rabbit-subscribe',
@@ -56,6 +56,6 @@ export const inboxCodemods: Readonly<Record<string, string>> = {
 };
 
 /** Whether a codemod exists that may give a subscriber its inbox. */
-export function hasInboxCodemod({ file, bus }: Subscriber): boolean {
-  return !isJavaScript(file) && inboxCodemods[bus] !== undefined;
+export function hasInboxCodemod({ bus }: Subscriber): boolean {
+  return capturedBuses.has(bus);
 }

@@ -4,8 +4,9 @@ import { analyse } from '../analysis/analyse.js';
 import type { Analysis } from '../analysis/analysis.js';
 import type { Config } from '../core/config.js';
 import { applyEdits, type Edit } from '../core/edit.js';
-import { isForOutbox, type Finding, type Stage, type Subscriber } from '../core/finding.js';
+import { bearsCopies, isForOutbox, type Finding, type Stage, type Subscriber } from '../core/finding.js';
 import type { NewFile, Reason } from '../core/outcome.js';
+import { isWithin } from '../core/place.js';
 import type { Change } from '../workspace/sink.js';
 import { overlay, type Workspace } from '../workspace/workspace.js';
 import { parse } from './source/edits.js';
@@ -149,8 +150,7 @@ function subscriberDifference(before: Analysis, after: Analysis, subscriber: Sub
     other.name === subscriber.name &&
     twins.some(({ destination }) => destination === other.destination);
   const own = after.result.subscribers.filter(isOwn);
-  if (own.length === 0 || own.some(({ inbox }) => !inbox))
-    return `'${subscriber.name}' would not be found behind its inbox.`;
+  if (own.length === 0 || !own.every(bearsCopies)) return `'${subscriber.name}' would not be found behind its inbox.`;
   const unjoined = own[0] === undefined ? null : unjoinedCall(after, own[0]);
   if (unjoined !== null) return `${unjoined}.`;
   const others = difference(
@@ -158,7 +158,10 @@ function subscriberDifference(before: Analysis, after: Analysis, subscriber: Sub
     after.result.subscribers.filter((other) => !isOwn(other)).map(subscriberKey),
   );
   if (others !== null) return `Another subscriber would change: ${others}.`;
-  return difference(before.result.findings.map(handlerKey), after.result.findings.map(handlerKey));
+  // What the subscriber publishes itself is stored from now on.
+  const keysOf = ({ result }: Analysis, { span }: Subscriber): readonly string[] =>
+    result.findings.filter(({ handler }) => !isWithin(handler.span, span)).map(handlerKey);
+  return difference(keysOf(before, subscriber), keysOf(after, own[0] ?? subscriber));
 }
 
 /** Handlers keep what they are; their kind may change when the subscriber that they are gets a transaction. */

@@ -22,6 +22,7 @@ import { symbolKey, type ClassRef } from '../program/program.js';
 import { memberValue, methodOf } from '../values/members.js';
 import { moduleFrame } from '../values/modules.js';
 import { instanceOf } from '../values/instances.js';
+import { forwardedBy } from './forwarded.js';
 import { emitterOf, mayBeOne, type Emitter } from './emitters.js';
 import { noteHeard, RESOLVER, SOMEBODY } from './observers.js';
 import { classNamesIn } from './event-classes.js';
@@ -288,6 +289,7 @@ export function noteLoop(machine: Machine, frame: Frame, over: Value): void {
       value: listener,
       bus,
       destination: value.target,
+      isLoop: true,
       emitter: [],
       span: frame.home.span,
       line: frame.home.line,
@@ -302,7 +304,8 @@ export function noteLoop(machine: Machine, frame: Frame, over: Value): void {
 function note(machine: Machine, subscriber: CallbackSubscriber): void {
   const { value, bus, destination, emitter } = subscriber;
   // `follow(queue, pack)`, `follow(returns, unpack)`: what a helper subscribes differs by what it is to call.
-  const own = closureKey(value);
+  const given = machine.catalog.isInProcess(bus) ? [] : forwardedBy(machine, value);
+  const own = [value, ...given.map((each) => each.value)].map((each) => closureKey(each)).join('>');
   const first = machine.subscribers.get(own);
   const isSame =
     first === undefined ||

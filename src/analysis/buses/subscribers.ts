@@ -19,6 +19,8 @@ import { runFunction } from '../run/run.js';
 import { instanceOf } from '../values/instances.js';
 import { givenTo, UNKNOWN, type FunctionValue, type Value } from '../values/values.js';
 import { noteDecoratedCompletions } from '../middlewares/completed-jobs.js';
+import { forwardedBy } from './forwarded.js';
+import { findScopedWrites } from './inbox-scopes.js';
 import { findUnguardedWrites } from './inbox-coverage.js';
 
 /** A function that a bus calls with a message. */
@@ -29,6 +31,7 @@ export interface Listener {
   readonly bus: string;
   readonly destination: string | null;
   readonly emitter: Emitter;
+  readonly isLoop?: boolean;
 }
 
 /** Functions that a bus calls with a message: by decorator, or as a callback. */
@@ -44,20 +47,18 @@ export function listenersOf(machine: Machine): Listener[] {
     ),
   ]);
   const callbacks = [...machine.subscribers.values()].map(
-    ({ value, bus, destination: named, source, emitter }): Listener => {
+    ({ value, bus, destination: named, source, emitter, isLoop = false }): Listener => {
       const destination = named ?? (source === undefined ? null : machine.sources.get(source)) ?? null;
-      const fact = machine.program.functionFact(value.file, value.id);
-      return {
-        value,
-        fact,
-        bus,
-        destination,
-        emitter,
-        name: fact.name === null ? homeOf(machine, value.file, fact).name : functionRef(machine, value.file, fact).name,
-      };
+      return { ...namedFunction(machine, value), bus, destination, emitter, isLoop };
     },
   );
   return [...decorated, ...callbacks];
+}
+
+function namedFunction(machine: Machine, value: FunctionValue): Pick<Listener, 'value' | 'fact' | 'name'> {
+  const fact = machine.program.functionFact(value.file, value.id);
+  const { name } = (fact.name === null ? homeOf : functionRef)(machine, value.file, fact);
+  return { value, fact, name };
 }
 
 interface Surroundings {
@@ -67,9 +68,24 @@ interface Surroundings {
 
 /** Those whom messages reach from outside of the process, in the order of the files: they need an inbox. */
 export function subscribersOf(machine: Machine, surroundings: Surroundings): Subscriber[] {
-  return listenersOf(machine)
-    .filter(({ bus }) => !machine.catalog.isInProcess(bus))
-    .map((listener) => toSubscriber(machine, listener, surroundings))
+  const listeners = listenersOf(machine).filter(({ bus }) => !machine.catalog.isInProcess(bus));
+  const wrappers = new Set(
+    listeners.filter(({ value }) => forwardedBy(machine, value).length > 0).map(({ fact }) => fact),
+  );
+  return listeners
+    .flatMap((listener) => {
+      const own = toSubscriber(machine, listener, surroundings);
+      const workers = forwardedBy(machine, listener.value).map(({ value, call }) => ({
+        ...toSubscriber(machine, { ...listener, ...namedFunction(machine, value), isLoop: false }, surroundings),
+        via: call,
+      }));
+      const writes = workers.some((each) => each.writes);
+      // A wrapper that asks the inbox for all, or does work of its own, is the subscriber.
+      const asksItself =
+        (own.inbox || own.unguardedWrites !== undefined) &&
+        !workers.some((each) => each.inbox || each.unguardedWrites !== undefined);
+      return !wrappers.has(listener.fact) || asksItself || (own.writes && !writes) ? own : workers;
+    })
     .sort((a, b) => (a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line));
 }
 
@@ -139,8 +155,15 @@ function toSubscriber(machine: Machine, listener: Listener, { deliver, workspace
   const kinds = summary === null ? NO_KINDS : kindsIn(summary.nodes);
   const findUse = (call: Span, signal: Signal): AnswerUse =>
     findAnswerUse(parseScript(call.file, workspace.read(call.file) ?? ''), call, signal);
-  const asksInbox = summary !== null && hasKind(kinds, 'guard');
-  const unguardedWrites = (asksInbox ? findUnguardedWrites(summary.nodes, { deliver, findUse }) : [])
+  const span = spanOf(value.file, fact);
+  const scoped = findScopedWrites(span, summary?.nodes ?? [], machine.scopeCalls, deliver);
+  const hasGuard = summary !== null && hasKind(kinds, 'guard');
+  const asksInbox = hasGuard || scoped.hasInbox;
+  const text = workspace.read(span.file)?.slice(span.start, span.end) ?? '';
+  const idempotent = /(?:\/\/|\/\*)\s*outboxify-idempotent:[ \t]*(\S.*?)\s*(?:\*\/|$)/m.exec(text)?.[1];
+  const unguardedWrites = (
+    hasGuard ? findUnguardedWrites(summary.nodes, { deliver, findUse }) : asksInbox ? scoped.unguarded : []
+  )
     .map(({ span: { file }, line }) => ({ file, line }))
     .filter(({ file, line }) => !hasIgnoreComment(workspace.read(file), line, 'write-outside-inbox'));
   return {
@@ -151,7 +174,9 @@ function toSubscriber(machine: Machine, listener: Listener, { deliver, workspace
     name,
     inbox: asksInbox && unguardedWrites.length === 0,
     ...(unguardedWrites.length === 0 ? {} : { unguardedWrites }),
-    writes: hasKind(kinds, 'write'),
-    span: spanOf(value.file, fact),
+    ...(idempotent === undefined ? {} : { idempotent }),
+    ...(listener.isLoop === true ? { isLoop: true } : {}),
+    writes: hasKind(kinds, 'write') || scoped.writes,
+    span,
   };
 }

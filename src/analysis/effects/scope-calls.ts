@@ -6,7 +6,8 @@ import { spanKey, spanOf, type Frame, type Machine } from '../run/machine.js';
 import { alternatives, UNKNOWN, union, type Value } from '../values/values.js';
 
 /** The functions of the generated scope. The interpreter sees through them and records where they are called. */
-export type ScopeFunction = 'with-outbox' | 'enlist' | 'capture' | 'capture-call' | 'wait-for' | 'after-commit';
+export type ScopeFunction =
+  'with-outbox' | 'with-inbox' | 'enlist' | 'capture' | 'capture-call' | 'wait-for' | 'after-commit';
 
 /** A call of `withOutbox`. */
 export interface ScopeCall {
@@ -19,6 +20,8 @@ export interface ScopeCall {
 
 export interface ScopeCalls {
   readonly scopes: Map<string, ScopeCall>;
+  /** Calls of `withInbox`. */
+  readonly inboxes: Map<string, Span>;
   readonly enlisted: Map<string, Span>;
   /** Calls of `capture` and `captureCall`. */
   readonly captured: Map<string, Span>;
@@ -27,7 +30,7 @@ export interface ScopeCalls {
 }
 
 export function noScopeCalls(): ScopeCalls {
-  return { scopes: new Map(), enlisted: new Map(), captured: new Map(), sending: null };
+  return { scopes: new Map(), inboxes: new Map(), enlisted: new Map(), captured: new Map(), sending: null };
 }
 
 export function callScopeFunction(machine: Machine, frame: Frame, kind: ScopeFunction, call: Call): Value {
@@ -49,6 +52,9 @@ export function callScopeFunction(machine: Machine, frame: Frame, kind: ScopeFun
       scopes.set(spanKey(span), { span, line: call.fact.line, stage: textOf(fieldOf(first, 'stage')), events });
       return run(second, []);
     }
+    case 'with-inbox':
+      machine.scopeCalls.inboxes.set(spanKey(span), span);
+      return run(second, []);
     case 'enlist':
       enlisted.set(spanKey(span), span);
       return first;

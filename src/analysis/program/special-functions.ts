@@ -13,6 +13,7 @@ const GENERATED = [
   { file: 'inbox', name: 'isFirstDelivery', kind: 'guard' },
   { file: 'integration-event', name: 'integrationEvent', kind: 'event' },
   { file: 'scope', name: 'withOutbox', kind: 'with-outbox' },
+  { file: 'with-inbox', name: 'withInbox', kind: 'with-inbox' },
   { file: 'scope', name: 'waitFor', kind: 'wait-for' },
   { file: 'scope', name: 'afterCommit', kind: 'after-commit' },
   { file: 'enlist', name: 'enlist', kind: 'enlist' },

@@ -42,6 +42,8 @@ export interface CallbackSubscriber {
   readonly destination: string | null;
   /** Under which key `sources` tells it, where another call says where the messages come from. */
   readonly source?: string;
+  /** It takes the messages in a loop. */
+  readonly isLoop?: boolean;
   /** On which bus of its kind. */
   readonly emitter: Emitter;
   readonly span: Span;

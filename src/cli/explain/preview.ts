@@ -5,7 +5,6 @@ import { shellWord } from '../../core/invocation.js';
 import type { RewriteVerdict } from '../../report/json.js';
 import { codeFile, findCodeFile } from '../../templates/language.js';
 import { hasCodeFor } from '../../templates/variants.js';
-import { joinPath } from '../../workspace/paths.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import { overlay, type Workspace } from '../../workspace/workspace.js';
 import type { CommandContext } from '../context.js';
@@ -29,7 +28,7 @@ export async function createPreview(
   const { previewRewrite } = await import('../../rewrite/execute.js');
   const services = resolveServices(workspace, config);
   const complete: Config = { ...config, services };
-  const withOutbox = await addOutbox(workspace, complete);
+  const withOutbox = await addCode(workspace, complete, 'store');
   /** One rewrite takes all findings of a handler. */
   const known = new Map<string, Preview>();
   const previewOf = (finding: Finding): Preview => {
@@ -58,25 +57,30 @@ export async function createInboxPreview(
 ): Promise<(subscriber: Subscriber) => RewriteVerdict> {
   const { previewInbox } = await import('../../rewrite/execute.js');
   const services = resolveServices(workspace, config);
-  const missing = services
-    .map(({ outbox }) => joinPath(outbox, 'inbox.ts'))
-    .filter((file) => workspace.read(file) === null);
-  const withInbox = overlay(
-    workspace,
-    new Map(missing.map((file) => [file, 'export async function isFirstDelivery() {}\n'])),
-  );
+  const withInbox = await withGeneratedCode(workspace, { ...config, services });
   return (subscriber) => previewInbox({ analysis, workspace: withInbox, config: { ...config, services } }, subscriber);
 }
 
-async function addOutbox(workspace: Workspace, { services, tables }: Config): Promise<Workspace> {
+/** Returns the workspace with the code of the outbox and of the inbox in every service. */
+export async function withGeneratedCode(workspace: Workspace, config: Config): Promise<Workspace> {
+  return addCode(await addCode(workspace, config, 'store'), config, 'inbox');
+}
+
+async function addCode(
+  workspace: Workspace,
+  { services, tables }: Config,
+  file: 'store' | 'inbox',
+): Promise<Workspace> {
   const missing = services.filter(
-    ({ orm, outbox }) => hasCodeFor({ orm }) && findCodeFile(workspace, { outbox }, 'store') === null,
+    ({ orm, outbox }) => hasCodeFor({ orm }) && findCodeFile(workspace, { outbox }, file) === null,
   );
   if (missing.length === 0) return workspace;
-  const [{ renderOutboxFiles }, { codeStyleOf }] = await Promise.all([
+  const [{ renderInboxFiles, renderOutboxFiles }, { codeStyleOf }] = await Promise.all([
     import('../../templates/place.js'),
     import('../../templates/code-style.js'),
   ]);
-  const files = missing.flatMap((service) => renderOutboxFiles(service, tables, codeStyleOf(workspace, service)));
+  const files = missing.flatMap((service) =>
+    (file === 'store' ? renderOutboxFiles : renderInboxFiles)(service, tables, codeStyleOf(workspace, service)),
+  );
   return overlay(workspace, new Map(files.map(({ file, content }) => [file, content])));
 }

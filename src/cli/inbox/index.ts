@@ -7,20 +7,31 @@ import { isAt } from '../../core/subject.js';
 import { prepareInbox } from '../../rewrite/execute.js';
 import { assertProject, assertServices, openContext } from '../context.js';
 import type { InboxOptions } from '../options.js';
+import { assertAnswersFit, parseAnswers } from '../rewrite/answers.js';
 import { finishChange, undoChange } from '../rewrite/change.js';
 
 /** `outboxify inbox <subscriber>` */
 export async function runInbox(options: InboxOptions): Promise<ExitCode> {
   const context = await openContext(options);
   if (options.undo === true) return undoChange(context, options, options.subscriber, ['inbox']);
+  if (options.idempotent?.trim() === '')
+    throw new UsageError("'--idempotent' needs a reason.", {
+      code: 'answer-invalid',
+      hint: "Say why a second delivery does no harm, as in --idempotent 'it only sets a status'.",
+    });
+  const answers = parseAnswers(options.answer);
   assertProject(context);
   assertServices(context);
   const { workspace, config, out } = context;
   out.progress(`Reading ${workspace.files().length.toLocaleString('en-US')} files…`);
   const analysis = analyse(workspace, config);
   const subscriber = findSubscriber(analysis.result.subscribers, options.subscriber);
-  const prepared = await prepareInbox({ workspace, config, analysis }, subscriber);
+  const prepared = await prepareInbox({ workspace, config, analysis }, subscriber, {
+    answers,
+    ...(options.idempotent === undefined ? {} : { idempotent: options.idempotent }),
+  });
   out.progress(null);
+  assertAnswersFit(answers, prepared);
   return finishChange(context, options, prepared, {
     name: subscriber.name,
     file: subscriber.file,

@@ -1,4 +1,4 @@
-import type { Subscriber } from '../../core/finding.js';
+import { bearsCopies, type Subscriber } from '../../core/finding.js';
 import type { Reason } from '../../core/outcome.js';
 import { inboxRemedy } from '../../plan/gates.js';
 import { isSubscription } from '../../plan/subscriptions.js';
@@ -27,7 +27,7 @@ export function relayGate(routes: readonly RouteEntry[], subscribers: readonly S
       };
     });
   const unguarded = subscribers.filter(
-    (subscriber) => !subscriber.inbox && routes.some((route) => isSubscribed(subscriber, route)),
+    (subscriber) => !bearsCopies(subscriber) && routes.some((route) => isSubscribed(subscriber, route)),
   );
   return [...unresolved, ...unguarded.map((subscriber) => toReason(subscriber, subscribers))];
 }

@@ -1,5 +1,4 @@
 import type { CodemodResult } from '../../core/outcome.js';
-import { hasScope, upgradeCommand } from '../../templates/delivery.js';
 import { findCodeFile } from '../../templates/language.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../codemod.js';
 import { guarded } from '../refusal.js';
@@ -13,9 +12,9 @@ import { capturePublishes } from '../scope/publish-rules.js';
 import { enlistQueries } from '../scope/query-rules.js';
 import { planEvents, type ScopeEvent } from '../scope/routes.js';
 import { ScopeEdits } from '../scope/scope-edits.js';
-import { checkService } from '../scope/service-rules.js';
+import { checkOutbox, checkService } from '../scope/service-rules.js';
 import { renderSnippet } from '../scope/snippet.js';
-import { anchorsOf, covers, findSpan, type StatementSpan } from '../scope/span.js';
+import { anchorsOf, covers, findSpan } from '../scope/span.js';
 import { fileOf } from '../scope/trace.js';
 import { Tracer } from '../scope/tracer.js';
 import { Verdict } from '../scope/verdict.js';
@@ -54,7 +53,8 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
     checkMovable(span, verdict);
     const root = { parent: null, site: null, kind: 'root', fn: span.fn, statements: span.statements } as const;
     const steps = new Tracer(code, findings, verdict).trace(root);
-    return planScope({ code, findings, host, isAtCaller: callers.length > 0, span, steps, verdict, edits });
+    const kind = callers.length > 0 ? 'caller' : 'handler';
+    return { span, ...planScope({ code, subject: handler, findings, host, kind, span, steps, verdict, edits }) };
   });
   if (scopes.length === 0 || scopes.length < hosts.length)
     verdict.refuse(
@@ -109,7 +109,6 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
 }
 
 interface PlannedScope {
-  readonly span: StatementSpan;
   readonly events: readonly ScopeEvent[];
   readonly needsSavepoints: boolean;
   /** The callback that gets an error of the scope. */
@@ -127,19 +126,5 @@ function planScope(state: PlanState): PlannedScope {
   edits.needFunction(span.fn, 'withOutbox');
   edits.loadForLibraries(span.fn, steps);
   for (const { route } of events) edits.need(span.fn, route.name, `routes/${route.stem}`);
-  return { span, events, needsSavepoints, onError: checkCatches(state) };
-}
-
-function checkOutbox({ workspace, service }: CodemodContext, verdict: Verdict): void {
-  if (hasScope(workspace, service)) return;
-  if (findCodeFile(workspace, service, 'store') === null)
-    verdict.refuse(
-      'no-outbox',
-      `'${service.outbox}' has no outbox to store the event in. Run 'outboxify migration outbox --write'.`,
-    );
-  else
-    verdict.refuse(
-      'no-delivery-column',
-      `This rewrite stores each message's destination with it, in the column 'delivery', which the outbox of '${service.name}' lacks. Run '${upgradeCommand(service)}'.`,
-    );
+  return { events, needsSavepoints, onError: checkCatches(state) };
 }

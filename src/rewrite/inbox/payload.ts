@@ -1,5 +1,5 @@
 import { ts } from '../../core/typescript.js';
-import { decoratorsOf, lineOf, unwrap, walk } from '../source/ast.js';
+import { decoratorsOf, lineOf, unwrap, walk, type FunctionNode } from '../source/ast.js';
 import type { CodemodContext } from '../codemod.js';
 import { isTestFile, projectOf } from '../source/project.js';
 import { refuse } from '../refusal.js';
@@ -94,19 +94,51 @@ function isUsedAsObject(code: SubscriberCode, name: string): boolean {
 
 /** Guards: no validation pipe with a whitelist takes the `eventId` away before the subscriber sees it. */
 function guardWhitelist(code: SubscriberCode, parameter: ts.ParameterDeclaration, context: CodemodContext): void {
-  const type = parameter.type;
-  if (type === undefined || !ts.isTypeReferenceNode(type)) return;
+  const name = findStrippedClass(code.fn, parameter, context)?.name?.text;
+  if (name !== undefined)
+    refuse(
+      'event-id-lost',
+      `A ValidationPipe with 'whitelist: true' applies to '${name}' (${code.file}:${lineOf(parameter)}), which has no 'eventId': it would be gone before the inbox sees it. Add '@IsOptional() @IsUUID() readonly eventId?: string' to '${name}'.`,
+    );
+}
+
+/** Returns the class of a parameter if a validation pipe with a whitelist would take `eventId` away from it. */
+export function findStrippedClass(
+  fn: FunctionNode,
+  { type }: ts.ParameterDeclaration,
+  context: CodemodContext,
+): ts.ClassDeclaration | null {
+  const file = fn.getSourceFile().fileName;
+  if (
+    type === undefined ||
+    !ts.isTypeReferenceNode(type) ||
+    !isValidatedWithout(context, file, type.typeName.getText())
+  )
+    return null;
   const project = projectOf(context.workspace);
-  const name = type.typeName.getText();
-  if (!isValidatedWithout(context, code.file, name)) return;
-  const pipe = project
-    .filesMentioning('ValidationPipe', context.service.root)
-    .find((file) => !isTestFile(file) && /whitelist\s*:\s*true/.test(context.workspace.read(file) ?? ''));
-  if (pipe === undefined) return;
-  refuse(
-    'event-id-lost',
-    `'${pipe}' sets up a ValidationPipe with 'whitelist: true', and '${name}' (${code.file}:${lineOf(parameter)}) has no 'eventId': it would be gone before the inbox sees it. Add '@IsOptional() @IsUUID() readonly eventId?: string' to '${name}'.`,
-  );
+  const hasWhitelist = (text: string): boolean => /whitelist\s*:\s*true/.test(text);
+  const own = [...decoratorsOf(fn), ...decoratorsOf(fn.parent), ...fn.parameters.flatMap(decoratorsOf)];
+  // A pipe that is written in a decorator applies only there.
+  const isElsewhere = (other: string): boolean => {
+    let text = isTestFile(other) ? '' : (project.source(other)?.text ?? '');
+    for (const decorator of text === '' ? [] : pipesIn(project.source(other))) text = text.replace(decorator, '');
+    return hasWhitelist(text);
+  };
+  const applies =
+    own.some((each) => hasWhitelist(each.getText())) ||
+    project.filesMentioning('ValidationPipe', context.service.root).some(isElsewhere);
+  const declared = applies ? project.findType(file, type.typeName.getText())?.node : undefined;
+  return declared !== undefined && ts.isClassDeclaration(declared) ? declared : null;
+}
+
+function pipesIn(source: ts.SourceFile | null): readonly string[] {
+  const found: string[] = [];
+  if (source !== null)
+    walk(source, (node) => {
+      if (ts.isDecorator(node) && /^@(?:UsePipes|Payload|Body|Query|Param)\(/.test(node.getText()))
+        found.push(node.getText());
+    });
+  return found;
 }
 
 /** A class with decorators on its fields, and no field `eventId`; what it inherits counts. */

@@ -40,10 +40,11 @@ export interface Delivery {
   readonly followUps: readonly string[];
 }
 
-/** Finds the subscriber's function again. Guards: there is an inbox, there are writes, and a transaction can be awaited. */
-export function readSubscriber(subscriber: Subscriber, context: CodemodContext): SubscriberCode {
+/** Refuses a subscriber that no form of inbox can take. */
+export function guardSubscriber(subscriber: Subscriber, context: CodemodContext): void {
   const { file, name, line } = subscriber;
   const at = `${file}:${line}`;
+  if (subscriber.idempotent !== undefined) refuse('already-there', `'${name}' (${at}) is marked as idempotent.`);
   if (subscriber.inbox) refuse('already-there', `'${name}' (${at}) goes through the inbox already.`);
   const [unguarded] = subscriber.unguardedWrites ?? [];
   if (unguarded !== undefined)
@@ -51,16 +52,23 @@ export function readSubscriber(subscriber: Subscriber, context: CodemodContext):
       'write-outside-inbox',
       `'${name}' (${at}) asks the inbox, but its write at ${unguarded.file}:${unguarded.line} is not behind the answer in the same transaction. Move it there by hand.`,
     );
-  if (!subscriber.writes)
-    refuse(
-      'no-write',
-      `No write to the database is found in '${name}' (${at}), so an inbox record would have nothing to commit with. If a second delivery does harm, make its effect idempotent by hand.`,
-    );
   const { root } = context.service;
   if (root !== '.' && !file.startsWith(`${root}/`))
     refuse(
       'subscriber-shape',
       `'${name}' (${at}) belongs to no service, so it can not be told whose database and inbox it would use. Ask the inbox in the functions of the services that it calls, by hand.`,
+    );
+}
+
+/** Finds the subscriber's function again. Guards: there is an inbox, there are writes, and a transaction can be awaited. */
+export function readSubscriber(subscriber: Subscriber, context: CodemodContext): SubscriberCode {
+  const { file, name, line } = subscriber;
+  const at = `${file}:${line}`;
+  guardSubscriber(subscriber, context);
+  if (!subscriber.writes)
+    refuse(
+      'no-write',
+      `No write to the database is found in '${name}' (${at}), so an inbox record would have nothing to commit with. If a second delivery does harm, make its effect idempotent by hand.`,
     );
   if (context.workspace.read(`${context.service.outbox}/inbox.ts`) === null) {
     refuse(

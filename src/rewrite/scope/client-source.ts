@@ -8,7 +8,7 @@ import { injectionsOf } from './constants.js';
 import { fileOf } from './trace.js';
 
 const GLOBALS = /^(?:process|undefined|Number|String|Boolean|JSON|parseInt|URL)$/;
-const NEST_CLASSES = /^(?:Injectable|Controller|Resolver|Processor|(?:Command|Query|Events)Handler)$/;
+export const NEST_CLASSES = /^(?:Injectable|Controller|Resolver|Processor|(?:Command|Query|Events)Handler)$/;
 const MAX_DEPTH = 6;
 
 /**
@@ -156,7 +156,7 @@ function tokenOf(member: ts.ParameterDeclaration | ts.PropertyDeclaration): ts.N
 }
 
 /** Returns how another file gets what a name means at the top of this one. */
-function importOf(code: Code, source: ts.SourceFile, name: string): RouteImport | null {
+export function importOf(code: Code, source: ts.SourceFile, name: string): RouteImport | null {
   const from = (specifier: ts.Expression | undefined, exported: string): RouteImport | null => {
     if (specifier === undefined || !ts.isStringLiteralLike(specifier)) return null;
     const file = code.project.resolve(specifier.text, fileOf(source));

@@ -58,6 +58,10 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
       defer(state, step, flow);
       continue;
     }
+    if (step.role === 'answer' && state.kind === 'subscriber' && canDefer) {
+      defer(state, step, flow);
+      continue;
+    }
     // Closing the connection, or acknowledging a message, must not overtake the commit and the send.
     const mustDefer = step.role === 'answer' || (isAfterPublish && /disconnect|close|quit/i.test(step.node.getText()));
     if (writesBefore(state, step).length === 0 && !(mustDefer && isAfterPublish)) continue;

@@ -18,7 +18,8 @@ const MUTATORS =
 const TELEMETRY =
   /(?:^|\.)_?(?:span|tracer|trace|telemetry|metrics?|statsd|\w*(?:[cC]ounter|[hH]istogram|[gG]auge|[pP]rofiler))\??\./;
 const VALIDATION = /^(?:validate(?:Async|OrReject|Sync)?|(?:safeP|p)arse(?:Async)?)$/;
-const ANSWER_METHODS = /^(?:ack|nack|reject|commitOffsets?|resolveOffset|completeMessage|done|next|callback|cb)$/;
+const ANSWER_METHODS =
+  /^(?:ack|nack|nak|term|reject|commitOffsets?(?:IfNecessary)?|resolveOffset|(?:complete|abandon|deadLetter)Message|done|next|callback|cb)$/;
 const RESPONSES = /^(?:res|response|reply|ctx\.(?:redirect|throw))\b/;
 
 /** Returns how a call outside the project reaches beyond the process, or null if it does not. */
@@ -33,6 +34,8 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   if (callee.kind === 'external' && callee.module === 'database' && /^(?:set|get|to[A-Z]\w*)$/.test(method))
     return null;
   if (callee.kind === 'external' && LOCAL_MODULES.test(callee.module)) return null;
+  if (/^deleteMessage$/.test(method) && /sqs/i.test(text)) return 'answer';
+  if (method === 'send' && /^new DeleteMessageCommand\b/.test(node.arguments[0]?.getText() ?? '')) return 'answer';
   if (callee.kind === 'external' && removesMessages(callee.module, callee.member ?? '')) return 'queue';
   const { kind, isStarted } = useOf(node);
   const isUpkeep = callee.kind === 'external' && isBrokerUpkeep(callee.module, callee.type, callee.member ?? '');

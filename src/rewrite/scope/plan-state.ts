@@ -1,20 +1,25 @@
+import type { Finding } from '../../core/finding.js';
+import type { Span } from '../../core/place.js';
 import type { ts } from '../../core/typescript.js';
-import type { HandlerFindings } from '../codemod.js';
 import type { FunctionNode } from '../source/ast.js';
 import type { Code } from './code.js';
 import type { ScopeEdits } from './scope-edits.js';
-import type { StatementSpan } from './span.js';
+import type { Region } from './span.js';
 import { fileOf, isPublish, isWrite, sharesLoop, type Step } from './trace.js';
 import { questionId, type Verdict } from './verdict.js';
 
 /** What the rules of one rewrite work on. */
 export interface PlanState {
   readonly code: Code;
-  readonly findings: HandlerFindings;
+  /** The handler or subscriber. */
+  readonly subject: { readonly file: string; readonly name: string; readonly span: Span };
+  /** The dual writes in the span. */
+  readonly findings: readonly Finding[];
   /** The function that gets the scope: the handler, or a caller whose transaction it runs in. */
   readonly host: FunctionNode;
-  readonly isAtCaller: boolean;
-  readonly span: StatementSpan;
+  /** In a subscriber's scope the transaction is open from the start. */
+  readonly kind: 'handler' | 'caller' | 'subscriber';
+  readonly span: Region;
   readonly steps: readonly Step[];
   readonly verdict: Verdict;
   readonly edits: ScopeEdits;
@@ -31,7 +36,7 @@ export function publishesAfter({ steps }: PlanState, step: Step): readonly Step[
 }
 
 /** The id of a question about this handler, and about one call that it reaches. */
-export function handlerQuestionId({ findings: [{ handler }] }: PlanState, kind: string, call?: ts.Node): string {
+export function handlerQuestionId({ subject: handler }: PlanState, kind: string, call?: ts.Node): string {
   const file = call === undefined || fileOf(call) === handler.file ? [] : fileOf(call).split('/').slice(-1);
   const callee = call === undefined ? [] : [call.getText().replace(/^this\.|\([^]*/g, '')];
   return questionId(kind, handler.file, handler.name, ...file, ...callee);

@@ -37,6 +37,7 @@ export function capturePublishes(state: PlanState): Captured {
   const modes = new Map<PublishStep, SendMode>();
   const deferred = new Set<Step>();
   const publishes = steps.filter(isPublish);
+  const stored: PublishStep[] = [];
   for (const step of publishes) {
     const isCall = step.bus === callBusRewriter;
     const block = step.isCaptured || isCall ? null : findSendBlock(state, step);
@@ -45,20 +46,27 @@ export function capturePublishes(state: PlanState): Captured {
       if (statements.some((node) => isUnder(each, { frame: step.frame, node }))) deferred.add(each);
     const flow = flowOfSend(step, block);
     checkPublish(state, step, flow, block);
-    if (state.isAtCaller && !levelsOf(step).some(({ node }) => isWithin(rangeOf(node), findings[0].handler.span)))
+    if (state.kind === 'caller' && !levelsOf(step).some(({ node }) => isWithin(rangeOf(node), state.subject.span)))
       verdict.refuse(
         'several-publishes',
         `The caller's transaction also reaches ${describe(step.call)}, which belongs to another handler. Move both publishes into the function that opens the transaction.`,
       );
     waitForLateCapture(state, step, flow, deferred);
     if (step.bus.isAsync || block !== null) askForLaterWrite(state, step, flow);
-    if (!levelsOf(step).some(({ frame }) => frame.kind === 'scope')) modes.set(step, modeOf(flow));
+    const isScoped = levelsOf(step).some(({ frame }) => frame.kind === 'scope');
+    if (!isScoped && isStoredByHandler(state, step)) stored.push(step);
+    else if (!isScoped) modes.set(step, modeOf(flow));
     if (isCall) capturePackagePublish(state, step);
     if (isCall || step.isCaptured || !edits.isNew(step.call, 'send')) continue;
     if (block === null) edits.wrap(step.client, 'capture', `${step.bus.name}, `);
     else writeSendBlock(state, step, block);
     edits.need(step.call, step.bus.name, `buses/${step.bus.file}`);
   }
+  if (stored[0] !== undefined && modes.size > 0)
+    verdict.refuse(
+      'several-publishes',
+      `The event of ${describe(stored[0].call)} is stored by its handler, and another one here is not. Bring the other handler to dual-publish first.`,
+    );
   for (const { publish } of findings)
     if (!publishes.some(({ call }) => isSameSpan(rangeOf(call), publish.span)))
       verdict.refuse(
@@ -66,6 +74,16 @@ export function capturePublishes(state: PlanState): Captured {
         `The publish to '${publish.bus}' (${publish.file}:${publish.line}) is not a call that can be captured. Store the event by hand, with 'store' beside the write; 'outboxify relay --transport <name>' writes what publishes it.`,
       );
   return { modes, deferred };
+}
+
+/** A subscriber may call a handler that has the explicit form. Its send only has to wait for the commit. */
+function isStoredByHandler({ findings }: PlanState, step: PublishStep): boolean {
+  const spans = levelsOf(step).map(({ node }) => rangeOf(node));
+  return findings.some(
+    ({ stage, publish }) =>
+      stage === 'dual-publish' &&
+      [publish, ...publish.path].every(({ span }) => spans.some((each) => isSameSpan(each, span))),
+  );
 }
 
 /** A block is awaited or returned in place of its statements. What happens inside it does not change. */

@@ -88,7 +88,13 @@ function isRelevant(state: PlanState, step: QueryStep): boolean {
   const opened = state.steps
     .slice(0, state.steps.indexOf(step))
     .some((each) => isQuery(each) && each.action !== 'read');
-  return isInTransaction || opened || writesBefore(state, step).length > 0 || step.enlistment === 'present';
+  return (
+    state.kind === 'subscriber' ||
+    isInTransaction ||
+    opened ||
+    writesBefore(state, step).length > 0 ||
+    step.enlistment === 'present'
+  );
 }
 
 function checkAwaited(state: PlanState, step: QueryStep, { lost, detached }: Flow): void {
@@ -185,7 +191,7 @@ function checkHandle({ steps, verdict }: PlanState, step: QueryStep, isCaught: b
 }
 
 /** Every write that the scan reports has to be one of the traced queries, in a transaction that the span opens or in none. */
-function checkCovered({ findings, steps, verdict, span, host, isAtCaller }: PlanState): void {
+function checkCovered({ findings, steps, verdict, span, host, kind }: PlanState): void {
   const queries = steps.filter(isQuery);
   const runs = findings.flatMap(({ writes }) =>
     writes.flatMap((write) => transactionsOf(write).map((transaction) => ({ ...write, transaction }))),
@@ -203,7 +209,11 @@ function checkCovered({ findings, steps, verdict, span, host, isAtCaller }: Plan
         'mixed-transactions',
         `The write at ${file}:${line} bypasses the transaction around it and survives its rollback today. Move it out of that transaction's callback.`,
       );
-    if (transaction !== null && !isAtCaller && !queries.some(({ node }) => isWithin(transaction.span, rangeOf(node))))
+    if (
+      transaction !== null &&
+      kind !== 'caller' &&
+      !queries.some(({ node }) => isWithin(transaction.span, rangeOf(node)))
+    )
       verdict.refuse(
         'transaction-handed-in',
         `The write at ${file}:${line} runs in a transaction that '${transaction.function}' opens, and not every caller of the handler is known to hand in one of its own. Call 'store' with that transaction by hand.`,
@@ -224,7 +234,7 @@ function checkCovered({ findings, steps, verdict, span, host, isAtCaller }: Plan
     );
   };
   const given = span.statements.flatMap((statement) => findIn(statement, isGiven) ?? [])[0];
-  if (given !== undefined)
+  if (given !== undefined && kind !== 'subscriber')
     verdict.refuse(
       'transaction-handed-in',
       `Callers can pass their own transaction as ${describe(given)}, and the publish cannot wait for its commit. Move the publish to those callers, after their transactions, or call 'store' with it by hand.`,

@@ -97,7 +97,7 @@ function fileFor({ code, verdict }: PlanState, route: NewRoute): NewFile | null 
   return present === null ? file : null;
 }
 
-function typeOf({ code, findings }: PlanState, step: PublishStep, destination: string): string {
+function typeOf({ code, findings, subject }: PlanState, step: PublishStep, destination: string): string {
   const spans = levelsOf(step).map(({ node }) => rangeOf(node));
   const isOwn = ({ publish }: Finding): boolean => isSameSpan(publish.span, rangeOf(step.call));
   const isOnPath = ({ publish }: Finding): boolean =>
@@ -106,7 +106,7 @@ function typeOf({ code, findings }: PlanState, step: PublishStep, destination: s
   const named =
     code.context.event !== null && findings.length === 1 && finding !== undefined ? code.context.event : null;
   const fixed = destination.includes('*') || destination === '' ? null : destination;
-  return (named ?? (finding && findEventName(finding.publish)) ?? fixed ?? findings[0].handler.name).slice(0, 255);
+  return (named ?? (finding && findEventName(finding.publish)) ?? fixed ?? subject.name).slice(0, 255);
 }
 
 /** Returns a pattern of the destinations that a publish can have. */

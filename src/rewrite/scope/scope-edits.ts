@@ -5,12 +5,14 @@ import type { NewFile } from '../../core/outcome.js';
 import { ts } from '../../core/typescript.js';
 import { outboxLanguage, readCodeFile } from '../../templates/language.js';
 import { renderLibraryFiles } from '../../templates/library.js';
+import type { RouteImport } from '../../templates/route-file.js';
 import { renderSupportFiles } from '../../templates/support-files.js';
 import { unwrap } from '../source/ast.js';
 import { EditSet } from '../source/edits.js';
 import { finishEdits, specifierOf } from '../source/imports.js';
 import { addLoads, addRequires, isCommonJs } from '../source/requires.js';
 import { findVariable } from '../source/scope.js';
+import { quoted } from '../source/style.js';
 import type { Code } from './code.js';
 import { canImportOutbox, findLibrary, packageOf } from './libraries.js';
 import { describe, fileOf, isPublish, isQuery, rangeOf, type QueryStep, type Step } from './trace.js';
@@ -75,12 +77,31 @@ export class ScopeEdits {
     const declared = findVariable(at, name);
     if (declared !== null && !declared.parent.parent.getText().includes(`/${stem}`))
       this.verdict.refuse('name-taken', `${describe(declared.name)} hides the generated '${name}'. Rename it.`);
-    const isForwarded = name !== 'withOutbox' && !stem.startsWith('routes/');
+    const isForwarded = !/^with(?:Out|In)box$/.test(name) && !stem.startsWith('routes/');
     const owner = this.ownerOf(fileOf(at), isForwarded);
     const used = this.used.get(owner.outbox) ?? { owner, stems: new Set() };
     this.used.set(owner.outbox, used);
     used.stems.add(stem);
     this.set.need(fileOf(at), name, this.specifier(at, owner, stem));
+  }
+
+  /** Imports something of the project or of a package into the file of a node. */
+  import(at: ts.Node, imported: RouteImport): void {
+    const { name, exported = name } = imported;
+    const file = fileOf(at);
+    const { source, style } = this.set.open(file);
+    const full = 'file' in imported ? specifierOf(this.code.project, file, imported.file, source) : imported.package;
+    const specifier = full.replace(/\.js\.js$/, '.js');
+    if (exported === name) return this.set.need(file, name, specifier);
+    const isRequired = isCommonJs(source);
+    const binding =
+      { default: name, '*': isRequired ? name : `* as ${name}` }[exported] ??
+      `{ ${exported}${isRequired ? ':' : ' as'} ${name} }`;
+    const line = isRequired
+      ? `const ${binding} = require(${quoted(style, specifier)})`
+      : `import ${binding} from ${quoted(style, specifier)}`;
+    const first = source.statements.find((each) => !ts.isExpressionStatement(each)) ?? source;
+    this.set.insert(file, first.getStart(), `${line}${style.semicolon}${style.eol}`);
   }
 
   /** A library forwards to the service's `capture` and `enlist`, so the handler loads them even if it does not call them. */
@@ -106,7 +127,7 @@ export class ScopeEdits {
       const names = [...stems].map((stem) => `${stem}.ts`);
       return owner === service
         ? names
-            .filter((name) => name.startsWith('buses/'))
+            .filter((name) => !name.startsWith('routes/'))
             .flatMap((name) => renderSupportFiles(workspace, service, tables, name))
         : renderLibraryFiles(workspace, owner, tables, names);
     });

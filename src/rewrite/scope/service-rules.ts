@@ -1,16 +1,20 @@
 import { oncePerObject } from '../../core/memo.js';
 import { isWithin } from '../../core/place.js';
 import { ts } from '../../core/typescript.js';
+import { hasScope, upgradeCommand } from '../../templates/delivery.js';
+import { findCodeFile } from '../../templates/language.js';
+import type { CodemodContext } from '../codemod.js';
 import { isInFolder } from '../../workspace/paths.js';
 import { decoratorNames, findIn, isFunctionNode, walk } from '../source/ast.js';
 import { isSource, isTestFile, type Project } from '../source/project.js';
+import { ormRewriters } from '../stacks/orms.js';
 import type { OrmRewriter } from '../stacks/seams.js';
 import type { Code } from './code.js';
 import { injectionsOf } from './constants.js';
 import { methodOf } from './external-calls.js';
 import type { PlanState } from './plan-state.js';
 import { describe, isQuery, isWrite, rangeOf, type QueryStep } from './trace.js';
-import { questionId } from './verdict.js';
+import { questionId, type Verdict } from './verdict.js';
 
 /** Files that only a migration tool, a seed or a script loads. */
 const TOOLING = /(?:^|[/.-])(?:migrat\w*|seed\w*|scripts?|cli|ormconfig|knexfile|tools?)(?:[/.-]|$)/i;
@@ -20,7 +24,8 @@ export function checkService(state: PlanState): void {
   const { code, steps, verdict } = state;
   const { service } = code.context;
   const queries = steps.filter(isQuery);
-  const orm = steps.find(isWrite)?.orm;
+  const orm =
+    steps.find(isWrite)?.orm ?? ormRewriters.find(({ id }) => state.kind === 'subscriber' && id === service.orm);
   if (orm === undefined) return;
   const foreign = queries.find((step) => step.orm.id !== service.orm && state.edits.isEnlisted(step));
   if (foreign !== undefined)
@@ -64,6 +69,20 @@ function hasReplicaSet(code: Code): boolean {
   );
 }
 
+export function checkOutbox({ workspace, service }: CodemodContext, verdict: Verdict): void {
+  if (hasScope(workspace, service)) return;
+  if (findCodeFile(workspace, service, 'store') === null)
+    verdict.refuse(
+      'no-outbox',
+      `'${service.outbox}' has no outbox to store the event in. Run 'outboxify migration outbox --write'.`,
+    );
+  else
+    verdict.refuse(
+      'no-delivery-column',
+      `This rewrite stores each message's destination with it, in the column 'delivery', which the outbox of '${service.name}' lacks. Run '${upgradeCommand(service)}'.`,
+    );
+}
+
 interface Source {
   readonly file: string;
   readonly text: string;
@@ -76,7 +95,7 @@ const textsOf = oncePerObject((project: Project) =>
     .map((file) => ({ file, text: project.workspace.read(file) ?? '' })),
 );
 
-function sourcesOf(code: Code): readonly Source[] {
+export function sourcesOf(code: Code): readonly Source[] {
   return textsOf(code.project).filter(
     ({ file }) => isInFolder(file, code.context.service.root) && !code.isGenerated(file),
   );
@@ -142,11 +161,13 @@ function isImported(code: Code, file: string, stem: string): boolean {
 }
 
 /** A hook runs during the write, so before the commit, and its own queries would use another connection. */
-function checkHooks({ code, findings, verdict }: PlanState, { hooks }: OrmRewriter): void {
+function checkHooks({ code, findings, verdict, kind }: PlanState, { hooks }: OrmRewriter): void {
   if (hooks === undefined) return;
   const targets = findings.flatMap(({ writes }) => writes.map(({ target }) => target?.toLowerCase() ?? ''));
   const mayConcern = ({ text }: Source): boolean =>
-    /Subscriber|\$use|\$allOperations/.test(text) || targets.some((target) => text.toLowerCase().includes(target));
+    kind === 'subscriber' ||
+    /Subscriber|\$use|\$allOperations/.test(text) ||
+    targets.some((target) => text.toLowerCase().includes(target));
   for (const { file } of sourcesOf(code).filter(mentions(hooks)).filter(mayConcern)) {
     const source = code.project.source(file);
     if (source === null) continue;

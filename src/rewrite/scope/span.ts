@@ -18,13 +18,17 @@ import { narrowingGuards } from './narrowing.js';
 import { findChain, isInvocation, sessionOf } from './queries.js';
 import { fileOf, rangeOf } from './trace.js';
 
-/** The consecutive statements that become the work of `withOutbox`. */
-export interface StatementSpan {
+/** The code that becomes the work of a scope: statements, or the expression that is an arrow function's body. */
+export interface Region {
   readonly fn: FunctionNode;
-  readonly list: StatementList;
-  readonly statements: readonly [ts.Statement, ...ts.Statement[]];
+  readonly statements: readonly ts.Node[];
   /** It has a `return`, so its result is the function's. */
   readonly isReturned: boolean;
+}
+
+export interface StatementSpan extends Region {
+  readonly list: StatementList;
+  readonly statements: readonly [ts.Statement, ...ts.Statement[]];
 }
 
 /** Returns the smallest span around some nodes of a function that can move into a callback. */

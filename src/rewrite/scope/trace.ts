@@ -12,7 +12,7 @@ export interface Frame {
   readonly site: ts.Expression | null;
   readonly kind: FrameKind;
   /** For the root: the statements of the span. */
-  readonly statements?: readonly ts.Statement[];
+  readonly statements?: readonly ts.Node[];
 }
 
 export type FrameKind =
@@ -101,7 +101,7 @@ export function levelsOf(step: Level): readonly Level[] {
 /** Returns the nodes around a level's node, innermost first, up to its function or the span. */
 export function ancestorsOf({ frame, node }: Level): readonly ts.Node[] {
   const ancestors: ts.Node[] = [];
-  const isTop = (each: ts.Node): boolean => frame.statements?.includes(each as ts.Statement) === true;
+  const isTop = (each: ts.Node): boolean => frame.statements?.includes(each) === true;
   for (let each = node; each !== frame.fn && !isTop(each) && each.parent !== frame.fn; each = each.parent)
     ancestors.push(each.parent);
   return ancestors;

@@ -38,6 +38,8 @@ export class Tracer {
     private readonly code: Code,
     private readonly findings: readonly Finding[],
     private readonly verdict: Verdict,
+    /** A subscriber's scope can hold a transaction in which a handler calls `store`. */
+    private readonly allowsStore = false,
   ) {}
 
   trace(root: Frame): readonly Step[] {
@@ -130,7 +132,7 @@ export class Tracer {
     if (name === 'withOutbox' && callback !== undefined) this.enter(callback, node, frame, 'scope');
     if (name === 'captureCall' && callback !== undefined)
       findIn(callback, (each) => ts.isCallExpression(each) && this.visitPublish(each, node, frame));
-    if (/^(?:store|storeAll|isFirstDelivery)$/.test(name))
+    if (/^(?:isFirstDelivery|withInbox)$/.test(name) || (/^store(?:All)?$/.test(name) && !this.allowsStore))
       this.verdict.refuse(
         'mixed-transactions',
         `${describe(node)} uses the outbox or inbox in a transaction of its own. Store this handler's event there by hand.`,
@@ -206,6 +208,17 @@ export class Tracer {
 
   /** Listeners run inside the transaction only if one of them passes the event on to a broker. */
   private visitListeners({ deliveries = [], span }: ResolvedCall, node: ts.CallExpression, frame: Frame): void {
+    // A command bus awaits the one handler of a command, like a call.
+    if (
+      methodOf(node) === 'execute' &&
+      deliveries.length > 0 &&
+      deliveries.every(({ listeners }) => listeners.length > 0)
+    )
+      return this.visitFunctions(
+        deliveries.flatMap(({ listeners }) => listeners),
+        node,
+        frame,
+      );
     const bridged = this.findings.flatMap(({ publish }) =>
       publish.path.flatMap((site, index) =>
         isSameSpan(site.span, span) ? (publish.path[index + 1] ?? publish).span : [],

@@ -1,21 +1,21 @@
 import { ts } from '../../core/typescript.js';
-import { enclosingFunction, findIn, isAsync, isInTry, isInside, unwrap } from '../source/ast.js';
+import { enclosingFunction, findIn, isAsync, isInTry, isInside, unwrap, type FunctionNode } from '../source/ast.js';
 import { parse, type EditSet } from '../source/edits.js';
 import { assignedNames, declaredNames } from '../source/scope.js';
 import { indentAt, type TextStyle } from '../source/style.js';
 import { covers, identifiersIn, type StatementSpan } from './span.js';
-import { describe, fileOf } from './trace.js';
+import { describe, fileOf, rangeOf } from './trace.js';
 import { isTail } from './uses.js';
 import type { Verdict } from './verdict.js';
 
 /** Refuses a span whose meaning would change if it moved into a callback. */
-export function checkMovable(span: StatementSpan, verdict: Verdict): void {
+export function checkMovable(span: StatementSpan, verdict: Verdict, canMakeAsync = false): void {
   const { fn, statements, isReturned } = span;
   const last = statements.at(-1) ?? statements[0];
   const isOwn = (node: ts.Node): boolean => enclosingFunction(node) === fn;
   const each = (test: (node: ts.Node) => boolean): readonly ts.Node[] =>
     statements.flatMap((statement) => findIn(statement, (node) => isOwn(node) && test(node)) ?? []);
-  if (!isAsync(fn) && !(statements.length === 1 && ts.isReturnStatement(last)))
+  if (!isAsync(fn) && !canMakeAsync && !(statements.length === 1 && ts.isReturnStatement(last)))
     verdict.refuse(
       'not-async',
       `The function around ${describe(statements[0])} is not async, so it cannot await a transaction. Make it async, and await its writes.`,
@@ -104,7 +104,7 @@ export function wrapSpan(edits: EditSet, span: StatementSpan, toCall: (work: str
   const value = names.length === 1 ? names.join('') : `{ ${names.join(', ')} }`;
   const keyword = later.some((statement) => names.some((name) => assignedNames(statement).has(name))) ? 'let' : 'const';
   const head = isReturned
-    ? `return ${isAsync(fn) && isInTry(statements[0]) ? 'await ' : ''}`
+    ? `return ${isInTry(statements[0]) && (isAsync(fn) || statements.length > 1) ? 'await ' : ''}`
     : `${names.length > 0 ? `${keyword} ${value} = ` : ''}await `;
   const indent = indentAt(text, range.start);
   const body = [
@@ -119,6 +119,23 @@ export function wrapSpan(edits: EditSet, span: StatementSpan, toCall: (work: str
     range,
     `${head}${toCall(`async () => ${toBlock(body.join(style.eol), indent, style)}`)}${semicolon}`,
   );
+}
+
+/** Like `wrapSpan`, for the expression that is the body of an arrow function. */
+export function wrapExpression(edits: EditSet, body: ts.Node, toCall: (work: string) => string): void {
+  const { file, ...range } = rangeOf(body);
+  const work = `async () => ${edits.rendered(file, range)}`;
+  edits.drop(file, range);
+  edits.replace(file, range, toCall(work));
+}
+
+export function makeAsync(edits: EditSet, fn: FunctionNode): void {
+  if (isAsync(fn)) return;
+  const keyword = fn.getChildren().find(({ kind }) => kind === ts.SyntaxKind.FunctionKeyword);
+  edits.insert(fileOf(fn), (keyword ?? (ts.isMethodDeclaration(fn) ? fn.name : fn)).getStart(), 'async ');
+  const type = fn.type?.getText();
+  if (fn.type !== undefined && !/^(?:Promise<|any$)/.test(type ?? ''))
+    edits.replace(fileOf(fn), rangeOf(fn.type), `Promise<${type ?? ''}>`);
 }
 
 /** Puts statements between braces, one level deeper. The first line has no indentation yet; the others have theirs. */

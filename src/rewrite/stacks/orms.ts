@@ -1,5 +1,9 @@
 import type { OrmRewriter } from './seams.js';
 
+function provided(module: RegExp, token: string, from: string): NonNullable<OrmRewriter['provider']> {
+  return { module, source: { text: `find(${token})`, imports: [{ name: token.replace('()', ''), package: from }] } };
+}
+
 const typeorm: OrmRewriter = {
   id: 'typeorm',
   modules: ['typeorm'],
@@ -9,6 +13,8 @@ const typeorm: OrmRewriter = {
   local: /^(?:create|merge|hasId|getId|get\w*Repository|withRepository)$/,
   unsupported: /^(?:stream|clear|synchronize|initialize|destroy|useTransaction|cache)$/,
   hooks: /^(?:after|before)(?:Insert|Update|Remove|SoftRemove|Recover)$/i,
+  connection: /\bnew DataSource\(/,
+  provider: provided(/TypeOrmModule\.forRoot|@nestjs\/typeorm/, 'getDataSourceToken()', '@nestjs/typeorm'),
   pool: /\bnew DataSource\(|\bcreateConnection\(|TypeOrmModule\.forRoot/g,
   ambient: /typeorm-transactional|@nestjs-cls\/transactional/,
   injectors: { InjectRepository: 1, InjectDataSource: 0, InjectEntityManager: 0, InjectConnection: 0 },
@@ -23,6 +29,7 @@ const prisma: OrmRewriter = {
   unsupported: /^\$(?:connect|disconnect|extends|runCommandRaw)$/,
   lacksSavepointsOn: 'mysql',
   hooks: /^\$(?:use|allOperations)$/,
+  connection: /\b(?:new|extends) PrismaClient\b/,
   pool: /\bdatasources\s*:|\bdatasourceUrl\b|\.\$extends\(/g,
   ambient: /@nestjs-cls\/transactional/,
 };
@@ -39,6 +46,8 @@ const sequelize: OrmRewriter = {
   local: /^(?:build|set|get|toJSON|changed|previous|setDataValue|getDataValue|validate)$/,
   unsupported: /^(?:truncate|sync|drop|afterCommit|close)$/,
   hooks: /^(?:after|before)(?:Bulk)?(?:Create|Update|Save|Upsert|Destroy|Restore)$/i,
+  connection: /\bnew Sequelize\(/,
+  provider: provided(/@nestjs\/sequelize/, 'getConnectionToken()', '@nestjs/sequelize'),
   pool: /\bnew Sequelize\(|SequelizeModule\.forRoot/g,
   ambient: /\.useCLS\(/,
   injectors: { InjectModel: 1, InjectConnection: 0 },
@@ -54,6 +63,7 @@ const knex: OrmRewriter = {
   local: /^(?:fromJson|toJSON|\$toJson|\$set|toSQL|toString|toQuery|ref|now)$/,
   unsupported: /^(?:stream|pipe|asCallback|truncate|destroy|transactionProvider|connection)$/,
   hooks: /^\$?(?:after|before)(?:Insert|Update|Delete)$/,
+  connection: /\b[kK]nex\(|require\(['"]knex['"]\)\(/,
   pool: /\b[kK]nex\(\s*(?:\{|\w*[cC]onfig)|require\(['"]knex['"]\)\(/g,
   ambient: /@nestjs-cls\/transactional/,
 };
@@ -66,6 +76,7 @@ const drizzle: OrmRewriter = {
   reads: /^(?:select\w*|\$count)$/,
   local: /^(?:toSQL|getSQL|as|\$with|rollback)$/,
   unsupported: /^(?:batch|prepare|iterator|refreshMaterializedView)$/,
+  connection: /\bdrizzle\(/,
   pool: /\bdrizzle\(/g,
   ambient: /@nestjs-cls\/transactional/,
 };
@@ -77,6 +88,7 @@ const kysely: OrmRewriter = {
   reads: /^execute\w*$/,
   local: /^(?:compile|as)$/,
   unsupported: /^(?:stream|startTransaction|connection|destroy|setIsolationLevel|setAccessMode)$/,
+  connection: /\b(?:new|extends) Kysely\b/,
   pool: /\bnew Kysely\b/g,
   ambient: /@nestjs-cls\/transactional/,
 };
@@ -88,6 +100,7 @@ const mikroOrm: OrmRewriter = {
   local: /^(?:create|assign|merge|map|getReference|getRepository|persist|remove|clear)$/,
   unsupported: /^(?:fork|begin|commit|rollback|stream|getConnection|getKnex)$/,
   hooks: /^(?:after|before|on)(?:Create|Update|Delete|Upsert|Flush)$/i,
+  provider: provided(/@mikro-orm\/nestjs/, 'MikroORM', '@mikro-orm/core'),
   pool: /\bMikroORM\.init(?:Sync)?\b|MikroOrmModule\.forRoot/g,
   ambient: /@Transactional\(/,
   injectors: { InjectRepository: 1, InjectEntityManager: 0 },
@@ -104,6 +117,11 @@ const mongoose: OrmRewriter = {
   local: /^(?:set|get|toJSON|toObject|markModified|isModified|validate|validateSync)$/,
   unsupported: /^(?:cursor|watch|session|\$session|startSession|transaction|syncIndexes|createCollection)$/,
   hooks: /^(?:pre|post):\w+$/,
+  provider: provided(/@nestjs\/mongoose/, 'getConnectionToken()', '@nestjs/mongoose'),
+  global: {
+    connects: /\bmongoose\s*\.connect\(/,
+    source: { text: 'mongoose.connection', imports: [{ name: 'mongoose', exported: 'default', package: 'mongoose' }] },
+  },
   pool: /\bcreateConnection\(|\bmongoose\.connect\(|MongooseModule\.forRoot|\.useDb\(/g,
   ambient: /transactionAsyncLocalStorage|@nestjs-cls\/transactional/,
   injectors: { InjectModel: 1, InjectConnection: 0 },
@@ -119,6 +137,7 @@ const mongodb: OrmRewriter = {
   local: /^(?:collection|db)$/,
   unsupported:
     /^(?:stream|watch|forEach|next|hasNext|startSession|withSession|withTransaction|createIndex\w*|drop\w*)$/,
+  connection: /\bnew MongoClient\(/,
   pool: /\bnew MongoClient\(|\bMongoClient\.connect\(/g,
 };
 
@@ -131,6 +150,7 @@ const pg: OrmRewriter = {
   reads: /^query$/,
   local: /^escape\w+$/,
   unsupported: /^(?:end|transact)$/,
+  connection: /\bnew (?:pg\.)?Pool\(/,
   pool: /\bnew (?:pg\.)?Pool\(/g,
 };
 
@@ -143,6 +163,7 @@ const mysql2: OrmRewriter = {
   reads: /^(?:query|execute)$/,
   local: /^(?:escape\w*|format)$/,
   unsupported: /^(?:end|promise|stream|destroy)$/,
+  connection: /\bcreatePool\(/,
   pool: /\bcreatePool\(/g,
 };
 

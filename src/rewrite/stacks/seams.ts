@@ -1,4 +1,5 @@
 import type { OrmId } from '../../core/config.js';
+import type { ClientSource } from '../../templates/route-file.js';
 
 /** What the rewrite needs to know about an ORM. Its counterpart at run time is `templates/outbox/driver.<id>.ts`. */
 export interface OrmRewriter {
@@ -27,6 +28,12 @@ export interface OrmRewriter {
   readonly hooks?: RegExp;
   /** Source text that makes a connection pool. */
   readonly pool: RegExp;
+  /** Source text that makes the object through which a service reaches its database, or the `extends` of its class. */
+  readonly connection?: RegExp;
+  /** How Nest gives that object, in a service whose source matches `module`. */
+  readonly provider?: { readonly module: RegExp; readonly source: ClientSource };
+  /** The ORM's default connection, in a service whose source matches `connects`. */
+  readonly global?: { readonly connects: RegExp; readonly source: ClientSource };
   /** Source text that turns on an ambient transaction. */
   readonly ambient?: RegExp;
   /** Decorators that inject one of its objects, with the index of the argument that names the connection. */

@@ -1,0 +1,83 @@
+import type { Subscriber } from '../../../core/finding.js';
+import { ts } from '../../../core/typescript.js';
+import { findIn, isInside } from '../../source/ast.js';
+import { findVariable } from '../../source/scope.js';
+import { methodOf } from '../external-calls.js';
+import type { PlanState } from '../plan-state.js';
+import { sourcesOf } from '../service-rules.js';
+import { identifiersIn } from '../span.js';
+import { describe, isInFailurePath, type Step } from '../trace.js';
+import { useOf } from '../uses.js';
+
+const POSITIVE = /^(?:ack(?:nowledge)?(?:Message|Msg)?|commit\w*|resolveOffset|completeMessage|deleteMessage|send)$/;
+
+export function isAnswer(step: Step): boolean {
+  return step.kind === 'external' && step.role === 'answer';
+}
+
+/**
+ * A duplicate skips the span, and with it an acknowledgement inside. Returns the call that has to run in its place, or
+ * null. Anything else that the span tells the broker is refused: the inbox would drop the redelivery that it asks for.
+ */
+export function checkAcknowledgements(state: PlanState, subscriber: Subscriber): string | null {
+  const { steps, span, verdict, code } = state;
+  const answers = steps.filter(isAnswer);
+  const [first] = answers;
+  const isRepeatable = (step: Step): boolean =>
+    step.frame.parent === null &&
+    !isInFailurePath(step) &&
+    ts.isCallExpression(step.node) &&
+    (POSITIVE.test(methodOf(step.node)) || step.node.arguments.length === 0) &&
+    !/^(?:nack|nak|reject|term)/.test(methodOf(step.node)) &&
+    step.node.getText() === first?.node.getText() &&
+    identifiersIn(step.node).every(
+      (name) => !span.statements.some((each) => isInside(findVariable(name, name.text) ?? span.fn, each)),
+    );
+  const odd =
+    answers.find((step) => !isRepeatable(step))?.node ??
+    span.statements.flatMap(
+      (each) => findIn(each, (node) => ts.isNewExpression(node) && node.expression.getText() === 'Nack') ?? [],
+    )[0];
+  if (odd !== undefined)
+    verdict.refuse(
+      'acknowledge-in-span',
+      `${describe(odd)} answers the broker from inside the work, which a duplicate skips. Acknowledge once, after the work, and reject in a 'catch' around it.`,
+    );
+  const via = subscriber.via === undefined ? null : code.callAt(subscriber.via);
+  const use = via === null ? null : useOf(via);
+  const isRead = use !== null && (use.isRead || (use.kind === 'awaited' ? useOf(use.node).kind : use.kind) === 'value');
+  const promised = span.fn.type?.getText().replace(/^Promise<([^]*)>$/, '$1') ?? 'void';
+  const givesValue = span.statements.some(
+    (each) =>
+      !ts.isStatement(each) || findIn(each, (node) => ts.isReturnStatement(node) && node.expression !== undefined),
+  );
+  if (
+    span.isReturned &&
+    givesValue &&
+    (isRead ||
+      (subscriber.bus === 'aws-sqs' && /return message/.test(span.fn.getText())) ||
+      !/\b(?:void|any|unknown|undefined)\b/.test(promised))
+  )
+    verdict.refuse(
+      'subscriber-result-used',
+      `The result of '${subscriber.name}' comes from its work, and a duplicate has none. Return it after the work, or declare the result as 'Promise<void>'.`,
+    );
+  if (via !== null && use?.kind === 'discarded')
+    verdict.notes.add(
+      `${describe(via)} does not await the subscriber, so it cannot acknowledge after the commit, and a crash still loses the message. Await it.`,
+    );
+  if (subscriber.bus === 'nest-clientproxy') noteAutomaticAck(state);
+  return first === undefined ? null : first.node.getText();
+}
+
+function noteAutomaticAck({ code, host, verdict }: PlanState): void {
+  const servers = sourcesOf(code).filter(({ text }) => /\bTransport\.RMQ\b/.test(text));
+  if (
+    servers.length > 0 &&
+    !/\back\(|ack\w*\(/i.test(host.getText()) &&
+    !servers.some(({ text }) => /\bnoAck\s*:\s*false\b/.test(text))
+  )
+    verdict.notes.add(
+      `${servers[0]?.file ?? ''} takes messages of RabbitMQ without 'noAck: false', so a crash in the work still loses the message. Set that, and acknowledge after the work.`,
+    );
+}

@@ -1,0 +1,152 @@
+import { ts } from '../../../core/typescript.js';
+import type { ClientSource, RouteImport } from '../../../templates/route-file.js';
+import { decoratorNames, findIn, isFunctionNode, isInside, unwrap } from '../../source/ast.js';
+import { findVariable, freeName, moduleNames } from '../../source/scope.js';
+import { indentAt } from '../../source/style.js';
+import { ormRewriters } from '../../stacks/orms.js';
+import type { OrmRewriter } from '../../stacks/seams.js';
+import { findClientSource, importOf, NEST_CLASSES } from '../client-source.js';
+import { follow, injectionsOf } from '../constants.js';
+import type { PlanState } from '../plan-state.js';
+import { sourcesOf } from '../service-rules.js';
+import { identifiersIn } from '../span.js';
+import { fileOf, isQuery, isWrite, type QueryStep } from '../trace.js';
+
+/**
+ * Returns an expression by which a subscriber reaches its database before its first query, or null if there is none: the
+ * inbox has to be asked before any of the work runs.
+ */
+export function findDatabase(state: PlanState): ClientSource | null {
+  const { code, steps } = state;
+  const orm = ormRewriters.find(({ id }) => id === code.context.service.orm);
+  const queries = steps.filter(isQuery).filter(({ enlistment }) => enlistment === 'needed' || enlistment === 'present');
+  const roots = [...queries.filter(isWrite), ...queries].map((step) => rootOf(state, step));
+  const inPlace = roots.find((root) => isVisible(state, root));
+  if (inPlace !== undefined) return { text: inPlace.getText(), imports: [] };
+  const isNamed = roots.some((root) =>
+    injectionsOf(root).some(
+      ({ expression, arguments: given }) => given[orm?.injectors?.[expression.getText()] ?? -1] !== undefined,
+    ),
+  );
+  const candidates = [
+    ...roots
+      .map((root) => findClientSource(code, root, ''))
+      .filter((source) => source === null || !createsObject(source)),
+    ...(orm === undefined || isNamed ? [] : ofService(state, orm)),
+  ];
+  return candidates.find((source) => source !== null && fits(state, source)) ?? null;
+}
+
+/** Adds what the expression needs to the subscriber's file, and returns its text there. */
+export function writeDatabase({ edits, host, code }: PlanState, { text, imports }: ClientSource): string {
+  const source = host.getSourceFile();
+  for (const each of imports) if (!moduleNames(source).has(each.name)) edits.import(host, each);
+  const owner = ts.findAncestor(host, ts.isClassDeclaration);
+  if (!FIND.test(text) || owner === undefined) return text;
+  const members = owner.members.flatMap((each): readonly (ts.ParameterDeclaration | ts.PropertyDeclaration)[] =>
+    ts.isConstructorDeclaration(each)
+      ? each.parameters.filter((one) => ts.isParameterPropertyDeclaration(one, each))
+      : ts.isPropertyDeclaration(each)
+        ? [each]
+        : [],
+  );
+  const present = members.find(({ type }) => type?.getText() === 'ModuleRef')?.name.getText();
+  const name = present ?? freeName(['moduleRef', 'inboxModuleRef'], new Set(owner.getText().match(/\w+/g)));
+  if (present === undefined) {
+    const file = fileOf(owner);
+    const { text: written, style } = edits.set.open(file);
+    const indent = indentAt(written, owner.members[0]?.getStart() ?? 0);
+    const field = `@Inject(ModuleRef) private readonly ${name}!: ModuleRef${style.semicolon}`;
+    edits.set.insert(file, owner.members.pos, `${style.eol}${indent}${field}${style.eol}`);
+    edits.set.need(file, 'Inject', '@nestjs/common');
+    edits.set.need(file, 'ModuleRef', '@nestjs/core');
+  }
+  const isUnknown = /^find\([^]*\)$/.test(text) && !/\)\./.test(text) && code.context.service.orm !== null;
+  return text.replace(
+    /(?<![.\w])find\(((?:[^()]|\(\))*)\)/g,
+    `this.${name}.get${isUnknown ? '<unknown>' : ''}($1, { strict: false })`,
+  );
+}
+
+const FIND = /(?<![.\w])find\(/;
+
+function rootOf({ code }: PlanState, { root }: QueryStep): ts.Expression {
+  const given = unwrap(root);
+  const node =
+    (ts.isCallExpression(given) && code.generatedName(given) === 'enlist' ? given.arguments[0] : null) ?? given;
+  const isLocal =
+    ts.isIdentifier(node) && ts.findAncestor(findVariable(node, node.text) ?? undefined, isFunctionNode) !== undefined;
+  const value = isLocal ? follow(code, { node, frame: null }).node : node;
+  return createsObject({ text: value.getText(), imports: [] }) ? node : value;
+}
+
+/** Whether an expression means the same at the start of the span, and does not depend on the message. */
+function isVisible({ host, span }: PlanState, root: ts.Expression): boolean {
+  if (fileOf(root) !== fileOf(host) || createsObject({ text: root.getText(), imports: [] })) return false;
+  const selfOf = (node: ts.Node): ts.Node | undefined => {
+    const fn = ts.findAncestor(node, (each) => isFunctionNode(each) && !ts.isArrowFunction(each));
+    return fn === undefined || ts.isClassLike(fn.parent) ? ts.findAncestor(node, ts.isClassLike) : fn;
+  };
+  const hasThis = findIn(root, ({ kind }) => kind === ts.SyntaxKind.ThisKeyword) !== undefined;
+  const [start = host] = span.statements;
+  return (
+    (!hasThis || selfOf(root) === selfOf(start)) &&
+    identifiersIn(root).every((name) => {
+      const declaration = findVariable(name, name.text);
+      return declaration === findVariable(start, name.text) && (declaration === null || !isInside(declaration, host));
+    })
+  );
+}
+
+/** A second pool would not be the one that the queries use. */
+function createsObject({ text }: ClientSource): boolean {
+  return /\b(?:new|await)\b|\(|\[/.test(
+    text.replace(/(?:\.(?:get\w*Repository|collection|db|model)|^find)(?:<[^()]*>)?\([^()]*\)/g, ''),
+  );
+}
+
+/** The service's own connection: Nest's, or the only one that a file exports. */
+function ofService({ code }: PlanState, orm: OrmRewriter): readonly ClientSource[] {
+  const { provider, connection } = orm;
+  const sources = sourcesOf(code);
+  const isProvided = provider !== undefined && sources.some(({ text }) => provider.module.test(text));
+  const exported = sources.flatMap(({ file, text }): readonly ClientSource[] => {
+    const source = connection?.test(text) === true ? code.project.source(file) : null;
+    return (source?.statements ?? ([] as readonly ts.Statement[])).flatMap((statement): readonly ClientSource[] => {
+      if (
+        ts.isClassDeclaration(statement) &&
+        connection?.test(statement.heritageClauses?.[0]?.getText() ?? '') === true
+      )
+        return statement.name === undefined
+          ? []
+          : [{ text: `find(${statement.name.text})`, imports: [{ name: statement.name.text, file }] }];
+      const [only] = ts.isVariableStatement(statement) ? statement.declarationList.declarations : [];
+      const found =
+        connection?.test(only?.initializer?.getText() ?? '') === true && source !== null
+          ? importOf(code, source, only?.name.getText() ?? '')
+          : null;
+      return found === null ? [] : [{ text: found.name, imports: [found] }];
+    });
+  });
+  const global =
+    orm.global !== undefined && sources.some(({ text }) => orm.global?.connects.test(text)) ? [orm.global.source] : [];
+  return [...(isProvided ? [provider.source] : []), ...(exported.length === 1 ? exported : []), ...global];
+}
+
+function fits({ code, host }: PlanState, { text, imports }: ClientSource): boolean {
+  const source = host.getSourceFile();
+  const owner = ts.findAncestor(host, ts.isClassDeclaration);
+  const fn = ts.findAncestor(host, (each) => isFunctionNode(each) && !ts.isArrowFunction(each));
+  const isInNest =
+    owner !== undefined &&
+    (fn === undefined || fn.parent === owner) &&
+    decoratorNames(owner).some((name) => NEST_CLASSES.test(name));
+  const isSame = (one: RouteImport, other: RouteImport | null): boolean =>
+    'file' in one
+      ? one.file === source.fileName || (other !== null && 'file' in other)
+      : other !== null && 'package' in other && other.package === one.package;
+  const isFree = (each: RouteImport): boolean =>
+    ts.findAncestor(findVariable(host, each.name) ?? undefined, isFunctionNode) === undefined &&
+    (!moduleNames(source).has(each.name) || isSame(each, importOf(code, source, each.name)));
+  return (isInNest || !FIND.test(text)) && imports.every(isFree);
+}

@@ -1,0 +1,198 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { expect, test } from 'vitest';
+import { outboxify } from '../cli/in-process.js';
+import { temporaryProject } from '../project.js';
+import { readTree } from './harness.js';
+
+// What the rewritten code does is the oracle's matter. These tests are about who is a subscriber, verdicts and answers.
+
+async function project(dependencies: Readonly<Record<string, string>>, files: Readonly<Record<string, string>>) {
+  const cwd = temporaryProject({ 'package.json': JSON.stringify({ name: 'bills', dependencies }), ...files });
+  const run = async (...args: string[]) => {
+    const { stdout, code } = await outboxify([...args, '--format', 'json'], { cwd });
+    return { code, ...JSON.parse(stdout) };
+  };
+  await run('init');
+  for (const role of ['outbox', 'inbox']) await run('migration', role, '--write');
+  const guarded = async () =>
+    Object.fromEntries((await run('scan')).subscribers.map(({ name, inbox }) => [name, inbox]));
+  return { cwd, run, guarded };
+}
+
+const save = "await db('bills').insert(order);";
+
+/** Each function is subscribed through the project's own wrapper. */
+function service(functions: Readonly<Record<string, string>>, handOn = 'JSON.parse(msg.content.toString())') {
+  const entries = Object.entries(functions);
+  return project(
+    { knex: '3', pg: '8', amqplib: '0.10', axios: '1' },
+    {
+      'src/db.js': "const knex = require('knex');\nconst db = knex({ client: 'pg' });\nmodule.exports = { db };\n",
+      'src/broker.js': `const amqp = require('amqplib');
+let channel;
+exports.connect = async () => {
+  channel = await (await amqp.connect('amqp://broker')).createChannel();
+};
+exports.subscribe = (queue, handle) =>
+  channel.consume(queue, async (msg) => {
+    await handle(${handOn});
+    channel.ack(msg);
+  });
+exports.announce = (body) => channel.publish('bills', 'bill.made', Buffer.from(JSON.stringify(body)));
+`,
+      'src/bills.js': `const axios = require('axios');
+const { announce, subscribe } = require('./broker');
+const { db } = require('./db');
+
+${entries.map(([name, body]) => `async function ${name}${body}\n`).join('\n')}
+exports.start = () => {
+${entries.map(([name]) => `  subscribe('${name}-queue', ${name});`).join('\n')}
+};
+`,
+    },
+  );
+}
+
+const plain = `(order) {\n  ${save}\n}`;
+
+test('the functions behind a wrapper are subscribers, and each gets its own inbox', async () => {
+  const { cwd, run, guarded } = await service({
+    placed: plain,
+    paid: `({ id }) {\n  await db('bills').insert({ id });\n}`,
+  });
+  const before = readTree(path.join(cwd, 'src'))['bills.js'];
+  expect(await guarded()).toEqual({ placed: false, paid: false });
+  await run('inbox', 'placed-queue', '--write');
+  expect(await guarded()).toEqual({ placed: true, paid: false });
+  await run('inbox', 'placed', '--undo', '--write');
+  expect(readTree(path.join(cwd, 'src'))['bills.js']).toBe(before);
+  await run('inbox', 'paid', '--write');
+  expect(await guarded()).toEqual({ placed: false, paid: true });
+
+  const file = path.join(cwd, 'src/bills.js');
+  writeFileSync(file, readFileSync(file, 'utf8').replace('enlist(db)', 'db'));
+  expect(await guarded()).toEqual({ placed: false, paid: false });
+});
+
+test('a wrapper that hands on only a part of the message is refused', async () => {
+  const { run } = await service({ placed: plain }, 'JSON.parse(msg.content.toString()).data');
+  expect((await run('inbox', 'placed')).reasons).toMatchObject([{ code: 'message-part' }]);
+});
+
+test.each(['inbox', 'rewrite inbox'])('a subscriber that publishes ends with both tables: %s', async (commands) => {
+  const { run, guarded } = await service({ placed: `(order) {\n  ${save}\n  announce(order);\n}` });
+  for (const command of commands.split(' '))
+    expect(
+      (await run(command, 'placed', ...(command === 'rewrite' ? ['--to', 'dual-publish'] : []), '--write')).code,
+    ).toBe(0);
+  expect(await guarded()).toEqual({ placed: true });
+  expect((await run('scan')).findings).toMatchObject([{ stage: 'dual-publish' }]);
+  await run('rewrite', 'placed', '--to', 'outbox-only', '--force', 'test', '--write');
+  expect((await run('scan')).findings).toEqual([]);
+});
+
+test('a subscriber without a write is asked about, and each answer opens the gate of the relay', async () => {
+  const call = "(order) {\n  await axios.post('/mail', order);\n}";
+  const { run } = await service({
+    after: call,
+    before: call,
+    same: call,
+    place: `(order) {\n${save}\nannounce(order);\n}`,
+  });
+  await run('inbox', 'place', '--write');
+  const { questions } = await run('inbox', 'after');
+  expect(questions[0].choices.map(({ value }) => value)).toEqual(['record-after', 'record-before', 'idempotent']);
+  for (const name of ['after', 'before'])
+    await run('inbox', name, '--answer', `effect:src/bills.js:${name}=record-${name}`, '--write');
+  expect((await run('inbox', 'same', '--idempotent', ' ', '--write')).code).toBe('answer-invalid');
+  await run('inbox', 'same', '--idempotent', 'the partner drops */ repeats\nby id', '--write');
+  expect((await run('scan')).subscribers).toMatchObject([
+    { inbox: true },
+    { inbox: true },
+    { inbox: false, idempotent: 'the partner drops * / repeats by id' },
+    { inbox: true },
+  ]);
+  expect((await run('relay', '--write')).code).toBe(0);
+});
+
+test('what the work tells the broker must not be lost on a duplicate', async () => {
+  const consumer = (queue: string, body: string) =>
+    `channel.consume('${queue}', async (msg) => {\nconst order = JSON.parse(msg.content);\n${body}\n});`;
+  const { run } = await project(
+    { knex: '3', pg: '8', amqplib: '0.10' },
+    {
+      'src/main.js': `const db = require('knex')({ client: 'pg' });
+exports.start = async () => {
+const channel = await (await require('amqplib').connect('amqp://broker')).createChannel();
+${consumer('acks', `if (await db('bills').first()) {\nchannel.ack(msg);\nreturn;\n}\n${save}\nchannel.ack(msg);`)}
+${consumer('nacks', `if (await db('bills').first()) return channel.nack(msg);\n${save}\nchannel.ack(msg);`)}
+${consumer('flag', `let isDone = false;\nif (order.id) {\nisDone = Boolean(await db('bills').insert(order));\n}\nif (isDone) channel.ack(msg);\nelse channel.nack(msg);`)}
+${consumer('concert', `await db('bills').insert({ concert: order.eventId });`)}
+};
+`,
+    },
+  );
+  expect((await run('inbox', 'acks')).patch).toContain('onDuplicate: () => channel.ack(msg)');
+  for (const queue of ['nacks', 'flag'])
+    expect((await run('inbox', queue)).reasons).toMatchObject([{ code: 'acknowledge-in-span' }]);
+  expect((await run('inbox', 'concert')).questions).toMatchObject([{ id: expect.stringMatching(/^event-id:/) }]);
+});
+
+test("Nest's subscribers: a command bus, a method that is not async, and a validated class", async () => {
+  const { cwd, run, guarded } = await project(
+    {
+      '@nestjs/microservices': '11',
+      '@nestjs/cqrs': '11',
+      '@prisma/client': '6',
+      'class-validator': '0.14',
+      typescript: '5',
+    },
+    {
+      'tsconfig.json': '{}',
+      'prisma/schema.prisma': 'datasource db {\n  provider = "postgresql"\n}\n\nmodel Bill {\n  id String @id\n}\n',
+      'src/main.ts':
+        "import { ValidationPipe } from '@nestjs/common';\nexport const pipe = new ValidationPipe({ whitelist: true });\n",
+      'src/prisma.ts':
+        "import { PrismaClient } from '@prisma/client';\nexport class PrismaService extends PrismaClient {}\n",
+      'src/order.ts':
+        "import { IsString } from 'class-validator';\nexport class Order {\n  @IsString()\n  id: string;\n}\n",
+      'src/make-bill.ts': `import { CommandHandler } from '@nestjs/cqrs';
+import { PrismaService } from './prisma';
+export class MakeBill {
+  constructor(readonly id: string) {}
+}
+@CommandHandler(MakeBill)
+export class MakeBillHandler {
+  constructor(private readonly prisma: PrismaService) {}
+  async execute({ id }: MakeBill) {
+    await this.prisma.bill.create({ data: { id } });
+  }
+}
+`,
+      'src/bills.ts': `import { Controller } from '@nestjs/common';
+import { CommandBus } from '@nestjs/cqrs';
+import { EventPattern, Payload } from '@nestjs/microservices';
+import { MakeBill } from './make-bill';
+import { Order } from './order';
+@Controller()
+export class Bills {
+  constructor(private readonly commands: CommandBus) {}
+  @EventPattern('order.placed')
+  placed(@Payload() order: Order) {
+    return this.commands.execute(new MakeBill(order.id));
+  }
+  @EventPattern('order.paid')
+  async paid(@Payload('id') id: string) {
+    await this.commands.execute(new MakeBill(id));
+  }
+}
+`,
+    },
+  );
+  for (const name of ['placed', 'paid'])
+    expect(await run('inbox', name, '--write')).toMatchObject({ outcome: 'written' });
+  expect(await guarded()).toEqual({ 'Bills.placed': true, 'Bills.paid': true });
+  expect(readFileSync(path.join(cwd, 'src/order.ts'), 'utf8')).toMatch(/@IsOptional\(\)[^;]*eventId\?/);
+  expect(readFileSync(path.join(cwd, 'src/bills.ts'), 'utf8').match(/ModuleRef\)/g)).toHaveLength(1);
+});
