@@ -2,6 +2,8 @@ import type { ServiceConfig } from '../core/config.js';
 import { parseLooseJson, toObject } from '../workspace/json.js';
 import { isInFolder, joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
+import { declaredVersion, installedVersion, isBefore, type Version } from './compiler-settings.js';
+import { templateVersion } from './downlevel.js';
 import { outboxLanguage, type Language } from './language.js';
 
 /** What generated code takes over from the code around it. */
@@ -11,6 +13,8 @@ export interface CodeStyle {
   readonly quotes: 'single' | 'double';
   /** Missing: TypeScript. */
   readonly language?: Language;
+  /** The oldest TypeScript that has to accept the code. Missing: one that accepts the templates as they are. */
+  readonly typescript?: Version;
   /** What the service keeps its own metrics with. */
   readonly metrics?: 'prom-client' | 'opentelemetry';
   /** What it traces with. */
@@ -38,6 +42,7 @@ export function codeStyleOf(
   const common = {
     quotes: count.double > count.single ? ('double' as const) : ('single' as const),
     ...librariesOf(workspace, prefix),
+    ...(language === 'ts' ? oldTypeScriptOf(workspace, root) : {}),
   };
   if (language !== 'ts') return { language, importExtension: extension(language === 'esm'), ...common };
   // Code that an older version generated has no `.ts` imports, and must not outvote the service's own.
@@ -49,6 +54,12 @@ export function codeStyleOf(
       count.js + count.none > 0 ? extension(count.js > count.none) : extension(isNodeEsm(workspace, prefix)),
     ...common,
   };
+}
+
+/** The manifest comes first, so that the code is the same before and after an install. */
+function oldTypeScriptOf(workspace: Workspace, root: string): Pick<CodeStyle, 'typescript'> {
+  const version = declaredVersion(workspace, root, 'typescript') ?? installedVersion(workspace, root, 'typescript');
+  return version !== null && isBefore(version, templateVersion) ? { typescript: version } : {};
 }
 
 /** The template of a file, or its variant for what the service keeps metrics with, or traces with. */

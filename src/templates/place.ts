@@ -9,6 +9,7 @@ import { whitelistName, withRouteFiles, type RouteFile } from './captured-routes
 import { forLibraries, type CodeStyle } from './code-style.js';
 import { withDeliveryClaim } from './delivery.js';
 import { unitName } from './deployment.js';
+import { downlevel } from './downlevel.js';
 import { readTemplate, withDatabaseVariable, withImports } from './files.js';
 import { inLanguage, withFileNames } from './javascript/convert.js';
 import { leaders, onlyLeaders, type RelayLeader } from './leaders.js';
@@ -233,8 +234,8 @@ function withLeaders({ file, content }: NewFile, chosen: readonly RelayLeader[],
 
 /** The file, for a relay that has a `database.ts` beside it, and not that of store and inbox. */
 function withOwnDatabase({ file, content }: NewFile): NewFile {
-  const types = file.endsWith('/relay/database.ts') ? content.replace(/(from ['"])\.\/types/, '$1../types') : content;
-  return { file, content: types.replace(/(from ['"])\.\.\/database/, '$1./database') };
+  const types = file.endsWith('/relay/database.ts') ? content.replace(/(from ['"])\.\/types/g, '$1../types') : content;
+  return { file, content: types.replace(/(from ['"])\.\.\/database/g, '$1./database') };
 }
 
 function withAppModule({ file, content }: NewFile, appModule: AppModule, style: CodeStyle): NewFile {
@@ -288,7 +289,8 @@ function fillTables(text: string, tables: TablesConfig): string {
 /** Takes over import extension and quotes of the code around. Code with `.ts` imports gets only syntax that Node can strip. */
 export function adapt(text: string, style: CodeStyle): string {
   const imports = text.replaceAll(/(from '\.{1,2}\/[^'\n]+)\.js'/g, `$1${style.importExtension}'`);
-  const code = style.importExtension === '.ts' ? withoutParameterProperties(imports) : imports;
+  const lowered = style.typescript === undefined ? imports : downlevel(imports, style.typescript);
+  const code = style.importExtension === '.ts' ? withoutParameterProperties(lowered) : lowered;
   return style.quotes === 'single' ? code : withDoubleQuotes(code);
 }
 

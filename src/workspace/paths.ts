@@ -31,3 +31,9 @@ export function isInside(root: string, file: string): boolean {
   const relative = path.relative(root, file);
   return relative === '' || (relative !== '..' && !relative.startsWith(`..${path.sep}`) && !path.isAbsolute(relative));
 }
+
+/** Returns a folder and those above it, up to the project root `.`. */
+export function foldersUp(folder: string): readonly string[] {
+  const parent = path.posix.dirname(folder);
+  return parent === folder ? [folder] : [folder, ...foldersUp(parent)];
+}

@@ -44,7 +44,7 @@ export interface Bus {
 export function capture<Client>(bus: Bus, client: Client): Client {
   const frame = frameFor(bus);
   if (frame === null || client === null || client === undefined) return client;
-  const methods = client as Record<string, (...args: readonly unknown[]) => unknown>;
+  const methods = Object(client) as Record<string, (...args: readonly unknown[]) => unknown>;
   const get = (_: object, method: string) => (...args: unknown[]) =>
     defer(frame, bus, { client, method, args }, (sent) => {
       const result = methods[method]?.(...sent);
@@ -58,7 +58,8 @@ export function captureCall<Args extends unknown[] | [], Result>(bus: Bus, call:
   const frame = frameFor(bus);
   if (frame === null) return send(...call.args);
   defer(frame, bus, call, (sent) => send(...(sent as Args)));
-  return Promise.resolve() as Result;
+  const result: unknown = Promise.resolve();
+  return result as Result;
 }
 
 Object.assign(runtime, { capture, captureCall });
@@ -101,7 +102,7 @@ function postpone(frame: Frame, bus: Bus, call: ClientCall, send: (args: readonl
     return bus.read(call, () => integrationEvent({}).eventId).result;
   } catch {
     // Nothing is stored, so it is for the client to refuse the call. A callback cannot wait for that: the commit may wait for it.
-    if (hasCallback) process.nextTick(callback, null);
+    if (typeof callback === 'function') process.nextTick(callback, null);
     return Promise.resolve();
   }
 }

@@ -11,7 +11,8 @@ import { discard, frames, openFrame, runIn, runtime, track, type Deferred, type 
 export function enlist<T>(target: T): T {
   const frame = openFrame();
   if (frame === null || target === null || (typeof target !== 'object' && typeof target !== 'function')) return target;
-  return driver.isRoot(target) ? (record(frame, { target, steps: [] }) as T) : target;
+  const root = Object(target) as object;
+  return driver.isRoot(root) ? (record(frame, { target: root, steps: [] }) as T) : target;
 }
 
 runtime['enlist'] = enlist;
@@ -22,7 +23,7 @@ function record(frame: Frame, query: Query): unknown {
   let started: Promise<unknown> | undefined;
   const recorder = new Proxy(() => undefined, {
     get(_, name) {
-      if (typeof name === 'symbol') return undefined;
+      if (typeof name !== 'string') return undefined;
       if (name !== 'then' && name !== 'catch' && name !== 'finally') return record(frame, { target, steps: [...steps, { name }] });
       started ??= start(frame, query);
       return started[name].bind(started);

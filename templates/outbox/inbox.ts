@@ -41,7 +41,7 @@ function eventIdOf(message: unknown): string | null {
 }
 
 function ownEventId(value: unknown): string | null {
-  const eventId = typeof value === 'object' && value !== null && 'eventId' in value ? value.eventId : null;
+  const eventId = typeof value === 'object' ? (value as { eventId?: unknown } | null)?.eventId : null;
   return typeof eventId === 'string' && wholeUuid.test(eventId) ? eventId : null;
 }
 

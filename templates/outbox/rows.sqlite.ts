@@ -9,7 +9,7 @@ const now = "strftime('%Y-%m-%d %H:%M:%f', 'now')";
 const row = `?, ?, ?, ?, ?, ${now}, ${now}, 'pending'`;
 
 function toBytes(uuid: string): Buffer {
-  return Buffer.from(uuid.replaceAll('-', ''), 'hex');
+  return Buffer.from(uuid.replace(/-/g, ''), 'hex');
 }
 
 /** Inserts the rows by one statement. They have one time; the ids, which count up, keep their order. */

@@ -60,8 +60,9 @@ export const frames = new AsyncLocalStorage<Frame>();
 export const runtime: Record<string, unknown> = { waitFor, afterCommit };
 
 /** One for the process, so that with several services in it a library finds the one whose scope is running. */
-const shared = globalThis as unknown as Record<symbol, AsyncLocalStorage<object> | undefined>;
-const runtimes = (shared[Symbol.for('outboxify.runtime.v1')] ??= new AsyncLocalStorage<object>());
+const runtimesKey = Symbol.for('outboxify.runtime.v1');
+const shared = globalThis as unknown as { [runtimesKey]?: AsyncLocalStorage<object> };
+const runtimes = (shared[runtimesKey] ??= new AsyncLocalStorage<object>());
 
 export function runIn<T>(frame: Frame, work: () => T): T {
   return runtimes.run(runtime, () => frames.run(frame, work));
@@ -173,7 +174,7 @@ export function waitFor<T>(work: T): T {
   if (typeof work === 'function' && Reflect.get(work, 'then') === undefined) {
     return function (this: unknown, ...args: unknown[]): unknown {
       return waitFor<unknown>(Reflect.apply(work, this, args));
-    } as T;
+    } as unknown as T;
   }
   const watched = Promise.resolve(work).catch((error: unknown) => {
     scope.failure ??= { error };

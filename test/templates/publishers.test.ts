@@ -24,7 +24,7 @@ describe('the publishers of a relay', () => {
     // Bull's publisher sends captured messages only, whose routes are not in routes.ts.
     expect(
       relayTransports.filter((name) => !routes.includes(`{ readonly transport: '${publishers[name].transport}';`)),
-    ).toEqual(['bull']);
+    ).toEqual(['bull', 'call']);
   });
 
   it('bring what reads their settings, where they have any', () => {
@@ -109,11 +109,12 @@ describe('a publishers.ts that was edited', () => {
 });
 
 describe('how a relay reaches its brokers', () => {
-  const signs = { routes: [], asked: [], present: [], packages: new Set<string>() };
+  const signs = { routes: [], asked: [], present: [], packages: new Set<string>(), hasNest: true };
   const kafka = { type: 'order.placed', transport: 'kafka', destination: 'orders', address: 'topic' } as const;
 
   it.each([
     ['clients of Nest where nothing tells', {}, ['nest']],
+    ['the installed client where there is no Nest', { hasNest: false, packages: new Set(['amqplib']) }, ['amqp']],
     [
       'the client that the service has',
       { routes: [kafka], packages: new Set(['@confluentinc/kafka-javascript']) },

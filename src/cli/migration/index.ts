@@ -9,6 +9,7 @@ import { withConnection } from '../../schema/connection.js';
 import { introspect } from '../../schema/introspect.js';
 import type { TableRole } from '../../schema/tables.js';
 import { codeStyleOf } from '../../templates/code-style.js';
+import { findOldSettings } from '../../templates/compiler-settings.js';
 import { withFileNames } from '../../templates/javascript/convert.js';
 import { renderTests } from '../../templates/tests.js';
 import { readGenerated, recordName, tablesOf, writeGenerated, type GeneratedCode } from '../../workspace/generated.js';
@@ -62,6 +63,7 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
   );
   const refusals = [
     ...plan.refusals,
+    ...(plan.code.length > 0 && plan.changes.length > 0 ? findOldSettings(context.workspace, service) : []),
     ...code.refusals,
     ...wouldRename(context, service, toKeep),
     ...wouldMove(

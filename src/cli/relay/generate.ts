@@ -78,6 +78,12 @@ export async function generateRelay(
     asked: transport,
     present: own === null ? [] : publishersIn(own),
     packages,
+    hasNest:
+      module !== undefined ||
+      packages.has('@nestjs/core') ||
+      packages.has('@nestjs/common') ||
+      packages.has('@nestjs/microservices') ||
+      findAppModule(workspace, service) !== null,
   });
   const style = codeStyleOf(workspace, service);
   const leading = chooseLeaders(leadersIn(readCodeFile(workspace, service, 'relay/leader') ?? ''), leader, packages);

@@ -12,6 +12,7 @@ import { findUnconfirmedRoutes } from '../../plan/unconfirmed-routes.js';
 import { formatNewChanges } from '../../rewrite/source/format.js';
 import { isSameCode } from '../../rewrite/source/same-code.js';
 import { isWhitelist, readRouteFiles, toRouteEntry } from '../../templates/captured-routes.js';
+import { findOldSettings } from '../../templates/compiler-settings.js';
 import { codeFile, findCodeFile } from '../../templates/language.js';
 import { readRoutes, type RouteEntry } from '../../templates/routes.js';
 import { hasCodeFor } from '../../templates/variants.js';
@@ -42,7 +43,11 @@ export async function runRelay(options: RelayOptions): Promise<ExitCode> {
     ({ code }) => code !== 'no-routes' || options.transport === undefined,
   );
   const { module, transport, leader } = options;
-  const open = [...(options.force === undefined ? reasons : []), ...(await olderCode(context, service))];
+  const open = [
+    ...(options.force === undefined ? reasons : []),
+    ...(await olderCode(context, service)),
+    ...findOldSettings(context.workspace, service),
+  ];
   const generated =
     open.length > 0 ? null : await generateRelay(context, { service, routes, module, transport, leader });
   const outcome = generated === null ? refused(open) : await apply(context, options, { service, ...generated });

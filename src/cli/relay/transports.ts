@@ -11,10 +11,11 @@ interface Signs {
   readonly present: readonly RelayTransport[];
   /** What the service depends on. */
   readonly packages: ReadonlySet<string>;
+  readonly hasNest: boolean;
 }
 
-/** The publishers for the routes that are there, those that are asked for, and those that the relay has; Nest's where nothing tells. */
-export function chooseTransports({ routes, asked, present, packages }: Signs): readonly RelayTransport[] {
+/** The publishers for the routes that are there, those that are asked for, and those that the relay has; where none of these tells, a fallback. */
+export function chooseTransports({ routes, asked, present, packages, hasNest }: Signs): readonly RelayTransport[] {
   const isInstalled = (transport: RelayTransport): boolean =>
     publishers[transport].packages.some((name) => packages.has(name));
   const chosen = new Set([...present, ...asked.map((name) => toTransport(name, isInstalled))]);
@@ -23,7 +24,17 @@ export function chooseTransports({ routes, asked, present, packages }: Signs): r
     const best = able.find((name) => chosen.has(name)) ?? able.find(isInstalled) ?? able[0];
     if (best !== undefined) chosen.add(best);
   }
-  return chosen.size === 0 ? ['nest'] : relayTransports.filter((name) => chosen.has(name));
+  return chosen.size === 0 ? [fallback(isInstalled, hasNest)] : relayTransports.filter((name) => chosen.has(name));
+}
+
+/** Nest's clients in a Nest application, else the first client that the service depends on. */
+function fallback(isInstalled: (transport: RelayTransport) => boolean, hasNest: boolean): RelayTransport {
+  const found = hasNest ? 'nest' : relayTransports.find(isInstalled);
+  if (found !== undefined) return found;
+  throw new UsageError('The relay needs a broker, and neither a route nor a dependency of the service names one.', {
+    code: 'unknown-transport',
+    hint: `Name it with '--transport <name>': ${relayTransports.join(', ')}.`,
+  });
 }
 
 function toTransport(name: string, isInstalled: (transport: RelayTransport) => boolean): RelayTransport {

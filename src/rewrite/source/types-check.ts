@@ -3,6 +3,7 @@ import { ts } from '../../core/typescript.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { compilerOptions, programOf } from './compiler.js';
+import { acceptedByOwnCompiler } from './own-compiler.js';
 import { directoriesUp, parseJson, property } from './style.js';
 
 /** Messages of the syntax errors of a file. */
@@ -74,9 +75,13 @@ function checkUnder(
   const texts = (when: 'before' | 'after'): ReadonlyMap<string, string> =>
     new Map(files.map((change) => [absolute(change.file), change[when] ?? '']));
   const after = programOf(texts('after'), options);
-  const left = own
-    .map(({ file }) => ({ file, found: messages(after, absolute(file)) }))
+  const failing = own
+    .map(({ file, before: old }) => ({ file, isNew: old === null, found: messages(after, absolute(file)) }))
     .filter(({ found }) => found.length > 0);
+  // An error in a generated file may come from typings that were written for an older compiler than ours.
+  const generated = failing.filter(({ isNew }) => isNew).map(({ file }) => absolute(file));
+  const accepted = acceptedByOwnCompiler(absolute(tsconfig), texts('after'), generated);
+  const left = failing.filter(({ file }) => !accepted.includes(absolute(file)));
   const reserved = own.flatMap(({ file, before: old }) =>
     reservedFields(after, absolute(file), old ?? '').map((text) => `${file}: ${text}`),
   );

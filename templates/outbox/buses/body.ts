@@ -1,5 +1,5 @@
 import type { Delivery } from '../delivery.js';
-import { isObject, isStorable, isStorableNumber, setField, snapshot, type Fields } from './snapshot.js';
+import { copyBytes, isObject, isStorable, isStorableNumber, setField, snapshot, type Fields } from './snapshot.js';
 
 /** A body as the broker gets it. */
 export type Content = string | Buffer;
@@ -24,11 +24,11 @@ export function isContent(value: unknown): value is string | Uint8Array {
  * A null id adds nothing.
  */
 export function contentWithId(content: string, id: string | null): string;
-export function contentWithId(content: Uint8Array, id: string | null): Buffer;
-export function contentWithId(content: string | Uint8Array, id: string | null): Content;
-export function contentWithId(content: string | Uint8Array, id: string | null): Content {
+export function contentWithId(content: Buffer | Uint8Array, id: string | null): Buffer;
+export function contentWithId(content: Content | Uint8Array, id: string | null): Content;
+export function contentWithId(content: Content | Uint8Array, id: string | null): Content {
   if (typeof content !== 'string') {
-    const bytes = Buffer.from(content);
+    const bytes = copyBytes(content);
     const text = textOf(bytes);
     return text === null ? bytes : Buffer.from(contentWithId(text, id));
   }
@@ -42,8 +42,8 @@ export function contentWithId(content: string | Uint8Array, id: string | null): 
 export function valueWithId(value: unknown, id: string | null): unknown {
   if (typeof value === 'string' || Buffer.isBuffer(value)) return contentWithId(value, id);
   const copy = snapshot(value);
-  const isRecord = isObject(copy) && Object.prototype.toString.call(copy) === '[object Object]';
-  if (id !== null && isRecord && Object.getOwnPropertyDescriptor(copy, 'eventId')?.value === undefined) setField(copy, 'eventId', id);
+  const isRecord = Object.prototype.toString.call(copy) === '[object Object]';
+  if (id !== null && isObject(copy) && isRecord && Object.getOwnPropertyDescriptor(copy, 'eventId')?.value === undefined) setField(copy, 'eventId', id);
   return copy;
 }
 
@@ -56,7 +56,7 @@ export function parseObject(text: string): Fields | null {
 export function storeContent(content: Content | null): StoredBody {
   if (content === null) return { payload: '{}', encoding: 'none' };
   const text = typeof content === 'string' ? content : textOf(content);
-  if (text === null || !isStorable(text)) return { payload: JSON.stringify(Buffer.from(content).toString('base64')), encoding: 'base64' };
+  if (text === null || !isStorable(text)) return { payload: JSON.stringify((typeof content === 'string' ? Buffer.from(content) : content).toString('base64')), encoding: 'base64' };
   return isStorableJson(text) ? { payload: text, encoding: 'json' } : { payload: JSON.stringify(text), encoding: 'text' };
 }
 
@@ -79,7 +79,8 @@ export function toJson(value: unknown): string | undefined {
 /** Returns null for bytes that are not UTF-8. */
 export function textOf(bytes: Buffer): string | null {
   const text = bytes.toString();
-  return Buffer.from(text).equals(bytes) ? text : null;
+  // Invalid bytes are decoded as U+FFFD, so only a text with that character can differ.
+  return !text.includes('\ufffd') || Buffer.from(text).toString('latin1') === bytes.toString('latin1') ? text : null;
 }
 
 function parse(text: string): unknown {

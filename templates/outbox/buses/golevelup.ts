@@ -19,7 +19,7 @@ export const golevelupBus: Bus = {
   },
 };
 
-function serialize(body: unknown, config: Fields): Uint8Array {
+function serialize(body: unknown, config: Fields): Buffer | Uint8Array {
   if (body instanceof Uint8Array) return body;
   if (body === undefined || body === null) return Buffer.alloc(0);
   const { serializer } = config;

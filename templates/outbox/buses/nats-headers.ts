@@ -1,12 +1,11 @@
-import { isObject } from './snapshot.js';
-
 /** Headers as the NATS clients take them. They read them through `encode`, `has` and `set`. */
 export class NatsHeaders {
   private readonly fields = new Map<string, string[]>();
 
   /** Copies the headers of a call, and adds the id unless it is null or the caller has set one. */
   constructor(given: unknown, id: string | null) {
-    const entries = isObject(given) && Symbol.iterator in given ? Array.from(given as Iterable<[string, string[]]>) : [];
+    const isIterable = Symbol.iterator in Object(given) && typeof given === 'object';
+    const entries = isIterable ? Array.from(given as Iterable<[string, string[]]>) : [];
     for (const [name, values] of entries) this.fields.set(name, [...values]);
     if (id !== null && !this.has('eventId')) this.set('eventId', id);
   }
@@ -41,7 +40,7 @@ export class NatsHeaders {
     this.fields.set(name, [...this.values(name), value.trim()]);
   }
 
-  encode(): Uint8Array {
+  encode(): Buffer {
     const lines = Array.from(this.fields).flatMap(([name, values]) => values.map((value) => `${name}: ${value}\r\n`));
     return Buffer.from(`NATS/1.0\r\n${lines.join('')}\r\n`);
   }

@@ -1,7 +1,7 @@
 import type { Bus, CapturedMessage } from '../capture.js';
 import { contentWithId, parseObject, storeContent, type Content } from './body.js';
 import { answerCallback, assertMethod, cannotStore, fieldsOf, toMessage, toText } from './message.js';
-import { snapshot, type Fields } from './snapshot.js';
+import { copyBytes, snapshot, type Fields } from './snapshot.js';
 
 /** `publish` of ioredis and node-redis. Redis has no headers, so the id is only in a body that is a JSON object. */
 export const redisPubSubBus: Bus = {
@@ -100,5 +100,5 @@ function toModifiers(options: Fields): Content[] {
 
 /** Converts an argument as ioredis does. */
 function toArgument(value: unknown): Content {
-  return Buffer.isBuffer(value) ? Buffer.from(value) : toText(value ?? '');
+  return Buffer.isBuffer(value) ? copyBytes(value) : toText(value ?? '');
 }

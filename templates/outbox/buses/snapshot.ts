@@ -16,10 +16,17 @@ export function snapshot<T>(value: T): T {
   return copy(value, new Map()) as T;
 }
 
+/** Older typings of Node do not let a Buffer pass as a Uint8Array. */
+export function copyBytes(bytes: ArrayLike<number>): Buffer {
+  const copied = Buffer.alloc(bytes.length);
+  copied.set(bytes);
+  return copied;
+}
+
 function copy(value: unknown, copies: Map<object, unknown>): unknown {
   if (!isObject(value)) return value;
   if (copies.has(value)) return copies.get(value);
-  if (Buffer.isBuffer(value)) return Buffer.from(value);
+  if (Buffer.isBuffer(value)) return copyBytes(value);
   if (value instanceof Uint8Array) return value.slice();
   if (value instanceof Date) return new Date(value.getTime());
   if (value instanceof String || value instanceof Number || value instanceof Boolean) return value.valueOf();

@@ -35,7 +35,7 @@ export class Frontier {
   end(rows: readonly ClaimedRow[], isFull: boolean): void {
     const now = performance.now();
     if (this.isWhole) this.wholeAt = now + (now - this.beganAt) / wholeShare;
-    const last = rows.at(-1);
+    const last = rows[rows.length - 1];
     if (last === undefined) return;
     const reachedAt = last.occurredAt - marginMs;
     this.reachedAt = this.isWhole && isFull ? reachedAt : Math.max(this.reachedAt, reachedAt);

@@ -23,7 +23,7 @@ export function listen(url: string, wake: () => void): () => Promise<void> {
   const again = (reason: unknown): void => {
     if (isEnded) return;
     jsonLog('warn', 'not-listening', { reason: reasonOf(reason) });
-    clearTimeout(retry);
+    if (retry !== undefined) clearTimeout(retry);
     retry = setTimeout(open, retryMs);
   };
   const open = (): void => {
@@ -32,7 +32,7 @@ export function listen(url: string, wake: () => void): () => Promise<void> {
   open();
   return async () => {
     isEnded = true;
-    clearTimeout(retry);
+    if (retry !== undefined) clearTimeout(retry);
     await client?.end().catch(() => undefined);
   };
 }

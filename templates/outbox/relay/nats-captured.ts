@@ -32,7 +32,7 @@ export function fillHeaders<Headers extends NatsHeaders>(headers: Headers, field
 }
 
 interface CoreConnection {
-  publish(subject: string, data: Uint8Array, options: object): void;
+  publish(subject: string, data: Buffer | Uint8Array, options: object): void;
   flush(): Promise<void>;
   status(): AsyncIterable<unknown>;
 }

@@ -28,7 +28,7 @@ export function intercept(driver: object, method: string, confirmed: ConfirmedCa
   Reflect.set(driver, method, (...args: unknown[]): unknown => {
     const state = current.getStore();
     if (state === undefined) return call(...args);
-    const callback = typeof args.at(-1) === 'function' ? (args.pop() as DriverCall) : undefined;
+    const callback = typeof args[args.length - 1] === 'function' ? (args.pop() as DriverCall) : undefined;
     const answer = current.exit(() => confirmed(call, args, state.delivery));
     state.answers.push(answer);
     answer.then(

@@ -68,7 +68,7 @@ export class NestProviders {
   }
 
   private find(token: Parameters<FindProvider>[0]): unknown {
-    const wrapper = this.wrappersOf(token).at(-1); // of several, Nest's `get` takes the last
+    const wrapper = this.wrappersOf(token).slice(-1)[0]; // of several, Nest's `get` takes the last
     if (wrapper === undefined || this.ready.has(wrapper)) return new NestApplicationContext(this.container).get<unknown>(token, { strict: false });
     if (!this.requested.has(wrapper)) {
       // One after another: providers can share dependencies.

@@ -57,7 +57,7 @@ export async function within<T>(milliseconds: number, promise: Promise<T>, what:
   try {
     return await Promise.race([promise, late]);
   } finally {
-    clearTimeout(timer);
+    if (timer !== undefined) clearTimeout(timer);
   }
 }
 

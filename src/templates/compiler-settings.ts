@@ -1,0 +1,125 @@
+import path from 'node:path';
+import type { ServiceConfig } from '../core/config.js';
+import type { Reason } from '../core/outcome.js';
+import { parseLooseJson, toObject } from '../workspace/json.js';
+import { foldersUp, joinPath } from '../workspace/paths.js';
+import type { Workspace } from '../workspace/workspace.js';
+import { outboxLanguage } from './language.js';
+
+/** Major and minor version. */
+export type Version = readonly [number, number];
+
+export function isBefore([major, minor]: Version, [otherMajor, otherMinor]: Version): boolean {
+  return major < otherMajor || (major === otherMajor && minor < otherMinor);
+}
+
+/** Returns the lowest version of a package that the nearest manifest allows; null if it names none. */
+export function declaredVersion(workspace: Workspace, root: string, name: string): Version | null {
+  for (const folder of foldersUp(root)) {
+    const { dependencies, devDependencies } = readJson(workspace, joinPath(folder, 'package.json'));
+    const range = toObject(devDependencies)[name] ?? toObject(dependencies)[name];
+    if (range !== undefined) return toVersion(range);
+  }
+  return null;
+}
+
+export function installedVersion(workspace: Workspace, root: string, name: string): Version | null {
+  for (const folder of foldersUp(root)) {
+    const version = toVersion(readJson(workspace, joinPath(folder, `node_modules/${name}/package.json`))['version']);
+    if (version !== null) return version;
+  }
+  return null;
+}
+
+function toVersion(range: unknown): Version | null {
+  const match = typeof range === 'string' ? /^[\^~>=v\s]*(\d+)(?:\.(\d+))?/.exec(range) : null;
+  return match === null ? null : [Number(match[1]), Number(match[2] ?? 0)];
+}
+
+/** Compiler options, with those of the files that a tsconfig extends. */
+export interface Tsconfig {
+  readonly file: string;
+  /** `outDir` and `rootDir` are relative to the project. */
+  readonly options: Readonly<Record<string, unknown>>;
+  /** False if a file that it extends is missing, as a package is before an install. */
+  readonly isComplete: boolean;
+}
+
+/** Returns the tsconfig.json that is nearest to a folder. */
+export function findTsconfig(workspace: Workspace, folder: string): Tsconfig | null {
+  const file = foldersUp(folder)
+    .map((each) => joinPath(each, 'tsconfig.json'))
+    .find((each) => workspace.read(each) !== null);
+  return file === undefined ? null : readTsconfig(workspace, file);
+}
+
+export function readTsconfig(workspace: Workspace, file: string, seen: readonly string[] = []): Tsconfig {
+  const json = readJson(workspace, file);
+  const folder = path.posix.dirname(file);
+  const bases = [json['extends'] ?? []].flat().map((name) => {
+    const base = typeof name === 'string' ? findBase(workspace, folder, name) : undefined;
+    return base === undefined || seen.includes(base) ? null : readTsconfig(workspace, base, [...seen, file]);
+  });
+  const own = Object.entries(toObject(json['compilerOptions'])).map(([name, value]): [string, unknown] => [
+    name,
+    ['outDir', 'rootDir'].includes(name) && typeof value === 'string' ? joinPath(folder, value) : value,
+  ]);
+  return {
+    file,
+    options: Object.fromEntries([...bases.flatMap((base) => Object.entries(base?.options ?? {})), ...own]),
+    isComplete: bases.every((base) => base?.isComplete === true),
+  };
+}
+
+function findBase(workspace: Workspace, folder: string, name: string): string | undefined {
+  const places = name.startsWith('.')
+    ? [joinPath(folder, name)]
+    : foldersUp(folder).map((each) => joinPath(each, `node_modules/${name}`));
+  return places
+    .flatMap((place) => (place.endsWith('.json') ? [place] : [`${place}.json`, `${place}/tsconfig.json`]))
+    .find((file) => workspace.read(file) !== null);
+}
+
+function readJson(workspace: Workspace, file: string): Readonly<Record<string, unknown>> {
+  return toObject(parseLooseJson(workspace.read(file) ?? ''));
+}
+
+const minimums = [
+  { name: 'typescript', version: [4, 1], text: '4.1' },
+  { name: '@types/node', version: [16, 0], text: '16' },
+] as const;
+
+/** Returns the settings that a service has to raise before its compiler accepts the generated code. */
+export function findOldSettings(workspace: Workspace, service: Pick<ServiceConfig, 'root' | 'outbox'>): Reason[] {
+  if (outboxLanguage(workspace, service) !== 'ts') return [];
+  const packages = minimums.flatMap(({ name, version, text }) => {
+    const declared = declaredVersion(workspace, service.root, name);
+    // Before an install, only the major version is certain.
+    const found =
+      declared === null
+        ? null
+        : (installedVersion(workspace, service.root, name) ?? ([declared[0], Infinity] as const));
+    return found !== null && isBefore(found, version)
+      ? [`The generated code needs ${name} ${text} or later. Raise '${name}' in package.json and install it.`]
+      : [];
+  });
+  return [...oldTarget(workspace, service.root), ...packages].map((message) => ({ code: 'old-compiler', message }));
+}
+
+/** ES5 output cannot iterate over a Map or Set, and `instanceof` fails for its subclasses of Error. */
+function oldTarget(workspace: Workspace, root: string): readonly string[] {
+  const tsconfig = findTsconfig(workspace, root);
+  if (tsconfig === null) return [];
+  const { target, module } = tsconfig.options;
+  const advice = `and the generated code needs ES2015 or later. Set "target": "ES2017" there.`;
+  if (typeof target === 'string')
+    return /^es[35]$/i.test(target) ? [`'${tsconfig.file}' has the target ${target}, ${advice}`] : [];
+  const version = declaredVersion(workspace, root, 'typescript');
+  const isDefault =
+    tsconfig.isComplete &&
+    version !== null &&
+    isBefore(version, [6, 0]) &&
+    !/^node/i.test(String(module)) &&
+    readJson(workspace, tsconfig.file)['references'] === undefined;
+  return isDefault ? [`'${tsconfig.file}' has no target, which means ES5, ${advice}`] : [];
+}
