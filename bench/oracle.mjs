@@ -1,5 +1,5 @@
-// Generates handlers, rewrites them, and compares old and new on real databases. See "The oracle" in docs/development.md.
-//   npm run build && node bench/oracle.mjs [--orms typeorm,knex] [--count 420] [--seed 1] [--workers 2] [--by tool|hand] [--out <folder>]
+// Generates handlers or subscribers, rewrites them, and compares old and new on real databases. See "The oracle" in docs/development.md.
+//   npm run build && node bench/oracle.mjs [--orms typeorm,knex] [--count 420] [--seed 1] [--workers 2] [--by tool|hand] [--subscribers] [--out <folder>]
 // `--count` is per ORM. Each difference is written to a file in `--out`. Exits with 1 if there is one.
 import { fork, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -20,9 +20,9 @@ if (process.send === undefined) await main();
 else await work();
 
 async function work() {
-  const { programsFrom, ruleOf, runBatch } = await load('campaign.ts');
-  process.on('message', async ({ first, count, ...batch }) => {
-    const report = await runBatch({ ...batch, programs: programsFrom(first, count), shrink: 2 });
+  const { programsFrom, ruleOf, runBatch, subscribersFrom } = await load('campaign.ts');
+  process.on('message', async ({ first, count, subscribers, ...batch }) => {
+    const report = await runBatch({ ...batch, programs: (subscribers ? subscribersFrom : programsFrom)(first, count), shrink: 2 });
     process.send({ ...report, failures: report.failures.map((each) => ({ ...each, rule: ruleOf(each) })) });
   });
   process.on('disconnect', () => process.exit());
@@ -32,7 +32,8 @@ async function work() {
 async function main() {
   const { orms } = await load('orms.ts');
   const defaults = { orms: Object.keys(orms).join(), count: '420', seed: '1', workers: '2', by: 'tool', out: path.join(tmpdir(), 'outboxify-oracle') };
-  const { values } = parseArgs({ options: Object.fromEntries(Object.entries(defaults).map(([name, value]) => [name, { type: 'string', default: value }])) });
+  const options = Object.fromEntries(Object.entries(defaults).map(([name, value]) => [name, { type: 'string', default: value }]));
+  const { values } = parseArgs({ options: { ...options, subscribers: { type: 'boolean' } } });
   const names = values.orms.split(',');
   const unknown = names.find((name) => !(name in orms));
   if (unknown !== undefined) refuse(`Unknown ORM '${unknown}'. Choose from ${defaults.orms}.`);
@@ -48,7 +49,7 @@ async function main() {
     await once(worker, 'message');
     for (let batch; (batch = batches.shift()) !== undefined; ) {
       const serverUrl = await ask(batch.engine === 'postgresql' ? 'postgres' : batch.engine);
-      worker.send({ ...batch, by: values.by, serverUrl, prisma: batch.orm === 'prisma' ? await ask('prisma') : '' });
+      worker.send({ ...batch, by: values.by, subscribers: values.subscribers, serverUrl, prisma: batch.orm === 'prisma' ? await ask('prisma') : '' });
       const [report] = await once(worker, 'message');
       for (const failure of report.failures) save(values.out, batch, failure);
       reports.push({ ...report, orm: batch.orm });

@@ -8,6 +8,7 @@ import { variantOf } from '../../src/templates/variants.js';
 import type * as Capture from '../../templates/outbox/capture.js';
 import type * as Enlist from '../../templates/outbox/enlist.js';
 import type * as Scope from '../../templates/outbox/scope.js';
+import type * as Inbox from '../../templates/outbox/with-inbox.js';
 import { linkPackages, type InstalledTool } from '../tools/link.js';
 import type { Engine } from './server.js';
 
@@ -16,6 +17,7 @@ export const repository = fileURLToPath(new URL('../..', import.meta.url));
 /** The generated scope of one ORM, loaded from a folder that also resolves that ORM's packages. */
 export type Runtime = typeof Scope &
   typeof Enlist &
+  typeof Inbox &
   typeof Capture & { readonly folder: string; load<Module>(name: string): Module };
 
 /** Returns a new folder from which the repository's packages can be required. The caller removes it. */
@@ -48,8 +50,15 @@ export function placeRuntime(orm: OrmId, database: Engine, tool?: InstalledTool)
     writeFileSync(path.join(folder, name.replace(/\.ts$/, '.js')), code);
     for (const [, imported = ''] of code.matchAll(/require\("\.\/([\w-]+)\.js"\)/g)) names.add(`${imported}.ts`);
   };
-  const names = new Set(['scope.ts', 'enlist.ts', 'capture.ts']);
+  const names = new Set(['scope.ts', 'enlist.ts', 'capture.ts', 'with-inbox.ts']);
   for (const name of names) place(name);
   const load = createRequire(path.join(folder, 'package.json'));
-  return { ...load('./scope.js'), ...load('./enlist.js'), ...load('./capture.js'), folder, load } as Runtime;
+  return {
+    ...load('./scope.js'),
+    ...load('./enlist.js'),
+    ...load('./capture.js'),
+    ...load('./with-inbox.js'),
+    folder,
+    load,
+  } as Runtime;
 }

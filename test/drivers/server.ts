@@ -11,12 +11,12 @@ import { repository } from './runtime.js';
 export type Engine = 'postgresql' | 'mysql' | 'mariadb' | 'mongodb';
 export type Row = Readonly<Record<string, unknown>>;
 
-/** A database with an outbox and the tables `items` and `parts`, seen through a connection that no ORM has. */
+/** A database with an outbox, an inbox and the tables `items` and `parts`, seen through a connection that no ORM has. */
 export interface TestDatabase {
   readonly engine: Engine;
   readonly url: string;
   /** The committed rows of a table, by id. */
-  rows(table: 'items' | 'parts' | 'outbox'): Promise<Row[]>;
+  rows(table: 'items' | 'parts' | 'outbox' | 'inbox'): Promise<Row[]>;
   /** Leaves only one item, by default 'seed'. */
   reset(id?: string): Promise<void>;
   /** Makes every insert into the outbox fail while `work` runs. Missing for MongoDB. */
@@ -37,8 +37,8 @@ export async function createDatabase(engine: Engine, serverUrl: string): Promise
   await server.query(`CREATE DATABASE ${name}`);
   const { query, end } = await connect(engine, url.href);
   const outbox = { ...tableSpecs.outbox, columns: [...tableSpecs.outbox.columns, deliveryColumn] };
-  for (const statement of createStatements(outbox, { schema: null, name: 'outbox', dialect: engine }))
-    await query(statement);
+  for (const [name, spec] of Object.entries({ outbox, inbox: tableSpecs.inbox }))
+    for (const statement of createStatements(spec, { schema: null, name, dialect: engine })) await query(statement);
   await query('CREATE TABLE items (id varchar(64) PRIMARY KEY, amount integer NOT NULL DEFAULT 0)');
   await query('CREATE TABLE parts (id varchar(64) PRIMARY KEY, item_id varchar(64))');
   const isPostgres = engine === 'postgresql';
@@ -52,9 +52,14 @@ export async function createDatabase(engine: Engine, serverUrl: string): Promise
   return {
     engine,
     url: url.href,
-    rows: async (table) => (await query(`SELECT * FROM ${table} ORDER BY id`)).map((row) => ({ ...row })),
+    rows: async (table) =>
+      (await query(`SELECT * FROM ${table} ORDER BY ${table === 'inbox' ? 'consumer' : 'id'}`)).map((row) => ({
+        ...row,
+      })),
     async reset(id = 'seed') {
-      await query(`DELETE FROM outbox; DELETE FROM parts; DELETE FROM items; INSERT INTO items VALUES ('${id}', 1)`);
+      await query(
+        `DELETE FROM outbox; DELETE FROM inbox; DELETE FROM parts; DELETE FROM items; INSERT INTO items VALUES ('${id}', 1)`,
+      );
     },
     async withoutOutbox(work) {
       await query('ALTER TABLE outbox ADD CONSTRAINT refuse CHECK (attempts < 0)');
@@ -108,8 +113,9 @@ async function createMongodb(url: string, name: string): Promise<TestDatabase> {
   const client = await new MongoClient(url).connect();
   const collection = (table: string): Mongo.Collection<{ _id: string; amount?: number }> =>
     client.db().collection(table);
-  const tables = ['items', 'parts', 'outbox'];
+  const tables = ['items', 'parts', 'outbox', 'inbox'];
   for (const table of tables) await client.db().createCollection(table);
+  await collection('inbox').createIndex({ event_id: 1, consumer: 1 }, { unique: true });
   const toRow = ({ _id: id, ...fields }: Row): Row => ({ id, ...fields });
   return {
     engine: 'mongodb',

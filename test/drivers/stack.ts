@@ -22,6 +22,8 @@ export interface Queries {
   readonly forms: Readonly<Record<string, () => unknown>>;
   /** Calls that have to fail with this message, before they write. */
   readonly refused?: Readonly<Record<string, () => unknown>>;
+  /** What `database` of `withInbox` may return. */
+  readonly roots: readonly unknown[];
   close(): PromiseLike<unknown>;
 }
 

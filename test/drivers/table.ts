@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Bus } from '../../templates/outbox/capture.js';
 import type { ScopeOptions } from '../../templates/outbox/scope.js';
+import { describeInbox } from './inbox-table.js';
 import { placeRuntime, type Runtime } from './runtime.js';
 import { createDatabase, type Engine, type TestDatabase } from './server.js';
 import type { Queries, Stack } from './stack.js';
@@ -282,6 +283,8 @@ export function describeDriver(
       const double = { save: ignore, query: ignore, connect: ignore, manager: {}, order: { create: ignore } };
       expect(await scope(async () => runtime.enlist(double) === double)).toBe(true);
     });
+
+    describeInbox(() => ({ runtime, database, queries, sent, client, scope, add, publish, state }), hasSavepoints);
 
     // MikroORM 7 does not return a connection to the pool if its ROLLBACK fails.
     it.skipIf(engine === 'mongodb' || stack.tool === 'mikro-orm-7')(

@@ -1,6 +1,7 @@
 import { createDatabase, type Engine } from '../drivers/server.js';
 import { compare, type Difference } from './compare.js';
-import { generate, simplifications, type Program } from './grammar.js';
+import { compareSubscribers, type SubscriberDifference } from './compare-subscribers.js';
+import { generate, generateSubscriber, simplifications, type Program } from './grammar.js';
 import { createHost } from './host.js';
 import { orms, type OrmName, type OrmSyntax } from './orms.js';
 import { baseFiles, byHand, byTool, filesOf, type Rewrite } from './project.js';
@@ -28,7 +29,7 @@ export interface Batch {
 export interface Failure {
   readonly program: Program;
   /** A string if the rewritten code does not load. */
-  readonly difference: Difference | string;
+  readonly difference: Difference | SubscriberDifference | string;
   readonly before: Files;
   readonly after: Files;
 }
@@ -48,10 +49,14 @@ export function programsFrom(first: number, count: number): Program[] {
   return Array.from({ length: count }, (_, at) => generate(first + at));
 }
 
+export function subscribersFrom(first: number, count: number): Program[] {
+  return Array.from({ length: count }, (_, at) => generateSubscriber(first + at));
+}
+
 export async function runBatch(batch: Batch): Promise<Report> {
   const { engine, programs, sabotage = (text) => text, isJavaScript = false, prisma = '', shrink = 0 } = batch;
   const setting = { syntax: orms[batch.orm] as OrmSyntax, engine, isJavaScript };
-  const base = baseFiles(setting);
+  const base = baseFiles(setting, programs[0]?.subscription !== undefined);
   const rewriter = batch.by === 'tool' ? byTool : byHand;
   const allowances = { hasSavepoints: engine !== 'mongodb', keepsSendErrors: batch.by === 'tool' };
   const database = await createDatabase(engine, batch.serverUrl);
@@ -62,10 +67,19 @@ export async function runBatch(batch: Batch): Promise<Report> {
     const before = filesOf(program, setting);
     const changes = Object.entries(rewrite.changes).map(([file, text]) => [file, sabotage(text)] as const);
     const after = Object.fromEntries(changes.filter(([file]) => file.startsWith(`${folderOf(program)}/`)));
+    const files = { ...base, ...before, ...Object.fromEntries(changes) };
+    if (program.subscription !== undefined) {
+      const old = await host.listen({ ...base, ...before }, program);
+      const rewritten = await host.listen(files, program).catch(String);
+      const isAtMostOnce = Object.values(after).some((text) => text.includes("record: 'before'"));
+      const difference =
+        typeof rewritten === 'string' ? rewritten : await compareSubscribers({ old, rewritten }, isAtMostOnce);
+      return difference === null ? null : { program, difference, before, after };
+    }
     const old = host.load({ ...base, ...before }, program);
     let rewritten;
     try {
-      rewritten = host.load({ ...base, ...before, ...Object.fromEntries(changes) }, program);
+      rewritten = host.load(files, program);
     } catch (error) {
       return { program, difference: String(error), before, after };
     }

@@ -30,6 +30,33 @@ export interface Program {
   /** A method of a class, or a function of a module. */
   readonly isMethod: boolean;
   readonly body: Block;
+  /** Makes the program a subscriber. */
+  readonly subscription?: Subscription;
+}
+
+export interface Subscription {
+  readonly source: 'amqp' | 'kafka' | 'bullmq';
+  /** Whether the work stands in the client's callback, or in a function that the callback calls. */
+  readonly isInline: boolean;
+  /** For amqplib: whether a last write follows the acknowledgement, and whether an error is answered by `nack`. */
+  readonly acksEarly: boolean;
+  readonly nacks: boolean;
+}
+
+/** Like `generate`. Half of the subscribers only write. */
+export function generateSubscriber(seed: number): Program {
+  const random = createRandom(-seed);
+  const program = generate(seed);
+  const source = (['amqp', 'amqp', 'kafka', 'bullmq'] as const)[Math.floor(random() * 4)] ?? 'amqp';
+  const isInline = random() < 0.6;
+  const subscription = { source, isInline, acksEarly: source === 'amqp' && random() < 0.25, nacks: random() < 0.7 };
+  return { ...program, subscription, body: random() < 0.5 ? program.body : withoutPublishes(program.body) };
+}
+
+function withoutPublishes(block: Block): Block {
+  return block
+    .map((each) => ('body' in each ? { ...each, body: withoutPublishes(each.body) } : each))
+    .filter((each) => each.kind !== 'publish' && !('body' in each && each.body.length === 0));
 }
 
 /** The same seed always gives the same program. It has at least one write and one publish. */

@@ -8,6 +8,7 @@ import { createFolder, toCommonJs } from '../drivers/runtime.js';
 import type { Row, TestDatabase } from '../drivers/server.js';
 import type { Program } from './grammar.js';
 import type { Setting } from './project.js';
+import { createQueue, type Attempt, type Consumption } from './queue.js';
 import { createRecorder, type Fault, type Message } from './recorder.js';
 import { folderOf, type Files } from './render.js';
 
@@ -29,6 +30,8 @@ export interface Outcome {
 /** Runs the handlers of one project on its database. */
 export interface Host {
   load(files: Files, program: Program): (fault: Fault | null) => Promise<Outcome>;
+  /** Starts a subscriber. Each run delivers one new message: the attempts of a round at once, round after round. */
+  listen(files: Files, program: Program): Promise<(rounds: readonly (readonly Attempt[])[]) => Promise<Consumption>>;
   close(): Promise<void>;
 }
 
@@ -54,6 +57,7 @@ export async function createHost(
   const folder = createFolder(setting.syntax.tool);
   const requirePackage = createRequire(path.join(folder, 'package.json'));
   const recorder = createRecorder(database);
+  const queue = createQueue(database, recorder, input);
   const shared = new Map<string, { exports: Exports }>();
   const decorators = {
     Injectable: () => () => undefined,
@@ -68,12 +72,14 @@ export async function createHost(
 
   const loadPackage = (name: string): unknown => {
     if (name.startsWith('@nestjs/')) return decorators;
+    if (name === 'bullmq') return { Worker: queue.Worker };
     if (name === '@prisma/client') return requirePackage(generateClient(prisma, setting.engine));
     return name.startsWith('@prisma/') ? createRequire(path.join(prisma, 'package.json'))(name) : requirePackage(name);
   };
   /** Modules outside the handler's folder are loaded once, so that all handlers share the pool. */
   const loadModule = (files: Files, name: string, own: typeof shared): Exports => {
-    if (name === 'src/broker') return recorder.clients;
+    if (name === 'src/broker') return queue.clients;
+    if (name === 'src/row-id') return { rowId: queue.rowId };
     const file = [`${name}.ts`, `${name}.js`].find((each) => each in files);
     if (file === undefined) throw new Error(`The generated code imports '${name}', which does not exist.`);
     const text = files[file] ?? '';
@@ -101,10 +107,15 @@ export async function createHost(
   const handlerOf = (files: Files, program: Program, own: typeof shared): (() => unknown) => {
     const exported = loadModule(files, `${folderOf(program)}/orders`, own);
     const Orders = exported[`Orders${program.seed}`] as (new (...dependencies: unknown[]) => Exports) | undefined;
-    const client = recorder.clients[program.bus === 'amqp' ? 'channel' : 'producer'];
+    const client = queue.clients[program.bus === 'amqp' ? 'channel' : 'producer'];
     const dependencies = setting.syntax.orm === 'typeorm' ? [orm.db.getRepository(orm.Item), orm.db, client] : [];
     const holder = Orders === undefined ? exported : new Orders(...dependencies);
-    return () => (holder[`place${program.seed}`] as (request: unknown) => unknown)(input);
+    return () =>
+      (
+        holder[`${program.subscription === undefined ? 'place' : 'listen'}${program.seed}`] as (
+          request: unknown,
+        ) => unknown
+      )(input);
   };
 
   return {
@@ -139,6 +150,12 @@ export async function createHost(
           openTransactions: await database.openTransactions(),
         };
       };
+    },
+    async listen(files, program) {
+      await handlerOf(files, program, new Map())();
+      return queue.lastSubscriber((work) =>
+        withDeadline(Promise.resolve().then(() => orm.inRequest?.(work) ?? work())),
+      );
     },
     async close() {
       await withDeadline(orm.close());

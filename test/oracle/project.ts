@@ -3,7 +3,7 @@ import path from 'node:path';
 import { analyse } from '../../src/analysis/analyse.js';
 import { planMigration } from '../../src/cli/migration/plan.js';
 import { contextFor, type RewriteInput } from '../../src/rewrite/execute.js';
-import { findingsOfHandler, planRewrite } from '../../src/rewrite/planner.js';
+import { findingsOfHandler, planInbox, planRewrite, type Planned } from '../../src/rewrite/planner.js';
 import { toChanges } from '../../src/rewrite/verify.js';
 import { variantOf } from '../../src/templates/variants.js';
 import { defaultConfig } from '../../src/workspace/config.js';
@@ -35,14 +35,22 @@ const broker = (
 import { Kafka } from 'kafkajs';
 export const kafka = new Kafka({ brokers: [] });
 export const producer = kafka.producer();
+export const consumer = kafka.consumer({ groupId: 'orders' });
 export const connection${isJavaScript ? '' : ': ChannelModel'} = await connect(process.env.AMQP_URL);
 export const channel${isJavaScript ? '' : ': Channel'} = await connection.createChannel();
 `;
 
-/** The files that all handlers share, with the outbox as `migration outbox` writes it. */
-export function baseFiles({ syntax, engine, isJavaScript }: Setting): Files {
+/** The files that all handlers share, with the outbox and the inbox as `migration` writes them. */
+export function baseFiles({ syntax, engine, isJavaScript }: Setting, hasInbox = false): Files {
   const client = { postgresql: ['pg'], mysql: ['mysql2'], mariadb: ['mysql2'], mongodb: [] }[engine];
-  const packages = [...syntax.packages, ...client, 'amqplib', 'kafkajs', ...(isJavaScript ? [] : ['typescript'])];
+  const packages = [
+    ...syntax.packages,
+    ...client,
+    'amqplib',
+    'kafkajs',
+    ...(hasInbox ? ['bullmq'] : []),
+    ...(isJavaScript ? [] : ['typescript']),
+  ];
   const size =
     'export const sizeOf = (found) => (found.rows ?? (Array.isArray(found[0]) ? found[0] : found)).length ?? found;\n';
   const files: Record<string, string> = Object.fromEntries([
@@ -52,6 +60,7 @@ export function baseFiles({ syntax, engine, isJavaScript }: Setting): Files {
     ],
     toFile('src/db', syntax.module(engine), isJavaScript),
     toFile('src/broker', broker(isJavaScript), isJavaScript),
+    toFile('src/row-id', 'export const rowId = (step) => step + Math.random();\n', isJavaScript),
     toFile('src/size', size, isJavaScript),
   ]);
   if (!isJavaScript)
@@ -63,7 +72,6 @@ export function baseFiles({ syntax, engine, isJavaScript }: Setting): Files {
   const [service] = resolveServices(workspace, defaultConfig);
   if (service === undefined) throw new Error('The generated project has no service.');
   const wishes = {
-    role: 'outbox',
     name: null,
     now: 0,
     tool: syntax.packages.length === 0 ? 'sql' : null,
@@ -71,8 +79,11 @@ export function baseFiles({ syntax, engine, isJavaScript }: Setting): Files {
     live: null,
     isConcurrent: false,
   } as const;
-  const { changes } = planMigration({ workspace, config: defaultConfig, service, ...wishes });
-  return { ...files, ...Object.fromEntries(changes.map(({ file, after }) => [file, after ?? ''])) };
+  for (const role of hasInbox ? (['outbox', 'inbox'] as const) : (['outbox'] as const)) {
+    const request = { workspace: memoryWorkspace({ ...files }), config: defaultConfig, service, role, ...wishes };
+    for (const { file, after } of planMigration(request).changes) files[file] = after ?? '';
+  }
+  return files;
 }
 
 export function filesOf(program: Program, { syntax, isJavaScript }: Setting): Files {
@@ -95,17 +106,25 @@ interface Obstacles {
   readonly questions?: readonly { readonly id: string; readonly choices: readonly { readonly value: string }[] }[];
 }
 
+function planOnce(input: RewriteInput, program: Program, answers: Readonly<Record<string, string>>): Planned | null {
+  const isOwn = ({ file }: { readonly file: string }): boolean => file.startsWith(`${folderOf(program)}/`);
+  const wishes = { answers, gate: [] };
+  if (program.subscription !== undefined) {
+    const subscriber = input.analysis.result.subscribers.find(isOwn);
+    return subscriber === undefined ? null : planInbox(subscriber, contextFor(input, subscriber.file, wishes));
+  }
+  const own = input.analysis.result.findings.find(({ handler }) => isOwn(handler));
+  const findings = own === undefined ? null : findingsOfHandler(input.analysis, own);
+  return findings === null
+    ? null
+    : planRewrite(findings, 'dual-publish', contextFor(input, findings[0].handler.file, wishes));
+}
+
 /** Answers each question with its first choice. */
 function plan(input: RewriteInput, program: Program, answers: Readonly<Record<string, string>>): Rewrite {
-  const own = input.analysis.result.findings.filter(({ handler }) => handler.file.startsWith(`${folderOf(program)}/`));
-  const findings = own[0] === undefined ? null : findingsOfHandler(input.analysis, own[0]);
-  if (findings === null) return { refusal: 'no-finding' };
-  const wishes = { answers, gate: [] };
-  const { codemod, result } = planRewrite(
-    findings,
-    'dual-publish',
-    contextFor(input, findings[0].handler.file, wishes),
-  );
+  const planned = planOnce(input, program, answers);
+  if (planned === null) return { refusal: 'no-finding' };
+  const { codemod, result } = planned;
   if (result.kind === 'edits') {
     const changes = toChanges(input.workspace, result.edits, result.newFiles);
     return {

@@ -24,6 +24,8 @@ export interface Recorder {
   readonly clients: Record<string, unknown>;
   fetch(url: string): Promise<unknown>;
   start(fault: Fault | null): Recording;
+  /** Changes the fault, and goes on with the same recording. */
+  setFault(fault: Fault | null): void;
   track<T>(work: Promise<T>): Promise<T>;
   /** Waits for tracked work, and returns whether there was any. */
   settle(): Promise<boolean>;
@@ -87,6 +89,7 @@ export function createRecorder(database: TestDatabase): Recorder {
       fault = next;
       return (recording = { sent: [], external: [], unseen: [] });
     },
+    setFault: (next) => void (fault = next),
     track,
     settle: async () => (await Promise.all(pending.splice(0))).length > 0,
   };

@@ -1,5 +1,6 @@
 import { all, type Block, type Program, type Statement } from './grammar.js';
 import type { OrmSyntax, Root } from './orms.js';
+import { earlyReturn, renderSubscription } from './subscription.js';
 
 export type Files = Readonly<Record<string, string>>;
 
@@ -23,7 +24,9 @@ export const folderOf = ({ seed }: Program): string => `src/case-${seed}`;
 /** Returns the files of one handler, named `place<seed>`, and of its helpers. */
 export function render(program: Program, style: Style): Files {
   const { syntax, isJavaScript, isScoped } = style;
-  const { bus, seed, isMethod } = program;
+  const { bus, seed, isMethod, subscription } = program;
+  // Each run of a subscriber writes rows of its own, so that no unique key hides a repeated effect.
+  const rowOf = (id: string): string => (subscription === undefined ? id : `rowId(${id})`);
   const isInjected = isMethod && syntax.orm === 'typeorm';
   const type = (name: string): string => (isJavaScript ? '' : `: ${name}`);
   const root: Root = (expression) => (isScoped ? `enlist(${expression})` : expression);
@@ -56,7 +59,8 @@ export function render(program: Program, style: Style): Files {
     return isInjected ? `${own('items')}.insert({ id: ${id} })` : syntax.insert(root, id);
   };
   const statement = (each: Statement, place: Place): string => {
-    const id = 'id' in each ? idOf(each.id, place) : '';
+    const name = 'id' in each ? idOf(each.id, place) : '';
+    const id = each.kind.includes('write') ? rowOf(name) : name;
     const condition = 'isTaken' in each && each.isTaken ? 'input.isUrgent' : 'input.isGift';
     switch (each.kind) {
       case 'write':
@@ -79,7 +83,7 @@ export function render(program: Program, style: Style): Files {
       }
       case 'parallel-writes':
         if (place.isInTransaction) return `await ${insert(id, place)};`;
-        return `await Promise.all([saveItem(${id}), saveItem(${idOf(`${each.id}b`, place)})]);`;
+        return `await Promise.all([saveItem(${id}), saveItem(${rowOf(idOf(`${each.id}b`, place))})]);`;
       case 'read':
         // Beside its own transaction, the old code would read through another connection and miss its writes.
         if (place.isInTransaction) return '';
@@ -89,7 +93,7 @@ export function render(program: Program, style: Style): Files {
       case 'publish':
         return publish(each, `{ step: ${id}, about: ${place.written ?? 'null'}, tags: ['new'] }`);
       case 'return':
-        return `if (${condition}) return { isEarly: true, seen };`;
+        return `if (${condition}) ${subscription?.isInline === true ? earlyReturn(subscription, isScoped) : 'return { isEarly: true, seen };'}`;
       case 'throw':
         return `if (${condition}) throw new Error('refused');`;
       case 'if':
@@ -126,15 +130,28 @@ export function render(program: Program, style: Style): Files {
     return all(program.body).filter(({ kind }) => kind === 'transaction').length > 1 ? `{\n${text}\n}` : text;
   };
 
-  const statements = `${block(program.body, { isInLoop: false, isInTransaction: false, written: null })}\nreturn { isEarly: false, seen };`;
+  const start = { isInLoop: false, isInTransaction: false, written: null };
+  const work = block(program.body, start);
+  const statements = `${work}\nreturn { isEarly: false, seen };`;
   const scope = `{ stage: 'dual-publish', events: [{ type: 'item.added', transport: '${bus}', destinations: ['items'] }], savepoints: true, send: 'caught' }`;
   const body = `const seen${type('number[]')} = [];\n${isScoped ? `return withOutbox(${scope}, async () => {\n${statements}\n});` : statements}`;
   const signature = `place${seed}(input${type('{ isUrgent: boolean; isGift: boolean; lines: string[] }')})`;
   const injection = `constructor(\n@InjectRepository(Item) private readonly items: Repository<Item>,\nprivate readonly db: DataSource,\nprivate readonly ${client}: ${bus === 'amqp' ? 'Channel' : 'Producer'},\n) {}\n\n`;
   const others = called.map((text) => `\n\n${text}`).join('');
+  const functions = subscription?.isInline === true ? [] : [`${signature} {\n${body}\n}`];
+  if (subscription !== undefined) {
+    const inline = `const seen${type('number[]')} = [];\n${isScoped ? `await withOutbox(${scope}, async () => {\n${work}\n%rest\n});` : `${work}\n%rest`}`;
+    const parts = {
+      work: subscription.isInline ? inline : `await ${isMethod ? 'this.' : ''}place${seed}(input);\n%rest`,
+      lastWrite: `await ${insert(rowOf("'last'"), start)};`,
+      database: isInjected ? 'this.items' : syntax.orm === 'mongodb' ? 'Item' : 'db',
+    };
+    functions.push(`listen${seed}() {\n${renderSubscription(program, subscription, { ...parts, isScoped })}\n}`);
+  }
+  const members = functions.map((text) => `${isMethod ? 'async' : 'export async function'} ${text}`).join('\n\n');
   const handler = isMethod
-    ? `${isInjected ? '@Injectable()\n' : ''}export class Orders${seed} {\n${isInjected ? injection : ''}async ${signature} {\n${body}\n}${others}\n}`
-    : `export async function ${signature} {\n${body}\n}${others}`;
+    ? `${isInjected ? '@Injectable()\n' : ''}export class Orders${seed} {\n${isInjected ? injection : ''}${members}${others}\n}`
+    : `${members}${others}`;
 
   const [id, message] = [`id${type('string')}`, `message${type('{ step: string; tags: string[] }')}`];
   const [open, close] =
@@ -189,14 +206,17 @@ const sources: Readonly<Record<string, readonly string[]>> = {
   '@nestjs/common': ['Injectable'],
   '@nestjs/typeorm': ['InjectRepository'],
   amqplib: ['Channel'],
+  bullmq: ['Worker'],
   kafkajs: ['Producer'],
   typeorm: ['DataSource', 'Repository'],
-  '../broker': ['channel', 'connection', 'kafka', 'producer'],
+  '../broker': ['channel', 'connection', 'consumer', 'kafka', 'producer'],
+  '../row-id': ['rowId'],
   '../db': ['db', 'Item'],
   '../size': ['sizeOf'],
   './events': ['events'],
   './items': ['itemPort', 'itemStore', 'saveItem', 'saveItemIn'],
-  '../outbox/scope': ['waitFor', 'withOutbox'],
+  '../outbox/scope': ['afterCommit', 'waitFor', 'withOutbox'],
+  '../outbox/with-inbox': ['withInbox'],
   '../outbox/enlist': ['enlist'],
   '../outbox/capture': ['capture', 'captureCall'],
   '../outbox/buses/amqplib': ['amqpBus'],

@@ -60,6 +60,7 @@ export const drizzle: Stack = {
             .finally(() => client.end());
         },
       },
+      roots: [db],
       close: () => pool.end(),
     };
   },

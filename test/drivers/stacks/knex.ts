@@ -48,6 +48,7 @@ export const knex: Stack = {
           enlist(db).transaction((trx) => void trx('items').del().then(trx.commit, trx.rollback)),
         'other parameters': () => enlist(db.withUserParams({ user: 1 }))('items').del(),
       },
+      roots: [db, db('items')],
       close: () => db.destroy(),
     };
   },

@@ -30,6 +30,7 @@ export const kysely: Stack = {
         raw: async () => String((await enlist(sql`DELETE FROM items`).execute(db)).numAffectedRows),
       },
       refused: { 'startTransaction()': () => enlist(db).startTransaction().execute() },
+      roots: [db],
       close: () => db.destroy(),
     };
   },

@@ -61,6 +61,7 @@ export function mikroOrm(major: 5 | 6 | 7): Stack {
           'begin()': () => enlist(fork()).begin(),
           'The global entity manager': () => enlist(orm.em).nativeDelete(Item, {}),
         },
+        roots: [orm, orm.em, fork(), orm.em.getRepository(Item)],
         close: () => orm.close(true),
       };
     },

@@ -28,6 +28,7 @@ export function mongodb(major: 6 | 7): Stack {
           client: () => enlist(client).db().collection('items').deleteMany({}),
         },
         refused: { "'withSession'": () => enlist(client).withSession(async () => undefined) },
+        roots: [client, client.db(), items],
         close: () => client.close(),
       };
     },

@@ -43,6 +43,13 @@ export function mongoose(major: 8 | 9): Stack {
           'caught validation error': () => enlist(Item).create({ _id: 'b', amount: -1 }).catch(String),
         },
         refused: { "'startSession'": () => enlist(connection).startSession() },
+        roots: [
+          Item,
+          connection,
+          new Item({ _id: 'b' }),
+          Item.find(),
+          Object.create(library, { connection: { value: connection } }) as object,
+        ],
         close: () => connection.close(),
       };
     },

@@ -44,6 +44,7 @@ export const mysql2: Stack = {
             .finally(() => connection.end());
         },
       },
+      roots: [pool, pool.pool],
       close: () => pool.end(),
     };
   },

@@ -58,6 +58,7 @@ export const objection: Stack = {
         'read in a variable': () => enlist(Item.query().orderBy('id')).withGraphFetched('parts').first(),
         knex: () => enlist(Item).knex()('items').del(),
       },
+      roots: [Item, seed(), db],
       close: () => db.destroy(),
     };
   },

@@ -31,6 +31,7 @@ export const pg: Stack = {
         'COMMIT or ROLLBACK on a pool': () => enlist(pool).query('BEGIN'),
         'A script with its own BEGIN': () => enlist(pool).query("BEGIN; INSERT INTO items VALUES ('b'); COMMIT"),
       },
+      roots: [pool],
       close: () => pool.end(),
     };
   },

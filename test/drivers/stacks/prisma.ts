@@ -53,6 +53,7 @@ export function prisma(folder: string): Stack {
           "extension's model": () => enlist(extended.item).create({ data }),
           'second client': () => enlist(second).item.deleteMany(),
         },
+        roots: [client, client.item, extended, second],
         close: () => Promise.all([client.$disconnect(), second.$disconnect()]),
       };
     },

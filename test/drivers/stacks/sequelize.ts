@@ -86,6 +86,7 @@ export const sequelize: Stack = {
             );
           }),
       },
+      roots: [db, Item, Item.build({ id: 'b' })],
       close: () => db.close(),
     };
   },

@@ -81,6 +81,7 @@ export function typeorm(name = 'typeorm'): Stack {
             }),
         },
         refused: { 'COMMIT or ROLLBACK on a pool': () => enlist(source).query('COMMIT') },
+        roots: [source, source.manager, items, Item],
         close: () => source.destroy(),
       };
     },

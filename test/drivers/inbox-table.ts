@@ -1,0 +1,139 @@
+import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { describe, expect, it, vi } from 'vitest';
+import type { InboxOptions } from '../../templates/outbox/with-inbox.js';
+import type { Runtime } from './runtime.js';
+import type { TestDatabase } from './server.js';
+import type { Queries } from './stack.js';
+
+/** What the tests of a scope have set up. */
+export interface Kit {
+  readonly runtime: Runtime;
+  readonly database: TestDatabase;
+  readonly queries: Queries;
+  readonly sent: string[];
+  readonly client: { send(text: string): unknown };
+  scope<T>(work: () => Promise<T>): Promise<T>;
+  /** Inserts an item and publishes its id. */
+  add(id: string): Promise<void>;
+  publish(text: string): unknown;
+  state(): Promise<Record<string, unknown[]>>;
+}
+
+const failure = new Error('no stock');
+const ignore = (): undefined => undefined;
+const nothing = { items: [], stored: [], sent: [] };
+
+/** The tests of `withInbox` that the driver of every ORM has to pass. */
+export function describeInbox(kit: () => Kit, hasSavepoints: boolean): void {
+  const message = { eventId: randomUUID() };
+  const deliver = <T>(work: () => Promise<T>, options: Partial<InboxOptions> = {}): Promise<T | undefined> =>
+    kit().runtime.withInbox({ consumer: 'billing', message, database: () => kit().queries.roots[0], ...options }, work);
+  const insert = (id: string) => async (): Promise<string> => {
+    await kit().queries.insert(id);
+    return id;
+  };
+  const failAfter = (work: () => Promise<unknown>) => (): Promise<never> => work().then(() => Promise.reject(failure));
+  const duplicates = async (): Promise<number[]> =>
+    (await kit().database.rows('inbox')).map((row) => Number(row['duplicates']));
+  const expectItems = async (...items: string[]): Promise<void> =>
+    expect(await kit().state()).toEqual({ ...nothing, items });
+
+  describe('withInbox', () => {
+    it('does the work once for each consumer, and reports a duplicate after it is counted', async () => {
+      const counts: number[][] = [];
+      const onDuplicate = async (): Promise<unknown> => counts.push(await duplicates());
+      expect(await deliver(insert('a'), { type: 'order.placed', onDuplicate })).toBe('a');
+      expect(await deliver(insert('x'), { onDuplicate })).toBeUndefined();
+      expect(await deliver(insert('b'), { consumer: 'stock', onDuplicate })).toBe('b');
+      expect(counts).toEqual([[1]]);
+      expect(await kit().database.rows('inbox')).toMatchObject([
+        { message_type: 'order.placed' },
+        { consumer: 'stock' },
+      ]);
+      await expectItems('a', 'b');
+    });
+
+    it('rolls the record back with the work, whatever names the database', async () => {
+      for (const root of kit().queries.roots)
+        await expect(deliver(failAfter(insert('x')), { database: () => root })).rejects.toBe(failure);
+      await deliver(insert('a'), { database: () => Promise.resolve(kit().queries.roots[0]) });
+      expect(await duplicates()).toEqual([0]);
+      await expectItems('a');
+    });
+
+    it('refuses what is not a database, and asks for none if the message has no id', async () => {
+      for (const given of [undefined, 'db', { query: ignore }, Promise.resolve({})])
+        await expect(deliver(insert('x'), { database: () => given })).rejects.toThrow("'billing' cannot begin");
+      for (const id of ['a', 'b']) await deliver(insert(id), { message: {}, database: () => expect.unreachable() });
+      expect(await duplicates()).toEqual([]);
+      await expectItems('a', 'b');
+    });
+
+    it('lets one of three deliveries at once do the work, after the first has failed', async () => {
+      let runs = 0;
+      const work = async (): Promise<void> => {
+        const run = (runs += 1);
+        await kit().queries.insert(`run ${run}`);
+        await sleep(15);
+        if (run === 1) throw failure;
+      };
+      const endings = await Promise.allSettled([deliver(work), deliver(work), deliver(work)]);
+      expect(endings.filter(({ status }) => status === 'rejected')).toEqual([{ status: 'rejected', reason: failure }]);
+      expect(await duplicates()).toEqual([1]);
+      await expectItems('run 2');
+    });
+
+    it('stores the events of an inner scope with the record, and only defers its own sends', async () => {
+      const { scope, add, publish, state } = kit();
+      const work = async (): Promise<void> => {
+        await scope(() => add('a'));
+        publish('plain');
+        expect(await state()).toEqual(nothing);
+      };
+      await expect(deliver(failAfter(work))).rejects.toBe(failure);
+      await deliver(work);
+      await deliver(work);
+      expect(await state()).toEqual({ items: ['a'], stored: ['a'], sent: ['a', 'plain'] });
+    });
+
+    it.each([message, {}])('logs a stored send that fails after the commit, and goes on: %#', async (given) => {
+      const { scope, add, client, runtime, state, sent } = kit();
+      const log = vi.spyOn(console, 'error').mockImplementation(ignore);
+      vi.spyOn(client, 'send').mockRejectedValue(failure);
+      const work = (): Promise<unknown> =>
+        scope(() => add('a')).then(() => runtime.afterCommit(() => sent.push('ack')));
+      await deliver(work, { message: given });
+      expect(log).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('item.added failed'), failure);
+      expect(await state()).toEqual({ items: ['a'], stored: ['a'], sent: ['ack'] });
+    });
+
+    it('joins a scope around it, which cannot commit the record of failed work', async () => {
+      const { scope, sent, state } = kit();
+      await expect(scope(() => deliver(() => Promise.reject(failure)).catch(ignore))).rejects.toBe(failure);
+      await scope(async () => {
+        await deliver(insert('a'));
+        await deliver(insert('x'), { onDuplicate: () => sent.push('ack') });
+        expect(await state()).toEqual(nothing);
+      });
+      expect(await duplicates()).toEqual([1]);
+      expect(await state()).toEqual({ items: ['a'], stored: [], sent: ['ack'] });
+    });
+
+    it("does not repeat failed work whose record came 'before'", async () => {
+      const work = async (): Promise<void> => expect(await duplicates()).toEqual([0]);
+      await expect(deliver(failAfter(work), { record: 'before' })).rejects.toBe(failure);
+      expect(await deliver(insert('x'), { record: 'before' })).toBeUndefined();
+      await expectItems();
+    });
+
+    it('commits after a swallowed database error only with savepoints', async () => {
+      const work = (): Promise<unknown> => insert('seed')().catch(insert('a')).catch(ignore);
+      await expect(deliver(work)).rejects.toThrow();
+      expect(await duplicates()).toEqual([]);
+      if (!hasSavepoints) return;
+      await deliver(work, { savepoints: true });
+      await expectItems('a');
+    });
+  });
+}
