@@ -86,7 +86,11 @@ export function judge({
     isObserved,
     findUnseenCaller,
   });
-  const staged = applyScopes(findings, machine.scopeCalls);
+  const staged = applyScopes(
+    // `withInbox` records the delivery and then calls the work, whose publishes are the subscriber's own matter.
+    findings.filter(({ handler }) => !(isGenerated(handler.file) && /\/with-inbox\.[jt]s$/.test(handler.file))),
+    machine.scopeCalls,
+  );
   return {
     findings: staged.findings,
     safe: [...safe, ...staged.safe],

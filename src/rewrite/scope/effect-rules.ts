@@ -50,7 +50,9 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
         'publisher-does-more',
         `${describe(step.node)} removes messages from the broker, and the relay could not keep its order with the publish. Let the subscriber skip outdated messages instead.`,
       );
-    if (step.kind !== 'external' || deferred.has(step) || isInCatch(step)) continue;
+    if (step.kind !== 'external' || deferred.has(step)) continue;
+    const isAcknowledgement = step.role === 'answer' && state.kind === 'subscriber';
+    if (isInCatch(step) && !isAcknowledgement) continue;
     const flow = flowOf(step, true);
     const isAfterPublish = steps.slice(0, index).some(isPublish);
     const canDefer = isDeferrable(step) && (step.role !== 'other' || !sharesState(state, step));
@@ -58,7 +60,7 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
       defer(state, step, flow);
       continue;
     }
-    if (step.role === 'answer' && state.kind === 'subscriber' && canDefer) {
+    if (isAcknowledgement && canDefer) {
       defer(state, step, flow);
       continue;
     }

@@ -1,6 +1,6 @@
 import { isSameSpan, isWithin } from '../../core/place.js';
 import { ts } from '../../core/typescript.js';
-import { findIn, isAsync, isFunctionNode, isStatementList, statementOf } from '../source/ast.js';
+import { findIn, isAsync, isFunctionNode, isStatementList } from '../source/ast.js';
 import { callBusRewriter } from '../stacks/buses.js';
 import { modeOf, type SendMode } from './effect-rules.js';
 import { flowOf, type Flow } from './flow.js';
@@ -10,6 +10,7 @@ import { asksForClient, findSendBlock, writeSendBlock, type SendBlock } from './
 import {
   ancestorsOf,
   describe,
+  isBeforeThrow,
   isInFailurePath,
   isPublish,
   isQuery,
@@ -39,6 +40,10 @@ export function capturePublishes(state: PlanState): Captured {
   const publishes = steps.filter(isPublish);
   const stored: PublishStep[] = [];
   for (const step of publishes) {
+    // The rollback that follows lets a redelivery announce the failure again, so the inbox can leave such a publish alone.
+    const isAlone = !step.isCaptured && publishes.every((other) => other.call !== step.call || isBeforeThrow(other));
+    if (state.kind === 'subscriber' && isAlone && isBeforeThrow(step) && flowOf(step, false).swallowers.length === 0)
+      continue;
     const isCall = step.bus === callBusRewriter;
     const block = step.isCaptured || isCall ? null : findSendBlock(state, step);
     const statements = block === null ? [] : [...block.moved, ...block.statements];
@@ -168,17 +173,6 @@ function askForLaterWrite(state: PlanState, step: PublishStep, { isUnawaited, de
         text: 'The write commits even if the broker is down. The message then waits in the outbox until the relay sends it.',
       },
     ],
-  );
-}
-
-function isBeforeThrow({ node, frame }: Level): boolean {
-  const place = statementOf(node);
-  const isInSpan =
-    frame.statements === undefined || frame.statements.some((top) => place !== null && top.pos <= place.list.pos);
-  return (
-    place !== null &&
-    isInSpan &&
-    place.list.statements.some((each) => each.pos >= node.end && ts.isThrowStatement(each))
   );
 }
 

@@ -62,20 +62,26 @@ export function enlistQueries(state: PlanState): boolean {
         },
       ],
     );
-  const withoutSavepoints = caught[0] ?? queries.find(({ action }) => action === 'transaction');
-  if (code.context.service.database === 'mongodb' && withoutSavepoints !== undefined)
-    verdict.refuse(
-      'catch-in-span',
-      `${describe(withoutSavepoints.node)} has its error caught or opens a transaction, and MongoDB has no savepoints. Store the event by hand.`,
-    );
   const { database } = code.context.service;
-  const unguarded = caught.find(({ orm }) => database !== null && orm.lacksSavepointsOn === database);
-  if (unguarded !== undefined)
+  const nested = database === 'mongodb' ? queries.find(({ action }) => action === 'transaction') : undefined;
+  if (nested !== undefined)
     verdict.refuse(
       'catch-in-span',
-      `The error of ${describe(unguarded.node)} is caught, and ${unguarded.orm.id} has no savepoints on ${database ?? ''}. Let the error pass.`,
+      `${describe(nested.node)} opens a transaction, and MongoDB has no savepoints to nest it. Store the event in it by hand.`,
     );
-  return caught.length > 0;
+  const unguarded = caught.find(({ orm }) => database === 'mongodb' || orm.lacksSavepointsOn === database);
+  if (unguarded === undefined) return caught.length > 0;
+  verdict.ask(
+    handlerQuestionId(state, 'failure'),
+    `The error of ${describe(unguarded.node)} is caught, and there are no savepoints to go on from. May an error of the server, such as a duplicate key, fail the whole function?`,
+    [
+      {
+        value: 'roll-back',
+        text: 'All writes are rolled back, and the function throws the error although it was caught.',
+      },
+    ],
+  );
+  return false;
 }
 
 /** Reads that end before the first write stay as they are, and so do queries that are only passed on as a subquery. */

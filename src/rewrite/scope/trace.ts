@@ -1,6 +1,6 @@
 import type { Span } from '../../core/place.js';
 import { ts } from '../../core/typescript.js';
-import { lineOf, type FunctionNode } from '../source/ast.js';
+import { lineOf, statementOf, type FunctionNode } from '../source/ast.js';
 import type { BusRewriter, OrmRewriter } from '../stacks/seams.js';
 
 /** One activation on the way from the span down to a step. */
@@ -116,6 +116,18 @@ export function isUnder(step: Level, { frame, node }: Level): boolean {
 
 export function isInFrame(step: Level, frame: Frame): boolean {
   return levelsOf(step).some((level) => level.frame === frame);
+}
+
+/** Whether a `throw` follows a node in its block. */
+export function isBeforeThrow({ node, frame }: Level): boolean {
+  const place = statementOf(node);
+  const isInSpan =
+    frame.statements === undefined || frame.statements.some((top) => place !== null && top.pos <= place.list.pos);
+  return (
+    place !== null &&
+    isInSpan &&
+    place.list.statements.some((each) => each.pos >= node.end && ts.isThrowStatement(each))
+  );
 }
 
 /** Whether a step runs only after a failure, or in a `finally`. */

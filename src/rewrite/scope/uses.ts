@@ -67,7 +67,7 @@ function continuationOf(node: ts.Node): { readonly call: ts.CallExpression; read
 }
 
 export function isContinuation(method: string): boolean {
-  return /^(?:then|catch|finally|toPromise|subscribe)$/.test(method);
+  return /^(?:then|catch|finally|toPromise|promise|subscribe)$/.test(method);
 }
 
 function isTransparent(parent: ts.Node, node: ts.Node): boolean {

@@ -6,7 +6,7 @@ import { methodOf } from '../external-calls.js';
 import type { PlanState } from '../plan-state.js';
 import { sourcesOf } from '../service-rules.js';
 import { identifiersIn } from '../span.js';
-import { describe, isInFailurePath, type Step } from '../trace.js';
+import { describe, isBeforeThrow, isPublish, type Step } from '../trace.js';
 import { useOf } from '../uses.js';
 
 const POSITIVE = /^(?:ack(?:nowledge)?(?:Message|Msg)?|commit\w*|resolveOffset|completeMessage|deleteMessage|send)$/;
@@ -25,7 +25,8 @@ export function checkAcknowledgements(state: PlanState, subscriber: Subscriber):
   const [first] = answers;
   const isRepeatable = (step: Step): boolean =>
     step.frame.parent === null &&
-    !isInFailurePath(step) &&
+    !isBeforeThrow(step) &&
+    !isInFinally(step.node) &&
     ts.isCallExpression(step.node) &&
     (POSITIVE.test(methodOf(step.node)) || step.node.arguments.length === 0) &&
     !/^(?:nack|nak|reject|term)/.test(methodOf(step.node)) &&
@@ -42,6 +43,12 @@ export function checkAcknowledgements(state: PlanState, subscriber: Subscriber):
     verdict.refuse(
       'acknowledge-in-span',
       `${describe(odd)} answers the broker from inside the work, which a duplicate skips. Acknowledge once, after the work, and reject in a 'catch' around it.`,
+    );
+  const reply = steps.filter(isPublish).find(({ call }) => /\breplyTo\b/.test(call.getText()));
+  if (reply !== undefined)
+    verdict.refuse(
+      'subscriber-result-used',
+      `${describe(reply.call)} answers a request, and a duplicate would get no answer. Give events a subscriber of their own.`,
     );
   const via = subscriber.via === undefined ? null : code.callAt(subscriber.via);
   const use = via === null ? null : useOf(via);
@@ -68,6 +75,16 @@ export function checkAcknowledgements(state: PlanState, subscriber: Subscriber):
     );
   if (subscriber.bus === 'nest-clientproxy') noteAutomaticAck(state);
   return first === undefined ? null : first.node.getText();
+}
+
+/** It also runs after a failure today, and a rollback would drop it. */
+function isInFinally(node: ts.Node): boolean {
+  return (
+    ts.findAncestor(
+      node,
+      (each) => ts.isBlock(each) && ts.isTryStatement(each.parent) && each.parent.finallyBlock === each,
+    ) !== undefined
+  );
 }
 
 function noteAutomaticAck({ code, host, verdict }: PlanState): void {

@@ -137,7 +137,9 @@ function fits({ code, host }: PlanState, { text, imports }: ClientSource): boole
   const source = host.getSourceFile();
   const owner = ts.findAncestor(host, ts.isClassDeclaration);
   const fn = ts.findAncestor(host, (each) => isFunctionNode(each) && !ts.isArrowFunction(each));
+  // A method that never uses `this` may be handed to a bus unbound.
   const isInNest =
+    (decoratorNames(host).length > 0 || /\bthis\b/.test(host.getText())) &&
     owner !== undefined &&
     (fn === undefined || fn.parent === owner) &&
     decoratorNames(owner).some((name) => NEST_CLASSES.test(name));
