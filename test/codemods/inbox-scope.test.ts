@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
@@ -73,6 +74,22 @@ test('the functions behind a wrapper are subscribers, and each gets its own inbo
   const file = path.join(cwd, 'src/bills.js');
   writeFileSync(file, readFileSync(file, 'utf8').replace('enlist(db)', 'db'));
   expect(await guarded()).toEqual({ placed: false, paid: false });
+});
+
+test('the inbox is asked once for a message, also where all of the work is in a loop', async () => {
+  const { cwd, run } = await service({ placed: `(cart) {\n  for (const order of cart.orders) {\n    ${save}\n  }\n}` });
+  await run('inbox', 'placed', '--write');
+  const calls = [];
+  const modules = {
+    subscribe: (_, handle) => calls.push(handle({ orders: [1, 2] })),
+    withInbox: (_, work) => (calls.push('inbox'), work()),
+    enlist: () => () => ({ insert: (order) => calls.push(order) }),
+  };
+  const exports = {};
+  runInNewContext(readFileSync(path.join(cwd, 'src/bills.js'), 'utf8'), { exports, require: () => modules });
+  exports.start();
+  await Promise.all(calls);
+  expect(calls.filter((each) => typeof each !== 'object')).toEqual(['inbox', 1, 2]);
 });
 
 test('a wrapper that hands on only a part of the message is refused', async () => {

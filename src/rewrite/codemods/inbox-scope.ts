@@ -68,7 +68,7 @@ function plan(subscriber: Subscriber, context: CodemodContext): CodemodResult {
   const fn = body === host.body ? host : (enclosingFunction(body) ?? host);
   const whole: Region = { fn, statements: ts.isBlock(body) ? body.statements : [body], isReturned: !ts.isBlock(body) };
   const survey = trace(code, whole, [], new Verdict(context.answers));
-  const work = ts.isBlock(body) ? findWork(code, fn, survey) : null;
+  const work = ts.isBlock(body) ? findWork(code, fn, body, survey) : null;
   const span = work ?? whole;
   const findings = findingsIn(code, survey, subscriber);
   const steps = trace(code, span, findings, subscriber.writes ? verdict : scratch);

@@ -14,11 +14,18 @@ export function isWork(step: Step): boolean {
 }
 
 /** Returns the statements that a duplicate skips: the work, and all that uses what the work has computed. */
-export function findWork(code: Code, fn: FunctionNode, steps: readonly Step[]): StatementSpan | null {
+export function findWork(code: Code, fn: FunctionNode, body: ts.Block, steps: readonly Step[]): StatementSpan | null {
   const anchors = new Set(steps.filter(isWork).flatMap((step) => outermostNode(step, fn)));
   for (;;) {
     const span = findSpan(code, fn, [...anchors]);
     if (span === null) return null;
+    // In a loop, every round but the first would pass for a duplicate.
+    const loop = ts.findAncestor(span.list, (node) => (node === body ? 'quit' : ts.isIterationStatement(node, false)));
+    if (loop !== undefined) {
+      anchors.add(loop);
+      continue;
+    }
+    if (!isInside(span.list, body)) return null;
     const { end } = span.statements.at(-1) ?? span.statements[0];
     const declared = new Set(span.statements.flatMap(declaredNames));
     const assigned = new Set(span.statements.flatMap((each) => [...assignedNames(each)]));
