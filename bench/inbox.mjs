@@ -1,4 +1,4 @@
-// Counts how many subscribers of real repositories get an inbox. See "Coverage" in docs/rewrites.md.
+// Counts how many subscribers of real repositories get an inbox. See "Coverage" in docs/inboxes.md.
 //   npm run build && node bench/inbox.mjs [--sample 3] [--patches <folder>] <checkout>...
 // Of each checkout it draws up to `--sample` broker subscribers that write, always the same ones. Nothing in a checkout changes.
 // A subscriber counts if the rewrite passes its verification, on top of the code that `migration` would write.

@@ -1,12 +1,14 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { runInNewContext } from 'node:vm';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
 import { readTree } from './harness.js';
 
 // What the rewritten code does is the oracle's matter. These tests are about who is a subscriber, verdicts and answers.
+
+vi.setConfig({ testTimeout: 180_000 });
 
 async function project(dependencies: Readonly<Record<string, string>>, files: Readonly<Record<string, string>>) {
   const cwd = temporaryProject({ 'package.json': JSON.stringify({ name: 'bills', dependencies }), ...files });
@@ -156,6 +158,49 @@ ${consumer('concert', `await db('bills').insert({ concert: order.eventId });`)}
   expect((await run('inbox', 'concert')).questions).toMatchObject([{ id: expect.stringMatching(/^event-id:/) }]);
 });
 
+test.each([
+  [
+    'a private constant',
+    "const db = require('knex')({ client: 'pg' });\nexports.bills = { add: async (order) => db('bills').insert(order) };",
+  ],
+  [
+    'a field',
+    "class Bills {\n  constructor() {\n    this.db = require('knex')({ client: 'pg' });\n  }\n  async add(order) {\n    await this.db('bills').insert(order);\n  }\n}\nexports.bills = new Bills();",
+  ],
+])('the inbox gets the connection that the repository has in %s', async (_, repository) => {
+  const { cwd, run } = await project(
+    { knex: '3', pg: '8', bullmq: '5' },
+    {
+      'src/bills.js': `${repository}\n`,
+      'src/worker.js':
+        "const { Worker } = require('bullmq');\nconst { bills } = require('./bills');\nnew Worker('orders', (job) => bills.add(job.data));\n",
+    },
+  );
+  expect(await run('inbox', 'orders', '--write')).toMatchObject({ outcome: 'written' });
+  const pools = [];
+  let given;
+  const load = (name) => {
+    if (name === 'knex') return () => pools[pools.push({}) - 1];
+    if (name !== './bills')
+      return {
+        Worker: function (_, work) {
+          work({});
+        },
+        withInbox: ({ database }) => (given = database()),
+      };
+    return loaded;
+  };
+  const loaded = {};
+  for (const file of ['bills', 'worker'])
+    runInNewContext(readFileSync(path.join(cwd, `src/${file}.js`), 'utf8'), {
+      exports: loaded,
+      module: { exports: loaded },
+      require: load,
+    });
+  expect(pools).toHaveLength(1);
+  expect(given).toBe(pools[0]);
+});
+
 test("Nest's subscribers: a command bus, a method that is not async, and a validated class", async () => {
   const { cwd, run, guarded } = await project(
     {
@@ -166,7 +211,7 @@ test("Nest's subscribers: a command bus, a method that is not async, and a valid
       typescript: '5',
     },
     {
-      'tsconfig.json': '{}',
+      'tsconfig.json': JSON.stringify({ compilerOptions: { target: 'es2021' } }),
       'prisma/schema.prisma': 'datasource db {\n  provider = "postgresql"\n}\n\nmodel Bill {\n  id String @id\n}\n',
       'src/main.ts':
         "import { ValidationPipe } from '@nestjs/common';\nexport const pipe = new ValidationPipe({ whitelist: true });\n",

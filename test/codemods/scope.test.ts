@@ -111,7 +111,7 @@ test.each([
       name: 'orders',
       dependencies: { knex: '3', pg: '8', '@nestjs/microservices': '11', typescript: '5' },
     }),
-    'tsconfig.json': '{}',
+    'tsconfig.json': JSON.stringify({ compilerOptions: { target: 'es2021' } }),
     'src/db.ts': "import knex from 'knex';\nexport const db = knex({ client: 'pg' });\n",
     'src/orders.ts': `import { Injectable } from '@nestjs/common';
 import { ConfigService } from '@nestjs/config';

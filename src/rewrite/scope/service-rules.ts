@@ -33,7 +33,13 @@ export function checkService(state: PlanState): void {
       'several-data-sources',
       `${describe(foreign.node)} goes through ${foreign.orm.id}, and the outbox of '${service.name}' through ${service.orm ?? 'no known ORM'}. One transaction cannot span both. If that is wrong, set 'orm' of the service in outboxify.json.`,
     );
-  if (service.database === null || service.database === 'sqlite')
+  const limited = sourcesOf(code).find(({ text }) => orm.withoutTransactions?.test(text));
+  if (limited !== undefined)
+    verdict.refuse(
+      'database-unsupported',
+      `'${limited.file}' connects ${orm.id} to a database on which it has no transactions. Write through that database's own driver.`,
+    );
+  else if (service.database === null || service.database === 'sqlite')
     verdict.refuse(
       'database-unsupported',
       `The database of '${service.name}' is ${service.database === null ? "not known. Set 'database' of the service in outboxify.json" : 'SQLite, whose one connection cannot hold a transaction for each request. Store the event by hand'}.`,

@@ -16,6 +16,7 @@ const typeorm: OrmRewriter = {
   connection: /\bnew DataSource\(/,
   provider: provided(/TypeOrmModule\.forRoot|@nestjs\/typeorm/, 'getDataSourceToken()', '@nestjs/typeorm'),
   pool: /\bnew DataSource\(|\bcreateConnection\(|TypeOrmModule\.forRoot/g,
+  withoutTransactions: /\btype:\s*['"]mongodb['"]/,
   ambient: /typeorm-transactional|@nestjs-cls\/transactional/,
   injectors: { InjectRepository: 1, InjectDataSource: 0, InjectEntityManager: 0, InjectConnection: 0 },
 };

@@ -34,6 +34,8 @@ export interface OrmRewriter {
   readonly provider?: { readonly module: RegExp; readonly source: ClientSource };
   /** The ORM's default connection, in a service whose source matches `connects`. */
   readonly global?: { readonly connects: RegExp; readonly source: ClientSource };
+  /** Source text that connects it to a database on which it has no transactions. */
+  readonly withoutTransactions?: RegExp;
   /** Source text that turns on an ambient transaction. */
   readonly ambient?: RegExp;
   /** Decorators that inject one of its objects, with the index of the argument that names the connection. */

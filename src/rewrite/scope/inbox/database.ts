@@ -1,8 +1,10 @@
 import { ts } from '../../../core/typescript.js';
 import type { ClientSource, RouteImport } from '../../../templates/route-file.js';
+import { isInFolder } from '../../../workspace/paths.js';
 import { decoratorNames, findIn, isFunctionNode, isInside, unwrap } from '../../source/ast.js';
 import { findVariable, freeName, moduleNames } from '../../source/scope.js';
-import { indentAt } from '../../source/style.js';
+import { isCommonJs } from '../../source/requires.js';
+import { indentAt, quoted } from '../../source/style.js';
 import { ormRewriters } from '../../stacks/orms.js';
 import type { OrmRewriter } from '../../stacks/seams.js';
 import { findClientSource, importOf, NEST_CLASSES } from '../client-source.js';
@@ -12,11 +14,16 @@ import { sourcesOf } from '../service-rules.js';
 import { identifiersIn } from '../span.js';
 import { fileOf, isQuery, isWrite, type QueryStep } from '../trace.js';
 
+export interface DatabaseSource extends ClientSource {
+  /** A constant that its file has to export first. */
+  readonly unexported?: ts.VariableStatement;
+}
+
 /**
  * Returns an expression by which a subscriber reaches its database before its first query, or null if there is none: the
  * inbox has to be asked before any of the work runs.
  */
-export function findDatabase(state: PlanState): ClientSource | null {
+export function findDatabase(state: PlanState): DatabaseSource | null {
   const { code, steps } = state;
   const orm = ormRewriters.find(({ id }) => id === code.context.service.orm);
   const queries = steps.filter(isQuery).filter(({ enlistment }) => enlistment === 'needed' || enlistment === 'present');
@@ -34,11 +41,22 @@ export function findDatabase(state: PlanState): ClientSource | null {
       .filter((source) => source === null || !createsObject(source)),
     ...(orm === undefined || isNamed ? [] : ofService(state, orm)),
   ];
-  return candidates.find((source) => source !== null && fits(state, source)) ?? null;
+  const [found = null] = [
+    ...candidates.filter((source) => source !== null && fits(state, source)),
+    ...queries.flatMap((step) => throughFields(state, step) ?? []),
+    ...roots.flatMap((root) => ofPrivateConstant(state, root) ?? []),
+  ];
+  return found;
 }
 
 /** Adds what the expression needs to the subscriber's file, and returns its text there. */
-export function writeDatabase({ edits, host, code }: PlanState, { text, imports }: ClientSource): string {
+export function writeDatabase({ edits, host, code }: PlanState, { text, imports, unexported }: DatabaseSource): string {
+  if (unexported !== undefined) {
+    const { file, source, text: written, style } = edits.set.open(fileOf(unexported));
+    const line = `${/\n$/.test(written) ? '' : style.eol}module.exports.${text} = ${text}${style.semicolon}${style.eol}`;
+    if (isCommonJs(source)) edits.set.insert(file, written.length, line);
+    else edits.set.insert(file, unexported.getStart(), 'export ');
+  }
   const source = host.getSourceFile();
   for (const each of imports) if (!moduleNames(source).has(each.name)) edits.import(host, each);
   const owner = ts.findAncestor(host, ts.isClassDeclaration);
@@ -96,6 +114,47 @@ function isVisible({ host, span }: PlanState, root: ts.Expression): boolean {
       return declaration === findVariable(start, name.text) && (declaration === null || !isInside(declaration, host));
     })
   );
+}
+
+/** Follows the fields by which the subscriber calls its way down to a query: `this.orders`, `.repository`, `.db`. */
+function throughFields(state: PlanState, step: QueryStep): ClientSource | null {
+  const fields: string[] = [];
+  let object = rootOf(state, step);
+  for (let { frame } = step; !isVisible(state, object); frame = frame.parent) {
+    const path = /^this((?:\.[\w$]+)*)$/.exec(object.getText())?.[1];
+    const callee = frame.site !== null && ts.isCallExpression(frame.site) ? unwrap(frame.site.expression) : null;
+    const isMethodCall =
+      callee !== null && ts.isPropertyAccessExpression(callee) && callee.name.text === frame.fn.name?.getText();
+    // A command bus has a method of the handler's name, too.
+    if (
+      path === undefined ||
+      frame.parent === null ||
+      !isMethodCall ||
+      state.code.resolved(frame.site ?? callee)?.callee.kind !== 'project'
+    )
+      return null;
+    fields.unshift(...path.split('.').slice(1));
+    object = callee.expression;
+  }
+  const { style } = state.edits.set.open(fileOf(state.host));
+  const isTyped = /\.[cm]?tsx?$/.test(fileOf(state.host));
+  const read = (text: string, name: string, at: number): string =>
+    isTyped ? `Reflect.get(${text}${at === 0 ? '' : ' as object'}, ${quoted(style, name)})` : `${text}.${name}`;
+  return { text: fields.reduce(read, object.getText()) + (isTyped ? ' as unknown' : ''), imports: [] };
+}
+
+function ofPrivateConstant(state: PlanState, root: ts.Expression): DatabaseSource | null {
+  const declaration = ts.isIdentifier(root) ? findVariable(root, root.text) : null;
+  const statement = declaration?.parent.parent;
+  if (statement === undefined || !ts.isVariableStatement(statement) || !ts.isSourceFile(statement.parent)) return null;
+  const { declarations, flags } = statement.declarationList;
+  const file = fileOf(statement);
+  const isObject = !/^module\.exports\s*=\s*[^\s{]/m.test(statement.parent.text);
+  const source = { text: root.getText(), imports: [{ name: root.getText(), file }], unexported: statement };
+  const isPlain = declarations.length === 1 && (flags & ts.NodeFlags.Const) !== 0 && statement.modifiers === undefined;
+  return isPlain && isObject && isInFolder(file, state.code.context.service.root) && fits(state, source)
+    ? source
+    : null;
 }
 
 /** A second pool would not be the one that the queries use. */
