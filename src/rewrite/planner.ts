@@ -20,9 +20,12 @@ import {
 } from '../core/finding.js';
 import { shellWord } from '../core/invocation.js';
 import type { CodemodResult, Reason } from '../core/outcome.js';
+import { ts } from '../core/typescript.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings, SubscriberCodemod } from './codemod.js';
 import { guardSubscriber } from './inbox/subscriber.js';
 import { guarded, refuse } from './refusal.js';
+import { Code } from './scope/code.js';
+import { findIn } from './source/ast.js';
 import { findStages } from './scope/outbox-only.js';
 import { renderSnippet } from './scope/snippet.js';
 import { hasExplicitCodemod, hasInboxCodemod, inboxCodemods, isJavaScript, isUnroutable } from './supported.js';
@@ -58,11 +61,23 @@ export function planRewrite(findings: HandlerFindings, to: RewriteStage, context
   if (refusal.kind === 'skip' && context.form === 'explicit') return { codemod: null, result: refusal };
   if (refusal.kind === 'skip') return { codemod: null, result: withSnippet(refusal.reason, findings, context) };
   if (to === 'outbox-only') return planExplicit(findings, () => outboxOnly, context);
-  const isExplicit = context.form === null ? findings.every(hasExplicitCodemod) : context.form === 'explicit';
+  const isExplicit =
+    context.form === null
+      ? findings.every((each) => hasExplicitCodemod(each) && !isCaptured(each, context))
+      : context.form === 'explicit';
   const explicit = isExplicit ? planExplicit(findings, byTransaction, context) : null;
   const isSettled = explicit?.result.kind !== 'skip' || FINAL.has(explicit.result.reason.code);
   if (explicit !== null && (isSettled || context.form === 'explicit')) return explicit;
   return { codemod: dualPublishScope.id, result: dualPublishScope.plan(findings, context) };
+}
+
+/** A scope that runs this handler stores its message already. With `store`, it would be stored twice. */
+function isCaptured({ publish: { span } }: Finding, context: CodemodContext): boolean {
+  const code = new Code(context);
+  const isCapture = (node: ts.Node): boolean =>
+    ts.isCallExpression(node) && /^capture(?:Call)?$/.test(code.generatedName(node) ?? '');
+  const call = code.callAt(span);
+  return call !== null && (findIn(call.expression, isCapture) ?? ts.findAncestor(call, isCapture)) !== undefined;
 }
 
 function withSnippet(reason: Reason, findings: HandlerFindings, context: CodemodContext): CodemodResult {

@@ -201,6 +201,43 @@ test.each([
   expect(given).toBe(pools[0]);
 });
 
+test.each(['rewrite inbox', 'inbox rewrite'])(
+  'a subscriber that calls a handler stores its event once: %s',
+  async (commands) => {
+    const { cwd, run, guarded } = await project(
+      { '@nestjs/microservices': '11', '@nestjs/typeorm': '11', typeorm: '0.3', pg: '8', typescript: '5' },
+      {
+        'tsconfig.json': JSON.stringify({ compilerOptions: { target: 'es2021' } }),
+        'src/bills.ts': `import { Controller, Inject } from '@nestjs/common';
+import { ClientProxy, EventPattern } from '@nestjs/microservices';
+import { DataSource } from 'typeorm';
+@Controller()
+export class Bills {
+  constructor(private readonly db: DataSource, @Inject('BUS') private readonly bus: ClientProxy) {}
+  @EventPattern('order.placed')
+  async placed(order: { id: string }) {
+    await this.make(order.id);
+  }
+  async make(id: string) {
+    await this.db.manager.insert('bills', { id });
+    this.bus.emit('bill.made', { id });
+  }
+}
+`,
+      },
+    );
+    const commandLines = { rewrite: ['rewrite', 'make', '--to', 'dual-publish'], inbox: ['inbox', 'placed'] };
+    for (const command of commands.split(' '))
+      expect(await run(...commandLines[command], '--write')).toMatchObject({ outcome: 'written' });
+    const text = readFileSync(path.join(cwd, 'src/bills.ts'), 'utf8');
+    expect(text.includes('store(')).toBe(!text.includes('withOutbox('));
+    expect(await run('rewrite', 'make', '--to', 'outbox-only', '--force', 'test', '--write')).toMatchObject({
+      outcome: 'written',
+    });
+    expect(await guarded()).toEqual({ 'Bills.placed': true });
+  },
+);
+
 test("Nest's subscribers: a command bus, a method that is not async, and a validated class", async () => {
   const { cwd, run, guarded } = await project(
     {

@@ -1,10 +1,10 @@
 import { ts } from '../../core/typescript.js';
 import type { CodemodContext, SubscriberCodemod } from '../codemod.js';
 import { decoratorNames, lineOf } from '../source/ast.js';
+import { noAckNote } from '../inbox/automatic-ack.js';
 import { planSubscriber } from '../inbox/inbox.js';
 import { parameterDecorator, payloadName } from '../inbox/payload.js';
 import { guarded, refuse } from '../refusal.js';
-import { isInFolder } from '../../workspace/paths.js';
 import { withDerived, type Delivery, type SubscriberCode } from '../inbox/subscriber.js';
 
 /** Puts a subscriber of Nest's transports behind the inbox. */
@@ -45,23 +45,8 @@ function readDelivery(code: SubscriberCode, context: CodemodContext): Delivery {
     declaration: null,
     inline: null,
     handles,
-    followUps: noAckNote(context),
+    followUps: noAckNote(fn, context),
   };
-}
-
-/** Unless it is told otherwise, Nest has RabbitMQ forget a message when it hands it out: the inbox keeps out copies, and can not bring one back. */
-function noAckNote({ workspace, service }: CodemodContext): readonly string[] {
-  const isServer = (text: string): boolean =>
-    /\b(?:create|connect)Microservice\b/.test(text) &&
-    /\bTransport\.RMQ\b/.test(text) &&
-    !/\bnoAck\s*:\s*false\b/.test(text);
-  const file = workspace
-    .files()
-    .find((each) => each.endsWith('.ts') && isInFolder(each, service.root) && isServer(workspace.read(each) ?? ''));
-  if (file === undefined) return [];
-  return [
-    `${file} takes messages of RabbitMQ without 'noAck: false': a crash in the work still loses the message, because the broker forgets it when it hands it out. Set that, and acknowledge behind the transaction: 'context.getChannelRef().ack(context.getMessage())' with '@Ctx() context: RmqContext'.`,
-  ];
 }
 
 function isDecorated(parameter: ts.ParameterDeclaration): boolean {

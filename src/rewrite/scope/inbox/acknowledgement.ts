@@ -1,10 +1,10 @@
 import type { Subscriber } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
+import { noAckNote } from '../../inbox/automatic-ack.js';
 import { findIn, isInside } from '../../source/ast.js';
 import { findVariable } from '../../source/scope.js';
 import { methodOf } from '../external-calls.js';
 import type { PlanState } from '../plan-state.js';
-import { sourcesOf } from '../service-rules.js';
 import { identifiersIn } from '../span.js';
 import { describe, isBeforeThrow, isPublish, type Step } from '../trace.js';
 import { useOf } from '../uses.js';
@@ -73,7 +73,8 @@ export function checkAcknowledgements(state: PlanState, subscriber: Subscriber):
     verdict.notes.add(
       `${describe(via)} does not await the subscriber, so it cannot acknowledge after the commit, and a crash still loses the message. Await it.`,
     );
-  if (subscriber.bus === 'nest-clientproxy') noteAutomaticAck(state);
+  if (subscriber.bus === 'nest-clientproxy')
+    for (const note of noAckNote(state.host, code.context)) verdict.notes.add(note);
   return first === undefined ? null : first.node.getText();
 }
 
@@ -85,16 +86,4 @@ function isInFinally(node: ts.Node): boolean {
       (each) => ts.isBlock(each) && ts.isTryStatement(each.parent) && each.parent.finallyBlock === each,
     ) !== undefined
   );
-}
-
-function noteAutomaticAck({ code, host, verdict }: PlanState): void {
-  const servers = sourcesOf(code).filter(({ text }) => /\bTransport\.RMQ\b/.test(text));
-  if (
-    servers.length > 0 &&
-    !/\back\(|ack\w*\(/i.test(host.getText()) &&
-    !servers.some(({ text }) => /\bnoAck\s*:\s*false\b/.test(text))
-  )
-    verdict.notes.add(
-      `${servers[0]?.file ?? ''} takes messages of RabbitMQ without 'noAck: false', so a crash in the work still loses the message. Set that, and acknowledge after the work.`,
-    );
 }
