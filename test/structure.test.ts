@@ -65,8 +65,8 @@ const reserved: readonly { readonly module: RegExp; readonly places: RegExp; rea
   { module: /^(?:node:)?fs(?:\/promises)?$/, places: /^src\/workspace\//, why: 'only workspace touches the disk' },
   {
     module: /^(?:node:)?child_process$/,
-    places: /^src\/workspace\/git\.ts$/,
-    why: 'only workspace/git starts a process',
+    places: /^src\/workspace\/(?:git|biome)\.ts$/,
+    why: 'only git and the formatter Biome are started as processes',
   },
   { module: /^commander$/, places: /^src\/cli\/(?:program|help|errors)\.ts$/, why: 'commander stays in program' },
   { module: /^(?:inquirer|@inquirer\/.*)$/, places: /^src\/wizard\/ask\.ts$/, why: 'only the wizard asks' },

@@ -5,6 +5,7 @@ import { readEvidence } from '../workspace/evidence.js';
 import { notReadProblems } from '../plan/not-read.js';
 import { printable } from '../report/text.js';
 import { assertProject, assertServices, type CommandContext } from './context.js';
+import { neededFlags } from './migration/command.js';
 
 /** Reads the code and tells how far the project is. */
 export interface ReadProject {
@@ -37,6 +38,8 @@ export function projectFacts(
     result,
     evidence: readEvidence(workspace),
     now: Date.now(),
+    migrationFlags: (service) =>
+      neededFlags({ workspace, config, service, role: 'outbox', tool: null, database: null }),
     ...(figures === undefined ? {} : { figures }),
   });
 }

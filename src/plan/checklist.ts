@@ -90,7 +90,7 @@ function tableItems(role: 'outbox' | 'inbox', service: ServiceFacts): readonly I
   const { hasCode, migration } = service[role];
   return [
     {
-      text: `${role} table: ${command(`migration ${role} --service ${shellWord(name)} --write`)}`,
+      text: `${role} table: ${command(`migration ${role} --service ${shellWord(name)}${service.migrationFlags ?? ''} --write`)}`,
       done: hasCode && migration !== null,
     },
     {

@@ -27,6 +27,8 @@ export interface ServiceFacts {
   readonly inbox: TableFacts;
   /** Of its generated code; missing: `.ts`. */
   readonly extension?: '.ts' | '.js';
+  /** What `migration` needs besides `--service`, such as ` --tool sql`. */
+  readonly migrationFlags?: string;
   readonly hasRelay: boolean;
   readonly unconfirmedRoutes: readonly UnconfirmedRoute[];
   readonly missingRoutes: readonly MissingRoute[];
@@ -56,10 +58,19 @@ export interface FactsInput {
   readonly result: ScanResult;
   readonly evidence: readonly EvidenceRecord[];
   readonly figures?: ReadonlyMap<string, Figures>;
+  readonly migrationFlags?: (service: ServiceConfig) => string;
   readonly now: number;
 }
 
-export function factsOf({ workspace, config, result, evidence, figures = new Map(), now }: FactsInput): ProjectFacts {
+export function factsOf({
+  workspace,
+  config,
+  result,
+  evidence,
+  figures = new Map(),
+  migrationFlags,
+  now,
+}: FactsInput): ProjectFacts {
   const services = resolveServices(workspace, config);
   const handlers = handlersOf(result, services);
   return {
@@ -68,6 +79,7 @@ export function factsOf({ workspace, config, result, evidence, figures = new Map
       outbox: tableFacts(workspace, config, { service, role: 'outbox', file: 'store' }),
       inbox: tableFacts(workspace, config, { service, role: 'inbox', file: 'inbox' }),
       extension: extensionOf(outboxLanguage(workspace, service)),
+      migrationFlags: migrationFlags?.(service) ?? '',
       hasRelay: workspace.files().some((file) => isInFolder(file, joinPath(service.outbox, 'relay'))),
       unconfirmedRoutes: findUnconfirmedRoutes(workspace, service),
       missingRoutes: findMissingRoutes(workspace, service, { stored: result.stored ?? [], services }),

@@ -83,7 +83,7 @@ export function outboxTable(service: string, facts: ProjectFacts): Gate {
 
 function outboxTableReasons(service: string, facts: ProjectFacts): readonly Reason[] {
   const known = serviceFacts(facts, service);
-  const command = `${invocation} migration outbox --service ${shellWord(service)} --write`;
+  const command = `${invocation} migration outbox --service ${shellWord(service)}${known?.migrationFlags ?? ''} --write`;
   if (known === null) return [gateReason('no-service', 'The handler belongs to no service of outboxify.json.')];
   if (!known.outbox.hasCode)
     return [

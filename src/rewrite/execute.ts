@@ -9,7 +9,7 @@ import type { Workspace } from '../workspace/workspace.js';
 import type { CodemodContext, HandlerFindings, RewriteForm } from './codemod.js';
 import { dualPublishScope } from './codemods/dual-publish-scope.js';
 import { encodingProblems } from './source/encoding.js';
-import { formatChanges } from './source/format.js';
+import { formatChanges, formatNewChanges } from './source/format.js';
 import { findingsOfHandler, planInbox, planRewrite, type Planned, type RewriteStage } from './planner.js';
 import { changed, prove, toChanges, type Promised } from './verify.js';
 
@@ -137,7 +137,7 @@ async function prepare(input: RewriteInput, step: Step): Promise<Prepared> {
   const plain = toChanges(input.workspace, result.edits, result.newFiles);
   const misread = encodingProblems(input.workspace, input.analysis.facts.keys(), plain);
   if (misread.length > 0) return { changes: [], reasons: misread, codemod, followUps: [], typesChecked: false };
-  const changes = await formatChanges(input.workspace, plain);
+  const changes = await formatNewChanges(input.workspace, await formatChanges(input.workspace, plain));
   const proof = prove({
     workspace: input.workspace,
     config: input.config,

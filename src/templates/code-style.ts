@@ -15,6 +15,8 @@ export interface CodeStyle {
   readonly language?: Language;
   /** The oldest TypeScript that has to accept the code. Missing: one that accepts the templates as they are. */
   readonly typescript?: Version;
+  /** Whether `@types/node` may be older than 18. */
+  readonly hasOldNodeTypes?: boolean;
   /** What the service keeps its own metrics with. */
   readonly metrics?: 'prom-client' | 'opentelemetry';
   /** What it traces with. */
@@ -57,9 +59,14 @@ export function codeStyleOf(
 }
 
 /** The manifest comes first, so that the code is the same before and after an install. */
-function oldTypeScriptOf(workspace: Workspace, root: string): Pick<CodeStyle, 'typescript'> {
-  const version = declaredVersion(workspace, root, 'typescript') ?? installedVersion(workspace, root, 'typescript');
-  return version !== null && isBefore(version, templateVersion) ? { typescript: version } : {};
+function oldTypeScriptOf(workspace: Workspace, root: string): Pick<CodeStyle, 'typescript' | 'hasOldNodeTypes'> {
+  const versionOf = (name: string): Version | null =>
+    declaredVersion(workspace, root, name) ?? installedVersion(workspace, root, name);
+  const [typescript, node] = [versionOf('typescript'), versionOf('@types/node')];
+  return {
+    ...(typescript !== null && isBefore(typescript, templateVersion) ? { typescript } : {}),
+    ...(node !== null && isBefore(node, [18, 0]) ? { hasOldNodeTypes: true } : {}),
+  };
 }
 
 /** The template of a file, or its variant for what the service keeps metrics with, or traces with. */
@@ -111,7 +118,7 @@ function importsTypeScript(workspace: Workspace, root: string, { js, ts, none }:
 }
 
 /** Returns the options that the service's tsconfig sets itself. */
-export function compilerOptionsOf(workspace: Workspace, root: string): Readonly<Record<string, unknown>> {
+function compilerOptionsOf(workspace: Workspace, root: string): Readonly<Record<string, unknown>> {
   const text = workspace.read(joinPath(root, 'tsconfig.json')) ?? workspace.read('tsconfig.json') ?? '';
   return toObject(toObject(parseLooseJson(text))['compilerOptions']);
 }

@@ -1,7 +1,7 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../core/config.js';
 import type { Reason } from '../core/outcome.js';
-import { parseLooseJson, toObject } from '../workspace/json.js';
+import { parseLooseJson, toObject, toStrings } from '../workspace/json.js';
 import { foldersUp, joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { outboxLanguage } from './language.js';
@@ -39,8 +39,10 @@ function toVersion(range: unknown): Version | null {
 /** Compiler options, with those of the files that a tsconfig extends. */
 export interface Tsconfig {
   readonly file: string;
-  /** `outDir` and `rootDir` are relative to the project. */
+  /** `outDir`, `rootDir` and `baseUrl` are relative to the project. */
   readonly options: Readonly<Record<string, unknown>>;
+  /** Relative to the project. */
+  readonly globs: { readonly include?: readonly string[]; readonly exclude?: readonly string[] };
   /** False if a file that it extends is missing, as a package is before an install. */
   readonly isComplete: boolean;
 }
@@ -62,10 +64,14 @@ export function readTsconfig(workspace: Workspace, file: string, seen: readonly 
   });
   const own = Object.entries(toObject(json['compilerOptions'])).map(([name, value]): [string, unknown] => [
     name,
-    ['outDir', 'rootDir'].includes(name) && typeof value === 'string' ? joinPath(folder, value) : value,
+    ['outDir', 'rootDir', 'baseUrl'].includes(name) && typeof value === 'string' ? joinPath(folder, value) : value,
   ]);
+  const globs = ['include', 'exclude']
+    .filter((name) => name in json)
+    .map((name): [string, string[]] => [name, toStrings(json[name]).map((glob) => joinPath(folder, glob))]);
   return {
     file,
+    globs: Object.fromEntries([...bases.flatMap((base) => Object.entries(base?.globs ?? {})), ...globs]),
     options: Object.fromEntries([...bases.flatMap((base) => Object.entries(base?.options ?? {})), ...own]),
     isComplete: bases.every((base) => base?.isComplete === true),
   };

@@ -34,6 +34,19 @@ export function downlevel(text: string, version: Version): string {
     }, text);
 }
 
+const laterGlobals = [
+  { name: 'performance', use: /\bperformance\.now\(/, module: 'node:perf_hooks' },
+  { name: 'URL', use: /\bnew URL\(/, module: 'node:url' },
+];
+
+/** Imports the globals that the typings of Node 16 do not declare. */
+export function importGlobals(text: string): string {
+  const lines = laterGlobals
+    .filter(({ use }) => use.test(text))
+    .map(({ name, module }) => `import { ${name} } from '${module}';\n`);
+  return lines.length === 0 ? text : `${lines.join('')}${text.startsWith('import ') ? '' : '\n'}${text}`;
+}
+
 function replace(node: ts.Node, text: string): readonly TextEdit[] {
   return [{ start: node.getStart(), end: node.end, text }];
 }

@@ -5,11 +5,12 @@ import type { NewFile } from '../core/outcome.js';
 import { tableName } from '../schema/identifiers.js';
 import { withOwnColumns } from '../schema/tables.js';
 import type { AppModule } from './app-module.js';
+import { withBrokerVariables, type BrokerVariables } from './broker-variables.js';
 import { whitelistName, withRouteFiles, type RouteFile } from './captured-routes.js';
 import { forLibraries, type CodeStyle } from './code-style.js';
 import { withDeliveryClaim } from './delivery.js';
 import { unitName } from './deployment.js';
-import { downlevel } from './downlevel.js';
+import { downlevel, importGlobals } from './downlevel.js';
 import { readTemplate, withDatabaseVariable, withImports } from './files.js';
 import { inLanguage, withFileNames } from './javascript/convert.js';
 import { leaders, onlyLeaders, type RelayLeader } from './leaders.js';
@@ -105,6 +106,7 @@ export interface RelayPlan {
   readonly appModule: AppModule | null;
   /** Whether the table has the column `delivery`; missing: it may not. */
   readonly hasDelivery?: boolean;
+  readonly variables?: BrokerVariables;
   /** The files in `routes/`. */
   readonly routeFiles?: readonly RouteFile[];
 }
@@ -190,7 +192,10 @@ export function renderRelayFiles(service: ServiceConfig, tables: TablesConfig, p
       { template: `outbox/relay/${variantOf(name, stack)}`, target: `relay/${target}` },
     );
   const template = place('publishers.ts');
-  const createPublishers = { ...template, content: onlyPublishers(template.content, transports) };
+  const createPublishers = {
+    ...template,
+    content: withBrokerVariables(onlyPublishers(template.content, transports), plan.variables ?? {}),
+  };
   const hasSettings = frame !== 'nest' || settingsIn(createPublishers.content).length > 0;
   const shared = new Set<string>(relayFiles);
   const files = [
@@ -289,7 +294,8 @@ function fillTables(text: string, tables: TablesConfig): string {
 /** Takes over import extension and quotes of the code around. Code with `.ts` imports gets only syntax that Node can strip. */
 export function adapt(text: string, style: CodeStyle): string {
   const imports = text.replaceAll(/(from '\.{1,2}\/[^'\n]+)\.js'/g, `$1${style.importExtension}'`);
-  const lowered = style.typescript === undefined ? imports : downlevel(imports, style.typescript);
+  const complete = style.hasOldNodeTypes === true ? importGlobals(imports) : imports;
+  const lowered = style.typescript === undefined ? complete : downlevel(complete, style.typescript);
   const code = style.importExtension === '.ts' ? withoutParameterProperties(lowered) : lowered;
   return style.quotes === 'single' ? code : withDoubleQuotes(code);
 }

@@ -6,9 +6,11 @@ import { parseLooseJson, toObject } from '../workspace/json.js';
 import { isInFolder, joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
 import type { CodeStyle } from './code-style.js';
+import { unitName } from './deployment.js';
 import { inLanguage } from './javascript/convert.js';
 import { extensionOf } from './language.js';
 import { placeTemplate } from './place.js';
+import { findTestPatterns } from './test-patterns.js';
 import { relayDriver, variantOf } from './variants.js';
 
 interface Wanted {
@@ -94,8 +96,30 @@ function runnerOf(workspace: Workspace, { root }: ServiceConfig): { readonly ada
   return null;
 }
 
+/** The usual place if the runner looks there, else the first that it does look at. */
+function newPlace(workspace: Workspace, service: ServiceConfig, name: string, extension: string): string {
+  const usual = usualPlace(workspace, service, name, extension);
+  const patterns = findTestPatterns(workspace, service.root);
+  if (patterns === null) return usual;
+  // Several services can share the runner's folder.
+  const own = patterns.folder === service.root ? 'outbox' : `outbox/${unitName(service.name)}`;
+  const folders = [
+    path.posix.dirname(usual),
+    service.outbox,
+    joinPath(service.outbox, '__tests__'),
+    ...testFolders.map((folder) => joinPath(service.root, folder, 'outbox')),
+    ...testFolders.map((folder) => joinPath(patterns.folder, folder, own)),
+  ];
+  const places = folders.flatMap((folder) => ['test', 'spec'].map((end) => joinPath(folder, `${name}.${end}.ts`)));
+  return [usual, ...places].find((file) => patterns.finds(file.replace(/\.ts$/, extension))) ?? usual;
+}
+
+const testFolders = ['test', 'tests', '__tests__', 'spec'].flatMap((top) =>
+  ['', 'integration', 'unit'].map((below) => joinPath(top, below)),
+);
+
 /** Beside the code, or in the folder that the service has for its tests; with the ending that most of them have, or its runner looks for. */
-function newPlace(workspace: Workspace, { root, outbox }: ServiceConfig, name: string, extension: string): string {
+function usualPlace(workspace: Workspace, { root, outbox }: ServiceConfig, name: string, extension: string): string {
   const tests = workspace
     .files()
     .filter((file) => isInFolder(file, root) && /\.(?:test|spec)\.[jt]s$/.test(file) && file.endsWith(extension));

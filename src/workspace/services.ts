@@ -68,11 +68,26 @@ export function detectServices(workspace: Workspace): readonly ServiceConfig[] {
 export function outboxFolders(workspace: Workspace, { services }: Config): readonly string[] {
   return services.length > 0
     ? services.map(({ outbox }) => outbox)
-    : findCandidates(workspace).map(({ root }) => outboxIn(sourceFolder(workspace, root)));
+    : findCandidates(workspace).map(({ root }) => outboxOf(workspace, root));
 }
 
-function outboxIn(source: string): string {
-  return joinPath(source, 'outbox');
+/** An outbox folder in the root stays there, because earlier versions did not look at the entry point. */
+function outboxOf(workspace: Workspace, root: string): string {
+  const source = sourceFolder(workspace, root);
+  const isSettled = source !== root || filesIn(workspace, joinPath(root, 'outbox')).length > 0;
+  return joinPath((isSettled ? null : entryFolder(workspace, root)) ?? source, 'outbox');
+}
+
+/** Returns the top folder of the file that `npm start` or `main` names, if that folder holds sources. */
+function entryFolder(workspace: Workspace, root: string): string | null {
+  const { main, scripts } = toObject(parseLooseJson(workspace.read(joinPath(root, 'package.json')) ?? ''));
+  const started = /\b(?:node|nodemon|tsx|ts-node)\s+(?:--\S+\s+)*([\w.][\w./-]*)/.exec(
+    String(toObject(scripts)['start']),
+  );
+  const entry = started?.[1] ?? main;
+  const [top = '.'] = typeof entry === 'string' ? joinPath(entry).split('/') : [];
+  if (/^(?:\.|(?:bin|scripts|dist|build|out|node_modules)$)/.test(top)) return null;
+  return filesIn(workspace, joinPath(root, top)).length > 0 ? joinPath(root, top) : null;
 }
 
 function findCandidates(workspace: Workspace): readonly Candidate[] {
@@ -175,7 +190,7 @@ function describe(
 ): ServiceConfig {
   const { dependencies } = manifest;
   const source = sourceFolder(workspace, root);
-  const orm = configured ?? detectOrm(workspace, { root, outbox: outboxIn(source) }, dependencies);
+  const orm = configured ?? detectOrm(workspace, { root, outbox: outboxOf(workspace, root) }, dependencies);
   const connection = orm === 'typeorm' ? detectConnection(workspace, root).value : null;
   const variables = new Set(
     connection === null || isInInnerPackage(workspace, root, connection.file)
@@ -195,7 +210,7 @@ function describe(
       orm !== 'typeorm'
         ? null
         : { tool: orm, directory: detectMigrationDirectory(workspace, root).value ?? joinPath(source, 'migrations') },
-    outbox: outboxIn(source),
+    outbox: outboxOf(workspace, root),
     databaseUrlEnv: variable ?? findDatabaseVariable(workspace, root) ?? 'DATABASE_URL',
   };
 }
@@ -224,7 +239,7 @@ export interface Guess {
 /** Returns where `detectServices` guesses. */
 export function findGuesses(workspace: Workspace): readonly Guess[] {
   return findCandidates(workspace).flatMap(({ name, root, manifest: { dependencies } }) => {
-    const orm = detectOrm(workspace, { root, outbox: outboxIn(sourceFolder(workspace, root)) }, dependencies);
+    const orm = detectOrm(workspace, { root, outbox: outboxOf(workspace, root) }, dependencies);
     const reasons = {
       database: detectDatabase(workspace, { root, orm }, dependencies).guess,
       migrations:

@@ -20,6 +20,12 @@ export function collectionOf<Fields extends Document>(transaction: Transaction, 
 }
 
 /** What the relay works in. Each of its statements is whole by itself: a transaction would keep other relays waiting when this one dies in it. */
-export function inTransaction<T>(database: Database, work: (transaction: Transaction) => Promise<T>): Promise<T> {
-  return database.withSession(work);
+export async function inTransaction<T>(database: Database, work: (transaction: Transaction) => Promise<T>): Promise<T> {
+  // Before version 6, the driver's `withSession` drops the result.
+  const session = database.startSession();
+  try {
+    return await work(session);
+  } finally {
+    await session.endSession();
+  }
 }

@@ -21,6 +21,12 @@ export function collectionOf<Fields extends mongo.Document>(transaction: Transac
 }
 
 /** What the relay works in. Each of its statements is whole by itself: a transaction would keep other relays waiting when this one dies in it. */
-export function inTransaction<T>(database: Database, work: (transaction: Transaction) => Promise<T>): Promise<T> {
-  return database.getClient().withSession(work);
+export async function inTransaction<T>(database: Database, work: (transaction: Transaction) => Promise<T>): Promise<T> {
+  // Before version 6, the driver's `withSession` drops the result.
+  const session = database.getClient().startSession();
+  try {
+    return await work(session);
+  } finally {
+    await session.endSession();
+  }
 }

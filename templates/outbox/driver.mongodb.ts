@@ -50,7 +50,8 @@ function clientOf(target: object): MongoClient | null {
 async function inTransaction(client: MongoClient, work: (session: ClientSession) => Promise<void>): Promise<void> {
   const session = client.startSession();
   try {
-    session.startTransaction({ readPreference: 'primary' });
+    const options: object = { readPreference: 'primary' }; // the typings of version 4 do not list the string
+    session.startTransaction(options);
     await work(session);
     await session.commitTransaction();
   } finally {

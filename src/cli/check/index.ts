@@ -27,6 +27,7 @@ import { resolveServices } from '../../workspace/services.js';
 import { diskSink } from '../../workspace/sink.js';
 import { memoryWorkspace, type Workspace } from '../../workspace/workspace.js';
 import { assertProject, hasTables, isPhpProject, isProject, openContext, type CommandContext } from '../context.js';
+import { withExemptions } from '../exemptions.js';
 import { readProject } from '../facts.js';
 import type { CheckOptions } from '../options.js';
 import { renderProblems } from './render.js';
@@ -107,7 +108,8 @@ async function checkCode(context: CommandContext, options: CheckOptions): Promis
   const broken = notRead.find(({ severity }) => severity === 'error');
   if (broken !== undefined) throw incompleteBaseline(broken);
   const entries = toBaseline(handlers);
-  const { outcome } = diskSink(context.cwd).apply([writeBaseline(context.workspace, entries, toAccepted(faults))]);
+  const written = writeBaseline(context.workspace, entries, toAccepted(faults));
+  const { outcome } = diskSink(context.cwd).apply(await withExemptions(context, [written]));
   const legacy = entries.filter(({ stage }) => stage === 'legacy').length;
   const others = faults.length === 0 ? '' : ` and ${count(faults.length, 'fault')} of outboxes`;
   const accepted = `${count(legacy, 'dual write')}${others} ${legacy + faults.length === 1 ? 'is' : 'are'} accepted`;

@@ -1,5 +1,5 @@
 import type { Analysis } from '../../analysis/analysis.js';
-import type { Config } from '../../core/config.js';
+import type { Config, ServiceConfig } from '../../core/config.js';
 import type { Finding, Subscriber } from '../../core/finding.js';
 import { shellWord } from '../../core/invocation.js';
 import type { RewriteVerdict } from '../../report/json.js';
@@ -29,6 +29,14 @@ export async function createPreview(
   const services = resolveServices(workspace, config);
   const complete: Config = { ...config, services };
   const withOutbox = await addCode(workspace, complete, 'store');
+  const { neededFlags } = await import('../migration/command.js');
+  const flags = new Map<ServiceConfig, string>();
+  const flagsOf = (service: ServiceConfig): string => {
+    const found =
+      flags.get(service) ?? neededFlags({ workspace, config, service, role: 'outbox', tool: null, database: null });
+    flags.set(service, found);
+    return found;
+  };
   /** One rewrite takes all findings of a handler. */
   const known = new Map<string, Preview>();
   const previewOf = (finding: Finding): Preview => {
@@ -39,7 +47,7 @@ export async function createPreview(
       const message = `The database of '${service.name}' is not known, so its outbox cannot be generated. Set 'database' of the service in outboxify.json.`;
       return { possible: false, reasons: [{ code: 'database-unsupported', message }], patch: '' };
     }
-    const message = `'${codeFile(workspace, service, 'store')}' is missing. Run 'outboxify migration outbox --service ${shellWord(service.name)} --write' first.`;
+    const message = `'${codeFile(workspace, service, 'store')}' is missing. Run 'outboxify migration outbox --service ${shellWord(service.name)}${flagsOf(service)} --write' first.`;
     return { ...planned, reasons: [{ code: 'no-outbox', message }] };
   };
   return (finding) => {

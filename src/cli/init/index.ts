@@ -14,6 +14,7 @@ import { detectServices, findGuesses, type Guess } from '../../workspace/service
 import { diskSink } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { assertProject, isPhpProject, isProject } from '../context.js';
+import { withExemptions } from '../exemptions.js';
 import type { InitOptions } from '../options.js';
 import { createUi, type Ui } from '../ui.js';
 
@@ -36,13 +37,14 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
   assertManifest(workspace);
   const services = detectServices(workspace).map((service) => withMigrations(service, workspace));
   const config: Config = { ...kept, services };
-  diskSink(root).apply([
+  const changes = await withExemptions({ workspace, config }, [
     {
       file,
       before,
       after: `${JSON.stringify({ $schema: './node_modules/outboxify/schemas/config.schema.json', ...config }, null, 2)}\n`,
     },
   ]);
+  diskSink(root).apply(changes);
   const { analyse } = await import('../../analysis/analyse.js');
   const { unresolved, stacks } = analyse(openWorkspace(root, config), config).result;
   const guesses = findGuesses(workspace);

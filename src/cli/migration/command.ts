@@ -22,6 +22,12 @@ export function migrationAdvice(request: StackRequest): string {
   return `Run '${commandOf(request, first)}'${otherwise}.`;
 }
 
+/** Returns the flags besides `--service` that `migration` needs for a service, each after a space. */
+export function neededFlags(request: StackRequest): string {
+  const [{ tool, database } = request] = request.service.database === 'mongodb' ? [] : completions(request);
+  return `${tool === null ? '' : ` --tool ${tool}`}${database === null ? '' : ` --database ${database}`}`;
+}
+
 /** Adds the command to a refusal that a flag resolves. */
 export function withAdvice(reason: Reason, request: StackRequest): Reason {
   return needsFlag(reason) === null ? reason : { ...reason, message: `${reason.message} ${migrationAdvice(request)}` };

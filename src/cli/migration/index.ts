@@ -17,6 +17,7 @@ import { isInFolder } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';
 import { diskSink, dryRunSink, type Change } from '../../workspace/sink.js';
 import { assertServices, openContext, type CommandContext } from '../context.js';
+import { withExemptions } from '../exemptions.js';
 import type { MigrationOptions } from '../options.js';
 import { nameOne, serviceNamed } from '../service.js';
 import { recordFiles } from '../update/record.js';
@@ -91,10 +92,12 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
     refusals.length > 0
       ? { outcome: 'refused', reasons: refusals, files: [], patch: '' }
       : {
-          ...sink.apply([
-            ...code.changes,
-            ...(await formatNewChanges(context.workspace, [...kept.changes, ...records])),
-          ]),
+          ...sink.apply(
+            await withExemptions(context, [
+              ...code.changes,
+              ...(await formatNewChanges(context.workspace, [...kept.changes, ...records])),
+            ]),
+          ),
           reasons: [...plan.followUps, ...code.reasons, ...ownSchema(flagged), ...kept.followUps],
         };
   report(context, {

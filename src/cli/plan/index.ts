@@ -9,6 +9,7 @@ import { baselineFile, parseBaseline } from '../../workspace/baseline.js';
 import { toProjectPath } from '../../workspace/disk.js';
 import { diskSink, dryRunSink } from '../../workspace/sink.js';
 import { openContext, type CommandContext } from '../context.js';
+import { withExemptions } from '../exemptions.js';
 import { createInboxPreview, createPreview } from '../explain/preview.js';
 import { noteNotRead, readProject } from '../facts.js';
 import type { PlanOptions } from '../options.js';
@@ -38,7 +39,9 @@ export async function runPlan(options: PlanOptions): Promise<ExitCode> {
   });
   const before = workspace.read(file);
   const after = mergeDocument(before, blocks, { title: 'Outbox migration', file });
-  const outcome = (options.dryRun === true ? dryRunSink : diskSink)(cwd).apply([{ file, before, after }]);
+  const outcome = (options.dryRun === true ? dryRunSink : diskSink)(cwd).apply(
+    await withExemptions(context, [{ file, before, after }]),
+  );
   report(context, { options, outcome, file, after, notRead });
   return exitCode.ok;
 }

@@ -10,6 +10,7 @@ import type { RouteEntry } from '../../templates/routes.js';
 import { readGenerated, tablesOf } from '../../workspace/generated.js';
 import { diskSink, dryRunSink, type Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
+import { withExemptions } from '../exemptions.js';
 import type { RelayOptions } from '../options.js';
 import { runSwitch } from './cdc-switch.js';
 
@@ -113,9 +114,12 @@ async function write(
       })),
     );
   return (isWriting ? diskSink(cwd) : dryRunSink(cwd)).apply(
-    await formatNewChanges(
-      workspace,
-      changes.filter(({ before }) => before === null),
+    await withExemptions(
+      { workspace, config },
+      await formatNewChanges(
+        workspace,
+        changes.filter(({ before }) => before === null),
+      ),
     ),
   );
 }

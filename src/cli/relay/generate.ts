@@ -6,6 +6,7 @@ import type { Reason } from '../../core/outcome.js';
 import { formatChanges, formatNewFiles } from '../../rewrite/source/format.js';
 import { isSameCode } from '../../rewrite/source/same-code.js';
 import { findAppModule, type AppModule } from '../../templates/app-module.js';
+import { findBrokerVariables } from '../../templates/broker-variables.js';
 import { isWhitelist, readRouteFiles } from '../../templates/captured-routes.js';
 import { codeStyleOf } from '../../templates/code-style.js';
 import { hasScope } from '../../templates/delivery.js';
@@ -17,6 +18,7 @@ import { chooseLeaders, leaders, leadersIn, type LeaderServer } from '../../temp
 import { linesOfPublishers, withPublishers } from '../../templates/own-publishers.js';
 import { adapt, relayFrame, renderRelayFiles, renderRoutesFile } from '../../templates/place.js';
 import { publishers, publishersIn, settingsIn, type RelayTransport } from '../../templates/publishers.js';
+import { isBundled, relayEntry } from '../../templates/relay-entry.js';
 import { routeTransports, withRouteTypes } from '../../templates/route-types.js';
 import { renderPresentBuses } from '../../templates/support-files.js';
 import { relayDriver } from '../../templates/variants.js';
@@ -93,6 +95,11 @@ export async function generateRelay(
     leaders: leading,
     appModule: appModuleFor(context, { service, module: module ?? known?.module ?? undefined, transports }),
     hasDelivery: hasScope(workspace, service),
+    variables: findBrokerVariables(
+      workspace,
+      service,
+      known?.files.get(path.posix.relative(service.outbox, publishersFile)) ?? own ?? '',
+    ),
     routeFiles: readRouteFiles(workspace, service),
   };
 
@@ -162,6 +169,7 @@ export async function generateRelay(
       settings: settingsIn(extended ?? fresh),
       missing: needed.filter((name) => !packages.has(name)),
       isEmpty: routes.length === 0,
+      unbuilt: isBundled(workspace, service) ? relayEntry(workspace, service) : null,
       leader,
       variable: opensDatabase ? service.databaseUrlEnv : null,
       appModule: plan.appModule,
@@ -185,6 +193,7 @@ function stepsFor({
   settings,
   missing,
   isEmpty,
+  unbuilt,
   leader,
   variable,
   appModule,
@@ -192,12 +201,19 @@ function stepsFor({
   readonly settings: readonly string[];
   readonly missing: readonly string[];
   readonly isEmpty: boolean;
+  /** The file that the units start, if the build does not make it. */
+  readonly unbuilt: string | null;
   readonly leader: LeaderServer | undefined;
   readonly variable: string | null;
   readonly appModule: AppModule | null;
 }): readonly string[] {
   return [
     ...(isEmpty ? ['say in routes.ts where each type of message goes'] : []),
+    ...(unbuilt === null
+      ? []
+      : [
+          `add relay/main.ts to webpack's entries, or build with tsc: the units start ${unbuilt}, and 'nest build' bundles only the service`,
+        ]),
     ...(missing.length > 0 ? [`add what the relay works with to the dependencies: ${missing.join(', ')}`] : []),
     ...(variable === null ? [] : [`set ${variable} as the service has it: the relay opens that database`]),
     ...(appModule === null

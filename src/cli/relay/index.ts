@@ -21,6 +21,7 @@ import { isInFolder, joinPath } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';
 import { diskSink, dryRunSink } from '../../workspace/sink.js';
 import { assertServices, openContext, type CommandContext } from '../context.js';
+import { withExemptions } from '../exemptions.js';
 import type { RelayOptions } from '../options.js';
 import { nameOne, serviceNamed } from '../service.js';
 import { planUpdate } from '../update/plan.js';
@@ -163,7 +164,7 @@ async function olderCode(context: CommandContext, service: ServiceConfig): Promi
 }
 
 async function apply(
-  { cwd, workspace }: CommandContext,
+  { cwd, workspace, config }: CommandContext,
   { write = false }: RelayOptions,
   { service, files, additions, generated, byHand }: Generated & { readonly service: ServiceConfig },
 ): Promise<ChangeOutcome> {
@@ -184,7 +185,9 @@ async function apply(
   const changes = [...files.filter(({ before }) => before === null), ...additions];
   const records = write ? [writeGenerated(workspace, service, generated)] : [];
   return {
-    ...(write ? diskSink(cwd) : dryRunSink(cwd)).apply(await formatNewChanges(workspace, [...changes, ...records])),
+    ...(write ? diskSink(cwd) : dryRunSink(cwd)).apply(
+      await withExemptions({ workspace, config }, await formatNewChanges(workspace, [...changes, ...records])),
+    ),
     reasons: byHand,
   };
 }

@@ -18,8 +18,9 @@ import {
 } from '../../workspace/git.js';
 import { diskSink, dryRunSink, type Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
+import { withExemptions } from '../exemptions.js';
 import type { ChangeOptions } from '../options.js';
-import { recordLibraries } from '../update/libraries.js';
+import { recordSupportFiles } from '../update/support-files.js';
 import { keepAnswers, questionLines } from './answers.js';
 import { withMigrationFlags } from './missing-table.js';
 
@@ -55,9 +56,16 @@ export async function finishChange(
   }
   const edited = inReadingOrder([...prepared.changes, ...keepAnswers(context, answers)], about.file);
   const writes = options.write === true || wantsCommit(options);
-  const changes = writes
-    ? [...edited, ...recordLibraries(context, prepared.changes), recordUndo(context.workspace, about, prepared.changes)]
-    : edited;
+  const changes = await withExemptions(
+    context,
+    writes
+      ? [
+          ...edited,
+          ...recordSupportFiles(context, prepared.changes),
+          recordUndo(context.workspace, about, prepared.changes),
+        ]
+      : edited,
+  );
   if (wantsCommit(options)) await prepareCommit(context, options, changes);
   const outcome = (writes ? diskSink(context.cwd) : dryRunSink(context.cwd)).apply(changes);
   const notes = [...prepared.followUps, ...typeNotes(prepared.typesChecked, prepared.changes)];
@@ -78,7 +86,7 @@ export async function undoChange(
   const proof = proveUndo(context.workspace, context.config, plan);
   if (proof.reasons.length > 0) return report(context, options, { outcome: refused(proof.reasons), notes: [] });
   const writes = options.write === true || wantsCommit(options);
-  const changes = [...plan.changes, ...(writes ? recordLibraries(context, plan.changes) : [])];
+  const changes = [...plan.changes, ...(writes ? recordSupportFiles(context, plan.changes) : [])];
   if (wantsCommit(options)) await prepareCommit(context, options, changes);
   const outcome = (writes ? diskSink(context.cwd) : dryRunSink(context.cwd)).apply(changes);
   const about = { ...record, subject: `outbox: undo ${record.stage} ${record.name}`, force: undefined };

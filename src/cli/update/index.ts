@@ -8,6 +8,7 @@ import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import { resolveServices } from '../../workspace/services.js';
 import { diskSink, dryRunSink, type Change } from '../../workspace/sink.js';
 import { assertServices, openContext, type CommandContext } from '../context.js';
+import { withExemptions } from '../exemptions.js';
 import type { UpdateOptions } from '../options.js';
 import { serviceNamed } from '../service.js';
 import { generatedLibraries } from './libraries.js';
@@ -33,7 +34,7 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
       : [];
   const sink = options.write === true ? diskSink(context.cwd) : dryRunSink(context.cwd);
   const outcome = {
-    ...sink.apply([...plans.flatMap(({ changes }) => changes), ...records]),
+    ...sink.apply(await withExemptions(context, [...plans.flatMap(({ changes }) => changes), ...records])),
     reasons: [...plans.flatMap(({ reasons }) => reasons), ...moved],
   };
   report(context, options, outcome);

@@ -2,6 +2,7 @@ import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
 import type { NewFile } from '../../core/outcome.js';
 import { isSameCode } from '../../rewrite/source/same-code.js';
+import { findBrokerVariables } from '../../templates/broker-variables.js';
 import { isWhitelist, readRouteFiles } from '../../templates/captured-routes.js';
 import { codeStyleOf } from '../../templates/code-style.js';
 import { hasScope } from '../../templates/delivery.js';
@@ -44,6 +45,9 @@ export function renderAgain(
     leaders: leadersIn(textOf(`relay/leader${extension}`)),
     appModule: module === null ? null : { file, name },
     hasDelivery,
+    variables: has('relay/publishers')
+      ? findBrokerVariables(workspace, service, textOf(`relay/publishers${extension}`))
+      : {},
     routeFiles: readRouteFiles(workspace, service),
   };
   // Handlers and subscribers import these two by name, so every template has them.

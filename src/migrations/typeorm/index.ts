@@ -1,5 +1,6 @@
 import { adapt } from '../../templates/place.js';
 import { codeStyleOf } from '../../templates/code-style.js';
+import { findTsconfig } from '../../templates/compiler-settings.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import { ormPackages } from '../../workspace/stacks.js';
 import { detectMigrationDirectory } from '../../workspace/storage.js';
@@ -30,8 +31,11 @@ export const typeormTool: MigrationTool = {
     return foundIn(project, detectMigrationDirectory(workspace, root).value, isOne, 'src/migrations');
   },
   write(migration, { directory, files }, { workspace, root, isTypeScript, isEsm }) {
+    const { quotes, importExtension } = codeStyleOf(workspace, { root });
     const style = migrationStyleOf(files.filter(isOne), {
-      quotes: codeStyleOf(workspace, { root }).quotes,
+      quotes,
+      keepsImports:
+        importExtension === '.ts' || findTsconfig(workspace, root)?.options['verbatimModuleSyntax'] === true,
       isTypeScript,
       isEsm,
     });

@@ -34,7 +34,10 @@ export function migrationText(
 }
 
 function importLine(style: MigrationStyle, end: string): string {
-  return style.importLine ?? `import { MigrationInterface, QueryRunner } from ${quoted('typeorm', style)}${end}`;
+  return (
+    style.importLine ??
+    `import ${style.hasTypeImports ? 'type ' : ''}{ MigrationInterface, QueryRunner } from ${quoted('typeorm', style)}${end}`
+  );
 }
 
 function classHead(className: string, { extension, module, isDefaultExport }: MigrationStyle): string {

@@ -13,6 +13,8 @@ export interface MigrationStyle {
   readonly semicolons: boolean;
   /** The import of TypeORM's types, as the project writes it; null: the usual one. */
   readonly importLine: string | null;
+  /** Whether the usual import needs `type`. */
+  readonly hasTypeImports: boolean;
   readonly hasNameProperty: boolean;
   readonly hasPublic: boolean;
   readonly isDefaultExport: boolean;
@@ -34,6 +36,8 @@ const usual: FileNameStyle = { timeFirst: true, separator: '-', words: 'kebab', 
 export interface CodeAround {
   readonly quotes: 'single' | 'double';
   readonly isTypeScript: boolean;
+  /** Whether imports stay unless they say `type`, as with Node's type stripping and `verbatimModuleSyntax`. */
+  readonly keepsImports?: boolean;
   /** For a project in JavaScript. */
   readonly isEsm: boolean;
 }
@@ -50,6 +54,7 @@ export function migrationStyleOf(files: readonly MigrationSource[], around: Code
       quotes: around.quotes,
       semicolons: true,
       importLine: null,
+      hasTypeImports: around.keepsImports === true,
       hasNameProperty: true,
       hasPublic: true,
       isDefaultExport: false,
@@ -70,6 +75,7 @@ export function migrationStyleOf(files: readonly MigrationSource[], around: Code
       /^import\s[^;\n]*\bMigrationInterface\b[^;\n]*\bQueryRunner\b[^;\n]*\bfrom\s+['"]typeorm['"];?\s*$/m
         .exec(onlyNames(text))?.[0]
         .trim() ?? null,
+    hasTypeImports: around.keepsImports === true,
     hasNameProperty: /^\s*(?:public\s+|readonly\s+)*name\s*=/m.test(text),
     hasPublic: /\bpublic\s+(?:async\s+)?up\b/.test(text),
     isDefaultExport: /\bexport\s+default\s+class\b/.test(text),

@@ -1,42 +1,13 @@
-import { createRequire } from 'node:module';
-import path from 'node:path';
-import { pathToFileURL } from 'node:url';
 import type { NewFile } from '../../core/outcome.js';
+import { biomeFormatter } from '../../workspace/biome.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { directoriesUp, parseJson, property } from './style.js';
-
-interface Prettier {
-  resolveConfig(file: string, options: { readonly editorconfig: boolean }): Promise<Record<string, unknown> | null>;
-  format(text: string, options: Record<string, unknown>): Promise<string>;
-}
-
-/** Configurations that are code: reading them would run the project's own code. */
-const codeConfigs = [
-  '.prettierrc.js',
-  '.prettierrc.cjs',
-  '.prettierrc.mjs',
-  '.prettierrc.ts',
-  '.prettierrc.cts',
-  '.prettierrc.mts',
-  'prettier.config.js',
-  'prettier.config.cjs',
-  'prettier.config.mjs',
-  'prettier.config.ts',
-  'prettier.config.cts',
-  'prettier.config.mts',
-];
-const dataConfigs = [
-  '.prettierrc',
-  '.prettierrc.json',
-  '.prettierrc.yaml',
-  '.prettierrc.yml',
-  '.prettierrc.json5',
-  '.prettierrc.toml',
-];
+import { withLintHeader } from './lint-header.js';
+import { prettierFormatter } from './prettier.js';
+import { directoriesUp } from './style.js';
 
 /**
- * Formats changed files with the project's own Prettier, if it has one whose configuration is data. A file that was not
+ * Formats changed files with the project's own Prettier or Biome. A file that was not
  * formatted with it before is left as the codemod wrote it: otherwise lines would change that the rewrite does not touch.
  */
 export async function formatChanges(workspace: Workspace, changes: readonly Change[]): Promise<readonly Change[]> {
@@ -49,20 +20,21 @@ async function formatChange(workspace: Workspace, change: Change): Promise<Chang
   const { file, before, after } = change;
   if (before === null || after === null) return change;
   try {
-    const format = await formatterOf(workspace, file);
-    if (format === null || (await format(before)) !== before) return change;
-    return { ...change, after: await format(after) };
+    for (const format of [await prettierFormatter(workspace, file), biomeFormatter(workspace, file)])
+      if (format !== null && (await format(before)) === before) return { ...change, after: await format(after) };
+    return change;
   } catch {
     return change; // a formatter that fails must not stop a rewrite that is proved without it
   }
 }
 
-/** The same for generated files: they are formatted as the project's own new files would be. */
+/** Formats generated files with the project's Prettier, and marks them for its ESLint. */
 export async function formatNewFiles(workspace: Workspace, files: readonly NewFile[]): Promise<readonly NewFile[]> {
   const formatted: NewFile[] = [];
-  for (const { file, content } of files) {
+  for (const { file, content: plain } of files) {
+    const content = withLintHeader(workspace, file, plain);
     try {
-      formatted.push({ file, content: (await (await formatterOf(workspace, file))?.(content)) ?? content });
+      formatted.push({ file, content: (await (await prettierFormatter(workspace, file))?.(content)) ?? content });
     } catch {
       formatted.push({ file, content }); // no parser for this kind of file
     }
@@ -100,40 +72,7 @@ function hasCrlf(workspace: Workspace, file: string): boolean {
   return false;
 }
 
-/** Prettier as the project configures it for a file; null when it has none, or one that is code. */
-async function formatterOf(workspace: Workspace, file: string): Promise<((text: string) => Promise<string>) | null> {
-  if (!hasDataConfig(workspace, file)) return null;
-  const prettier = await loadPrettier(workspace, file);
-  const config = await prettier?.resolveConfig(path.join(workspace.root, file), { editorconfig: true });
-  if (!prettier || !config || (Array.isArray(config['plugins']) && config['plugins'].length > 0)) return null;
-  return (text) => prettier.format(text, { ...config, filepath: path.join(workspace.root, file), endOfLine: 'auto' });
-}
-
-function hasDataConfig(workspace: Workspace, file: string): boolean {
-  for (const directory of directoriesUp(file)) {
-    if (codeConfigs.some((name) => workspace.read(`${directory}${name}`) !== null)) return false;
-    if (dataConfigs.some((name) => workspace.read(`${directory}${name}`) !== null)) return true;
-    if (
-      typeof property(parseJson(workspace.read(`${directory}package.json`)), 'prettier') === 'object' &&
-      property(parseJson(workspace.read(`${directory}package.json`)), 'prettier') !== null
-    )
-      return true;
-  }
-  return false;
-}
-
-async function loadPrettier(workspace: Workspace, file: string): Promise<Prettier | null> {
-  let entry: string;
-  try {
-    entry = createRequire(path.join(workspace.root, file)).resolve('prettier');
-  } catch {
-    return null;
-  }
-  const loaded: unknown = await import(pathToFileURL(entry).href);
-  const module = property(loaded, 'default') ?? loaded;
-  return isPrettier(module) ? module : null;
-}
-
-function isPrettier(value: unknown): value is Prettier {
-  return typeof property(value, 'format') === 'function' && typeof property(value, 'resolveConfig') === 'function';
+/** Whether the project's Prettier formats a new file here. */
+export async function hasPrettier(workspace: Workspace, file: string): Promise<boolean> {
+  return (await prettierFormatter(workspace, file).catch(() => null)) !== null;
 }

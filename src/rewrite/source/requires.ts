@@ -10,7 +10,7 @@ export function isCommonJs(source: ts.SourceFile): boolean {
   return /\.c?jsx?$/.test(source.fileName) && !ts.isExternalModule(source);
 }
 
-/** Adds `const { … } = require(…)` after the requires at the top of a file. Names that it has already are left alone. */
+/** Adds `const { … } = require(…)` after the requires at the top of a file, or extends the one that it has. Names that it has already are left alone. */
 export function addRequires(edits: EditSet, file: string, needed: readonly NeededImport[]): void {
   const { source, style } = edits.open(file);
   const lines = [...groupBy(needed, ({ module }) => module)].flatMap(([module, imports]) => {
@@ -20,11 +20,28 @@ export function addRequires(edits: EditSet, file: string, needed: readonly Neede
     );
     const taken = names.find((name) => moduleNames(source).has(name));
     if (taken !== undefined) refuse('name-taken', `'${taken}' means something else in ${file}. Rename it there.`);
-    return names.length === 0
-      ? []
-      : `const { ${names.join(', ')} } = require(${quoted(style, module)})${style.semicolon}`;
+    if (names.length === 0) return [];
+    const last = same
+      .map(destructuredBy)
+      .find((pattern) => pattern !== null)
+      ?.elements.at(-1);
+    if (last === undefined)
+      return `const { ${names.join(', ')} } = require(${quoted(style, module)})${style.semicolon}`;
+    const gap = /\r?\n[ \t]*$/.exec(source.text.slice(last.pos, last.getStart()))?.[0] ?? ' ';
+    edits.insert(file, last.end, names.map((name) => `,${gap}${name}`).join(''));
+    return [];
   });
   insertRequires(edits, file, lines);
+}
+
+/** Returns the pattern of `const { a } = require(…)`, if more names can go into it. */
+function destructuredBy(statement: ts.Statement): ts.ObjectBindingPattern | null {
+  const { name, initializer } = (ts.isVariableStatement(statement) && statement.declarationList.declarations[0]) || {};
+  if (name === undefined || !ts.isObjectBindingPattern(name) || name.elements.some((each) => each.dotDotDotToken))
+    return null;
+  return initializer !== undefined && ts.isCallExpression(initializer) && ts.isIdentifier(initializer.expression)
+    ? name
+    : null;
 }
 
 /** Loads modules for their effect, after the file's last import or leading require, unless it loads them already. */

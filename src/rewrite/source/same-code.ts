@@ -1,11 +1,12 @@
 import { ts } from '../../core/typescript.js';
+import { withoutLintHeader } from './lint-header.js';
 
 /**
  * Whether two texts of a file differ at most in what formatters change: white space, quotes, semicolons, trailing commas, and brackets
  * and bars that say nothing. Of what is not TypeScript or JavaScript, just line ends.
  */
 export function isSameCode(file: string, one: string, other: string): boolean {
-  const [a, b] = [withLf(one), withLf(other)];
+  const [a, b] = [withoutLintHeader(withLf(one)), withoutLintHeader(withLf(other))];
   return a === b || (/\.[jt]s$/.test(file) && tokensOf(a).join('\n') === tokensOf(b).join('\n'));
 }
 

@@ -72,7 +72,7 @@ export class AmqpPublisher implements Publisher {
     try {
       this.connection ??= this.openConnection();
       const connection = await this.connection;
-      return await within(connectTimeoutMs, connection.createConfirmChannel(), 'opening a channel');
+      return await within(connectTimeoutMs, Promise.resolve(connection.createConfirmChannel()), 'opening a channel');
     } catch (error) {
       throw new BrokerFault(reasonOf(error));
     }
@@ -81,7 +81,8 @@ export class AmqpPublisher implements Publisher {
   private openConnection(): Promise<Connection> {
     const url = new URL(this.url);
     if (!url.searchParams.has('heartbeat')) url.searchParams.set('heartbeat', String(heartbeatSeconds));
-    const opening = connect(url.href, { timeout: connectTimeoutMs });
+    // Older versions of amqplib return Bluebird's promises.
+    const opening = Promise.resolve(connect(url.href, { timeout: connectTimeoutMs }));
     const forget = (): void => {
       if (this.connection === opening) this.connection = null;
     };

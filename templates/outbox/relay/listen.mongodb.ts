@@ -19,7 +19,7 @@ export function listen(url: string, wake: () => void): () => Promise<void> {
     close = () => opened.close();
     await inTransaction(opened.database, async (session) => {
       const changes = collectionOf(session, outbox).watch([{ $match: { operationType: 'insert' } }, { $project: { operationType: 1 } }], { session });
-      for await (const { operationType } of changes) if (operationType === 'insert') wake();
+      while (await changes.hasNext()) if ((await changes.next()).operationType === 'insert') wake();
     });
   };
   const start = (): void => {
@@ -33,7 +33,7 @@ export function listen(url: string, wake: () => void): () => Promise<void> {
   start();
   return async () => {
     isEnded = true;
-    clearTimeout(retry);
+    if (retry !== undefined) clearTimeout(retry);
     await close().catch(() => undefined);
   };
 }

@@ -1,5 +1,6 @@
 import type { Type } from '@nestjs/common';
-import { ApplicationConfig, GraphInspector, MetadataScanner, NestApplicationContext, NestContainer } from '@nestjs/core';
+import * as nest from '@nestjs/core';
+import { ApplicationConfig, MetadataScanner, NestApplicationContext, NestContainer } from '@nestjs/core';
 import { Injector } from '@nestjs/core/injector/injector.js';
 import type { InstanceWrapper } from '@nestjs/core/injector/instance-wrapper.js';
 import { DependenciesScanner } from '@nestjs/core/scanner.js';
@@ -28,7 +29,11 @@ export class NestProviders {
   static async scan(rootModule: Type): Promise<NestProviders> {
     const config = new ApplicationConfig();
     const container = new NestContainer(config);
-    await new DependenciesScanner(container, new MetadataScanner(), new GraphInspector(container), config).scan(rootModule);
+    // Early versions of Nest 9 have no inspector.
+    const { GraphInspector } = nest as { readonly GraphInspector?: new (container: NestContainer) => unknown; readonly NestFactory: unknown };
+    const inspector = GraphInspector === undefined ? [] : [new GraphInspector(container)];
+    const scanner = Reflect.construct(DependenciesScanner, [container, new MetadataScanner(), ...inspector, config]) as DependenciesScanner;
+    await scanner.scan(rootModule);
     const providers = new NestProviders(container);
     for (const module of container.getModules().values()) {
       for (const wrapper of [...module.providers.values()]) providers.injector.loadPrototype(wrapper, module.providers);

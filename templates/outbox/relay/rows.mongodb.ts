@@ -61,8 +61,9 @@ export async function leaseRows(transaction: Transaction, rows: readonly Claimed
   const { matchedCount } = await documentsOf(transaction).updateMany({ _id: { $in: ids }, status: 'pending', ...isDue }, taking, { session: transaction, writeConcern: { w: 'majority' } });
   if (matchedCount === rows.length) return { rows, until };
   const taken = new Set((await read<{ readonly id: string }>(transaction, [{ $match: { _id: { $in: ids }, lease: until } }, { $project: { _id: 0, id: '$_id' } }])).map(({ id }) => id));
-  const lost = new Set(rows.filter(({ id }) => !taken.has(id)).flatMap((row) => ('aggregate' in row ? [row.aggregate] : [])));
-  const isOwn = (row: ClaimedRow): boolean => taken.has(row.id) && !('aggregate' in row && lost.has(row.aggregate));
+  const aggregateOf = (row: ClaimedRow): unknown => (row as { readonly aggregate?: unknown }).aggregate;
+  const lost = new Set(rows.filter((row) => !taken.has(row.id) && 'aggregate' in row).map(aggregateOf));
+  const isOwn = (row: ClaimedRow): boolean => taken.has(row.id) && !lost.has(aggregateOf(row));
   const spare = rows.filter((row) => taken.has(row.id) && !isOwn(row)).map(({ id, attempts: before }) => ({ id, attempts: before, reason: null, retryInMs: 0 }));
   await markRowsUnsent(transaction, spare, until);
   return { rows: rows.filter(isOwn), until };

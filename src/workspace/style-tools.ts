@@ -1,0 +1,57 @@
+import { parseLooseJson, toObject, type JsonObject } from './json.js';
+import { foldersUp, joinPath } from './paths.js';
+import type { Workspace } from './workspace.js';
+
+type Reader = Pick<Workspace, 'read'>;
+
+const scripts = ['js', 'cjs', 'mjs', 'ts', 'cts', 'mts'];
+
+export const prettierCodeConfigs = scripts.flatMap((end) => [`.prettierrc.${end}`, `prettier.config.${end}`]);
+export const prettierDataConfigs = ['', '.json', '.yaml', '.yml', '.json5', '.toml'].map((end) => `.prettierrc${end}`);
+const flatConfigs = scripts.map((end) => `eslint.config.${end}`);
+const eslintrcs = ['', '.js', '.cjs', '.json', '.yaml', '.yml'].map((end) => `.eslintrc${end}`);
+
+/** Returns the first of these files that a folder has. */
+export function findIn(workspace: Reader, folder: string, names: readonly string[]): string | null {
+  return names.map((name) => joinPath(folder, name)).find((file) => workspace.read(file) !== null) ?? null;
+}
+
+export function manifestIn(workspace: Reader, folder: string): JsonObject {
+  return toObject(parseLooseJson(workspace.read(joinPath(folder, 'package.json')) ?? ''));
+}
+
+function dependsOn({ dependencies, devDependencies }: JsonObject, name: string): boolean {
+  return (toObject(devDependencies)[name] ?? toObject(dependencies)[name]) !== undefined;
+}
+
+/** Returns the folders above a file from which the project may run Prettier, nearest first. */
+export function prettierFolders(workspace: Reader, file: string): readonly string[] {
+  return foldersUp(joinPath(file, '..')).filter((folder) => {
+    const manifest = manifestIn(workspace, folder);
+    return (
+      manifest['prettier'] !== undefined ||
+      Object.values(toObject(manifest['scripts'])).some((script) => /\bprettier\s/.test(String(script))) ||
+      findIn(workspace, folder, [...prettierDataConfigs, ...prettierCodeConfigs]) !== null
+    );
+  });
+}
+
+/** Returns the biome.json that applies to a file. */
+export function findBiomeConfig(workspace: Reader, file: string): string | null {
+  for (const folder of foldersUp(joinPath(file, '..'))) {
+    const config = findIn(workspace, folder, ['biome.json', 'biome.jsonc']);
+    if (config !== null) return config;
+  }
+  return null;
+}
+
+/** How ESLint is set up for a file: by `eslint.config.*`, by `.eslintrc*`, or inside a preset's own command. */
+export function eslintSetup(workspace: Reader, file: string): 'flat' | 'eslintrc' | 'preset' | null {
+  for (const folder of foldersUp(joinPath(file, '..'))) {
+    const manifest = manifestIn(workspace, folder);
+    if (findIn(workspace, folder, flatConfigs) !== null) return 'flat';
+    if (findIn(workspace, folder, eslintrcs) !== null || manifest['eslintConfig'] !== undefined) return 'eslintrc';
+    if (['standard', 'semistandard', 'ts-standard'].some((name) => dependsOn(manifest, name))) return 'preset';
+  }
+  return null;
+}
