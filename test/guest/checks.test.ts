@@ -1,0 +1,113 @@
+import { spawnSync } from 'node:child_process';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { ESLint } from 'eslint';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { parcelsService, runAll, toRelay } from './project.js';
+
+const prettierConfig = "module.exports = { singleQuote: true, arrowParens: 'avoid' };\n";
+
+function unformatted(cwd: string): string {
+  const args = ['node_modules/prettier/bin/prettier.cjs', '--list-different', '.'];
+  const { stdout, stderr } = spawnSync(process.execPath, args, { cwd, encoding: 'utf8' });
+  return stdout + stderr;
+}
+
+describe('a service with Prettier and ESLint, after every command up to the relay', () => {
+  const cwd = parcelsService({ '.prettierrc.js': prettierConfig, 'eslint.config.js': 'module.exports = [];\n' }, [
+    'prettier',
+  ]);
+  const read = (file: string): string => readFileSync(path.join(cwd, file), 'utf8');
+  beforeAll(() => runAll(cwd, ...toRelay), 240_000);
+
+  it('passes its format check, with the generated code included', () => {
+    expect(unformatted(cwd)).toBe('');
+    expect(read('.prettierignore')).toBe(
+      '.outboxify\nOUTBOX-MIGRATION.md\noutboxify.json\napp/outbox/.generated.json\n',
+    );
+  });
+
+  it('passes rules that the templates break, with no unused directive', async () => {
+    const rules = { 'no-console': 2, 'no-await-in-loop': 2, 'no-restricted-syntax': [2, 'ForOfStatement'] };
+    const eslint = new ESLint({ cwd, overrideConfigFile: true, overrideConfig: [{ rules }] as never });
+    const results = await eslint.lintFiles('.');
+    expect(results.flatMap(({ messages }) => messages)).toEqual([]);
+    expect(results.flatMap(({ suppressedMessages }) => suppressedMessages.map(({ ruleId }) => ruleId))).toContain(
+      'no-console',
+    );
+  });
+
+  it("has a relay below its source folder that reads the service's variable", () => {
+    const entry = /^ExecStart=.* (\S+)$/m.exec(read('deploy/outbox-relay.service'))?.[1] ?? '';
+    expect([entry, existsSync(path.join(cwd, entry))]).toEqual(['app/outbox/relay/main.js', true]);
+    expect(read('app/outbox/relay/publishers.js')).toMatch(/setting\(\s*'MQ_ADDRESS'/);
+  });
+
+  it('is up to date, also when the service renames that variable', async () => {
+    writeFileSync(path.join(cwd, 'app/index.js'), read('app/index.js').replace('MQ_ADDRESS', 'RABBITMQ_URL'));
+    expect(await runAll(cwd, 'update')).toContain('up to date');
+  });
+});
+
+describe('a rewrite', () => {
+  it('extends a require that is there, and records the bus files that it adds', async () => {
+    const cwd = parcelsService({});
+    const file = path.join(cwd, 'app/index.js');
+    await runAll(cwd, 'migration outbox --write');
+    writeFileSync(file, `const { waitFor } = require('./outbox/scope');\n${readFileSync(file, 'utf8')}`);
+    await runAll(cwd, 'rewrite pack --to dual-publish --write');
+    expect(readFileSync(file, 'utf8').match(/.*outbox\/scope.*/g)).toEqual([
+      "const { waitFor, withOutbox } = require('./outbox/scope');",
+    ]);
+    const recorded = (): string => readFileSync(path.join(cwd, 'app/outbox/.generated.json'), 'utf8');
+    expect(recorded()).toContain('"buses/amqplib.js"');
+  });
+});
+
+describe('a service whose Prettier configuration would have to be run', () => {
+  it('gets its generated files ignored, and the configuration is not run', async () => {
+    const config = "require('fs').writeFileSync('ran', '');\nmodule.exports = { singleQuote: true };\n";
+    const cwd = parcelsService({ '.prettierrc.js': config, '.prettierignore': 'coverage' }, ['prettier']);
+    await runAll(cwd, 'migration outbox --write');
+    expect(existsSync(path.join(cwd, 'ran'))).toBe(false);
+    expect(unformatted(cwd)).toBe('');
+    expect(readFileSync(path.join(cwd, '.prettierignore'), 'utf8')).toMatch(/^coverage\n/);
+  });
+});
+
+describe('the hints of scan and plan', () => {
+  it('name a migration command that works in a project without a migration tool', async () => {
+    const cwd = parcelsService({
+      'package.json': JSON.stringify({ name: 'parcels', dependencies: { amqplib: '^0.10.0', pg: '^8.0.0' } }),
+    });
+    const file = path.join(cwd, 'app/index.js');
+    const code = readFileSync(file, 'utf8')
+      .replace(/const knex.*/, "const { Pool } = require('pg');\nconst pool = new Pool();")
+      .replace(/knex\(.*/, "pool.query('INSERT INTO parcels VALUES ($1)', [id]);");
+    writeFileSync(file, code);
+    const command = 'migration outbox --service parcels --tool sql --write';
+    expect(await runAll(cwd, 'scan --format json')).toContain(command);
+    expect(await runAll(cwd, 'plan --dry-run')).toContain(command);
+    await runAll(cwd, command);
+  });
+});
+
+describe('migration in TypeScript', () => {
+  const project = (compilerOptions: object): string =>
+    parcelsService({
+      'package.json': JSON.stringify({ dependencies: { typeorm: '^0.3.20', pg: '^8.0.0', amqplib: '^0.10.0' } }),
+      'tsconfig.json': JSON.stringify({ compilerOptions }),
+      'src/main.ts': 'export {};\n',
+    });
+
+  it('stops before writing for the target ES5', async () => {
+    const cwd = project({ target: 'es5' });
+    await expect(runAll(cwd, 'migration outbox --write')).rejects.toThrow('Set "target": "ES2017"');
+    expect(existsSync(path.join(cwd, 'src/outbox'))).toBe(false);
+  });
+
+  it("imports TypeORM's types with `type` where imports are kept", async () => {
+    const patch = await runAll(project({ target: 'es2022', allowImportingTsExtensions: true }), 'migration outbox');
+    expect(patch).toContain('import type { MigrationInterface, QueryRunner }');
+  });
+});

@@ -1,0 +1,145 @@
+import { describe, expect, it } from 'vitest';
+import { defaultTables } from '../../src/schema/tables.js';
+import { findBrokerVariables } from '../../src/templates/broker-variables.js';
+import { defaultCodeStyle } from '../../src/templates/code-style.js';
+import { findOldSettings } from '../../src/templates/compiler-settings.js';
+import { relayEntry } from '../../src/templates/relay-entry.js';
+import { renderTests } from '../../src/templates/tests.js';
+import { detectServices } from '../../src/workspace/services.js';
+import { memoryWorkspace, type Workspace } from '../../src/workspace/workspace.js';
+import { service as template } from '../templates/render.js';
+
+type Files = Readonly<Record<string, string | object>>;
+
+const single = { ...template, outbox: 'src/outbox' };
+const depot = { ...template, name: 'depot', root: 'apps/depot', outbox: 'apps/depot/src/outbox' };
+
+function project(files: Files): Workspace {
+  const all = { 'package.json': { devDependencies: { jest: '^29' } }, ...files };
+  return memoryWorkspace(
+    Object.fromEntries(
+      Object.entries(all).map(([file, text]) => [file, typeof text === 'string' ? text : JSON.stringify(text)]),
+    ),
+  );
+}
+
+describe('the generated test', () => {
+  it.each([
+    [
+      depot,
+      { 'jest.config.js': "module.exports = { testMatch: ['<rootDir>/test/**/*.spec.ts'] };" },
+      'test/outbox/depot/store.spec.ts',
+    ],
+    [
+      single,
+      { 'jest.config.js': "module.exports = { testMatch: ['**/__tests__/**/*.[jt]s?(x)'] };" },
+      'src/outbox/__tests__/store.test.ts',
+    ],
+    [single, { 'jest.config.js': "module.exports = { roots: ['<rootDir>/tests'] };" }, 'tests/outbox/store.test.ts'],
+    [
+      single,
+      { 'jest.config.json': { rootDir: 'src', testRegex: '.*\\.spec\\.ts$' }, 'test/app.spec.ts': '' },
+      'src/outbox/store.spec.ts',
+    ],
+    [
+      single,
+      {
+        'vitest.config.ts':
+          "export default { test: { coverage: { include: ['src/**'] }, include: ['test/unit/**/*.{test,e2e}.ts'] } };",
+      },
+      'test/unit/outbox/store.test.ts',
+    ],
+    [single, { 'jest.config.js': "module.exports = require('./base');" }, 'src/outbox/store.test.ts'],
+  ])('is where the runner looks: %#', (service, files, expected) => {
+    const tests = renderTests(project(files), service, {
+      role: 'outbox',
+      tables: defaultTables,
+      style: defaultCodeStyle,
+    });
+    expect(tests.at(-1)?.file).toBe(expected);
+  });
+});
+
+describe("the relay's entry", () => {
+  const out = { compilerOptions: { outDir: './dist' } };
+  const nest = {
+    'tsconfig.json': { compilerOptions: { baseUrl: './', paths: { '@app/db': ['libs/db/src'] } } },
+    'apps/depot/tsconfig.app.json': {
+      extends: '../../tsconfig.json',
+      compilerOptions: { outDir: '../../dist/apps/depot' },
+      include: ['src/**/*'],
+    },
+  };
+
+  it.each([
+    [single, { 'tsconfig.json': out, 'src/main.ts': '' }, 'dist/outbox'],
+    [single, { 'tsconfig.json': out, 'src/main.ts': '', 'prisma/seed.ts': '' }, 'dist/src/outbox'],
+    [
+      single,
+      {
+        'tsconfig.json': out,
+        'tsconfig.build.json': { extends: './tsconfig', exclude: ['test'] },
+        'src/main.ts': '',
+        'test/a.ts': '',
+      },
+      'dist/outbox',
+    ],
+    [single, { 'tsconfig.json': {}, 'package.json': { scripts: { build: 'tsc' } }, 'src/main.ts': '' }, 'src/outbox'],
+    [
+      depot,
+      { 'tsconfig.json': { compilerOptions: { rootDir: '.', outDir: 'dist' } }, 'apps/depot/src/main.ts': '' },
+      'dist/apps/depot/src/outbox',
+    ],
+    [depot, { ...nest, 'apps/depot/src/main.ts': '' }, 'dist/apps/depot/outbox'],
+    [
+      depot,
+      { ...nest, 'apps/depot/src/main.ts': "import { db } from '@app/db';" },
+      'dist/apps/depot/apps/depot/src/outbox',
+    ],
+  ])('is a file that the build makes: %#', (service, files, folder) => {
+    expect(relayEntry(project(files), service)).toBe(`${folder}/relay/main.js`);
+  });
+});
+
+describe("the broker's variable", () => {
+  it.each([
+    ["config.getOrThrow<string>('RABBITMQ_URI'); process.env.RABBITMQ_MANAGEMENT_URL", { AMQP_URL: 'RABBITMQ_URI' }],
+    ["process.env['KAFKA_BROKER']; process.env.KAFKA_HOST", { KAFKA_BROKERS: 'KAFKA_BROKER' }],
+    ['process.env.ORDERS_AMQP_URL; process.env.BILLING_AMQP_URL', {}],
+    ['process.env.REDIS_HOST; process.env.REDIS_CACHE_URL', {}],
+  ])('is read from %s', (code, expected) => {
+    expect(findBrokerVariables(project({ 'src/main.ts': code }), single, '')).toEqual(expected);
+  });
+});
+
+describe('the outbox folder', () => {
+  it.each([
+    [{ scripts: { start: 'node app/index.js' } }, {}, 'app/outbox'],
+    [{ main: 'app/index.js' }, { 'outbox/store.js': '' }, 'outbox'],
+    [{ scripts: { start: 'node ./bin/www' } }, { 'bin/www': '' }, 'outbox'],
+  ])('follows the entry point, unless it exists: %#', (manifest, files, expected) => {
+    expect(detectServices(project({ 'package.json': manifest, 'app/index.js': '', ...files }))[0]?.outbox).toBe(
+      expected,
+    );
+  });
+});
+
+describe('settings that are too old', () => {
+  const typescript = { 'package.json': { devDependencies: { typescript: '^4.0.0' } } };
+
+  it.each([
+    [
+      { 'tsconfig.json': { extends: './base.json' }, 'base.json': { compilerOptions: { target: 'ES5' } } },
+      ['target ES5'],
+    ],
+    [{ ...typescript, 'tsconfig.json': {} }, ['no target']],
+    [{ ...typescript, 'tsconfig.json': { extends: '@tsconfig/node16/tsconfig.json' } }, []],
+    [
+      { 'package.json': { devDependencies: { typescript: '~3.9.0', '@types/node': '^14.0.0' } } },
+      ['typescript 4.1', '@types/node 16'],
+    ],
+  ])('are named: %#', (files, expected) => {
+    const messages = findOldSettings(project({ 'src/main.ts': '', ...files }), single).map(({ message }) => message);
+    expect(messages).toEqual(expected.map((text): unknown => expect.stringContaining(text)));
+  });
+});
