@@ -23,6 +23,7 @@ import type { CodemodResult, Reason } from '../core/outcome.js';
 import { ts } from '../core/typescript.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings, SubscriberCodemod } from './codemod.js';
 import { guardSubscriber } from './inbox/subscriber.js';
+import { onlyPublishes } from './message/other-work.js';
 import { guarded, refuse } from './refusal.js';
 import { Code } from './scope/code.js';
 import { findIn } from './source/ast.js';
@@ -66,6 +67,11 @@ export function planRewrite(findings: HandlerFindings, to: RewriteStage, context
       ? findings.every((each) => hasExplicitCodemod(each) && !isCaptured(each, context))
       : context.form === 'explicit';
   const explicit = isExplicit ? planExplicit(findings, byTransaction, context) : null;
+  // The explicit form ends by removing the call of a wrapper. The captured one keeps whatever else the wrapper does.
+  if (explicit?.result.kind === 'edits' && context.form === null && !onlyPublishes(findings, context)) {
+    const result = dualPublishScope.plan(findings, context);
+    if (result.kind === 'edits') return { codemod: dualPublishScope.id, result };
+  }
   const isSettled = explicit?.result.kind !== 'skip' || FINAL.has(explicit.result.reason.code);
   if (explicit !== null && (isSettled || context.form === 'explicit')) return explicit;
   return { codemod: dualPublishScope.id, result: dualPublishScope.plan(findings, context) };

@@ -110,5 +110,11 @@ function render(style: TextStyle, fields: RouteFields): string {
 
 /** Message types that have a route in a file; none where it is no `routes.ts`. */
 export function routeTypes(source: ts.SourceFile): readonly string[] {
-  return (routesLiteral(source)?.properties ?? []).flatMap(({ name }) => (name === undefined ? [] : [keyText(name)]));
+  return routeEntries(source).map(({ type }) => type);
+}
+
+export function routeEntries(source: ts.SourceFile): readonly { readonly type: string; readonly node: ts.Node }[] {
+  return (routesLiteral(source)?.properties ?? []).flatMap((node) =>
+    node.name === undefined ? [] : { type: keyText(node.name), node },
+  );
 }

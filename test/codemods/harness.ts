@@ -22,7 +22,8 @@ import {
   type RewriteInput,
 } from '../../src/rewrite/execute.js';
 import { findingsOfHandler, planInbox, planRewrite, type Planned } from '../../src/rewrite/planner.js';
-import { findRecord, planUndo, recordUndo } from '../../src/rewrite/undo/undo.js';
+import { planUndo } from '../../src/rewrite/undo/plan-undo.js';
+import { findRecord, recordUndo } from '../../src/rewrite/undo/undo.js';
 import { completeConfig, readConfig } from '../../src/workspace/config.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { diskSink } from '../../src/workspace/sink.js';
@@ -191,8 +192,11 @@ export function write(folder: string, input: RewriteInput, prepared: Prepared): 
 }
 
 export function undo(folder: string): void {
-  const { workspace } = openProject(folder);
-  diskSink(folder).apply(planUndo(workspace, findRecord(workspace, 'case', ['test'])).changes);
+  const draft = readConfig(folder, undefined);
+  const workspace = openWorkspace(folder, draft);
+  diskSink(folder).apply(
+    planUndo(workspace, completeConfig(draft, workspace), findRecord(workspace, 'case', ['test'])).changes,
+  );
 }
 
 /** Files that differ from `input` in the tree after a rewrite, without the undo record. */

@@ -2,7 +2,8 @@ import { expect, it } from 'vitest';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { diskSink } from '../../src/workspace/sink.js';
-import { findRecord, planUndo, recordUndo } from '../../src/rewrite/undo/undo.js';
+import { planUndo } from '../../src/rewrite/undo/plan-undo.js';
+import { findRecord, recordUndo } from '../../src/rewrite/undo/undo.js';
 import { temporaryProject } from '../project.js';
 
 it('keeps a record for each of two handlers without a name in one file, and takes the id of one back', () => {
@@ -24,8 +25,8 @@ it('keeps a record for each of two handlers without a name in one file, and take
   expect(() => findRecord(open(), '(anonymous)', ['dual-publish'])).toThrow(
     /aaaa00000001 and bbbb00000002|bbbb00000002 and aaaa00000001/,
   );
-  diskSink(root).apply(planUndo(open(), findRecord(open(), 'bbbb0000', ['dual-publish'])).changes);
+  diskSink(root).apply(planUndo(open(), defaultConfig, findRecord(open(), 'bbbb0000', ['dual-publish'])).changes);
   expect(open().read('routes.ts')).toBe('1\ntwo\n');
-  diskSink(root).apply(planUndo(open(), findRecord(open(), '(anonymous)', ['dual-publish'])).changes);
+  diskSink(root).apply(planUndo(open(), defaultConfig, findRecord(open(), '(anonymous)', ['dual-publish'])).changes);
   expect(open().read('routes.ts')).toBe('one\ntwo\n');
 });

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { runRewrite } from '../../src/cli/rewrite/index.js';
 import type { RewriteOptions } from '../../src/cli/options.js';
-import { createProject, readCases, readTree } from './harness.js';
+import { createProject, openProject, readCases, readTree } from './harness.js';
 
 const fixture = readCases().find(({ codemod, name }) => codemod === 'dual-publish-direct' && name === 'save-then-emit');
 let project: ReturnType<typeof createProject>;
@@ -83,8 +83,12 @@ async function run(handler: string, options: Partial<RewriteOptions> = {}): Prom
 }
 
 const undo = (handler: string): Promise<number> => run(handler, { undo: true, to: undefined });
-const answer = (): { outcome: string; reasons: { code: string; message: string }[] } =>
-  JSON.parse(printed.join('')) as { outcome: string; reasons: { code: string; message: string }[] };
+const read = (file: string): string => readFileSync(path.join(project.folder, file), 'utf8');
+const storing = (): string[] =>
+  openProject(project.folder)
+    .analysis.result.findings.filter(({ stage }) => stage === 'dual-publish')
+    .map(({ handler }) => handler.name)
+    .sort();
 const tree = (): object =>
   Object.fromEntries([...readTree(project.folder)].filter(([file]) => !file.startsWith('node_modules')));
 
@@ -92,47 +96,38 @@ describe.each([
   ['with types', true],
   ['without types', false],
 ])('undo of one of several rewrites, %s', (_, withTypes) => {
-  it('refuses while another handler uses what it added, and says which to undo first', async () => {
-    start(
-      { 'src/parcel.store.ts': store, 'src/desk.service.ts': service('DeskService', ['open', 'close']) },
-      withTypes,
-    );
-    const before = tree();
-    expect(await run('DeskService.open')).toBe(0);
-    const one = tree();
-    expect(await run('DeskService.close')).toBe(0);
-    const two = tree();
-    expect(await undo('DeskService.open')).toBe(1);
-    expect(answer()).toMatchObject({ outcome: 'refused', reasons: [{ code: 'still-used' }] });
-    expect(answer().reasons[0]?.message).toContain(
-      "Undo 'DeskService.close' first: 'outboxify rewrite DeskService.close --undo --to dual-publish --write'",
-    );
-    expect(tree()).toEqual(two);
-    expect(await undo('DeskService.close')).toBe(0);
-    expect(tree()).toEqual(one);
-    expect(await undo('DeskService.open')).toBe(0);
-    expect(tree()).toEqual(before);
-  }, 60_000);
+  it.each([
+    ['open', 'close', 'clean'],
+    ...(withTypes
+      ? []
+      : [
+          ['close', 'open', 'clean'],
+          ['clean', 'open', 'close'],
+        ]),
+  ])(
+    'takes back %s, %s and %s of one class, and leaves the others at their stage',
+    async (...order) => {
+      start(
+        { 'src/parcel.store.ts': store, 'src/desk.service.ts': service('DeskService', ['open', 'close', 'clean']) },
+        withTypes,
+      );
+      const before = tree();
+      for (const method of ['open', 'close', 'clean']) expect(await run(`DeskService.${method}`)).toBe(0);
+      for (const [index, method] of order.entries()) {
+        expect(await undo(`DeskService.${method}`), printed.join('')).toBe(0);
+        expect(storing()).toEqual(
+          order
+            .slice(index + 1)
+            .map((each) => `DeskService.${each}`)
+            .sort(),
+        );
+      }
+      expect(tree()).toEqual(before);
+    },
+    60_000,
+  );
 
-  it('names of several rewrites the one that can be undone now, until the way is free', async () => {
-    start(
-      { 'src/parcel.store.ts': store, 'src/desk.service.ts': service('DeskService', ['open', 'close', 'clean']) },
-      withTypes,
-    );
-    const before = tree();
-    for (const method of ['open', 'clean', 'close']) expect(await run(`DeskService.${method}`)).toBe(0);
-    for (const method of ['close', 'clean']) {
-      expect(await undo('DeskService.open')).toBe(1);
-      expect(answer().reasons[0]?.message.match(/'outboxify [^']*'/g)).toEqual([
-        `'outboxify rewrite DeskService.${method} --undo --to dual-publish --write'`,
-      ]);
-      expect(await undo(`DeskService.${method}`)).toBe(0);
-    }
-    expect(await undo('DeskService.open')).toBe(0);
-    expect(tree()).toEqual(before);
-  }, 60_000);
-
-  it('refuses while a handler of another file hands its transaction to the same helper', async () => {
+  it('leaves the parameter of a helper to which a handler of another file hands its transaction', async () => {
     start(
       {
         'src/parcel.store.ts': store,
@@ -141,19 +136,41 @@ describe.each([
       },
       withTypes,
     );
+    const before = tree();
     expect(await run('DeskService.open')).toBe(0);
     expect(await run('GateService.enter')).toBe(0);
-    const both = tree();
-    expect(await undo('DeskService.open')).toBe(1);
-    expect(answer().reasons[0]).toMatchObject({ code: 'still-used' });
-    expect(answer().reasons[0]?.message).toContain("'ParcelStore.register' would no longer take its last parameter");
-    expect(answer().reasons[0]?.message).toContain("Undo 'GateService.enter' first");
-    expect(tree()).toEqual(both);
+    const helper = read('src/parcel.store.ts');
+    expect(await undo('DeskService.open')).toBe(0);
+    expect(printed.join('')).toContain('stays, in src/parcel.store.ts');
+    expect(read('src/parcel.store.ts')).toBe(helper);
+    expect(read('src/desk.service.ts')).toBe(service('DeskService', ['open']));
+    expect(await undo('GateService.enter')).toBe(0);
+    expect(tree()).toEqual(before);
   }, 60_000);
 });
 
+it('gives a handler that publishes again the client that a later step to outbox-only removed', async () => {
+  start({ 'src/parcel.store.ts': store, 'src/desk.service.ts': service('DeskService', ['open', 'close']) }, true);
+  for (const method of ['open', 'close']) await run(`DeskService.${method}`);
+  const before = tree();
+  for (const method of ['open', 'close']) await run(`DeskService.${method}`, { to: 'outbox-only', force: 'test' });
+  expect(read('src/desk.service.ts')).not.toContain('client');
+  expect(await undo('DeskService.open'), printed.join('')).toBe(0);
+  expect(storing()).toEqual(['DeskService.open']);
+  expect(await undo('DeskService.close'), printed.join('')).toBe(0);
+  expect(tree()).toEqual(before);
+}, 60_000);
+
+it('refuses where the lines of the rewrite were edited', async () => {
+  start({}, false);
+  await run('ParcelsService.pack');
+  const file = 'src/parcels.service.ts';
+  writeFileSync(path.join(project.folder, file), read(file).replace("aggregateType: 'Parcel'", "aggregateType: 'Box'"));
+  await expect(undo('ParcelsService.pack')).rejects.toMatchObject({ code: 'changed-since', file });
+});
+
 describe('undo of a shared route', () => {
-  it('refuses while another handler stores the event, and lets the later rewrite go', async () => {
+  it('leaves it while another handler stores the event', async () => {
     const direct = (name: string): string =>
       service(name, ['open'])
         .replace(
@@ -168,12 +185,10 @@ describe('undo of a shared route', () => {
     start({ 'src/desk.service.ts': direct('DeskService'), 'src/gate.service.ts': direct('GateService') }, false);
     await run('DeskService.open');
     await run('GateService.open');
-    expect(await undo('DeskService.open')).toBe(1);
-    expect(answer().reasons[0]?.message).toContain(
-      "the route of 'parcel.registered' would be gone, and src/gate.service.ts:",
-    );
-    expect(await undo('GateService.open')).toBe(0);
     expect(await undo('DeskService.open')).toBe(0);
+    expect(read('src/outbox/routes.ts')).toContain("'parcel.registered'");
+    expect(await undo('GateService.open')).toBe(0);
+    expect(read('src/outbox/routes.ts')).not.toContain("'parcel.registered'");
     expect(readFileSync(path.join(project.folder, 'src/desk.service.ts'), 'utf8')).toBe(direct('DeskService'));
   }, 60_000);
 
@@ -239,10 +254,6 @@ describe('undo of handlers that are called alike', () => {
       code: 'ambiguous-rewrite',
       hint: "Name one as 'src/desk.service.ts#DeskService.open'.",
     });
-    expect(await undo('src/desk.service.ts#DeskService.open')).toBe(1);
-    expect(answer().reasons[0]?.message).toContain(
-      "'outboxify rewrite src/gate/desk.service.ts#DeskService.open --undo --to dual-publish --write'",
-    );
     expect(await undo('src/gate/desk.service.ts#DeskService.open')).toBe(0);
     expect(tree()).toEqual(one);
     expect(await undo('open')).toBe(0);

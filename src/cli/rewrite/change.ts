@@ -81,7 +81,7 @@ export async function undoChange(
   wanted: string,
   stages: readonly string[],
 ): Promise<ExitCode> {
-  const plan = prepareUndo(context.workspace, wanted, stages);
+  const plan = prepareUndo(context.workspace, context.config, wanted, stages);
   const { record } = plan;
   const proof = proveUndo(context.workspace, context.config, plan);
   if (proof.reasons.length > 0) return report(context, options, { outcome: refused(proof.reasons), notes: [] });
@@ -91,6 +91,10 @@ export async function undoChange(
   const outcome = (writes ? diskSink(context.cwd) : dryRunSink(context.cwd)).apply(changes);
   const about = { ...record, subject: `outbox: undo ${record.stage} ${record.name}`, force: undefined };
   const notes = typeNotes(proof.typesChecked, changes);
+  if (plan.kept.length > 0)
+    notes.push(
+      `What other code uses of this rewrite stays, in ${plan.kept.join(', ')}. It goes with the last undo that frees it.`,
+    );
   if (wantsCommit(options)) notes.push(...(await commitChange(context, options, changes, about)));
   return report(context, options, { outcome, notes });
 }

@@ -2,24 +2,17 @@ import { guardNoOtherWork } from '../message/other-work.js';
 import { ts } from '../../core/typescript.js';
 import type { CodemodResult } from '../../core/outcome.js';
 import type { Finding } from '../../core/finding.js';
-import {
-  findCall,
-  findFunction,
-  findNode,
-  hasEffect,
-  isStatementList,
-  lineOf,
-  walk,
-  type FunctionNode,
-} from '../source/ast.js';
+import { findCall, findFunction, findNode, walk, type FunctionNode } from '../source/ast.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../codemod.js';
 import { findStages, toOutboxOnly } from '../scope/outbox-only.js';
 import { EditSet } from '../source/edits.js';
 import { uniqueBy } from '../handler/handler.js';
 import { finishEdits } from '../source/imports.js';
 import { lineRange } from '../handler/join.js';
-import { preparations, removeHandedOut } from '../handler/handed-out.js';
-import { publishStatement } from '../message/publish.js';
+import { iteratedVariables, statementOfPublish, withEmptiedStatements } from '../handler/emptied.js';
+import { helpWithTests } from '../handler/publish-tests.js';
+import { removeHandedOut } from '../handler/handed-out.js';
+import { mergeDeletions } from '../source/deletions.js';
 import { guarded, refuse } from '../refusal.js';
 import { removeUnused } from '../source/unused.js';
 
@@ -31,12 +24,18 @@ export const outboxOnly = {
 } as const satisfies HandlerCodemod;
 
 function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult {
-  const [{ handler }] = findings;
   const [unmet] = context.gate;
   if (unmet !== undefined && context.force === null)
     refuse('gate-not-met', `${unmet.message} ${"Pass it with '--force <why>'; the commit will say why."}`);
   const stages = findStages(findings, context);
-  if (stages.length > 0) return toOutboxOnly(stages);
+  const result = stages.length > 0 ? toOutboxOnly(stages) : removePublishes(findings, context);
+  if (result.kind !== 'edits') return result;
+  const { followUps, newFiles } = helpWithTests(findings, context);
+  return { ...result, newFiles, followUps: [...result.followUps, ...followUps] };
+}
+
+function removePublishes(findings: HandlerFindings, context: CodemodContext): CodemodResult {
+  const [{ handler }] = findings;
   const edits = new EditSet(context.workspace, context.analysis);
   const { source, text } = edits.open(handler.file);
   const fn = findFunction(source, handler.span);
@@ -48,9 +47,11 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   const publishes = uniqueBy(findings, ({ publish }) => `${(publish.path[0]?.span ?? publish.span).start}`).map(
     (finding) => readLegacyPublish(source, finding, context),
   );
-  const single = publishes.map(({ statement }) => statement);
-  single.push(...preparations(fn, single));
-  const gone = [...new Set(single.map((statement) => withItsBranch(statement, single, handler.file)))];
+  const gone = withEmptiedStatements(
+    handler.file,
+    fn,
+    publishes.map(({ statement }) => statement),
+  );
   for (const statement of gone) edits.replace(handler.file, lineRange(text, statement), '');
   for (const { statement, event } of publishes)
     if (event !== null) keepType(edits, handler.file, fn, statement, event.text);
@@ -58,10 +59,10 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
     file: handler.file,
     fn,
     gone,
-    events: publishes.flatMap(({ event }) => (event === null ? [] : [event])),
+    events: [...publishes.flatMap(({ event }) => event ?? []), ...gone.flatMap(iteratedVariables)],
   });
   const followUps = removeUnused(edits, { file: handler.file, fn, statements: gone }, context);
-  return { kind: 'edits', edits: finishEdits(edits), followUps };
+  return { kind: 'edits', edits: mergeDeletions(finishEdits(edits)), followUps };
 }
 
 /** The publish statement, and the variable of the event that it sends. */
@@ -77,65 +78,13 @@ function readLegacyPublish(
       'publish-not-found',
       `The publish of '${finding.handler.name}' (${finding.publish.file}:${finding.publish.line}) could not be found again.`,
     );
-  const statement = publishStatement(call);
+  const statement = statementOfPublish(call);
   guardNoOtherWork(finding, call, context);
   const message = finding.publish.message === null ? null : findNode(source, finding.publish.message.span);
   return {
-    statement: inboxBranch(statement) ?? statement,
+    statement,
     event: message !== null && ts.isIdentifier(message) ? message : null,
   };
-}
-
-/** `if (orderPaid !== null) { … }` around the publish alone: a subscriber behind its inbox does not publish for a duplicate. */
-function inboxBranch({ parent: block, pos }: ts.Statement): ts.IfStatement | null {
-  if (
-    !ts.isBlock(block) ||
-    block.statements.length !== 1 ||
-    block.statements[0]?.pos !== pos ||
-    !ts.isIfStatement(block.parent)
-  )
-    return null;
-  const { expression, elseStatement } = block.parent;
-  return elseStatement === undefined && /^[\w$]+ !== null$/.test(expression.getText()) ? block.parent : null;
-}
-
-/** The `if` goes with the statements that it holds: without them, the next statement would become its branch. */
-function withItsBranch(statement: ts.Statement, single: readonly ts.Statement[], file: string): ts.Statement {
-  const { parent } = statement;
-  if (ts.isBlock(parent) && !parent.statements.every((other) => single.includes(other))) return statement;
-  // A `try` around nothing has nothing to catch.
-  if (
-    ts.isBlock(parent) &&
-    ts.isTryStatement(parent.parent) &&
-    parent.parent.tryBlock === parent &&
-    parent.parent.finallyBlock === undefined &&
-    isStatementList(parent.parent.parent)
-  )
-    return parent.parent;
-  if (ts.isBlock(parent) && ts.isArrowFunction(parent.parent)) return commitHook(parent.parent) ?? statement;
-  const branch = ts.isBlock(parent) && ts.isIfStatement(parent.parent) ? parent : statement;
-  const around = branch.parent;
-  if (
-    ts.isIfStatement(around) &&
-    around.thenStatement === branch &&
-    around.elseStatement === undefined &&
-    !hasEffect(around.expression) &&
-    isStatementList(around.parent)
-  )
-    return around;
-  if (isStatementList(parent)) return statement;
-  refuse(
-    'conditional-publish',
-    `The publish (${file}:${lineOf(statement)}) is the only statement of a branch without braces. Give it braces, and run this again.`,
-  );
-}
-
-/** `runOnTransactionCommit(() => { … });` */
-function commitHook(callback: ts.ArrowFunction): ts.Statement | null {
-  const call = callback.parent;
-  const isHook =
-    ts.isCallExpression(call) && call.expression.getText() === 'runOnTransactionCommit' && call.arguments.length === 1;
-  return isHook && ts.isExpressionStatement(call.parent) && isStatementList(call.parent.parent) ? call.parent : null;
 }
 
 /** `emit<void, OrderPlaced>(…)` checked the message; `integrationEvent<OrderPlaced>(…)` goes on doing so. */

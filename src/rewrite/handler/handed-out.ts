@@ -1,5 +1,5 @@
 import { ts } from '../../core/typescript.js';
-import { unwrap, walk, type FunctionNode } from '../source/ast.js';
+import { hasEffect, unwrap, walk, type FunctionNode } from '../source/ast.js';
 import type { EditSet } from '../source/edits.js';
 import { lineRange, range } from './join.js';
 import { findVariable, isReference } from '../source/scope.js';
@@ -49,21 +49,13 @@ function isPreparation(fn: FunctionNode, { declarationList }: ts.VariableStateme
 /** `JSON.stringify(event)`, `Buffer.from(body)`, `order.region`: computing it has no effect. */
 function onlyEncodes(value: ts.Expression): boolean {
   const node = unwrap(value);
-  if (!ts.isCallExpression(node)) return isPlain(node);
+  if (!ts.isCallExpression(node)) return !hasEffect(node) && !ts.isFunctionLike(node);
   return (
     /^(?:JSON\.stringify|Buffer\.from)$/.test(node.expression.getText()) &&
     node.arguments.every(
       (argument) => ts.isIdentifier(argument) || ts.isStringLiteralLike(argument) || onlyEncodes(argument),
     )
   );
-}
-
-/** Names, literals, and reads of fields. */
-function isPlain(value: ts.Expression): boolean {
-  const node = unwrap(value);
-  if (ts.isPropertyAccessExpression(node)) return isPlain(node.expression);
-  if (ts.isTemplateExpression(node)) return node.templateSpans.every(({ expression }) => isPlain(expression));
-  return ts.isIdentifier(node) || ts.isStringLiteralLike(node) || ts.isNumericLiteral(node);
 }
 
 /** The events are only needed where they are stored: what handed them out of the transaction goes. */
@@ -82,7 +74,7 @@ export function removeHandedOut(edits: EditSet, { file, fn, gone, events }: Hand
   }
   for (const [holder, names] of byHolder) {
     if (holder.initializer !== undefined) for (const name of names) dropVariable(edits, file, holder.initializer, name);
-    if (holder.initializer === undefined) keepInside(edits, file, fn, holder);
+    if (holder.initializer === undefined) keepInside(edits, file, fn, holder, gone);
     else narrow(edits, file, holder, names);
   }
 }
@@ -166,7 +158,13 @@ function dropResult(
 }
 
 /** `let event;` before a `try` becomes a constant in it. */
-function keepInside(edits: EditSet, file: string, fn: FunctionNode, holder: ts.VariableDeclaration): void {
+function keepInside(
+  edits: EditSet,
+  file: string,
+  fn: FunctionNode,
+  holder: ts.VariableDeclaration,
+  gone: readonly ts.Node[],
+): void {
   const assignments: ts.BinaryExpression[] = [];
   walk(fn, (node) => {
     if (
@@ -182,7 +180,8 @@ function keepInside(edits: EditSet, file: string, fn: FunctionNode, holder: ts.V
     assignment === undefined ||
     assignments.length > 1 ||
     !ts.isVariableStatement(statement) ||
-    statement.declarationList.declarations.length > 1
+    statement.declarationList.declarations.length > 1 ||
+    mentions(fn, holder.name.getText(), [...gone, assignment.parent.parent])
   )
     return;
   edits.replace(file, lineRange(edits.open(file).text, statement), '');

@@ -1,8 +1,17 @@
 import { ts } from '../../core/typescript.js';
 import type { Finding } from '../../core/finding.js';
 import type { CodemodContext } from '../codemod.js';
-import { refuse } from '../refusal.js';
-import { enclosingFunction, findFunction, isAssignment, isInside, lineOf, spanOf, walk } from '../source/ast.js';
+import { guarded, refuse } from '../refusal.js';
+import {
+  enclosingFunction,
+  findFunction,
+  findIn,
+  isAssignment,
+  isInside,
+  lineOf,
+  spanOf,
+  walk,
+} from '../source/ast.js';
 import type { Declared } from '../source/project.js';
 import { findVariable } from '../source/scope.js';
 import { short } from './message.js';
@@ -22,10 +31,13 @@ interface Search {
 const OF_CONNECTION = /(?:conn(?:ect(?:ion|ed|ing))?|chan(?:nel)?|\bch|client|producer|ready)(?:Promise|Wrapper)?$/i;
 /** Calls of a client that serve only the publish. Acknowledging does not, nor declaring a queue, which the relay does not do. */
 const OF_PUBLISHING = /^(?:connect|create(?:Confirm)?Channel|producer|waitFor\w+|on|once)$/;
+const CONNECTS = /^(?:connect|create(?:Confirm)?Channel)$/;
+/** Calls whose callbacks are searched where they stand. */
+const PASSES_ON = /\.(?:then|catch|finally)$|^(?:capture|captureCall|afterCommit|waitFor)$/;
 const SETTLES = /^(?:Promise\.)?(?:resolve|reject)$/;
 
 /** Guards: a legacy publish, its arguments and the functions that it goes through only publish. Whatever else they do would go away with the call. */
-export function guardNoOtherWork(finding: Finding, call: ts.CallExpression, context: CodemodContext): void {
+export function guardNoOtherWork(finding: Finding, call: ts.CallExpression | null, context: CodemodContext): void {
   const { span } = finding.publish;
   const modules = new Set(
     context.analysis
@@ -37,14 +49,23 @@ export function guardNoOtherWork(finding: Finding, call: ts.CallExpression, cont
     if (work === undefined) return;
     refuse(
       'publisher-does-more',
-      `'${short(call)}' does more than to publish ('${short(work.node)}', ${work.file}:${lineOf(work.node)}), and that would go away with it. Move that into a statement of '${finding.handler.name}', or to where the service starts; or remove the call by hand.`,
+      `'${short(call ?? next)}' does more than to publish ('${short(work.node)}', ${work.file}:${lineOf(work.node)}), and that would go away with it. Move that into a statement of '${finding.handler.name}', or to where the service starts; or remove the call by hand.`,
     );
   };
-  guard({ file: finding.handler.file, node: call }, call);
+  if (call !== null) guard({ file: finding.handler.file, node: call }, call);
   for (const publisher of publishersOf(finding, context)) {
     guardPlainPublisher(publisher, context);
     guard({ file: publisher.file, node: publisher.fn }, publisher.next);
   }
+}
+
+/** Whether the functions between a handler and its publishes only publish, so that outbox-only can remove their calls. */
+export function onlyPublishes(findings: readonly Finding[], context: CodemodContext): boolean {
+  const result = guarded(() => {
+    for (const finding of findings) guardNoOtherWork(finding, null, context);
+    return { kind: 'edits', edits: [], followUps: [] };
+  });
+  return result.kind === 'edits';
 }
 
 /** The first thing that code does for its effect, in what it calls too. What it does about a publish that has failed goes with the publish. */
@@ -52,7 +73,8 @@ function workIn({ file, node: root }: Declared<ts.Node>, search: Search): Declar
   let found: Declared<ts.Node> | undefined;
   walk(root, (node) => {
     if (found !== undefined || ts.isCatchClause(node) || (ts.isCallExpression(node) && isLogging(node))) return false;
-    if (isAssignment(node) && isOfState(node, root)) found = { file, node };
+    if (isAssignment(node) && isOfState(node, root) && !keepsConnection({ file, node }, root, search))
+      found = { file, node };
     else if (ts.isCallExpression(node) && !(search.next !== null && isInside(search.next, node)))
       found = workOfCall({ file, node }, search);
     return true;
@@ -66,6 +88,34 @@ function isOfState(assignment: ts.Node, fn: ts.Node): boolean {
   return !(variable !== null && isInside(variable, fn)) && !OF_CONNECTION.test(target.getText());
 }
 
+/** Whether an assignment is part of connecting on first use: it keeps or forgets the connection, or sets a flag beside it. */
+function keepsConnection({ file, node }: Declared<ts.Node>, fn: ts.Node, search: Search): boolean {
+  if (!ts.isBinaryExpression(node)) return false;
+  const isFlag = /^(?:true|false|null|undefined)$/.test(node.right.getText());
+  if (isFlag && search.next === null && connects({ file, node: fn }, search, new Set())) return true;
+  const isOpening = (other: ts.Node): boolean =>
+    ts.isBinaryExpression(other) &&
+    isAssignment(other) &&
+    other.left.getText() === node.left.getText() &&
+    !(search.next !== null && isInside(search.next, other)) &&
+    connects({ file, node: other.right }, search, new Set());
+  return findIn(node.getSourceFile(), isOpening) !== undefined;
+}
+
+/** Whether code opens a connection or channel of the publish's client, itself or in what it calls. */
+function connects({ file, node }: Declared<ts.Node>, search: Search, seen: Set<string>): boolean {
+  const { analysis } = search.context;
+  return analysis.callsIn(spanOf(file, node)).some(({ callee }) => {
+    if (callee.kind === 'external') return search.modules.has(callee.module) && CONNECTS.test(callee.member ?? '');
+    return (callee.kind === 'project' ? callee.functions : []).some(({ span }) => {
+      const key = `${span.file}:${span.start}`;
+      const source = seen.has(key) ? null : analysis.sourceFile(span.file);
+      const fn = source === null ? null : findFunction(source, span);
+      return fn !== null && connects({ file: span.file, node: fn }, search, seen.add(key));
+    });
+  });
+}
+
 function workOfCall(call: Declared<ts.CallExpression>, search: Search): Declared<ts.Node> | undefined {
   const { file, node } = call;
   const {
@@ -76,6 +126,7 @@ function workOfCall(call: Declared<ts.CallExpression>, search: Search): Declared
   const { callee, effects } =
     analysis.callsIn(spanOf(file, node)).find(({ span }) => span.end === node.end && span.start === node.getStart()) ??
     {};
+  if (PASSES_ON.test(node.expression.getText()) && node.arguments.every(isInPlace(node))) return undefined;
   if (effects?.write === true || effects?.publish === true) return call;
   if (
     callee?.kind === 'external' &&
@@ -96,6 +147,11 @@ function workOfCall(call: Declared<ts.CallExpression>, search: Search): Declared
     if (work !== undefined) return work;
   }
   return undefined;
+}
+
+/** A named callback is not searched, so only the arguments of a wrap may be names. */
+function isInPlace({ expression }: ts.CallExpression): (argument: ts.Expression) => boolean {
+  return (argument) => ts.isIdentifier(expression) || ts.isFunctionLike(argument);
 }
 
 /** `const channel = await connection.createChannel(); …; await channel.close();` */

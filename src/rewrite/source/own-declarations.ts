@@ -1,6 +1,7 @@
 import { ts } from '../../core/typescript.js';
-import { decoratorNames, enclosingClass, isFunctionNode, walk } from './ast.js';
+import { decoratorNames, enclosingClass, findIn, isFunctionNode, walk } from './ast.js';
 import { projectOf, type Project } from './project.js';
+import { findVariable } from './scope.js';
 import type { CodemodContext } from '../codemod.js';
 
 /** Code that goes, and what the edits write anew. */
@@ -123,11 +124,25 @@ function isNamedElsewhere(
   { owner, name }: { readonly owner: string; readonly name: string },
 ): boolean {
   if (name.startsWith('#')) return false;
-  const byText = new RegExp(
-    String.raw`['"\x60]${name.replaceAll('$', String.raw`\$`)}['"\x60]|\bany\)\??\.${name.replaceAll('$', String.raw`\$`)}\b`,
-  );
+  const isAccess = (node: ts.Node): boolean => {
+    const { parent } = node;
+    if (ts.isStringLiteralLike(node) && node.text === name)
+      return ts.isElementAccessExpression(parent) || (ts.isCallExpression(parent) && parent.arguments[1] === node);
+    return ts.isPropertyAccessExpression(node) && node.name.text === name && mayBeInstance(node.expression, owner);
+  };
   return project.filesMentioning(name).some((other) => {
-    const text = other === file ? '' : (project.workspace.read(other) ?? '');
-    return byText.test(text) || (owner !== '' && text.includes(owner) && text.includes(`.${name}`));
+    const source = other === file ? null : project.source(other);
+    return source !== null && source.text.includes(owner) && findIn(source, isAccess) !== undefined;
   });
+}
+
+/** In TypeScript, only a cast or a value without a precise type gives access to a private member. */
+function mayBeInstance(value: ts.Expression, owner: string): boolean {
+  if (ts.isParenthesizedExpression(value)) return true;
+  const variable = ts.isIdentifier(value) ? findVariable(value, value.text) : null;
+  if (variable === null || ts.isBindingElement(variable)) return false;
+  const type = variable.type?.getText();
+  if (type !== undefined) return type === 'any' || type === owner;
+  const initializer = variable.initializer?.getText();
+  return initializer === undefined || initializer.includes(owner) || /\bany\b/.test(initializer);
 }

@@ -1,11 +1,11 @@
 import { ts } from '../../core/typescript.js';
-import { enclosingClass, lineOf, walk, type FunctionNode } from './ast.js';
-import { propertyOf } from '../transaction/bind.js';
+import { decoratorsOf, enclosingClass, hasEffect, isInside, lineOf, walk, type FunctionNode } from './ast.js';
+import { elementRanges } from './deletions.js';
 import type { CodemodContext } from '../codemod.js';
 import { linesAround, type EditSet } from './edits.js';
 import { declarationsOnlyFor } from './own-declarations.js';
 import { isTestFile, projectOf } from './project.js';
-import { referencedNames } from './scope.js';
+import { isReference, referencedNames } from './scope.js';
 
 /** Statements that go from a function. */
 export interface Removed {
@@ -26,32 +26,114 @@ export function removeUnused(edits: EditSet, removed: Removed, context: CodemodC
     { file: removed.file, source, gone: removed.statements, kept: writtenNames(edits, removed.file) },
     context,
   );
-  for (const declaration of own) edits.replace(removed.file, linesAround(text, withComments(text, declaration)), '');
   const gone: ts.Node[] = [...removed.statements, ...own];
-  const followUps: string[] = [];
-  for (const name of owner === null ? [] : propertiesIn(gone)) {
-    const parameter = propertyOf(owner, name);
-    if (
-      owner === null ||
-      parameter === null ||
-      !ts.isParameter(parameter) ||
-      !isPrivate(parameter) ||
-      isUsed(owner, name, gone)
-    )
-      continue;
-    const callers = constructions(owner, removed.file, context);
-    if (callers.some((caller) => !isTestFile(caller.file))) continue;
-    followUps.push(
-      ...callers.map(
-        (caller) =>
-          `${caller.file}:${caller.line} constructs '${owner.name?.text ?? ''}': it no longer takes '${name}'.`,
-      ),
-    );
-    removeParameter(edits, removed.file, parameter);
-    gone.push(parameter);
+  const lines: ts.Node[] = [...own];
+  const followUps = [...removeLocals(edits, removed)];
+  if (owner !== null) {
+    for (const name of propertiesIn(gone)) lines.push(...removeWriteOnlyField(edits, removed.file, owner, name, gone));
+    const parameters = unusedParameters(owner, gone);
+    const callers = parameters.length === 0 ? [] : constructions(owner, removed.file, context);
+    const caller = callers.find(({ file }) => !isTestFile(file));
+    for (const parameter of parameters) {
+      const name = parameter.name.getText();
+      const named = `'${owner.name?.text ?? ''}'`;
+      if (caller === undefined)
+        followUps.push(
+          ...callers.map((at) => `${at.file}:${at.line} constructs ${named}: it no longer takes '${name}'.`),
+        );
+      else {
+        markUnused(edits, removed.file, parameter);
+        followUps.push(
+          `${named} no longer uses '${name}'. The parameter stays as '_${name}', because ${caller.file}:${caller.line} passes it.`,
+        );
+      }
+    }
+    if (caller === undefined) {
+      lines.push(...removeParameters(edits, removed.file, parameters, gone));
+      gone.push(...parameters);
+    }
   }
+  for (const node of lines) edits.replace(removed.file, linesAround(text, withComments(text, node)), '');
   removeImports(edits, removed.file, gone);
   return followUps;
+}
+
+/** A variable that only the publish read loses its name, and keeps its effect. A parameter keeps its place. */
+function removeLocals(edits: EditSet, { file, fn, statements }: Removed): readonly string[] {
+  const used = identifiers(fn.body ?? fn, statements, isReference);
+  const freed = new Set(statements.flatMap((each) => [...referencedNames(each)]).filter((name) => !used.has(name)));
+  const isEdited = (node: ts.Node): boolean =>
+    edits.all().some((edit) => edit.file === file && edit.start < node.end && edit.end > node.getStart());
+  walk(fn, (node) => {
+    const [only, second] = ts.isVariableStatement(node) ? node.declarationList.declarations : [];
+    const value = second === undefined && freed.has(only?.name.getText() ?? '') ? only?.initializer : undefined;
+    if (value !== undefined && isEffect(value) && !isEdited(node))
+      edits.replace(file, { start: node.getStart(), end: value.getStart() }, '');
+  });
+  const others = new Set(fn.parameters.flatMap((each) => [...referencedNames(each)]));
+  return fn.parameters.flatMap((parameter) => {
+    const name = parameter.name.getText();
+    if (!freed.has(name) || others.has(name) || name.startsWith('_') || ts.isConstructorDeclaration(fn)) return [];
+    markUnused(edits, file, parameter);
+    return `${file}:${lineOf(parameter)}: the parameter '${name}' is no longer used, and is now '_${name}'. Remove it together with its arguments.`;
+  });
+}
+
+/** Whether an expression can stand as a statement, also in code without semicolons. */
+function isEffect(value: ts.Expression): boolean {
+  return (ts.isAwaitExpression(value) || ts.isCallOrNewExpression(value)) && /^[\w$]/.test(value.getText());
+}
+
+/** `private readonly client` becomes `_client`, which compilers and linters take as unused on purpose. */
+function markUnused(edits: EditSet, file: string, parameter: ts.ParameterDeclaration): void {
+  const start = (ts.getModifiers(parameter)?.[0] ?? parameter.name).getStart();
+  edits.replace(file, { start, end: parameter.name.end }, `_${parameter.name.getText()}`);
+}
+
+/** Removes a private field that is now only assigned. Adds what goes to `gone`, and returns what goes as whole lines. */
+function removeWriteOnlyField(
+  edits: EditSet,
+  file: string,
+  owner: ts.ClassDeclaration,
+  name: string,
+  gone: ts.Node[],
+): readonly ts.Node[] {
+  const field = owner.members.filter(ts.isPropertyDeclaration).find((each) => each.name.getText() === name);
+  if (field === undefined || gone.includes(field) || !isPrivate(field) || decoratorsOf(field).length > 0) return [];
+  const writes: ts.BinaryExpression[] = [];
+  walk(owner, (node) => {
+    const isWrite =
+      ts.isBinaryExpression(node) &&
+      node.operatorToken.kind === ts.SyntaxKind.EqualsToken &&
+      node.left.getText() === `this.${name}` &&
+      ts.isExpressionStatement(node.parent) &&
+      ts.isBlock(node.parent.parent) &&
+      (isEffect(node.right) || !hasEffect(node.right));
+    if (isWrite) writes.push(node);
+    return !gone.includes(node);
+  });
+  const hasOwnEffect = field.initializer !== undefined && hasEffect(field.initializer);
+  const without = [...gone, field, ...writes.map(({ left }) => left)];
+  if (writes.length === 0 || hasOwnEffect || isUsed(owner, name, without, { asProperty: true })) return [];
+  const lines = [field, ...writes.filter(({ right }) => !isEffect(right)).map(({ parent }) => parent)];
+  for (const write of writes.filter(({ right }) => isEffect(right)))
+    edits.replace(file, { start: write.getStart(), end: write.right.getStart() }, '');
+  gone.push(...lines, ...writes.map(({ left }) => left));
+  return lines;
+}
+
+/** Returns the constructor's parameters that only removed code used. Other classes may read one that is not private. */
+function unusedParameters(owner: ts.ClassDeclaration, gone: readonly ts.Node[]): readonly ts.ParameterDeclaration[] {
+  const constructor = owner.members.filter(ts.isConstructorDeclaration).find(({ body }) => body !== undefined);
+  const properties = propertiesIn(gone);
+  const variables = gone.filter((node) => isInside(node, constructor)).flatMap((node) => [...referencedNames(node)]);
+  return (constructor?.parameters ?? []).filter((parameter) => {
+    const name = parameter.name.getText();
+    const wasUsed = isPrivate(parameter)
+      ? properties.includes(name)
+      : (ts.getModifiers(parameter) ?? []).length === 0 && variables.includes(name);
+    return wasUsed && !isUsed(owner, name, gone);
+  });
 }
 
 /** A declaration with the comments that stand right above it. */
@@ -85,11 +167,17 @@ function propertiesIn(nodes: readonly ts.Node[]): readonly string[] {
   return [...names];
 }
 
-function isPrivate(parameter: ts.ParameterDeclaration): boolean {
-  return (ts.getModifiers(parameter) ?? []).some(({ kind }) => kind === ts.SyntaxKind.PrivateKeyword);
+function isPrivate(node: ts.ParameterDeclaration | ts.PropertyDeclaration): boolean {
+  const modifiers = ts.getModifiers(node) ?? [];
+  return ts.isPrivateIdentifier(node.name) || modifiers.some(({ kind }) => kind === ts.SyntaxKind.PrivateKeyword);
 }
 
-function isUsed(owner: ts.ClassDeclaration, name: string, gone: readonly ts.Node[]): boolean {
+function isUsed(
+  owner: ts.ClassDeclaration,
+  name: string,
+  gone: readonly ts.Node[],
+  { asProperty = false } = {},
+): boolean {
   let used = false;
   walk(owner, (node) => {
     if (gone.includes(node)) return false;
@@ -98,8 +186,7 @@ function isUsed(owner: ts.ClassDeclaration, name: string, gone: readonly ts.Node
     if (
       ts.isIdentifier(node) &&
       node.text === name &&
-      !ts.isParameter(node.parent) &&
-      !ts.isPropertyAccessExpression(node.parent)
+      (ts.isBindingElement(node.parent) || (!asProperty && isReference(node)))
     )
       used = true;
     return true;
@@ -127,28 +214,26 @@ function constructions(
   });
 }
 
-/** Takes a parameter out of its list, with its comma and its line. */
-function removeParameter(edits: EditSet, file: string, parameter: ts.ParameterDeclaration): void {
-  const { text } = edits.open(file);
-  const list = ts.isConstructorDeclaration(parameter.parent) ? parameter.parent.parameters : undefined;
-  if (list === undefined) return;
-  const index = list.indexOf(parameter);
-  const next = list[index + 1];
-  const previous = list[index - 1];
-  if (next !== undefined) edits.replace(file, { start: parameter.getStart(), end: next.getStart() }, '');
-  else if (previous !== undefined) edits.replace(file, { start: previous.getEnd(), end: parameter.getEnd() }, '');
-  else
-    edits.replace(
-      file,
-      {
-        start: list.pos,
-        end:
-          /^,?\s*/.exec(text.slice(list.end))?.[0].length === undefined
-            ? list.end
-            : list.end + (/^\s*(?=\))/.exec(text.slice(list.end))?.[0].length ?? 0),
-      },
-      '',
-    );
+/** Removes parameters of a constructor. Returns the constructor instead, if nothing else is left of it. */
+function removeParameters(
+  edits: EditSet,
+  file: string,
+  parameters: readonly ts.ParameterDeclaration[],
+  gone: readonly ts.Node[],
+): readonly ts.Node[] {
+  const constructor = parameters[0]?.parent;
+  if (constructor === undefined || !ts.isConstructorDeclaration(constructor)) return [];
+  const { parameters: list, body } = constructor;
+  const isEmpty = body?.statements.every((each) => gone.includes(each)) === true && !/\/[/*]/.test(body.getText());
+  if (isEmpty && body.statements.length > 0) edits.replace(file, { start: body.getStart() + 1, end: body.end - 1 }, '');
+  if (parameters.length < list.length) {
+    for (const range of elementRanges(list, parameters)) edits.replace(file, range, '');
+    return [];
+  }
+  if (isEmpty && constructor.modifiers === undefined) return [constructor];
+  const space = /^\s*(?=\))/.exec(edits.open(file).text.slice(list.end))?.[0] ?? '';
+  edits.replace(file, { start: list.pos, end: list.end + space.length }, '');
+  return [];
 }
 
 /** Takes out imports whose last use has gone. */
@@ -160,38 +245,22 @@ function removeImports(edits: EditSet, file: string, gone: readonly ts.Node[]): 
     if (!ts.isImportDeclaration(statement)) for (const name of identifiers(statement, gone)) left.add(name);
   const kept = writtenNames(edits, file);
   const unused = (name: string): boolean => candidates.has(name) && !left.has(name) && !kept.has(name);
-  for (const statement of source.statements) {
-    const bindings = ts.isImportDeclaration(statement) ? statement.importClause?.namedBindings : undefined;
-    if (bindings === undefined || !ts.isNamedImports(bindings) || !ts.isImportDeclaration(statement)) continue;
-    const stays = bindings.elements.filter((element) => !unused(element.name.text));
-    if (stays.length === bindings.elements.length) continue;
-    if (stays.length === 0 && statement.importClause?.name === undefined)
-      edits.replace(
-        file,
-        { start: statement.getStart(), end: statement.getEnd() + lineEnd(text, statement.getEnd()) },
-        '',
-      );
-    else removeElements(edits, file, bindings, stays);
+  for (const statement of source.statements.filter(ts.isImportDeclaration)) {
+    const { name: main, namedBindings: bindings } = statement.importClause ?? {};
+    const elements = bindings === undefined ? [] : ts.isNamedImports(bindings) ? bindings.elements : [bindings];
+    const freed = elements.filter((element) => unused(element.name.text));
+    const losesMain = main !== undefined && unused(main.text);
+    if (freed.length === 0 && !losesMain) continue;
+    if (freed.length === elements.length && (main === undefined || losesMain)) {
+      edits.replace(file, { start: statement.getStart(), end: statement.end + lineEnd(text, statement.end) }, '');
+      continue;
+    }
+    if (bindings === undefined) continue;
+    if (losesMain) edits.replace(file, { start: main.getStart(), end: bindings.getStart() }, '');
+    if (freed.length < elements.length)
+      for (const range of elementRanges(elements, freed)) edits.replace(file, range, '');
+    else if (main !== undefined) edits.replace(file, { start: main.end, end: bindings.end }, '');
   }
-}
-
-function removeElements(
-  edits: EditSet,
-  file: string,
-  bindings: ts.NamedImports,
-  stays: readonly ts.ImportSpecifier[],
-): void {
-  const { elements } = bindings;
-  elements.forEach((element, index) => {
-    if (stays.includes(element)) return;
-    const next = elements[index + 1];
-    const previous = elements
-      .slice(0, index)
-      .filter((other) => stays.includes(other))
-      .pop();
-    if (next !== undefined) edits.replace(file, { start: element.getStart(), end: next.getStart() }, '');
-    else edits.replace(file, { start: previous?.getEnd() ?? element.getStart(), end: element.getEnd() }, '');
-  });
 }
 
 function lineEnd(text: string, offset: number): number {
@@ -199,12 +268,16 @@ function lineEnd(text: string, offset: number): number {
 }
 
 /** Every identifier below a node that stands for a variable or a type. */
-function identifiers(root: ts.Node, without: readonly ts.Node[]): ReadonlySet<string> {
+function identifiers(
+  root: ts.Node,
+  without: readonly ts.Node[],
+  counts: (node: ts.Identifier) => boolean = () => true,
+): ReadonlySet<string> {
   const names = new Set<string>(without.length === 0 ? referencedNames(root) : []);
   walk(root, (node) => {
     if (without.includes(node)) return false;
     const isMember = ts.isPropertyAccessExpression(node.parent) && node.parent.name === node;
-    if (ts.isIdentifier(node) && !isMember) names.add(node.text);
+    if (ts.isIdentifier(node) && !isMember && counts(node)) names.add(node.text);
     return true;
   });
   return names;

@@ -129,8 +129,13 @@ function calledName({ expression }: ts.CallExpression): string | null {
 function lostRoute(after: Workspace, now: ts.SourceFile, then: ts.SourceFile): string | null {
   const left = new Set(routeTypes(then));
   const lost = new Set(routeTypes(now).filter((type) => !left.has(type)));
-  if (lost.size === 0) return null;
-  const project = projectOf(after);
+  const found = lost.size === 0 ? null : findStore(after, lost);
+  return found === null ? null : `a route would be gone, and ${found}`;
+}
+
+/** Says where an event of one of these types is stored; null if none is. */
+export function findStore(workspace: Workspace, types: ReadonlySet<string>): string | null {
+  const project = projectOf(workspace);
   for (const file of project.filesMentioning('store(')) {
     const source = project.source(file);
     const found =
@@ -138,9 +143,7 @@ function lostRoute(after: Workspace, now: ts.SourceFile, then: ts.SourceFile): s
         ? null
         : firstIn(source, (node) => {
             const type = storedType(node);
-            return type !== null && lost.has(type)
-              ? `the route of '${type}' would be gone, and ${file}:${lineOf(node)} still stores that event`
-              : null;
+            return type !== null && types.has(type) ? `${file}:${lineOf(node)} still stores '${type}'` : null;
           });
     if (found !== null) return found;
   }

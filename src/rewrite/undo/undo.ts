@@ -1,14 +1,14 @@
 import { createHash } from 'node:crypto';
-import { applyPatch, createTwoFilesPatch, parsePatch } from 'diff';
+import { createTwoFilesPatch } from 'diff';
 import { ToolError, UsageError } from '../../core/errors.js';
 import { nearestNames } from '../../core/nearest.js';
 import type { Change } from '../../workspace/sink.js';
-import { listFolder, readBytes } from '../../workspace/folder.js';
+import { listFolder } from '../../workspace/folder.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { parseJson, property } from '../source/style.js';
 
 /** What it takes to give one file back. */
-interface UndoFile {
+export interface UndoFile {
   readonly file: string;
   /** The file before the rewrite; null: it did not exist. */
   readonly before: string | null;
@@ -41,11 +41,8 @@ export interface UndoRecord extends UndoSubject {
   readonly files: readonly UndoFile[];
 }
 
-/** The changes that take a rewrite back. */
-export interface UndoPlan {
-  readonly record: UndoRecord;
-  readonly changes: readonly Change[];
-}
+/** The stage of a record of what an undo had to leave, because other rewrites use it. */
+export const keptStage = 'kept';
 
 /** File of the undo record of a rewrite: one per handler and stage, also where two services name their handlers alike. */
 function undoPath({ name, file, destination, stage, id }: UndoSubject): string {
@@ -54,22 +51,18 @@ function undoPath({ name, file, destination, stage, id }: UndoSubject): string {
 }
 
 /** The undo record of a rewrite, as a change that is written with it. */
-export function recordUndo(
-  workspace: Workspace,
-  { name, file, destination, stage, id }: UndoSubject,
-  changes: readonly Change[],
-): Change {
-  const path = undoPath({ name, file, destination, stage, id });
-  const files: UndoFile[] = changes.map(({ file: changedFile, before, after }) => ({
-    file: changedFile,
-    before,
-    afterHash: hash(after ?? ''),
-    patch: createTwoFilesPatch(changedFile, changedFile, after ?? '', before ?? '', undefined, undefined, {
-      context: 3,
-    }),
-  }));
-  const after = `${JSON.stringify({ schemaVersion: 1, name, file, destination, stage, id, files }, null, 2)}\n`;
-  return { file: path, before: workspace.read(path), after };
+export function recordUndo(workspace: Workspace, subject: UndoSubject, changes: readonly Change[]): Change {
+  const path = undoPath(subject);
+  return { file: path, before: workspace.read(path), after: recordText(subject, changes.map(toUndoFile)) };
+}
+
+export function toUndoFile({ file, before, after }: Change): UndoFile {
+  const patch = createTwoFilesPatch(file, file, after ?? '', before ?? '', undefined, undefined, { context: 3 });
+  return { file, before, afterHash: hash(after ?? ''), patch };
+}
+
+export function recordText({ name, file, destination, stage, id }: UndoSubject, files: readonly UndoFile[]): string {
+  return `${JSON.stringify({ schemaVersion: 1, name, file, destination, stage, id, files }, null, 2)}\n`;
 }
 
 /**
@@ -119,73 +112,11 @@ export function findRecord(workspace: Workspace, subject: string, stages: readon
   });
 }
 
-/** The changes that take a rewrite back; its record goes with them. */
-export function planUndo(workspace: Workspace, record: UndoRecord): UndoPlan {
-  const changes = record.files.map((file) => undoFile(workspace, file));
-  return { record, changes: [...changes, { file: record.path, before: workspace.read(record.path), after: null }] };
-}
-
 /** The rewrites of the project that are recorded. Throws on a record that can't be read. */
 export function undoRecords(workspace: Workspace): readonly UndoRecord[] {
   return listFolder(workspace.root, folder)
     .filter((file) => file.endsWith('.json'))
     .map((path) => readRecord(workspace.read(path), path));
-}
-
-function undoFile(workspace: Workspace, { file, before, afterHash, patch }: UndoFile): Change {
-  const now = workspace.read(file);
-  if (now === null) throw changedSince(file, 'it is gone');
-  // Release 0.1.0 hashed the text with its lone CRs.
-  const texts = [now, readBytes(workspace.root, file)?.toString() ?? now];
-  if (texts.map(hash).includes(afterHash)) return { file, before: now, after: before };
-  if (before === null) throw changedSince(file, 'it was made by the rewrite and edited since');
-  // Only where every hunk still fits exactly: a guess would mix two versions of the handler.
-  const result = applyPatch(now, patch, { fuzzFactor: 0, autoConvertLineEndings: false }) || withoutAdded(now, patch);
-  if (result === null) throw changedSince(file, 'the lines of the rewrite have been edited');
-  return { file, before: now, after: withoutEmptyList(result) };
-}
-
-/** Rewrites that are undone in another order leave `routes` empty over two lines: it began as `{}`. */
-function withoutEmptyList(text: string): string {
-  return text.replace(/(\bconst routes = \{)\r?\n\}/, '$1}');
-}
-
-/** Where the rewrite has only added lines (a route), and they are there once, they go whatever stands beside them now; else null. */
-function withoutAdded(now: string, patch: string): string | null {
-  let text: string | null = now;
-  for (const { lines } of parsePatch(patch).flatMap((file) => file.hunks)) {
-    const added = addedLines(lines);
-    text = added === null || text === null ? null : withoutLines(text, `${added.join('\n')}\n`);
-  }
-  return text;
-}
-
-/** Lines that the rewrite has put into a file without changing another one; `{}` may have become a list with a line for each entry. */
-function addedLines(lines: readonly string[]): readonly string[] | null {
-  const made = lines.filter((line) => line.startsWith('-')).map((line) => line.slice(1));
-  const was = lines.filter((line) => line.startsWith('+')).map((line) => line.slice(1));
-  if (was.length === 0) return made;
-  const entries = made.filter((line) => /^\s+['"]?[\w.:/-]+['"]?: \{ .* \},\r?$/.test(line));
-  const squeeze = (all: readonly string[]): string => all.join('').replace(/\s+/g, '');
-  return entries.length > 0 && squeeze(made.filter((line) => !entries.includes(line))) === squeeze(was)
-    ? entries
-    : null;
-}
-
-/** A text without whole lines that are in it exactly once; null when they are not. */
-function withoutLines(text: string, lines: string): string | null {
-  const framed = `\n${text}`;
-  const start = framed.indexOf(`\n${lines}`);
-  if (start < 0 || framed.indexOf(`\n${lines}`, start + 1) >= 0) return null;
-  return text.slice(0, start) + text.slice(start + lines.length);
-}
-
-function changedSince(file: string, why: string): ToolError {
-  return new ToolError(`'${file}' has changed since the rewrite (${why}), so it can not be undone.`, {
-    code: 'changed-since',
-    hint: 'Take the rewrite back by hand or with git. No file was changed.',
-    file,
-  });
 }
 
 function readRecord(text: string | null, path: string): UndoRecord {

@@ -13,7 +13,8 @@ import { parse } from '../source/edits.js';
 import { isSource, projectOf } from '../source/project.js';
 import type { RefusalCode } from '../reasons.js';
 import { checkTypes, syntaxErrors } from '../source/types-check.js';
-import { findRecord, hash, planUndo, undoRecords, type UndoPlan, type UndoRecord } from './undo.js';
+import { planUndo, type UndoPlan } from './plan-undo.js';
+import { findRecord, hash, keptStage, undoRecords, type UndoRecord } from './undo.js';
 import { leftover } from './undo-leftovers.js';
 import { changed, difference, findingKey, subscriberKey } from '../verify.js';
 
@@ -37,8 +38,7 @@ export function proveUndo(workspace: Workspace, config: Config, plan: UndoPlan):
       return no(workspace, 'syntax-error', `'${file}' would not parse: ${error}.`, others(workspace, plan));
   }
   const used = leftover(after, changes);
-  if (used !== null)
-    return no(workspace, 'still-used', `Another rewrite uses what this one added: ${used}.`, culprits(workspace, plan));
+  if (used !== null) return no(workspace, 'still-used', `Other code uses what this rewrite added: ${used}.`, []);
   const types =
     checkTypes(
       workspace,
@@ -60,16 +60,22 @@ export function proveUndo(workspace: Workspace, config: Config, plan: UndoPlan):
 }
 
 /** The changes that take a rewrite back. Where another rewrite has changed the same lines since, the error says which. */
-export function prepareUndo(workspace: Workspace, subject: string, stages: readonly string[]): UndoPlan {
+export function prepareUndo(
+  workspace: Workspace,
+  config: Config,
+  subject: string,
+  stages: readonly string[],
+): UndoPlan {
   const record = findRecord(workspace, subject, stages);
   try {
-    return planUndo(workspace, record);
+    return planUndo(workspace, config, record);
   } catch (error) {
     if (!(error instanceof ToolError) || error.code !== 'changed-since' || error.file === undefined) throw error;
     const now = hash(workspace.read(error.file) ?? '');
     const last = undoRecords(workspace).find(
       (other) =>
         other.path !== record.path &&
+        other.stage !== keptStage &&
         other.files.some(({ file, afterHash }) => file === error.file && afterHash === now),
     );
     if (last === undefined) throw error;
@@ -97,41 +103,19 @@ function no(workspace: Workspace, code: RefusalCode, message: string, inTheWay: 
   return { reasons: [{ code, message: `${message} ${advice} No file was changed.` }], typesChecked: false };
 }
 
-/** Of rewrites that build on each other, the last one: its files are as it left them. Where all have been edited since, those that nothing else needs; else all. */
+/** Of rewrites that build on each other, the last one: its files are as it left them. All of them, if each has been edited since. */
 function newest(workspace: Workspace, records: readonly UndoRecord[]): readonly UndoRecord[] {
   const isAsLeft = ({ files }: UndoRecord): boolean =>
     files.every(({ file, afterHash }) => hash(workspace.read(file) ?? '') === afterHash);
-  const isFree = (record: UndoRecord): boolean => {
-    try {
-      const { changes } = planUndo(workspace, record);
-      return leftover(changed(workspace, changes), changes) === null;
-    } catch {
-      return false; // its own lines have been edited since: undoing it is no way out
-    }
-  };
-  return [isAsLeft, isFree].map((isNext) => records.filter(isNext)).find(({ length }) => length > 0) ?? records;
-}
-
-/** Rewrites whose undo would let this one through; where none does alone, all that share a file with it. */
-function culprits(workspace: Workspace, plan: UndoPlan): readonly UndoRecord[] {
-  const sharing = others(workspace, plan);
-  const alone = sharing.filter((record) => {
-    try {
-      const without = changed(workspace, planUndo(workspace, record).changes);
-      const { changes } = planUndo(without, plan.record);
-      return leftover(changed(without, changes), changes) === null;
-    } catch {
-      return false; // its own lines have been edited since: undoing it is no way out
-    }
-  });
-  return alone.length > 0 ? alone : sharing;
+  return records.some(isAsLeft) ? records.filter(isAsLeft) : records;
 }
 
 /** The other recorded rewrites that changed a file which this one changed. */
 function others(workspace: Workspace, { record: own, changes }: UndoPlan): readonly UndoRecord[] {
   const files = new Set(changes.map(({ file }) => file));
   return undoRecords(workspace).filter(
-    (record) => record.path !== own.path && record.files.some(({ file }) => files.has(file)),
+    (record) =>
+      record.path !== own.path && record.stage !== keptStage && record.files.some(({ file }) => files.has(file)),
   );
 }
 
