@@ -12,6 +12,10 @@ const OPENS =
 const GIVES_HANDLE =
   /^(?:\$?transaction|withTransaction|startSession|createQueryRunner|connect|getConnection|acquire|reserve|begin)$/;
 
+const GENERATED_ROWS = /(?:^|\/)rows\.[jt]s$/;
+const GENERATED_SCOPE = /(?:^|\/)(?:scope|with-inbox)\.[jt]s$/;
+const BY_HAND = /^(?:store|storeAll|isFirstDelivery)$/;
+
 /** Where a row of an outbox or inbox and other work of the same function meet. */
 export interface Meeting {
   readonly unit: Unit;
@@ -20,8 +24,12 @@ export interface Meeting {
 
 /** The nearest function that runs the statement and writes something that is no outbox and no inbox. */
 export function meetingOf(statement: Statement, { units, statements }: OutboxModel): Meeting | null {
-  for (const unit of units.around(statement).slice(0, 12)) {
-    if (!unit.calls.some((call) => units.runs(call, statement))) continue;
+  const around = units.around(statement);
+  // The generated scopes run their statements in the transaction of the work. Only a call by hand can be apart.
+  const isOfScope = GENERATED_ROWS.test(statement.file) && around.some(({ file }) => GENERATED_SCOPE.test(file));
+  for (const unit of around.slice(0, 12)) {
+    const running = unit.calls.filter((call) => units.runs(call, statement));
+    if (!running.some((call) => !isOfScope || BY_HAND.test(calledName(call)))) continue;
     const work = unit.calls.find(
       (call) =>
         call.effects.write &&

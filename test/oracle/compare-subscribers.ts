@@ -38,12 +38,12 @@ const rules = {
     !rewritten.answers.slice(fault === null ? 0 : 1).every(isAcknowledged),
   'failure-acknowledged': ({ fault, undisturbed, rewritten, isAtMostOnce }: Runs) =>
     fault === null && !isAtMostOnce && !succeeds(undisturbed) && rewritten.answers.some(isAcknowledged),
-  /** The rows are those of an undisturbed delivery, or those with which the old subscriber got over the fault. */
+  /** The rows are those of an undisturbed delivery, or those with which the old subscriber got over the fault. A subscriber that always fails may leave none. */
   'other-rows': (runs: Runs) => {
     const { undisturbed, old, rewritten, isAtMostOnce } = runs;
     if (isAtMostOnce && !isCalm(runs)) return false;
     const isOvercome = succeeds(old) && succeeds(rewritten);
-    const allowed = [succeeds(undisturbed) ? undisturbed.items : [], ...(isOvercome ? [old.items] : [])];
+    const allowed = [undisturbed.items, ...(succeeds(undisturbed) ? [] : [[]]), ...(isOvercome ? [old.items] : [])];
     return !allowed.some((items) => isDeepStrictEqual(items, rewritten.items));
   },
   'other-messages': (runs: Runs) => isCalm(runs) && !isDeepStrictEqual(runs.undisturbed.sent, runs.rewritten.sent),

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { service } from '../services/service.js';
-import { programsFrom, ruleOf, runBatch, type Batch } from './campaign.js';
+import { programsFrom, ruleOf, runBatch, subscribersFrom, type Batch } from './campaign.js';
 import { all, type Program } from './grammar.js';
 
 const postgres = await service('postgres');
@@ -93,5 +93,36 @@ describe.skipIf(!postgres.available)('the oracle', () => {
       sabotage,
     });
     expect(failures.map(({ program }) => all(program.body))).toEqual([[write, publish]]);
+  });
+});
+
+describe.skipIf(!postgres.available)('the oracle of subscribers', () => {
+  it("finds no difference in the tool's inboxes", async () => {
+    const reports = [
+      await runBatch({ ...onPostgres, by: 'tool', orm: 'pg', isJavaScript: true, programs: subscribersFrom(1, 8) }),
+      await runBatch({ ...onPostgres, by: 'tool', orm: 'typeorm', programs: subscribersFrom(36, 6) }),
+    ];
+    expect(reports.flatMap(({ failures }) => failures)).toEqual([]);
+    expect(reports.flatMap(({ codemods }) => codemods).length).toBeGreaterThanOrEqual(10);
+  });
+
+  const program: Program = {
+    seed: 1,
+    bus: 'amqp',
+    isMethod: false,
+    body: [{ kind: 'write', id: 's1', path: 'helper' }],
+    subscription: { source: 'amqp', isInline: true, acksEarly: true, nacks: true },
+  };
+
+  it.each([
+    ['takes every delivery for the first', /return isFirst;/, 'return true;', 'effect-twice'],
+    ['ignores enlist', /return driver\.isRoot\(.*;/, 'return target;', 'effect-twice'],
+    ['commits the record first', /savepoints: true, onDup/, 'record: `before`, onDup', 'other-rows'],
+    ['acknowledges at once', /afterCommit\(\(\) => (channel.ack\(msg\))\)/, '$1', 'ack-before-commit'],
+    ['does not acknowledge a duplicate', /await options\.onDuplicate\?\.\(\);/, '', 'not-acknowledged'],
+  ])('fails for code that %s', async (...[, guard, replacement, rule]) => {
+    const sabotage = (text: string): string => text.replace(guard, replacement);
+    const { failures } = await runBatch({ ...onPostgres, by: 'hand', orm: 'pg', programs: [program], sabotage });
+    expect(failures.map(ruleOf)).toEqual([rule]);
   });
 });

@@ -10,7 +10,7 @@ export type Attempt = Fault | { readonly kind: 'step'; readonly id: string } | {
 export interface Answer {
   /** For Kafka and BullMQ, a callback that resolves is an `ack`. */
   readonly calls: ('ack' | 'nack')[];
-  /** Whether it was acknowledged while the inbox had no committed record. */
+  /** Whether it was acknowledged before the inbox record of its round was committed. */
   isEarly: boolean;
   error: string | null;
 }
@@ -105,7 +105,9 @@ export function createQueue(database: TestDatabase, recorder: Recorder, input: o
         );
         do await nextTurn();
         while (await recorder.settle());
-        return round;
+        // A delivery that skips the work, as by an early return, needs no record.
+        const hasRecord = round.some(({ isEarly }) => isEarly) && (await database.rows('inbox')).length > 0;
+        return round.map((answer) => ({ ...answer, isEarly: answer.isEarly && hasRecord }));
       };
       return async (rounds) => {
         await database.reset();

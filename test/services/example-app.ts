@@ -1,21 +1,23 @@
 import { execFile, spawn } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished } from 'vitest';
 import { temporaryProject } from '../project.js';
+import { runOk } from '../release/command-line.js';
 import { eventually, freePort } from './relay-kit.js';
 
 export interface Started {
   output(): string;
   /** Resolves with the signal that ended the process, if any. */
   readonly ended: Promise<string | null>;
-  stop(): Promise<unknown>;
+  stop(signal?: NodeJS.Signals): Promise<unknown>;
 }
 
 /** A copy of a service of `fixtures/apps`, with its packages linked in. */
 export class ExampleApp {
   readonly root = temporaryProject({});
+  private preloads = 0;
 
   /** `tools` is a further folder with packages. */
   constructor(
@@ -42,8 +44,9 @@ export class ExampleApp {
     return stdout;
   }
 
-  outboxify(...args: string[]): Promise<string> {
-    return this.node(path.resolve('bin/outboxify.js'), ...args);
+  /** Returns the JSON that a command prints. */
+  outboxify(...args: string[]): Promise<unknown> {
+    return runOk(this.root, args);
   }
 
   start(args: readonly string[], env: Readonly<Record<string, string>>): Started {
@@ -51,12 +54,30 @@ export class ExampleApp {
     let output = '';
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += String(chunk)));
     const ended = new Promise<string | null>((resolve) => child.once('exit', (_, signal) => resolve(signal)));
-    const stop = (): Promise<unknown> => {
-      child.kill('SIGKILL');
+    const stop = (signal: NodeJS.Signals = 'SIGKILL'): Promise<unknown> => {
+      child.kill(signal);
       return ended;
     };
     onTestFinished(async () => void (await stop()));
     return { output: () => output, ended, stop };
+  }
+
+  /** Returns Node's flags for a process that is killed just before a statement for PostgreSQL, or at its answer. */
+  killedAt(moment: 'before' | 'after', statement: RegExp): string[] {
+    return this.preload(`const { prototype } = require('pg').Client;
+const { query } = prototype;
+prototype.query = function (...args) {
+  if (${String(statement)}.test(args[0].text ?? args[0])) ${moment === 'before' ? 'die()' : "this.connection.prependOnceListener('readyForQuery', die)"};
+  return query.apply(this, args);
+};`);
+  }
+
+  /** Returns Node's flags that run a script first. It can call `die`. */
+  preload(script: string): string[] {
+    const name = `./.preload-${(this.preloads += 1)}.cjs`;
+    const file = path.join(this.root, 'node_modules', name);
+    writeFileSync(file, `const die = () => process.kill(process.pid, 'SIGKILL');\n${script}\n`);
+    return ['--require', file];
   }
 
   /** Starts the HTTP server. `post` returns the status of the response, or null if there was none. */

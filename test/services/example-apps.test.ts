@@ -1,11 +1,11 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import amqp from 'amqplib';
-import { Worker } from 'bullmq';
 import { Kafka, logLevel } from 'kafkajs';
 import { expect, it, onTestFinished } from 'vitest';
 import { query } from '../release/fixture.js';
-import { ExampleApp } from './example-app.js';
+import { ExampleApp, type Started } from './example-app.js';
 import { eventually } from './relay-kit.js';
 import { freshDatabase, service } from './service.js';
 
@@ -16,14 +16,11 @@ const [rabbitmq, redis, kafka, prisma] = await Promise.all([
   service('prisma'),
 ]);
 
-interface Event {
-  readonly eventId?: string;
-  readonly data: { readonly title: string };
-}
-
 interface Example {
   readonly name: string;
   readonly handler: string;
+  /** Adds a row to `notices` for each event. */
+  readonly subscriber: string;
   /** Also the path of its HTTP route. */
   readonly table: string;
   readonly isAvailable: boolean;
@@ -35,13 +32,14 @@ interface Example {
   readonly sendMethod: string;
   build?(app: ExampleApp): Promise<unknown>;
   migrate(app: ExampleApp, url: string): Promise<unknown>;
-  subscribe(onEvent: (event: Event) => void): Promise<void>;
+  prepareBroker?(): Promise<void>;
 }
 
 const examples: readonly Example[] = [
   {
     name: 'tickets',
     handler: 'TicketService.open',
+    subscriber: 'noteTicket',
     table: 'tickets',
     isAvailable: redis.available && prisma.available,
     env: { REDIS_URL: redis.url, CHECKPOINT_DISABLE: '1' },
@@ -63,38 +61,28 @@ const examples: readonly Example[] = [
         if (added.length > 0) await query(url, readFileSync(path.join(folder, name, 'migration.sql'), 'utf8'));
       }
     },
-    async subscribe(onEvent) {
-      const worker = new Worker<Event>('tickets', async ({ data }) => onEvent(data), {
-        connection: { url: redis.url },
-      });
-      onTestFinished(() => worker.close());
-    },
   },
   {
     name: 'library',
     handler: 'lendBook',
+    subscriber: 'noteLoan',
     table: 'loans',
     isAvailable: rabbitmq.available,
     env: { AMQP_URL: rabbitmq.url },
     code: 'src',
-    sender: "require('./node_modules/amqplib/lib/channel_model.js').Channel.prototype",
+    sender: "require('./amqplib/lib/channel_model.js').Channel.prototype",
     sendMethod: 'publish',
     migrate: (app) => app.node('migrate.js'),
-    async subscribe(onEvent) {
+    async prepareBroker() {
       const connection = await amqp.connect(rabbitmq.url);
-      onTestFinished(() => connection.close());
       const channel = await connection.createChannel();
-      await channel.assertExchange('library', 'topic');
-      const { queue } = await channel.assertQueue('', { exclusive: true });
-      await channel.bindQueue(queue, 'library', 'loan.created');
-      await channel.consume(queue, (message) => onEvent(JSON.parse(String(message?.content)) as Event), {
-        noAck: true,
-      });
+      onTestFinished(() => channel.deleteQueue('library.notices').then(() => connection.close()));
     },
   },
   {
     name: 'parcels',
     handler: 'registerParcel',
+    subscriber: 'noteParcel',
     table: 'parcels',
     isAvailable: kafka.available,
     env: { KAFKA_BROKERS: kafka.url },
@@ -102,97 +90,154 @@ const examples: readonly Example[] = [
     sender: "require('kafkajs/src/broker').prototype",
     sendMethod: 'produce',
     migrate: (app) => app.node('node_modules/knex/bin/cli.js', 'migrate:latest'),
-    async subscribe(onEvent) {
-      const client = new Kafka({ brokers: [kafka.url], logLevel: logLevel.NOTHING });
-      const [admin, consumer] = [client.admin(), client.consumer({ groupId: 'parcels', maxWaitTimeInMs: 100 })];
-      onTestFinished(() => consumer.disconnect());
+    async prepareBroker() {
+      const admin = new Kafka({ brokers: [kafka.url], logLevel: logLevel.NOTHING }).admin();
       await admin.createTopics({ waitForLeaders: true, topics: [{ topic: 'parcels' }] });
       await admin.disconnect();
-      await consumer.subscribe({ topics: ['parcels'], fromBeginning: true });
-      await consumer.run({ eachMessage: async ({ message }) => onEvent(JSON.parse(String(message.value)) as Event) });
     },
   },
 ];
 
-/** Sends one request that succeeds, and one during which the service is killed just before it publishes. */
-async function postAndCrash(app: ExampleApp, example: Example, stage: string, events: readonly Event[]): Promise<void> {
-  const { sender, sendMethod, code, table } = example;
-  const crash = `const sender = ${sender};
+const commit = /^COMMIT/i;
+const markAsSent = /SET status = 'sent'/;
+
+async function expectKilled({ ended, output }: Started): Promise<void> {
+  const signal = await Promise.race([ended, sleep(60_000, 'still running', { ref: false })]);
+  expect(signal, output()).toBe('SIGKILL');
+}
+
+/** An example service with its database. */
+class Walk {
+  readonly app: ExampleApp;
+  private cutOverAt = '';
+
+  constructor(
+    private readonly example: Example,
+    private readonly url: string,
+  ) {
+    const { name, env } = example;
+    this.app = new ExampleApp(name, { ...env, DATABASE_URL: url }, name === 'tickets' ? prisma.url : '.');
+  }
+
+  async column(statement: string): Promise<unknown[]> {
+    return (await query(this.url, statement)).map((row) => Object.values(row as object)[0] as unknown).sort();
+  }
+
+  /** Waits for the notice of a request, and returns the titles of all notices. */
+  async noticesWith(title: string, ...processes: Started[]): Promise<unknown[]> {
+    const look = async () => ({
+      titles: await this.column('SELECT title FROM notices'),
+      logs: processes.map((each) => each.output()),
+    });
+    return (await eventually(look, ({ titles }) => titles.includes(title), 60_000)).titles;
+  }
+
+  async startWorker(flags: readonly string[] = []): Promise<Started> {
+    const worker = this.app.start([...flags, `${this.example.code}/worker.js`], {});
+    await eventually(worker.output, (text) => text.includes('consuming'), 60_000);
+    return worker;
+  }
+
+  startRelay(flags: readonly string[] = []): Started {
+    const env = { OUTBOX_CUT_OVER_AT: this.cutOverAt, OUTBOX_MONITORING_PORT: '0', OUTBOX_IDLE_MAX_MS: '200' };
+    return this.app.start([...flags, `${this.example.code}/outbox/relay/main.js`], env);
+  }
+
+  serve(flags: readonly string[]): ReturnType<ExampleApp['serve']> {
+    return this.app.serve([...flags, `${this.example.code}/server.js`], `/${this.example.table}`);
+  }
+
+  /** Sends one request that succeeds, and one during which the service is killed just before it publishes. */
+  async postAndCrash(stage: string, worker: Started): Promise<void> {
+    const { sender, sendMethod } = this.example;
+    const server = await this.serve(
+      this.app.preload(`const sender = ${sender};
 const send = sender.${sendMethod};
 let sends = 0;
 sender.${sendMethod} = function (...args) {
-  if (++sends === 2) process.kill(process.pid, 'SIGKILL');
+  if (++sends === 2) die();
   return send.apply(this, args);
-};
-`;
-  writeFileSync(path.join(app.root, 'crash.cjs'), crash);
-  const server = await app.serve(['--require', './crash.cjs', `${code}/server.js`], `/${table}`);
-  expect(await server.post(`${stage}, undisturbed`), server.output()).toBe(201);
-  await eventually(
-    () => titlesOf(events),
-    (titles) => titles.includes(`${stage}, undisturbed`),
-  );
-  expect(await server.post(`${stage}, killed`)).toBeNull();
-  expect(await server.ended).toBe('SIGKILL');
-}
+};`),
+    );
+    expect(await server.post(`${stage}, undisturbed`), server.output()).toBe(201);
+    await this.noticesWith(`${stage}, undisturbed`, worker);
+    expect(await server.post(`${stage}, killed`)).toBeNull();
+    await expectKilled(server);
+  }
 
-function titlesOf(events: readonly Event[]): string[] {
-  return [...new Set(events.map(({ data }) => data.title))].sort();
+  async toDualPublish(): Promise<void> {
+    const { app, example, url } = this;
+    await app.outboxify('init');
+    for (const table of ['outbox', 'inbox']) await app.outboxify('migration', table, '--write');
+    await example.migrate(app, url);
+    await app.outboxify('rewrite', example.handler, '--to', 'dual-publish', '--write');
+    await app.outboxify('inbox', example.subscriber, '--write');
+    await app.outboxify('relay', '--write');
+    const output = await app.outboxify('ops', 'cut-over', '--db', url, '--write');
+    this.cutOverAt = (output as { instant: string }).instant;
+    await example.build?.(app);
+  }
+
+  async toOutboxOnly(): Promise<void> {
+    const { app, example, url } = this;
+    await app.outboxify('rewrite', example.handler, '--to', 'outbox-only', '--db', url, '--write');
+    await example.build?.(app);
+    await app.outboxify('check', '--db', url);
+  }
+
+  /** Waits until the relay has sent every row, and the inbox has turned some copies away. */
+  async settle(duplicates: number, relay: Started): Promise<void> {
+    const look = async () => ({
+      unsent: await this.column("SELECT id FROM outbox WHERE status <> 'sent'"),
+      copies: Number(await this.column('SELECT sum(duplicates) FROM inbox')),
+      log: relay.output(),
+    });
+    await eventually(look, ({ unsent, copies }) => unsent.length === 0 && copies >= duplicates, 60_000);
+  }
 }
 
 for (const example of examples) {
   const database = await freshDatabase();
-  const savedTitles = async (): Promise<unknown[]> =>
-    (await query(database.url, `SELECT title FROM ${example.table}`))
-      .map((row) => (row as { title: string }).title)
-      .sort();
 
   it.skipIf(!example.isAvailable || !database.available)(
-    `${example.name} loses an event when it is killed after its commit, and none after the rewrite`,
-    { timeout: 300_000 },
+    `${example.name} goes from legacy to outbox-only, and then no kill loses or repeats an effect`,
+    { timeout: 600_000 },
     async () => {
-      const app = new ExampleApp(
-        example.name,
-        { ...example.env, DATABASE_URL: database.url },
-        example.name === 'tickets' ? prisma.url : '.',
-      );
-      const events: Event[] = [];
-      await example.subscribe((event) => events.push(event));
+      const walk = new Walk(example, database.url);
+      const { app } = walk;
+      await example.prepareBroker?.();
       await example.build?.(app);
       await example.migrate(app, database.url);
-      await postAndCrash(app, example, 'legacy', events);
+      const legacy = await walk.startWorker();
+      await walk.postAndCrash('legacy', legacy);
+      await legacy.stop('SIGTERM');
 
-      await app.outboxify('init');
-      await app.outboxify('migration', 'outbox', '--write');
-      await example.migrate(app, database.url);
-      await app.outboxify('rewrite', example.handler, '--to', 'dual-publish', '--write');
-      await app.outboxify('relay', '--write');
-      const cutOver = await app.outboxify('ops', 'cut-over', '--db', database.url, '--write');
-      const [, instant = ''] = /OUTBOX_CUT_OVER_AT=(\S+Z)/.exec(cutOver) ?? expect.unreachable(cutOver);
-      await example.build?.(app);
-      await postAndCrash(app, example, 'rewritten', events);
-      expect(await savedTitles()).toEqual([
-        'legacy, killed',
-        'legacy, undisturbed',
-        'rewritten, killed',
-        'rewritten, undisturbed',
-      ]);
-      expect(titlesOf(events)).toEqual(['legacy, undisturbed', 'rewritten, undisturbed']);
+      await walk.toDualPublish();
+      const unacknowledging = await walk.startWorker(app.killedAt('after', commit));
+      await walk.postAndCrash('dual-publish', unacknowledging);
+      await expectKilled(unacknowledging);
+      const forgetful = walk.startRelay(app.killedAt('before', markAsSent));
+      await expectKilled(forgetful);
+      const relay = walk.startRelay();
+      const worker = await walk.startWorker();
+      await walk.noticesWith('dual-publish, killed', worker, relay);
+      await walk.settle(1, relay);
 
-      const relay = app.start([`${example.code}/outbox/relay/main.js`], {
-        OUTBOX_CUT_OVER_AT: instant,
-        OUTBOX_MONITORING_PORT: '0',
-      });
-      const look = async () => ({
-        titles: titlesOf(events),
-        unsent: await query(database.url, "SELECT * FROM outbox WHERE status <> 'sent'"),
-        log: relay.output(),
-      });
-      const { titles } = await eventually(look, (seen) => seen.titles.length === 3 && seen.unsent.length === 0, 60_000);
+      await walk.toOutboxOnly();
+      await Promise.all([worker.stop('SIGTERM'), relay.stop('SIGTERM')]);
+      const server = await walk.serve(app.killedAt('after', commit));
+      expect(await server.post('outbox-only, killed')).toBeNull();
+      const uncommitting = await walk.startWorker(app.killedAt('before', /^INSERT INTO \S*notices/i));
+      const last = walk.startRelay();
+      await expectKilled(uncommitting);
+      const notices = await walk.noticesWith('outbox-only, killed', await walk.startWorker(), last);
+      await walk.settle(1, last);
 
-      expect(titles).toEqual(['legacy, undisturbed', 'rewritten, killed', 'rewritten, undisturbed']);
-      const ids = (await query(database.url, 'SELECT id FROM outbox')).map((row) => (row as { id: string }).id);
-      expect(new Set(events.slice(1).map(({ eventId }) => eventId))).toEqual(new Set(ids));
+      const saved = await walk.column(`SELECT title FROM ${example.table}`);
+      expect(saved).toHaveLength(5);
+      expect(notices).toEqual(saved.filter((title) => title !== 'legacy, killed'));
+      expect(await walk.column('SELECT title FROM notices')).toEqual(notices);
+      expect(await walk.column('SELECT event_id FROM inbox')).toEqual(await walk.column('SELECT id FROM outbox'));
     },
   );
 }

@@ -7,7 +7,7 @@ import type { CapturedOutboxMessage } from './publisher.js';
 export interface CapturedEmit {
   readonly pattern: unknown;
   readonly data: unknown;
-  /** The header that the caller set, or else the row's id. */
+  /** The header that the caller set, or else the id by which an inbox knows the service's own copy. */
   readonly eventId: unknown;
 }
 
@@ -15,8 +15,14 @@ export interface CapturedEmit {
 export async function toCapturedEmit(message: CapturedOutboxMessage): Promise<CapturedEmit> {
   const { delivery } = message;
   const { pattern, record, fields = {} } = optionsOf(delivery) as { readonly pattern?: string; readonly record?: string; readonly fields?: Fields };
-  const { eventId = message.id } = (fields['headers'] ?? headersOf(delivery)) as Fields;
+  const { eventId = idInBody(message) ?? message.id } = (fields['headers'] ?? headersOf(delivery)) as Fields;
   return { pattern: pattern === undefined ? delivery.destination : toPattern(pattern, delivery.destination), data: await toData(message, record, fields), eventId };
+}
+
+/** A body that had an `eventId` has kept it, and the service's own copy may have no header. */
+function idInBody({ payload }: CapturedOutboxMessage): string | undefined {
+  const { eventId } = (JSON.parse(payload) ?? {}) as Fields;
+  return typeof eventId === 'string' && /^[0-9a-f]{8}-(?:[0-9a-f]{4}-){3}[0-9a-f]{12}$/i.test(eventId) ? eventId : undefined;
 }
 
 /** The route has allowed the destination, so a stored pattern must not lead elsewhere. */
