@@ -3,6 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { ESLint } from 'eslint';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { outboxify } from '../cli/in-process.js';
 import { parcelsService, runAll, toRelay } from './project.js';
 
 const prettierConfig = "module.exports = { singleQuote: true, arrowParens: 'avoid' };\n";
@@ -86,7 +87,7 @@ describe('the hints of scan and plan', () => {
       .replace(/knex\(.*/, "pool.query('INSERT INTO parcels VALUES ($1)', [id]);");
     writeFileSync(file, code);
     const command = 'migration outbox --service parcels --tool sql --write';
-    expect(await runAll(cwd, 'scan --format json')).toContain(command);
+    expect((await outboxify(['scan', '--format', 'json'], { cwd })).stdout).toContain(command);
     expect(await runAll(cwd, 'plan --dry-run')).toContain(command);
     await runAll(cwd, command);
   });
