@@ -9,7 +9,15 @@ groups:
           severity: critical
         annotations:
           summary: Events of example-service wait for more than half a minute.
-          description: The broker is down, the relay has no route for them, it can't keep up, or the database is slow. Nothing is lost; the relay's log says which.
+          description: The broker is down, the relay can't keep up, or the database is slow. Nothing is lost; the relay's log says which.
+      - alert: OutboxMessagesUnrouted
+        expr: max(outbox_unrouted_seconds{job="example-service-outbox-relay"}) > 300
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: Events wait in the outbox of example-service, and its relay has no route for them.
+          description: The relay's log names the type. Add its route, or start the relay of the service that shares this outbox.
       - alert: OutboxBacklogGrowing
         expr: max(delta(outbox_pending_count{job="example-service-outbox-relay"}[5m])) > 10000
         labels:

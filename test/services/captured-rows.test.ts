@@ -37,15 +37,15 @@ function row(type: string, given?: unknown): OutboxRow {
   };
 }
 
-/** Rows in their order, each with the error that the relay has to give it. Null: it is sent. */
-const cases: readonly (readonly [OutboxRow, RegExp | null])[] = [
+/** Rows in their order, each with the error that the relay has to give it. Null: it is sent. Undefined: it is another service's. */
+const cases: readonly (readonly [OutboxRow, RegExp | null | undefined])[] = [
   [row('both'), null],
   [row('both', delivery), null],
   [row('captured', { ...delivery, destination: 'payments' }), /does not allow the destination 'payments'/],
   [row('captured'), /The row has no delivery/],
   [row('captured', ['orders.eu']), /not a JSON object with a 'destination'/],
   [row('plain', delivery), /no captured route for 'plain'/],
-  [row('unknown', delivery), /no captured route for 'unknown'/],
+  [row('unknown', delivery), undefined],
   [row('captured', delivery), null],
 ];
 
@@ -64,24 +64,31 @@ async function expectRelayed({ database, load, read }: Stack, options: Partial<R
       void sent.push({ id: message.id, payload: message.payload, delivery: message.delivery }),
   };
   const plain = { transport: 'nest', client: 'BUS', pattern: 'orders' } as const;
+  const metrics = new RelayMetrics();
   const relay = new (load<typeof RelayModule>('relay/relay').Relay)({
     database,
     routes: { both: plain, plain },
     capturedRoutes: ['both', 'captured'].map((type) => ({ type, transport: 'kafka', destinations: ['orders.*'] })),
     publishers: [publisher],
-    metrics: new RelayMetrics(),
+    metrics,
     options: quickOptions({ maxAttempts: 1, ...options }),
     log: () => undefined,
   });
   void relay.start();
-  const rows = await eventually(read, (all) => all.every(({ status }) => status !== 'pending')).finally(() =>
-    relay.stop(),
+  const rows = await eventually(read, (all) => all.filter(({ status }) => status === 'pending').length <= 1).finally(
+    () => relay.stop(),
   );
   expect(rows).toMatchObject(
     cases.map(([, error]) =>
-      error === null ? { status: 'sent' } : { status: 'failed', last_error: expect.stringMatching(error) },
+      error === undefined
+        ? { status: 'pending', last_error: null }
+        : error === null
+          ? { status: 'sent' }
+          : { status: 'failed', last_error: expect.stringMatching(error) },
     ),
   );
+  expect(metrics.text()).toMatch(/^outbox_database_errors_total 0$/m);
+  expect(metrics.text()).toMatch(/^outbox_unrouted_seconds (?!0$)/m);
   expect(sent).toEqual(
     cases.flatMap(([{ id, payload, delivery: text }, error]) =>
       error === null ? [{ id, payload, ...(text && { delivery }) }] : [],

@@ -35,6 +35,7 @@ const healthy: Series = {
   [relay('outbox_pending_seconds')]: '1x60',
   [relay('outbox_pending_count')]: '50x60',
   [relay('outbox_failed_count')]: '0x60',
+  [relay('outbox_unrouted_seconds')]: '1x60',
   [relay('outbox_database_errors_total')]: '2x60',
   [relay('outbox_samples_total')]: '0+6x60',
   [relay('outbox_publish_errors_total', ',fault="broker"')]: '2x60',
@@ -49,6 +50,7 @@ const healthy: Series = {
 /** What is different when an alert has a reason. */
 const reasons: Readonly<Record<string, Series>> = {
   OutboxNotDraining: { [relay('outbox_pending_seconds')]: '31+60x60' },
+  OutboxMessagesUnrouted: { [relay('outbox_unrouted_seconds')]: '301+60x60' },
   OutboxBacklogGrowing: { [relay('outbox_pending_count')]: '0+3000x60' },
   OutboxRelayGone: { [relay('outbox_pending_seconds')]: '_x60' },
   OutboxMessagesFailed: { [relay('outbox_failed_count')]: '1x60' },

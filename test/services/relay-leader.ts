@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DataSource } from 'typeorm';
 import { afterEach, expect, it } from 'vitest';
+import { leadId } from '../../templates/outbox/relay/leader.js';
 import type { RelayOptions } from '../../templates/outbox/relay/options.js';
 import { createTestRelay, eventually, fakePublisher, storeEvents, type StartedRelay } from './relay-kit.js';
 
@@ -64,10 +65,9 @@ export function testLeader(database: () => DataSource): void {
     await storeEvents(database(), 1);
     await arrived(1);
     await started[0]?.relay.stop();
-    const [leads, soon] =
-      database().options.type === 'postgres'
-        ? ["id = '00000000-0000-0000-0000-000000000000'", "now() + interval '1 second'"]
-        : ["id = UNHEX(REPEAT('00', 16))", 'NOW(6) + INTERVAL 1 SECOND'];
+    const isPostgres = database().options.type === 'postgres';
+    const leads = isPostgres ? `id = '${leadId}'` : `id = UNHEX('${leadId.replaceAll('-', '')}')`;
+    const soon = isPostgres ? "now() + interval '1 second'" : 'NOW(6) + INTERVAL 1 SECOND';
     await database().query(`UPDATE outbox SET aggregate_id = 'one that died', available_at = ${soon} WHERE ${leads}`);
     start(1);
     await storeEvents(database(), 1);

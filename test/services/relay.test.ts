@@ -191,6 +191,7 @@ describe.skipIf(!database.available)('the relay', () => {
 
   it('leaves a message whose type is not on the whitelist to a relay that knows it', async () => {
     await storeEvents(dataSource, 2, 'order.guessed');
+    await dataSource.query("UPDATE outbox SET occurred_at = occurred_at - interval '1 minute'");
     await storeEvents(dataSource, 1);
     const seen: string[] = [];
     const publisher = fakePublisher(async ({ type }) => void seen.push(type));
@@ -200,7 +201,7 @@ describe.skipIf(!database.available)('the relay', () => {
       message_type: 'order.guessed',
       status: 'pending',
       attempts: 0,
-      last_error: "no route for the message type 'order.guessed' in the relay's routes.ts",
+      last_error: null,
     };
     expect(await outboxRows(dataSource)).toMatchObject([
       waiting,
@@ -214,6 +215,7 @@ describe.skipIf(!database.available)('the relay', () => {
       { level: 'error', type: 'order.guessed', meaning: expect.stringContaining('add its route') as string },
     ]);
     expect(seen).toEqual(['order.placed', 'order.placed']);
+    expect(older.metrics.text()).toMatch(/^outbox_unrouted_seconds [6-9]\d/m);
 
     const newer = createTestRelay(dataSource, [publisher], {
       ...routes,

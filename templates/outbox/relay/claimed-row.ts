@@ -48,6 +48,16 @@ export interface Sample {
   readonly beforeCutOver: number;
 }
 
+/** A type whose rows wait, and for which this relay has no route. It may be another service's. */
+export interface Unrouted {
+  readonly type: string;
+  /** Age of its oldest pending row. */
+  readonly seconds: number;
+}
+
+/** The row by which relays agree on who leads, unless they name one for their service. */
+export const usualLeadId = '00000000-0000-0000-0000-000000000000';
+
 /** Counting a table that grew is what takes a database down; beyond this many rows the exact figure says nothing more. */
 export const sampleLimit = 20_000;
 
@@ -56,6 +66,8 @@ export interface ClaimLimits {
   /** Rows from before are left alone. */
   readonly from: Date;
   readonly batchSize: number;
+  /** The message types of this relay: other services may store theirs in the same table. Missing: all. */
+  readonly types?: readonly string[];
   /** Message types whose broker is down, or that have no route. */
   readonly exceptTypes: readonly string[];
   /** Leaves out messages that were tried before. */

@@ -63,15 +63,16 @@ function findCapturedDestination(route: CapturedRoute, publishers: readonly Publ
   throw new Error(`no publisher in publishers.ts sends captured messages over '${route.transport}'; run 'outboxify relay --write'.`);
 }
 
-/** Returns where a row goes, or undefined if a newer relay may know its type. Throws if the whitelist forbids the row. */
+/** Returns where a row goes, or undefined if another relay may know its type. Throws if the whitelist forbids the row. */
 export function destinationOf(destinations: ReadonlyMap<string, Destination>, row: ClaimedRow): Destination | undefined {
   const known = destinations.get(row.type);
+  if (known === undefined) return undefined;
   if (row.storedDelivery === undefined || row.storedDelivery === null) {
-    if (known?.route === undefined) return known;
+    if (known.route === undefined) return known;
     throw new Error(`The row has no delivery, and '${row.type}' has no entry in routes.ts: its file in routes/ serves captured messages only.`);
   }
-  const captured = known?.captured ?? known;
-  if (captured?.route === undefined) {
+  const captured = known.captured ?? known;
+  if (captured.route === undefined) {
     throw new Error(`The relay has no captured route for '${row.type}'. Add its file to routes/, run 'outboxify relay --write' and deploy the relay.`);
   }
   const { destination } = deliveryOf(row);

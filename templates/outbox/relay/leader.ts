@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { EtcdLead } from './etcd-lead.js';
 import { IoredisLead } from './ioredis-lead.js';
 import { KeptLead } from './kept-lead.js';
@@ -10,6 +11,9 @@ export interface Leader {
   /** Lets another relay lead at once. */
   end(): Promise<void>;
 }
+
+/** The id of the row by which this service's relays agree on who leads. Services that share an outbox each need their own. */
+export const leadId = createHash('sha256').update('example-service').digest('hex').replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, '$1-$2-$3-$4-$5');
 
 export interface LeadTimes {
   /** After so long a relay that died is replaced. */

@@ -4,6 +4,7 @@ const gauges = {
   outbox_pending_seconds: 'Age of the oldest message that waits for the relay.',
   outbox_pending_count: 'Messages that wait for the relay, counted up to 20000.',
   outbox_failed_count: 'Messages that are failed now, counted up to 20000.',
+  outbox_unrouted_seconds: 'Age of the oldest message whose type this relay has no route for.',
 } as const;
 
 const counters = {

@@ -4,6 +4,7 @@ const help = {
   outbox_pending_seconds: ['gauge', 'Age of the oldest message that waits for the relay.'],
   outbox_pending_count: ['gauge', 'Messages that wait for the relay, counted up to 20000.'],
   outbox_failed_count: ['gauge', 'Messages that are failed now, counted up to 20000.'],
+  outbox_unrouted_seconds: ['gauge', 'Age of the oldest message whose type this relay has no route for.'],
   outbox_failed_total: ['counter', 'Messages that this relay gave up on.'],
   outbox_published_total: ['counter', 'Messages that the broker confirmed.'],
   outbox_publish_errors_total: ['counter', 'Publishes that failed, by what was at fault: message or broker.'],
@@ -18,7 +19,7 @@ export class RelayMetrics {
   private readonly values = new Map<string, { readonly name: MetricName; value: number }>();
 
   constructor() {
-    for (const name of ['outbox_pending_seconds', 'outbox_pending_count', 'outbox_failed_count', 'outbox_failed_total', 'outbox_database_errors_total', 'outbox_samples_total'] as const) this.set(name, 0);
+    for (const name of ['outbox_pending_seconds', 'outbox_pending_count', 'outbox_failed_count', 'outbox_unrouted_seconds', 'outbox_failed_total', 'outbox_database_errors_total', 'outbox_samples_total'] as const) this.set(name, 0);
     for (const fault of ['message', 'broker']) this.add('outbox_publish_errors_total', 0, { fault });
   }
 

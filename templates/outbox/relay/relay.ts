@@ -2,13 +2,14 @@ import { inTransaction, type Database } from '../database.js';
 import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../routes.js';
 import { Breaker, toTypeKey } from './breaker.js';
+import type { Unrouted } from './claimed-row.js';
 import { brokersOf, findDestinations, type Destination } from './destinations.js';
 import { explain } from './fault.js';
 import type { Log } from './log.js';
 import type { RelayMetrics } from './metrics.js';
 import type { RelayOptions } from './options.js';
 import { reasonOf, type Publisher } from './publisher.js';
-import { sampleRows } from './rows.js';
+import { findUnrouted, sampleRows } from './rows.js';
 import { Turns, type Turn } from './turns.js';
 
 export interface RelayParts {
@@ -24,9 +25,11 @@ export interface RelayParts {
 }
 
 const sampleEveryMs = 10_000;
+/** A row without a route here is reported when no other relay has taken it for this long. */
+const unroutedSeconds = 30;
 
 /**
- * Publishes what the outbox holds, each row at least once.
+ * Publishes the rows of the outbox whose type it has a route for, each at least once. It leaves all others alone.
  *
  * One cycle takes a batch of rows, publishes them, and marks those that the broker confirmed. Any number of relays may run:
  * each passes over the rows that another has taken. Rows are published in the order in which they were stored; with several
@@ -36,8 +39,9 @@ export class Relay {
   private readonly destinations: ReadonlyMap<string, Destination>;
   private readonly breaker: Breaker;
   private readonly turns: Turns;
-  /** Stored types that this relay has no route for, and leaves alone: during a deployment, the next one knows them. */
+  /** Types without a route that were reported. A newer relay, or that of another service, may know them. */
   private readonly unknownTypes = new Set<string>();
+  private readonly mistakenTypes = new Set<string>();
   private running: Promise<void> | null = null;
   private stopping = false;
   private isWoken = false;
@@ -105,7 +109,7 @@ export class Relay {
     if (waits.length > 0 && waits.every((wait) => wait > 0)) return Math.min(...waits);
     try {
       const waiting = [...this.destinations].filter(([type, destination]) => [...brokersOf(destination), toTypeKey(type)].some((key) => this.breaker.waitFor(key) > 0)).map(([type]) => type);
-      const turn = await this.turns.next([...waiting, ...this.unknownTypes]);
+      const turn = await this.turns.next([...waiting, ...this.mistakenTypes]);
       this.breaker.answered('database');
       if (turn === null) return 'idle';
       await this.learn(turn);
@@ -122,9 +126,10 @@ export class Relay {
   private async learn(result: Turn): Promise<void> {
     const { metrics, log, options } = this.parts;
     for (const row of result.sent) metrics.add('outbox_published_total', 1, { type: row.type });
-    for (const type of new Set(result.unknown.map((row) => row.type))) {
-      this.unknownTypes.add(type);
-      log('error', 'unknown-type', { type, meaning: 'its messages wait: add its route to routes.ts, and deploy the relay' });
+    // A database that compares without case can give a row of another type.
+    for (const { type } of result.unknown) {
+      this.mistakenTypes.add(type);
+      this.reportUnknown(type);
     }
     for (const { row, reason } of result.faulty) {
       const isLast = row.attempts + 1 >= options.maxAttempts;
@@ -160,7 +165,12 @@ export class Relay {
     this.lastSampleAt = performance.now();
     const { database, metrics, options, log } = this.parts;
     try {
-      const sample = await inTransaction(database, (transaction) => sampleRows(transaction, options.cutOverAt));
+      const types = [...this.destinations.keys()];
+      const { sample, unrouted } = await inTransaction(database, async (transaction) => ({
+        sample: await sampleRows(transaction, options.cutOverAt, types),
+        unrouted: await findUnrouted(transaction, options.cutOverAt, types),
+      }));
+      this.noteUnrouted(unrouted);
       metrics.set('outbox_pending_seconds', sample.pendingSeconds);
       metrics.set('outbox_pending_count', sample.pendingCount);
       metrics.set('outbox_failed_count', sample.failedCount);
@@ -173,6 +183,17 @@ export class Relay {
       metrics.add('outbox_database_errors_total', 1);
       if (this.breaker.failures('database') === 0) log('warn', 'sample-failed', { reason: reasonOf(error) });
     }
+  }
+
+  private noteUnrouted(unrouted: readonly Unrouted[]): void {
+    this.parts.metrics.set('outbox_unrouted_seconds', Math.max(0, ...unrouted.map(({ seconds }) => seconds)));
+    for (const { type, seconds } of unrouted) if (seconds > unroutedSeconds) this.reportUnknown(type);
+  }
+
+  private reportUnknown(type: string): void {
+    if (this.unknownTypes.has(type)) return;
+    this.unknownTypes.add(type);
+    this.parts.log('error', 'unknown-type', { type, meaning: "its messages wait: add its route and deploy the relay, or if the type is another service's, start that one's relay" });
   }
 
   private async pause(milliseconds: number): Promise<void> {

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { collectionOf, inTransaction, type Database, type Transaction } from '../database.mongodb.js';
 import type { OutboxDocument } from '../rows.mongodb.js';
-import { sampleLimit, type ClaimedRow, type ClaimLimits, type Lease, type OrderLimits, type PlaceInOrder, type RowInOrder, type Sample, type UnsentRow } from './claimed-row.js';
+import { sampleLimit, type ClaimedRow, type ClaimLimits, type Lease, type OrderLimits, type PlaceInOrder, type RowInOrder, type Sample, type Unrouted, type UnsentRow, usualLeadId } from './claimed-row.js';
 
 const outbox = 'outbox';
 
@@ -15,6 +15,7 @@ export const canLock: boolean = false;
 const isDue = { $expr: { $lte: ['$available_at', '$$NOW'] } };
 const fields = { _id: 0, id: '$_id', type: '$message_type', aggregateId: '$aggregate_id', payload: 1, attempts: 1, occurredAt: { $subtract: ['$occurred_at', new Date(0)] } };
 const aggregate = { $concat: ['$aggregate_type', ' ', '$aggregate_id'] };
+const ofTypes = (types: readonly string[] | undefined, exceptTypes: readonly string[] = []): object => ({ message_type: { ...(types === undefined ? {} : { $in: types }), $nin: exceptTypes } });
 const except = (aggregates: readonly string[]): object => (aggregates.length === 0 ? {} : { $expr: { $not: [{ $in: [aggregate, { $literal: aggregates }] }] } });
 
 /** Nothing is held here but by leases, which end by themselves. */
@@ -23,20 +24,20 @@ export function holdAtMost<T>(_transaction: Transaction, _milliseconds: number, 
 }
 
 /** Whether there is a document to claim. */
-export async function isAnyDue(database: Database, from: Date): Promise<boolean> {
-  const wanted = { status: 'pending', occurred_at: { $gte: from }, ...isDue };
+export async function isAnyDue(database: Database, from: Date, types?: readonly string[]): Promise<boolean> {
+  const wanted = { status: 'pending', occurred_at: { $gte: from }, ...isDue, ...ofTypes(types) };
   return (await inTransaction(database, (transaction) => read(transaction, [{ $match: wanted }, { $limit: 1 }, { $project: { _id: 1 } }]))).length > 0;
 }
 
 /** Reads the next documents, oldest first, that no relay has. The index gives those of one time in the order in which they were stored. */
-export async function claimRows(transaction: Transaction, { from, batchSize, exceptTypes, isFirstTry }: ClaimLimits): Promise<readonly ClaimedRow[]> {
-  const wanted = { status: 'pending', occurred_at: { $gte: from }, ...isDue, ...(isFirstTry ? { attempts: 0 } : {}), ...(exceptTypes.length > 0 ? { message_type: { $nin: exceptTypes } } : {}) };
+export async function claimRows(transaction: Transaction, { from, batchSize, types, exceptTypes, isFirstTry }: ClaimLimits): Promise<readonly ClaimedRow[]> {
+  const wanted = { status: 'pending', occurred_at: { $gte: from }, ...isDue, ...(isFirstTry ? { attempts: 0 } : {}), ...ofTypes(types, exceptTypes) };
   return read<ClaimedRow>(transaction, [{ $match: wanted }, { $sort: { occurred_at: 1 } }, { $limit: batchSize }, { $project: fields }]);
 }
 
 /** Reads the next documents of all aggregates but those, oldest first, due or not: also those that another relay has, which are not due. */
-export async function claimRowsInOrder(transaction: Transaction, { from, batchSize }: ClaimLimits, exceptAggregates: readonly string[]): Promise<readonly RowInOrder[]> {
-  const wanted = { status: 'pending', occurred_at: { $gte: from }, ...except(exceptAggregates) };
+export async function claimRowsInOrder(transaction: Transaction, { from, batchSize, types }: ClaimLimits, exceptAggregates: readonly string[]): Promise<readonly RowInOrder[]> {
+  const wanted = { status: 'pending', occurred_at: { $gte: from }, ...except(exceptAggregates), ...ofTypes(types) };
   const waitMs = { $max: [0, { $subtract: ['$available_at', '$$NOW'] }] };
   return read<RowInOrder>(transaction, [{ $match: wanted }, { $sort: { occurred_at: 1 } }, { $limit: batchSize }, { $project: { ...fields, aggregate, waitMs } }]);
 }
@@ -86,33 +87,37 @@ export async function markRowsUnsent(transaction: Transaction, rows: readonly Un
   await documentsOf(transaction).bulkWrite(updates, { session: transaction });
 }
 
-/** The lease of the relay that leads is a document of its own, which looks like a message that was sent long ago, and is never removed. */
-const leader = '00000000-0000-0000-0000-000000000000';
-
-/** Makes the document by which relays agree on who leads, if it is not there. */
-export async function prepareLeadership(transaction: Transaction): Promise<void> {
+/** Makes the document by which relays agree on who leads, if it is not there. It looks like a message that was sent long ago, and is never removed. */
+export async function prepareLeadership(transaction: Transaction, leadId = usualLeadId): Promise<void> {
   const long = new Date(0);
   const document = { aggregate_type: 'relay', aggregate_id: 'nobody', message_type: 'relay.leads', payload: '{}', occurred_at: long, available_at: long, status: 'sent' as const, attempts: 0, last_error: 'no message: the relay that leads', sent_at: null };
-  await documentsOf(transaction).updateOne({ _id: leader }, { $setOnInsert: document }, { upsert: true, session: transaction });
+  await documentsOf(transaction).updateOne({ _id: leadId }, { $setOnInsert: document }, { upsert: true, session: transaction });
 }
 
 /** Whether this relay leads from now on, for so long. */
-export async function takeLead(transaction: Transaction, name: string, milliseconds: number): Promise<boolean> {
+export async function takeLead(transaction: Transaction, name: string, milliseconds: number, leadId = usualLeadId): Promise<boolean> {
   const taking = [{ $set: { aggregate_id: name, available_at: { $add: ['$$NOW', milliseconds] } } }];
-  const { matchedCount } = await documentsOf(transaction).updateOne({ _id: leader, $or: [{ aggregate_id: name }, isDue] }, taking, { session: transaction, writeConcern: { w: 'majority' } });
+  const { matchedCount } = await documentsOf(transaction).updateOne({ _id: leadId, $or: [{ aggregate_id: name }, isDue] }, taking, { session: transaction, writeConcern: { w: 'majority' } });
   return matchedCount > 0;
 }
 
-export async function sampleRows(transaction: Transaction, cutOverAt: Date): Promise<Sample> {
-  const pending = { status: 'pending', occurred_at: { $gte: cutOverAt } };
+export async function sampleRows(transaction: Transaction, cutOverAt: Date, types?: readonly string[]): Promise<Sample> {
+  const pending = { status: 'pending', occurred_at: { $gte: cutOverAt }, ...ofTypes(types) };
   const [oldest] = await read<{ readonly age: number }>(transaction, [{ $match: pending }, { $sort: { occurred_at: 1 } }, { $limit: 1 }, { $project: { _id: 0, age: { $subtract: ['$$NOW', '$occurred_at'] } } }]);
-  const count = async (wanted: object): Promise<number> => (await read<{ readonly count: number }>(transaction, [{ $match: wanted }, { $limit: sampleLimit }, { $count: 'count' }]))[0]?.count ?? 0;
+  const count = async (wanted: object): Promise<number> => (await read<{ readonly count: number }>(transaction, [{ $match: { ...wanted, ...ofTypes(types) } }, { $limit: sampleLimit }, { $count: 'count' }]))[0]?.count ?? 0;
   return {
     pendingSeconds: (oldest?.age ?? 0) / 1000,
     pendingCount: await count(pending),
     failedCount: await count({ status: 'failed' }),
     beforeCutOver: await count({ status: 'pending', occurred_at: { $lt: cutOverAt } }),
   };
+}
+
+/** Returns the other types among the oldest pending rows. */
+export async function findUnrouted(transaction: Transaction, cutOverAt: Date, types: readonly string[]): Promise<readonly Unrouted[]> {
+  const oldest = [{ $match: { status: 'pending', occurred_at: { $gte: cutOverAt } } }, { $sort: { occurred_at: 1 } }, { $limit: sampleLimit }];
+  const seconds = { $divide: [{ $subtract: ['$$NOW', '$at'] }, 1000] };
+  return read<Unrouted>(transaction, [...oldest, { $match: ofTypes(undefined, types) }, { $group: { _id: '$message_type', at: { $min: '$occurred_at' } } }, { $project: { _id: 0, type: '$_id', seconds } }]);
 }
 
 function documentsOf(transaction: Transaction): ReturnType<typeof collectionOf<OutboxDocument>> {

@@ -1,5 +1,5 @@
 import { run, type Database, type Transaction } from '../database.js';
-import { sampleLimit, type ClaimedRow, type ClaimLimits, type Lease, type OrderLimits, type PlaceInOrder, type RowInOrder, type Sample, type UnsentRow } from './claimed-row.js';
+import { sampleLimit, type ClaimedRow, type ClaimLimits, type Lease, type OrderLimits, type PlaceInOrder, type RowInOrder, type Sample, type Unrouted, type UnsentRow, usualLeadId } from './claimed-row.js';
 
 const table = '`outbox`';
 
@@ -17,6 +17,9 @@ const idBytes = `UNHEX(REPLACE(?, '-', ''))`;
 /** As text it would be converted to the character set of the connection, and utf8mb3 turns an emoji into a question mark. */
 const payloadBytes = 'CAST(CAST(payload AS CHAR CHARACTER SET utf8mb4) AS BINARY)';
 
+/** The condition for these types, if there are any. */
+const ofTypes = (types: readonly string[]): string => (types.length === 0 ? '' : ` AND message_type IN (${marks(types.length)})`);
+
 type WithBytes<Row> = Omit<Row, 'payload'> & { readonly payload: Uint8Array };
 
 /**
@@ -24,18 +27,18 @@ type WithBytes<Row> = Omit<Row, 'payload'> & { readonly payload: Uint8Array };
  * of their ids without being sorted by them. To sort, the database would read and lock the whole backlog. Under READ COMMITTED just the rows that are taken are
  * locked, so that producers go on; REPEATABLE READ would lock the gaps between them, too.
  */
-const claim = (excluded: number, isFirstTry: boolean, batchSize: number): string => `SELECT ${idText} AS id, message_type AS type, aggregate_id AS aggregateId, ${payloadBytes} AS payload, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt FROM ${table}
-  WHERE status = 'pending' AND occurred_at >= ${moment} AND available_at <= UTC_TIMESTAMP(6)${isFirstTry ? ' AND attempts = 0' : ''}${excluded > 0 ? ` AND message_type NOT IN (${marks(excluded)})` : ''}
+const claim = (excluded: number, isFirstTry: boolean, batchSize: number, own: string): string => `SELECT ${idText} AS id, message_type AS type, aggregate_id AS aggregateId, ${payloadBytes} AS payload, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt FROM ${table}
+  WHERE status = 'pending' AND occurred_at >= ${moment} AND available_at <= UTC_TIMESTAMP(6)${isFirstTry ? ' AND attempts = 0' : ''}${excluded > 0 ? ` AND message_type NOT IN (${marks(excluded)})` : ''}${own}
   ORDER BY occurred_at ${limit(batchSize)} FOR UPDATE SKIP LOCKED`;
 
-const anyDue = `SELECT 1 FROM ${table} WHERE status = 'pending' AND occurred_at >= ${moment} AND available_at <= UTC_TIMESTAMP(6) ORDER BY occurred_at LIMIT 1`;
+const anyDue = (own: string): string => `SELECT 1 FROM ${table} WHERE status = 'pending' AND occurred_at >= ${moment} AND available_at <= UTC_TIMESTAMP(6)${own} ORDER BY occurred_at LIMIT 1`;
 
 const aggregate = "CONCAT(aggregate_type, ' ', aggregate_id)";
 
 /** Also those that are not due: they hold up the later ones of their aggregate. */
-const claimInOrder = (excluded: number, batchSize: number): string => `SELECT ${idText} AS id, message_type AS type, aggregate_id AS aggregateId, ${payloadBytes} AS payload, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt, ${aggregate} AS aggregate,
+const claimInOrder = (excluded: number, batchSize: number, own: string): string => `SELECT ${idText} AS id, message_type AS type, aggregate_id AS aggregateId, ${payloadBytes} AS payload, attempts, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt, ${aggregate} AS aggregate,
     GREATEST(0, TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(6), available_at)) / 1000 AS waitMs FROM ${table}
-  WHERE status = 'pending' AND occurred_at >= ${moment}${excluded > 0 ? ` AND ${aggregate} NOT IN (${marks(excluded)})` : ''}
+  WHERE status = 'pending' AND occurred_at >= ${moment}${excluded > 0 ? ` AND ${aggregate} NOT IN (${marks(excluded)})` : ''}${own}
   ORDER BY occurred_at ${limit(batchSize)} FOR UPDATE SKIP LOCKED`;
 
 /** Without a lock, and after the claim: what another relay has is there, too, unless it is published by now. One statement sees each row in one state. */
@@ -56,23 +59,25 @@ const markUnsent = (isLeased: boolean): string => `UPDATE ${table} SET attempts 
   WHERE id = ${idBytes}${isLeased ? " AND status = 'pending' AND available_at = ?" : ''}`;
 
 /** The lease of the relay that leads is a row of its own. It looks like a message that was sent long ago, so that nothing takes it for one that waits, and is never purged. */
-const leaderId = "UNHEX(REPEAT('00', 16))";
-const leadership = `SELECT 1 FROM ${table} WHERE id = ${leaderId}`;
+const leadership = `SELECT 1 FROM ${table} WHERE id = ${idBytes}`;
 const makeLeadership = `INSERT IGNORE INTO ${table} (id, aggregate_type, aggregate_id, message_type, payload, occurred_at, available_at, status, last_error)
-  VALUES (${leaderId}, 'relay', 'nobody', 'relay.leads', '{}', '1970-01-02', '1970-01-02', 'sent', 'no message: the relay that leads')`;
+  VALUES (${idBytes}, 'relay', 'nobody', 'relay.leads', '{}', '1970-01-02', '1970-01-02', 'sent', 'no message: the relay that leads')`;
 
 /** Who publishes has the row locked, and is not disturbed; who died leaves it until its time is over. */
 const mayLead = `${leadership} AND (aggregate_id = ? OR available_at <= UTC_TIMESTAMP(6)) FOR UPDATE SKIP LOCKED`;
-const lead = `UPDATE ${table} SET aggregate_id = ?, available_at = UTC_TIMESTAMP(6) + INTERVAL ? MICROSECOND WHERE id = ${leaderId}`;
+const lead = `UPDATE ${table} SET aggregate_id = ?, available_at = UTC_TIMESTAMP(6) + INTERVAL ? MICROSECOND WHERE id = ${idBytes}`;
 
 const counted = (condition: string): string => `(SELECT COUNT(*) FROM (SELECT 1 FROM ${table} WHERE ${condition} ORDER BY occurred_at LIMIT ${sampleLimit}) AS counted)`;
 
 /** The order is what keeps each part on the index, however many rows there are. */
-const sample = `SELECT
-  COALESCE((SELECT TIMESTAMPDIFF(MICROSECOND, occurred_at, UTC_TIMESTAMP(6)) FROM ${table} WHERE status = 'pending' AND occurred_at >= ${moment} ORDER BY occurred_at LIMIT 1), 0) / 1000000 AS pendingSeconds,
-  ${counted(`status = 'pending' AND occurred_at >= ${moment}`)} AS pendingCount,
-  ${counted("status = 'failed'")} AS failedCount,
-  ${counted(`status = 'pending' AND occurred_at < ${moment}`)} AS beforeCutOver`;
+const sample = (own: string): string => `SELECT
+  COALESCE((SELECT TIMESTAMPDIFF(MICROSECOND, occurred_at, UTC_TIMESTAMP(6)) FROM ${table} WHERE status = 'pending' AND occurred_at >= ${moment}${own} ORDER BY occurred_at LIMIT 1), 0) / 1000000 AS pendingSeconds,
+  ${counted(`status = 'pending' AND occurred_at >= ${moment}${own}`)} AS pendingCount,
+  ${counted(`status = 'failed'${own}`)} AS failedCount,
+  ${counted(`status = 'pending' AND occurred_at < ${moment}${own}`)} AS beforeCutOver`;
+
+const oldestByType = `SELECT message_type AS type, TIMESTAMPDIFF(MICROSECOND, MIN(occurred_at), UTC_TIMESTAMP(6)) / 1000000 AS seconds
+  FROM (SELECT message_type, occurred_at FROM ${table} WHERE status = 'pending' AND occurred_at >= ${moment} ORDER BY occurred_at LIMIT ${sampleLimit}) AS oldest GROUP BY message_type`;
 
 /** Runs work that locks rows, for so long at most: then the server ends the connection, and its locks go. */
 export async function holdAtMost<T>(transaction: Transaction, milliseconds: number, work: () => Promise<T>): Promise<T> {
@@ -85,20 +90,20 @@ export async function holdAtMost<T>(transaction: Transaction, milliseconds: numb
 }
 
 /** Whether there is a row to claim. It costs one statement, a claim that finds nothing costs a transaction. */
-export async function isAnyDue(database: Database, from: Date): Promise<boolean> {
-  const { rows } = await run(database, anyDue, [from.getTime()]);
+export async function isAnyDue(database: Database, from: Date, types: readonly string[] = []): Promise<boolean> {
+  const { rows } = await run(database, anyDue(ofTypes(types)), [from.getTime(), ...types]);
   return rows.length > 0;
 }
 
 /** Locks the next rows, oldest first, past those that another relay holds. */
-export async function claimRows(transaction: Transaction, { from, batchSize, exceptTypes, isFirstTry }: ClaimLimits): Promise<readonly ClaimedRow[]> {
-  const { rows } = await run<WithBytes<ClaimedRow>>(transaction, claim(exceptTypes.length, isFirstTry, batchSize), [from.getTime(), ...exceptTypes]);
+export async function claimRows(transaction: Transaction, { from, batchSize, types = [], exceptTypes, isFirstTry }: ClaimLimits): Promise<readonly ClaimedRow[]> {
+  const { rows } = await run<WithBytes<ClaimedRow>>(transaction, claim(exceptTypes.length, isFirstTry, batchSize, ofTypes(types)), [from.getTime(), ...exceptTypes, ...types]);
   return rows.map((row) => ({ ...row, payload: Buffer.from(row.payload).toString() }));
 }
 
 /** Locks the next rows of all aggregates but those, oldest first, due or not, past those that another relay holds. */
-export async function claimRowsInOrder(transaction: Transaction, { from, batchSize }: ClaimLimits, exceptAggregates: readonly string[]): Promise<readonly RowInOrder[]> {
-  const { rows } = await run<WithBytes<RowInOrder>>(transaction, claimInOrder(exceptAggregates.length, batchSize), [from.getTime(), ...exceptAggregates]);
+export async function claimRowsInOrder(transaction: Transaction, { from, batchSize, types = [] }: ClaimLimits, exceptAggregates: readonly string[]): Promise<readonly RowInOrder[]> {
+  const { rows } = await run<WithBytes<RowInOrder>>(transaction, claimInOrder(exceptAggregates.length, batchSize, ofTypes(types)), [from.getTime(), ...exceptAggregates, ...types]);
   return rows.map((row) => ({ ...row, payload: Buffer.from(row.payload).toString(), waitMs: Number(row.waitMs) })); // drivers give decimal numbers as text
 }
 
@@ -132,24 +137,30 @@ export async function markRowsUnsent(transaction: Transaction, rows: readonly Un
 }
 
 /** Makes the row by which relays agree on who leads, if it is not there. */
-export async function prepareLeadership(transaction: Transaction): Promise<void> {
-  const { rows } = await run(transaction, leadership);
-  if (rows.length === 0) await run(transaction, makeLeadership); // where it is there, this would wait for the relay that leads
+export async function prepareLeadership(transaction: Transaction, leadId = usualLeadId): Promise<void> {
+  const { rows } = await run(transaction, leadership, [leadId]);
+  if (rows.length === 0) await run(transaction, makeLeadership, [leadId]); // where it is there, this would wait for the relay that leads
 }
 
 /** Whether this relay leads from now on, for so long. No other one can until this transaction has ended. */
-export async function takeLead(transaction: Transaction, name: string, milliseconds: number): Promise<boolean> {
-  const { rows } = await run(transaction, mayLead, [name]);
-  if (rows.length > 0) await run(transaction, lead, [name, milliseconds * 1_000]);
+export async function takeLead(transaction: Transaction, name: string, milliseconds: number, leadId = usualLeadId): Promise<boolean> {
+  const { rows } = await run(transaction, mayLead, [leadId, name]);
+  if (rows.length > 0) await run(transaction, lead, [name, milliseconds * 1_000, leadId]);
   return rows.length > 0;
 }
 
-export async function sampleRows(transaction: Transaction, cutOverAt: Date): Promise<Sample> {
+export async function sampleRows(transaction: Transaction, cutOverAt: Date, types: readonly string[] = []): Promise<Sample> {
   const time = cutOverAt.getTime();
-  const { rows: [row] } = await run<Readonly<Record<keyof Sample, unknown>>>(transaction, sample, [time, time, time]);
+  const { rows: [row] } = await run<Readonly<Record<keyof Sample, unknown>>>(transaction, sample(ofTypes(types)), [time, ...types, time, ...types, ...types, time, ...types]);
   if (row === undefined) throw new Error('the sample of the outbox has no row');
   // Drivers give large and decimal numbers as text.
   return { pendingSeconds: Number(row.pendingSeconds), pendingCount: Number(row.pendingCount), failedCount: Number(row.failedCount), beforeCutOver: Number(row.beforeCutOver) };
+}
+
+/** Returns the other types among the oldest pending rows. */
+export async function findUnrouted(transaction: Transaction, cutOverAt: Date, types: readonly string[]): Promise<readonly Unrouted[]> {
+  const { rows } = await run<{ readonly type: string; readonly seconds: unknown }>(transaction, oldestByType, [cutOverAt.getTime()]);
+  return rows.filter(({ type }) => !types.includes(type)).map(({ type, seconds }) => ({ type, seconds: Number(seconds) }));
 }
 
 /** Not a parameter: some versions of mysql2 bind every number as a DOUBLE, which MySQL refuses here. */

@@ -1,5 +1,5 @@
 import { run, type Database, type Transaction } from '../database.js';
-import { sampleLimit, type ClaimedRow, type ClaimLimits, type Lease, type OrderLimits, type PlaceInOrder, type RowInOrder, type Sample, type UnsentRow } from './claimed-row.js';
+import { sampleLimit, type ClaimedRow, type ClaimLimits, type Lease, type OrderLimits, type PlaceInOrder, type RowInOrder, type Sample, type Unrouted, type UnsentRow, usualLeadId } from './claimed-row.js';
 
 const table = '"outbox"';
 
@@ -30,15 +30,18 @@ const claim = (further: string): string => `SELECT id, message_type AS type, agg
   WHERE status = 'pending' AND occurred_at >= $1 AND available_at <= statement_timestamp()${further}
   ORDER BY occurred_at, id LIMIT $2 FOR UPDATE SKIP LOCKED`;
 
+/** The condition for the types in this parameter, if there is one. */
+const ofTypes = (types: readonly string[] | undefined, parameter: number): string => (types === undefined ? '' : ` AND message_type = ANY (ARRAY(SELECT json_array_elements_text($${parameter}::json)))`);
+
 /** In the order of the index: where the planner last saw a long backlog, it would look for one pending row by reading the whole table. */
-const anyDue = `SELECT 1 FROM ${table} WHERE status = 'pending' AND occurred_at >= $1 AND available_at <= statement_timestamp() ORDER BY occurred_at LIMIT 1`;
+const anyDue = (own: string): string => `SELECT 1 FROM ${table} WHERE status = 'pending' AND occurred_at >= $1 AND available_at <= statement_timestamp()${own} ORDER BY occurred_at LIMIT 1`;
 
 const aggregate = "aggregate_type || ' ' || aggregate_id";
 
 /** Also those that are not due: they hold up the later ones of their aggregate. */
-const claimInOrder = `SELECT id, message_type AS type, aggregate_id AS "aggregateId", payload::text AS payload, attempts, date_part('epoch', occurred_at) * 1000 AS "occurredAt", ${aggregate} AS aggregate,
+const claimInOrder = (own: string): string => `SELECT id, message_type AS type, aggregate_id AS "aggregateId", payload::text AS payload, attempts, date_part('epoch', occurred_at) * 1000 AS "occurredAt", ${aggregate} AS aggregate,
     greatest(0, extract(epoch FROM available_at - statement_timestamp()) * 1000)::float8 AS "waitMs" FROM ${table}
-  WHERE status = 'pending' AND occurred_at >= $1 AND ${aggregate} NOT IN (SELECT json_array_elements_text($3::json))
+  WHERE status = 'pending' AND occurred_at >= $1 AND ${aggregate} NOT IN (SELECT json_array_elements_text($3::json))${own}
   ORDER BY occurred_at, id LIMIT $2 FOR UPDATE SKIP LOCKED`;
 
 const ids = 'ARRAY(SELECT json_array_elements_text($1::json)::uuid)';
@@ -60,21 +63,23 @@ const markUnsent = (isLeased: boolean): string => `UPDATE ${table} AS outbox SET
   FROM json_to_recordset($1::json) AS row (id uuid, reason text, "retryInMs" int, attempts int) WHERE outbox.id = row.id${isLeased ? " AND outbox.status = 'pending' AND outbox.available_at = $2" : ''}`;
 
 /** The lease of the relay that leads is a row of its own. It looks like a message that was sent long ago, so that nothing takes it for one that waits, and is never purged. */
-const leaderId = "'00000000-0000-0000-0000-000000000000'";
 const makeLeadership = `INSERT INTO ${table} (id, aggregate_type, aggregate_id, message_type, payload, occurred_at, available_at, status, last_error)
-  VALUES (${leaderId}, 'relay', 'nobody', 'relay.leads', '{}', '1970-01-02', '1970-01-02', 'sent', 'no message: the relay that leads') ON CONFLICT DO NOTHING`;
+  VALUES ($1::uuid, 'relay', 'nobody', 'relay.leads', '{}', '1970-01-02', '1970-01-02', 'sent', 'no message: the relay that leads') ON CONFLICT DO NOTHING`;
 
 /** Who publishes has the row locked, and is not disturbed; who died leaves it until its time is over. */
 const lead = `UPDATE ${table} SET aggregate_id = $1, available_at = statement_timestamp() + $2 * interval '1 millisecond' WHERE id =
-  (SELECT id FROM ${table} WHERE id = ${leaderId} AND (aggregate_id = $1 OR available_at <= statement_timestamp()) FOR UPDATE SKIP LOCKED)`;
+  (SELECT id FROM ${table} WHERE id = $3::uuid AND (aggregate_id = $1 OR available_at <= statement_timestamp()) FOR UPDATE SKIP LOCKED)`;
 
 /** The order is what keeps each part on the index, however many rows there are. */
-const sample = `SELECT
+const sample = (own: string): string => `SELECT
   coalesce((SELECT extract(epoch FROM clock_timestamp() - occurred_at) FROM ${table}
-    WHERE status = 'pending' AND occurred_at >= $1 ORDER BY occurred_at LIMIT 1), 0)::float8 AS "pendingSeconds",
-  (SELECT count(*) FROM (SELECT FROM ${table} WHERE status = 'pending' AND occurred_at >= $1 ORDER BY occurred_at LIMIT $2) AS counted)::int AS "pendingCount",
-  (SELECT count(*) FROM (SELECT FROM ${table} WHERE status = 'failed' ORDER BY occurred_at LIMIT $2) AS counted)::int AS "failedCount",
-  (SELECT count(*) FROM (SELECT FROM ${table} WHERE status = 'pending' AND occurred_at < $1 ORDER BY occurred_at LIMIT $2) AS counted)::int AS "beforeCutOver"`;
+    WHERE status = 'pending' AND occurred_at >= $1${own} ORDER BY occurred_at LIMIT 1), 0)::float8 AS "pendingSeconds",
+  (SELECT count(*) FROM (SELECT FROM ${table} WHERE status = 'pending' AND occurred_at >= $1${own} ORDER BY occurred_at LIMIT $2) AS counted)::int AS "pendingCount",
+  (SELECT count(*) FROM (SELECT FROM ${table} WHERE status = 'failed'${own} ORDER BY occurred_at LIMIT $2) AS counted)::int AS "failedCount",
+  (SELECT count(*) FROM (SELECT FROM ${table} WHERE status = 'pending' AND occurred_at < $1${own} ORDER BY occurred_at LIMIT $2) AS counted)::int AS "beforeCutOver"`;
+
+const oldestByType = `SELECT message_type AS type, extract(epoch FROM clock_timestamp() - min(occurred_at))::float8 AS seconds
+  FROM (SELECT message_type, occurred_at FROM ${table} WHERE status = 'pending' AND occurred_at >= $1 ORDER BY occurred_at LIMIT $2) AS oldest GROUP BY message_type`;
 
 /** Runs work that locks rows, for so long at most: then the server ends the transaction. */
 export async function holdAtMost<T>(transaction: Transaction, milliseconds: number, work: () => Promise<T>): Promise<T> {
@@ -83,22 +88,22 @@ export async function holdAtMost<T>(transaction: Transaction, milliseconds: numb
 }
 
 /** Whether there is a row to claim. It costs one statement, a claim that finds nothing costs a transaction. */
-export async function isAnyDue(database: Database, from: Date): Promise<boolean> {
-  const { rows } = await run(database, anyDue, [from.toISOString()]);
+export async function isAnyDue(database: Database, from: Date, types?: readonly string[]): Promise<boolean> {
+  const { rows } = await run(database, anyDue(ofTypes(types, 2)), [from.toISOString(), ...listed(types)]);
   return rows.length > 0;
 }
 
 /** Locks the next rows, oldest first, past those that another relay holds. */
-export async function claimRows(transaction: Transaction, { from, batchSize, exceptTypes, isFirstTry }: ClaimLimits): Promise<readonly ClaimedRow[]> {
+export async function claimRows(transaction: Transaction, { from, batchSize, types, exceptTypes, isFirstTry }: ClaimLimits): Promise<readonly ClaimedRow[]> {
   const exclude = exceptTypes.length > 0;
-  const further = `${isFirstTry ? ' AND attempts = 0' : ''}${exclude ? ' AND message_type <> ALL (ARRAY(SELECT json_array_elements_text($3::json)))' : ''}`;
-  const { rows } = await run<ClaimedRow>(transaction, claim(further), [from.toISOString(), batchSize, ...(exclude ? [JSON.stringify(exceptTypes)] : [])]);
+  const further = `${isFirstTry ? ' AND attempts = 0' : ''}${exclude ? ' AND message_type <> ALL (ARRAY(SELECT json_array_elements_text($3::json)))' : ''}${ofTypes(types, exclude ? 4 : 3)}`;
+  const { rows } = await run<ClaimedRow>(transaction, claim(further), [from.toISOString(), batchSize, ...(exclude ? [JSON.stringify(exceptTypes)] : []), ...listed(types)]);
   return rows;
 }
 
 /** Locks the next rows of all aggregates but those, oldest first, due or not, past those that another relay holds. */
-export async function claimRowsInOrder(transaction: Transaction, { from, batchSize }: ClaimLimits, exceptAggregates: readonly string[]): Promise<readonly RowInOrder[]> {
-  const { rows } = await run<RowInOrder>(transaction, claimInOrder, [from.toISOString(), batchSize, JSON.stringify(exceptAggregates)]);
+export async function claimRowsInOrder(transaction: Transaction, { from, batchSize, types }: ClaimLimits, exceptAggregates: readonly string[]): Promise<readonly RowInOrder[]> {
+  const { rows } = await run<RowInOrder>(transaction, claimInOrder(ofTypes(types, 4)), [from.toISOString(), batchSize, JSON.stringify(exceptAggregates), ...listed(types)]);
   return rows;
 }
 
@@ -128,21 +133,31 @@ export async function markRowsUnsent(transaction: Transaction, rows: readonly Un
 }
 
 /** Makes the row by which relays agree on who leads, if it is not there. */
-export async function prepareLeadership(transaction: Transaction): Promise<void> {
-  await run(transaction, makeLeadership);
+export async function prepareLeadership(transaction: Transaction, leadId = usualLeadId): Promise<void> {
+  await run(transaction, makeLeadership, [leadId]);
 }
 
 /** Whether this relay leads from now on, for so long. No other one can until this transaction has ended. */
-export async function takeLead(transaction: Transaction, name: string, milliseconds: number): Promise<boolean> {
-  const { affected } = await run(transaction, lead, [name, milliseconds]);
+export async function takeLead(transaction: Transaction, name: string, milliseconds: number, leadId = usualLeadId): Promise<boolean> {
+  const { affected } = await run(transaction, lead, [name, milliseconds, leadId]);
   return affected > 0;
 }
 
-export async function sampleRows(transaction: Transaction, cutOverAt: Date): Promise<Sample> {
+export async function sampleRows(transaction: Transaction, cutOverAt: Date, types?: readonly string[]): Promise<Sample> {
   await run(transaction, `SELECT ${followIndex}`);
-  const { rows: [row] } = await run<Sample>(transaction, sample, [cutOverAt.toISOString(), sampleLimit]);
+  const { rows: [row] } = await run<Sample>(transaction, sample(ofTypes(types, 3)), [cutOverAt.toISOString(), sampleLimit, ...listed(types)]);
   if (row === undefined) throw new Error('the sample of the outbox has no row');
   return row;
+}
+
+/** Returns the other types among the oldest pending rows. */
+export async function findUnrouted(transaction: Transaction, cutOverAt: Date, types: readonly string[]): Promise<readonly Unrouted[]> {
+  const { rows } = await run<Unrouted>(transaction, oldestByType, [cutOverAt.toISOString(), sampleLimit]);
+  return rows.filter(({ type }) => !types.includes(type));
+}
+
+function listed(types: readonly string[] | undefined): string[] {
+  return types === undefined ? [] : [JSON.stringify(types)];
 }
 
 function withLease(rows: readonly unknown[], leasedUntil: string | null): string[] {

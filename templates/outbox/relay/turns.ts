@@ -4,7 +4,7 @@ import { publishBatch, type BatchParts, type BatchResult } from './batch.js';
 import type { ClaimedRow, Lease, RowInOrder, UnsentRow } from './claimed-row.js';
 import { Frontier } from './frontier.js';
 import { claimInOrder, headsOf, publishInOrder, type HeldUp } from './in-order.js';
-import { leaders, type Leader } from './leader.js';
+import { leaders, leadId, type Leader } from './leader.js';
 import type { RelayOptions } from './options.js';
 import { canLock, claimRows, holdAtMost, isAnyDue, leaseRows, markRowsSent, markRowsUnsent, prepareLeadership, takeLead } from './rows.js';
 
@@ -45,6 +45,7 @@ export class Turns {
   /** Halved when a broker does not confirm a batch in time, as all that was not confirmed is sent again; then it grows slowly. */
   private batchSize: number;
   private readonly heldUp: HeldUp = new Map();
+  private readonly types: readonly string[];
   private readonly frontier: Frontier;
   private readonly lockMs: number;
   private readonly leaseMs: number;
@@ -55,6 +56,7 @@ export class Turns {
     private readonly batch: BatchParts,
   ) {
     this.batchSize = options.batchSize;
+    this.types = [...batch.destinations.keys()];
     this.frontier = new Frontier(options.cutOverAt);
     this.lockMs = 4 * options.publishTimeoutMs + 5_000; // a broker in doubt is tried up to three times
     this.leaseMs = options.publishTimeoutMs + 1_000; // when that is too short, another relay publishes copies
@@ -65,12 +67,12 @@ export class Turns {
   /** Publishes the next batch; null when there is none. */
   async next(exceptTypes: readonly string[]): Promise<Turn | null> {
     this.frontier.begin();
-    if (this.wasEmpty && !(await isAnyDue(this.database, this.frontier.from))) {
+    if (this.wasEmpty && !(await isAnyDue(this.database, this.frontier.from, this.types))) {
       this.frontier.end([], false);
       return null;
     }
     if (this.options.leader === 'on' && this.name === null) {
-      await inTransaction(this.database, prepareLeadership);
+      await inTransaction(this.database, (transaction) => prepareLeadership(transaction, leadId));
       this.name = randomUUID();
     }
     if (this.leader !== null && !(await this.leader.isMine())) return null;
@@ -92,15 +94,15 @@ export class Turns {
   async end(): Promise<void> {
     await this.leader?.end();
     const { name } = this;
-    if (name !== null) await inTransaction(this.database, (transaction) => takeLead(transaction, name, 0));
+    if (name !== null) await inTransaction(this.database, (transaction) => takeLead(transaction, name, 0, leadId));
   }
 
   /** Publishes what it locks, or leases it. */
   private async take(transaction: Transaction, exceptTypes: readonly string[]): Promise<Turn | { readonly leases: readonly Lease[] } | null> {
     const { cutOverAt, hold, order, afterFailed } = this.options;
     const { isFirstTry, batchSize, name, leader } = this;
-    if (name !== null && !(await takeLead(transaction, name, this.leaseMs))) return null;
-    const limits = { batchSize, exceptTypes, isFirstTry };
+    if (name !== null && !(await takeLead(transaction, name, this.leaseMs, leadId))) return null;
+    const limits = { batchSize, types: this.types, exceptTypes, isFirstTry };
     const claimed = order === 'none' ? await claimRows(transaction, { ...limits, from: this.frontier.from }) : await claimInOrder(transaction, { ...limits, from: cutOverAt }, this.heldUp, afterFailed);
     const rows = fitting(claimed);
     if (rows.length < claimed.length) this.batchSize = rows.length; // what does not fit need not be read
