@@ -1,5 +1,12 @@
+import path from 'node:path';
 import type { ServiceConfig, TablesConfig } from '../core/config.js';
 import { UsageError } from '../core/errors.js';
+import { withConnection, type ConnectionOptions } from '../schema/connection.js';
+import { isMongodb, withMongodb, type MongodbTarget } from '../schema/mongodb/connection.js';
+import { mongodbOperations } from '../schema/mongodb/operations.js';
+import type { Operations } from '../schema/operations/operations.js';
+import { sqlOperations } from '../schema/operations/sql-operations.js';
+import { readCodeFile } from '../templates/language.js';
 import { findDatabaseSettings } from '../workspace/database-settings.js';
 import { readGenerated, tablesOf } from '../workspace/generated.js';
 import { resolveServices } from '../workspace/services.js';
@@ -41,10 +48,43 @@ export function databaseTarget(
       `The environment variable '${service.databaseUrlEnv}' of service '${service.name}' is not set, its settings name no database in a way that can be read, and no '--db <url>' is given.`,
       {
         code: 'no-database-url',
-        hint: `Set it to '${service.database === 'mysql' || service.database === 'mariadb' ? 'mysql://user:password@host:3306/database' : 'postgres://user:password@host:5432/database'}', or name another one as 'databaseUrlEnv' in outboxify.json.`,
+        hint: `Set it to '${exampleUrl(service)}', or name another one as 'databaseUrlEnv' in outboxify.json.`,
       },
     );
   }
   if (found.file !== `$${service.databaseUrlEnv}`) out.note(`The database is that of ${found.file}.`);
   return { url: found.url, tables, service };
+}
+
+function exampleUrl({ database }: ServiceConfig): string {
+  if (database === 'mongodb') return 'mongodb://user:password@host:27017/database';
+  return database === 'mysql' || database === 'mariadb'
+    ? 'mysql://user:password@host:3306/database'
+    : 'postgres://user:password@host:5432/database';
+}
+
+/** Opens the database, whichever kind it is, for the time of `use`. */
+export function withOperations<T>(
+  context: CommandContext,
+  target: DatabaseTarget,
+  use: (operations: Operations) => Promise<T>,
+  options: ConnectionOptions = {},
+): Promise<T> {
+  const { url, tables } = target;
+  return isMongodb(url)
+    ? withMongodb(toMongodbTarget(context, target), (connection) => use(mongodbOperations(connection, tables)))
+    : withConnection(url, (connection) => use(sqlOperations(connection, tables)), options);
+}
+
+export function toMongodbTarget(
+  { workspace, config }: CommandContext,
+  { url, service }: DatabaseTarget,
+): MongodbTarget {
+  const roots = [service?.root ?? '.', ...resolveServices(workspace, config).map(({ root }) => root)];
+  const code = service === null ? null : readCodeFile(workspace, service, 'database');
+  return {
+    url,
+    folders: roots.map((root) => path.resolve(workspace.root, root)),
+    database: /\bclient\.db\((['"])([\w-]+)\1\)/.exec(code ?? '')?.[2],
+  };
 }

@@ -1,8 +1,8 @@
 import { ToolError } from '../core/errors.js';
-import { forUsualColumns, withConnection } from '../schema/connection.js';
-import { readFigures, type Figures } from '../schema/operations/figures.js';
+import { findOwnTypes } from '../plan/own-types.js';
+import type { Figures } from '../schema/operations/figures.js';
 import type { CommandContext } from './context.js';
-import { databaseTarget, type DatabaseTarget } from './database.js';
+import { databaseTarget, withOperations } from './database.js';
 import type { DatabaseOptions } from './options.js';
 
 /** What the database of a service says, or why it says nothing. */
@@ -20,8 +20,10 @@ export async function liveFigures(
   { isNeeded = false } = {},
 ): Promise<LiveFigures> {
   try {
-    const { url, tables, service }: DatabaseTarget = databaseTarget(context, options);
-    const figures = await withConnection(url, (connection) => readFigures(forUsualColumns(connection, tables), tables));
+    const target = databaseTarget(context, options);
+    const { service } = target;
+    const types = findOwnTypes(context.workspace, service);
+    const figures = await withOperations(context, target, (database) => database.readFigures(types));
     return { figures: new Map([[service?.name ?? '', figures]]), why: null };
   } catch (error) {
     if (isNeeded || options.db !== undefined || !(error instanceof ToolError) || error.code === 'unknown-service')

@@ -160,6 +160,8 @@ export interface DatabaseOptions extends CommonOptions {
 }
 
 export interface StatusOptions extends DatabaseOptions {
+  /** Address of Kafka Connect. */
+  readonly connect?: string;
   /** Keeps the figures of the database as evidence. */
   readonly record?: boolean;
 }

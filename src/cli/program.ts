@@ -79,6 +79,7 @@ function addReading(program: Command, commands: Commands, run: Run): void {
     .option('--output <file>', 'file of the plan (default: OUTBOX-MIGRATION.md)')
     .action(run(commands.plan));
   common(database(program.command('status')), dataFormats)
+    .option('--connect <url>', 'address of Kafka Connect, for --record with a connector on MySQL or MariaDB')
     .option('--record', 'keep what the database says as evidence')
     .action(run(commands.status));
   common(program.command('check'), ['pretty', 'json', 'sarif', 'github', 'gitlab'])

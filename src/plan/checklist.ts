@@ -3,7 +3,7 @@ import { invocation, shellWord } from '../core/invocation.js';
 import type { Question, Reason } from '../core/outcome.js';
 import { bearsCopies, type Finding, type Subscriber } from '../core/finding.js';
 import { subscriberSubject } from '../core/subject.js';
-import { cutOverOf, type ProjectFacts, type ServiceFacts } from './facts.js';
+import { cutOverOf, hasOnlyConnector, type ProjectFacts, type ServiceFacts } from './facts.js';
 import { cutOver, gatesFor, inboxes, relayStable, type Gate } from './gates.js';
 import type { Block, Item, Line } from './document.js';
 import { eventOf, goesToExchange, type HandlerState } from './handlers.js';
@@ -105,6 +105,13 @@ function relayItems(service: ServiceFacts, facts: ProjectFacts): readonly Line[]
   const whole = { service: config.name, subscribers: storedSubscribers(service) };
   const stored = storedGate(service);
   const { name } = config;
+  const record = command(`status --service ${shellWord(name)} --db <url> --record`);
+  const isStable = relayStable(whole, facts).reasons.length === 0;
+  if (hasOnlyConnector(service))
+    return [
+      { text: `connector runs in production, with its alerts ${byHand}`, done: null },
+      { text: `connector delivers: ${record}`, done: isStable },
+    ];
   return [
     {
       text: `cut-over: ${command(`ops cut-over --service ${shellWord(name)} --write`)}`,
@@ -114,10 +121,7 @@ function relayItems(service: ServiceFacts, facts: ProjectFacts): readonly Line[]
     { text: `relay: ${command(`relay --service ${shellWord(name)} --write`)}`, done: hasRelay },
     ...gateLine(hasRelay ? [] : [stored, inboxes(whole, facts), cutOver(config.name, facts)]),
     { text: `relay runs in production, with its alerts ${byHand}`, done: null },
-    {
-      text: `relay stable: ${command(`status --service ${shellWord(name)} --db <url> --record`)}`,
-      done: relayStable(whole, facts).reasons.length === 0,
-    },
+    { text: `relay stable: ${record}`, done: isStable },
   ];
 }
 

@@ -2,6 +2,8 @@ import type { Config, ServiceConfig } from '../core/config.js';
 import type { Subscriber } from '../core/finding.js';
 import type { ScanResult } from '../core/report.js';
 import { createsTable, migrationsIn } from '../migrations/existing.js';
+import { createsCollection } from '../migrations/mongodb.js';
+import type { MigrationSource } from '../migrations/tool.js';
 import type { TableRole } from '../schema/tables.js';
 import { extensionOf, findCodeFile, outboxLanguage } from '../templates/language.js';
 import type { EvidenceRecord } from '../workspace/evidence.js';
@@ -9,6 +11,7 @@ import { isInFolder, joinPath } from '../workspace/paths.js';
 import { resolveServices, serviceOf } from '../workspace/services.js';
 import type { Workspace } from '../workspace/workspace.js';
 import type { ConsumerFigures, Figures, OutboxFigures } from '../schema/operations/figures.js';
+import { findConnectorTypes } from './connector.js';
 import { handlersOf, type HandlerState } from './handlers.js';
 import { findMissingRoutes, type MissingRoute } from './missing-routes.js';
 import { findUnconfirmedRoutes, type UnconfirmedRoute } from './unconfirmed-routes.js';
@@ -30,6 +33,8 @@ export interface ServiceFacts {
   /** What `migration` needs besides `--service`, such as ` --tool sql`. */
   readonly migrationFlags?: string;
   readonly hasRelay: boolean;
+  /** The types that its Debezium connector delivers; missing: it has none. */
+  readonly connectorTypes?: readonly string[] | undefined;
   readonly unconfirmedRoutes: readonly UnconfirmedRoute[];
   readonly missingRoutes: readonly MissingRoute[];
   /** Its handlers with a dual write or an outbox. */
@@ -81,6 +86,7 @@ export function factsOf({
       extension: extensionOf(outboxLanguage(workspace, service)),
       migrationFlags: migrationFlags?.(service) ?? '',
       hasRelay: workspace.files().some((file) => isInFolder(file, joinPath(service.outbox, 'relay'))),
+      connectorTypes: findConnectorTypes(workspace, service),
       unconfirmedRoutes: findUnconfirmedRoutes(workspace, service),
       missingRoutes: findMissingRoutes(workspace, service, { stored: result.stored ?? [], services }),
       handlers: handlers.filter((handler) => handler.service === service.name),
@@ -115,11 +121,26 @@ function tableFacts(
   { service, role, file }: { readonly service: ServiceConfig; readonly role: TableRole; readonly file: string },
 ): TableFacts {
   const directory = service.migrations?.directory;
+  const sources = directory === undefined ? [] : migrationsIn(workspace, directory);
   const migration =
-    directory === undefined
-      ? undefined
-      : migrationsIn(workspace, directory).find((source) => createsTable(source, tables[role]));
+    service.database === 'mongodb'
+      ? findCollectionScript(workspace, service, tables[role])
+      : sources.find((source) => createsTable(source, tables[role]));
   return { migration: migration?.file ?? null, hasCode: findCodeFile(workspace, service, file) !== null };
+}
+
+/** A collection is made by a migration of migrate-mongo, or by a function that the service calls when it starts. */
+function findCollectionScript(
+  workspace: Workspace,
+  { root, outbox }: ServiceConfig,
+  name: string,
+): MigrationSource | undefined {
+  return workspace
+    .files()
+    .filter((file) => isInFolder(file, outbox) || (isInFolder(file, root) && /migrat/i.test(file)))
+    .filter((file) => /\.[cm]?[jt]s$/.test(file))
+    .map((file) => ({ file, text: workspace.read(file) ?? '' }))
+    .find((source) => createsCollection(source, name));
 }
 
 export function serviceFacts(facts: ProjectFacts, name: string): ServiceFacts | null {
@@ -155,6 +176,18 @@ export function outboxFigures(
     oldestPendingSeconds: oldestPendingSeconds === undefined ? null : Number(oldestPendingSeconds),
     lastSentAt: lastSentAt === undefined ? null : String(lastSentAt),
   };
+}
+
+/** Whether a service has a connector in the place of a relay. */
+export function hasOnlyConnector(service: ServiceFacts | null): boolean {
+  return service?.connectorTypes !== undefined && !service.hasRelay;
+}
+
+/** What was wrong with a service's connector when it was recorded, within the last week. Null: nothing. Undefined: there is no such record. */
+export function connectorProblem(facts: ProjectFacts, service: string): string | null | undefined {
+  const record = facts.evidence.findLast(({ kind, service: of }) => kind === 'connector' && of === service);
+  if (record === undefined || !isRecent(facts, record)) return undefined;
+  return record.details['problem'] === undefined ? null : String(record.details['problem']);
 }
 
 /** What is known of the copies that a consumer's inbox turned away. Undefined: nothing. */

@@ -4,7 +4,15 @@ import type { Reason } from '../core/outcome.js';
 import { isWithin } from '../core/place.js';
 import { subscriberSubject } from '../core/subject.js';
 import { hasInboxCodemod } from '../rewrite/supported.js';
-import { consumerFigures, cutOverOf, outboxFigures, serviceFacts, type ProjectFacts } from './facts.js';
+import {
+  connectorProblem,
+  consumerFigures,
+  cutOverOf,
+  hasOnlyConnector,
+  outboxFigures,
+  serviceFacts,
+  type ProjectFacts,
+} from './facts.js';
 import type { HandlerState } from './handlers.js';
 import { distinctRoutes } from './missing-routes.js';
 import { gateReason } from './reasons.js';
@@ -133,8 +141,12 @@ export function inboxRemedy(subscriber: Subscriber, all: readonly Subscriber[], 
 }
 
 export function cutOver(service: string, facts: ProjectFacts): Gate {
+  const known = serviceFacts(facts, service);
+  // A connector starts at the end of the log, so it never delivers older rows.
+  const isByConnector =
+    hasOnlyConnector(known) || (known?.connectorTypes !== undefined && connectorProblem(facts, service) === null);
   const reasons =
-    cutOverOf(facts, service) !== null
+    isByConnector || cutOverOf(facts, service) !== null
       ? []
       : [
           gateReason(
@@ -145,12 +157,36 @@ export function cutOver(service: string, facts: ProjectFacts): Gate {
   return { id: 'cut-over', title: 'cut-over', reasons };
 }
 
-export function relayStable(handler: Pick<HandlerState, 'service' | 'subscribers'>, facts: ProjectFacts): Gate {
+export function relayStable(
+  handler: Pick<HandlerState, 'service' | 'subscribers'> & Partial<Pick<HandlerState, 'events'>>,
+  facts: ProjectFacts,
+): Gate {
+  const known = serviceFacts(facts, handler.service);
+  const ways = [
+    ...(hasOnlyConnector(known) ? [] : [relayReasons(handler.service, facts)]),
+    ...(known?.connectorTypes === undefined ? [] : [connectorReasons(handler.service, handler.events ?? [], facts)]),
+  ];
   return {
     id: 'relay-stable',
     title: 'relay stable',
-    reasons: [...relayReasons(handler.service, facts), ...duplicateReasons(handler, facts)],
+    reasons: [...(ways.some(({ length }) => length === 0) ? [] : ways.flat()), ...duplicateReasons(handler, facts)],
   };
+}
+
+function connectorReasons(service: string, events: readonly string[], facts: ProjectFacts): readonly Reason[] {
+  const types = serviceFacts(facts, service)?.connectorTypes ?? [];
+  const problem = connectorProblem(facts, service);
+  if (problem === undefined) return [unknownFigures(service, `the connector of '${service}'`)];
+  const problems = [
+    ...(problem === null ? [] : [`The connector of '${service}' does not deliver: ${problem}`]),
+    ...events
+      .filter((event) => !types.includes(event))
+      .map(
+        (event) =>
+          `The connector of '${service}' does not deliver '${event}' as its route says: run '${invocation} relay --cdc debezium --service ${shellWord(service)}'.`,
+      ),
+  ];
+  return problems.map((message) => gateReason('connector-not-delivering', message));
 }
 
 function relayReasons(service: string, facts: ProjectFacts): readonly Reason[] {
@@ -198,7 +234,7 @@ function duplicateReasons({ subscribers }: Pick<HandlerState, 'subscribers'>, fa
       const figures = consumerFigures(facts, consumer);
       const service = facts.services.find(({ subscribers: own }) => own.includes(subscriber))?.config.name ?? '';
       if (figures === undefined) return [unknownFigures(service, `the inbox of '${consumer}'`)];
-      return figures.duplicates > 0
+      return figures.duplicates > 0 || (figures.messages > 0 && mayDropCopies(subscriber))
         ? []
         : [
             gateReason(
@@ -207,6 +243,11 @@ function duplicateReasons({ subscribers }: Pick<HandlerState, 'subscribers'>, fa
             ),
           ];
     });
+}
+
+/** Bull, JetStream and FIFO queues of SQS drop a second message with the same id, so the inbox may never see a copy. */
+function mayDropCopies({ bus, destination }: Subscriber): boolean {
+  return bus === 'bullmq' || bus === 'nats' || (bus === 'aws-sqs' && (destination?.endsWith('.fifo') ?? true));
 }
 
 function unknownFigures(service: string, what: string): Reason {

@@ -1,8 +1,8 @@
 import { bearsCopies, type Subscriber } from '../core/finding.js';
 import { invocation } from '../core/invocation.js';
 import { labelOf, subscriberSubject } from '../core/subject.js';
-import { cutOverOf, type ProjectFacts, type ServiceFacts } from './facts.js';
-import { gateFor, inboxes, outboxTable, relayStable } from './gates.js';
+import { cutOverOf, hasOnlyConnector, type ProjectFacts, type ServiceFacts } from './facts.js';
+import { cutOver, gateFor, inboxes, outboxTable, relayStable } from './gates.js';
 import type { HandlerState } from './handlers.js';
 
 export type StepId =
@@ -83,7 +83,7 @@ export function nextSteps(progress: Progress): readonly Step[] {
     step(
       'cut-over',
       services
-        .filter((service) => isReadyForRelay(service, facts) && cutOverOf(facts, service.config.name) === null)
+        .filter((service) => isReadyForRelay(service, facts) && cutOver(service.config.name, facts).reasons.length > 0)
         .map((service) => withDatabase(service, ['ops', 'cut-over'], ['--write'])),
     ),
     step(
@@ -91,7 +91,10 @@ export function nextSteps(progress: Progress): readonly Step[] {
       services
         .filter(
           (service) =>
-            isReadyForRelay(service, facts) && cutOverOf(facts, service.config.name) !== null && !service.hasRelay,
+            isReadyForRelay(service, facts) &&
+            cutOverOf(facts, service.config.name) !== null &&
+            !service.hasRelay &&
+            !hasOnlyConnector(service),
         )
         .map((service) => forService(service, ['relay'], ['--write'])),
     ),
@@ -226,8 +229,8 @@ function isWatched(service: ServiceFacts, facts: ProjectFacts): boolean {
   const waits = service.handlers.some(({ stage }) => stage === 'dual-publish');
   return (
     waits &&
-    service.hasRelay &&
-    cutOverOf(facts, name) !== null &&
+    (service.hasRelay || hasOnlyConnector(service)) &&
+    cutOver(name, facts).reasons.length === 0 &&
     relayStable({ service: name, subscribers: storedSubscribers(service) }, facts).reasons.length > 0
   );
 }

@@ -13,6 +13,8 @@ export const gateReasons = {
   'missing-route':
     'The handler stores an event whose type has no route in routes.ts: without the legacy publish nothing would deliver it.',
   'no-relay': 'The service has no relay: without the legacy publish nothing would deliver the event.',
+  'connector-not-delivering':
+    "The service's Debezium connector was stopped or behind when 'status --record' last looked, or it was not written for the event's route.",
   'relay-silent': 'The relay has published nothing yet.',
   'failed-rows':
     "After ten attempts (OUTBOX_MAX_ATTEMPTS) the relay has given rows up, and someone has to look at them: 'outboxify ops failed' has the error of each. An event that no queue takes is among them, where the legacy publish dropped it without a word: bind a queue, or have it dropped by 'options: { mandatory: false }' in its route, and deploy the relay. Then 'outboxify ops retry' sends them again.",

@@ -172,7 +172,7 @@ function parseUrl(text: string): Target {
   if (/^mongodb(?:\+srv)?:/.test(text))
     throw new UsageError('This command does not serve MongoDB: it reads and changes tables by SQL.', {
       code: 'unsupported-database',
-      hint: 'Look at the collections with mongosh. The metrics of the relay tell how far behind it is, and what has failed.',
+      hint: "'status', 'ops' and 'check --db' serve MongoDB.",
     });
   let url: URL;
   try {

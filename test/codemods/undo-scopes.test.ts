@@ -25,6 +25,20 @@ exports.announce = async (body) => {
   await producer.send({ topic: 'orders', messages: [{ value: JSON.stringify(body) }] });
 };
 `,
+  'src/consumer.js': `const { Kafka } = require('kafkajs');
+const { count, save } = require('./repository');
+
+async function onPaid({ message }) {
+  await save(JSON.parse(message.value.toString()));
+  await count();
+}
+
+exports.start = async () => {
+  const consumer = new Kafka({ brokers: [] }).consumer({ groupId: 'orders' });
+  await consumer.subscribe({ topic: 'payments' });
+  await consumer.run({ eachMessage: onPaid });
+};
+`,
   'src/orders.js': `const { db } = require('./db');
 const { announce } = require('./events');
 const { audit, count, save } = require('./repository');
@@ -99,4 +113,18 @@ exports.job = (order) => withOutbox({ stage: 'dual-publish', events: [] }, () =>
   expect(read('src/orders.js')).toMatch(/const \{ enlist \} = require/);
   expect(read('src/orders.js')).not.toContain('withOutbox');
   expect(read('src/repository.js')).toContain("enlist(db)('orders').count()");
+});
+
+test('the undo of an inbox leaves the wraps that a later rewrite relies on', async () => {
+  const { run, tree, stages, read } = await service();
+  await run('migration inbox --write');
+  const before = tree();
+  await run('inbox onPaid --write');
+  await run('rewrite renew --to dual-publish --write');
+  await run('inbox onPaid --undo --write');
+  expect(read('src/consumer.js')).toBe(sources['src/consumer.js']);
+  expect(read('src/repository.js').match(/enlist\(db\).*/g)).toEqual(["enlist(db)('orders').count();"]);
+  expect(await stages()).toEqual(['place legacy', 'renew dual-publish']);
+  await run('rewrite renew --undo --write');
+  expect(tree()).toEqual(before);
 });

@@ -3,9 +3,12 @@ import { createRequire } from 'node:module';
 import path from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { TablesConfig } from '../../src/core/config.js';
+import { withConnection, type DatabaseConnection } from '../../src/schema/connection.js';
 import { createStatements, newTable, withoutDelivery } from '../../src/schema/create.js';
+import { sqlOperations } from '../../src/schema/operations/sql-operations.js';
 import { defaultTables } from '../../src/schema/tables.js';
-import { renderOutboxFiles, renderRelayFiles } from '../../src/templates/place.js';
+import { inLanguage } from '../../src/templates/javascript/convert.js';
+import { placeWithImports, renderOutboxFiles, renderRelayFiles } from '../../src/templates/place.js';
 import type { Delivery } from '../../templates/outbox/delivery.js';
 import { integrationEvent } from '../../templates/outbox/integration-event.js';
 import { RelayMetrics } from '../../templates/outbox/relay/metrics.js';
@@ -13,6 +16,7 @@ import type { RelayOptions } from '../../templates/outbox/relay/options.js';
 import type { OutboxMessage, Publisher } from '../../templates/outbox/relay/publisher.js';
 import type * as RelayModule from '../../templates/outbox/relay/relay.js';
 import type * as Rows from '../../templates/outbox/rows.js';
+import type * as StoredEvents from '../../templates/outbox/stored-events.js';
 import type { OutboxRow } from '../../templates/outbox/types.js';
 import { temporaryProject } from '../project.js';
 import { connect, stacks } from './mongodb/project.js';
@@ -45,8 +49,8 @@ const cases: readonly (readonly [OutboxRow, RegExp | null | undefined])[] = [
   [row('captured'), /The row has no delivery/],
   [row('captured', ['orders.eu']), /not a JSON object with a 'destination'/],
   [row('plain', delivery), /no captured route for 'plain'/],
-  [row('unknown', delivery), undefined],
   [row('captured', delivery), null],
+  [row('unknown', delivery), undefined],
 ];
 
 interface Stack {
@@ -117,6 +121,7 @@ async function open(dialect: Dialect, tables: TablesConfig, hasDelivery: boolean
   mkdirSync(path.join(root, 'outbox/relay'), { recursive: true });
   for (const { file, content } of [
     ...renderOutboxFiles(own, tables, style, { hasDelivery }),
+    ...inLanguage(placeWithImports({ service: own, tables, style }, ['stored-events.ts']), style),
     ...(dialect === 'sqlite'
       ? []
       : renderRelayFiles(own, tables, { style, transports: ['http'], appModule: null, hasDelivery })),
@@ -157,6 +162,28 @@ describe.each(['postgresql', 'mysql', 'mariadb', 'sqlite'] as const)('captured r
     expect(stored).toEqual(cases.map(([each]) => JSON.parse(each.delivery ?? 'null')));
     // SQLite has no relay.
     if (dialect !== 'sqlite') await expectRelayed(stack, options);
+  });
+
+  it.skipIf(!isHere[dialect])('are read by storedEvents, and cut over and counted by type', async () => {
+    const tables = { ...defaultTables, columns: 'debezium' } as const;
+    const { at, insert, load, database } = await open(dialect, tables, true);
+    const own = { ...row('own', delivery), payload: '{"text":"🎁"}' };
+    await insert([own, row('other'), row('other')]);
+    expect(await load<typeof StoredEvents>('stored-events').storedEvents(database, 'own')).toEqual([
+      { type: 'own', aggregateType: own.aggregateType, aggregateId: own.aggregateId, payload: { text: '🎁' } },
+    ]);
+    const use = async (connection: DatabaseConnection) => {
+      const operations = sqlOperations(connection, tables);
+      const outbox = await operations.outbox(['own']);
+      await outbox.cutOver(await outbox.planCutOver({ before: null, typesForRelay: [] }), { batch: 10 });
+      return [await operations.readFigures(['own']), await operations.readFigures(['other', 'more'])];
+    };
+    expect(
+      await withConnection(dialect === 'sqlite' ? `sqlite:${at.url}` : at.url, use, { isWriting: true }),
+    ).toMatchObject([
+      { outbox: { pending: { count: 0 }, sent: { count: 1 }, cutOver: { count: 1 }, types: [] } },
+      { outbox: { pending: { count: 2 }, sent: { count: 0 }, types: [{ type: 'other' }] } },
+    ]);
   });
 });
 

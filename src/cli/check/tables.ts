@@ -1,4 +1,7 @@
+import { UsageError } from '../../core/errors.js';
 import { checkUrl } from '../../schema/check.js';
+import { checkCollections } from '../../schema/mongodb/check.js';
+import { isMongodb, withMongodb } from '../../schema/mongodb/connection.js';
 import { probeUrl } from '../../schema/probe/probe.js';
 import { ownStatements } from '../../schema/probe/statements.js';
 import { probeRules } from '../../schema/rules.js';
@@ -6,7 +9,7 @@ import type { TableRole } from '../../schema/tables.js';
 import { readCodeFile } from '../../templates/language.js';
 import { readPackageFile } from '../../workspace/package.js';
 import type { CommandContext } from '../context.js';
-import { databaseTarget } from '../database.js';
+import { databaseTarget, toMongodbTarget } from '../database.js';
 import type { CheckOptions } from '../options.js';
 import type { Part } from './index.js';
 
@@ -27,6 +30,15 @@ export async function checkTables(
     ...(read('inbox') !== null ? ['inbox' as const] : []),
   ];
   const roles = used.length > 0 ? used : (['outbox', 'inbox'] as const);
+  if (isMongodb(url)) {
+    if (options.probe === true)
+      throw new UsageError("'--probe' tries SQL statements, so it does not apply to MongoDB.", {
+        code: 'option-not-possible',
+        hint: "Leave it out; '--db' alone checks the collections' indexes.",
+      });
+    const target = toMongodbTarget(context, { url, tables, service });
+    return withMongodb(target, (connection) => checkCollections(connection, tables, roles));
+  }
   const result = await checkUrl(url, tables, roles);
   if (options.probe !== true) return result;
   if (result.problems.some(({ severity }) => severity === 'error')) {

@@ -3,6 +3,7 @@ import { codeRules } from '../../plan/code-rules.js';
 import { gateReasons } from '../../plan/reasons.js';
 import { findingRules, safeReasons, stageTexts } from '../../report/rules.js';
 import { refusalReasons } from '../../rewrite/reasons.js';
+import { mongodbRules } from '../../schema/mongodb/check.js';
 import { readRulePage } from '../../schema/rule-page.js';
 import { schemaRules } from '../../schema/rules.js';
 
@@ -47,6 +48,7 @@ function allRules(): readonly ExplainedRule[] {
     ...plain('stage', stageTexts),
     ...plain('refusal of a rewrite', refusalReasons),
     ...plain('gate that is not met', gateReasons),
+    ...plain('rule of check', mongodbRules),
     ...codeRules.map(({ id, title, problem, solution }): ExplainedRule => ({
       id,
       group: 'rule of check',

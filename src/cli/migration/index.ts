@@ -242,13 +242,12 @@ function printReasons(reasons: readonly Reason[], print: (text: string) => void)
 function nextSteps(
   table: MigrationOptions['table'],
   { command, followUps, code: files }: MigrationPlan,
-  { orm, database, outbox }: ServiceConfig,
+  { orm, outbox }: ServiceConfig,
 ): string {
   const check = "'outboxify check --db <url>'";
-  if (followUps.some(({ code }) => code === 'table-only'))
-    return `Next: ${command}${database === 'mongodb' ? '' : `, then ${check}`}.`;
+  if (followUps.some(({ code }) => code === 'table-only')) return `Next: ${command}, then ${check}.`;
   // Without withOutbox, the codemods are written for TypeORM.
   if (orm !== 'typeorm' && !files.some(({ file }) => /\/scope\.[jt]s$/.test(file)))
-    return `Next: ${command}, ${database === 'mongodb' ? '' : `${check}, `}then ${table === 'outbox' ? `call 'store' of ${outbox}/store.ts in the transaction that saves, and name the type in routes.ts` : `ask 'isFirstDelivery' of ${outbox}/inbox.ts first in each subscriber's transaction`}.`;
-  return `Next: ${command}, ${database === 'mongodb' ? '' : `${check}, `}then ${table === 'outbox' ? "'outboxify rewrite <handler> --to dual-publish'" : "'outboxify inbox <subscriber>'"}.`;
+    return `Next: ${command}, ${check}, then ${table === 'outbox' ? `call 'store' of ${outbox}/store.ts in the transaction that saves, and name the type in routes.ts` : `ask 'isFirstDelivery' of ${outbox}/inbox.ts first in each subscriber's transaction`}.`;
+  return `Next: ${command}, ${check}, then ${table === 'outbox' ? "'outboxify rewrite <handler> --to dual-publish'" : "'outboxify inbox <subscriber>'"}.`;
 }

@@ -1,9 +1,9 @@
 import { ToolError, UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
-import { cutOver, markedInstant, planCutOver, type CutOverResult } from '../../schema/operations/cut-over.js';
+import type { CutOverResult } from '../../schema/operations/cut-over.js';
+import type { OutboxOperations } from '../../schema/operations/operations.js';
 import { printable } from '../../report/text.js';
 import { displayName } from '../../schema/identifiers.js';
-import { requireTable, type OperatedTable } from '../../schema/operations/table.js';
 import { addEvidence, readEvidence, type EvidenceRecord } from '../../workspace/evidence.js';
 import { resolveServices } from '../../workspace/services.js';
 import { diskSink } from '../../workspace/sink.js';
@@ -15,26 +15,27 @@ import { readTypesForRelay } from './types-for-relay.js';
  * second time, and subscribers without an inbox record of them would process them twice.
  */
 export async function runCutOver(run: OpsRun): Promise<ExitCode> {
-  const { context, options, connection, tables } = run;
+  const { context, options, database, ownTypes } = run;
   const { out } = context;
   assertService(run);
-  const table = await requireTable(connection, tables, 'outbox');
-  const recorded = await recordedInstant(run, table);
-  const plan = await planCutOver(table, {
+  const outbox = await database.outbox(ownTypes);
+  const recorded = await recordedInstant(run, outbox);
+  const plan = await outbox.planCutOver({
     before: options.before ?? recorded,
-    // Other services may share the table, and their events must not be given up either.
-    typesForRelay: await readTypesForRelay(run, { ofAllServices: true }),
+    // Without its own types, the cut-over marks the rows of other services too, and must not give up their events.
+    typesForRelay: await readTypesForRelay(run, { ofAllServices: ownTypes === undefined }),
   });
   if (recorded !== null && Date.parse(plan.instant) > Date.parse(recorded)) throw alreadyDone(recorded);
   if (plan.waiting !== null)
     out.note(
       `The instant is when the first '${printable(plan.waiting)}' was stored: nothing but the relay delivers it.`,
     );
+  if (ownTypes !== undefined) await noteOtherTypes(run, ownTypes);
   if (options.write !== true) {
     print(run, { ...plan, marked: 0, left: plan.pending });
     return exitCode.ok;
   }
-  const result = await cutOver(table, plan, batchOptions(run, `of ${plan.pending} rows marked`));
+  const result = await outbox.cutOver(plan, batchOptions(run, `of ${plan.pending} rows marked`));
   out.progress(null);
   // Another service that shares the table may have marked the rows already.
   const isRecorded = recordsOf(run).some(
@@ -43,6 +44,15 @@ export async function runCutOver(run: OpsRun): Promise<ExitCode> {
   if (result.marked > 0 || !isRecorded) record(run, result);
   print(run, result);
   return result.left > 0 ? exitCode.findings : exitCode.ok;
+}
+
+async function noteOtherTypes({ context, database, service }: OpsRun, ownTypes: readonly string[]): Promise<void> {
+  const waiting = (await database.readFigures()).outbox?.types ?? [];
+  const others = waiting.filter(({ type, pending }) => pending > 0 && !ownTypes.includes(type));
+  if (others.length > 0)
+    context.out.note(
+      `Rows of ${others.map(({ type }) => `'${printable(type)}'`).join(', ')} stay pending: '${service}' has no route for them.`,
+    );
 }
 
 /** The gate of the relay looks for the cut-over of its service. */
@@ -58,21 +68,24 @@ function assertService({ context, service }: OpsRun): void {
 }
 
 /** Instant of the last cut-over of this database, as the evidence or the marked rows tell it. A run without one repeats it. */
-async function recordedInstant(run: OpsRun, table: OperatedTable): Promise<string | null> {
+async function recordedInstant(run: OpsRun, outbox: OutboxOperations): Promise<string | null> {
   const candidates = [
     ...recordsOf(run).map(({ details }) => String(details['instant'])),
-    (await markedInstant(table)) ?? '',
+    (await outbox.markedInstant()) ?? '',
   ];
   const instants = candidates.filter((instant) => !Number.isNaN(Date.parse(instant)));
   return instants.sort((a, b) => Date.parse(a) - Date.parse(b)).at(-1) ?? null;
 }
 
 /** Returns the recorded cut-overs of this table. Each environment has its own. */
-function recordsOf({ context, connection, tables }: OpsRun): readonly EvidenceRecord[] {
+function recordsOf({ context, database, tables, ownTypes, service }: OpsRun): readonly EvidenceRecord[] {
   const subject = displayName(tables, 'outbox');
   return readEvidence(context.workspace).filter(
     ({ kind, details, ...item }) =>
-      kind === 'cut-over' && item.subject === subject && details['database'] === connection.address,
+      kind === 'cut-over' &&
+      (ownTypes === undefined || item.service === service) &&
+      item.subject === subject &&
+      details['database'] === database.address,
   );
 }
 
@@ -86,8 +99,8 @@ function alreadyDone(recorded: string): ToolError {
   );
 }
 
-function record({ context, tables, service, connection }: OpsRun, { instant, marked }: CutOverResult): void {
-  const details = { instant, rows: marked, database: connection.address };
+function record({ context, tables, service, database }: OpsRun, { instant, marked }: CutOverResult): void {
+  const details = { instant, rows: marked, database: database.address };
   diskSink(context.cwd).apply([
     addEvidence(context.workspace, { kind: 'cut-over', service, subject: displayName(tables, 'outbox'), details }),
   ]);

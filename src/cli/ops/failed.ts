@@ -1,15 +1,14 @@
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { printable } from '../../report/text.js';
-import { listFailed } from '../../schema/operations/failed.js';
-import { requireTable } from '../../schema/operations/table.js';
 import type { OpsRun } from './index.js';
 
 const usualLimit = 50;
 
 /** `ops failed`: the messages that the relay has given up, and why. */
-export async function runFailed({ context, options, connection, tables }: OpsRun): Promise<ExitCode> {
+export async function runFailed({ context, options, database }: OpsRun): Promise<ExitCode> {
   const { out } = context;
-  const { messages, hasMore } = await listFailed(await requireTable(connection, tables, 'outbox'), {
+  const outbox = await database.outbox();
+  const { messages, hasMore } = await outbox.listFailed({
     type: options.type ?? null,
     limit: options.limit ?? usualLimit,
   });

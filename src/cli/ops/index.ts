@@ -1,10 +1,11 @@
 import type { TablesConfig } from '../../core/config.js';
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
-import { forUsualColumns, withConnection, type DatabaseConnection } from '../../schema/connection.js';
+import { findOwnTypes } from '../../plan/own-types.js';
 import type { BatchOptions } from '../../schema/operations/batches.js';
+import type { Operations } from '../../schema/operations/operations.js';
 import { openContext, type CommandContext } from '../context.js';
-import { databaseTarget } from '../database.js';
+import { databaseTarget, withOperations } from '../database.js';
 import type { OpsAction, OpsOptions } from '../options.js';
 import { runCutOver } from './cut-over.js';
 import { runFailed } from './failed.js';
@@ -18,7 +19,9 @@ import { runShow } from './show.js';
 export interface OpsRun {
   readonly context: CommandContext;
   readonly options: OpsOptions;
-  readonly connection: DatabaseConnection;
+  readonly database: Operations;
+  /** The message types of the service; undefined if they are not known. */
+  readonly ownTypes: readonly string[] | undefined;
   readonly tables: TablesConfig;
   /** Name of the service; empty when only an address was given. */
   readonly service: string;
@@ -40,23 +43,25 @@ const actions: Readonly<Record<OpsAction, (run: OpsRun) => Promise<ExitCode>>> =
 export async function runOps(options: OpsOptions): Promise<ExitCode> {
   assertBatch(options);
   const context = await openContext(options);
-  const { url, tables, service } = databaseTarget(context, options);
+  const target = databaseTarget(context, options);
+  const { tables, service } = target;
   const isWriting = options.write === true;
   const interrupt = new AbortController();
   const stop = (): void => interrupt.abort();
   // Once: a second Ctrl-C ends the process at once, and the batch that runs is rolled back.
   if (isWriting) process.once('SIGINT', stop);
   try {
-    const run = (connection: DatabaseConnection): Promise<ExitCode> =>
+    const run = (database: Operations): Promise<ExitCode> =>
       actions[options.action]({
         context,
         options,
-        connection: forUsualColumns(connection, tables),
+        database,
+        ownTypes: findOwnTypes(context.workspace, service),
         tables,
         service: service?.name ?? '',
         signal: interrupt.signal,
       });
-    const code = await withConnection(url, run, { isWriting });
+    const code = await withOperations(context, target, run, { isWriting });
     return interrupt.signal.aborted ? exitCode.cancelled : code;
   } finally {
     process.off('SIGINT', stop);

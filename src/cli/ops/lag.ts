@@ -1,13 +1,12 @@
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
-import { readFigures, type CappedCount } from '../../schema/operations/figures.js';
-import { requireTable } from '../../schema/operations/table.js';
+import type { CappedCount } from '../../schema/operations/figures.js';
 import { printable } from '../../report/text.js';
 import type { OpsRun } from './index.js';
 
 /** `ops lag`: how far the relay is behind. */
-export async function runLag({ context, options, connection, tables }: OpsRun): Promise<ExitCode> {
-  await requireTable(connection, tables, 'outbox');
-  const figures = await readFigures(connection, tables);
+export async function runLag({ context, options, database }: OpsRun): Promise<ExitCode> {
+  await database.outbox();
+  const figures = await database.readFigures();
   const { out } = context;
   if (options.format === 'json') {
     out.print(JSON.stringify({ action: 'lag', ...figures }, null, 2));

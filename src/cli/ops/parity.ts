@@ -1,17 +1,15 @@
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { printable } from '../../report/text.js';
-import { withConnection, type DatabaseConnection } from '../../schema/connection.js';
+import type { Operations } from '../../schema/operations/operations.js';
 import {
   compareParity,
-  readEvents,
-  readSightings,
   type ConsumerParity,
   type Sighting,
   type StoredEvent,
   type TypeParity,
 } from '../../schema/operations/parity.js';
-import { findTable, requireTable } from '../../schema/operations/table.js';
 import { resolveServices } from '../../workspace/services.js';
+import { withOperations } from '../database.js';
 import type { OpsRun } from './index.js';
 import { readTypesForRelay } from './types-for-relay.js';
 
@@ -22,11 +20,10 @@ export async function runParity(run: OpsRun): Promise<ExitCode> {
   const {
     context: { out },
     options,
-    connection,
-    tables,
+    database,
   } = run;
   const window = { days: options.days ?? usual.days, type: options.type ?? null, limit: options.limit ?? usual.limit };
-  const { until, events, isCapped } = await readEvents(await requireTable(connection, tables, 'outbox'), window);
+  const { until, events, isCapped } = await (await database.outbox()).readEvents(window);
   const { sightings, inboxes } = await readInboxes(run, events);
   const relayed = await readTypesForRelay(run);
   const types = compareParity(events, sightings).map((parity) => ({
@@ -53,25 +50,22 @@ export async function runParity(run: OpsRun): Promise<ExitCode> {
  * where the outbox was named: the variables may be of another environment.
  */
 async function readInboxes(
-  { context, options, connection, tables }: OpsRun,
+  { context, options, database: own, tables }: OpsRun,
   events: readonly StoredEvent[],
 ): Promise<{ readonly sightings: readonly Sighting[]; readonly inboxes: readonly string[] }> {
   const sightings: Sighting[] = [];
   const inboxes: string[] = [];
-  const read = async (database: DatabaseConnection): Promise<void> => {
-    const inbox = inboxes.includes(database.address) ? null : await findTable(database, tables, 'inbox');
-    if (inbox === null) return;
+  const read = async (database: Operations): Promise<void> => {
+    if (inboxes.includes(database.address) || !(await database.has('inbox'))) return;
     inboxes.push(database.address);
-    sightings.push(...(await readSightings(inbox, events)));
+    sightings.push(...(await (await database.inbox()).readSightings(events)));
   };
-  await read(connection);
-  const ofServices =
-    options.db === undefined
-      ? resolveServices(context.workspace, context.config).map(
-          ({ databaseUrlEnv }) => process.env[databaseUrlEnv] ?? '',
-        )
-      : [];
-  for (const url of new Set(options.inboxDb ?? ofServices)) if (url !== '') await withConnection(url, read);
+  await read(own);
+  const ofServices = options.db === undefined ? resolveServices(context.workspace, context.config) : [];
+  const targets =
+    options.inboxDb?.map((url) => ({ url, service: null })) ??
+    ofServices.map((service) => ({ url: process.env[service.databaseUrlEnv] ?? '', service }));
+  for (const target of targets) if (target.url !== '') await withOperations(context, { ...target, tables }, read);
   return { sightings, inboxes };
 }
 

@@ -1,7 +1,5 @@
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
-import { countOldInbox, countSentOutbox, purgeInbox, purgeOutbox } from '../../schema/operations/purge.js';
 import { inboxRetention, outboxRetention } from '../../schema/operations/retention.js';
-import { requireTable } from '../../schema/operations/table.js';
 import { batchOptions, noteOutcome, outcomeOf, type OpsRun } from './index.js';
 
 /** `ops purge`: deletes sent outbox rows, or inbox rows that no message can come back for. */
@@ -9,16 +7,13 @@ export async function runPurge(run: OpsRun): Promise<ExitCode> {
   const {
     context: { out },
     options,
-    connection,
-    tables,
+    database,
   } = run;
   const role = options.table ?? 'outbox';
   const days = role === 'outbox' ? outboxRetention(options.days) : inboxRetention(options.days, options);
-  const table = await requireTable(connection, tables, role);
-  const count = role === 'outbox' ? countSentOutbox : countOldInbox;
-  const purge = role === 'outbox' ? purgeOutbox : purgeInbox;
+  const table = await database[role]();
   const { rows, isCapped, partitions } =
-    options.write === true ? await purge(table, days, batchOptions(run, 'rows deleted')) : await count(table, days);
+    options.write === true ? await table.purge(days, batchOptions(run, 'rows deleted')) : await table.countOld(days);
   out.progress(null);
   if (options.format === 'json') {
     out.print(

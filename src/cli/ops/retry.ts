@@ -1,7 +1,6 @@
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
-import { countRetryable, retryFailed, type RetrySelection } from '../../schema/operations/failed.js';
-import { requireTable } from '../../schema/operations/table.js';
+import type { RetrySelection } from '../../schema/operations/failed.js';
 import { batchOptions, noteOutcome, outcomeOf, type OpsRun } from './index.js';
 
 /** `ops retry <id…> | --type | --all`: failed messages become pending again, with all their attempts. */
@@ -11,11 +10,11 @@ export async function runRetry(run: OpsRun): Promise<ExitCode> {
     options,
   } = run;
   const selection = selectionOf(options);
-  const table = await requireTable(run.connection, run.tables, 'outbox');
-  const { count, unknownIds } = await countRetryable(table, selection);
+  const outbox = await run.database.outbox();
+  const { count, unknownIds } = await outbox.countRetryable(selection);
   const rows =
     options.write === true
-      ? await retryFailed(table, selection, batchOptions(run, 'messages are pending again'))
+      ? await outbox.retryFailed(selection, batchOptions(run, 'messages are pending again'))
       : count;
   out.progress(null);
   if (options.format === 'json') {

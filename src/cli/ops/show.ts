@@ -1,20 +1,18 @@
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { printable } from '../../report/text.js';
-import { readMessage, readReceipts, type Receipt, type StoredMessage } from '../../schema/operations/show.js';
-import { findTable, requireTable } from '../../schema/operations/table.js';
+import type { Receipt, StoredMessage } from '../../schema/operations/show.js';
 import type { OpsRun } from './index.js';
 import { assertUuid } from './retry.js';
 
 /** `ops show <id>`: all that the tables of this database know of one event. */
-export async function runShow({ context: { out }, options, connection, tables }: OpsRun): Promise<ExitCode> {
+export async function runShow({ context: { out }, options, database }: OpsRun): Promise<ExitCode> {
   const id = idOf(options.ids);
-  const inbox = await findTable(connection, tables, 'inbox');
+  const inbox = (await database.has('inbox')) ? await database.inbox() : null;
   // The database of a subscriber may have the inbox alone.
-  const outbox =
-    inbox === null ? await requireTable(connection, tables, 'outbox') : await findTable(connection, tables, 'outbox');
-  const message = outbox === null ? null : await readMessage(outbox, id);
-  const receipts = inbox === null ? [] : await readReceipts(inbox, id);
+  const outbox = inbox === null || (await database.has('outbox')) ? await database.outbox() : null;
+  const message = outbox === null ? null : await outbox.readMessage(id);
+  const receipts = inbox === null ? [] : await inbox.readReceipts(id);
   if (message === null && receipts.length === 0) {
     throw new UsageError(`Neither table has the event '${id}'.`, {
       code: 'unknown-event',

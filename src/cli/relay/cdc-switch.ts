@@ -14,7 +14,7 @@ import { databaseTarget } from '../database.js';
 import type { RelayOptions } from '../options.js';
 
 /** Kafka Connect keeps offsets every minute, unless set, and an idle MySQL or MariaDB tells the connector every 48 seconds that there is nothing new. */
-const patience = 120_000;
+export const patience = 120_000;
 
 interface Switched extends ChangeOverResult {
   readonly marked: number;
@@ -57,7 +57,7 @@ export async function runSwitch(
 }
 
 /** What tells how far the connector has read. */
-function logOf(
+export function logOf(
   table: OperatedTable,
   { connector, slot }: ReturnType<typeof connectorNames>,
   connect: string | undefined,

@@ -3,6 +3,7 @@ import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { shellWord } from '../../core/invocation.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
+import { connectorReasons } from '../../plan/connector.js';
 import { formatNewChanges, formatNewFiles } from '../../rewrite/source/format.js';
 import { isSameCode } from '../../rewrite/source/same-code.js';
 import { connectorNames, renderConnectorFiles } from '../../templates/connector.js';
@@ -39,51 +40,6 @@ export async function runConnector(
     reasons.length > 0 && !options.force ? refused(reasons) : await write(context, options, { service, routes });
   print(context, options, { outcome, service, passed: options.force ? reasons : [] });
   return outcome.outcome === 'refused' ? exitCode.findings : exitCode.ok;
-}
-
-/** Buses whose clients speak to Kafka, those that Nest's Kafka client stands on among them. */
-const kafkaBuses: readonly string[] = ['kafkajs', 'node-rdkafka', 'kafka-node', 'platformatic-kafka'];
-
-/** Null and 'unknown': the text does not tell. What is unresolved is refused anyway. */
-const mayBeKafka: readonly (string | null)[] = ['kafka', 'unknown', 'unresolved', null];
-
-/** The connector writes to Kafka, and nowhere else. */
-function connectorReasons(service: ServiceConfig, routes: readonly RouteEntry[]): readonly Reason[] {
-  const hasKafka = service.buses.some((bus) => kafkaBuses.includes(bus));
-  const elsewhere = routes.filter(({ transport }) =>
-    transport === 'nest' ? !hasKafka : !mayBeKafka.includes(transport),
-  );
-  const special = routes.flatMap(({ type, transport, settings = [] }) =>
-    transport === 'kafka' && settings.length > 0 ? [{ type, settings }] : [],
-  );
-  // https://kafka.apache.org/documentation/#topicconfigs: letters, digits, '.', '_' and '-', at most 249 of them.
-  const misnamed = routes.flatMap(({ type, destination }) =>
-    /^[\w.-]{1,249}$/.test(destination ?? type) ? [] : [{ type, topic: destination ?? type }],
-  );
-  return [
-    ...misnamed.map(({ type, topic }) => ({
-      code: 'topic-name',
-      message: `'${type}' goes to the topic '${topic}', and Kafka has no topic of that name: it takes letters, digits, '.', '_' and '-'. Correct it in routes.ts.`,
-    })),
-    ...elsewhere.map(({ type }) => ({
-      code: 'route-not-kafka',
-      message: `'${type}' does not go to Kafka, and Debezium's connector writes nowhere else: keep the relay, or move its subscribers first.`,
-    })),
-    ...routes.flatMap(({ type, captured }) =>
-      captured === undefined
-        ? []
-        : [
-            {
-              code: 'route-captured',
-              message: `The rows of '${type}' (${captured.file}) carry their topic, key, headers and encoding in the column 'delivery', which the connector does not read: keep the relay.`,
-            },
-          ],
-    ),
-    ...special.map(({ type, settings }) => ({
-      code: 'route-special',
-      message: `The route of '${type}' has ${settings.map((name) => `'${name}'`).join(', ')}, which the connector does not know: its key is the id of the aggregate, and its headers are the same for all.`,
-    })),
-  ];
 }
 
 async function write(

@@ -6,6 +6,7 @@ import { liveFigures } from '../figures.js';
 import type { StatusOptions } from '../options.js';
 import { readProgress } from '../progress.js';
 import { olderServices } from '../update/render.js';
+import { checkConnector } from './connector.js';
 import { recordFigures } from './record.js';
 import { statusText, toJsonStatus } from './text.js';
 
@@ -13,9 +14,11 @@ import { statusText, toJsonStatus } from './text.js';
 export async function runStatus(options: StatusOptions): Promise<ExitCode> {
   const context = await openContext(options);
   const { figures, why } = await liveFigures(context, options, { isNeeded: options.record === true });
-  const { analysis, facts } = await readProject(context, figures);
+  const { analysis, facts: known } = await readProject(context, figures);
   noteNotRead(context, analysis);
-  if (options.record === true) recordFigures(context, figures);
+  const evidence =
+    options.record === true ? recordFigures(context, figures, await checkConnector(context, options)) : known.evidence;
+  const facts = { ...known, evidence };
   const progress = await readProgress(context, { analysis, facts });
   const { out } = context;
   if (options.format === 'json') {

@@ -1,14 +1,18 @@
 import { UsageError } from '../../core/errors.js';
 import { displayName } from '../../schema/identifiers.js';
 import type { Figures, OutboxFigures } from '../../schema/operations/figures.js';
-import { addEvidence, evidenceFile, type EvidenceRecord } from '../../workspace/evidence.js';
+import { addEvidence, evidenceFile, readEvidence, type EvidenceRecord } from '../../workspace/evidence.js';
 import { diskSink } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
 
-type NewRecord = Omit<EvidenceRecord, 'recordedAt' | 'by'>;
+export type NewRecord = Omit<EvidenceRecord, 'recordedAt' | 'by'>;
 
-/** Keeps what the database said: the gate of outbox-only takes it for a week. */
-export function recordFigures({ cwd, workspace, config }: CommandContext, figures: ReadonlyMap<string, Figures>): void {
+/** Keeps what the database said: the gate of outbox-only takes it for a week. Returns all records. */
+export function recordFigures(
+  { cwd, workspace, config }: CommandContext,
+  figures: ReadonlyMap<string, Figures>,
+  more: readonly NewRecord[],
+): readonly EvidenceRecord[] {
   const records = [...figures].flatMap(([service, { outbox, inbox }]): NewRecord[] => {
     if (service === '')
       throw new UsageError('Whose database it is must be known, to keep its figures.', {
@@ -36,8 +40,9 @@ export function recordFigures({ cwd, workspace, config }: CommandContext, figure
   });
   const before = workspace.read(evidenceFile);
   let after = before;
-  for (const record of records) ({ after } = addEvidence({ read: () => after }, record));
+  for (const record of [...records, ...more]) ({ after } = addEvidence({ read: () => after }, record));
   diskSink(cwd).apply([{ file: evidenceFile, before, after }]);
+  return readEvidence({ read: () => after });
 }
 
 function outboxDetails({

@@ -1,6 +1,12 @@
 import { distinctRoutes } from '../../plan/missing-routes.js';
 import type { Figures } from '../../schema/operations/figures.js';
-import { cutOverOf, type ProjectFacts, type ServiceFacts } from '../../plan/facts.js';
+import {
+  connectorProblem,
+  cutOverOf,
+  hasOnlyConnector,
+  type ProjectFacts,
+  type ServiceFacts,
+} from '../../plan/facts.js';
 import { nextGates } from '../../plan/gates.js';
 import type { HandlerState } from '../../plan/handlers.js';
 import { noStep, nextSteps, type Progress } from '../../plan/next.js';
@@ -37,6 +43,13 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
       ? []
       : [
           line('outbox', table(service.outbox)),
+          ...(service.connectorTypes === undefined
+            ? []
+            : [line('connector', connectorText(connectorProblem(facts, name)))]),
+        ]),
+    ...(service.handlers.length === 0 || hasOnlyConnector(service)
+      ? []
+      : [
           line('relay', service.hasRelay ? `${service.config.outbox}/relay` : 'no code yet'),
           line(
             'cut-over',
@@ -58,6 +71,11 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
         ]),
     ...(figures === undefined ? [] : figureLines(figures)),
   ];
+}
+
+function connectorText(problem: string | null | undefined): string {
+  if (problem === undefined) return "not seen within a week: 'outboxify status --record' checks it";
+  return problem === null ? 'had read the whole log when it was recorded; it leaves rows pending' : printable(problem);
 }
 
 function table({ migration, hasCode }: ServiceFacts['outbox']): string {
@@ -112,19 +130,24 @@ export function toJsonStatus(progress: Progress): object {
   return {
     schemaVersion: 1,
     tool: { name: 'outboxify', version: version() },
-    services: facts.services.map(({ config, outbox, inbox, hasRelay, unconfirmedRoutes, missingRoutes }) => ({
-      name: config.name,
-      root: config.root,
-      outbox,
-      inbox,
-      relay: hasRelay,
-      ...(unconfirmedRoutes.length === 0 ? {} : { unconfirmedRoutes }),
-      ...(missingRoutes.length === 0
-        ? {}
-        : { missingRoutes: distinctRoutes(missingRoutes).map(({ type, file, line }) => ({ type, file, line })) }),
-      cutOver: cutOverOf(facts, config.name)?.details['instant'] ?? null,
-      figures: facts.figures.get(config.name) ?? null,
-    })),
+    services: facts.services.map(
+      ({ config, outbox, inbox, hasRelay, connectorTypes, unconfirmedRoutes, missingRoutes }) => ({
+        name: config.name,
+        root: config.root,
+        outbox,
+        inbox,
+        relay: hasRelay,
+        ...(connectorTypes === undefined
+          ? {}
+          : { connector: { types: connectorTypes, delivers: connectorProblem(facts, config.name) === null } }),
+        ...(unconfirmedRoutes.length === 0 ? {} : { unconfirmedRoutes }),
+        ...(missingRoutes.length === 0
+          ? {}
+          : { missingRoutes: distinctRoutes(missingRoutes).map(({ type, file, line }) => ({ type, file, line })) }),
+        cutOver: cutOverOf(facts, config.name)?.details['instant'] ?? null,
+        figures: facts.figures.get(config.name) ?? null,
+      }),
+    ),
     ...(facts.figures.has('') ? { database: facts.figures.get('') } : {}),
     handlers: facts.handlers.map((handler) => ({
       file: handler.file,

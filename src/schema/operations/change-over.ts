@@ -36,6 +36,19 @@ export async function changeOver(table: OperatedTable, { to, log, patience }: Ch
   }
 }
 
+/** Returns why a connector is not delivering: it is stopped, or has not read the log up to now within `patience` milliseconds. */
+export async function watchConnector(log: FollowedLog, patience: number): Promise<readonly Reason[]> {
+  const standing = await log.obstacles('cdc');
+  if (standing.length > 0) return standing;
+  const unread = await log.untilNow();
+  const endsAt = Date.now() + patience;
+  for (;;) {
+    const reasons = behindReasons(await unread());
+    if (reasons.length === 0 || Date.now() >= endsAt) return reasons;
+    await pause(1000);
+  }
+}
+
 /** Marks what the connector has delivered: nobody else did, and the relay leaves it alone. Answers how many rows. */
 export async function markDelivered(table: OperatedTable, instant: string): Promise<number> {
   return (await cutOver(table, { instant, pending: 0 }, { batch: 1000 })).marked;

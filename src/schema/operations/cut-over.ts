@@ -1,7 +1,7 @@
 import { ToolError, UsageError } from '../../core/errors.js';
 import { changeRows, type BatchOptions } from './batches.js';
 import { cutOverMark } from './figures.js';
-import { databaseNow, placeholders, queryOne, toIso, type OperatedTable } from './table.js';
+import { databaseNow, ofTypes, placeholders, queryOne, toIso, type OperatedTable } from './table.js';
 
 /** What a cut-over would do. */
 export interface CutOverPlan {
@@ -28,24 +28,53 @@ export interface CutOverResult extends Omit<CutOverPlan, 'waiting'> {
 
 /** ISO instant of the last cut-over, as the rows that it marked say; null: none is marked, or they are purged. */
 export async function markedInstant(table: OperatedTable): Promise<string | null> {
+  const [own, types] = ofTypes(table);
   const { mark } = await queryOne<{ readonly mark: string | null }>(
     table,
-    `SELECT MAX(last_error) AS mark FROM ${table.name} WHERE status = 'sent' AND last_error LIKE '${cutOverMark}%'`,
+    `SELECT MAX(last_error) AS mark FROM ${table.name} WHERE status = 'sent' AND last_error LIKE '${cutOverMark}%'${own}`,
+    types,
   );
+  return instantIn(mark);
+}
+
+/** What `last_error` says of a row that a cut-over has marked. */
+export function markOf(instant: string): string {
+  return `${cutOverMark} (cut-over ${instant})`;
+}
+
+export function instantIn(mark: string | null): string | null {
   return /\(cut-over ([^)]+)\)$/.exec(mark ?? '')?.[1] ?? null;
+}
+
+/** What a cut-over has to know of the rows. Times are milliseconds since 1970. */
+export interface CutOverRows {
+  now(): Promise<number>;
+  oldestWaiting(types: readonly string[]): Promise<{ readonly type: string; readonly at: number } | null>;
+  /** A row from before the instant that the relay has published. */
+  findPublished(instant: string): Promise<{ readonly sentAt: number | null } | undefined>;
+  countPending(instant: string): Promise<number>;
+}
+
+export function planCutOver(table: OperatedTable, request: CutOverRequest): Promise<CutOverPlan> {
+  const rows: CutOverRows = {
+    now: () => databaseNow(table),
+    oldestWaiting: (types) => oldestWaiting(table, types),
+    findPublished: (instant) => findPublished(table, instant),
+    countPending: (instant) => countPending(table, instant),
+  };
+  return chooseInstant(rows, request);
 }
 
 /**
  * Fixes the instant: the given one, or now by the database's clock, or before the first row that only the relay delivers.
  * Refused where the relay has published a row from before it, or such a row waits: rows of that time have no other way to be delivered.
  */
-export async function planCutOver(
-  table: OperatedTable,
+export async function chooseInstant(
+  rows: CutOverRows,
   { before, typesForRelay }: CutOverRequest,
 ): Promise<CutOverPlan> {
-  const { connection, name, words } = table;
-  const now = await databaseNow(table);
-  const waiting = await oldestWaiting(table, typesForRelay);
+  const now = await rows.now();
+  const waiting = await rows.oldestWaiting(typesForRelay);
   const instant = toIso(before === null ? Math.min(now, waiting?.at ?? now) : Date.parse(before));
   if (Date.parse(instant) > now) {
     throw new UsageError(`The cut-over can't be at '${instant}': by the clock of the database it is ${toIso(now)}.`, {
@@ -53,10 +82,7 @@ export async function planCutOver(
       hint: "Leave '--before' out for now, or give an instant that has passed.",
     });
   }
-  const [published] = await connection.query<{ readonly sentAt: number | null }>(
-    `SELECT ${words.milliseconds('sent_at')} AS "sentAt" FROM ${name} WHERE status = 'sent' AND occurred_at < ${words.moment} AND last_error IS NULL LIMIT 1`,
-    [Date.parse(instant)],
-  );
+  const published = await rows.findPublished(instant);
   if (published !== undefined) {
     throw new ToolError(
       `The relay has published rows from before '${instant}' already (one at ${published.sentAt === null ? 'an unknown time' : toIso(published.sentAt)}): a cut-over there would give up rows that only the relay delivers.`,
@@ -77,9 +103,19 @@ export async function planCutOver(
   }
   return {
     instant,
-    pending: await countPending(table, instant),
+    pending: await rows.countPending(instant),
     waiting: before === null ? (waiting?.type ?? null) : null,
   };
+}
+
+async function findPublished(table: OperatedTable, instant: string): ReturnType<CutOverRows['findPublished']> {
+  const { connection, name, words } = table;
+  const [own, types] = ofTypes(table);
+  const [published] = await connection.query<{ readonly sentAt: number | null }>(
+    `SELECT ${words.milliseconds('sent_at')} AS "sentAt" FROM ${name} WHERE status = 'sent' AND occurred_at < ${words.moment} AND last_error IS NULL${own} LIMIT 1`,
+    [Date.parse(instant), ...types],
+  );
+  return published;
 }
 
 /** The oldest pending row of these types, at a time in milliseconds since 1970. */
@@ -101,13 +137,14 @@ export async function cutOver(
   { instant, pending }: Omit<CutOverPlan, 'waiting'>,
   options: BatchOptions,
 ): Promise<CutOverResult> {
+  const [own, types] = ofTypes(table);
   const marked = await changeRows(
     table,
     {
       statement: `UPDATE ${table.name} SET status = 'sent', sent_at = ${table.words.now}, last_error = ?`,
-      values: [`${cutOverMark} (cut-over ${instant})`],
-      where: `status = 'pending' AND occurred_at < ${table.words.moment}`,
-      bindings: [Date.parse(instant)],
+      values: [markOf(instant)],
+      where: `status = 'pending' AND occurred_at < ${table.words.moment}${own}`,
+      bindings: [Date.parse(instant), ...types],
     },
     options,
   );
@@ -115,10 +152,11 @@ export async function cutOver(
 }
 
 async function countPending(table: OperatedTable, instant: string): Promise<number> {
+  const [own, types] = ofTypes(table);
   const { count } = await queryOne<{ readonly count: number | string }>(
     table,
-    `SELECT COUNT(*) AS count FROM ${table.name} WHERE status = 'pending' AND occurred_at < ${table.words.moment}`,
-    [Date.parse(instant)],
+    `SELECT COUNT(*) AS count FROM ${table.name} WHERE status = 'pending' AND occurred_at < ${table.words.moment}${own}`,
+    [Date.parse(instant), ...types],
   );
   return Number(count);
 }

@@ -1,6 +1,6 @@
 import type { TablesConfig } from '../../core/config.js';
 import type { DatabaseConnection } from '../connection.js';
-import { findTable, queryOne, toIso, type OperatedTable } from './table.js';
+import { findTable, ofTypes, queryOne, toIso, type OperatedTable } from './table.js';
 
 /** A count that stops at a limit: beyond it the exact figure says nothing more, and counting is what takes a database down. */
 export interface CappedCount {
@@ -51,17 +51,23 @@ export interface Figures {
   readonly inbox: InboxFigures | null;
 }
 
-const countLimit = 10_000;
-const inboxLimit = 100_000;
+export const countLimit = 10_000;
+export const inboxLimit = 100_000;
+/** The type is in no index, so only this many sent rows are searched for those of one service. */
+export const searchLimit = 200_000;
 
 /** Begins `last_error` of a row that the cut-over marked. */
 export const cutOverMark = 'delivered by the legacy publish';
 
 /** Reads the figures of both tables. A read-only user will do. */
-export async function readFigures(connection: DatabaseConnection, tables: TablesConfig): Promise<Figures> {
+export async function readFigures(
+  connection: DatabaseConnection,
+  tables: TablesConfig,
+  types?: readonly string[],
+): Promise<Figures> {
   const [outbox, inbox] = [await findTable(connection, tables, 'outbox'), await findTable(connection, tables, 'inbox')];
   return {
-    outbox: outbox === null ? null : await readOutbox(outbox),
+    outbox: outbox === null ? null : await readOutbox({ ...outbox, types }),
     inbox: inbox === null ? null : await readInbox(inbox),
   };
 }
@@ -71,8 +77,14 @@ type Numbers<Key extends string> = Readonly<Record<Key, number | string | null>>
 /** Every part is ordered as the index is: it serves them all, however many rows there are. */
 async function readOutbox(table: OperatedTable): Promise<OutboxFigures> {
   const { connection, name, words } = table;
+  const [own, ownTypes] = ofTypes(table);
+  const source = (status: string, order: string): string =>
+    own === '' || status !== 'sent'
+      ? name
+      : `(SELECT status, message_type, occurred_at, sent_at, last_error FROM ${name} WHERE status = 'sent' ORDER BY occurred_at${order} LIMIT ${searchLimit}) AS searched`;
   const part = (columns: string, status: string, order = ''): string =>
-    `(SELECT ${columns} FROM ${name} WHERE status = '${status}' ORDER BY occurred_at${order} LIMIT ${countLimit})`;
+    `(SELECT ${columns} FROM ${source(status, order)} WHERE status = '${status}'${own} ORDER BY occurred_at${order} LIMIT ${countLimit})`;
+  const bindings = (parts: number): readonly string[] => Array.from({ length: parts }, () => ownTypes).flat();
   const counted = (status: string): string => `(SELECT COUNT(*) FROM ${part('status', status)} AS counted)`;
   // Rows of the cut-over are the oldest that were sent, those of the relay the newest: only that end of the table is read.
   const row = await queryOne<Numbers<'now' | 'pending' | 'sent' | 'failed' | 'cutOver' | 'oldest' | 'lastSentAt'>>(
@@ -80,17 +92,19 @@ async function readOutbox(table: OperatedTable): Promise<OutboxFigures> {
     `SELECT ${words.milliseconds(words.now)} AS now,
     ${counted('pending')} AS pending, ${counted('sent')} AS sent, ${counted('failed')} AS failed,
     (SELECT COUNT(*) FROM ${part('last_error', 'sent')} AS part WHERE last_error LIKE '${cutOverMark}%') AS "cutOver",
-    (SELECT ${words.milliseconds('occurred_at')} FROM ${name} WHERE status = 'pending' ORDER BY occurred_at LIMIT 1) AS oldest,
+    (SELECT ${words.milliseconds('occurred_at')} FROM ${name} WHERE status = 'pending'${own} ORDER BY occurred_at LIMIT 1) AS oldest,
     (SELECT ${words.milliseconds('MAX(sent_at)')} FROM ${part('sent_at, last_error', 'sent', ' DESC')} AS part WHERE last_error IS NULL) AS "lastSentAt"`,
+    bindings(6),
   );
   const columns = 'message_type, status, occurred_at';
-  const types = await connection.query<
-    Numbers<'pending' | 'failed' | 'oldest'> & { readonly type: string }
-  >(`SELECT message_type AS type,
+  const types = await connection.query<Numbers<'pending' | 'failed' | 'oldest'> & { readonly type: string }>(
+    `SELECT message_type AS type,
       SUM(CASE status WHEN 'pending' THEN 1 ELSE 0 END) AS pending, SUM(CASE status WHEN 'failed' THEN 1 ELSE 0 END) AS failed,
       ${words.milliseconds("MIN(CASE status WHEN 'pending' THEN occurred_at END)")} AS oldest
     FROM (SELECT * FROM ${part(columns, 'pending')} AS pending UNION ALL SELECT * FROM ${part(columns, 'failed')} AS failed) AS waiting
-    GROUP BY message_type ORDER BY COUNT(*) DESC, message_type`);
+    GROUP BY message_type ORDER BY COUNT(*) DESC, message_type`,
+    bindings(2),
+  );
   const age = (since: number | string | null): number | null =>
     since === null ? null : Math.max(0, Number(row.now) - Number(since)) / 1000;
   return {
@@ -124,6 +138,6 @@ async function readInbox({ connection, name, words }: OperatedTable): Promise<In
   return { consumers, isCapped: consumers.reduce((sum, { messages }) => sum + messages, 0) >= inboxLimit };
 }
 
-function capped(count: number | string | null): CappedCount {
+export function capped(count: number | string | null): CappedCount {
   return { count: Number(count), isCapped: Number(count) >= countLimit };
 }

@@ -65,7 +65,7 @@ export interface StoredEvents {
 }
 
 /** Both copies of an event have this long to arrive, in milliseconds. */
-const settleTime = 60_000;
+export const settleTime = 60_000;
 const day = 24 * 60 * 60 * 1000;
 
 /** The events since the cut-over, newest first. */
@@ -87,7 +87,7 @@ export async function readEvents(table: OperatedTable, { days, type, limit }: Pa
   return { until: toIso(now - settleTime), events, isCapped };
 }
 
-const idsAtOnce = 1000;
+export const idsAtOnce = 1000;
 
 /** What an inbox, in whichever database, knows of these events. */
 export async function readSightings(

@@ -14,7 +14,7 @@ export interface Purged {
 
 const day = 24 * 60 * 60 * 1000;
 /** To see what a purge would do, no more are counted: each row has to be read for it. */
-const countLimit = 100_000;
+export const countLimit = 100_000;
 
 /** What a purge of the outbox would delete. */
 export async function countSentOutbox(table: OperatedTable, days: number): Promise<Purged> {

@@ -15,6 +15,8 @@ export interface OperatedTable {
   readonly name: string;
   readonly words: Words;
   readonly live: LiveTable;
+  /** The message types of one service, for figures and cut-over in a shared outbox. Missing: all. */
+  readonly types?: readonly string[] | undefined;
 }
 
 /** The table where the connection finds it; null: there is none. */
@@ -81,6 +83,11 @@ export function toUuid(value: unknown): string {
 export function fromUuid({ live }: Pick<OperatedTable, 'live'>, uuid: string): Binding {
   const column = live.columns.find(({ name }) => name === (live.role === 'outbox' ? 'id' : 'event_id'));
   return /binary|blob/i.test(column?.type ?? '') ? Buffer.from(uuid.replaceAll('-', ''), 'hex') : uuid.toLowerCase();
+}
+
+/** The condition that limits a statement to the table's types, and its bindings. */
+export function ofTypes({ types }: Pick<OperatedTable, 'types'>): readonly [sql: string, bindings: readonly string[]] {
+  return types === undefined ? ['', []] : [` AND message_type IN (${placeholders(types)})`, types];
 }
 
 /** `?, ?, ?` */
