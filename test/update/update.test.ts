@@ -85,8 +85,8 @@ function older(texts: Readonly<Record<string, (text: string) => string | null>>)
   return cwd;
 }
 
-const olderLimit = (text: string): string => text.replace('= 255', '= 100');
-const ownLimit = (text: string): string => text.replace('= 100', '= 200');
+const olderLimit = (text: string): string => text.replace(', 1 to ', ', 100 to ');
+const ownLimit = (text: string): string => text.replace(', 100 to ', ', 200 to ');
 const ownError = (text: string): string => text.replace('no transaction is active.', 'begin a transaction first.');
 
 describe('outboxify update', () => {
@@ -106,7 +106,7 @@ describe('outboxify update', () => {
       [],
       [`modified ${breaker}`, `modified ${store}`],
     ]);
-    expect(read(cwd, store)).toContain('= 100');
+    expect(read(cwd, store)).toContain(', 100 to ');
     const patched = path.join(temporaryProject({}), 'patched');
     cpSync(cwd, patched, { recursive: true });
     execFileSync('git', ['apply', '-'], { cwd: patched, input: dry.patch });
@@ -129,7 +129,7 @@ describe('outboxify update', () => {
     const line =
       read(cwd, store)
         .split('\n')
-        .findIndex((text) => text.includes('= 200')) + 1;
+        .findIndex((text) => text.includes(', 200 to ')) + 1;
     const conflict = {
       code: 1,
       reasons: [{ code: 'conflict', message: expect.stringContaining(`${store}:${line} `) as string }],
@@ -137,12 +137,12 @@ describe('outboxify update', () => {
     expect(await update(cwd, {})).toMatchObject({ outcome: 'dry-run', ...conflict });
     expect(await update(cwd)).toMatchObject({ outcome: 'written', ...conflict });
     expect(read(cwd, store)).toMatch(
-      /<<<<<<< yours\nconst maxNameLength = 200;\n=======\nconst maxNameLength = 255;\n>>>>>>> outboxify \d/,
+      /<<<<<<< yours\n.*, 200 to .*\n=======\n.*, 1 to .*\n>>>>>>> outboxify \d/,
     );
     expect(await update(cwd)).toMatchObject({ outcome: 'nothing-to-do', ...conflict });
     edit(cwd, store, (text) => text.replace(/<<<<<<< yours\n|=======[^]*>>>>>>> .*\n/g, ''));
     expect(await update(cwd)).toMatchObject({ code: 0, outcome: 'nothing-to-do', reasons: [] });
-    expect(read(cwd, store)).toContain('= 200');
+    expect(read(cwd, store)).toContain(', 200 to ');
   });
 
   it('takes a file that was only formatted, or has other line ends, for one without edits; and leaves CRLF as it is', async () => {

@@ -1,0 +1,86 @@
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import current from 'typescript';
+import { afterAll, expect, it } from 'vitest';
+import { defaultTables } from '../../src/schema/tables.js';
+import type { CodeStyle } from '../../src/templates/code-style.js';
+import { placeWithImports } from '../../src/templates/place.js';
+import { renderAll, renderStandalone, renderTestsOf, service } from '../templates/render.js';
+
+const repository = fileURLToPath(new URL('../..', import.meta.url));
+const cache = path.join(repository, 'node_modules', '.cache');
+mkdirSync(cache, { recursive: true });
+const directory = mkdtempSync(path.join(cache, 'outboxify-older-'));
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
+
+const require = createRequire(import.meta.url);
+const oldest = require('typescript-4.1') as typeof current;
+const nodeTypes = require.resolve('types-node-16/index.d.ts');
+
+/** Returns the errors in the generated files. Packages are untyped here, because TypeScript 4.1 cannot read today's typings. */
+function compile(ts: typeof current, style: CodeStyle): string[] {
+  const root = mkdtempSync(path.join(directory, 'project-'));
+  const buses = readdirSync(path.join(repository, 'templates/outbox/buses')).map((name) => `buses/${name}`);
+  const stack = { orm: 'knex', database: 'postgresql' } as const;
+  const projects = {
+    nest: renderAll(style, ['nest', 'amqp', 'kafkajs']),
+    plain: [
+      ...renderStandalone(stack, style, ['amqp', 'bull', 'ioredis']),
+      ...renderTestsOf(stack, style),
+      ...placeWithImports({ service: { ...service, ...stack }, tables: defaultTables, style }, buses),
+    ],
+  };
+  const files = Object.entries(projects).flatMap(([name, generated]) =>
+    generated.map(({ file, content }) => {
+      const target = path.join(root, name, file);
+      mkdirSync(path.dirname(target), { recursive: true });
+      writeFileSync(target, content);
+      return target;
+    }),
+  );
+  writeFileSync(path.join(root, 'nest/source/ledger.module.ts'), 'export class LedgerModule {}\n');
+  const options: current.CompilerOptions = {
+    target: ts.ScriptTarget.ES2015,
+    lib: ['lib.es2015.d.ts'],
+    module: ts.ModuleKind.CommonJS,
+    strict: true,
+    esModuleInterop: true,
+    experimentalDecorators: true,
+    types: [],
+  };
+  const host = ts.createCompilerHost(options);
+  host.resolveModuleNames = (names, from) =>
+    names.map((name) =>
+      name.startsWith('.') ? ts.resolveModuleName(name, from, options, host).resolvedModule : undefined,
+    );
+  const program = ts.createProgram([nodeTypes, ...files], options, host);
+  return [...new Set(files)].flatMap((file) => {
+    const source = program.getSourceFile(file);
+    const usesPackage = /from '(?!node:|\.)/.test(source?.text ?? '');
+    return [...program.getSyntacticDiagnostics(source), ...program.getSemanticDiagnostics(source)]
+      .filter(({ code }) => !usesPackage || !untypedPackageErrors.includes(code))
+      .map(({ start = 0, code, messageText }) => {
+        const line = (source?.getLineAndCharacterOfPosition(start).line ?? 0) + 1;
+        return `${path.relative(root, file)}:${line} TS${code} ${ts.flattenDiagnosticMessageText(messageText, ' ')}`;
+      });
+  });
+}
+
+/** "Cannot find module", "implicitly has an 'any' type" and "is of type 'unknown'". */
+const untypedPackageErrors = [2307, 7006, 7031, 2571, 18046];
+
+const style: CodeStyle = { importExtension: '', quotes: 'single', hasOldNodeTypes: true };
+
+it('generates code that TypeScript 4.1 accepts', () => {
+  expect(compile(oldest, { ...style, typescript: [4, 1] })).toEqual([]);
+});
+
+it("generates code that today's TypeScript accepts with the typings of Node 16", () => {
+  expect(compile(current, style)).toEqual([]);
+});
+
+it("generates code for TypeScript 4.1 that today's accepts too", () => {
+  expect(compile(current, { ...style, typescript: [4, 1] })).toEqual([]);
+});
