@@ -134,7 +134,7 @@ describe.each([database, mariadb])(
         'another database',
         () =>
           changed((url) => {
-            url.protocol = 'mongodb:';
+            url.protocol = 'oracle:';
           }),
         'unsupported-database',
       ],
