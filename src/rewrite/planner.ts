@@ -239,6 +239,10 @@ export function planInbox(subscriber: Subscriber, context: CodemodContext): Plan
       );
     return inboxScope.plan(subscriber, context);
   });
+  // This refusal says exactly how to ask the inbox by hand.
+  const advice = explicit?.result.kind === 'skip' ? explicit.result.reason : null;
+  if (advice?.code === 'helper-own-transaction' && result.kind === 'blocked' && result.reasons.length > 0)
+    return { codemod: inboxScope.id, result: { ...result, reasons: [advice, ...result.reasons] } };
   return { codemod: result.kind === 'skip' ? (explicit?.codemod ?? null) : inboxScope.id, result };
 }
 

@@ -72,7 +72,7 @@ describe('plan', () => {
         /\}\n$/,
         `
   private async mark(event: { orderId: string }): Promise<void> {
-    await this.orders.manager.transaction(async (manager) => {
+    await this.orders.manager.transaction('SERIALIZABLE', async (manager) => {
       await manager.update(Order, event.orderId, {});
     });
   }

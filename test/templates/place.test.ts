@@ -315,6 +315,7 @@ describe('deployment units', () => {
   ])('start the file that the compiler makes of %s', (_, tsconfig, outbox, expected) => {
     const workspace = memoryWorkspace({
       'tsconfig.json': JSON.stringify({ ...tsconfig, compilerOptions: { outDir: 'dist' } }),
+      ...(JSON.stringify(tsconfig).includes('migrations') ? { 'migrations/1-outbox.ts': '' } : {}),
     });
     expect(textOf(renderDeploymentFiles(workspace, { ...service, outbox }), 'deploy/outbox-relay.service')).toContain(
       ` ${expected}\n`,
