@@ -136,9 +136,7 @@ describe('outboxify update', () => {
     };
     expect(await update(cwd, {})).toMatchObject({ outcome: 'dry-run', ...conflict });
     expect(await update(cwd)).toMatchObject({ outcome: 'written', ...conflict });
-    expect(read(cwd, store)).toMatch(
-      /<<<<<<< yours\n.*, 200 to .*\n=======\n.*, 1 to .*\n>>>>>>> outboxify \d/,
-    );
+    expect(read(cwd, store)).toMatch(/<<<<<<< yours\n.*, 200 to .*\n=======\n.*, 1 to .*\n>>>>>>> outboxify \d/);
     expect(await update(cwd)).toMatchObject({ outcome: 'nothing-to-do', ...conflict });
     edit(cwd, store, (text) => text.replace(/<<<<<<< yours\n|=======[^]*>>>>>>> .*\n/g, ''));
     expect(await update(cwd)).toMatchObject({ code: 0, outcome: 'nothing-to-do', reasons: [] });
