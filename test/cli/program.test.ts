@@ -145,6 +145,11 @@ describe('a command line and the options it becomes', () => {
       'inbox',
       { ...usual, subscriber: 'Mail.onPlaced', branch: 'b', pr: true, allowDirty: true },
     ],
+    [
+      'inbox a --answer b=yes --idempotent harmless',
+      'inbox',
+      { ...usual, subscriber: 'a', answer: ['b=yes'], idempotent: 'harmless' },
+    ],
     ['inbox Mail.onPlaced --undo', 'inbox', { ...usual, subscriber: 'Mail.onPlaced', undo: true }],
     ['relay --service orders --write', 'relay', { ...usual, service: 'orders', write: true }],
     ['relay --transport kafkajs sqs', 'relay', { ...usual, transport: ['kafkajs', 'sqs'] }],

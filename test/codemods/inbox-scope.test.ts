@@ -281,6 +281,10 @@ export class Bills {
   placed(@Payload() order: Order) {
     return this.commands.execute(new MakeBill(order.id));
   }
+  @EventPattern('order.sent')
+  async sent(@Payload() order: Order) {
+    await this.commands.execute(new MakeBill(JSON.stringify(order)));
+  }
   @EventPattern('order.paid')
   async paid(@Payload('id') id: string) {
     await this.commands.execute(new MakeBill(id));
@@ -289,9 +293,11 @@ export class Bills {
 `,
     },
   );
+  await run('inbox', 'sent', '--write');
+  expect(readFileSync(path.join(cwd, 'src/order.ts'), 'utf8')).not.toContain('eventId');
   for (const name of ['placed', 'paid'])
     expect(await run('inbox', name, '--write')).toMatchObject({ outcome: 'written' });
-  expect(await guarded()).toEqual({ 'Bills.placed': true, 'Bills.paid': true });
+  expect(await guarded()).toEqual({ 'Bills.sent': true, 'Bills.placed': true, 'Bills.paid': true });
   expect(readFileSync(path.join(cwd, 'src/order.ts'), 'utf8')).toMatch(/@IsOptional\(\)[^;]*eventId\?/);
   expect(readFileSync(path.join(cwd, 'src/bills.ts'), 'utf8').match(/ModuleRef\)/g)).toHaveLength(1);
 });

@@ -14,6 +14,8 @@ import { indentAt } from '../../source/style.js';
 import type { Code } from '../code.js';
 import { methodOf } from '../external-calls.js';
 import type { ScopeEdits } from '../scope-edits.js';
+import { sourcesOf } from '../service-rules.js';
+import { identifiersIn } from '../span.js';
 import { describe, fileOf } from '../trace.js';
 import type { Verdict } from '../verdict.js';
 
@@ -154,7 +156,7 @@ function fromNest(tools: Tools, fn: FunctionNode, decorator: string): string | n
   const payloads = isDecorated
     ? fn.parameters.filter((each) => parameterDecorator(each, decorator) !== undefined)
     : fn.parameters.slice(0, 1);
-  const whole = payloads.find((each) => (parameterDecorator(each, decorator) ?? null) === null);
+  let whole = payloads.find((each) => (parameterDecorator(each, decorator) ?? null) === null);
   const validated = payloads.filter((each) => !ts.isStringLiteralLike(parameterDecorator(each, decorator) ?? each));
   for (const parameter of validated) {
     if (NOT_OBJECT.test(parameter.type?.getText() ?? ''))
@@ -163,7 +165,16 @@ function fromNest(tools: Tools, fn: FunctionNode, decorator: string): string | n
         `The message of ${describe(parameter)} is not an object, so it has no eventId by which to tell a second delivery. Let the publisher send an object.`,
       );
     const stripped = findStrippedClass(fn, parameter, code.context);
-    if (stripped !== null) addEventId(edits, stripped);
+    if (stripped === null) continue;
+    // A field that the class gains would travel with the object, for example into a query that rejects it.
+    const isPassedOn = identifiersIn(fn.body ?? fn).some(
+      ({ text, parent }) => text === parameter.name.getText() && !ts.isPropertyAccessExpression(parent),
+    );
+    const isRejected = sourcesOf(code).some(({ text }) => /forbidNonWhitelisted\s*:\s*true/.test(text));
+    if (isPassedOn && isDecorated && !isRejected) whole = undefined;
+    else addEventId(edits, stripped);
+    if (isPassedOn && whole !== undefined)
+      verdict.notes.add(`${describe(parameter)} now has 'eventId'. Check that no query gets that object as it is.`);
   }
   const context = fn.parameters.find((each) => parameterDecorator(each, 'Ctx') !== undefined)?.name;
   const name =
