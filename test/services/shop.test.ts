@@ -4,42 +4,10 @@ import path from 'node:path';
 import amqp from 'amqplib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { freshDatabase, service } from './service.js';
+import { loadDemo, type ServiceName, type Shop } from './shop-demo.js';
+import { testWalk } from './shop-walk.js';
 
-/** What this test uses of the demo's modules. */
-interface Demo {
-  copyApp(directory: string): string;
-  compile(app: string): Promise<void>;
-  migrate(app: string, urlOf: (service: string) => string): Promise<string[]>;
-  createShop(options: { app: string; urlOf: (service: string) => string; brokerUrl: string }): Shop;
-  query(url: string, text: string, values?: unknown[]): Promise<Record<string, unknown>[]>;
-  outboxOf(app: string, service: string): string;
-  toDualPublish(context: Context): Promise<void>;
-  runDualPublish(context: Context): Promise<void>;
-  toInboxAndRelay(context: Context): Promise<void>;
-  cutOver(context: Context): Promise<void>;
-  startMigratedShop(context: Context): Promise<void>;
-  crash(context: Context): Promise<{ readonly name: string }[]>;
-  judge(context: Context, orders: readonly object[], lost: string): Promise<string[]>;
-  until<T>(what: string, probe: () => Promise<T>, limitMs?: number): Promise<T>;
-}
-
-interface Context {
-  readonly app: string;
-  readonly shop: Shop;
-  readonly urlOf: (service: string) => string;
-  readonly outboxOf: (service: string) => string;
-  readonly broker: { readonly counts: ReadonlyMap<string, number> };
-}
-
-type Databases = Record<'orders' | 'payments' | 'notifications', Awaited<ReturnType<typeof freshDatabase>>>;
-
-interface Shop {
-  startAll(): Promise<void>;
-  startService(service: string): Promise<void>;
-  stopOne(service: string): Promise<void>;
-  stopAll(): Promise<void>;
-  addressOf(service: string): string;
-}
+type Databases = Record<ServiceName, Awaited<ReturnType<typeof freshDatabase>>>;
 
 const demo = await loadDemo();
 const rabbitmq = await service('rabbitmq');
@@ -140,38 +108,9 @@ describe.skipIf(!available)('the example shop on RabbitMQ', () => {
   }
 });
 
-describe.skipIf(!available)('the shop that outboxify has moved to the outbox, on RabbitMQ', () => {
-  const urlOf = urlsOf(migratedDatabases);
-  const directory = mkdtempSync(path.join(tmpdir(), 'outboxify-shop-'));
-  let shop: Shop | undefined;
-
-  afterAll(async () => {
-    await shop?.stopAll();
-    await removeQueues(rabbitmq.url);
-    rmSync(directory, { recursive: true, force: true });
-  });
-
-  test('every event arrives and has every effect once, through a kill -9 at every place', async () => {
-    const app = demo.copyApp(directory);
-    await demo.compile(app);
-    await demo.migrate(app, urlOf);
-    shop = demo.createShop({ app, urlOf, brokerUrl: rabbitmq.url });
-    const context = {
-      app,
-      shop,
-      urlOf,
-      outboxOf: (name: string) => demo.outboxOf(app, name),
-      broker: { counts: new Map<string, number>() },
-    };
-    await demo.toDualPublish(context);
-    await demo.runDualPublish(context);
-    await demo.toInboxAndRelay(context);
-    await demo.cutOver(context);
-    await demo.startMigratedShop(context);
-    const orders = await demo.crash(context);
-    expect(orders.map((order) => order.name)).toEqual(['cleo', 'dora', 'emil', 'fred', 'gina', 'hugo']);
-    expect(await demo.judge(context, orders, '')).toEqual([]);
-  }, 400_000);
+describe.skipIf(!available)('the shop on its way to outbox-only, on RabbitMQ', () => {
+  afterAll(() => removeQueues(rabbitmq.url));
+  testWalk(demo, rabbitmq.url, urlsOf(migratedDatabases));
 });
 
 function freshDatabases(): Promise<Databases> {
@@ -193,14 +132,4 @@ async function removeQueues(url: string): Promise<void> {
   for (const name of ['orders', 'payments', 'notifications']) await channel.deleteQueue(`shop.${name}`);
   await channel.deleteExchange('shop');
   await connection.close();
-}
-
-/** The demo is plain JavaScript outside the build; its modules are typed here, where they are used. */
-async function loadDemo(): Promise<Demo> {
-  const load = (file: string): Promise<object> =>
-    import(new URL(`../../scripts/demo/${file}`, import.meta.url).href) as Promise<object>;
-  const modules = await Promise.all(
-    ['app.mjs', 'shop.mjs', 'postgres.mjs', 'children.mjs', 'move.mjs', 'crashes.mjs', 'verdict.mjs'].map(load),
-  );
-  return Object.assign({}, ...modules) as Demo;
 }
