@@ -76,6 +76,6 @@ describe.skipIf(process.platform === 'win32')('a printed command', () => {
     const { stdout } = await outboxify(['explain', `${root}/src/mail copy.ts#MailController.onPlaced`], { cwd });
     const [, printed = ''] = /'outboxify (inbox .*) --write' gives/.exec(stdout) ?? [];
     expect(wordsOf(printed)).toEqual(['inbox', expect.stringContaining(`${root}/src/mail copy.ts`)]);
-    expect((await outboxify(wordsOf(printed), { cwd })).stdout).toContain(`(${root}/src/mail copy.ts:11)`);
+    expect((await outboxify(wordsOf(printed), { cwd })).stdout).toContain(`+++ b/${root}/src/mail copy.ts`);
   });
 });
