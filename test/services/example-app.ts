@@ -1,5 +1,5 @@
 import { execFile, spawn } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished } from 'vitest';
@@ -64,7 +64,10 @@ export class ExampleApp {
 
   /** Returns Node's flags for a process that is killed just before a statement for PostgreSQL, or at its answer. */
   killedAt(moment: 'before' | 'after', statement: RegExp): string[] {
-    return this.preload(`const { prototype } = require('pg').Client;
+    // Sequelize is linked from the test tools, and loads the copy of pg that is there.
+    const user = path.join(this.root, 'node_modules/sequelize');
+    const paths = [existsSync(user) ? realpathSync(user) : this.root];
+    return this.preload(`const { prototype } = require(require.resolve('pg', ${JSON.stringify({ paths })})).Client;
 const { query } = prototype;
 prototype.query = function (...args) {
   if (${String(statement)}.test(args[0].text ?? args[0])) ${moment === 'before' ? 'die()' : "this.connection.prependOnceListener('readyForQuery', die)"};
