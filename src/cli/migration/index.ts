@@ -246,8 +246,9 @@ function nextSteps(
 ): string {
   const check = "'outboxify check --db <url>'";
   if (followUps.some(({ code }) => code === 'table-only')) return `Next: ${command}, then ${check}.`;
+  if (table === 'inbox') return `Next: ${command}, ${check}, then 'outboxify inbox <subscriber>'.`;
   // Without withOutbox, the codemods are written for TypeORM.
   if (orm !== 'typeorm' && !files.some(({ file }) => /\/scope\.[jt]s$/.test(file)))
-    return `Next: ${command}, ${check}, then ${table === 'outbox' ? `call 'store' of ${outbox}/store.ts in the transaction that saves, and name the type in routes.ts` : `ask 'isFirstDelivery' of ${outbox}/inbox.ts first in each subscriber's transaction`}.`;
-  return `Next: ${command}, ${check}, then ${table === 'outbox' ? "'outboxify rewrite <handler> --to dual-publish'" : "'outboxify inbox <subscriber>'"}.`;
+    return `Next: ${command}, ${check}, then call 'store' of ${outbox}/store.ts in the transaction that saves, and name the type in routes.ts.`;
+  return `Next: ${command}, ${check}, then 'outboxify rewrite <handler> --to dual-publish'.`;
 }
