@@ -1,6 +1,6 @@
 import { toAggregateId } from './aggregate-id.js';
 import { allows, type CapturedRoute, type Delivery } from './delivery.js';
-import { integrationEvent } from './integration-event.js';
+import { integrationEvent, isUuid } from './integration-event.js';
 import { frames, runtime, type Frame, type SendMode } from './scope.js';
 import type { OutboxRow } from './types.js';
 
@@ -79,8 +79,9 @@ function defer(frame: Frame, bus: Bus, call: ClientCall, send: (args: readonly u
   const [fallback] = routes;
   try {
     if (fallback === undefined) throw new Error(`A message for '${bus.transport}' has no route among the 'events' of withOutbox. Add one.`);
-    const { messages, args, result } = bus.read(call, () => integrationEvent({}).eventId);
+    const { messages, args, result } = bus.read(call, newId);
     const rows = messages.map((message) => toRow(routeOf(routes, message.delivery) ?? fallback, message));
+    for (const row of rows) warnOfSharedId(frame, row);
     scope.deferred.push({ rows, mode: modeOf(frame, rows[0]?.type ?? fallback.type), frame, run: () => send(args) });
     return result;
   } catch (error) {
@@ -88,6 +89,26 @@ function defer(frame: Frame, bus: Bus, call: ClientCall, send: (args: readonly u
     scope.failure ??= { error };
     throw error;
   }
+}
+
+/** An older `integration-event` file leaves out the digits by which a copied id is recognised. */
+function newId(): string {
+  const { eventId } = integrationEvent({});
+  return `${eventId.slice(0, 19)}b0c5-e1${eventId.slice(26)}`;
+}
+
+const warnedTypes = new Set<string>();
+
+/** The application's own `eventId` may be data, such as a concert, so it stays even where no header can carry the event's id. */
+function warnOfSharedId({ scope }: Frame, { id, type, payload, delivery }: OutboxRow & { readonly delivery: string }): void {
+  if (warnedTypes.has(type) || payload.includes(id) || delivery.includes('"eventId"')) return;
+  const { eventId } = Object(JSON.parse(payload)) as { readonly eventId?: unknown };
+  if (!isUuid(eventId)) return;
+  if (scope.eventIds.inBodies.has(eventId.toLowerCase())) {
+    warnedTypes.add(type);
+    console.warn(`outbox: '${type}' has the 'eventId' of another message of its scope, so an inbox takes the two for one. Remove or rename that field.`);
+  }
+  scope.eventIds.inBodies.add(eventId.toLowerCase());
 }
 
 /** Defers a send as it is written. The bus is asked only for what the caller gets in place of the broker's answer. */
@@ -99,7 +120,7 @@ function postpone(frame: Frame, bus: Bus, call: ClientCall, send: (args: readonl
   };
   frame.scope.deferred.push({ rows: [], mode: 'caught', frame, run: () => send(hasCallback ? [...call.args.slice(0, -1), report] : call.args) });
   try {
-    return bus.read(call, () => integrationEvent({}).eventId).result;
+    return bus.read(call, newId).result;
   } catch {
     // Nothing is stored, so it is for the client to refuse the call. A callback cannot wait for that: the commit may wait for it.
     if (typeof callback === 'function') process.nextTick(callback, null);

@@ -3,6 +3,9 @@ import { randomBytes } from 'node:crypto';
 /** A message as other services see it: what the publisher sends, with an id of its own and the time it happened. */
 export type IntegrationEvent<T extends object = object> = T & { readonly eventId: string; readonly occurredAt: string };
 
+const runtimesKey = Symbol.for('outboxify.runtime.v1');
+const shared = globalThis as unknown as { [runtimesKey]?: { getStore(): { eventIds?(): { readonly made: Set<string> } | undefined } | undefined } };
+
 /**
  * Makes an integration event of a message: a shallow copy with the same prototype (some publishers derive the
  * destination from the class), a new `eventId` (UUIDv7) and `occurredAt`. The message itself stays as it is.
@@ -19,9 +22,12 @@ export function integrationEvent<T extends object>(message: T): IntegrationEvent
   if (present.eventId !== undefined && present.eventId !== null && !isUuid(present.eventId)) {
     throw new TypeError("The message has an 'eventId' that is not a UUID; rename that field, the event's own id goes by this name.");
   }
+  const eventId = uuidv7();
+  // If a scope captures this event's publish, the id has to stay: `store` may have stored the event under it.
+  shared[runtimesKey]?.getStore()?.eventIds?.()?.made.add(eventId);
   const fields = {
     ...Object.getOwnPropertyDescriptors(message),
-    eventId: field(uuidv7()),
+    eventId: field(eventId),
     occurredAt: field(toIsoTime(present.occurredAt)),
   };
   const event: unknown = Object.create(Object.getPrototypeOf(message) as object | null, fields);
@@ -47,7 +53,10 @@ function toIsoTime(value: unknown): string {
 let lastTick = 0;
 let sequence = 0;
 
-/** UUIDv7 (RFC 9562): sorts by time, and within one process and millisecond by a counter. */
+/**
+ * UUIDv7 (RFC 9562): sorts by time, and within one process and millisecond by a counter. By the fixed digits `b0c5-e1`,
+ * another service tells this id from one of the application's own when it is copied into a new event.
+ */
 function uuidv7(): string {
   const bytes = randomBytes(16);
   const now = Date.now();
@@ -63,7 +72,7 @@ function uuidv7(): string {
   }
   bytes.writeUIntBE(lastTick, 0, 6);
   bytes.writeUInt16BE(0x7000 | sequence, 6);
-  bytes.writeUInt8((bytes.readUInt8(8) & 0x3f) | 0x80, 8);
+  bytes.writeUIntBE(0xb0c5e1, 8, 3);
   const hex = bytes.toString('hex');
   return [hex.slice(0, 8), hex.slice(8, 12), hex.slice(12, 16), hex.slice(16, 20), hex.slice(20)].join('-');
 }

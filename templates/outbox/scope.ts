@@ -29,10 +29,22 @@ export interface Deferred {
   run(): unknown;
 }
 
+/** What tells an event's own id from one that was copied into it. All are in lower case. */
+export interface EventIds {
+  /** Of the messages that the scope's inboxes process. */
+  readonly received: Set<string>;
+  /** From `integrationEvent`, in this scope. */
+  readonly made: Set<string>;
+  /** The application's own, in the headers and in the bodies of the messages so far. */
+  readonly inHeaders: Set<string>;
+  readonly inBodies: Set<string>;
+}
+
 /** The state of one outermost `withOutbox` or `withInbox`. */
 export interface Scope {
   readonly transaction: ScopeTransaction;
   readonly pending: Set<Promise<unknown>>;
+  readonly eventIds: EventIds;
   deferred: Deferred[];
   /** The first failure that forbids the commit, even if the work has caught it. */
   failure: { readonly error: unknown } | null;
@@ -57,7 +69,7 @@ export interface Queue {
 export const frames = new AsyncLocalStorage<Frame>();
 
 /** What shared libraries forward to, as they cannot import this folder. Each file adds its functions when it is loaded. */
-export const runtime: Record<string, unknown> = { waitFor, afterCommit };
+export const runtime: Record<string, unknown> = { waitFor, afterCommit, eventIds: () => openFrame()?.scope.eventIds };
 
 /** One for the process, so that with several services in it a library finds the one whose scope is running. */
 const runtimesKey = Symbol.for('outboxify.runtime.v1');
@@ -86,7 +98,8 @@ export async function withOutbox<T>(options: ScopeOptions, work: () => Promise<T
 
 /** Runs an outermost scope and ends its transaction, which may have begun. */
 export async function runScope<T>(options: ScopeOptions, work: () => Promise<T>, transaction: ScopeTransaction): Promise<T> {
-  const scope: Scope = { transaction, pending: new Set(), deferred: [], failure: null, isOpen: true };
+  const eventIds: EventIds = { received: new Set(), made: new Set(), inHeaders: new Set(), inBodies: new Set() };
+  const scope: Scope = { transaction, pending: new Set(), eventIds, deferred: [], failure: null, isOpen: true };
   let result: T;
   try {
     try {

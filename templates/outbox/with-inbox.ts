@@ -33,12 +33,16 @@ export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>
   const scope: ScopeOptions = { stage: 'dual-publish', events: [], savepoints: options.savepoints === true, inbox: 'unrecorded' };
   const id = messageIdOf(options.message);
   if (id === null) return withOutbox(scope, work);
+  const run = (): Promise<T> => {
+    openFrame()?.scope.eventIds.received.add(id);
+    return work();
+  };
   const delivery = { id, options, owner: (await ownerOf(options)).owner };
-  if (options.record !== 'before' && openFrame() !== null) return withOutbox(scope, () => joinWith(delivery, work));
+  if (options.record !== 'before' && openFrame() !== null) return withOutbox(scope, () => joinWith(delivery, run));
   const { transaction, isFirst } = await beginWith(delivery);
-  if (isFirst && options.record !== 'before') return runScope({ ...scope, inbox: 'recorded' }, work, transaction);
+  if (isFirst && options.record !== 'before') return runScope({ ...scope, inbox: 'recorded' }, run, transaction);
   await transaction.commit(() => Promise.resolve());
-  if (isFirst) return withOutbox(scope, work);
+  if (isFirst) return withOutbox(scope, run);
   await options.onDuplicate?.();
   return undefined;
 }

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, vi } from 'vitest';
+import { redisPubSubBus } from '../../templates/outbox/buses/redis.js';
 import type { InboxOptions } from '../../templates/outbox/with-inbox.js';
 import type { Runtime } from './runtime.js';
 import type { TestDatabase } from './server.js';
@@ -95,6 +96,28 @@ export function describeInbox(kit: () => Kit, hasSavepoints: boolean): void {
       await deliver(work);
       await deliver(work);
       expect(await state()).toEqual({ items: ['a'], stored: ['a'], sent: ['a', 'plain'] });
+    });
+
+    it('passes each event that was copied from a message to the next inbox once, with or without an inbox', async () => {
+      const { runtime, database, sent } = kit();
+      const events = [{ type: 'copy', transport: 'redis-pubsub', destinations: ['copies'] }];
+      const redis = { publish: (_: string, text: string): unknown => sent.push(text) };
+      const forward = (body: object, name: string): Promise<void> =>
+        runtime.withOutbox({ stage: 'dual-publish', events }, async () => {
+          await insert(`source ${name}`)();
+          runtime.capture(redisPubSubBus, redis).publish('copies', JSON.stringify({ ...body, name }));
+        });
+      await deliver(() => forward(message, 'a').then(() => forward(message, 'b')));
+      await forward(JSON.parse(sent[0] ?? '') as object, 'c');
+
+      const stored = (await database.rows('outbox')).map(({ payload }) =>
+        typeof payload === 'string' ? payload : JSON.stringify(payload),
+      );
+      const processed: unknown[] = [];
+      for (const text of [...sent, ...stored])
+        await deliver(async () => processed.push(JSON.parse(text).name), { message: text, consumer: 'next' });
+      expect(processed).toEqual(['a', 'b', 'c']);
+      expect((await duplicates()).sort()).toEqual([0, 1, 1, 1]);
     });
 
     it.each([message, {}])('logs a stored send that fails after the commit, and goes on: %#', async (given) => {

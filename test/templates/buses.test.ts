@@ -1,12 +1,21 @@
+import { randomUUID } from 'node:crypto';
+import { RmqRecord } from '@nestjs/microservices';
 import pg from 'pg';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it, vi } from 'vitest';
 import { channelWrapperBus } from '../../templates/outbox/buses/amqp-connection-manager.js';
 import { amqpBus } from '../../templates/outbox/buses/amqplib.js';
+import { sqsBus } from '../../templates/outbox/buses/aws.js';
 import { contentWithId, valueWithId } from '../../templates/outbox/buses/body.js';
 import { bullmqBus } from '../../templates/outbox/buses/bullmq.js';
 import { kafkaBus } from '../../templates/outbox/buses/kafkajs.js';
-import { redisStreamBus } from '../../templates/outbox/buses/redis.js';
+import { jetStreamBus } from '../../templates/outbox/buses/nats.js';
+import { nestBus } from '../../templates/outbox/buses/nest.js';
+import { rdkafkaBus } from '../../templates/outbox/buses/node-rdkafka.js';
+import { pubSubBus } from '../../templates/outbox/buses/pubsub.js';
+import { redisPubSubBus, redisStreamBus } from '../../templates/outbox/buses/redis.js';
 import { capture, captureCall, type Bus, type ClientCall } from '../../templates/outbox/capture.js';
+import { integrationEvent } from '../../templates/outbox/integration-event.js';
+import { messageIdOf } from '../../templates/outbox/message-id.js';
 import { withOutbox, type ScopeOptions } from '../../templates/outbox/scope.js';
 import { freshDatabase } from '../services/service.js';
 import { bodies, expectStoredWhole } from './stored-bodies.js';
@@ -42,6 +51,79 @@ describe('the id in a body', () => {
   it('goes into a copy of a frozen object, and not into a Date', () => {
     expect(valueWithId(Object.freeze({ a: 1, eventId: undefined }), 'id')).toEqual({ a: 1, eventId: 'id' });
     expect(Object.keys(valueWithId(new Date(5), 'id') as Date)).toEqual([]);
+  });
+});
+
+describe('an id that the caller has set', () => {
+  const { eventId } = integrationEvent({});
+  const text = JSON.stringify({ eventId });
+  const bytes = Buffer.from(text);
+  const headers = { eventId };
+  const attributes = { eventId: { DataType: 'String', StringValue: eventId } };
+  const entry = {
+    QueueUrl: 'a.fifo',
+    MessageBody: text,
+    MessageAttributes: attributes,
+    MessageDeduplicationId: eventId,
+  };
+  const natsHeaders = new Map(['eventId', 'Nats-Msg-Id'].map((name) => [name, [eventId]]));
+
+  it.each<[Bus, string, unknown[]]>([
+    [amqpBus, 'sendToQueue', ['a', bytes, { headers, messageId: eventId }]],
+    [kafkaBus, 'send', [{ topic: 'a', messages: [{ value: bytes, headers: { eventId: Buffer.from(eventId) } }] }]],
+    [rdkafkaBus, 'produce', ['a', null, bytes, null, null, null, [headers]]],
+    [nestBus, 'emit', ['a', { eventId }]],
+    [nestBus, 'emit', ['a', new RmqRecord({ eventId }, { headers, messageId: eventId })]],
+    [sqsBus, 'sendMessage', [entry]],
+    [jetStreamBus, 'publish', ['a', text, { headers: natsHeaders, msgID: eventId }]],
+    [pubSubBus, 'publishMessage', [{ data: bytes, attributes: headers }]],
+    [bullmqBus, 'add', ['a', { eventId }, { jobId: eventId }]],
+    [redisStreamBus, 'xadd', ['a', '*', 'body', text, 'eventId', eventId]],
+  ])('is replaced everywhere if an outbox generated it (%#)', (bus, method, args) => {
+    const own = randomUUID();
+    const read = (given: unknown[]): string =>
+      JSON.stringify(
+        bus.read({ client: { name: 'a' }, method, args: given }, () => own),
+        (_, value) => (value?.type === 'Buffer' ? Buffer.from(value.data).toString() : value),
+      );
+    expect(read(args)).toContain(own);
+    expect(read(args)).not.toContain(eventId);
+    expect(read(args)).not.toContain(Buffer.from(eventId).toString('base64'));
+  });
+
+  it('stays where it refers to the cause, with all other bytes', () => {
+    const around = (id: string): string =>
+      `{"a":"eventId","b":"}\\"","cause":[{"eventId":"${eventId}"}], "eventId" : "${id}","causationId":"${eventId}","n":1.0}`;
+    expect(contentWithId(around(eventId), 'id')).toBe(around('id'));
+  });
+
+  it("stays if it is the application's own, except in a second header", async () => {
+    const own = { eventId: randomUUID() };
+    const sent: { content: Buffer; properties: object }[] = [];
+    const channel = {
+      sendToQueue: (_: string, content: Buffer, properties: object) => sent.push({ content, properties }),
+    };
+    await withOutbox(options, async () => {
+      for (const queue of ['a', 'b'])
+        capture(amqpBus, channel).sendToQueue(queue, Buffer.from(JSON.stringify(own)), { headers: own });
+    });
+    expect(sent.map(({ content }) => messageIdOf(content))).toEqual([own.eventId, own.eventId]);
+    expect(sent.map(messageIdOf)).toEqual([own.eventId, expect.stringMatching(/-b0c5-e1/)]);
+  });
+
+  it('stays if the scope has made it, and is reported if a body without headers repeats it', async () => {
+    const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined);
+    const sent: string[] = [];
+    const redis = { publish: (_: string, body: string) => sent.push(body) };
+    const events = [{ type: 'seat.sold', transport: 'redis-pubsub', destinations: ['*'] }];
+    const body = await withOutbox({ ...options, events }, async () => {
+      const made = JSON.stringify(integrationEvent({}));
+      for (const name of ['a', 'b', 'c']) capture(redisPubSubBus, redis).publish(name, made);
+      return made;
+    });
+    expect(sent).toEqual([body, body, body]);
+    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining("'seat.sold' has the 'eventId' of another"));
+    warn.mockRestore();
   });
 });
 

@@ -1,5 +1,6 @@
 import type { Bus, CapturedMessage, ClientCall } from '../capture.js';
 import { contentWithId, storeContent, type Content } from './body.js';
+import { ownId } from './event-id.js';
 import { answerCallback, assertMethod, cannotStore, describe, dueAfter, fieldsOf, headersWithId, logFailure, toMessage } from './message.js';
 import { snapshot, type Fields } from './snapshot.js';
 
@@ -34,7 +35,7 @@ export function splitArguments({ method, args }: ClientCall): Omit<AmqpPublish, 
 export function readAmqp(id: string, { address, content, options }: AmqpPublish): { message: CapturedMessage; properties: Fields } {
   const { headers: given, ...rest } = snapshot(options);
   const headers = headersWithId(given, id);
-  const others = { ...rest, messageId: rest['messageId'] ?? id };
+  const others = { ...rest, messageId: ownId(rest['messageId'], id) };
   const [exchange, routingKey = ''] = address.length === 1 ? ['', ...address] : address;
   const target = exchange === '' || exchange === undefined ? { destination: routingKey } : { destination: exchange, name: routingKey };
   return {

@@ -1,5 +1,6 @@
 import type { Bus, CapturedCall, CapturedMessage, ClientCall } from '../capture.js';
 import { contentWithId, idBytes, storeContent } from './body.js';
+import { keepsHeader, ownId } from './event-id.js';
 import { answerCallback, assertMethod, cannotStore, describe, dueAfter, fieldsOf, listOf, toMessage } from './message.js';
 import { snapshot, type Fields } from './snapshot.js';
 
@@ -88,7 +89,7 @@ export function hasRoomForIds(entries: readonly Fields[], bodyField: string): bo
 }
 
 export function readSqsEntry(entry: Fields, queueUrl: unknown, ids: Ids): ReadEntry {
-  const body = contentWithId(String(entry['MessageBody']), ids.addedId);
+  const body = contentWithId(String(entry['MessageBody']), ids.addedId, ids.id);
   const sent: Fields = { ...entry, ...idFields(entry, queueUrl, ids), MessageBody: body };
   const { MessageAttributes: headers, MessageGroupId: key, ...options } = without(sent, ['Id', 'QueueUrl', 'MessageBody']);
   const envelope = { destination: queueUrl, key, headers: fieldsOf(headers), options, dueAt: dueAfter(Number(entry['DelaySeconds']) * 1_000) };
@@ -100,7 +101,7 @@ const targets = ['TopicArn', 'TargetArn', 'PhoneNumber'];
 function readSnsEntry(entry: Fields, request: Fields, ids: Ids): ReadEntry {
   const target = targets.find((name) => request[name] !== undefined) ?? 'TopicArn';
   // With this structure, the keys of the object are protocols.
-  const body = contentWithId(String(entry['Message']), entry['MessageStructure'] === 'json' ? null : ids.addedId);
+  const body = contentWithId(String(entry['Message']), entry['MessageStructure'] === 'json' ? null : ids.addedId, ids.id);
   const sent: Fields = { ...entry, ...idFields(entry, request[target], ids), Message: body };
   const { MessageAttributes: headers, MessageGroupId: key, ...rest } = without(sent, ['Id', 'Message', ...targets]);
   const options = target === 'TopicArn' ? rest : { ...rest, target };
@@ -109,7 +110,7 @@ function readSnsEntry(entry: Fields, request: Fields, ids: Ids): ReadEntry {
 
 function readEvent(entry: Fields, _request: Fields, { id, addedId }: Ids): ReadEntry {
   const { EventBusName: destination = 'default', DetailType: name, Detail: detail, ...options } = entry;
-  const body = contentWithId(String(detail), addedId);
+  const body = contentWithId(String(detail), addedId, id);
   return { sent: { ...entry, Detail: body }, message: toMessage(id, storeContent(body), { destination, name, options }) };
 }
 
@@ -120,9 +121,10 @@ function without(fields: Fields, names: readonly string[]): Fields {
 /** SQS takes ten attributes, also from SNS. A FIFO queue or topic recognises the second copy by its deduplication id. */
 function idFields(entry: Fields, destination: unknown, { id, addedId }: Ids): Fields {
   const attributes = fieldsOf(entry['MessageAttributes']);
-  const fits = addedId !== null && Object.keys(attributes).length < 10 && attributes['eventId'] === undefined;
+  const given = attributes['eventId'];
+  const setsId = given === undefined ? addedId !== null && Object.keys(attributes).length < 10 : !keepsHeader(fieldsOf(given)['StringValue'] ?? given);
   return {
-    ...(fits ? { MessageAttributes: { ...attributes, eventId: { DataType: 'String', StringValue: id } } } : {}),
-    ...(String(destination).endsWith('.fifo') ? { MessageDeduplicationId: entry['MessageDeduplicationId'] ?? id } : {}),
+    ...(setsId ? { MessageAttributes: { ...attributes, eventId: { DataType: 'String', StringValue: id } } } : {}),
+    ...(String(destination).endsWith('.fifo') ? { MessageDeduplicationId: ownId(entry['MessageDeduplicationId'], id) } : {}),
   };
 }

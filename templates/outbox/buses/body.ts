@@ -1,4 +1,5 @@
 import type { Delivery } from '../delivery.js';
+import { isCopiedId } from './event-id.js';
 import { copyBytes, isObject, isStorable, isStorableNumber, setField, snapshot, type Fields } from './snapshot.js';
 
 /** A body as the broker gets it. */
@@ -21,29 +22,56 @@ export function isContent(value: unknown): value is string | Uint8Array {
 
 /**
  * Returns a copy of a body. If it is a JSON object without an `eventId`, the id is spliced in and all other bytes stay.
- * A null id adds nothing.
+ * A null id adds nothing. An `eventId` that was copied from another message is replaced by `replacement`, which takes no more room.
  */
-export function contentWithId(content: string, id: string | null): string;
-export function contentWithId(content: Buffer | Uint8Array, id: string | null): Buffer;
-export function contentWithId(content: Content | Uint8Array, id: string | null): Content;
-export function contentWithId(content: Content | Uint8Array, id: string | null): Content {
+export function contentWithId(content: string, id: string | null, replacement?: string | null): string;
+export function contentWithId(content: Buffer | Uint8Array, id: string | null, replacement?: string | null): Buffer;
+export function contentWithId(content: Content | Uint8Array, id: string | null, replacement?: string | null): Content;
+export function contentWithId(content: Content | Uint8Array, id: string | null, replacement: string | null = id): Content {
   if (typeof content !== 'string') {
     const bytes = copyBytes(content);
     const text = textOf(bytes);
-    return text === null ? bytes : Buffer.from(contentWithId(text, id));
+    return text === null ? bytes : Buffer.from(contentWithId(text, id, replacement));
   }
-  const fields = id === null ? null : parseObject(content);
-  if (fields === null || 'eventId' in fields) return content;
+  const fields = replacement === null ? null : parseObject(content);
+  if (fields !== null && isCopiedField(fields['eventId'])) return replaceId(content, String(replacement));
+  if (id === null || fields === null || 'eventId' in fields) return content;
   const end = content.lastIndexOf('}');
   return `${content.slice(0, end)}${Object.keys(fields).length === 0 ? '' : ','}"eventId":"${String(id)}"${content.slice(end)}`;
 }
 
+function isCopiedField(value: unknown): boolean {
+  return typeof value === 'string' && isCopiedId(value);
+}
+
+/** Replaces the object's own `eventId`. The same id in another field, or deeper down, is a reference and stays. */
+function replaceId(json: string, id: string): string {
+  const tokens = /["{}[\]]/g;
+  let depth = 0;
+  let result = '';
+  let copied = 0;
+  for (let match = tokens.exec(json); match !== null; match = tokens.exec(json)) {
+    if (match[0] !== '"') {
+      depth += match[0] === '{' || match[0] === '[' ? 1 : -1;
+      continue;
+    }
+    const end = (tokens.lastIndex = endOfString(json, match.index));
+    const gap = depth === 1 && JSON.parse(json.slice(match.index, end)) === 'eventId' ? /^\s*:\s*(?=")/.exec(json.slice(end))?.[0] : undefined;
+    if (gap === undefined) continue;
+    result += `${json.slice(copied, end)}${gap}"${id}"`;
+    copied = tokens.lastIndex = endOfString(json, end + gap.length);
+  }
+  return result + json.slice(copied);
+}
+
 /** Like `contentWithId`, for a client that serializes the body itself. */
-export function valueWithId(value: unknown, id: string | null): unknown {
-  if (typeof value === 'string' || Buffer.isBuffer(value)) return contentWithId(value, id);
+export function valueWithId(value: unknown, id: string | null, replacement: string | null = id): unknown {
+  if (typeof value === 'string' || Buffer.isBuffer(value)) return contentWithId(value, id, replacement);
   const copy = snapshot(value);
-  const isRecord = Object.prototype.toString.call(copy) === '[object Object]';
-  if (id !== null && isObject(copy) && isRecord && Object.getOwnPropertyDescriptor(copy, 'eventId')?.value === undefined) setField(copy, 'eventId', id);
+  if (!isObject(copy) || Object.prototype.toString.call(copy) !== '[object Object]') return copy;
+  const given: unknown = Object.getOwnPropertyDescriptor(copy, 'eventId')?.value;
+  const eventId = given === undefined ? id : isCopiedField(given) ? replacement : null;
+  if (eventId !== null) setField(copy, 'eventId', eventId);
   return copy;
 }
 

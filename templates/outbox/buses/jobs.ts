@@ -1,5 +1,6 @@
 import type { CapturedMessage } from '../capture.js';
 import { idBytes, storeValue, toJson, valueWithId } from './body.js';
+import { ownId } from './event-id.js';
 import { dueAfter, fieldsOf, toMessage } from './message.js';
 import { snapshot, type Fields } from './snapshot.js';
 
@@ -33,8 +34,8 @@ export function readJob(queue: QueueSettings, job: Job, id: string): ReadJob {
   const given = snapshot(fieldsOf(job.opts));
   const { delay, ...options } = { ...snapshot(queue.defaults), ...given } as Fields;
   const repeats = Boolean(options['repeat']);
-  const jobId = repeats ? given['jobId'] : given['jobId'] || id;
-  const data = valueWithId(job.data, repeats || !hasRoom(job.data, options['sizeLimit']) ? null : id);
+  const jobId = repeats ? given['jobId'] : ownId(given['jobId'] || undefined, id);
+  const data = valueWithId(job.data, repeats || !hasRoom(job.data, options['sizeLimit']) ? null : id, repeats ? null : id);
   const storedId = queue.storedId === undefined ? jobId : queue.storedId(jobId, data);
   const dueAt = dueAfter(delay, Number(options['timestamp']) || Date.now());
   const envelope = { destination: queue.name, prefix: queue.prefix, name: job.name, options: { ...options, jobId: storedId }, dueAt };

@@ -1,6 +1,7 @@
 import type { CapturedMessage, ClientCall } from '../capture.js';
 import type { Delivery } from '../delivery.js';
 import { textOf, type StoredBody } from './body.js';
+import { keepsHeader } from './event-id.js';
 import { isObject, isStorable, pack, type Fields } from './snapshot.js';
 
 /** What a call says about one message, as the caller gave it. */
@@ -58,10 +59,10 @@ export function listOf(value: unknown, what: string): readonly unknown[] {
   return value;
 }
 
-/** Adds the id to headers, unless the caller has set one. */
+/** Adds the id to headers, unless the caller has set one of its own. */
 export function headersWithId(headers: unknown, id: unknown): Fields {
   const fields = fieldsOf(headers);
-  return { ...fields, eventId: fields['eventId'] ?? id };
+  return { ...fields, eventId: keepsHeader(fields['eventId']) ? fields['eventId'] : id };
 }
 
 /** Returns when a message with this delay is due, or undefined if it has none. */

@@ -1,13 +1,18 @@
+import { isCopiedId, keepsHeader } from './event-id.js';
+
 /** Headers as the NATS clients take them. They read them through `encode`, `has` and `set`. */
 export class NatsHeaders {
   private readonly fields = new Map<string, string[]>();
 
-  /** Copies the headers of a call, and adds the id unless it is null or the caller has set one. */
-  constructor(given: unknown, id: string | null) {
+  /** Copies the headers of a call, and adds the id unless it is null or the caller has set one. `replacement` takes the place of copied ids. */
+  constructor(given: unknown, id: string | null, replacement: string | null = id) {
     const isIterable = Symbol.iterator in Object(given) && typeof given === 'object';
     const entries = isIterable ? Array.from(given as Iterable<[string, string[]]>) : [];
     for (const [name, values] of entries) this.fields.set(name, [...values]);
-    if (id !== null && !this.has('eventId')) this.set('eventId', id);
+    if (replacement === null) return;
+    if (this.has('eventId') ? !keepsHeader(this.get('eventId')) : id !== null) this.set('eventId', replacement);
+    // A stream would drop the message as a duplicate of the one that it was copied from.
+    if (isCopiedId(this.get('Nats-Msg-Id'))) this.set('Nats-Msg-Id', replacement);
   }
 
   [Symbol.iterator](): Iterator<[string, string[]]> {

@@ -1,6 +1,7 @@
 import { isObservable, of } from 'rxjs';
 import type { Bus } from '../capture.js';
 import { storeValue, valueWithId } from './body.js';
+import { ownId } from './event-id.js';
 import { assertMethod, fieldsOf, headersWithId, toMessage, type Envelope } from './message.js';
 import { NatsHeaders } from './nats-headers.js';
 import { isObject, snapshot, type Fields } from './snapshot.js';
@@ -55,7 +56,7 @@ function readRecord(record: string, given: Fields, id: string): ReadData {
   const properties = fieldsOf(options['properties']);
   const fields =
     record === 'RmqRecord'
-      ? { ...options, messageId: options['messageId'] ?? id, headers: headersWithId(options['headers'], id) }
+      ? { ...options, messageId: ownId(options['messageId'], id), headers: headersWithId(options['headers'], id) }
       : { ...options, properties: { ...properties, userProperties: headersWithId(properties['userProperties'], id) } };
   return { sent: build({ options: fields }), body, options: { record, fields } };
 }
@@ -85,7 +86,8 @@ function hasOwnText(value: unknown): boolean {
 /** For a Kafka client with a serializer of its own, or an unknown client: the record keeps its shape. */
 function readKeyAndValue({ value, ...rest }: Fields, id: string): ReadData {
   const body = valueWithId(value, id);
-  const fields = snapshot(rest);
+  const given = snapshot(rest);
+  const fields = 'eventId' in fieldsOf(given['headers']) ? { ...given, headers: headersWithId(given['headers'], id) } : given;
   return { sent: { ...fields, value: body }, body, key: encodeForKafka(rest['key'], null), options: { record: 'key-value', fields } };
 }
 

@@ -1,5 +1,6 @@
 import type { Bus } from '../capture.js';
 import { contentWithId, isContent, storeContent, valueWithId, type Content } from './body.js';
+import { keepsHeader } from './event-id.js';
 import { answerCallback, assertMethod, cannotStore, describe, fieldsOf, listOf, logFailure, toMessage, toText } from './message.js';
 import { snapshot, type Fields } from './snapshot.js';
 
@@ -16,7 +17,9 @@ export const rdkafkaBus: Bus = {
     const value = valueWithId(givenValue, id);
     const key = snapshot(givenKey);
     const headers = snapshot(listOf(givenHeaders ?? [], "'headers'")).map(fieldsOf);
-    if (!headers.some((header) => 'eventId' in header)) headers.push({ eventId: id });
+    const idAt = headers.findIndex((header) => 'eventId' in header);
+    if (idAt === -1) headers.push({ eventId: id });
+    else if (!keepsHeader(headers[idAt]?.['eventId'])) headers[idAt] = { eventId: id };
     const { keySerializer, valueSerializer } = fieldsOf(call.client);
     const message = toMessage(id, storeContent(serialize('value', { topic, value }, valueSerializer)), {
       destination: topic,

@@ -17,7 +17,7 @@ export const pubSubBus: Bus = {
     const id = newId();
     const { body, content } = readBody(given, id);
     const own = fieldsOf(given['attributes']);
-    const attributes = Object.keys(own).length < maxAttributes ? headersWithId(own, id) : { ...own };
+    const attributes = 'eventId' in own || Object.keys(own).length < maxAttributes ? headersWithId(own, id) : { ...own };
     const message = toMessage(id, storeContent(content), { destination, key: given['orderingKey'] || undefined, headers: attributes });
     answerCallback(call.args, id);
     const args = call.method === 'publishMessage' ? [{ ...given, ...body, attributes }] : [body[bodyField], attributes];

@@ -1,5 +1,6 @@
 import type { Bus, CapturedMessage } from '../capture.js';
 import { contentWithId, parseObject, storeContent, type Content } from './body.js';
+import { keepsHeader } from './event-id.js';
 import { answerCallback, assertMethod, cannotStore, fieldsOf, toMessage, toText } from './message.js';
 import { copyBytes, snapshot, type Fields } from './snapshot.js';
 
@@ -26,7 +27,9 @@ export const redisStreamBus: Bus = {
     const given = call.method === 'xadd' ? parseCommand(call.args) : parseArguments(call.args);
     const bodyAt = findBody(given.fields);
     const fields = given.fields.map(([name, value], at): Field => [name, at === bodyAt ? contentWithId(value, id) : value]);
-    if (!fields.some(([name]) => name.toString() === 'eventId')) fields.push(['eventId', id]);
+    const idAt = fields.findIndex(([name]) => name.toString() === 'eventId');
+    if (idAt === -1) fields.push(['eventId', id]);
+    else if (!keepsHeader(fields[idAt]?.[1])) fields[idAt] = ['eventId', id];
     const entry = { ...given, fields };
     const message = toStreamMessage(id, { entry, bodyAt, prefix: fieldsOf(fieldsOf(call.client)['options'])['keyPrefix'] });
     const args =

@@ -1,5 +1,6 @@
 import type { Bus, CapturedMessage } from '../capture.js';
 import { storeContent, toJson, valueWithId } from './body.js';
+import { ownId } from './event-id.js';
 import { assertMethod, cannotStore, clientOf, fieldsOf, headersWithId, toMessage } from './message.js';
 import { snapshot, type Fields } from './snapshot.js';
 
@@ -25,7 +26,7 @@ function readMessage(entity: unknown, given: Fields, id: string): { sent: Fields
   const body = valueWithId(given['body'] instanceof Uint8Array ? Buffer.from(given['body']) : given['body'], id);
   const content = Buffer.isBuffer(body) ? body : (toJson(body) ?? 'null');
   const fields = optionNames.filter((name) => given[name] !== undefined).map((name): [string, unknown] => [name, given[name]]);
-  const options = snapshot({ ...Object.fromEntries(fields), messageId: given['messageId'] ?? id });
+  const options = snapshot({ ...Object.fromEntries(fields), messageId: ownId(given['messageId'], id) });
   const headers = headersWithId(snapshot(given['applicationProperties']), id);
   return {
     sent: { ...options, body, applicationProperties: headers },

@@ -105,7 +105,7 @@ export class NestPublisher implements Publisher {
   }
 
   private async emit(client: ClientProxy, { broker, pattern, data, eventId, isMandatory }: Sending, id: string): Promise<void> {
-    const emit = (): Promise<unknown> => lastValueFrom(client.emit<unknown, unknown>(pattern, toData(client, data, id)), { defaultValue: undefined });
+    const emit = (): Promise<unknown> => lastValueFrom(client.emit<unknown, unknown>(pattern, toData(client, data, typeof eventId === 'string' ? eventId : id)), { defaultValue: undefined });
     if (await enableConfirms(client)) {
       await deliver({ id, headers: { eventId }, isMandatory }, emit);
       return;
