@@ -52,7 +52,7 @@ export function renderRouteFile(workspace: Workspace, service: ServiceConfig, ro
     `  type: ${quote(type)},`,
     `  transport: ${quote(transport)},`,
     `  destinations: [${destinations.map(quote).join(', ')}],`,
-    ...(client === undefined ? [] : [`  client: ${client.text},`]),
+    ...(client === undefined ? [] : renderClient(client)),
     ...(findClient === undefined
       ? []
       : [`  findClient: (${/(?<![.\w])find\(/.test(findClient.text) ? 'find' : ''}) => ${findClient.text},`]),
@@ -61,6 +61,11 @@ export function renderRouteFile(workspace: Workspace, service: ServiceConfig, ro
   ];
   const typed = { file: joinPath(folder, `${stem}.ts`), content: adapt(lines.join('\n'), style) };
   return inLanguage([typed], style)[0] ?? typed;
+}
+
+/** An imported token is read late: its file may import this route, and then has not run yet. */
+function renderClient({ text, import: imported }: NonNullable<NewRoute['client']>): readonly string[] {
+  return imported === undefined ? [`  client: ${text},`] : ['  get client() {', `    return ${text};`, '  },'];
 }
 
 function renderImport(folder: string, imported: RouteImport): string {
