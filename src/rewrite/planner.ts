@@ -10,6 +10,7 @@ import { joinAmbient } from './codemods/join-ambient.js';
 import { outboxOnly } from './codemods/outbox-only.js';
 import { adapters } from '../adapters/registry.js';
 import type { Analysis } from '../analysis/analysis.js';
+import type { Edit } from '../core/edit.js';
 import {
   isForOutbox,
   OUTBOX,
@@ -68,13 +69,22 @@ export function planRewrite(findings: HandlerFindings, to: RewriteStage, context
       : context.form === 'explicit';
   const explicit = isExplicit ? planExplicit(findings, byTransaction, context) : null;
   // The explicit form ends by removing the call of a wrapper. The captured one keeps whatever else the wrapper does.
-  if (explicit?.result.kind === 'edits' && context.form === null && !onlyPublishes(findings, context)) {
+  // It also takes the destination from the call, where the explicit one would leave a route for the user to write.
+  if (
+    explicit?.result.kind === 'edits' &&
+    context.form === null &&
+    (explicit.result.edits.some(addsUnresolvedRoute) || !onlyPublishes(findings, context))
+  ) {
     const result = dualPublishScope.plan(findings, context);
     if (result.kind === 'edits') return { codemod: dualPublishScope.id, result };
   }
   const isSettled = explicit?.result.kind !== 'skip' || FINAL.has(explicit.result.reason.code);
   if (explicit !== null && (isSettled || context.form === 'explicit')) return explicit;
   return { codemod: dualPublishScope.id, result: dualPublishScope.plan(findings, context) };
+}
+
+function addsUnresolvedRoute({ text }: Edit): boolean {
+  return /transport: ['"]unresolved['"], note/.test(text);
 }
 
 /** A scope that runs this handler stores its message already. With `store`, it would be stored twice. */

@@ -9,11 +9,7 @@ import { clearShop, eventsOfRound, readEffects, sendTraffic, type Sql } from './
 
 const services: readonly ServiceName[] = ['orders', 'payments', 'notifications'];
 
-const relayed: readonly ServiceName[] = ['orders', 'payments'];
-
-/** Its client's token is a symbol, so its route has to be written by hand. Until then it stays at dual-publish. */
-const unfinished = { handler: 'PreferencesService.optOut', event: 'customer.opted-out', service: 'notifications' };
-/** All other handlers of the shop that save and publish. */
+/** All handlers of the shop that save and publish. */
 const handlers = [
   'OrdersService.place',
   'OrderEventsController.onOrderPlaced',
@@ -29,6 +25,7 @@ const handlers = [
   'FulfilmentService.dispatchPickup',
   'RefundsService.refundOrder',
   'DeclinesService.record',
+  'PreferencesService.optOut',
 ];
 const subscribers = [
   'OrderEventsController.onOrderPlaced',
@@ -93,7 +90,10 @@ export function testWalk(demo: Demo, brokerUrl: string, urlOf: UrlOf): void {
       await demo.compile(app);
       counter = await countEvents(brokerUrl, counts);
       if (!hasRelays) await demo.migrate(app, urlOf);
-      await Promise.all([shop.startAll(), ...(hasRelays ? relayed.map((each) => demo.startRelay(context, each)) : [])]);
+      await Promise.all([
+        shop.startAll(),
+        ...(hasRelays ? services.map((each) => demo.startRelay(context, each)) : []),
+      ]);
     };
     const storedEvents = async (): Promise<Record<string, unknown>[]> =>
       (await Promise.all(services.map((each) => sql(each, 'SELECT message_type, status FROM outbox')))).flat();
@@ -103,9 +103,7 @@ export function testWalk(demo: Demo, brokerUrl: string, urlOf: UrlOf): void {
       await clearShop(sql);
       counts.clear();
       await sendTraffic(shop, sql);
-      const expected = Object.entries(eventsOfRound).map(
-        ([type, count]) => [type, type === unfinished.event ? count : count * copies] as const,
-      );
+      const expected = Object.entries(eventsOfRound).map(([type, count]) => [type, count * copies] as const);
       await expect.poll(() => counts, { timeout: 30_000 }).toEqual(new Map(expected));
       await expect.poll(() => readEffects(sql), { timeout: 30_000 }).toEqual(effectsOfRound);
       rounds += 1;
@@ -118,15 +116,13 @@ export function testWalk(demo: Demo, brokerUrl: string, urlOf: UrlOf): void {
     await outboxify('init');
     for (const table of ['outbox', 'inbox'])
       for (const service of services) await outboxify('migration', table, '--service', service, '--write');
-    for (const handler of [...handlers, unfinished.handler]) await change('rewrite', handler, '--to', 'dual-publish');
+    for (const handler of handlers) await change('rewrite', handler, '--to', 'dual-publish');
     await deploy(false);
     await expectRound(1);
 
     await stop();
     for (const subscriber of subscribers) await change('inbox', subscriber);
-    const refusal = await run(app, ['relay', '--service', unfinished.service, '--write']);
-    expect(JSON.parse(refusal.stdout)).toMatchObject({ reasons: [{ code: 'unresolved-route' }] });
-    for (const service of relayed) {
+    for (const service of services) {
       await outboxify('relay', '--service', service, '--write');
       const output = await outboxify('ops', 'cut-over', '--service', service, '--db', urlOf(service), '--write');
       context.cutOverAt[service] = (output as { instant: string }).instant;
@@ -143,7 +139,7 @@ export function testWalk(demo: Demo, brokerUrl: string, urlOf: UrlOf): void {
       await run(app, ['status', '--service', service, '--db', urlOf(service), '--record']);
     for (const handler of handlers) await change('rewrite', handler, '--to', 'outbox-only');
     const { findings } = JSON.parse((await run(app, ['scan'])).stdout) as { findings: { handler: { name: string } }[] };
-    expect.soft(findings.map(({ handler }) => handler.name)).toEqual([unfinished.handler]);
+    expect.soft(findings.map(({ handler }) => handler.name)).toEqual([]);
     await deploy(true);
     await expectRound(1);
 
