@@ -17,7 +17,10 @@ export async function readProgress(context: CommandContext, { analysis, facts }:
     hasPlan: workspace.read(planFile) !== null,
     hasBaseline: parseBaseline(workspace.read(baselineFile)) !== null,
     // The gate has its own place; the rewrite knows of none and refuses for it.
-    canInbox: (subscriber) => inboxPreview(subscriber).possible,
+    canInbox: (subscriber) => {
+      const { possible, reasons } = inboxPreview(subscriber);
+      return possible || reasons.every(({ code }) => code === 'unanswered');
+    },
     canRewrite: ({ findings }) =>
       findings
         .map(preview)

@@ -202,9 +202,12 @@ function relayReasons(service: string, facts: ProjectFacts): readonly Reason[] {
   if (figures === undefined) return [unknownFigures(service, `the relay of '${service}'`)];
   if (figures === null) return [gateReason('outbox-not-migrated', `The database of '${service}' has no outbox table.`)];
   const { failed, oldestPendingSeconds: lag, lastSentAt } = figures;
+  const origin = facts.figures.has(service)
+    ? ` If it has, check that '--db' or the environment names the database of '${service}'.`
+    : '';
   return [
     ...(lastSentAt === null
-      ? [gateReason('relay-silent', `The relay of '${service}' has published nothing yet.`)]
+      ? [gateReason('relay-silent', `The relay of '${service}' has published nothing yet.${origin}`)]
       : []),
     ...(failed > 0
       ? [

@@ -150,7 +150,9 @@ function subscriberDifference(before: Analysis, after: Analysis, subscriber: Sub
     other.name === subscriber.name &&
     twins.some(({ destination }) => destination === other.destination);
   const own = after.result.subscribers.filter(isOwn);
-  if (own.length === 0 || !own.every(bearsCopies)) return `'${subscriber.name}' would not be found behind its inbox.`;
+  const [outside] = own.flatMap(({ unguardedWrites = [] }) => unguardedWrites);
+  if (own.length === 0 || !own.every(bearsCopies))
+    return `'${subscriber.name}' would not be found behind its inbox${outside === undefined ? '' : `: the write at ${outside.file}:${outside.line} would be outside it`}.`;
   const unjoined = own[0] === undefined ? null : unjoinedCall(after, own[0]);
   if (unjoined !== null) return `${unjoined}.`;
   const others = difference(

@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { runInNewContext } from 'node:vm';
@@ -133,6 +134,116 @@ test('a subscriber without a write is asked about, and each answer opens the gat
     { inbox: true },
   ]);
   expect((await run('relay', '--write')).code).toBe(0);
+});
+
+test('a function that is subscribed several times with different values is asked about', async () => {
+  const { run } = await project(
+    { knex: '3', pg: '8', bullmq: '5' },
+    {
+      'src/worker.js': `const { Worker } = require('bullmq');
+const db = require('knex')({ client: 'pg' });
+const recorder = (kind) => async (job) => db('ledger').insert({ kind, id: job.id });
+new Worker('factory', recorder('debit'));
+new Worker('factory', recorder('tax'));
+for (const kind of ['eu', 'us']) new Worker('loop', async (job) => db('ledger').insert({ kind, id: job.id }));
+class Listener {
+  listen() {
+    new Worker('base', async (job) => db(this.table).insert(job.data));
+  }
+}
+class Bills extends Listener {}
+class Taxes extends Listener {}
+new Bills().listen();
+new Taxes().listen();
+function start(table) {
+  new Worker('once', async (job) => db(table).insert(job.data));
+}
+start('bills');
+`,
+    },
+  );
+  for (const line of [3, 6, 9])
+    expect((await run('inbox', `src/worker.js:${line}`)).questions).toMatchObject([
+      { id: expect.stringMatching(/^subscriptions:/) },
+    ]);
+  expect((await run('inbox', 'once')).outcome).toBe('dry-run');
+});
+
+test('a job that is taken apart keeps its id, and a mail can be recorded through a default export', async () => {
+  const { cwd, run } = await project(
+    { knex: '3', pg: '8', bullmq: '5', axios: '1' },
+    {
+      'src/db.js': "module.exports = require('knex')({ client: 'pg' });\n",
+      'src/worker.js': `const { Worker } = require('bullmq');
+const axios = require('axios');
+async function mail({ data }) {
+  await axios.post('/mail', data);
+}
+new Worker('mails', mail);
+`,
+    },
+  );
+  await run('inbox', 'mail', '--answer', 'effect:src/worker.js:mail=record-after', '--write');
+  const [job, db, seen] = [{ id: '7', data: {} }, {}, []];
+  const modules = {
+    Worker: function (_, work) {
+      work(job);
+    },
+    withInbox: ({ message, database }) => seen.push(message === job, database() === db),
+  };
+  runInNewContext(readFileSync(path.join(cwd, 'src/worker.js'), 'utf8'), {
+    require: (name) => (name === './db' ? db : modules),
+  });
+  expect(seen).toEqual([true, true]);
+});
+
+test('a write to another kind of database stays outside the transaction, after a question', async () => {
+  const { cwd, run, guarded } = await project(
+    { knex: '3', pg: '8', mongoose: '8', bullmq: '5' },
+    {
+      'src/worker.js': `const { AsyncLocalStorage } = require('node:async_hooks');
+const { Worker } = require('bullmq');
+const db = require('knex')({ client: 'pg' });
+const Log = require('mongoose').model('Log');
+const context = new AsyncLocalStorage();
+function log(text) {
+  setImmediate(() => Log.create({ text }));
+}
+async function bill({ data: order }) {
+  log('billing');
+  await context.run({}, () => db('bills').insert(order));
+}
+async function archive(job) {
+  await Log.create(job.data);
+}
+new Worker('bills', bill);
+new Worker('archive', archive);
+`,
+    },
+  );
+  const [question, ...others] = (await run('inbox', 'bill')).questions;
+  expect([question.id, others]).toEqual([expect.stringMatching(/^other-database:/), []]);
+  await run('inbox', 'bill', '--answer', `${question.id}=yes`, '--write');
+  await run('inbox', 'archive', '--answer', 'effect:src/worker.js:archive=record-after', '--write');
+  expect(await guarded()).toEqual({ bill: true, archive: true });
+
+  const calls = [];
+  const workers = [];
+  const modules = {
+    AsyncLocalStorage,
+    Worker: function (_, work) {
+      workers.push(work);
+    },
+    model: () => ({ create: () => calls.push('mongoose') }),
+    withInbox: (_, work) => (calls.push('inbox'), work()),
+    enlist: () => () => ({ insert: () => calls.push('enlisted') }),
+  };
+  runInNewContext(readFileSync(path.join(cwd, 'src/worker.js'), 'utf8'), {
+    require: (name) => (name === 'knex' ? () => ({}) : modules),
+    setImmediate: (callback) => callback(),
+  });
+  for (const work of workers) await work({ data: {} });
+  expect(calls).toEqual(['inbox', 'mongoose', 'enlisted', 'inbox', 'mongoose']);
 });
 
 test('what the work tells the broker must not be lost on a duplicate', async () => {

@@ -66,7 +66,7 @@ export function subscriberText(
   const title = printable(name);
   const withoutInbox = writes
     ? `Without an inbox, a message that comes twice is processed twice. 'outboxify inbox ${shellWord(subject)} --write' gives it one.`
-    : 'It writes nothing that the scan can see, so it needs no inbox for the database.';
+    : `It writes nothing that the scan can see, but a message that comes twice repeats its other effects. 'outboxify inbox ${shellWord(subject)}' asks what to do about that.`;
   return [
     `${style.bold(title)}  subscriber · ${printable(bus)} · ${printable(destination ?? 'destination unknown')}`,
     style.dim(`${printable(file)}:${line}`),

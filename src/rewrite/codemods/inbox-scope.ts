@@ -13,6 +13,8 @@ import { consumerOf } from '../scope/inbox/consumer.js';
 import { findDatabase, writeDatabase } from '../scope/inbox/database.js';
 import { askAboutEffect, markIdempotent } from '../scope/inbox/idempotent.js';
 import { findDelivery } from '../scope/inbox/message.js';
+import { markOtherWrites } from '../scope/inbox/other-database.js';
+import { findVaryingPart } from '../scope/inbox/subscriptions.js';
 import { findWork, isWork } from '../scope/inbox/work.js';
 import { renderOptions } from '../scope/options.js';
 import { handlerQuestionId, type PlanState } from '../scope/plan-state.js';
@@ -38,6 +40,9 @@ export const inboxScope = {
 
 const ONCE =
   'The work and its inbox record now commit together, and a duplicate skips the work. An error in the work rolls all of its writes back.';
+
+const NO_DATABASE = 'It cannot get at the database. Export the connection from a module of its own.';
+const NO_WORK = 'No effect was found in it.';
 
 const SNIPPET = `await withInbox({ consumer: 'service.name', message, database: () => db }, async () => {
   await enlist(db)… // each query of the work
@@ -67,11 +72,11 @@ function plan(subscriber: Subscriber, context: CodemodContext): CodemodResult {
   const body = delivery?.body ?? host.body;
   const fn = body === host.body ? host : (enclosingFunction(body) ?? host);
   const whole: Region = { fn, statements: ts.isBlock(body) ? body.statements : [body], isReturned: !ts.isBlock(body) };
-  const survey = trace(code, whole, [], new Verdict(context.answers));
+  const { steps: survey, otherWrites } = trace(code, whole, [], new Verdict(context.answers));
   const work = ts.isBlock(body) ? findWork(code, fn, body, survey) : null;
   const span = work ?? whole;
   const findings = findingsIn(code, survey, subscriber);
-  const steps = trace(code, span, findings, subscriber.writes ? verdict : scratch);
+  const { steps } = trace(code, span, findings, subscriber.writes ? verdict : scratch);
   const state: PlanState = {
     code,
     subject: subscriber,
@@ -86,7 +91,9 @@ function plan(subscriber: Subscriber, context: CodemodContext): CodemodResult {
   const database = findDatabase(state);
 
   const canRecord = delivery !== null && database !== null && steps.some(isWork) && scratch.reasons.length === 0;
-  const effect = subscriber.writes || steps.some(isWrite) ? null : askAboutEffect(state, canRecord);
+  const writesOwn = steps.some(isWrite) || (subscriber.writes && otherWrites.length === 0);
+  const obstacle = scratch.reasons[0]?.message ?? (database === null ? NO_DATABASE : NO_WORK);
+  const effect = writesOwn ? null : askAboutEffect(state, canRecord ? null : obstacle);
   if (verdict.questions.length > 0 && !canRecord && effect !== null) return blocked();
   if (effect === 'idempotent') return markIdempotent(code, host, null, verdict.answered);
   if (work === null && ts.isBlock(body))
@@ -101,6 +108,14 @@ function plan(subscriber: Subscriber, context: CodemodContext): CodemodResult {
       `${describe(host)} uses a field 'eventId'. Does that identify the message, and not something that the message is about?`,
       [{ value: 'yes', text: "A message whose 'eventId' has been seen before is skipped." }],
     );
+  const varying = findVaryingPart(code, host);
+  if (varying !== null)
+    verdict.ask(
+      handlerQuestionId(state, 'subscriptions'),
+      `'${name}' may be subscribed several times, with a different ${describe(varying)}, and all share one name in the inbox. Does each event reach only one of them? If not, give each a function of its own.`,
+      [{ value: 'yes', text: 'An event that one subscription has processed is skipped by all the others.' }],
+    );
+  markOtherWrites(state, otherWrites, effect !== null);
   const onDuplicate = checkAcknowledgements(state, subscriber);
   const { modes, deferred } = capturePublishes(state);
   placeExternalCalls(state, deferred);
@@ -170,8 +185,10 @@ function trace(
   { fn, statements }: Region,
   findings: readonly Finding[],
   verdict: Verdict,
-): readonly Step[] {
-  return new Tracer(code, findings, verdict, true).trace({ parent: null, site: null, kind: 'root', fn, statements });
+): { readonly steps: readonly Step[]; readonly otherWrites: readonly ts.Node[] } {
+  const tracer = new Tracer(code, findings, verdict, true);
+  const steps = tracer.trace({ parent: null, site: null, kind: 'root', fn, statements });
+  return { steps, otherWrites: tracer.otherWrites };
 }
 
 /** Returns the dual writes of the subscriber itself, and of the functions that it runs. */

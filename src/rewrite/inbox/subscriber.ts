@@ -8,6 +8,8 @@ import { EditSet } from '../source/edits.js';
 import { projectOf } from '../source/project.js';
 import { findMessageType } from './message-type.js';
 import { refuse } from '../refusal.js';
+import { Code } from '../scope/code.js';
+import { findVaryingPart } from '../scope/inbox/subscriptions.js';
 
 /** A subscriber as the codemods see it, after the guards that all of them share. */
 export interface SubscriberCode {
@@ -99,6 +101,11 @@ export function readSubscriber(subscriber: Subscriber, context: CodemodContext):
     refuse(
       'not-async',
       `'${name}' (${at}) is not async, so it can not await a transaction. Make it async, with an 'await' before each write.`,
+    );
+  if (findVaryingPart(new Code(context), fn) !== null)
+    refuse(
+      'subscriber-shape',
+      `'${name}' (${at}) may be subscribed several times, and all would share one name in the inbox. Give each subscription a function of its own.`,
     );
   const calls = callsOf(edits, { file, fn, roots: [fn.body], returnIsAwaited: true }, context);
   return {

@@ -41,8 +41,9 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   const isUpkeep = callee.kind === 'external' && isBrokerUpkeep(callee.module, callee.type, callee.member ?? '');
   if (kind === 'value' && !isStarted) return text === 'fetch' ? 'other' : null;
   if (isUpkeep) return 'broker';
+  const isResponse = RESPONSES.test(text) && !(/^\w+\.\w+\./.test(text) && MUTATORS.test(method));
   const readsBody = /^(?:json|text)$/.test(method) && node.arguments.length === 0;
-  if (ANSWER_METHODS.test(method) || (RESPONSES.test(text) && kind !== 'awaited' && !readsBody)) return 'answer';
+  if (ANSWER_METHODS.test(method) || (isResponse && kind !== 'awaited' && !readsBody)) return 'answer';
   if (callee.kind === 'external' || isStarted) return 'other';
   if (VALIDATION.test(method)) return null;
   if (kind === 'returned') return mayReturnPromise(node) ? 'other' : null;

@@ -34,7 +34,7 @@ export function enlistQueries(state: PlanState): boolean {
     if (isInFailurePath(step) && step.action === 'write')
       verdict.refuse(
         'catch-in-span',
-        `${describe(step.node)} runs after a failure or in a 'finally', and would be rolled back with the rest. Move the 'try' so that it is around the write and the publish.`,
+        `${describe(step.node)} runs after a failure or in a 'finally', and would be rolled back with the rest. ${state.kind === 'subscriber' ? "Move it out of the 'catch' or 'finally', or call 'withInbox' by hand inside the 'try'." : "Move the 'try' so that it is around the write and the publish."}`,
       );
     if (isInFailurePath(step)) caught.push(step);
     else if (flow.swallowers.length > 0) (skipsPublish(state, step, flow) ? fatal : caught).push(step);

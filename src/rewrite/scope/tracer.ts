@@ -7,6 +7,7 @@ import { findBusRewriter } from '../stacks/buses.js';
 import { callbackKind } from './callbacks.js';
 import type { Code } from './code.js';
 import { externalRole, methodOf } from './external-calls.js';
+import { isForOtherDatabase, writesToDynamoDb } from './inbox/other-database.js';
 import { inferQuery } from './inferred-queries.js';
 import { findPackagePublish } from './package-publish.js';
 import { argumentsOf, findChain, isInvocation, readQuery, type Chain } from './queries.js';
@@ -29,6 +30,8 @@ const MAX_CALLS = 5_000;
 
 /** Lists what the statements of a span do, through every function of the project that they call. */
 export class Tracer {
+  /** A subscriber's writes to a database other than the service's. Their steps are external ones. */
+  readonly otherWrites: ts.Node[] = [];
   private steps: Step[] = [];
   private calls = 0;
   /** Functions in which nothing was found. */
@@ -38,8 +41,7 @@ export class Tracer {
     private readonly code: Code,
     private readonly findings: readonly Finding[],
     private readonly verdict: Verdict,
-    /** A subscriber's scope can hold a transaction in which a handler calls `store`. */
-    private readonly allowsStore = false,
+    private readonly isSubscriber = false,
   ) {}
 
   trace(root: Frame): readonly Step[] {
@@ -92,22 +94,25 @@ export class Tracer {
     if (this.calls >= MAX_CALLS) return;
     const isContinued = ts.isCallExpression(node) && /^(?:then|catch|finally)$/.test(methodOf(node));
     const chain = isContinued ? null : findChain(this.code, node);
-    if (chain !== null) return this.visitQuery(chain, frame);
+    if (chain !== null && !(this.isSubscriber && isForOtherDatabase(chain.orm, this.code.context.service)))
+      return this.visitQuery(chain, frame);
+    if (chain !== null) return this.visitOtherDatabase(chain, frame);
     if (!ts.isCallExpression(node)) return void node.forEachChild((child) => this.visit(child, frame));
     const generated = this.code.generatedName(node);
     if (generated !== null) return this.visitGenerated(generated, node, frame);
-    const before = this.steps.length;
+    const [before, othersBefore] = [this.steps.length, this.otherWrites.length];
     this.visit(node.expression, frame);
     for (const argument of node.arguments) this.visit(argument, frame);
     const call = this.code.resolved(node);
     if (isRejection(node)) this.steps.push({ kind: 'throw', node, frame });
     if (call?.deliveries === undefined && this.visitPublish(node, node, frame)) return;
+    if (this.isSubscriber && call !== undefined && writesToDynamoDb(call)) return this.addOtherWrite(node, frame);
     const inferred = inferQuery(this.code, node, this.verdict);
     if (inferred !== null) return void this.steps.push({ ...inferred, frame });
     if (call?.callee.kind === 'project') this.visitFunctions(call.callee.functions, node, frame);
     else if (call?.deliveries !== undefined) return this.visitListeners(call, node, frame);
     else this.visitForeign(node, call, frame);
-    this.checkComplete(node, call, this.steps.slice(before));
+    if (this.otherWrites.length === othersBefore) this.checkComplete(node, call, this.steps.slice(before));
   }
 
   private visitQuery(chain: Chain, frame: Frame): void {
@@ -125,6 +130,20 @@ export class Tracer {
     if (!isBatch) this.steps.push(...this.steps.splice(before).filter((step) => isPublish(step) || isWrite(step)));
   }
 
+  private visitOtherDatabase({ node, receiver, links }: Chain, frame: Frame): void {
+    this.visit(receiver, frame);
+    for (const argument of links.flatMap((link) => argumentsOf(link.node)).map(unwrap)) {
+      if (isCallback(argument)) this.enter(argument, node, frame, 'for-each');
+      else this.visit(argument, frame);
+    }
+    if (links.some(({ call }) => call?.effects.write === true)) this.addOtherWrite(node, frame);
+  }
+
+  private addOtherWrite(node: ts.Expression, frame: Frame): void {
+    this.otherWrites.push(node);
+    this.steps.push({ kind: 'external', role: 'other', node, frame });
+  }
+
   private visitGenerated(name: string, node: ts.CallExpression, frame: Frame): void {
     const callback = node.arguments.find(isCallback);
     if (name === 'afterCommit') return;
@@ -132,7 +151,8 @@ export class Tracer {
     if (name === 'withOutbox' && callback !== undefined) this.enter(callback, node, frame, 'scope');
     if (name === 'captureCall' && callback !== undefined)
       findIn(callback, (each) => ts.isCallExpression(each) && this.visitPublish(each, node, frame));
-    if (/^(?:isFirstDelivery|withInbox)$/.test(name) || (/^store(?:All)?$/.test(name) && !this.allowsStore))
+    // A subscriber's scope can hold a transaction in which a handler calls `store`.
+    if (/^(?:isFirstDelivery|withInbox)$/.test(name) || (/^store(?:All)?$/.test(name) && !this.isSubscriber))
       this.verdict.refuse(
         'mixed-transactions',
         `${describe(node)} uses the outbox or inbox in a transaction of its own. Store this handler's event there by hand.`,

@@ -120,7 +120,7 @@ const mongoose: OrmRewriter = {
   hooks: /^(?:pre|post):\w+$/,
   provider: provided(/@nestjs\/mongoose/, 'getConnectionToken()', '@nestjs/mongoose'),
   global: {
-    connects: /\bmongoose\s*\.connect\(/,
+    connects: /\bmongoose\s*\.connect\(|\bconnect\b[^{}]*\}\s*(?:from |= require\()['"]mongoose['"]/,
     source: { text: 'mongoose.connection', imports: [{ name: 'mongoose', exported: 'default', package: 'mongoose' }] },
   },
   pool: /\bcreateConnection\(|\bmongoose\.connect\(|MongooseModule\.forRoot|\.useDb\(/g,

@@ -8,6 +8,7 @@ import { indentAt, quoted } from '../../source/style.js';
 import { ormRewriters } from '../../stacks/orms.js';
 import type { OrmRewriter } from '../../stacks/seams.js';
 import { findClientSource, importOf, NEST_CLASSES } from '../client-source.js';
+import type { Code } from '../code.js';
 import { follow, injectionsOf } from '../constants.js';
 import type { PlanState } from '../plan-state.js';
 import { sourcesOf } from '../service-rules.js';
@@ -165,7 +166,7 @@ function createsObject({ text }: ClientSource): boolean {
 }
 
 /** The service's own connection: Nest's, or the only one that a file exports. */
-function ofService({ code }: PlanState, orm: OrmRewriter): readonly ClientSource[] {
+function ofService({ code, host }: PlanState, orm: OrmRewriter): readonly ClientSource[] {
   const { provider, connection } = orm;
   const sources = sourcesOf(code);
   const isProvided = provider !== undefined && sources.some(({ text }) => provider.module.test(text));
@@ -179,17 +180,41 @@ function ofService({ code }: PlanState, orm: OrmRewriter): readonly ClientSource
         return statement.name === undefined
           ? []
           : [{ text: `find(${statement.name.text})`, imports: [{ name: statement.name.text, file }] }];
+      const whole = wholeExportOf(statement);
+      if (whole !== null && connection?.test(whole.value.getText()) === true)
+        return [importedWhole(code, host.getSourceFile(), file, whole.exported)];
       const [only] = ts.isVariableStatement(statement) ? statement.declarationList.declarations : [];
-      const found =
-        connection?.test(only?.initializer?.getText() ?? '') === true && source !== null
-          ? importOf(code, source, only?.name.getText() ?? '')
-          : null;
+      if (source === null || only === undefined || connection?.test(only.initializer?.getText() ?? '') !== true)
+        return [];
+      const name = only.name.getText();
+      const isAtHand = file === fileOf(host) && ts.isIdentifier(only.name) && findVariable(host, name) === only;
+      const found = isAtHand ? { name, file } : importOf(code, source, name);
       return found === null ? [] : [{ text: found.name, imports: [found] }];
     });
   });
   const global =
     orm.global !== undefined && sources.some(({ text }) => orm.global?.connects.test(text)) ? [orm.global.source] : [];
   return [...(isProvided ? [provider.source] : []), ...(exported.length === 1 ? exported : []), ...global];
+}
+
+/** Returns the value of `export default …` or `module.exports = …`, or of the constant that it names. */
+function wholeExportOf(statement: ts.Statement): { readonly value: ts.Node; readonly exported: string } | null {
+  const assignment = ts.isExpressionStatement(statement) ? statement.expression : statement;
+  const isCommon = ts.isBinaryExpression(assignment) && assignment.left.getText() === 'module.exports';
+  const given = isCommon ? assignment.right : ts.isExportAssignment(statement) ? statement.expression : null;
+  const value = given !== null && ts.isIdentifier(given) ? findVariable(given, given.text)?.initializer : given;
+  if (value == null || !(ts.isCallExpression(value) || ts.isNewExpression(value))) return null;
+  return { value, exported: isCommon ? '*' : 'default' };
+}
+
+function importedWhole(code: Code, source: ts.SourceFile, file: string, exported: string): ClientSource {
+  const names = moduleNames(source);
+  const present = [...names].find((name) => {
+    const found = importOf(code, source, name);
+    return found !== null && 'file' in found && found.file === file && found.exported === exported;
+  });
+  const name = present ?? freeName(['database', 'inboxDatabase'], names);
+  return { text: name, imports: [{ name, exported, file }] };
 }
 
 function fits({ code, host }: PlanState, { text, imports }: ClientSource): boolean {

@@ -20,13 +20,16 @@ const IDEMPOTENT: Choice = {
   text: "A second delivery does no harm. The subscriber only gets a comment; '--idempotent <reason>' says why.",
 };
 
-/** Asks what to do about a subscriber whose effect is not in the database, so that no record can commit with it. */
-export function askAboutEffect(state: PlanState, canRecord: boolean): string {
+/**
+ * Asks what to do about a subscriber whose effect is not in the database, so that no record can commit with it.
+ * `obstacle` says why it cannot have a record at all.
+ */
+export function askAboutEffect(state: PlanState, obstacle: string | null): string {
   const { subject, verdict } = state;
   return verdict.ask(
     handlerQuestionId(state, 'effect'),
-    `'${subject.name}' writes nothing to the database, so its effect cannot commit with an inbox record. How should it bear a second delivery?`,
-    canRecord ? [RECORD_AFTER, RECORD_BEFORE, IDEMPOTENT] : [IDEMPOTENT],
+    `'${subject.name}' writes nothing to the service's database, so its effect cannot commit with an inbox record. How should it bear a second delivery?${obstacle === null ? '' : ` A record before or after the effect is not possible: ${obstacle}`}`,
+    obstacle === null ? [RECORD_AFTER, RECORD_BEFORE, IDEMPOTENT] : [IDEMPOTENT],
   );
 }
 

@@ -6,6 +6,7 @@ import {
   decoratorsOf,
   enclosingFunction,
   findIn,
+  isInside,
   unwrap,
   type FunctionNode,
 } from '../../source/ast.js';
@@ -103,12 +104,29 @@ function indexOfMessage({ bus }: Subscriber, fn: FunctionNode): number {
 function fromWrapper(tools: Tools, { via, name }: Subscriber, fn: FunctionNode): string | null {
   const call = via === undefined ? null : tools.code.callAt(via);
   const index = call?.arguments.findIndex((each) => isWholeMessage(each, call)) ?? -1;
+  const message = call?.arguments[index];
+  if (call !== null && message !== undefined && isRepeatedFor(call, message)) {
+    tools.verdict.refuse(
+      'subscriber-shape',
+      `${describe(call)} calls '${name}' several times for one message, and the inbox would skip all but the first. Move the loop into '${name}'.`,
+    );
+    return null;
+  }
   if (index >= 0) return nameOf(tools, fn, index, false);
   tools.verdict.refuse(
     'message-part',
     `${call === null ? 'Its wrapper' : describe(call)} gives '${name}' only a part of the message, which has no eventId. Pass the whole message as a further argument.`,
   );
   return null;
+}
+
+/** A retry ends with its first success, but a loop over a list does not. */
+function isRepeatedFor(call: ts.CallExpression, message: ts.Expression): boolean {
+  const fn = enclosingFunction(call);
+  const loop = ts.findAncestor(call, (each) => (each === fn ? 'quit' : ts.isIterationStatement(each, false)));
+  if (loop === undefined || findIn(loop, (each) => ts.isReturnStatement(each) || ts.isBreakStatement(each)))
+    return false;
+  return !identifiersIn(message).some((name) => isInside(findVariable(name, name.text) ?? call.getSourceFile(), loop));
 }
 
 function isWholeMessage(given: ts.Expression, call: ts.CallExpression, depth = 0): boolean {
@@ -236,10 +254,8 @@ function nameOf({ edits, verdict }: Tools, fn: FunctionNode, index: number, isEn
   if (parameter !== undefined && parameter.dotDotDotToken === undefined && ts.isIdentifier(parameter.name))
     return parameter.name.text;
   const pattern = parameter !== undefined && ts.isObjectBindingPattern(parameter.name) ? parameter.name : undefined;
-  const carrier = pattern?.elements.find(
-    ({ propertyName, name }) => propertyName === undefined && CARRIER.test(name.getText()),
-  );
-  if (isEnvelope && carrier !== undefined) return `{ ${carrier.name.getText()} }`;
+  // Kafka's `{ message }` is the whole message. A job's `{ data }` lacks the job id, and `{ content }` the headers.
+  if (isEnvelope && pattern?.elements.some((each) => each.getText() === 'message') === true) return '{ message }';
   if (pattern === undefined || fn.body === undefined || !ts.isBlock(fn.body)) {
     verdict.refuse(
       'message-part',
