@@ -174,6 +174,8 @@ test('a job that is taken apart keeps its id, and a mail can be recorded through
     { knex: '3', pg: '8', bullmq: '5', axios: '1' },
     {
       'src/db.js': "module.exports = require('knex')({ client: 'pg' });\n",
+      'src/main.js': "require('./db');\n",
+      'src/for-the-cli.js': "module.exports = require('knex')({ client: 'pg' });\n",
       'src/worker.js': `const { Worker } = require('bullmq');
 const axios = require('axios');
 async function mail({ data }) {

@@ -145,7 +145,7 @@ function poolsIn(text: string, { pool }: OrmRewriter): readonly string[] {
 }
 
 /** A file that only exports a connection, and that no source file imports, configures the migration tool. */
-function isLoaded(code: Code, file: string): boolean {
+export function isLoaded(code: Code, file: string): boolean {
   const stem =
     file
       .replace(/(?:\/index)?\.\w+$/, '')

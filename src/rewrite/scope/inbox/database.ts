@@ -11,7 +11,7 @@ import { findClientSource, importOf, NEST_CLASSES } from '../client-source.js';
 import type { Code } from '../code.js';
 import { follow, injectionsOf } from '../constants.js';
 import type { PlanState } from '../plan-state.js';
-import { sourcesOf } from '../service-rules.js';
+import { isLoaded, sourcesOf } from '../service-rules.js';
 import { identifiersIn } from '../span.js';
 import { fileOf, isQuery, isWrite, type QueryStep } from '../trace.js';
 
@@ -170,8 +170,10 @@ function ofService({ code, host }: PlanState, orm: OrmRewriter): readonly Client
   const { provider, connection } = orm;
   const sources = sourcesOf(code);
   const isProvided = provider !== undefined && sources.some(({ text }) => provider.module.test(text));
+  // Beside Nest's module, or in a file that nothing imports, an exported connection is the migration tool's.
+  const isUsed = (file: string): boolean => !isProvided && (file === fileOf(host) || isLoaded(code, file));
   const exported = sources.flatMap(({ file, text }): readonly ClientSource[] => {
-    const source = connection?.test(text) === true ? code.project.source(file) : null;
+    const source = connection?.test(text) === true && isUsed(file) ? code.project.source(file) : null;
     return (source?.statements ?? ([] as readonly ts.Statement[])).flatMap((statement): readonly ClientSource[] => {
       if (
         ts.isClassDeclaration(statement) &&
