@@ -14,13 +14,33 @@ const layers: Readonly<Record<string, readonly string[]>> = {
   'src/schema': ['src/workspace', 'src/core'],
   'src/templates': ['src/schema', 'src/workspace', 'src/core'],
   'src/adapters': ['src/schema', 'src/templates', 'src/workspace', 'src/core'],
-  'src/analysis': ['src/adapters', 'src/workspace', 'src/core'],
+  'src/ir': ['src/workspace', 'src/core'],
+  'src/frontends': ['src/ir', 'src/workspace', 'src/core'],
+  'src/analysis': ['src/frontends', 'src/ir', 'src/adapters', 'src/workspace', 'src/core'],
   'src/migrations': ['src/rewrite', 'src/templates', 'src/schema', 'src/workspace', 'src/core'],
-  'src/history': ['src/plan', 'src/outboxes', 'src/analysis', 'src/schema', 'src/workspace', 'src/core'],
-  'src/outboxes': ['src/analysis', 'src/workspace', 'src/core'],
+  'src/history': [
+    'src/frontends',
+    'src/ir',
+    'src/plan',
+    'src/outboxes',
+    'src/analysis',
+    'src/schema',
+    'src/workspace',
+    'src/core',
+  ],
+  'src/outboxes': ['src/analysis', 'src/frontends', 'src/ir', 'src/workspace', 'src/core'],
   'src/report': ['src/workspace', 'src/core'],
   codemods: ['src/rewrite'],
-  'src/rewrite': ['src/templates', 'src/analysis', 'src/adapters', 'src/schema', 'src/workspace', 'src/core'],
+  'src/rewrite': [
+    'src/ir',
+    'src/frontends',
+    'src/templates',
+    'src/analysis',
+    'src/adapters',
+    'src/schema',
+    'src/workspace',
+    'src/core',
+  ],
   'src/plan': [
     'src/migrations',
     'src/rewrite',
@@ -59,6 +79,22 @@ const layers: Readonly<Record<string, readonly string[]>> = {
     'src/core',
   ],
 };
+
+/** The folders of the analysis. Each imports only from those before it; the files beside them may import all. */
+const analysisLayers = [
+  'symbols',
+  'domain',
+  'heuristics',
+  'interpreter',
+  'models/bus',
+  'models/orm',
+  'models/middleware',
+  'models/injection',
+  'models/libraries',
+  'models/javascript',
+  'paths',
+  'findings',
+].map((folder) => `src/analysis/${folder}`);
 
 /** Modules that only some places may import. */
 const reserved: readonly { readonly module: RegExp; readonly places: RegExp; readonly why: string }[] = [
@@ -119,6 +155,23 @@ test('every module depends only on the layers below it', () => {
       .filter((target) => !allowed.includes(layerOf(target)))
       .map((target) => `${file} imports ${target}`);
   });
+  expect(violations).toEqual([]);
+});
+
+test('the analysis has no import cycle between folders, and knows a language only through its seams', () => {
+  const rankOf = (file: string): number =>
+    path.posix.dirname(file) === 'src/analysis' || file.startsWith('src/frontends/')
+      ? analysisLayers.length
+      : analysisLayers.indexOf(path.posix.dirname(file));
+  const inAnalysis = modules.filter(({ file }) => file.startsWith('src/analysis/'));
+  expect(inAnalysis.filter(({ file }) => rankOf(file) < 0).map(({ file }) => file)).toEqual([]);
+  const violations = inAnalysis.flatMap(({ file, imports }) =>
+    imports
+      .filter((specifier) => specifier.startsWith('.'))
+      .map((specifier) => path.posix.join(path.posix.dirname(file), specifier))
+      .filter((target) => rankOf(target) > rankOf(file))
+      .map((target) => `${file} imports ${target}`),
+  );
   expect(violations).toEqual([]);
 });
 

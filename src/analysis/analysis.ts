@@ -2,7 +2,7 @@ import type { ts } from 'ts-morph';
 import type { FunctionRef, ResolvedCall } from '../core/finding.js';
 import type { Span } from '../core/place.js';
 import type { ScanResult } from '../core/report.js';
-import type { FileFacts } from './facts.js';
+import type { FileFacts } from '../ir/facts.js';
 
 /** What one analysis of a workspace knows. Made by `analyse`; immutable. */
 export interface Analysis {

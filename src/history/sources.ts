@@ -1,6 +1,6 @@
 import path from 'node:path';
-import { readFacts } from '../analysis/typescript/facts.js';
-import { parseScript } from '../analysis/typescript/parse.js';
+import { readFacts } from '../frontends/typescript/facts.js';
+import { parseScript } from '../frontends/typescript/parse.js';
 import { joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
 import type { MigrationFile } from './order.js';

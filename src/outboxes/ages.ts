@@ -1,4 +1,4 @@
-import type { Expression } from '../analysis/facts.js';
+import type { Expression } from '../ir/facts.js';
 
 const SECOND = 1000;
 const UNITS: Readonly<Record<string, number>> = {

@@ -1,4 +1,4 @@
-import type { CallFact, Expression, PropertyFact } from '../analysis/facts.js';
+import type { CallFact, Expression, PropertyFact } from '../ir/facts.js';
 import { comparedIn } from './sql-statements.js';
 import { isPayload, snake, type Statement } from './statement.js';
 

@@ -1,5 +1,5 @@
-import type { Expression, Step } from '../analysis/facts.js';
-import { allSteps, boundNames } from '../analysis/walk-expressions.js';
+import type { Expression, Step } from '../ir/facts.js';
+import { allSteps, boundNames } from '../ir/visit.js';
 import type { Frame } from './send-failures.js';
 import { contains, dottedName, isExpression, lastName, type SyntaxNode, type SyntaxTree } from './syntax-tree.js';
 

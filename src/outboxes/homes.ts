@@ -1,5 +1,5 @@
-import type { ClassFact, Expression, FileFacts, FunctionFact, TypeFact } from '../analysis/facts.js';
-import { allSteps, visitExpression, visitSteps } from '../analysis/walk-expressions.js';
+import type { ClassFact, Expression, FileFacts, FunctionFact, TypeFact } from '../ir/facts.js';
+import { allSteps, visitExpression, visitSteps } from '../ir/visit.js';
 
 /** Where an expression stands. */
 export interface Home {

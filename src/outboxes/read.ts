@@ -1,5 +1,5 @@
-import type { Expression, FileFacts } from '../analysis/facts.js';
-import { visitSteps } from '../analysis/walk-expressions.js';
+import type { Expression, FileFacts } from '../ir/facts.js';
+import { visitSteps } from '../ir/visit.js';
 import {
   chainOf,
   isStatement,

@@ -1,5 +1,5 @@
-import type { Expression } from '../analysis/facts.js';
-import { allSteps, visitSteps } from '../analysis/walk-expressions.js';
+import type { Expression } from '../ir/facts.js';
+import { allSteps, visitSteps } from '../ir/visit.js';
 import { chainOf, type Chain } from './call-statements.js';
 import { assignedTo, classAround, declaredAs, definitionOf, functionsAround, listOf, type Home } from './homes.js';
 

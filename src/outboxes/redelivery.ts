@@ -1,5 +1,5 @@
-import type { CallFact, Step } from '../analysis/facts.js';
-import { allSteps, visitSteps } from '../analysis/walk-expressions.js';
+import type { CallFact, Step } from '../ir/facts.js';
+import { allSteps, visitSteps } from '../ir/visit.js';
 import type { Statement } from './statement.js';
 import type { Unit, Units } from './units.js';
 

@@ -1,5 +1,5 @@
-import type { CallFact, Range } from '../analysis/facts.js';
-import { boundNames } from '../analysis/walk-expressions.js';
+import type { CallFact, Range } from '../ir/facts.js';
+import { boundNames } from '../ir/visit.js';
 import type { ResolvedCall } from '../core/finding.js';
 import type { OutboxModel } from './model.js';
 import { publishesIn } from './publishes.js';

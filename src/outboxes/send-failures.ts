@@ -1,5 +1,5 @@
-import type { CallFact, Expression, FunctionFact, Step } from '../analysis/facts.js';
-import { boundNames } from '../analysis/walk-expressions.js';
+import type { CallFact, Expression, FunctionFact, Step } from '../ir/facts.js';
+import { boundNames } from '../ir/visit.js';
 import type { ResolvedCall } from '../core/finding.js';
 import { isLogged, isRecorded, rethrows, throwsAfter } from './catch-handlers.js';
 import { calledName } from './publishes.js';

@@ -1,5 +1,5 @@
-import type { ClassFact, Expression, FieldFact, FileFacts, PropertyFact } from '../analysis/facts.js';
-import { visitSteps } from '../analysis/walk-expressions.js';
+import type { ClassFact, Expression, FieldFact, FileFacts, PropertyFact } from '../ir/facts.js';
+import { visitSteps } from '../ir/visit.js';
 import { chainOf, type Link } from './call-statements.js';
 import { definitionOf, eachExpression, type Home } from './homes.js';
 import { snake, tableName } from './statement.js';

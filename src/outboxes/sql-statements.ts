@@ -1,4 +1,4 @@
-import { isStatement } from '../analysis/effects/sql.js';
+import { isStatement } from '../analysis/domain/sql.js';
 import { snake, tableName, type Statement } from './statement.js';
 
 /** What SQL says of one table; where it stands is the reader's to add. */

@@ -1,4 +1,4 @@
-import type { Expression } from '../analysis/facts.js';
+import type { Expression } from '../ir/facts.js';
 
 /** A place in a function. */
 export interface Use {

@@ -1,5 +1,5 @@
-import type { CallFact, Expression, FileFacts, FunctionFact, Range, Step } from '../analysis/facts.js';
-import { boundNames, ownExpressions, partsOf, stepsBelow } from '../analysis/walk-expressions.js';
+import type { CallFact, Expression, FileFacts, FunctionFact, Range, Step } from '../ir/facts.js';
+import { boundNames, ownExpressions, partsOf, stepsBelow } from '../ir/visit.js';
 import { oncePerObject } from '../core/memo.js';
 
 export type SyntaxNode = Step | Expression;

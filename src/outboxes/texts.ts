@@ -1,5 +1,5 @@
-import type { Expression, FileFacts } from '../analysis/facts.js';
-import { allSteps, visitSteps } from '../analysis/walk-expressions.js';
+import type { Expression, FileFacts } from '../ir/facts.js';
+import { allSteps, visitSteps } from '../ir/visit.js';
 import { eachExpression, type Home } from './homes.js';
 import type { DeclaredTable } from './shapes.js';
 import { readSql } from './sql-statements.js';

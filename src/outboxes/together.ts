@@ -1,5 +1,5 @@
-import type { Expression } from '../analysis/facts.js';
-import { allSteps, visitExpression } from '../analysis/walk-expressions.js';
+import type { Expression } from '../ir/facts.js';
+import { allSteps, visitExpression } from '../ir/visit.js';
 import type { ResolvedCall } from '../core/finding.js';
 import type { OutboxModel } from './model.js';
 import { calledName } from './publishes.js';

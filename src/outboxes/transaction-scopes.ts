@@ -1,5 +1,5 @@
-import type { CallFact, Expression, Range } from '../analysis/facts.js';
-import { boundNames } from '../analysis/walk-expressions.js';
+import type { CallFact, Expression, Range } from '../ir/facts.js';
+import { boundNames } from '../ir/visit.js';
 import type { ResolvedCall } from '../core/finding.js';
 import { contains, dottedName, lastName, type SyntaxNode, type SyntaxTree } from './syntax-tree.js';
 import type { Unit, Units } from './units.js';

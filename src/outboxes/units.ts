@@ -1,6 +1,6 @@
 import type { Analysis } from '../analysis/analysis.js';
-import type { Expression, FileFacts, FunctionFact } from '../analysis/facts.js';
-import { visitSteps } from '../analysis/walk-expressions.js';
+import type { Expression, FileFacts, FunctionFact } from '../ir/facts.js';
+import { visitSteps } from '../ir/visit.js';
 import type { ResolvedCall } from '../core/finding.js';
 import type { Span } from '../core/place.js';
 import type { Statement } from './statement.js';

@@ -3,15 +3,15 @@ import path from 'node:path';
 import { globSync } from 'tinyglobby';
 import { beforeAll, expect, test, vi } from 'vitest';
 import { analyse } from '../../src/analysis/analyse.js';
-import type { FileFacts } from '../../src/analysis/facts.js';
-import { judge } from '../../src/analysis/judge.js';
-import { readFacts } from '../../src/analysis/typescript/facts.js';
+import type { FileFacts } from '../../src/ir/facts.js';
+import { analyseProgram } from '../../src/analysis/findings/analyse-program.js';
+import { readFacts } from '../../src/frontends/typescript/facts.js';
 import type { Cache } from '../../src/workspace/cache.js';
 import type { Config } from '../../src/core/config.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { memoryWorkspace, type Workspace } from '../../src/workspace/workspace.js';
 
-vi.mock(import('../../src/analysis/typescript/facts.js'), async (original) => {
+vi.mock(import('../../src/frontends/typescript/facts.js'), async (original) => {
   const actual = await original();
   return { ...actual, readFacts: vi.fn(actual.readFacts) };
 });
@@ -25,9 +25,9 @@ const files = Object.fromEntries(
 );
 const changed = 'services/orders/src/orders/orders.service.ts';
 
-vi.mock(import('../../src/analysis/judge.js'), async (original) => {
+vi.mock(import('../../src/analysis/findings/analyse-program.js'), async (original) => {
   const actual = await original();
-  return { ...actual, judge: vi.fn(actual.judge) };
+  return { ...actual, analyseProgram: vi.fn(actual.analyseProgram) };
 });
 
 /** A cache in memory, as a project on disk has one. */
@@ -53,7 +53,7 @@ interface Scan {
 
 function scan(texts: Readonly<Record<string, string>>, caches?: Workspace['caches'], config = defaultConfig): Scan {
   vi.mocked(readFacts).mockClear();
-  vi.mocked(judge).mockClear();
+  vi.mocked(analyseProgram).mockClear();
   const { result, facts, calls } = analyse(
     { ...memoryWorkspace(texts), ...(caches === undefined ? {} : { caches }) },
     config,
@@ -61,7 +61,7 @@ function scan(texts: Readonly<Record<string, string>>, caches?: Workspace['cache
   return {
     said: { ...result, stats: null, calls: [...calls()] },
     parsed: vi.mocked(readFacts).mock.calls.length,
-    isRun: vi.mocked(judge).mock.calls.length > 0,
+    isRun: vi.mocked(analyseProgram).mock.calls.length > 0,
     facts,
   };
 }

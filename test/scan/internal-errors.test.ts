@@ -8,7 +8,7 @@ import { defaultConfig } from '../../src/workspace/config.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 
 // The interpreter throws at every call of `explode()`.
-vi.mock('../../src/analysis/run/named-calls.js', async (importOriginal) => {
+vi.mock('../../src/analysis/interpreter/named-calls.js', async (importOriginal) => {
   const original = await importOriginal<typeof namedCalls>();
   const byItsName: typeof original.byItsName = (machine, frame, fact) => {
     if (fact.callee.kind === 'name' && fact.callee.name === 'explode') throw new TypeError('injected fault');
@@ -18,7 +18,7 @@ vi.mock('../../src/analysis/run/named-calls.js', async (importOriginal) => {
 });
 
 // The walk throws for every entry that itself writes to the table `mines`.
-vi.mock('../../src/analysis/effects/unit-of-work.js', async (importOriginal) => {
+vi.mock('../../src/analysis/models/orm/unit-of-work.js', async (importOriginal) => {
   const original = await importOriginal<typeof unitOfWork>();
   const flushedBehind: typeof original.flushedBehind = (machine, nodes) => {
     if (nodes.some((node) => node.kind === 'write' && node.target === 'mines')) throw new TypeError('injected fault');

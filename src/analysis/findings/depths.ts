@@ -1,7 +1,7 @@
 import type { Span } from '../../core/place.js';
-import type { CallNode } from '../effects/effects.js';
-import { partingOf } from '../paths/parting.js';
-import type { Pair } from '../paths/walk-result.js';
+import type { CallNode } from '../domain/effects.js';
+import type { Pair } from '../domain/occurrences.js';
+import { commonStackDepth } from '../paths/stack-depth.js';
 import { mayGoWithout, mayReturnBefore } from './one-of-several.js';
 
 /** Where the handlers of a publish are: the innermost that also writes; where that loses nothing, or doesn't always write, the innermost of those that do, too. */
@@ -82,7 +82,7 @@ function isPerhapsWritten({ write }: Pair, depth: number): boolean {
 
 /** How many calls the way to the write and the way to the publish have in common, as far as these are the handler's own. */
 export function meetingDepth(pair: Pair): number {
-  let depth = partingOf(pair);
+  let depth = commonStackDepth(pair);
   for (let outer = depth; ; depth = outer) {
     outer = ownDepth(pair.publish.stack, depth);
     if (outer === depth) return depth;

@@ -1,48 +1,50 @@
-import { markerOf, publishesUnreached } from './reached.js';
-import { oncePerObject } from '../../core/memo.js';
-import { groupBy } from '../../core/group.js';
-import { isSubscriber } from '../buses/subscribed.js';
 import type { Entry, FunctionRef } from '../../core/finding.js';
-import { begunElsewhere } from '../run/begun.js';
-import { deliveryOf } from '../buses/delivery.js';
-import { storedBy } from '../buses/actions.js';
-import { privateEmitters } from '../buses/private-emitters.js';
-import { leavesToTell, tellersAmong } from '../buses/told-later.js';
-import { hasKind, kindsIn, NO_KINDS, type DoubtEffect, type Node, type PublishEffect } from '../effects/effects.js';
-import type { FileFacts, FunctionFact, Step } from '../facts.js';
-import { isNearLoss, type EntryWalk, type FindingGroups } from './findings.js';
-import { noteDecoratorHooks } from '../effects/hook-registrations.js';
-import { findHook, withHookedWrite } from '../effects/hooks.js';
-import { dispatchedInside } from '../effects/dispatched-inside.js';
-import { recordWrites, type SeenWrites } from '../effects/firing-writes.js';
-import { closureOf, handOver } from '../run/closures.js';
-import { guarded, noteInVain } from '../run/budget.js';
-import { functionKey, functionRef, homeOf, spanKey, type Machine, type Summary } from '../run/machine.js';
-import { givenByName } from '../injection/injection.js';
-import { registersRoutes } from '../injection/registrations.js';
-import { isStale, nextEntry } from '../values/lists.js';
-import { fieldValue, methodOf } from '../values/members.js';
-import { moduleFrame } from '../values/modules.js';
-import { symbolKey, type ClassRef } from '../program/program.js';
-import { classesWith } from '../values/prototypes.js';
-import { runFunction } from '../run/run.js';
-import { findStarts, isStartUp } from './start-up.js';
-import { collect, runSteps } from '../run/steps.js';
-import { instanceOf } from '../values/instances.js';
-import { UNKNOWN, type FunctionValue, type Value } from '../values/values.js';
-import { flushedBehind } from '../effects/unit-of-work.js';
-import { outboxesOf } from '../effects/relays.js';
+import { groupBy } from '../../core/group.js';
+import { oncePerObject } from '../../core/memo.js';
+import type { FileFacts, FunctionFact, Step } from '../../ir/facts.js';
+import { visitSteps } from '../../ir/visit.js';
+import { hasKind, kindsIn, NO_KINDS, type DoubtEffect, type Node, type PublishEffect } from '../domain/effects.js';
+import { isStale, nextEntry } from '../domain/lists.js';
+import type { Occurrence } from '../domain/occurrences.js';
+import { UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
+import { guarded, noteInVain } from '../interpreter/budget.js';
+import { closureOf, handOver } from '../interpreter/closures.js';
+import { instanceOf } from '../interpreter/instances.js';
+import { fieldValue, methodOf } from '../interpreter/members.js';
+import { moduleFrame } from '../interpreter/modules.js';
+import { classesWith } from '../interpreter/prototypes.js';
+import { registersRoutes } from '../interpreter/registrations.js';
+import { functionRef, homeOf, type InterpreterState, type Summary } from '../interpreter/state.js';
+import { collect, runSteps } from '../interpreter/steps.js';
+import { summarizeFunction } from '../interpreter/summaries.js';
+import { leavesToTell, tellersAmong } from '../models/bus/deferred-publishes.js';
+import { outboxesOf } from '../models/bus/relays.js';
+import { busState } from '../models/bus/state.js';
+import { isSubscriber } from '../models/bus/subscribed.js';
+import { givenByName } from '../models/injection/injection.js';
+import { followRoutes } from '../models/middleware/behind-routes.js';
+import { hookCompletions } from '../models/middleware/completed-jobs.js';
+import { pairsThroughFramework } from '../models/middleware/framework-calls.js';
+import { followHooks } from '../models/middleware/hooked-handlers.js';
+import { recordWrites, type SeenWrites } from '../models/orm/firing-writes.js';
+import { noteDecoratorHooks } from '../models/orm/hook-registrations.js';
+import { findHook, ormHooks, withHookedWrite } from '../models/orm/hooks.js';
+import { flushedBehind } from '../models/orm/unit-of-work.js';
+import type { Around } from '../paths/around.js';
 import { condenser } from '../paths/condense.js';
 import { passingOn } from '../paths/passing-on.js';
-import type { Around } from '../paths/around.js';
-import type { Occurrence } from '../paths/path-state.js';
-import { walk } from '../paths/walk.js';
 import type { Walk } from '../paths/walk-result.js';
-import { visitSteps } from '../walk-expressions.js';
-import { followRoutes } from '../middlewares/behind-routes.js';
-import { pairsThroughFramework } from '../middlewares/framework-calls.js';
-import { followHooks } from '../middlewares/hooked-handlers.js';
-import { hookCompletions } from '../middlewares/completed-jobs.js';
+import { walk } from '../paths/walk.js';
+import { functionKey, spanKey } from '../symbols/keys.js';
+import { symbolKey, type ClassRef } from '../symbols/program.js';
+import { storedBy } from './actions.js';
+import { dispatchedInside } from './command-transactions.js';
+import { deliveryOf } from './delivery.js';
+import { isNearLoss, type EntryWalk, type FindingGroups } from './findings.js';
+import { begunElsewhere } from './open-transactions.js';
+import { privateEmitters } from './private-emitters.js';
+import { markerOf, publishesUnreached } from './reached.js';
+import { findStarts, isStartUp } from './start-up.js';
 
 interface Candidate {
   readonly value: FunctionValue;
@@ -61,18 +63,18 @@ interface ModuleRun {
 }
 
 /** Runs every function by itself, then follows the paths of those that nothing in the project calls. */
-export function runEntries(machine: Machine, groups: FindingGroups): EntryWalk[] {
-  const { modules, candidates, idle } = runFunctions(machine);
+export function runEntries(state: InterpreterState, groups: FindingGroups): EntryWalk[] {
+  const { modules, candidates, idle } = runFunctions(state);
   const roots = candidates.filter(
-    (c) => !machine.called.has(functionKey(c.file, c.fact.id)) || machine.hooks.has(functionKey(c.file, c.fact.id)),
+    (c) => !state.called.has(functionKey(c.file, c.fact.id)) || ormHooks(state).has(functionKey(c.file, c.fact.id)),
   );
-  const around = aroundOf(machine, candidates);
-  const [starts, isPrivate] = [findStarts(machine), privateEmitters(machine)];
+  const around = aroundOf(state, candidates);
+  const [starts, isPrivate] = [findStarts(state), privateEmitters(state)];
   const begun = begunElsewhere(
-    machine,
+    state,
     candidates.map(({ file, fact, summary }) => ({ file, fact, nodes: summary.nodes })),
   );
-  const inDispatch = dispatchedInside(machine, [
+  const inDispatch = dispatchedInside(state, [
     ...modules.map(({ nodes }) => nodes),
     ...roots.map(({ summary }) => summary.nodes),
   ]);
@@ -82,7 +84,7 @@ export function runEntries(machine: Machine, groups: FindingGroups): EntryWalk[]
   const [markReached, markFollowed] = [markerOf(reached, withEffects), markerOf(followed)];
   const note = (file: string, nodes: readonly Node[], isCut: boolean): void =>
     guarded(
-      machine,
+      state,
       file,
       () => {
         markReached(nodes);
@@ -120,22 +122,22 @@ export function runEntries(machine: Machine, groups: FindingGroups): EntryWalk[]
     return rest.isCut && walkEntry(ref, entry, nodes, { isShared: true });
   };
   for (const { ref, nodes, isCut } of modules) {
-    const isShort = guarded(machine, ref, () => walkEntry(ref, 'unknown', nodes, { isCut }), true);
+    const isShort = guarded(state, ref, () => walkEntry(ref, 'unknown', nodes, { isCut }), true);
     note(ref.file, nodes, isCut || isShort);
   }
   const follow = (candidate: Candidate): boolean => {
     const { file, fact, summary } = candidate;
     const isShort = guarded(
-      machine,
-      functionRef(machine, file, fact),
+      state,
+      functionRef(state, file, fact),
       () =>
         walkEntry(
-          functionRef(machine, file, fact),
-          entryOf(machine, file, fact),
+          functionRef(state, file, fact),
+          entryOf(state, file, fact),
           inDispatch(
             file,
             fact,
-            flushedBehind(machine, withHookedWrite(machine, { file, fact, nodes: summary.nodes }, seenWrites)),
+            flushedBehind(state, withHookedWrite(state, { file, fact, nodes: summary.nodes }, seenWrites)),
           ),
           { isCut: candidate.isCut },
         ),
@@ -146,25 +148,25 @@ export function runEntries(machine: Machine, groups: FindingGroups): EntryWalk[]
     const isCut = candidate.isCut || isShort;
     note(file, summary.nodes, isCut);
     // Where another entry stopped short of it, nothing is missing now.
-    if (!isCut) machine.cut.delete(functionKey(candidate.file, candidate.fact.start));
+    if (!isCut) state.cut.delete(functionKey(candidate.file, candidate.fact.start));
     return isCut;
   };
   const isRoot = new Set(roots);
   // A hook takes its transaction from the writes that fire it, so hooks are walked after the other entries.
   const hooks = new Set(
-    roots.filter(({ file, fact }) => guarded(machine, file, () => findHook(machine, file, fact), null) !== null),
+    roots.filter(({ file, fact }) => guarded(state, file, () => findHook(state, file, fact), null) !== null),
   );
   roots.filter((root) => !hooks.has(root)).forEach(follow);
   areHooksReached = true;
   hooks.forEach(follow);
   // Events of the types that no caller is seen to give come from elsewhere.
   for (const c of candidates)
-    if (machine.choosers.has(functionRef(machine, c.file, c.fact)) && publishesUnreached(c.summary.nodes, reached))
+    if (state.choosers.has(functionRef(state, c.file, c.fact)) && publishesUnreached(c.summary.nodes, reached))
       follow(c);
   let left = MOST_CUT;
   const followRest = (seen: ReadonlySet<string>): void => {
     for (const c of candidates)
-      if (left > 0 && !isRoot.has(c) && !seen.has(spanKey(functionRef(machine, c.file, c.fact).span)) && follow(c))
+      if (left > 0 && !isRoot.has(c) && !seen.has(spanKey(functionRef(state, c.file, c.fact).span)) && follow(c))
         left -= 1;
   };
   // Functions that only call each other have no entry among them: each is one.
@@ -173,17 +175,17 @@ export function runEntries(machine: Machine, groups: FindingGroups): EntryWalk[]
   followRest(followed);
   // Callers that pass unknown arguments see only unresolved calls, where the declared types show a publish.
   const hasHiddenPublish = ({ file, fact, summary }: Candidate): boolean =>
-    !withEffects.has(spanKey(functionRef(machine, file, fact).span)) && publishesUnreached(summary.nodes, reached);
+    !withEffects.has(spanKey(functionRef(state, file, fact).span)) && publishesUnreached(summary.nodes, reached);
   for (const c of candidates) if (left > 0 && !isRoot.has(c) && hasHiddenPublish(c) && follow(c)) left -= 1;
-  addMiddlewares(machine, groups, (ref, nodes) =>
+  addMiddlewares(state, groups, (ref, nodes) =>
     withoutPrivate(walk(nodes, { begun: begun(ref), isShared: false }, around), (publish) => isPrivate(publish, ref)),
   );
-  for (const key of idle) machine.cut.delete(key);
+  for (const key of idle) state.cut.delete(key);
   return walked;
 }
 
 /** Runs the top of every module, and every function by itself. `candidates`: those that do something. */
-function runFunctions(machine: Machine): {
+function runFunctions(state: InterpreterState): {
   readonly modules: readonly ModuleRun[];
   readonly candidates: readonly Candidate[];
   readonly idle: ReadonlySet<string>;
@@ -192,78 +194,78 @@ function runFunctions(machine: Machine): {
   /** Functions that do nothing to speak of, all that they call included. */
   const idle = new Set<string>();
   const all = { ran, idle };
-  const modules = [...machine.program.files.values()].flatMap((facts) =>
-    guarded(machine, facts.file, () => runModule(machine, facts), []),
+  const modules = [...state.program.files.values()].flatMap((facts) =>
+    guarded(state, facts.file, () => runModule(state, facts), []),
   );
-  runPlugIns(machine);
+  runPlugIns(state);
   // What the handlers of requests are given is known before they are run.
-  for (const facts of machine.program.files.values())
-    for (const value of valuesIn(machine, facts))
-      if (registersRoutes(machine.program.functionFact(value.file, value.id))) candidateOf(machine, value);
-  for (const facts of machine.program.files.values())
-    for (const value of valuesIn(machine, facts)) addCandidate(machine, value, all);
-  for (const { value } of machine.subscribers.values()) addCandidate(machine, value, all);
-  for (const { value } of machine.hooks.values()) if (value.scope !== null) addCandidate(machine, value, all);
-  for (const facts of machine.program.files.values()) handOver(machine, wrappedIn(machine, facts));
+  for (const facts of state.program.files.values())
+    for (const value of valuesIn(state, facts))
+      if (registersRoutes(state.program.functionFact(value.file, value.id))) candidateOf(state, value);
+  for (const facts of state.program.files.values())
+    for (const value of valuesIn(state, facts)) addCandidate(state, value, all);
+  for (const { value } of busState(state).subscribers.values()) addCandidate(state, value, all);
+  for (const { value } of ormHooks(state).values()) if (value.scope !== null) addCandidate(state, value, all);
+  for (const facts of state.program.files.values()) handOver(state, wrappedIn(state, facts));
   // Running one may hand over more.
-  for (const value of machine.handedOver.values())
-    if (!isSeenWhole(machine, value) && !isSubscriber(machine, value)) addCandidate(machine, value, all);
-  for (const value of machine.notRun.values())
-    if (value !== null && !machine.called.has(functionKey(value.file, value.id))) addCandidate(machine, value, all);
-  nextEntry(machine.lists);
+  for (const value of state.handedOver.values())
+    if (!isSeenWhole(state, value) && !isSubscriber(state, value)) addCandidate(state, value, all);
+  for (const value of state.notRun.values())
+    if (value !== null && !state.called.has(functionKey(value.file, value.id))) addCandidate(state, value, all);
+  nextEntry(state.lists);
   // What one takes out of a list, those that were run after it may have put there.
   const candidates = withToldLater(
-    machine,
-    ran.flatMap((c) => (isStale(c.summary.lists) ? (candidateOf(machine, c.value) ?? []) : c)),
+    state,
+    ran.flatMap((c) => (isStale(c.summary.lists) ? (candidateOf(state, c.value) ?? []) : c)),
   ).filter(isActive);
   return { modules, candidates, idle };
 }
 
 /** Whether those that call a closure show all that it does. */
-function isSeenWhole(machine: Machine, { file, id }: FunctionValue): boolean {
+function isSeenWhole(state: InterpreterState, { file, id }: FunctionValue): boolean {
   return (
-    machine.called.has(functionKey(file, id)) &&
-    !machine.choosers.has(functionRef(machine, file, machine.program.functionFact(file, id)))
+    state.called.has(functionKey(file, id)) &&
+    !state.choosers.has(functionRef(state, file, state.program.functionFact(file, id)))
   );
 }
 
-function aroundOf(machine: Machine, candidates: readonly Candidate[]): Around {
+function aroundOf(state: InterpreterState, candidates: readonly Candidate[]): Around {
   const runsOf = groupBy(candidates, ({ fact }) => fact);
   const isInDoubt = oncePerObject(
     ({ leftOut, may }: DoubtEffect) =>
       leftOut?.some((fact) => runsOf.get(fact)?.some(({ summary }) => hasKind(kindsIn(summary.nodes), may))) ?? true,
   );
-  const deliver = deliveryOf(machine);
+  const deliver = deliveryOf(state);
   return {
     deliver,
     isInDoubt,
     condensed: condenser(isInDoubt),
     passesOn: passingOn(deliver),
-    storedBy: storedBy(machine),
-    ...outboxesOf(machine),
+    storedBy: storedBy(state),
+    ...outboxesOf(state),
   };
 }
 
 /** Adds what middlewares and hooks publish for handlers. All else that either does, its own walk has told. */
 function addMiddlewares(
-  machine: Machine,
+  state: InterpreterState,
   groups: FindingGroups,
   walkOf: (ref: FunctionRef, nodes: readonly Node[]) => Walk,
 ): void {
-  hookCompletions(machine);
+  hookCompletions(state);
   for (const {
     value: { file, id },
     nodes,
-  } of [...followRoutes(machine), ...followHooks(machine)]) {
-    const fact = machine.program.functionFact(file, id);
-    const ref = functionRef(machine, file, fact);
+  } of [...followRoutes(state), ...followHooks(state)]) {
+    const fact = state.program.functionFact(file, id);
+    const ref = functionRef(state, file, fact);
     guarded(
-      machine,
+      state,
       ref,
       () => {
         const { pairs, ...rest } = walkOf(ref, nodes);
         groups.add(
-          { ref, entry: entryOf(machine, file, fact), walk: rest, atStart: new Set() },
+          { ref, entry: entryOf(state, file, fact), walk: rest, atStart: new Set() },
           pairsThroughFramework(nodes, pairs),
         );
       },
@@ -287,34 +289,34 @@ function withoutPrivate(found: Walk, isPrivate: (publish: Occurrence<PublishEffe
 }
 
 /** Runs those again that leave something to be told later, now that it is known who does. */
-function withToldLater(machine: Machine, candidates: readonly Candidate[]): readonly Candidate[] {
-  machine.tellers = tellersAmong(
-    machine,
+function withToldLater(state: InterpreterState, candidates: readonly Candidate[]): readonly Candidate[] {
+  busState(state).tellers = tellersAmong(
+    state,
     candidates,
-    ({ file, id }) => entryOf(machine, file, machine.program.functionFact(file, id)) === 'cron',
+    ({ file, id }) => entryOf(state, file, state.program.functionFact(file, id)) === 'cron',
   );
-  if (machine.tellers.size === 0) return candidates;
-  for (const [key, summary] of machine.summaries) if (leavesToTell(machine, summary)) machine.summaries.delete(key);
-  return candidates.flatMap((c) => (leavesToTell(machine, c.summary) ? (candidateOf(machine, c.value) ?? []) : c));
+  if (busState(state).tellers.size === 0) return candidates;
+  for (const [key, summary] of state.summaries) if (leavesToTell(state, summary)) state.summaries.delete(key);
+  return candidates.flatMap((c) => (leavesToTell(state, c.summary) ? (candidateOf(state, c.value) ?? []) : c));
 }
 
 /** Entries behind one that was cut short, and that are too large themselves: with so many of them, the code is no use in parts either. */
 const MOST_CUT = 10;
 
 /** The code at the top of a module, when it does anything. Tasks that it starts and does not wait for run side by side: each is one for itself. */
-function runModule(machine: Machine, facts: FileFacts): ModuleRun[] {
-  const frame = moduleFrame(machine, facts.file);
-  const before = machine.cuts;
-  noteDecoratorHooks(machine, facts);
+function runModule(state: InterpreterState, facts: FileFacts): ModuleRun[] {
+  const frame = moduleFrame(state, facts.file);
+  const before = state.cuts;
+  noteDecoratorHooks(state, facts);
   const tasks: (readonly Node[])[] = [];
   for (const step of facts.top) {
-    if (!startsTask(step)) runSteps(machine, frame, [step]);
-    else tasks.push(collect(frame, () => runSteps(machine, frame, [step])));
+    if (!startsTask(step)) runSteps(state, frame, [step]);
+    else tasks.push(collect(frame, () => runSteps(state, frame, [step])));
   }
-  handOver(machine, [...frame.scope.names.values()]);
+  handOver(state, [...frame.scope.names.values()]);
   return [frame.nodes, ...tasks]
     .filter((nodes) => kindsIn(nodes) !== NO_KINDS)
-    .map((nodes) => ({ ref: frame.ref, nodes, isCut: machine.cuts > before }));
+    .map((nodes) => ({ ref: frame.ref, nodes, isCut: state.cuts > before }));
 }
 
 /** Whether a statement at the top of a module calls a function, on a condition perhaps, and goes on before that is done; or has one made: `const place = handler(…)`. */
@@ -329,26 +331,26 @@ function startsTask(step: Step): boolean {
 }
 
 function addCandidate(
-  machine: Machine,
+  state: InterpreterState,
   value: FunctionValue,
   { ran, idle }: { readonly ran: Candidate[]; readonly idle: Set<string> },
 ): void {
-  const candidate = candidateOf(machine, value);
+  const candidate = candidateOf(state, value);
   if (candidate === null) return;
   if (candidate.summary.lists !== undefined || isActive(candidate)) ran.push(candidate);
   else if (!candidate.isCut) idle.add(functionKey(candidate.file, candidate.fact.start));
 }
 
 /** Runs the functions that a framework gives the application, and those that these register in their turn: what they put on it, and whom they give it to, is known then for all others. */
-function runPlugIns(machine: Machine): void {
+function runPlugIns(state: InterpreterState): void {
   const isApplication = (given: Value): boolean =>
     given.kind === 'external' &&
-    Object.keys(machine.catalog.type(`${given.module}:${given.type}`)?.puts ?? {}).length > 0;
+    Object.keys(state.catalog.type(`${given.module}:${given.type}`)?.puts ?? {}).length > 0;
   // A map goes on over what is added while it is gone through.
-  for (const [key, given] of machine.handlers) {
+  for (const [key, given] of state.handlers) {
     const [file, id] = [key.slice(0, key.lastIndexOf('#')), Number(key.slice(key.lastIndexOf('#') + 1))];
     if (given.some(isApplication))
-      candidateOf(machine, closureOf(machine, file, id) ?? { kind: 'function', file, id, self: UNKNOWN, scope: null });
+      candidateOf(state, closureOf(state, file, id) ?? { kind: 'function', file, id, self: UNKNOWN, scope: null });
   }
 }
 
@@ -357,42 +359,40 @@ function isActive({ summary }: Candidate): boolean {
   return kindsIn(summary.nodes) !== NO_KINDS;
 }
 
-function candidateOf(machine: Machine, given: FunctionValue): Candidate | null {
+function candidateOf(state: InterpreterState, given: FunctionValue): Candidate | null {
   // A framework may call what an object has, `{ handler() { … } }`, on something else.
   const isOpen = given.self.kind === 'unknown' || given.self.kind === 'object';
-  const value = isOpen
-    ? { ...given, self: machine.owners.get(functionKey(given.file, given.id)) ?? given.self }
-    : given;
-  const fact = machine.program.functionFact(value.file, value.id);
-  const home = homeOf(machine, value.file, fact);
-  const before = machine.cuts;
+  const value = isOpen ? { ...given, self: state.owners.get(functionKey(given.file, given.id)) ?? given.self } : given;
+  const fact = state.program.functionFact(value.file, value.id);
+  const home = homeOf(state, value.file, fact);
+  const before = state.cuts;
   const summary = guarded(
-    machine,
+    state,
     value.file,
     () =>
-      runFunction(machine, {
+      summarizeFunction(state, {
         value,
         args:
-          machine.hooks.get(functionKey(value.file, value.id))?.value.preset ??
-          givenByName(machine, value.file, fact) ??
-          machine.handlers.get(functionKey(value.file, value.id)) ??
+          ormHooks(state).get(functionKey(value.file, value.id))?.value.preset ??
+          givenByName(state, value.file, fact) ??
+          state.handlers.get(functionKey(value.file, value.id)) ??
           [],
         home,
         isEntry: true,
       }),
     null,
   );
-  if (machine.budget <= 0 && !hasKind(kindsIn(summary?.nodes ?? []), 'publish')) noteInVain(machine, value.file);
-  if (summary !== null) handOver(machine, [summary.value]);
-  return summary === null ? null : { value, file: value.file, fact, summary, isCut: machine.cuts > before };
+  if (state.budget <= 0 && !hasKind(kindsIn(summary?.nodes ?? []), 'publish')) noteInVain(state, value.file);
+  if (summary !== null) handOver(state, [summary.value]);
+  return summary === null ? null : { value, file: value.file, fact, summary, isCut: state.cuts > before };
 }
 
 /** The functions of a file, as each class has them. */
-function valuesIn(machine: Machine, { file, functions }: FileFacts): readonly FunctionValue[] {
+function valuesIn(state: InterpreterState, { file, functions }: FileFacts): readonly FunctionValue[] {
   return functions
     .filter((fact) => fact.hasBody && (fact.parent === null || fact.classId !== null))
     .flatMap((fact) =>
-      selvesOf(machine, file, fact).map((self) => ({
+      selvesOf(state, file, fact).map((self) => ({
         kind: 'function' as const,
         file,
         id: fact.id,
@@ -403,48 +403,48 @@ function valuesIn(machine: Machine, { file, functions }: FileFacts): readonly Fu
 }
 
 /** What the fields of classes hold that a call makes of a function: `place = announced(async (order) => …)`. */
-function wrappedIn(machine: Machine, { file, classes }: FileFacts): readonly Value[] {
+function wrappedIn(state: InterpreterState, { file, classes }: FileFacts): readonly Value[] {
   return classes.flatMap(({ id, fields }) =>
     fields
       .filter(
         ({ value, isStatic }) =>
           !isStatic && value?.kind === 'call' && value.args.some(({ kind }) => kind === 'function'),
       )
-      .map(({ name }) => guarded(machine, file, () => fieldValue(machine, { file, id }, name), UNKNOWN)),
+      .map(({ name }) => guarded(state, file, () => fieldValue(state, { file, id }, name), UNKNOWN)),
   );
 }
 
 /** What `this` may be: an instance of each class that can be made and has the function, by itself or from a base. */
-function selvesOf(machine: Machine, file: string, fact: FunctionFact): readonly Value[] {
-  const owners = fact.classId === null ? classesWith(machine, file, fact.id) : [];
+function selvesOf(state: InterpreterState, file: string, fact: FunctionFact): readonly Value[] {
+  const owners = fact.classId === null ? classesWith(state, file, fact.id) : [];
   if (fact.classId === null)
     return owners.length === 0
-      ? [machine.owners.get(functionKey(file, fact.id)) ?? UNKNOWN]
+      ? [state.owners.get(functionKey(file, fact.id)) ?? UNKNOWN]
       : owners.map((cls) => instanceOf(cls));
   const ref = { file, id: fact.classId };
   if (fact.isStatic) return [{ kind: 'class', ref }];
   const isOverridden = (cls: ClassRef): boolean => {
-    const method = fact.name === null ? null : methodOf(machine, cls, fact.name);
+    const method = fact.name === null ? null : methodOf(state, cls, fact.name);
     return method !== null && (method.file !== file || method.id !== fact.id);
   };
-  const classes = machine.program.concreteClasses({ kind: 'class', ...ref }).filter((cls) => !isOverridden(cls));
+  const classes = state.program.concreteClasses({ kind: 'class', ...ref }).filter((cls) => !isOverridden(cls));
   return (classes.length > 0 ? classes : [ref]).map((cls) => instanceOf(cls));
 }
 
 /** Who calls a function that nothing in the project calls, by its decorators and those of its class. */
-function entryOf(machine: Machine, file: string, fact: FunctionFact): Entry {
+function entryOf(state: InterpreterState, file: string, fact: FunctionFact): Entry {
   const find = (decorators: FunctionFact['decorators'], isClass: boolean): Entry | null => {
     for (const decorator of decorators) {
-      const symbol = machine.program.lookup(file, decorator.name);
-      const matcher = symbol?.kind === 'external' ? machine.catalog.entry(symbolKey(symbol)) : undefined;
+      const symbol = state.program.lookup(file, decorator.name);
+      const matcher = symbol?.kind === 'external' ? state.catalog.entry(symbolKey(symbol)) : undefined;
       if (matcher !== undefined && (!isClass || matcher.method === fact.name)) return matcher.entry;
     }
     return null;
   };
-  const ofClass = fact.classId === null ? [] : machine.program.classFact({ file, id: fact.classId }).decorators;
+  const ofClass = fact.classId === null ? [] : state.program.classFact({ file, id: fact.classId }).decorators;
   return (
     find(fact.decorators, false) ??
     find(ofClass, true) ??
-    (isSubscriber(machine, { file, id: fact.id }) ? 'subscriber' : 'unknown')
+    (isSubscriber(state, { file, id: fact.id }) ? 'subscriber' : 'unknown')
   );
 }

@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { groupBy } from '../../core/group.js';
 import type {
   Entry,
   Finding,
@@ -11,16 +10,17 @@ import type {
   Transport,
   Write,
 } from '../../core/finding.js';
+import { groupBy } from '../../core/group.js';
 import { isWithin, type CallSite, type Span } from '../../core/place.js';
-import type { IsObserved } from '../buses/observers.js';
-import type { CallNode, PublishEffect, WriteEffect } from '../effects/effects.js';
-import { isOnlyDeclared } from '../effects/joins.js';
-import { whereWritten } from './kept-callbacks.js';
+import type { CallNode, PublishEffect, WriteEffect } from '../domain/effects.js';
+import type { Occurrence, Pair } from '../domain/occurrences.js';
+import { isOnlyDeclared } from '../interpreter/transaction-handles.js';
+import type { Walk } from '../paths/walk-result.js';
+import { spanKey } from '../symbols/keys.js';
 import { atDepths, depthsOf, meetingDepth } from './depths.js';
+import { whereWritten } from './kept-callbacks.js';
+import type { IsObserved } from './observers.js';
 import { oneOfEach, type Way } from './one-of-several.js';
-import type { Occurrence } from '../paths/path-state.js';
-import type { Pair, Walk } from '../paths/walk-result.js';
-import { spanKey } from '../run/machine.js';
 import { witnessOf, type Source } from './witness.js';
 
 /** An entry of the project and what a run of it does. Its pairs are left to the findings: there may be very many. */

@@ -1,8 +1,7 @@
 import { isWithin } from '../../core/place.js';
-import type { CallNode, PublishEffect } from '../effects/effects.js';
-import type { Occurrence } from '../paths/path-state.js';
-import { partingOf } from '../paths/parting.js';
-import type { Pair } from '../paths/walk-result.js';
+import type { CallNode, PublishEffect } from '../domain/effects.js';
+import type { Occurrence, Pair } from '../domain/occurrences.js';
+import { commonStackDepth } from '../paths/stack-depth.js';
 
 /** A publish as a function meets it, and the writes that it comes with there. */
 export interface Met {
@@ -16,9 +15,9 @@ export interface Met {
  */
 export function whereWritten(publish: Occurrence<PublishEffect>, pairs: readonly Pair[]): readonly Met[] {
   const byHome = new Map<CallNode, { publish: Occurrence<PublishEffect>; pairs: Pair[] }>();
-  const innermost = Math.max(...pairs.map(partingOf));
+  const innermost = Math.max(...pairs.map(commonStackDepth));
   for (const pair of pairs) {
-    const found = pair.order === 'after' || partingOf(pair) < innermost ? null : homeOfCallback(pair);
+    const found = pair.order === 'after' || commonStackDepth(pair) < innermost ? null : homeOfCallback(pair);
     if (found === null) continue;
     const known = byHome.get(found.home) ?? { publish: { ...publish, stack: found.stack }, pairs: [] };
     known.pairs.push({ ...pair, publish: known.publish });
@@ -30,7 +29,7 @@ export function whereWritten(publish: Occurrence<PublishEffect>, pairs: readonly
 /** The call that has made the callback which publishes, where that call is over, and the way to the publish from there. */
 function homeOfCallback(pair: Pair): { readonly home: CallNode; readonly stack: readonly CallNode[] } | null {
   const { write, publish } = pair;
-  const common = partingOf(pair);
+  const common = commonStackDepth(pair);
   if (isRunByOwner(pair, common)) return null;
   for (let at = publish.stack.length - 1; at >= common; at -= 1) {
     const { callee, home: writer } = publish.stack[at] as CallNode;

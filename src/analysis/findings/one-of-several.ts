@@ -1,6 +1,6 @@
-import { spanKey } from '../run/machine.js';
 import { isSameSpan, type Span } from '../../core/place.js';
-import { childrenOf, type CallNode, type Node, type PublishEffect } from '../effects/effects.js';
+import { childrenOf, type CallNode, type Node, type PublishEffect } from '../domain/effects.js';
+import { spanKey } from '../symbols/keys.js';
 
 /** A way from a handler to a publish: the calls, outermost first. */
 export interface Way {

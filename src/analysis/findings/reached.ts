@@ -7,8 +7,8 @@ import {
   type CallNode,
   type Node,
   type PublishEffect,
-} from '../effects/effects.js';
-import { spanKey } from '../run/machine.js';
+} from '../domain/effects.js';
+import { spanKey } from '../symbols/keys.js';
 
 /** Adds the functions that some nodes call, and the places on the way to publishes, however far. Entries share most of that: each body is looked at once. `withEffects` gets the callees that do more than make unresolved calls. */
 export function markerOf(reached: Set<string>, withEffects = new Set<string>()): (nodes: readonly Node[]) => void {

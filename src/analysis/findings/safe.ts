@@ -1,10 +1,10 @@
 import { OUTBOX, type Finding, type SafePublish, type SafeReason } from '../../core/finding.js';
-import { isObservedOnly } from './bookkeeping.js';
-import type { IsObserved } from '../buses/observers.js';
-import type { CallNode, DoubtEffect, Gap, PublishEffect } from '../effects/effects.js';
+import type { CallNode, DoubtEffect, Gap, PublishEffect } from '../domain/effects.js';
+import type { Occurrence } from '../domain/occurrences.js';
+import { isObservedOnly } from '../paths/bookkeeping.js';
+import { spanKey } from '../symbols/keys.js';
 import { handlerAt, type EntryWalk } from './findings.js';
-import { spanKey } from '../run/machine.js';
-import type { Occurrence } from '../paths/path-state.js';
+import type { IsObserved } from './observers.js';
 import type { FindUnseenCaller } from './unseen-callers.js';
 
 /** What is known of files and events beside the walks. */

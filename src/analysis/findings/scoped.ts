@@ -7,7 +7,7 @@ import {
   type Write,
 } from '../../core/finding.js';
 import { isWithin, type Span } from '../../core/place.js';
-import type { ScopeCall, ScopeCalls } from '../effects/scope-calls.js';
+import type { ScopeCall, ScopeCalls } from '../models/libraries/scope-calls.js';
 
 export interface Staged {
   readonly findings: readonly Finding[];

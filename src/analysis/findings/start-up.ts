@@ -1,18 +1,19 @@
 import { oncePerText } from '../../core/memo.js';
-import { functionKey, MODULE, type Machine } from '../run/machine.js';
+import type { Expression, Step } from '../../ir/facts.js';
+import { visitSteps } from '../../ir/visit.js';
+import type { Pair } from '../domain/occurrences.js';
+import type { InterpreterState } from '../interpreter/state.js';
+import { commonStackDepth } from '../paths/stack-depth.js';
+import { functionKey, MODULE } from '../symbols/keys.js';
 import type { EntryWalk } from './findings.js';
-import type { Expression, Step } from '../facts.js';
-import { partingOf } from '../paths/parting.js';
-import type { Pair } from '../paths/walk-result.js';
-import { visitSteps } from '../walk-expressions.js';
 
 /**
  * Where a service starts: the code that has it listen, and what runs once it does, `app.listen(port, async () => …)`. One that has no port, such as a worker, starts at the top
  * of the file that hears when it is to stop. By the place of each function.
  */
-export function findStarts(machine: Machine): ReadonlySet<string> {
+export function findStarts(state: InterpreterState): ReadonlySet<string> {
   const starts = new Set<string>();
-  for (const { file, functions, top } of machine.program.files.values()) {
+  for (const { file, functions, top } of state.program.files.values()) {
     if (
       listensIn(top).length > 0 ||
       [top, ...functions.map(({ body }) => body)].some((steps) => callsIn(steps, isStopHeard).length > 0)
@@ -79,6 +80,6 @@ export function isStartUp(
 ): boolean {
   if (entry === 'unknown' && isSeed(ref.file)) return true;
   if (starts.size === 0) return false;
-  const around = pair.publish.stack[partingOf(pair) - 1]?.callee ?? ref;
+  const around = pair.publish.stack[commonStackDepth(pair) - 1]?.callee ?? ref;
   return starts.has(around.name === MODULE ? around.file : functionKey(around.file, around.span.start));
 }

@@ -1,10 +1,10 @@
-/** Finds the functions that unread code runs around: it may write before it calls them. */
 import type { Span } from '../../core/place.js';
-import type { Gap } from '../effects/effects.js';
-import { importGap, unreadSpecifier } from '../effects/unread-calls.js';
-import type { Expression, FileFacts } from '../facts.js';
-import { spanOf, type Machine } from '../run/machine.js';
-import { visitFile } from '../walk-expressions.js';
+import type { Expression, FileFacts } from '../../ir/facts.js';
+import { visitFile } from '../../ir/visit.js';
+import type { Gap } from '../domain/effects.js';
+import type { InterpreterState } from '../interpreter/state.js';
+import { importGap, unreadSpecifier } from '../interpreter/unread-calls.js';
+import { spanOf } from '../symbols/keys.js';
 
 /** A function, and the unresolved import that runs around it. */
 export interface WrappedFunction {
@@ -13,11 +13,11 @@ export interface WrappedFunction {
 }
 
 /** Returns the functions of a file that an unresolved import decorates, is given, or precedes as a middleware. */
-export function findWrappedFunctions(machine: Machine, facts: FileFacts): readonly WrappedFunction[] {
-  const { program } = machine;
+export function findWrappedFunctions(state: InterpreterState, facts: FileFacts): readonly WrappedFunction[] {
+  const { program } = state;
   const importOf = (name: string): string | undefined => {
     const symbol = program.lookup(facts.file, name);
-    return symbol?.kind === 'external' ? unreadSpecifier(machine, symbol.module) : undefined;
+    return symbol?.kind === 'external' ? unreadSpecifier(state, symbol.module) : undefined;
   };
   const wrapped: WrappedFunction[] = [];
   const add = (id: number, specifier: string | undefined): void => {

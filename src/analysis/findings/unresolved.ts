@@ -1,8 +1,7 @@
-/** Builds the `unresolved` list: the calls that may write or publish, and the publishes that depend on them. */
 import { OUTBOX, type Finding, type Unresolved } from '../../core/finding.js';
-import type { DoubtEffect, PublishEffect } from '../effects/effects.js';
-import type { Occurrence } from '../paths/path-state.js';
-import { spanKey } from '../run/machine.js';
+import type { DoubtEffect, PublishEffect } from '../domain/effects.js';
+import type { Occurrence } from '../domain/occurrences.js';
+import { spanKey } from '../symbols/keys.js';
 import type { EntryWalk } from './findings.js';
 import type { Classified, Undecided } from './safe.js';
 

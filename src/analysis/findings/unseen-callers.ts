@@ -1,16 +1,15 @@
-/** Heuristic: finds, by name, the functions that code which was not analysed may call after a write of its own. */
 import { posix } from 'node:path';
 import type { FunctionRef } from '../../core/finding.js';
 import { oncePerObject, oncePerText } from '../../core/memo.js';
 import type { SkippedFile } from '../../core/report.js';
+import { isPath, packageName } from '../../ir/modules.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import type { Gap } from '../effects/effects.js';
-import { importGap } from '../effects/unread-calls.js';
-import type { Program } from '../program/program.js';
-import { isPath, packageName } from '../program/resolve-modules.js';
-import { failureGap } from '../run/internal-errors.js';
-import { MODULE, type Machine } from '../run/machine.js';
-import { isScript } from '../typescript/parse.js';
+import type { Gap } from '../domain/effects.js';
+import { failureGap } from '../interpreter/internal-errors.js';
+import type { InterpreterState } from '../interpreter/state.js';
+import { importGap } from '../interpreter/unread-calls.js';
+import { MODULE } from '../symbols/keys.js';
+import type { Program } from '../symbols/program.js';
 import { findWrappedFunctions } from './unread-wrappers.js';
 
 /** Returns why a function may have a caller that was not seen; undefined if there is no sign of one. */
@@ -23,7 +22,7 @@ const GENERATED: ReadonlySet<SkippedFile['reason']> = new Set(['too-large', 'bui
 
 /** Indexes the names that are called through unresolved imports, in skipped files and in functions whose analysis failed. */
 export function unseenCallers(
-  machine: Machine,
+  state: InterpreterState,
   workspace: Workspace,
   skipped: readonly SkippedFile[],
 ): FindUnseenCaller {
@@ -32,19 +31,19 @@ export function unseenCallers(
     for (const [name] of text.matchAll(CALLED_NAME)) gaps.set(name, gap);
   };
   for (const { file, reason } of skipped)
-    if (isScript(file) && !GENERATED.has(reason))
+    if (!GENERATED.has(reason))
       addCalls(workspace.read(file) ?? '', { reason: `'${file}' was not read`, fix: 'Fix that file, or exclude it.' });
-  for (const { ref } of machine.failures.values()) {
+  for (const { ref } of state.failures.values()) {
     const text = workspace.read(ref.file) ?? '';
     addCalls(ref.name === MODULE ? text : text.slice(ref.span.start, ref.span.end), failureGap(ref));
   }
-  const mayLeadTo = aliasMatcher(machine.program);
+  const mayLeadTo = aliasMatcher(state.program);
   const gapOf = oncePerObject(({ name, file }: FunctionRef): Gap | null => {
     const called = name.slice(name.lastIndexOf('.') + 1);
-    const alias = [...(machine.unreadCalls.get(called) ?? [])].find((specifier) => mayLeadTo(specifier, file));
+    const alias = [...(state.unreadCalls.get(called) ?? [])].find((specifier) => mayLeadTo(specifier, file));
     return alias === undefined ? (gaps.get(called) ?? null) : importGap(alias);
   });
-  const wrappedIn = oncePerText((file) => findWrappedFunctions(machine, machine.program.facts(file)));
+  const wrappedIn = oncePerText((file) => findWrappedFunctions(state, state.program.facts(file)));
   return (ref) => gapOf(ref) ?? wrappedIn(ref.file).find(({ span }) => span.start === ref.span.start)?.gap;
 }
 

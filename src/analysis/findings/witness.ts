@@ -1,7 +1,7 @@
 import { OUTBOX, type Handler, type WitnessStep } from '../../core/finding.js';
 import type { Span } from '../../core/place.js';
-import type { CallNode } from '../effects/effects.js';
-import type { Pair } from '../paths/walk-result.js';
+import type { CallNode } from '../domain/effects.js';
+import type { Pair } from '../domain/occurrences.js';
 
 /** What the witness needs of the source. */
 export interface Source {

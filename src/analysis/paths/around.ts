@@ -1,5 +1,5 @@
-import type { CallNode, DoubtEffect, Node, PublishEffect, WriteEffect } from '../effects/effects.js';
-import type { Outboxes } from '../effects/relays.js';
+import type { CallNode, DoubtEffect, Node, PublishEffect, WriteEffect } from '../domain/effects.js';
+import type { Outboxes } from '../models/bus/relays.js';
 import type { PassesOn } from './passing-on.js';
 
 /** The calls by which an in-process bus brings an event to its subscribers. */

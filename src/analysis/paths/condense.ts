@@ -1,5 +1,5 @@
 import { oncePerObject } from '../../core/memo.js';
-import { childrenOf, DOUBTS_ONLY, kindsIn, type DoubtEffect, type Node } from '../effects/effects.js';
+import { childrenOf, DOUBTS_ONLY, kindsIn, type DoubtEffect, type Node } from '../domain/effects.js';
 import type { Around } from './around.js';
 
 const RISK: Node = { kind: 'risk' };

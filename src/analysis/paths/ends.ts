@@ -1,4 +1,4 @@
-import type { CallNode, Node } from '../effects/effects.js';
+import type { CallNode, Node } from '../domain/effects.js';
 import { merge, type State } from './path-state.js';
 
 /** A way that a call went, and what it said in the end; null: nothing that is known. */

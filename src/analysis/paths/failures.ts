@@ -1,6 +1,7 @@
-import { childrenOf, hasKind, kindsIn, type Node, type WriteEffect } from '../effects/effects.js';
-import { changesRow } from '../effects/relays.js';
-import { merge, type Occurrence, type State } from './path-state.js';
+import { childrenOf, hasKind, kindsIn, type Node, type WriteEffect } from '../domain/effects.js';
+import type { Occurrence } from '../domain/occurrences.js';
+import { changesRow } from '../models/bus/relays.js';
+import { merge, type State } from './path-state.js';
 import { mayThrow, type Context } from './walk-context.js';
 
 /** States in which a publish failed. */

@@ -1,4 +1,4 @@
-import { childrenOf, type Node } from '../effects/effects.js';
+import { childrenOf, type Node } from '../domain/effects.js';
 import type { Deliver } from './around.js';
 
 /** Tells of the body of a subscriber whether anything goes out from there: what it only writes is its own, whoever told it. */

@@ -1,32 +1,10 @@
-import type { Span } from '../../core/place.js';
+import type { DoubtEffect, PublishEffect, Transaction, WriteEffect } from '../domain/effects.js';
+import type { Commit, Occurrence } from '../domain/occurrences.js';
 import { Memory } from './memory.js';
-import type { CallNode, DoubtEffect, PublishEffect, Transaction, WriteEffect } from '../effects/effects.js';
-
-/** An effect as one run of an entry meets it: with the calls that led there. */
-export interface Occurrence<E> {
-  readonly effect: E;
-  /** Calls from the entry down, outermost first. */
-  readonly stack: readonly CallNode[];
-  /** The transaction it ran in; null: none. */
-  readonly transaction: Transaction | null;
-  /** Somebody else has begun that, as far as can be told. */
-  readonly isElsewhere?: boolean;
-  /** Transactions that were open then, whether or not it took part in them. */
-  readonly during?: ReadonlySet<Transaction>;
-  /** Entities whose rows the loops around it go over. */
-  readonly rows?: readonly string[];
-}
 
 /** Whether a publish is a job that is stored in this transaction. */
 export function isStoredIn({ effect, transaction }: Occurrence<PublishEffect>, other: Transaction | null): boolean {
   return effect.joins !== undefined && transaction !== null && transaction === other;
-}
-
-/** What committed a write: a call, or the end of the callback that a call was given. Null: autocommit. */
-export interface Commit {
-  readonly span: Span;
-  readonly line: number;
-  readonly isEnd: boolean;
 }
 
 export type Status =

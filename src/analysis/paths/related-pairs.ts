@@ -1,10 +1,9 @@
-import type { PublishEffect, WriteEffect } from '../effects/effects.js';
-import { isWellStored } from '../effects/relays.js';
-import { isBookkeeping, isObservedOnly, notesHandled } from '../findings/bookkeeping.js';
-import { areOfTwoServices } from './parting.js';
-import type { Occurrence } from './path-state.js';
+import type { PublishEffect, WriteEffect } from '../domain/effects.js';
+import type { Occurrence, Pair } from '../domain/occurrences.js';
+import { isWellStored } from '../models/bus/relays.js';
+import { isBookkeeping, isObservedOnly, notesHandled } from './bookkeeping.js';
+import { areOfTwoServices } from './stack-depth.js';
 import { isOtherTask } from './tasks.js';
-import type { Pair } from './walk-result.js';
 
 /** Pairs whose write and publish have to do with each other. `isSafe`: whatever else is written, nothing of this event gets lost. There may be very many: what is asked of a publish is asked once. */
 export function relatedPairs(pairs: readonly Pair[], isSafe: (publish: Occurrence<PublishEffect>) => boolean): Pair[] {

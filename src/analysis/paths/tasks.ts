@@ -1,15 +1,15 @@
 import { groupBy } from '../../core/group.js';
 import { oncePerObject } from '../../core/memo.js';
 import { isSameSpan, type Span } from '../../core/place.js';
-import { childrenOf, type CallNode, type Node } from '../effects/effects.js';
-import { MODULE } from '../run/machine.js';
-import { partingOf } from './parting.js';
-import type { Pair } from './walk-result.js';
+import { childrenOf, type CallNode, type Node } from '../domain/effects.js';
+import type { Pair } from '../domain/occurrences.js';
+import { MODULE } from '../symbols/keys.js';
+import { commonStackDepth } from './stack-depth.js';
 
 /** Whether the write is done by another task than the publish: they have nothing to do with each other. */
 export function isOtherTask(pair: Pair): boolean {
   const { write, publish } = pair;
-  const common = partingOf(pair);
+  const common = commonStackDepth(pair);
   return (
     isBegunAside(pair) ||
     isBegunApart(pair, common) ||

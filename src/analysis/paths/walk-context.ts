@@ -1,6 +1,7 @@
 import { isWithin } from '../../core/place.js';
-import type { CallNode, PublishEffect, Transaction, TransactionRef } from '../effects/effects.js';
-import type { Occurrence, State } from './path-state.js';
+import type { CallNode, PublishEffect, Transaction, TransactionRef } from '../domain/effects.js';
+import type { Occurrence } from '../domain/occurrences.js';
+import type { State } from './path-state.js';
 
 /** What is around the nodes that a walk is at. */
 export interface Context {

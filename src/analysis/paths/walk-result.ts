@@ -1,15 +1,5 @@
-import type { WriteOrder } from '../../core/finding.js';
-import type { DoubtEffect, PublishEffect, StoreEffect, WriteEffect } from '../effects/effects.js';
-import type { Commit, Occurrence } from './path-state.js';
-
-/** A write and a publish that one path joins. */
-export interface Pair {
-  readonly write: Occurrence<WriteEffect>;
-  readonly publish: Occurrence<PublishEffect>;
-  /** What had become of the write when the event was published; `after`: the write came later. */
-  readonly order: WriteOrder;
-  readonly commit: Commit | null;
-}
+import type { DoubtEffect, PublishEffect, StoreEffect, WriteEffect } from '../domain/effects.js';
+import type { Occurrence, Pair } from '../domain/occurrences.js';
 
 export interface Walk {
   readonly pairs: readonly Pair[];

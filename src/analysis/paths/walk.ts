@@ -1,5 +1,4 @@
 import { OUTBOX } from '../../core/finding.js';
-import type { Pair, Walk } from './walk-result.js';
 import {
   hasKind,
   kindsIn,
@@ -10,28 +9,29 @@ import {
   type StoreEffect,
   type Transaction,
   type WriteEffect,
-} from '../effects/effects.js';
-import { isBeforeRead, isWithinItself, mayThrow, transactionOf, type Context } from './walk-context.js';
-import { caughtOf, failedIn, isOfFailure, isTakenBack, noteDealtWith, publishMayFail } from './failures.js';
-import { eventIn, isMark, wakesRelay } from '../effects/relays.js';
-import { asAnswered, asHeard } from '../effects/replies.js';
-import { Ends } from './ends.js';
-import { asSentAgain } from '../effects/retries.js';
+} from '../domain/effects.js';
+import type { Occurrence, Pair } from '../domain/occurrences.js';
+import { eventIn, isMark, wakesRelay } from '../models/bus/relays.js';
+import { asAnswered, asHeard } from '../models/bus/replies.js';
+import { asSentAgain } from '../models/bus/retries.js';
 import type { Around } from './around.js';
-import { besideWrites, relatedPairs } from './related-pairs.js';
+import { Ends } from './ends.js';
+import { caughtOf, failedIn, isOfFailure, isTakenBack, noteDealtWith, publishMayFail } from './failures.js';
 import {
   begin,
   committedElsewhere,
   isStoredIn,
   merge,
-  notWaitedFor,
   NOTHING_YET,
+  notWaitedFor,
   settle,
   waitFor,
-  type Occurrence,
   type State,
   type Status,
 } from './path-state.js';
+import { besideWrites, relatedPairs } from './related-pairs.js';
+import { isBeforeRead, isWithinItself, mayThrow, transactionOf, type Context } from './walk-context.js';
+import type { Walk } from './walk-result.js';
 
 const EXITS = { return: 'returned', throw: 'thrown', break: 'breaks' } as const;
 

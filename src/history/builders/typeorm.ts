@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { Dialect } from '../../schema/tables.js';
-import { visitSteps } from '../../analysis/walk-expressions.js';
+import { visitSteps } from '../../ir/visit.js';
 import type { NamedBeside } from '../beside.js';
 import {
   columnOf,

@@ -1,4 +1,4 @@
-import type { FunctionFact } from '../../analysis/facts.js';
+import type { FunctionFact } from '../../ir/facts.js';
 import { indexOf, type Index, type Key } from '../changes.js';
 import { attributesIn, indexIn } from '../builders/sequelize.js';
 import { linkOf } from '../builders/builder.js';

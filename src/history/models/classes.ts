@@ -1,4 +1,4 @@
-import type { ClassFact, DecoratorFact } from '../../analysis/facts.js';
+import type { ClassFact, DecoratorFact } from '../../ir/facts.js';
 import { sqlChanges } from '../builders/builder.js';
 import { indexOf, type Index } from '../changes.js';
 import { NotRead } from '../sql/cursor.js';

@@ -7,7 +7,7 @@ import type {
   FunctionFact,
   ParameterFact,
   Step,
-} from '../../analysis/facts.js';
+} from '../../ir/facts.js';
 import { lineAt } from '../script/lines.js';
 import { tokensOf, type PhpToken } from './tokens.js';
 

@@ -1,4 +1,4 @@
-import type { ClassFact } from '../../analysis/facts.js';
+import type { ClassFact } from '../../ir/facts.js';
 import type { Module, Runner } from './run.js';
 
 /** A class, and the file that it is in. */

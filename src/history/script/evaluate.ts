@@ -1,4 +1,4 @@
-import type { CallFact, Expression } from '../../analysis/facts.js';
+import type { CallFact, Expression } from '../../ir/facts.js';
 import { classesOf } from './classes.js';
 import { ofFiles, placeOf, urlOf } from './files.js';
 import { ofLanguage } from './language.js';

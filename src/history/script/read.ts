@@ -1,4 +1,4 @@
-import type { Expression, FileFacts, FunctionFact } from '../../analysis/facts.js';
+import type { Expression, FileFacts, FunctionFact } from '../../ir/facts.js';
 import type { Dialect } from '../../schema/tables.js';
 import type { Builder, Call } from '../builders/builder.js';
 import type { PlacedChange } from '../changes.js';

@@ -1,5 +1,5 @@
-import type { BindingFact, Expression, FileFacts, FunctionFact, Step } from '../../analysis/facts.js';
-import { visitExpression } from '../../analysis/walk-expressions.js';
+import type { BindingFact, Expression, FileFacts, FunctionFact, Step } from '../../ir/facts.js';
+import { visitExpression } from '../../ir/visit.js';
 import type { Own } from './classes.js';
 import { evaluate } from './evaluate.js';
 import { noFiles, type ProjectFiles } from './files.js';

@@ -1,4 +1,4 @@
-import type { FunctionFact } from '../../analysis/facts.js';
+import type { FunctionFact } from '../../ir/facts.js';
 import { NotRead } from '../sql/cursor.js';
 import type { Module } from './run.js';
 

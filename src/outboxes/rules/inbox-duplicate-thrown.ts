@@ -1,5 +1,5 @@
-import type { Expression, Step } from '../../analysis/facts.js';
-import { allSteps, visitExpression } from '../../analysis/walk-expressions.js';
+import type { Expression, Step } from '../../ir/facts.js';
+import { allSteps, visitExpression } from '../../ir/visit.js';
 import type { CodeFault, OutboxModel, OutboxRule } from '../model.js';
 import { fateIn, fateOf, holds, type Fate } from '../redelivery.js';
 import type { Statement } from '../statement.js';

@@ -1,5 +1,5 @@
-import type { Expression } from '../../analysis/facts.js';
-import { allSteps, visitSteps } from '../../analysis/walk-expressions.js';
+import type { Expression } from '../../ir/facts.js';
+import { allSteps, visitSteps } from '../../ir/visit.js';
 import { ageIn, ageInSql, DAY, numberOf } from '../ages.js';
 import type { CodeFault, OutboxModel, OutboxRule } from '../model.js';
 import type { Statement } from '../statement.js';

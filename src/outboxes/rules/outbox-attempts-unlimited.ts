@@ -1,5 +1,5 @@
-import type { Expression } from '../../analysis/facts.js';
-import { visitExpression, visitSteps } from '../../analysis/walk-expressions.js';
+import type { Expression } from '../../ir/facts.js';
+import { visitExpression, visitSteps } from '../../ir/visit.js';
 import type { OutboxModel, OutboxRule } from '../model.js';
 import { isAttempts, isState, snake, type Statement } from '../statement.js';
 

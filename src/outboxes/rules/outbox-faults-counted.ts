@@ -1,5 +1,5 @@
-import type { Step } from '../../analysis/facts.js';
-import { allSteps, visitSteps } from '../../analysis/walk-expressions.js';
+import type { Step } from '../../ir/facts.js';
+import { allSteps, visitSteps } from '../../ir/visit.js';
 import type { OutboxRule } from '../model.js';
 import { isAttempts } from '../statement.js';
 import type { Unit } from '../units.js';

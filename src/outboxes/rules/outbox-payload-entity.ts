@@ -1,5 +1,5 @@
-import type { Expression, FunctionFact } from '../../analysis/facts.js';
-import { allSteps } from '../../analysis/walk-expressions.js';
+import type { Expression, FunctionFact } from '../../ir/facts.js';
+import { allSteps } from '../../ir/visit.js';
 import type { OutboxModel, OutboxRule } from '../model.js';
 import type { Unit } from '../units.js';
 import { insertsOf } from './outbox-store-commits.js';

@@ -1,4 +1,4 @@
-import type { BindingFact } from '../../analysis/facts.js';
+import type { BindingFact } from '../../ir/facts.js';
 import type { ResolvedCall } from '../../core/finding.js';
 import type { OutboxModel, OutboxRule } from '../model.js';
 import type { Statement } from '../statement.js';

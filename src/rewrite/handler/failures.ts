@@ -1,4 +1,4 @@
-import { isUntold } from '../../analysis/effects/sql.js';
+import { isUntold } from '../../analysis/domain/sql.js';
 import { ts } from '../../core/typescript.js';
 import type { FunctionRef, ResolvedCall } from '../../core/finding.js';
 import { findFunction, isFunctionNode, lineOf, spanOf, statementIndex, unwrap, walk } from '../source/ast.js';

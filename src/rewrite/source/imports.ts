@@ -1,4 +1,5 @@
-import { isCode, moduleResolver, type ModuleResolver } from '../../analysis/program/resolve-modules.js';
+import { isCode, type ModuleResolver } from '../../ir/modules.js';
+import { moduleResolver } from '../../frontends/typescript/resolve-modules.js';
 import { ts } from '../../core/typescript.js';
 import type { Edit } from '../../core/edit.js';
 import { codeStyleOf } from '../../templates/code-style.js';

@@ -1,5 +1,6 @@
 import { ts } from '../../core/typescript.js';
-import { moduleResolver, type ModuleResolver } from '../../analysis/program/resolve-modules.js';
+import { moduleResolver } from '../../frontends/typescript/resolve-modules.js';
+import { type ModuleResolver } from '../../ir/modules.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { parse } from './edits.js';
 import { parseJson, property } from './style.js';

@@ -1,0 +1,390 @@
+import type { Database } from '../../adapters/adapter.js';
+import type {
+  FunctionRef,
+  MessageExpression,
+  PublishRoute,
+  Receiver,
+  TransactionSite,
+  Transport,
+} from '../../core/finding.js';
+import type { Span } from '../../core/place.js';
+import type { FunctionFact } from '../../ir/facts.js';
+
+/** A transaction that a run opens. Equal ids mean the same transaction. */
+export interface Transaction {
+  readonly id: number;
+  readonly site: TransactionSite;
+  /** The transaction that this one is a savepoint of. */
+  readonly parent: Transaction | null;
+  /** The name of the parameter that brings it, where an entry is given several. */
+  readonly parameter?: string;
+}
+
+/** How a write or a store finds its transaction. */
+export type TransactionRef =
+  | { readonly kind: 'none' }
+  /** The callback transaction whose handle it was called on. */
+  | { readonly kind: 'handle'; readonly transaction: Transaction }
+  /** Whatever this query runner has open at that moment, or else, where it takes part in that, the ambient one. */
+  | { readonly kind: 'runner'; readonly transaction: Transaction; readonly orAmbient?: boolean }
+  /** The ambient transaction, through the library's own handle. */
+  | { readonly kind: 'ambient' };
+
+interface At {
+  readonly span: Span;
+  readonly line: number;
+  readonly awaited: boolean;
+}
+
+export interface WriteEffect extends At {
+  readonly kind: 'write';
+  /** It is done when the call returns: nobody has to wait for it. */
+  readonly isSync?: boolean;
+  readonly orm: string;
+  /** Undefined: not known. */
+  readonly database?: Database | undefined;
+  readonly operation: string;
+  readonly target: string | null;
+  readonly receiver: Receiver | null;
+  readonly transaction: TransactionRef;
+  /** Through a manager or repository that some caller gives, of whom nothing is known. */
+  readonly isHandedIn: boolean;
+  /** Which parameter of its function the call names as that transaction. */
+  readonly handleParameter?: number | undefined;
+  /** The call turns the ORM's own transaction on or off; undefined: it does not say. */
+  readonly hasImplicitTransaction?: boolean | undefined;
+  /** An ORM calls the function around it, and gives that the transaction which it is in. */
+  readonly isHooked?: boolean;
+  /** It runs one of several statements, of which others only read, or is called on something of which nothing is known. */
+  readonly isPerhaps?: boolean;
+  /** Only the names of the package and of the call say so. */
+  readonly isGuess?: boolean;
+  /** Its SQL, or the row that it spells out, says that this is new; else the operation does. */
+  readonly isInsert?: boolean;
+  /** It gives the rows that it deletes: from then on, only the code has them. */
+  readonly takesOut?: boolean;
+  /** It changes columns of which none says what has become of the row: `price`, and not `sent_at`. */
+  readonly marksNothing?: boolean;
+  /** It only says when somebody was there, or used something, or that a task runs. */
+  readonly isSighting?: boolean;
+  /** It only counts, renews or tidies up, as a lookup may do by the way. */
+  readonly isUpkeep?: boolean;
+  /** It makes the row where there is none, as its options say. */
+  readonly mayInsert?: boolean;
+  /** The event that the row is, where somebody publishes the rows of its table. */
+  readonly event?: PublishEffect | undefined;
+}
+
+export interface PublishEffect extends At {
+  readonly kind: 'publish';
+  /** The named function that publishes. */
+  readonly publisher: FunctionRef;
+  readonly bus: string;
+  readonly transport: Transport;
+  readonly destination: string | null;
+  /** Of an in-process bus, which one of its kind. */
+  readonly emitter?: Emitter;
+  /** Of a queue in a database: which one, and the transaction that the job is stored in; undefined: none of the code's own. */
+  readonly database?: Database | undefined;
+  readonly joins?: TransactionRef | undefined;
+  /** Some caller gives that transaction, of whom nothing is known. */
+  readonly isHandedIn?: boolean;
+  /** Which parameter of its function the call names as that transaction. */
+  readonly handleParameter?: number | undefined;
+  /** Where one call publishes to several destinations, which of the others it is. */
+  readonly part?: number;
+  readonly route: PublishRoute;
+  /** The expression that becomes the message, in the function that publishes. */
+  readonly message: MessageExpression | null;
+  /** The parameter of that function that the message is made from. */
+  readonly messageParameter: number | null;
+  /** The call is not awaited, but the confirmation of the broker is. */
+  readonly isConfirmed?: boolean;
+  /** It always says the same, such as `'new'`. */
+  readonly isConstant?: boolean;
+  /** Identity of the integration event that is the message. */
+  readonly event: string | null;
+  readonly isRequest: boolean;
+  /** A call of whoever listens: only what they publish can be lost. */
+  readonly isSignal?: boolean;
+  /** An object tells of itself, `this.emit('opened')`: its class is the emitter. */
+  readonly isOfItself?: boolean;
+  /** Only who is connected at that moment gets it. */
+  readonly isFleeting?: boolean;
+  /** A job that runs again and again, which the code itself fixes. */
+  readonly isSchedule?: boolean;
+  /** The message that is being handled, sent again because that has failed. */
+  readonly isRetry?: boolean;
+  /** Its body is that of a message that the function was given. */
+  readonly isReceived?: boolean;
+  /** A request whose reply nobody looks at. */
+  readonly isCommand: boolean;
+  /** The function that asks gives the reply to its callers: whether anybody looks at it, they decide. */
+  readonly givesReply?: boolean;
+  /** Nothing is sent before somebody subscribes to the reply, and this function does not. */
+  readonly isCold?: boolean;
+  /** Nobody does: it is never sent. */
+  readonly isUnsent?: boolean;
+}
+
+export interface StoreEffect extends At {
+  readonly kind: 'store';
+  readonly event: string | null;
+  readonly type: string | null;
+  readonly transaction: TransactionRef;
+}
+
+/** Code that the analysis could not look into, as the two parts of a hint. */
+export interface Gap {
+  readonly reason: string;
+  readonly fix: string;
+}
+
+/** A call whose callee is not known and that, by its name, may write or publish. */
+export interface DoubtEffect extends At {
+  readonly kind: 'doubt';
+  /** The methods that the call may run and that are not followed there: it is in doubt only where one of them does such a thing. */
+  readonly leftOut?: readonly FunctionFact[];
+  readonly may: 'write' | 'publish';
+  /** Told even where no write is near: a known name of a publish, called on something unknown. */
+  readonly isTold: boolean;
+  /** Set where the cause is code that was not analysed, not a receiver of unknown type. */
+  readonly gap?: Gap;
+  /** The call, in short. */
+  readonly text: string;
+}
+
+/** A unit of work takes note of a change, which the next flush writes. */
+export interface StagedEffect extends At {
+  readonly kind: 'staged';
+  readonly orm: string;
+}
+
+/** A call of the generated `isFirstDelivery`. */
+export interface GuardEffect extends At {
+  readonly kind: 'guard';
+  readonly transaction: TransactionRef;
+}
+
+export type Effect = WriteEffect | StagedEffect | PublishEffect | StoreEffect | DoubtEffect | GuardEffect;
+
+/** What a run of a function does, in order, with the callees inlined. Shared between runs: never changed. */
+export type Node =
+  | Effect
+  | {
+      readonly kind: 'open' | 'commit' | 'rollback';
+      readonly transaction: Transaction;
+      readonly span: Span;
+      readonly line: number;
+    }
+  /** An ambient one joins one that is there, unless it is its own. `span`: the call that commits it, where another one made it. `holdsOthers`: whatever is opened inside is part of it. */
+  | {
+      readonly kind: 'scope';
+      readonly transaction: Transaction;
+      readonly ambient: 'no' | 'all' | 'handle';
+      readonly body: readonly Node[];
+      readonly line: number;
+      readonly isOwn?: boolean;
+      readonly span?: Span;
+      readonly holdsOthers?: boolean;
+    }
+  /** Runs in no ambient transaction. */
+  | { readonly kind: 'outside'; readonly body: readonly Node[] }
+  /** Runs after the commit of this transaction, or else of the ambient one. */
+  | { readonly kind: 'deferred'; readonly body: readonly Node[]; readonly transaction: TransactionRef }
+  | CallNode
+  /** `label`: the one arm is a block that is left by its name. */
+  | {
+      readonly kind: 'choice';
+      readonly arms: readonly (readonly Node[])[];
+      readonly isSwitch?: boolean;
+      readonly label?: string;
+    }
+  /** `rows`: the entity or table whose rows it goes over. `hasItems`: each round is about something else. `isEndless`: nothing gets out of it. `readAt`: where its function reads the rows. */
+  | {
+      readonly kind: 'loop';
+      readonly body: readonly Node[];
+      readonly rows: string | null;
+      readonly readAt?: number;
+      readonly hasItems: boolean;
+      readonly isEndless?: boolean;
+      readonly label?: string;
+    }
+  /** A closure that a library runs in place: a return in it ends just it. `isApart`: a timer runs it, on its own; what follows has nothing to do with it. */
+  | { readonly kind: 'inline'; readonly body: readonly Node[]; readonly isApart?: boolean }
+  | {
+      readonly kind: 'try';
+      readonly block: readonly Node[];
+      readonly handler: readonly Node[] | null;
+      readonly finalizer: readonly Node[];
+    }
+  /** A chain of promises. Null: a failure of the first goes on to the caller. */
+  | {
+      readonly kind: 'chain';
+      readonly first: readonly Node[];
+      readonly fulfilled: readonly Node[];
+      readonly rejected: readonly Node[] | null;
+    }
+  /** The code goes on before this is done; `until` names what may be waited for later. */
+  | { readonly kind: 'unawaited'; readonly body: readonly Node[]; readonly until: string | null }
+  /** That is done now; null: all that was started is. */
+  | { readonly kind: 'settled'; readonly until: string | null }
+  /** `says`: what is returned says how it went; `passes`: it is what this call has returned. */
+  | {
+      readonly kind: 'exit';
+      readonly by: 'return' | 'throw' | 'break' | 'continue';
+      readonly label?: string;
+      readonly says?: ReadonlyMap<string, boolean>;
+      readonly passes?: CallNode;
+    }
+  /** On this path a call returned something of which this is so: it went only the ways that say that. */
+  | { readonly kind: 'answered'; readonly call: CallNode; readonly name: string; readonly is: boolean }
+  /** On this path the write turned out to have changed no row. */
+  | { readonly kind: 'unwritten'; readonly write: WriteEffect }
+  /** Some call that may throw. */
+  | { readonly kind: 'risk' };
+
+export interface CallNode {
+  readonly kind: 'call';
+  readonly span: Span;
+  readonly line: number;
+  /** Function that contains the call. */
+  readonly caller: FunctionRef;
+  readonly callee: FunctionRef;
+  /** The function whose code the callee is part of, when it is a closure. */
+  readonly home: FunctionRef;
+  /** The caller goes on before the callee is done. */
+  readonly detached: boolean;
+  readonly body: readonly Node[];
+  /** What was passed, and which parameter of the caller it is made from. */
+  readonly args: readonly { readonly span: Span; readonly parameter: number | null }[];
+  /** One of several implementations. */
+  readonly isGuess: boolean;
+  /** Of a call on a field that may hold an instance of several classes: which ones these are, and which one this call is on. */
+  readonly among?: {
+    readonly field: string;
+    readonly classes: string;
+    readonly chosen: string;
+    /** By a key that the code does not tell. */ readonly isPicked?: boolean;
+  };
+  /** The in-process bus that calls it. */
+  readonly bus?: string;
+  /** It is an in-process bus of the project's own, which calls the subscribers. */
+  readonly isOwnBus?: boolean;
+  /** What becomes of the result: absent, somebody looks at it. */
+  readonly result?: 'dropped' | 'returned';
+  /** Something is done with the result before: `ask().subscribe()`. */
+  readonly isTaken?: boolean;
+  /** An interceptor calls the handler that it is around, `next.handle()`, and looks at what that gives or not. */
+  readonly intercepted?: 'seen' | 'unseen';
+  /** The callee comes from a list on the handle of a transaction. */
+  readonly isOnHandle?: boolean;
+  /** It stands in a `catch`. */
+  readonly isCaught?: boolean;
+  /** It is told what to write: ``db.get(sql`UPDATE …`)``. */
+  readonly isGivenChange?: boolean;
+}
+
+/** Kinds of effect, as bits of a set. `undo`: what ends a transaction or takes a write back. */
+const BIT = {
+  write: 1,
+  publish: 2,
+  store: 4,
+  guard: 8,
+  transaction: 16,
+  undo: 32,
+  doubt: 64,
+  staged: 128,
+} as const satisfies Record<Effect['kind'] | 'transaction' | 'undo', number>;
+
+/** A set of kinds of effect. */
+export type Kinds = number;
+
+export const NO_KINDS: Kinds = 0;
+export const DOUBTS_ONLY: Kinds = BIT.doubt;
+
+export function hasKind(kinds: Kinds, kind: keyof typeof BIT): boolean {
+  return (kinds & BIT[kind]) !== 0;
+}
+
+/** Bodies of calls never change once they are made, and are shared by all callers. */
+const kindsOfBody = new WeakMap<readonly Node[], Kinds>();
+
+/** Kinds of effect in a tree, from some node on, closures and callees included. */
+export function kindsIn(nodes: readonly Node[], from = 0): Kinds {
+  let kinds = NO_KINDS;
+  for (let index = from; index < nodes.length; index += 1) kinds |= kindsOf(nodes[index] as Node);
+  return kinds;
+}
+
+function kindsOf(node: Node): Kinds {
+  switch (node.kind) {
+    case 'write':
+    case 'publish':
+    case 'store':
+    case 'guard':
+    case 'doubt':
+    case 'staged':
+      return BIT[node.kind];
+    case 'open':
+      return BIT.transaction;
+    case 'commit':
+    case 'rollback':
+    case 'unwritten':
+      return BIT.undo;
+    case 'call':
+      return kindsOfCall(node.body);
+    case 'scope':
+      return BIT.transaction | kindsIn(node.body);
+    case 'exit':
+    case 'risk':
+      return NO_KINDS;
+    default:
+      return childrenOf(node).reduce((kinds, nodes) => kinds | kindsIn(nodes), NO_KINDS);
+  }
+}
+
+/** Kinds of effect in the body of a call. */
+export function kindsOfCall(body: readonly Node[]): Kinds {
+  let kinds = kindsOfBody.get(body);
+  if (kinds === undefined) {
+    kinds = kindsIn(body);
+    kindsOfBody.set(body, kinds);
+  }
+  return kinds;
+}
+
+/** The lists of nodes directly below a node. */
+export function childrenOf(node: Node): readonly (readonly Node[])[] {
+  switch (node.kind) {
+    case 'scope':
+    case 'outside':
+    case 'deferred':
+    case 'call':
+    case 'loop':
+    case 'inline':
+    case 'unawaited':
+      return [node.body];
+    case 'choice':
+      return node.arms;
+    case 'chain':
+      return [node.first, node.fulfilled, node.rejected ?? []];
+    case 'try':
+      return [node.block, node.handler ?? [], node.finalizer];
+    default:
+      return [];
+  }
+}
+
+/**
+ * A transaction that is given a list of writes: `prisma.$transaction([order, event])`. Such a write does nothing where it is made, only when somebody
+ * waits for it or gives it to a transaction (https://www.prisma.io/docs/orm/prisma-client/queries/transactions).
+ */
+export interface Batch {
+  readonly writes: ReadonlySet<Node>;
+  /** What runs in the transaction. */
+  readonly body: Node[];
+}
+
+/** Which one an in-process bus is of those of its kind: the place where it was made, or its class and those above it. Empty: the code doesn't tell. */
+export type Emitter = readonly string[];

@@ -1,0 +1,34 @@
+import type { WriteOrder } from '../../core/finding.js';
+import type { Span } from '../../core/place.js';
+import type { CallNode, PublishEffect, Transaction, WriteEffect } from './effects.js';
+
+/** An effect as one run of an entry meets it: with the calls that led there. */
+export interface Occurrence<E> {
+  readonly effect: E;
+  /** Calls from the entry down, outermost first. */
+  readonly stack: readonly CallNode[];
+  /** The transaction it ran in; null: none. */
+  readonly transaction: Transaction | null;
+  /** Somebody else has begun that, as far as can be told. */
+  readonly isElsewhere?: boolean;
+  /** Transactions that were open then, whether or not it took part in them. */
+  readonly during?: ReadonlySet<Transaction>;
+  /** Entities whose rows the loops around it go over. */
+  readonly rows?: readonly string[];
+}
+
+/** What committed a write: a call, or the end of the callback that a call was given. Null: autocommit. */
+export interface Commit {
+  readonly span: Span;
+  readonly line: number;
+  readonly isEnd: boolean;
+}
+
+/** A write and a publish that one path joins. */
+export interface Pair {
+  readonly write: Occurrence<WriteEffect>;
+  readonly publish: Occurrence<PublishEffect>;
+  /** What had become of the write when the event was published; `after`: the write came later. */
+  readonly order: WriteOrder;
+  readonly commit: Commit | null;
+}

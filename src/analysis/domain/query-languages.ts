@@ -1,0 +1,48 @@
+import type { WriteMatcher } from '../../adapters/adapter.js';
+import { changesRows, isUntold, tableOf } from './sql.js';
+
+/** What the text of a statement tells. */
+export interface QueryLanguage {
+  /** Whether it changes stored data. */
+  changes(text: string): boolean;
+  /** Whether it does not tell what it does. */
+  isUntold(text: string): boolean;
+  /** The table, label or collection that it is about; null: it names none. */
+  targetOf(text: string): string | null;
+}
+
+/** https://neo4j.com/docs/cypher-manual/current/clauses/ */
+const CYPHER =
+  /(?:^|[\s;)}])(?:(?:create|merge)\s*(?:\w+\s*=\s*)?\(|(?:detach\s+)?delete\s+[\w(]|set\s+(?:\(|\w+\s*(?:\.|\+?=|:))|remove\s+\w+\s*[.:]|foreach\s*\()/i;
+const LABEL = /\(\s*\w*\s*:\s*(\w+)/;
+/** https://docs.arangodb.com/stable/aql/data-queries/ */
+const AQL = /(?:^|[\s)}])(?:insert|update|replace|remove|upsert)\s[^;]*?\s(?:in|into)\s+(\w+|\$\{\})/i;
+
+/** Without the texts in it, and without comments. */
+function plain(text: string): string {
+  return text.replace(/'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"/g, "''").replace(/\/\/[^\n]*/g, ' ');
+}
+
+/** Whether all of a statement is known at run time only. */
+function isHole(text: string): boolean {
+  return /^\s*\$\{\}/.test(text);
+}
+
+const languages: Readonly<Record<NonNullable<WriteMatcher['language']> | 'sql', QueryLanguage>> = {
+  sql: { changes: changesRows, isUntold, targetOf: tableOf },
+  cypher: {
+    changes: (text) => CYPHER.test(plain(text)),
+    isUntold: isHole,
+    targetOf: (text) => LABEL.exec(plain(text))?.[1] ?? null,
+  },
+  aql: {
+    changes: (text) => AQL.test(plain(text)),
+    isUntold: isHole,
+    targetOf: (text) => /^\w+$/.exec(AQL.exec(plain(text))?.[1] ?? '')?.[0] ?? null,
+  },
+};
+
+/** The language of the statements that a call runs. */
+export function languageOf({ language }: WriteMatcher): QueryLanguage {
+  return languages[language ?? 'sql'];
+}

@@ -1,0 +1,148 @@
+import type { Catalog } from '../../adapters/catalog.js';
+import type { Config } from '../../core/config.js';
+import type { ResolvedCall, Unresolved } from '../../core/finding.js';
+import type { Span } from '../../core/place.js';
+import type { ScanResult, SkippedFile } from '../../core/report.js';
+import type { Frontend } from '../../ir/frontend.js';
+import type { ModuleLinks } from '../../ir/modules.js';
+import { libraryOutboxes } from '../../workspace/library-outboxes.js';
+import { findManifests, findParts } from '../../workspace/manifests.js';
+import { outboxFolders } from '../../workspace/services.js';
+import type { Workspace } from '../../workspace/workspace.js';
+import { createState } from '../interpreter/create-state.js';
+import { toSkippedFile } from '../interpreter/internal-errors.js';
+import { combineModels, type Model } from '../interpreter/model.js';
+import type { InterpreterState } from '../interpreter/state.js';
+import { busState } from '../models/bus/state.js';
+import { scopeCallsOf } from '../models/libraries/scope-calls.js';
+import { nearest } from '../symbols/candidates.js';
+import { spanKey } from '../symbols/keys.js';
+import { findMissingModules } from '../symbols/missing-modules.js';
+import { togetherIn } from '../symbols/processes.js';
+import type { Program } from '../symbols/program.js';
+import { deliveryOf } from './delivery.js';
+import { runEntries } from './entries.js';
+import { findingGroups, type EntryWalk } from './findings.js';
+import { observedEvents } from './observers.js';
+import { classifyPublishes } from './safe.js';
+import { applyScopes } from './scoped.js';
+import { specialFunctions } from './special-functions.js';
+import { findStoredEvents } from './stored-events.js';
+import { subscribersOf } from './subscribers.js';
+import { unresolvedOf } from './unresolved.js';
+import { unseenCallers } from './unseen-callers.js';
+
+/** What the functions of a project do, all files and those beside it included. Plain data. */
+export interface ProgramAnalysis extends Pick<
+  ScanResult,
+  'findings' | 'safe' | 'subscribers' | 'stored' | 'unresolved'
+> {
+  readonly calls: readonly ResolvedCall[];
+  /** Code that nests too deeply, and functions in which the analysis failed. */
+  readonly notAnalysed: readonly SkippedFile[];
+}
+
+/** Interprets a project from every entry, and derives its findings, safe publishes and subscribers. */
+export function analyseProgram({
+  workspace,
+  config,
+  program,
+  catalog,
+  links,
+  skipped,
+  frontend,
+  models,
+}: {
+  readonly frontend: Frontend;
+  readonly models: readonly Model[];
+  readonly workspace: Workspace;
+  readonly config: Config;
+  readonly program: Program;
+  readonly catalog: Catalog;
+  readonly links: ModuleLinks;
+  /** Files that were not read. */
+  readonly skipped: readonly SkippedFile[];
+}): ProgramAnalysis {
+  const outboxes = [...outboxFolders(workspace, config), ...libraryOutboxes(workspace)];
+  const manifests = findManifests(workspace);
+  const packageOf = nearest(manifests.map(({ root }) => root));
+  const isDependency = (name: string): boolean => manifests.some(({ dependencies }) => dependencies.has(name));
+  const isTogether = togetherIn(program, nearest(findParts(workspace)));
+  const state = createState({
+    program,
+    catalog,
+    model: combineModels(models),
+    ...specialFunctions({ program, config, outboxes, isDependency }),
+    packageOf,
+    isTogether,
+    missingModules: findMissingModules(program, { workspace, links, catalog }),
+  });
+  const groups = findingGroups();
+  const entries = runEntries(state, groups);
+  const textOf = ({ file, start, end }: Span): string => shorten((workspace.read(file) ?? '').slice(start, end));
+  const isObserved = observedEvents(state);
+  const findings = groups.findings({ textOf }, isObserved);
+  const isRelay = (file: string): boolean => outboxes.some((outbox) => file.startsWith(`${outbox}/relay/`));
+  const isGenerated = (file: string): boolean => outboxes.some((outbox) => file.startsWith(`${outbox}/`));
+  const subscribers = subscribersOf(state, { deliver: deliveryOf(state), workspace, frontend });
+  const findUnseenCaller = unseenCallers(
+    state,
+    workspace,
+    skipped.filter(({ file }) => frontend.isSource(file)),
+  );
+  const { safe, undecided } = classifyPublishes(entries, findings, {
+    isRelay,
+    isGenerated,
+    isObserved,
+    findUnseenCaller,
+  });
+  const staged = applyScopes(
+    // `withInbox` records the delivery and then calls the work, whose publishes are the subscriber's own matter.
+    findings.filter(({ handler }) => !(isGenerated(handler.file) && /\/with-inbox\.[jt]s$/.test(handler.file))),
+    scopeCallsOf(state),
+  );
+  return {
+    findings: staged.findings,
+    safe: [...safe, ...staged.safe],
+    subscribers,
+    stored: [...findStoredEvents(entries), ...staged.stored],
+    unresolved: [...unresolvedOf(entries, findings, { safe, undecided, isRelay }), ...cutShort(state, entries)].sort(
+      (a, b) => (a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line),
+    ),
+    calls: [...state.calls.values()].map((call) => {
+      const deliveries = call.effects.publish ? busState(state).deliveries.get(spanKey(call.span)) : undefined;
+      return deliveries === undefined ? call : { ...call, deliveries };
+    }),
+    notAnalysed: [...[...state.tooDeep].map(tooDeep), ...[...state.failures.values()].map(toSkippedFile)],
+  };
+}
+
+/** Where the analysis stopped short of what the code can do. */
+function cutShort(state: InterpreterState, entries: readonly EntryWalk[]): Unresolved[] {
+  // One function may be made into many: `asyncHandler(create)`, `asyncHandler(remove)`.
+  const refs = new Map(
+    [...state.cut.values(), ...entries.filter(({ walk }) => walk.isCut).map(({ ref }) => ref)].map((ref) => [
+      spanKey(ref.span),
+      ref,
+    ]),
+  );
+  return [...refs.values()].map(({ file, line, name }) => ({
+    file,
+    line,
+    text: name,
+    hint: `More code is reached from '${name}' than is followed: what lies behind may be missing here. Scan its parts by themselves.`,
+  }));
+}
+
+function tooDeep(file: string): SkippedFile {
+  return {
+    file,
+    reason: 'unparsable',
+    message: `'${file}' nests code too deeply to be followed: parts of it were passed over.`,
+  };
+}
+
+function shorten(text: string): string {
+  const line = text.replace(/\s+/g, ' ').trim();
+  return line.length <= 100 ? line : `${line.slice(0, 99)}…`;
+}

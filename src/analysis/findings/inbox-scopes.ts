@@ -1,0 +1,59 @@
+import { getOrMake } from '../../core/memo.js';
+import { isWithin, type Span } from '../../core/place.js';
+import { childrenOf, type Node, type Transaction, type WriteEffect } from '../domain/effects.js';
+import type { ScopeCalls } from '../models/libraries/scope-calls.js';
+import type { Deliver } from '../paths/around.js';
+
+export interface ScopedWrites {
+  /** Whether it writes at all, also through the handlers of its commands. */
+  readonly writes: boolean;
+  /** Whether it calls `withInbox`. */
+  readonly hasInbox: boolean;
+  /** The writes that are outside `withInbox`, or not enlisted in its transaction. */
+  readonly unguarded: readonly WriteEffect[];
+}
+
+/** Tells how the writes of a subscriber stand to the `withInbox` scopes that it runs. */
+export function findScopedWrites(own: Span, nodes: readonly Node[], calls: ScopeCalls, deliver: Deliver): ScopedWrites {
+  const inboxes = [...calls.inboxes.values()];
+  const enlisted = [...calls.enlisted.values()];
+  const unguarded = new Set<WriteEffect>();
+  const visited = new Map<readonly Node[], Set<boolean>>();
+  let writes = false;
+  let hasInbox = inboxes.some((inbox) => isWithin(inbox, own));
+
+  const isInside = (span: Span): boolean => inboxes.some((inbox) => isWithin(span, inbox));
+  const isEnlisted = ({ file, start }: Span): boolean =>
+    enlisted.some((each) => each.file === file && each.start === start);
+  const takesPart = ({ site, parent }: Transaction): boolean =>
+    isEnlisted(site.span) ||
+    (parent !== null && takesPart(parent)) ||
+    // It is started by hand, on a connection that was taken before: `enlist(pool).connect()`.
+    (site.style === 'query-runner' &&
+      enlisted.some(({ file, start }) => file === site.span.file && start < site.span.start));
+
+  const visitAll = (body: readonly Node[], isScoped: boolean): void => {
+    const seen = getOrMake(visited, body, () => new Set<boolean>());
+    if (seen.has(isScoped)) return;
+    seen.add(isScoped);
+    for (const node of body) visit(node, isScoped);
+  };
+
+  const visit = (node: Node, isScoped: boolean): void => {
+    if (node.kind === 'write') {
+      const { span, transaction } = node;
+      const joins = isEnlisted(span) || ('transaction' in transaction && takesPart(transaction.transaction));
+      writes = true;
+      if (!(joins && (isScoped || isInside(span)))) unguarded.add(node);
+    } else if (node.kind === 'publish') {
+      if (node.isRequest && node.isSignal !== true && node.transport === 'in-process')
+        visitAll(deliver(node), isScoped || isInside(node.span));
+    } else if (node.kind === 'call') {
+      hasInbox ||= inboxes.some((inbox) => isWithin(inbox, node.callee.span));
+      if (node.isOwnBus !== true) visitAll(node.body, isScoped || isInside(node.span));
+    } else for (const body of childrenOf(node)) visitAll(body, isScoped);
+  };
+
+  visitAll(nodes, false);
+  return { writes, hasInbox, unguarded: [...unguarded] };
+}

@@ -1,0 +1,187 @@
+import type { ArgumentPath } from '../../adapters/adapter.js';
+import type { Subscriber } from '../../core/finding.js';
+import { hasIgnoreComment } from '../../core/ignore-comment.js';
+import type { Span } from '../../core/place.js';
+import type { DecoratorFact, FunctionFact } from '../../ir/facts.js';
+import type { AnswerUse, Frontend, Signal } from '../../ir/frontend.js';
+import type { Workspace } from '../../workspace/workspace.js';
+import { hasKind, kindsIn, NO_KINDS, type Emitter } from '../domain/effects.js';
+import { givenTo, UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
+import { guarded } from '../interpreter/budget.js';
+import { evaluate } from '../interpreter/evaluate.js';
+import { instanceOf } from '../interpreter/instances.js';
+import { moduleFrame } from '../interpreter/modules.js';
+import { functionRef, homeOf, lineAt, type InterpreterState, type Summary } from '../interpreter/state.js';
+import { summarizeFunction } from '../interpreter/summaries.js';
+import { classNamesIn } from '../models/bus/event-classes.js';
+import { forwardedBy } from '../models/bus/forwarded.js';
+import { busState } from '../models/bus/state.js';
+import { scopeCallsOf } from '../models/libraries/scope-calls.js';
+import { noteDecoratedCompletions } from '../models/middleware/completed-jobs.js';
+import type { Deliver } from '../paths/around.js';
+import { spanOf } from '../symbols/keys.js';
+import { symbolKey } from '../symbols/program.js';
+import { findUnguardedWrites } from './inbox-coverage.js';
+import { findScopedWrites } from './inbox-scopes.js';
+
+/** A function that a bus calls with a message. */
+export interface Listener {
+  readonly value: FunctionValue;
+  readonly fact: FunctionFact;
+  readonly name: string;
+  readonly bus: string;
+  readonly destination: string | null;
+  readonly emitter: Emitter;
+  readonly isLoop?: boolean;
+}
+
+/** Functions that a bus calls with a message: by decorator, or as a callback. */
+export function listenersOf(state: InterpreterState): Listener[] {
+  const decorated = [...state.program.files.values()].flatMap(({ file, functions, classes }) => [
+    ...functions.flatMap((fact) => fact.decorators.flatMap((decorator) => byDecorator(state, file, fact, decorator))),
+    ...classes.flatMap(({ methods, decorators }) =>
+      decorators.flatMap((decorator) =>
+        methods.flatMap(({ name, id }) =>
+          byDecorator(state, file, state.program.functionFact(file, id), decorator, name),
+        ),
+      ),
+    ),
+  ]);
+  const callbacks = [...busState(state).subscribers.values()].map(
+    ({ value, bus, destination: named, source, emitter, isLoop = false }): Listener => {
+      const destination = named ?? (source === undefined ? null : busState(state).sources.get(source)) ?? null;
+      return { ...namedFunction(state, value), bus, destination, emitter, isLoop };
+    },
+  );
+  return [...decorated, ...callbacks];
+}
+
+function namedFunction(state: InterpreterState, value: FunctionValue): Pick<Listener, 'value' | 'fact' | 'name'> {
+  const fact = state.program.functionFact(value.file, value.id);
+  const { name } = (fact.name === null ? homeOf : functionRef)(state, value.file, fact);
+  return { value, fact, name };
+}
+
+interface Surroundings {
+  readonly deliver: Deliver;
+  readonly frontend: Frontend;
+  readonly workspace: Pick<Workspace, 'read'>;
+}
+
+/** Those whom messages reach from outside of the process, in the order of the files: they need an inbox. */
+export function subscribersOf(state: InterpreterState, surroundings: Surroundings): Subscriber[] {
+  const listeners = listenersOf(state).filter(({ bus }) => !state.catalog.isInProcess(bus));
+  const wrappers = new Set(
+    listeners.filter(({ value }) => forwardedBy(state, value).length > 0).map(({ fact }) => fact),
+  );
+  return listeners
+    .flatMap((listener) => {
+      const own = toSubscriber(state, listener, surroundings);
+      const workers = forwardedBy(state, listener.value).map(({ value, call }) => ({
+        ...toSubscriber(state, { ...listener, ...namedFunction(state, value), isLoop: false }, surroundings),
+        via: call,
+      }));
+      const writes = workers.some((each) => each.writes);
+      // A wrapper that asks the inbox for all, or does work of its own, is the subscriber.
+      const asksItself =
+        (own.inbox || own.unguardedWrites !== undefined) &&
+        !workers.some((each) => each.inbox || each.unguardedWrites !== undefined);
+      return !wrappers.has(listener.fact) || asksItself || (own.writes && !writes) ? own : workers;
+    })
+    .sort((a, b) => (a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line));
+}
+
+/** What a listener does with a message. */
+export function runListener(state: InterpreterState, { value, fact }: Listener): Summary | null {
+  const home = homeOf(state, value.file, fact);
+  return guarded(
+    state,
+    value.file,
+    () => summarizeFunction(state, { value, args: givenTo(value, []), home, isEntry: true }),
+    null,
+  );
+}
+
+/** `method`: the decorator stands on the class, and this is a method of it. */
+function byDecorator(
+  state: InterpreterState,
+  file: string,
+  fact: FunctionFact,
+  decorator: DecoratorFact,
+  method?: string,
+): Listener[] {
+  const symbol = state.program.lookup(file, decorator.name);
+  const matcher = symbol?.kind === 'external' ? state.catalog.subscriberDecorator(symbolKey(symbol)) : undefined;
+  if (matcher === undefined || fact.classId === null || matcher.method !== method) return [];
+  const source = matcher.within === undefined ? decorator : decoratorOfClass(state, file, fact.classId, matcher.within);
+  const args = (source?.args ?? []).map((arg) => evaluate(state, moduleFrame(state, file), arg));
+  const self = instanceOf({ file, id: fact.classId });
+  const destinations = [
+    firstText(args, matcher.destination),
+    ...args.flatMap((arg) => classNamesIn(state, arg)),
+  ].filter((name) => name !== null);
+  const listener = {
+    value: { kind: 'function' as const, file, id: fact.id, self, scope: null },
+    fact,
+    bus: matcher.bus,
+    emitter: [],
+    name: functionRef(state, file, fact).name,
+  };
+  if (matcher.completed !== undefined) noteDecoratedCompletions(state, listener.value, matcher.completed);
+  return (destinations.length > 0 ? destinations : [null]).map((destination) => ({ ...listener, destination }));
+}
+
+function decoratorOfClass(state: InterpreterState, file: string, id: number, name: string): DecoratorFact | undefined {
+  return state.program.classFact({ file, id }).decorators.find((decorator) => {
+    const symbol = state.program.lookup(file, decorator.name);
+    return symbol?.kind === 'external' && symbolKey(symbol) === name;
+  });
+}
+
+function firstText(args: readonly Value[], paths: readonly ArgumentPath[]): string | null {
+  for (const path of paths) {
+    const value = typeof path === 'number' ? args[path] : fieldOf(args[path.argument], path.property);
+    if (value?.kind === 'string' && value.value !== '') return value.value;
+  }
+  return null;
+}
+
+function fieldOf(value: Value | undefined, name: string): Value {
+  return value?.kind === 'object' ? (value.fields.get(name) ?? UNKNOWN) : UNKNOWN;
+}
+
+function toSubscriber(
+  state: InterpreterState,
+  listener: Listener,
+  { deliver, workspace, frontend }: Surroundings,
+): Subscriber {
+  const { value, fact, bus, destination, name } = listener;
+  const summary = runListener(state, listener);
+  const kinds = summary === null ? NO_KINDS : kindsIn(summary.nodes);
+  const findUse = (call: Span, signal: Signal): AnswerUse =>
+    frontend.findAnswerUse(workspace.read(call.file) ?? '', call, signal);
+  const span = spanOf(value.file, fact);
+  const scoped = findScopedWrites(span, summary?.nodes ?? [], scopeCallsOf(state), deliver);
+  const hasGuard = summary !== null && hasKind(kinds, 'guard');
+  const asksInbox = hasGuard || scoped.hasInbox;
+  const text = workspace.read(span.file)?.slice(span.start, span.end) ?? '';
+  const idempotent = /(?:\/\/|\/\*)\s*outboxify-idempotent:[ \t]*(\S.*?)\s*(?:\*\/|$)/m.exec(text)?.[1];
+  const unguardedWrites = (
+    hasGuard ? findUnguardedWrites(summary.nodes, { deliver, findUse }) : asksInbox ? scoped.unguarded : []
+  )
+    .map(({ span: { file }, line }) => ({ file, line }))
+    .filter(({ file, line }) => !hasIgnoreComment(workspace.read(file), line, 'write-outside-inbox'));
+  return {
+    file: value.file,
+    line: lineAt(state, value.file, fact.start),
+    bus,
+    destination,
+    name,
+    inbox: asksInbox && unguardedWrites.length === 0,
+    ...(unguardedWrites.length === 0 ? {} : { unguardedWrites }),
+    ...(idempotent === undefined ? {} : { idempotent }),
+    ...(listener.isLoop === true ? { isLoop: true } : {}),
+    writes: hasKind(kinds, 'write') || scoped.writes,
+    span,
+  };
+}

@@ -1,0 +1,340 @@
+import type { Expression, FileFacts, FunctionFact, Step } from '../../ir/facts.js';
+import { allSteps, dotted, visitExpression, visitSteps } from '../../ir/visit.js';
+import { apart } from '../domain/lists.js';
+import { alternatives, Names, plain, union, UNKNOWN, type Value } from '../domain/values.js';
+import { functionKey } from '../symbols/keys.js';
+import { symbolKey, type ClassRef, type Program, type Symbol } from '../symbols/program.js';
+import { chainOf } from './class-hierarchy.js';
+import { constructorParameter } from './constructor-fields.js';
+import { evaluate } from './evaluate.js';
+import { instanceOf } from './instances.js';
+import { moduleFrame } from './modules.js';
+import { bind } from './parameters.js';
+import { functionRef, homeOf, type Frame, type InterpreterState } from './state.js';
+import { runSteps } from './steps.js';
+import { typeValue } from './typing.js';
+
+/** Where a class is made, or a function is called, by its name. */
+interface Site {
+  readonly file: string;
+  /** Function that it stands in; null: at the top of the module. */
+  readonly home: FunctionFact | null;
+  readonly args: readonly Expression[];
+  /** What `madeAt` of an object says that is made there. */
+  readonly key: string;
+}
+
+/** Tells one place where a class is made from the others. */
+export function siteKey(file: string, { start }: Expression): string {
+  return `${file}:${start}`;
+}
+
+/** Sites that are looked at; more of them tell nothing new. */
+const MOST_SITES = 12;
+/** How far what a function is given is followed to what those that call it are given. */
+const DEEPEST = 4;
+
+/** What an expression is evaluated for. */
+interface Asked {
+  readonly depth: number;
+  /** Class whose objects are asked about, where the expression stands in one above it. */
+  readonly heir: ClassRef | null;
+}
+
+/** What a parameter of a constructor is given wherever the class is made, or for the objects of a class below it: types that are not declared are seen there. */
+export function givenToConstructor(state: InterpreterState, ref: ClassRef, index: number, heir: ClassRef = ref): Value {
+  const there =
+    heir.madeAt === undefined ? [] : constructedAt(state.program, ref).filter(({ key }) => key === heir.madeAt);
+  if (there.length > 0) return givenTo(state, there, index, { depth: 0, heir: null });
+  const own = givenTo(state, handedUp(state, ref, heir), index, { depth: 0, heir });
+  return own.kind === 'unknown'
+    ? givenTo(state, constructedAt(state.program, ref), index, { depth: 0, heir: null })
+    : own;
+}
+
+/** Where the objects of a class give something to the constructor of one above it: `super('order.placed')` of the class in between, or where they are made. */
+function handedUp(state: InterpreterState, ref: ClassRef, heir: ClassRef): readonly Site[] {
+  const chain = chainOf(state, heir);
+  const at = chain.findIndex(({ file, id }) => file === ref.file && id === ref.id);
+  const between = chain
+    .slice(0, Math.max(at, 0))
+    .findLast((cls) => state.program.classFact(cls).constructorId !== null);
+  if (between !== undefined) return sitesIn(state.program).get(superOf(between)) ?? [];
+  return at > 0 ? constructedAt(state.program, heir) : [];
+}
+
+/** Whether a class is made somewhere without a parameter of its constructor: that has its default value there. */
+export function isLeftOut(state: InterpreterState, ref: ClassRef, index: number): boolean {
+  return constructedAt(state.program, ref).some(
+    ({ args }) => args.length <= index && !args.some(({ kind }) => kind === 'spread'),
+  );
+}
+
+/** Whether a class is made somewhere with something for a parameter of its constructor. */
+export function isHandedIn(state: InterpreterState, ref: ClassRef, index: number): boolean {
+  return constructedAt(state.program, ref).some(
+    ({ args }) => args.length > index || args.some(({ kind }) => kind === 'spread'),
+  );
+}
+
+/** Every place where the code makes objects of a class, or of one below it. */
+export function madeAt(program: Program, ref: ClassRef): readonly { readonly file: string; readonly start: number }[] {
+  return program
+    .concreteClasses({ kind: 'class', ...ref })
+    .flatMap((cls) => sitesIn(program).get(symbolKey({ kind: 'class', ...cls })) ?? [])
+    .map(({ file, key }) => ({ file, start: Number(key.slice(key.lastIndexOf(':') + 1)) }));
+}
+
+/** Whether the code makes objects of the class itself, or one below it hands something to its constructor. */
+export function isMade(program: Program, ref: ClassRef): boolean {
+  return sitesIn(program).has(symbolKey({ kind: 'class', ...ref }));
+}
+
+/** Whether the code makes objects of a class in several places. */
+export function isMadeOften(program: Program, ref: ClassRef): boolean {
+  return constructedAt(program, ref).length > 1;
+}
+
+const constructed = new WeakMap<Program, Map<string, readonly Site[]>>();
+
+/** Where a class is made, or one of those below it that hand on what they are made with. A base class may have thousands: they are looked up once. */
+function constructedAt(program: Program, ref: ClassRef): readonly Site[] {
+  let sites = constructed.get(program);
+  if (sites === undefined) constructed.set(program, (sites = new Map()));
+  const key = symbolKey({ kind: 'class', ...ref });
+  let found = sites.get(key);
+  if (found === undefined) {
+    const below = program
+      .concreteClasses({ kind: 'class', ...ref })
+      .filter((cls) => program.classFact(cls).constructorId === null);
+    const keys = new Set([key, ...below.map((cls) => symbolKey({ kind: 'class', ...cls }))]);
+    sites.set(key, (found = [...keys].flatMap((each) => sitesIn(program).get(each) ?? []).slice(0, MOST_SITES)));
+  }
+  return found;
+}
+
+function givenTo(state: InterpreterState, sites: readonly Site[], index: number, asked: Asked): Value {
+  const given = union(...sites.map((site) => plain(argumentAt(state, site, index, asked))));
+  return alternatives(given).every(({ kind }) => kind === 'unknown' || kind === 'undefined') ? UNKNOWN : given;
+}
+
+function argumentAt(state: InterpreterState, { file, home, args }: Site, index: number, asked: Asked): Value {
+  const arg = args[index];
+  return arg === undefined || args.slice(0, index + 1).some(({ kind }) => kind === 'spread')
+    ? UNKNOWN
+    : valueAt(state, file, home, arg, asked);
+}
+
+/** What an expression in a function is, or at the top of a file, as far as the names in it tell. */
+export function valueAt(
+  state: InterpreterState,
+  file: string,
+  home: FunctionFact | null,
+  e: Expression,
+  asked: Asked = { depth: 0, heir: null },
+): Value {
+  const key = `?${file}:${e.start}:${e.end}`;
+  if (state.running.has(key)) return UNKNOWN;
+  state.running.add(key);
+  const value = apart(state.lists, () =>
+    evaluate(state, home === null ? moduleFrame(state, file) : frameAt(state, file, home, { arg: e, asked }), e),
+  );
+  state.running.delete(key);
+  return value.kind === 'undefined' ? UNKNOWN : value;
+}
+
+/** A frame for an expression in a function of which just the names in it, and what these are made of, are known. */
+function frameAt(
+  state: InterpreterState,
+  file: string,
+  fact: FunctionFact,
+  { arg, asked }: { readonly arg: Expression; readonly asked: Asked },
+): Frame {
+  const chain: FunctionFact[] = [fact];
+  for (let parent = fact.parent; parent !== null && chain[0]?.classId === null; parent = chain[0]?.parent ?? null)
+    chain.unshift(state.program.functionFact(file, parent));
+  const needed = namesBehind(state, file, arg);
+  const steps = chain.map(({ body }) => stepsFor(state, file, body, needed));
+  const classId = chain[0]?.classId ?? null;
+  let frame: Frame = {
+    ...moduleFrame(state, file),
+    classRef: classId === null ? null : { file, id: classId },
+    self: classId === null ? UNKNOWN : instanceOf({ file, id: classId }),
+  };
+  chain.forEach((current, index) => {
+    frame = {
+      ...frame,
+      ref: functionRef(state, file, current),
+      home: homeOf(state, file, current),
+      scope: {
+        parent: index === 0 ? null : frame.scope,
+        names: new Names(),
+        definitions: new Map(),
+        parameters: new Map(),
+        isBoundary: true,
+      },
+    };
+    bindGiven(state, frame, current, { needed, asked });
+    runSteps(state, frame, steps[index] ?? []);
+  });
+  return frame;
+}
+
+function bindGiven(
+  state: InterpreterState,
+  frame: Frame,
+  fact: FunctionFact,
+  { needed, asked }: { readonly needed: ReadonlySet<string>; readonly asked: Asked },
+): void {
+  fact.parameters.forEach((parameter, index) => {
+    const { binding } = parameter;
+    if (binding.kind === 'name' && !needed.has(binding.name)) return;
+    bind(state, frame, binding, parameter.rest ? UNKNOWN : parameterOf(state, frame.file, fact, index, asked));
+  });
+}
+
+function parameterOf(
+  state: InterpreterState,
+  file: string,
+  fact: FunctionFact,
+  index: number,
+  { depth, heir }: Asked,
+): Value {
+  const parameter = fact.parameters[index];
+  if (parameter === undefined) return UNKNOWN;
+  const given = (state.model.injectArguments(state, file, fact) ?? state.handlers.get(functionKey(file, fact.id)))?.[
+    index
+  ];
+  if (given !== undefined) return given;
+  if (fact.classId !== null)
+    return state.program.classFact({ file, id: fact.classId }).constructorId === fact.id
+      ? constructorParameter(state, { file, id: fact.classId }, index, heir ?? undefined)
+      : typeValue(state, file, parameter.type);
+  const declared = typeValue(state, file, parameter.type);
+  return declared.kind !== 'unknown' || depth >= DEEPEST
+    ? declared
+    : givenTo(
+        state,
+        (sitesIn(state.program).get(`function:${functionKey(file, fact.id)}`) ?? []).slice(0, MOST_SITES),
+        index,
+        { depth: depth + 1, heir: null },
+      );
+}
+
+/** The steps of a function that say what some names are; the names that these take are added. */
+function stepsFor(state: InterpreterState, file: string, body: readonly Step[], needed: Set<string>): readonly Step[] {
+  const all = allSteps(body);
+  const chosen = new Set<Step>();
+  for (let before = -1; before < chosen.size;) {
+    before = chosen.size;
+    for (const step of all) {
+      if (chosen.has(step) || !says(step, needed)) continue;
+      chosen.add(step);
+      visitSteps([step], namesInto(state, file, needed));
+    }
+  }
+  return all.filter((step) => chosen.has(step));
+}
+
+/** Whether a step declares one of these names, gives it a value, or puts something into it. */
+function says(step: Step, names: ReadonlySet<string>): boolean {
+  if (step.kind === 'declare')
+    return step.binding.kind === 'name'
+      ? names.has(step.binding.name)
+      : step.binding.kind === 'object' &&
+          step.binding.properties.some(({ binding }) => binding.kind === 'name' && names.has(binding.name));
+  if (step.kind !== 'expression' || step.expression.kind !== 'assign') return false;
+  let target: Expression = step.expression.target;
+  while (target.kind === 'member') target = target.object;
+  return target.kind === 'name' && names.has(target.name);
+}
+
+/** The names that an expression takes, those in its functions among them. */
+function namesBehind(state: InterpreterState, file: string, e: Expression): Set<string> {
+  const names = new Set<string>();
+  visitExpression(e, namesInto(state, file, names));
+  return names;
+}
+
+function namesInto(state: InterpreterState, file: string, names: Set<string>): (e: Expression) => void {
+  const visit = (e: Expression): void => {
+    if (e.kind === 'name') names.add(e.name);
+    if (e.kind === 'function') visitSteps(state.program.functionFact(file, e.id).body, visit);
+  };
+  return visit;
+}
+
+const known = new WeakMap<Program, ReadonlyMap<string, readonly Site[]>>();
+
+function sitesIn(program: Program): ReadonlyMap<string, readonly Site[]> {
+  let index = known.get(program);
+  if (index === undefined) known.set(program, (index = indexOf(program)));
+  return index;
+}
+
+function indexOf(program: Program): Map<string, Site[]> {
+  const index = new Map<string, Site[]>();
+  const note =
+    (facts: FileFacts, home: FunctionFact | null) =>
+    (e: Expression): void => {
+      if (e.kind !== 'new' && e.kind !== 'call') return;
+      const called = calledBy(program, facts.file, home, e);
+      if (called === null) return;
+      const above =
+        e.callee.kind === 'super' && home?.classId != null ? [superOf({ file: facts.file, id: home.classId })] : [];
+      for (const key of [called.key, ...above]) {
+        const list = index.get(key) ?? [];
+        list.push({ file: facts.file, home, args: called.args, key: siteKey(facts.file, e) });
+        index.set(key, list);
+      }
+    };
+  for (const facts of program.files.values()) {
+    visitSteps(facts.top, note(facts, null));
+    for (const fact of facts.functions) visitSteps(fact.body, note(facts, fact));
+    const fields = facts.classes.flatMap((cls) => cls.fields);
+    for (const { value } of fields) if (value !== null) visitExpression(value, note(facts, null));
+  }
+  return index;
+}
+
+/** Key of what the constructor of a class gives to the one above it. */
+function superOf(cls: ClassRef): string {
+  return `super:${symbolKey({ kind: 'class', ...cls })}`;
+}
+
+/** What a call calls or makes by its name, and with what. */
+function calledBy(
+  program: Program,
+  file: string,
+  home: FunctionFact | null,
+  { callee, args }: Extract<Expression, { kind: 'new' | 'call' }>,
+): { readonly key: string; readonly args: readonly Expression[] } | null {
+  if (callee.kind === 'super') {
+    const base = home?.classId == null ? null : program.baseOf({ file, id: home.classId });
+    return base?.kind === 'class' ? { key: symbolKey(base), args } : null;
+  }
+  if (callee.kind === 'member' && callee.name === 'call' && args[0]?.kind === 'this')
+    return named(program, file, callee.object, args.slice(1));
+  return named(program, file, callee, args); // a function that makes objects may be called without `new`
+}
+
+function named(
+  program: Program,
+  file: string,
+  callee: Expression,
+  args: readonly Expression[],
+): { readonly key: string; readonly args: readonly Expression[] } | null {
+  const symbol = symbolOf(program, file, callee);
+  if (symbol?.kind === 'class') return { key: symbolKey(symbol), args };
+  return symbol?.kind === 'function' ? { key: `function:${functionKey(symbol.file, symbol.id)}`, args } : null;
+}
+
+/** `Order`, `lib.Order`, `require('./order')`. */
+function symbolOf(program: Program, file: string, e: Expression): Symbol | null {
+  const name = dotted(e);
+  if (name !== null) return program.lookup(file, name);
+  const [specifier] = e.kind === 'call' ? e.args : [];
+  return e.kind === 'call' && e.callee.kind === 'name' && e.callee.name === 'require' && specifier?.kind === 'string'
+    ? program.moduleOf(file, specifier.value)
+    : null;
+}

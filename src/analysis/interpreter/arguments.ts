@@ -1,0 +1,122 @@
+import type { ArgumentPath } from '../../adapters/adapter.js';
+import type { Expression } from '../../ir/facts.js';
+import { alternatives, UNKNOWN, type Value } from '../domain/values.js';
+import type { Call } from './calls.js';
+
+/** The value at a path. */
+export function argument(call: Pick<Call, 'args'>, path: ArgumentPath): Value {
+  return argumentsAt(call, path)[0] ?? UNKNOWN;
+}
+
+/** The value at a path; where a list of messages says it in each of them, all of these. */
+function argumentsAt(call: Pick<Call, 'args'>, path: ArgumentPath): readonly Value[] {
+  if (typeof path === 'number') return [call.args[path] ?? UNKNOWN];
+  const object = call.args[path.argument];
+  if (object?.kind === 'array') return fieldsOf(object.items, path.property);
+  const fields = object?.kind === 'object' ? object.fields : object?.kind === 'external' ? object.extra : null;
+  const value = fields == null ? undefined : fieldAt(fields, path.property);
+  if (value !== undefined) return [value];
+  // A list of messages says where they go in each of them.
+  const list =
+    fields === null || fields === undefined ? undefined : [...fields.values()].find((field) => field.kind === 'array');
+  return list?.kind === 'array' ? fieldsOf(list.items, path.property) : [];
+}
+
+/** A field, or `target.address`: one of an object within. */
+function fieldAt(fields: ReadonlyMap<string, Value>, property: string): Value | undefined {
+  const dot = property.indexOf('.');
+  if (dot < 0) return fields.get(property);
+  const inner = fields.get(property.slice(0, dot));
+  return inner?.kind === 'object' ? fieldAt(inner.fields, property.slice(dot + 1)) : undefined;
+}
+
+function fieldsOf(items: readonly Value[], name: string): readonly Value[] {
+  return items
+    .flatMap(alternatives)
+    .flatMap((item) => (item.kind === 'object' ? [item.fields.get(name) ?? UNKNOWN] : []));
+}
+
+/** The expression at a path, where it is written at the call. */
+export function expressionAt({ fact }: Call, path: ArgumentPath): Expression | null {
+  return writtenAt(fact.args, path);
+}
+
+/** The expression at a path of these arguments. */
+export function writtenAt(args: readonly Expression[], path: ArgumentPath): Expression | null {
+  if (typeof path === 'number') return args[path] ?? null;
+  const object = args[path.argument];
+  return object?.kind === 'object' ? (object.properties.find((p) => p.name === path.property)?.value ?? null) : null;
+}
+
+/** Whether a call is given something at a path, written there or in the value of what is. */
+export function isGiven(call: Call, path: ArgumentPath): boolean {
+  if (typeof path === 'number' || expressionAt(call, path) !== null) return true;
+  const object = call.args[path.argument];
+  const fields = object?.kind === 'object' ? object.fields : object?.kind === 'external' ? object.extra : null;
+  return fields?.has(path.property) === true;
+}
+
+/** Every text that the first argument which is one may be; `${}`: one of which nothing is known. */
+export function allTexts(call: Pick<Call, 'args'>, paths: readonly ArgumentPath[]): readonly string[] {
+  for (const path of paths) {
+    const texts =
+      typeof path === 'number'
+        ? statementsIn(argument(call, path))
+        : textsOfFields(call.args[path.argument] ?? UNKNOWN, path.property);
+    if (texts.length > 0) return texts;
+  }
+  return [];
+}
+
+/** A text, a prepared statement, or a list of these: `db.batch([db.prepare('INSERT …'), …])`. */
+function statementsIn(given: Value): readonly string[] {
+  return alternatives(given).flatMap((value) => {
+    if (value.kind === 'array') return value.items.flatMap(statementsIn);
+    return value.kind === 'external' ? (value.sql ?? []) : (wholeText(value) ?? []);
+  });
+}
+
+function textsOfFields(given: Value, name: string): readonly string[] {
+  const texts = alternatives(given).flatMap((object) => {
+    const field =
+      object.kind === 'object'
+        ? object.fields.get(name)
+        : object.kind === 'external'
+          ? object.extra?.get(name)
+          : undefined;
+    return field === undefined ? [] : alternatives(field).map(wholeText);
+  });
+  return texts.some((text) => text !== null) ? texts.map((text) => text ?? '${}') : [];
+}
+
+function wholeText(value: Value): string | null {
+  const text = value.kind === 'string' ? value.value : value.kind === 'template' ? value.text : '';
+  return text === '' ? null : text;
+}
+
+/** First argument that is a text with something in it. */
+export function textOf(call: Pick<Call, 'args'>, paths: readonly ArgumentPath[]): string | null {
+  return textsOf(call, paths)[0] ?? null;
+}
+
+/** The first argument that is a text with something in it, as a list; or these texts of a list of messages. */
+export function textsOf(call: Pick<Call, 'args'>, paths: readonly ArgumentPath[]): readonly string[] {
+  for (const path of paths) {
+    const texts = argumentsAt(call, path).flatMap((value) => firstText(value) ?? []);
+    if (texts.length > 0) return [...new Set(texts)];
+  }
+  return [];
+}
+
+/** Whether there is a word in a text besides the parts that are not known. */
+function saysSomething(text: string): boolean {
+  return /[\p{L}\p{N}]/u.test(text.replaceAll('${}', ''));
+}
+
+function firstText(given: Value): string | null {
+  for (const value of alternatives(given)) {
+    const text = value.kind === 'string' ? value.value : value.kind === 'template' ? value.text : null;
+    if (text !== null && saysSomething(text)) return text;
+  }
+  return null;
+}

@@ -1,0 +1,186 @@
+import type { DecoratorFact, FunctionFact } from '../../ir/facts.js';
+import { hasKind, kindsIn, type Node } from '../domain/effects.js';
+import { valueKey } from '../domain/keys.js';
+import { apart, isFilled, ownList, type KeptList } from '../domain/lists.js';
+import {
+  alternatives,
+  externalOf,
+  givenTo,
+  OF_THE_LANGUAGE,
+  UNKNOWN,
+  type FunctionValue,
+  type Value,
+} from '../domain/values.js';
+import { functionKey } from '../symbols/keys.js';
+import { composedOf } from './composed-decorators.js';
+import { toldOfHandler } from './decorator-metadata.js';
+import { interceptorsOf, takesResult } from './interceptors.js';
+import { homeOf, type InterpreterState, type Summary } from './state.js';
+import { summarizeFunction, type Run } from './summaries.js';
+
+/** What is around the methods of the project, as far as it was asked for. */
+export type Arounds = Map<string, Around | null>;
+
+/** What decorators and interceptors of the project put around a method. */
+interface Around {
+  /** What decorators make of it; null: they leave it alone. */
+  readonly decorated: FunctionValue | null;
+  /** Methods that a framework calls in place of the handler, innermost first. */
+  readonly interceptors: readonly Interceptor[];
+}
+
+interface Interceptor {
+  readonly value: FunctionValue;
+  readonly gives: Value;
+  readonly next: string;
+  /** It does not look at what the handler gives. */
+  readonly isUnseen: boolean;
+  /** Lists that it looks at: it may tell of what the handler has put there, `events.flush()`. */
+  readonly looksAt: readonly KeptList[];
+  /** It does nothing to speak of where these lists are empty. */
+  readonly isIdle: boolean;
+}
+
+/** A method, and the class that `this` is in it. */
+interface Method {
+  readonly value: FunctionValue;
+  readonly fact: FunctionFact;
+}
+
+/** What a method does that the project has put code around. Null: it has not, or what that does is nothing to us. */
+export function runAround(state: InterpreterState, run: Run, fact: FunctionFact): Summary | null {
+  if (fact.decorators.length === 0 || fact.classId === null || run.value.isBare === true) return null;
+  const key = `${functionKey(run.value.file, run.value.id)}(${valueKey(run.value.self)})`;
+  let around = state.arounds.get(key);
+  if (around === undefined) {
+    state.arounds.set(key, null); // what it calls itself is not around it
+    state.arounds.set(key, (around = findAround(state, { value: run.value, fact })));
+  }
+  if (around === null) return null;
+  const { decorated, interceptors } = around;
+  if (run.isEntry === true && interceptors.length > 0) return runIntercepted(state, run, fact, around);
+  return decorated === null
+    ? null
+    : summarizeFunction(state, { ...run, value: decorated, args: givenTo(decorated, run.args) });
+}
+
+/** Nobody in the project calls it: a framework does so, through the interceptors. */
+function runIntercepted(
+  state: InterpreterState,
+  run: Run,
+  fact: FunctionFact,
+  { decorated, interceptors }: Around,
+): Summary {
+  const given = fact.parameters.map((_, index) => run.args[index] ?? UNKNOWN);
+  let value: FunctionValue = { ...(decorated ?? run.value), isBare: true, preset: given };
+  let args: readonly Value[] = given;
+  const noted = notedBy(state, { ...run, value: { ...value, preset: [] }, args: given, isEntry: false }, interceptors);
+  for (const { value: interceptor, gives, next, isUnseen, looksAt, isIdle } of interceptors) {
+    const tellsNoted = looksAt.some((list) => noted.has(list));
+    if (isIdle && !tellsNoted) continue;
+    // What others have noted is nothing to this handler.
+    args = [gives, nextOf({ ...value, isUnseen: !tellsNoted && (isUnseen || looksAt.some(isFilled)) }, next)];
+    value = { ...interceptor, isBare: true, preset: args };
+  }
+  return summarizeFunction(state, { ...run, value: { ...value, preset: [] }, args, isEntry: false });
+}
+
+/** The lists among those that interceptors look at into which the handler puts something. They find there what this request has put there, and not others. */
+function notedBy(state: InterpreterState, handler: Run, interceptors: readonly Interceptor[]): ReadonlySet<KeptList> {
+  const lists = new Set(interceptors.flatMap(({ looksAt }) => looksAt));
+  if (lists.size === 0) return lists;
+  const puts = apart(state.lists, () => summarizeFunction(state, handler).lists?.puts ?? []);
+  const noted = new Set(puts.flatMap(({ list, values }) => (values.length > 0 && lists.has(list) ? [list] : [])));
+  for (const list of noted) ownList(state.lists, list);
+  return noted;
+}
+
+function nextOf(value: Value, method: string): Value {
+  return { kind: 'object', fields: new Map([[method, value]]), id: `next:${valueKey(value)}` };
+}
+
+function findAround(state: InterpreterState, method: Method): Around | null {
+  const { value, fact } = method;
+  const bare: FunctionValue = { ...value, isBare: true };
+  let current = bare;
+  for (const decorator of fact.decorators.toReversed()) {
+    const applied = ownDecorator(state, value.file, decorator);
+    if (applied === null || !matters(state, method, applied)) continue;
+    current = decorated(state, method, applied, current) ?? current;
+  }
+  const interceptors = interceptorsOf(state, value.file, fact).flatMap(
+    ({ value: interceptor, matcher }): Interceptor[] => {
+      const home = homeOf(state, interceptor.file, state.program.functionFact(interceptor.file, interceptor.id));
+      const runEmpty = (gives: Value): Summary =>
+        summarizeFunction(state, { value: interceptor, args: [gives, nextOf(OF_THE_LANGUAGE, matcher.next)], home });
+      if (isNothing(runEmpty(externalOf(matcher.gives)))) return []; // around no handler at all
+      const gives = externalOf(matcher.gives, { extra: toldOfHandler(state, value, fact, matcher) });
+      const empty = runEmpty(gives);
+      const one: Interceptor = {
+        value: interceptor,
+        gives,
+        next: matcher.next,
+        isUnseen: !takesResult(state, interceptor, matcher.next),
+        looksAt: [...(empty.lists?.reads.keys() ?? [])],
+        isIdle: !hasMeaning(empty.nodes),
+      };
+      return isNothing(empty) ? [] : [one];
+    },
+  );
+  return current === bare && interceptors.length === 0
+    ? null
+    : { decorated: current === bare ? null : current, interceptors };
+}
+
+/** The function of the project that a decorator calls with what it decorates. */
+function ownDecorator(state: InterpreterState, file: string, decorator: DecoratorFact): FunctionValue | null {
+  return alternatives(composedOf(state, file, decorator)).find((value) => value.kind === 'function') ?? null;
+}
+
+/** Whether what a decorator puts around a method writes, publishes or opens a transaction. Most of them log, check or measure. */
+function matters(state: InterpreterState, method: Method, applied: FunctionValue): boolean {
+  const wrapped = decorated(state, method, applied, OF_THE_LANGUAGE);
+  if (wrapped === null) return false;
+  const { nodes } = summarizeFunction(state, {
+    value: wrapped,
+    args: [],
+    home: homeOf(state, method.value.file, method.fact),
+    isEntry: true,
+  });
+  return hasMeaning(nodes);
+}
+
+function isNothing({ nodes, lists }: Summary): boolean {
+  return lists === undefined && !hasMeaning(nodes);
+}
+
+function hasMeaning(nodes: readonly Node[]): boolean {
+  const kinds = kindsIn(nodes);
+  return (['write', 'publish', 'store', 'transaction', 'undo'] as const).some((kind) => hasKind(kinds, kind));
+}
+
+/** What a decorator makes of a method: it gives another one, or puts it into the descriptor. Null: it leaves the method alone. */
+function decorated(
+  state: InterpreterState,
+  { value, fact }: Method,
+  decorator: FunctionValue,
+  current: Value,
+): FunctionValue | null {
+  const own = state.program.functionFact(decorator.file, decorator.id);
+  const home = homeOf(state, decorator.file, own);
+  const isStandard = own.parameters.length === 2 && own.parameters.every(({ rest }) => !rest); // of the language; three parameters: of TypeScript
+  const id = `around:${functionKey(decorator.file, decorator.id)}:${functionKey(value.file, value.id)}(${valueKey(value.self)})${current.kind}`;
+  const descriptor: Value = { kind: 'object', fields: new Map([['value', current]]), id };
+  const args = isStandard
+    ? [current, UNKNOWN]
+    : [value.self, { kind: 'string', value: fact.name ?? '' } as const, descriptor];
+  const { value: given } = summarizeFunction(state, { value: decorator, args, home });
+  const results = [
+    ...alternatives(given).map((each) => (each.kind === 'object' ? (each.fields.get('value') ?? UNKNOWN) : each)),
+    ...(isStandard ? [] : [descriptor.fields.get('value') ?? UNKNOWN]),
+  ];
+  const found = results.flatMap(alternatives).find((each) => each.kind === 'function' && each !== current);
+  return found?.kind === 'function'
+    ? { ...found, self: state.program.functionFact(found.file, found.id).isArrow ? found.self : value.self }
+    : null;
+}

@@ -1,0 +1,242 @@
+import { ANY_FIELD, type Expression } from '../../ir/facts.js';
+import { apart, putInto, replaceList } from '../domain/lists.js';
+import { besides, either, mayBeStatement } from '../domain/strings.js';
+import { alternatives, isTold, plain, TAGS, union, UNKNOWN, varying, type Value } from '../domain/values.js';
+import { classKey } from '../symbols/keys.js';
+import { runSetter } from './accessors.js';
+import { handOver } from './closures.js';
+import { exportKey } from './commonjs.js';
+import { constantKey } from './computed-keys.js';
+import { evaluate } from './evaluate.js';
+import { ANYTHING, noteExtension } from './extensions.js';
+import { modulesByName } from './folders.js';
+import { hang } from './function-properties.js';
+import { globalKey, globalName } from './globals.js';
+import { findHandleProperty, setHandleProperty } from './handle-properties.js';
+import { memberValue } from './members.js';
+import { noteMethod } from './model-methods.js';
+import { assignHandles } from './own-handles.js';
+import { itemAt } from './parameters.js';
+import { bound } from './prototypes.js';
+import type { Frame, InterpreterState } from './state.js';
+import { staticKey } from './statics.js';
+import { asObject } from './whole-modules.js';
+
+/** What an assignment yields; the place that is assigned to holds it from then on. */
+export function assign(state: InterpreterState, frame: Frame, e: Extract<Expression, { kind: 'assign' }>): Value {
+  const work = (): Value => evaluate(state, frame, e.value);
+  // What is made for a field or a variable of a module is there for all: `this.instance ??= new Hub()`.
+  const given = isMade(e.value) && !isLocal(frame, e.target) ? apart(state.lists, work) : work();
+  const value = plain(
+    e.target.kind === 'index' && given.kind === 'unknown'
+      ? (modulesByName(state, frame.file, e.value) ?? given)
+      : given,
+  );
+  return assignTo(state, frame, e, value);
+}
+
+/**
+ * All members of one thing become those of another, one by one: `for (const key in source) target[key] = source[key]`, also as
+ * `source[key].bind(source, deps)`. Null: something else is assigned.
+ */
+function copied(
+  state: InterpreterState,
+  frame: Frame,
+  { target, value }: Extract<Expression, { kind: 'assign' }>,
+): ReadonlyMap<string, Value> | null {
+  const binding =
+    value.kind === 'call' && value.callee.kind === 'member' && value.callee.name === 'bind' ? value : null;
+  const from = binding?.callee.kind === 'member' ? binding.callee.object : value;
+  if (
+    target.kind !== 'index' ||
+    target.index.kind !== 'name' ||
+    from.kind !== 'index' ||
+    from.index.kind !== 'name' ||
+    from.index.name !== target.index.name
+  )
+    return null;
+  if (evaluate(state, frame, from.index).kind === 'string') return null;
+  const source = asObject(state, evaluate(state, frame, from.object));
+  if (source.kind !== 'object') return null;
+  const preset = (binding?.args.slice(1) ?? []).map((arg) => evaluate(state, frame, arg));
+  return new Map(
+    [...source.fields].map(([name, each]) => [
+      name,
+      each.kind === 'function' || each.kind === 'method' ? bound(each, preset) : each,
+    ]),
+  );
+}
+
+/** Whether an expression makes an object, or may do so. */
+function isMade(e: Expression): boolean {
+  return e.kind === 'new' || (e.kind === 'choice' && [e.first, ...e.arms].some(isMade));
+}
+
+function isLocal({ scope }: Frame, target: Expression): boolean {
+  if (target.kind !== 'name') return false;
+  for (let at: Frame['scope'] | null = scope; at !== null; at = at.parent) if (at.names.has(target.name)) return true;
+  return false;
+}
+
+function assignTo(
+  state: InterpreterState,
+  frame: Frame,
+  e: Extract<Expression, { kind: 'assign' }>,
+  value: Value,
+): Value {
+  if (e.target.kind === 'name')
+    assignName(state, frame, e.target.name, value, isAppended(e.target.name, e.value) && mayBeStatement(value));
+  else if (e.target.kind === 'member') {
+    const { name } = e.target;
+    const global = globalName(e.target);
+    if (global !== null) noteAssigned(state, globalKey(global), value);
+    else if (noteMethod(state, e.target, value, (part) => evaluate(state, frame, part))) return value;
+    const object = evaluate(state, frame, e.target.object);
+    if (alternatives(object).filter((each) => runSetter(state, frame, each, { name, value, at: e })).length > 0)
+      return value;
+    if (object.kind === 'unknown' || object.kind === 'object')
+      noteExtension(state, { file: frame.file, type: ANYTHING, name }, value);
+    if (
+      object.kind === 'unknown' ||
+      object.kind === 'function' ||
+      (object.kind === 'instance' && value.kind === 'function')
+    )
+      handOver(state, [value]);
+    const before =
+      e.isFallback === true && (object.kind === 'instance' || object.kind === 'object')
+        ? memberValue(state, frame, object, name)
+        : UNKNOWN;
+    if (before.kind === 'array' || (object.kind === 'object' && before.kind === 'external')) return before;
+    const existing =
+      e.isFallback === true && object.kind === 'external' ? findHandleProperty(state, object, name) : undefined;
+    if (existing !== undefined) return existing;
+    setHandleProperty(state, object, [name, value]);
+    if (object.kind === 'instance') assignHandles(state, frame, { object, written: e.target.object }, [[name, value]]);
+    for (const each of alternatives(object)) {
+      if (each.kind === 'object') setField(each, name, value);
+      else if (each.kind === 'namespace') noteAssigned(state, exportKey(each.file, name), value);
+      else if (each.kind === 'function') hang(each, name, value);
+      else if (each.kind === 'external') state.model.assignment(state, frame, { object: each, name, value, at: e });
+    }
+    if (object.kind === 'external')
+      noteExtension(state, { file: frame.file, type: `${object.module}:${object.type}`, name: e.target.name }, value);
+    else if (object.kind === 'class') noteAssigned(state, staticKey(object.ref, e.target.name), value);
+    else if (
+      object.kind === 'instance' &&
+      replaceList(
+        state.lists,
+        value.kind === 'array' ? memberValue(state, frame, object, e.target.name) : undefined,
+        value,
+      )
+    )
+      return value;
+    else if (object.kind === 'instance') noteAssigned(state, `${classKey(object.ref)}.${e.target.name}`, value);
+  } else if (e.target.kind === 'index') {
+    const object = evaluate(state, frame, e.target.object);
+    const members = object.kind === 'object' ? copied(state, frame, e) : null;
+    if (members !== null && object.kind === 'object') {
+      for (const [name, member] of members) object.fields.set(name, member);
+      return value;
+    }
+    const key = object.kind === 'instance' ? constantKey(state, frame, e.target.index) : null;
+    if (object.kind === 'instance' && key !== null) noteAssigned(state, `${classKey(object.ref)}.${key}`, value);
+    const index = evaluate(state, frame, e.target.index);
+    if (object.kind === 'external' && index.kind === 'string')
+      noteExtension(state, { file: frame.file, type: `${object.module}:${object.type}`, name: index.value }, value);
+    if (object.kind === 'namespace')
+      noteAssigned(state, exportKey(object.file, index.kind === 'string' ? index.value : ANY_FIELD), value);
+    if (index.kind !== 'string') handOver(state, [value]);
+    const before = object.kind === 'object' && index.kind === 'string' ? object.fields.get(index.value) : undefined;
+    if (before !== undefined && isBegunAnew(before, value)) return before;
+    assignIndex(state, object, index, value);
+  } else if (e.target.kind === 'object' || e.target.kind === 'array') assignPattern(state, frame, e.target, value);
+  else evaluate(state, frame, e.target);
+  return value;
+}
+
+/** Gives a field a value. One of which nothing is known takes no client away: the callback that puts it there may be looked at once more without what it is given. */
+function setField({ fields }: Extract<Value, { kind: 'object' }>, name: string, value: Value): void {
+  const known = fields.get(name);
+  // It may be assigned on some paths only.
+  if (value.kind === 'string' && TAGS.includes(name)) fields.set(name, known === undefined ? value : varying(value));
+  else if (value.kind !== 'unknown' || (known?.kind !== 'external' && known?.kind !== 'instance'))
+    fields.set(name, besides(known, value));
+}
+
+/** `({ id, ...rest } = order)`, `[first = 1] = items`. */
+function assignPattern(
+  state: InterpreterState,
+  frame: Frame,
+  pattern: Extract<Expression, { kind: 'object' | 'array' }>,
+  value: Value,
+): void {
+  const put = (target: Expression, given: Value): void => {
+    const to = target.kind === 'assign' || target.kind === 'spread' ? target : null;
+    const inner = to === null ? target : to.kind === 'assign' ? to.target : to.of;
+    assignTo(
+      state,
+      frame,
+      { start: target.start, end: target.end, kind: 'assign', target: inner, value: inner },
+      to?.kind === 'assign' && !isTold(given) ? evaluate(state, frame, to.value) : given,
+    );
+  };
+  if (pattern.kind === 'array')
+    pattern.items.forEach((target, index) => put(target, target.kind === 'spread' ? value : itemAt(value, index)));
+  else
+    for (const { name, value: target } of pattern.properties)
+      put(
+        target,
+        name === null ? value : union(...alternatives(value).map((each) => memberValue(state, frame, each, name))),
+      );
+}
+
+/** Whether a list of those who listen would be an empty one, `handlers[name] ??= []`: they are not forgotten, however the code asks whether there are any. */
+function isBegunAnew(before: Value, value: Value): boolean {
+  return (
+    before.kind === 'array' &&
+    value.kind === 'array' &&
+    value.items.length === 0 &&
+    before.items.some((item) => alternatives(item).some(({ kind }) => kind === 'function' || kind === 'instance'))
+  );
+}
+
+/** `models[name] = model`, `channels[index] = channel`: things are found again under any name, data is not looked at. */
+function assignIndex(state: InterpreterState, object: Value, index: Value, value: Value): void {
+  const isThing = alternatives(value).every(
+    ({ kind }) => kind === 'external' || kind === 'class' || kind === 'instance' || kind === 'namespace',
+  );
+  if (object.kind === 'array' && isThing) putInto(state.lists, object, [value]);
+  if (object.kind !== 'object') return;
+  if (index.kind === 'string') object.fields.set(index.value, value);
+  else if (isThing) object.fields.set(ANY_FIELD, union(object.fields.get(ANY_FIELD) ?? UNKNOWN, value));
+}
+
+/** `text += more`, `text = text + more`: the new one has all of the old. */
+function isAppended(name: string, value: Expression): boolean {
+  const [first] = value.kind === 'other' || value.kind === 'template' ? value.parts : [];
+  return first?.kind === 'name' && first.name === name;
+}
+
+function assignName(state: InterpreterState, frame: Frame, name: string, value: Value, isWhole: boolean): void {
+  for (let scope: Frame['scope'] | null = frame.scope; scope !== null; scope = scope.parent) {
+    const known = scope.names.get(name);
+    if (known === undefined) continue;
+    scope.names.set(name, known.kind === 'undefined' || isWhole ? value : either(known, value));
+    return;
+  }
+  noteAssigned(state, `${frame.file}#${name}`, value);
+}
+
+/** A variable of a module, or a field, was given a value. */
+function noteAssigned(state: InterpreterState, key: string, value: Value): void {
+  const known = state.assigned.get(key);
+  const isTelling =
+    value.kind === 'unknown' ? value.foreign !== undefined || known !== undefined : value.kind !== 'undefined';
+  const unclear = `${key}?`;
+  if (isTelling)
+    state.assigned.set(
+      key,
+      known !== undefined ? either(known, value) : state.assigned.has(unclear) ? varying(value) : value,
+    );
+  else if (value.kind === 'unknown') state.assigned.set(unclear, value);
+}

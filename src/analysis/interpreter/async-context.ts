@@ -1,0 +1,177 @@
+import type { Catalog } from '../../adapters/catalog.js';
+import type { FileFacts, FunctionFact } from '../../ir/facts.js';
+import { visitSteps } from '../../ir/visit.js';
+import { valueKey } from '../domain/keys.js';
+import { alternatives, union, UNKNOWN, type ExternalValue, type FunctionValue, type Value } from '../domain/values.js';
+import { homeFact } from '../symbols/assignments.js';
+import { functionKey } from '../symbols/keys.js';
+import { runCallbacks } from './callbacks.js';
+import type { Call } from './calls.js';
+import { instanceOf } from './instances.js';
+import { valuesIn } from './maps.js';
+import { homeOf, type Frame, type InterpreterState } from './state.js';
+import { summarizeFunction } from './summaries.js';
+
+/** Values in AsyncLocalStorage, such as the current transaction, and the lists and maps that may hold them. */
+export interface AsyncContextState {
+  values: ReadonlyMap<string, Value>;
+  /** Changes whenever something is kept that does not end with the function that keeps it. */
+  changes: number;
+  /** The handles that are kept at times, and where. */
+  readonly known: Map<string, Value>;
+  /** What is kept around the handlers of requests. */
+  readonly around: Map<string, Value>;
+  /** The places for which the functions that keep something have been run. */
+  readonly sought: Set<string>;
+}
+
+const NOTHING: AsyncContextState['values'] = new Map();
+
+export function keptNothing(): AsyncContextState {
+  return { values: NOTHING, changes: 0, known: new Map(), around: new Map(), sought: new Set() };
+}
+
+/** Equal where the same is kept. Empty: nothing is. */
+export function keptKey({ kept: { values } }: InterpreterState): string {
+  return values.size === 0 ? '' : [...values].map(([name, value]) => `${name}=${valueKey(value)}`).join();
+}
+
+/** A call of something that keeps values for as long as something runs: `storage.run(store, work)`, `storage.getStore()`, `cls.set('trx', trx)`. Null: the call is about something else. */
+export function callKeeper(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): Value | null {
+  const type = `${receiver.module}:${receiver.type}`;
+  const keeps = state.catalog.type(type)?.keeps;
+  if (keeps === undefined) return null;
+  const method = call.method as string;
+  const place = `${type}/${receiver.target ?? ''}`;
+  if (keeps.run?.includes(method) === true) {
+    const [value = UNKNOWN] = call.args;
+    if (isMiddleware(state, frame) && mayHoldHandle(state.catalog, value)) state.kept.around.set(place, value);
+    return within(
+      state,
+      () => keep(state, place, value),
+      () => runCallbacks(state, frame, { ...call, args: call.args.slice(1, 2) }, call.args.slice(2)),
+    );
+  }
+  if (keeps.begin?.includes(method) === true)
+    return within(
+      state,
+      () => undefined,
+      () => runCallbacks(state, frame, call, [receiver]),
+    );
+  if (keeps.get?.includes(method) === true) return keptAt(state, receiver, nameOf(place, call.args[0]));
+  if (keeps.set?.includes(method) !== true) return null;
+  const [first = UNKNOWN, second] = call.args;
+  if (second === undefined) keep(state, place, first);
+  else keep(state, nameOf(place, first), second);
+  state.kept.changes += 1;
+  return UNKNOWN;
+}
+
+/** Whether the code is that of a function which a framework runs for requests: what it keeps is there for the handlers behind it. */
+function isMiddleware(state: InterpreterState, { home }: Frame): boolean {
+  const fact = state.program.functionAt(home.span);
+  return fact !== undefined && state.handlers.has(functionKey(home.file, fact.id));
+}
+
+/** Does some work with what is kept around it; behind it, the rest is kept again. */
+function within<T>({ kept }: InterpreterState, before: () => void, work: () => T): T {
+  const { values, changes } = kept;
+  before();
+  const result = work();
+  kept.values = values;
+  kept.changes = changes;
+  return result;
+}
+
+function nameOf(place: string, name: Value | undefined): string {
+  return name === undefined ? place : `${place}.${name.kind === 'string' ? name.value : ''}`;
+}
+
+function keep({ kept, catalog }: InterpreterState, name: string, value: Value): void {
+  const values = new Map(kept.values);
+  if (mayHoldHandle(catalog, value)) {
+    values.set(name, value);
+    kept.known.set(name, union(kept.known.get(name) ?? UNKNOWN, value));
+  } else values.delete(name);
+  kept.values = values;
+}
+
+/** What is kept under a name. Where handles are kept there at times, there is nothing at other times. */
+function keptAt(state: InterpreterState, receiver: ExternalValue, name: string): Value {
+  const { kept } = state;
+  const held = kept.values.get(name);
+  if (held !== undefined) return held;
+  if (!kept.known.has(name) && !kept.sought.has(name)) {
+    kept.sought.add(name);
+    within(
+      state,
+      () => {
+        kept.values = NOTHING;
+      },
+      () => runKeepers(state, receiver),
+    );
+  }
+  const around = kept.around.get(name);
+  if (around !== undefined) return around;
+  const otherwise = kept.known.get(name);
+  return otherwise === undefined ? UNKNOWN : { kind: 'undefined', otherwise };
+}
+
+/** Whether a value is, or holds, the handle of a transaction, or may be given one later. What else is kept, an id of the request say, changes nothing. */
+function mayHoldHandle(catalog: Catalog, value: Value, depth = 0): boolean {
+  return alternatives(value).some((each) => {
+    if (each.kind === 'external')
+      return each.transaction.kind !== 'none' || (each.isUncertain && catalog.isStore(each.module)); // some caller's
+    if (each.kind === 'instance') return each.transaction.kind !== 'none';
+    if (each.kind === 'map')
+      return depth === 0 || valuesIn(each).some((inner) => mayHoldHandle(catalog, inner, depth + 1));
+    if (each.kind === 'object')
+      return (
+        each.fields.size === 0 ||
+        (depth < 2 && [...each.fields.values()].some((inner) => mayHoldHandle(catalog, inner, depth + 1)))
+      );
+    return false;
+  });
+}
+
+/** Runs the functions that may keep something there: those of files that import the package, or the file that makes it, and call one of its members. */
+function runKeepers(state: InterpreterState, { module, type, target }: ExternalValue): void {
+  const keeps = state.catalog.type(`${module}:${type}`)?.keeps;
+  const names = new Set([...(keeps?.run ?? []), ...(keeps?.set ?? [])]);
+  const maker = target?.slice(0, target.lastIndexOf(':')) ?? '';
+  for (const facts of state.program.files.values()) {
+    if (facts.file === maker || facts.imports.some(({ local }) => isFrom(state, facts, local, module, maker)))
+      runCallers(state, facts, names);
+  }
+}
+
+function isFrom(
+  { program }: InterpreterState,
+  { file }: FileFacts,
+  local: string,
+  module: string,
+  maker: string,
+): boolean {
+  const symbol = program.lookup(file, local);
+  return symbol?.kind === 'external' ? symbol.module === module : symbol !== null && symbol.file === maker;
+}
+
+function runCallers(state: InterpreterState, facts: FileFacts, names: ReadonlySet<string>): void {
+  const homes = new Set<FunctionFact>();
+  for (const fact of facts.functions) {
+    visitSteps(fact.body, (e) => {
+      if (e.kind === 'call' && e.callee.kind === 'member' && names.has(e.callee.name)) homes.add(homeFact(facts, fact));
+    });
+  }
+  for (const fact of homes) {
+    const ref = fact.classId === null ? null : { file: facts.file, id: fact.classId };
+    const value: FunctionValue = {
+      kind: 'function',
+      file: facts.file,
+      id: fact.id,
+      self: ref === null ? UNKNOWN : fact.isStatic ? { kind: 'class', ref } : instanceOf(ref),
+      scope: null,
+    };
+    summarizeFunction(state, { value, args: [], home: homeOf(state, facts.file, fact), isEntry: true });
+  }
+}

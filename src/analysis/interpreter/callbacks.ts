@@ -1,0 +1,172 @@
+import type { FunctionFact } from '../../ir/facts.js';
+import { visitSteps } from '../../ir/visit.js';
+import {
+  allAlternatives,
+  alternatives,
+  orElse,
+  union,
+  UNKNOWN,
+  type FunctionValue,
+  type Value,
+} from '../domain/values.js';
+import { functionKey, MODULE } from '../symbols/keys.js';
+import type { Call } from './calls.js';
+import { handOver } from './closures.js';
+import { invoke } from './invoke.js';
+import { onlyReturns } from './push-calls.js';
+import { homeOf, type Frame, type InterpreterState } from './state.js';
+import { collect } from './steps.js';
+import { summarizeFunction } from './summaries.js';
+
+/** Calls that take a listener back. */
+const TAKES_BACK = /^(?:off|unsubscribe|remove(?:Event)?Listener)$/;
+/** Calls that keep a function for the end of what they are called on. */
+const FOR_THE_END = /^on(?:Close|Stop|Shutdown|Exit|Destroy|Dispose)$/;
+
+/** Runs every function among the arguments in place, with these values as its first parameters. */
+export function runCallbacks(state: InterpreterState, frame: Frame, call: Call, values: readonly Value[]): Value {
+  const method = call.method ?? '';
+  if (TAKES_BACK.test(method)) return UNKNOWN;
+  if (frame.registers || FOR_THE_END.test(method)) {
+    handOver(state, call.args);
+    return UNKNOWN;
+  }
+  // `bot.register({ name: 'join', run: async () => … })`
+  handOver(
+    state,
+    call.args.filter((arg) => arg.kind === 'object' && triedIn(arg) === arg),
+  );
+  const results: Value[] = [];
+  for (const fn of allAlternatives(call.args).map(triedIn))
+    if (fn.kind === 'function') results.push(runInPlace(state, frame, fn, call, values));
+  return union(...results);
+}
+
+/** Keeps what a function does that is called when the one under way is done. */
+export function runAtEnd(state: InterpreterState, frame: Frame, call: Call): void {
+  // A response is sent when whoever was to answer has done so: `response.on('finish', tell); next();`.
+  frame.atEnd.push({ kind: 'settled', until: null }, ...collect(frame, () => runCallbacks(state, frame, call, [])));
+}
+
+/** What is tried, where an argument says also what becomes of an error: `{ try: () => send(order), catch: toFailure }`. */
+function triedIn(given: Value): Value {
+  return (given.kind === 'object' ? given.fields.get('try') : undefined) ?? given;
+}
+
+/** Whether something is made, at the top of a module, of the functions that a call is given: `export const place = middy(async () => …)`. What the module waits for runs in place. */
+export function isMadeAtTop(frame: Frame, { fact: { discarded, waited, kept }, args }: Call): boolean {
+  return (
+    frame.ref.name === MODULE &&
+    !discarded &&
+    !waited &&
+    kept === null &&
+    allAlternatives(args).some(({ kind }) => kind === 'function')
+  );
+}
+
+/**
+ * What something unknown makes, at the top of a module, of functions: `router({ create: procedure.mutation(…), close: procedure.mutation(…) })`. Each is an entry of its own; no path leads from one to the next.
+ * `made`: what is known of it otherwise.
+ */
+export function givenAtTop(state: InterpreterState, call: Call, made: Value): Value {
+  handOver(state, call.args);
+  const runs = call.fact.discarded ? [] : allAlternatives(call.args).filter((arg) => arg.kind === 'function');
+  const given = union(
+    ...runs.map((value) => {
+      const fact = state.program.functionFact(value.file, value.id);
+      return summarizeFunction(state, {
+        value,
+        args: fact.parameters.map(() => UNKNOWN),
+        home: homeOf(state, value.file, fact),
+      }).value;
+    }),
+  );
+  if (made.kind !== 'unknown' || runs.length === 0) return orElse(given, made);
+  return alternatives(given).some(({ kind }) => HOLDS_CODE.has(kind)) ? given : { ...made, runs };
+}
+
+/** Kinds of what a function gives that has something to call. */
+const HOLDS_CODE: ReadonlySet<Value['kind']> = new Set(['function', 'object', 'instance', 'class']);
+
+/** Runs a function that a library was given. A closure is part of the function it stands in. */
+export function runInPlace(
+  state: InterpreterState,
+  frame: Frame,
+  fn: FunctionValue,
+  call: Call,
+  values: readonly Value[],
+): Value {
+  state.called.add(functionKey(fn.file, fn.id));
+  const fact = state.program.functionFact(fn.file, fn.id);
+  const isClosure = fn.scope !== null && frame.ref.name !== MODULE && homeOf(state, fn.file, fact) === frame.home;
+  // A library gives what it is made to give.
+  if (!isClosure) {
+    let value: Value = UNKNOWN;
+    const body = collect(frame, () => {
+      ({ value } = invoke(
+        state,
+        frame,
+        fn,
+        { ...call, args: values.length > 0 ? values : fact.parameters.map(() => UNKNOWN) },
+        false,
+      ));
+    });
+    if (body.length > 0) frame.nodes.push({ kind: 'inline', body });
+    return value;
+  }
+  const params = values.length > 0 ? values : fact.parameters.map(() => UNKNOWN);
+  const summary = summarizeFunction(state, {
+    value: fn,
+    args: [...params, ...fact.parameters.slice(params.length).map(() => UNKNOWN)],
+    home: frame.home,
+    isInline: true,
+  });
+  frame.reads ||= summary.reads;
+  if (!onlyReturns(summary.nodes)) frame.nodes.push({ kind: 'inline', body: summary.nodes });
+  return summary.value;
+}
+
+/** `callbackify(save)(order, (error, saved) => …)`: a function that is given behind all parameters runs when the call is done. */
+export function leftOver(
+  { args, fact }: Pick<Call, 'args' | 'fact'>,
+  { parameters, body }: FunctionFact,
+): FunctionValue | null {
+  const last = args.at(-1);
+  if (
+    last?.kind !== 'function' ||
+    args.length <= parameters.length ||
+    parameters.at(-1)?.rest === true ||
+    fact.args.at(-1)?.kind !== 'function'
+  )
+    return null;
+  let takesMore = false;
+  visitSteps(body, (e) => {
+    takesMore ||= e.kind === 'name' && e.name === 'arguments';
+  });
+  return takesMore ? null : last;
+}
+
+const LOOPS = new Set([
+  'forEach',
+  'map',
+  'filter',
+  'flatMap',
+  'some',
+  'every',
+  'find',
+  'findLast',
+  'findIndex',
+  'reduce',
+  'reduceRight',
+  'sort',
+  'mapSeries',
+  'each',
+]);
+
+/** Whether a call of this name goes over a list. */
+export function isLoop(method: string): boolean {
+  return LOOPS.has(method);
+}
+
+export const HANDLERS_FOR_LATER =
+  /^(?:on|off|once|many)(?:Any)?$|^(?:add|prepend|prependOnce|remove)(?:Listener|EventListener|Any|Many)$/;

@@ -1,0 +1,113 @@
+import type { CallFact, Expression } from '../../ir/facts.js';
+import type { Node } from '../domain/effects.js';
+import { alternatives, UNDEFINED, union, type Value } from '../domain/values.js';
+import { spanKey, spanOf } from '../symbols/keys.js';
+import { runInPlace } from './callbacks.js';
+import type { Call } from './calls.js';
+import { definitionOf } from './definitions.js';
+import { pushAwaited } from './push-calls.js';
+import { awaitedValue } from './queries.js';
+import type { Frame, InterpreterState } from './state.js';
+import { collect } from './steps.js';
+import { pushUnreadValue } from './unread-calls.js';
+
+/** What continues a promise. */
+const LINKS = new Set(['then', 'catch', 'finally', 'mapErr', 'orElse']);
+/** Those whose function runs when what comes before has failed; of a promise, and of a result of neverthrow. */
+const OF_FAILURES = new Set(['catch', 'mapErr', 'orElse']);
+/** What continues one of Bluebird, which ORMs and drivers gave for long. */
+const MORE_LINKS = new Set(['tap', 'spread', 'asCallback', 'nodeify']);
+
+export function isLink(method: string | null, object: Value): boolean {
+  return (
+    method !== null &&
+    (LINKS.has(method) || (MORE_LINKS.has(method) && !alternatives(object).some(({ kind }) => kind === 'symbol')))
+  );
+}
+
+/** `stream.subscribe({ next, error })`: who observes a stream goes on with what it gives, or when it has failed. */
+export function isObserver({ args: [observer, ...others] }: CallFact, method: string | null): boolean {
+  return (
+    method === 'subscribe' &&
+    others.length === 0 &&
+    observer?.kind === 'object' &&
+    observer.properties.some(({ name }) => name === 'next' || name === 'error')
+  );
+}
+
+/** What a link runs when the first is done, and when it has failed. */
+function callbacksOf({ method, args }: Call): readonly (Value | undefined)[] {
+  const [first] = args;
+  if (method === 'subscribe' && first?.kind === 'object')
+    return [first.fields.get('next') ?? first.fields.get('complete'), first.fields.get('error')];
+  return method !== null && OF_FAILURES.has(method) ? [undefined, first] : args;
+}
+
+/** What the callback of a link is given. */
+function givenBy(method: string | null, done: Value): readonly Value[] {
+  if (method === 'spread') return done.kind === 'array' ? done.items : [];
+  if (method === 'then' || method === 'tap' || method === 'subscribe') return [done];
+  return method === 'catch' || method === 'finally' ? [] : [UNDEFINED, done];
+}
+
+/** Adds `first.then(…)`, `.catch(…)`, `.finally(…)`: callbacks run when the first is done or has failed, and yield what the chain yields. */
+export function runChain(
+  state: InterpreterState,
+  frame: Frame,
+  call: Call,
+  first: { readonly nodes: readonly Node[]; readonly value: Value },
+): Value {
+  const [onDone, onFailed] = callbacksOf(call);
+  const done = awaitedValue(state, first.value);
+  const given = givenBy(call.method, done);
+  const [fulfilled, value] = runCallback(state, frame, call, onDone, given);
+  const [rejected, instead] = runCallback(state, frame, call, call.method === 'finally' ? undefined : onFailed, []);
+  const waited = [...settledBy(frame, call.receiver), ...first.nodes];
+  if (call.method === 'finally') {
+    if (waited.length + fulfilled.length > 0)
+      pushAwaited(frame, call.fact, { kind: 'try', block: waited, handler: null, finalizer: fulfilled });
+    return done;
+  }
+  const hasHandler = onFailed !== undefined && onFailed.kind !== 'undefined';
+  if (waited.length + fulfilled.length + rejected.length > 0)
+    pushAwaited(frame, call.fact, { kind: 'chain', first: waited, fulfilled, rejected: hasHandler ? rejected : null });
+  return call.method === 'then' || call.method === 'spread' ? union(value, instead) : done;
+}
+
+function runCallback(
+  state: InterpreterState,
+  frame: Frame,
+  call: Call,
+  callback: Value | undefined,
+  values: readonly Value[],
+): [nodes: readonly Node[], value: Value] {
+  const results: Value[] = [];
+  const nodes = collect(frame, () => {
+    for (const fn of callback === undefined ? [] : alternatives(callback))
+      if (fn.kind === 'function') results.push(runInPlace(state, frame, fn, call, values));
+      else if (fn.kind === 'symbol') pushUnreadValue(state, frame, { call, value: fn });
+  });
+  return [nodes, union(...results)];
+}
+
+/** Adds that somebody waits for the promises that the variables in an expression keep: `saving`, `Promise.all([saving, sending])`. */
+export function pushSettled(frame: Frame, e: Expression): void {
+  frame.nodes.push(...settledBy(frame, e));
+}
+
+function settledBy(frame: Frame, e: Expression | null): Node[] {
+  if (e === null) return [];
+  if (e.kind === 'array') return e.items.flatMap((item) => settledBy(frame, item));
+  if (
+    e.kind === 'call' &&
+    e.callee.kind === 'member' &&
+    e.callee.object.kind === 'name' &&
+    e.callee.object.name === 'Promise'
+  )
+    return e.args.flatMap((arg) => settledBy(frame, arg));
+  if (e.kind !== 'name') return [];
+  const declared = definitionOf(frame.scope, e.name);
+  return declared?.kind === 'call' && declared.kept !== null
+    ? [{ kind: 'settled', until: spanKey(spanOf(frame.file, declared.kept)) }]
+    : [];
+}

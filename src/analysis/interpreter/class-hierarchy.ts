@@ -1,0 +1,126 @@
+import type { ClassFact, Expression } from '../../ir/facts.js';
+import { alternatives, UNKNOWN, type ExternalValue, type Value } from '../domain/values.js';
+import type { ClassRef, Program, Symbol } from '../symbols/program.js';
+import { valueAt } from './allocation-sites.js';
+import { methodOf } from './members.js';
+import { valueOfSymbol } from './modules.js';
+import type { Frame, InterpreterState } from './state.js';
+import { externalType, withTypeArgs } from './typing.js';
+import { foreignBase } from './unknown-packages.js';
+
+/** The class and its bases in the project, nearest first. */
+export function chainOf(state: InterpreterState, ref: ClassRef, depth = 0): readonly ClassRef[] {
+  const { chain, made } = heritageOf(state, ref);
+  if (made === null || depth === MOST_MADE) return chain;
+  // `extends mixin(Stored, [dated])` of a package
+  const above = alternatives(valueOfBase(state, made)).find((value) => value.kind === 'class');
+  return above?.kind === 'class' ? [...chain, ...chainOf(state, above.ref, depth + 1)] : chain;
+}
+
+/** Classes above each other that calls have made. */
+const MOST_MADE = 5;
+
+interface Heritage {
+  readonly chain: readonly ClassRef[];
+  readonly above: Symbol | null;
+  /** What the last of the chain extends, where only a run tells which class that is: `extends mongoose.model('Order', schema)`, or `extends Sequelize.Model` of a parameter. */
+  readonly made: { readonly heir: ClassRef; readonly base: Expression } | null;
+}
+
+const known = new WeakMap<ClassFact, Heritage>();
+
+/** The class and its bases in the project, nearest first, and what the last of them extends. Where a mixin is given a class, that is above it. */
+function heritageOf({ program }: InterpreterState, ref: ClassRef): Heritage {
+  const fact = program.classFact(ref);
+  let heritage = known.get(fact);
+  if (heritage === undefined) known.set(fact, (heritage = findHeritage(program, ref)));
+  return heritage;
+}
+
+function findHeritage(program: Program, ref: ClassRef): Heritage {
+  const chain: ClassRef[] = [ref];
+  // The class in whose `extends` clause the base is written; after a mixin, that is not the last of the chain.
+  let heir = ref;
+  let base = program.classFact(ref).base;
+  while (base !== null && chain.length < 20) {
+    const symbol = program.classBehind(heir.file, base);
+    if (symbol?.kind !== 'class') return { chain, above: symbol, made: symbol === null ? { heir, base } : null };
+    chain.push(symbol);
+    const given = program.givenToMixin(heir.file, base);
+    base = given ?? program.classFact(symbol).base;
+    if (given === null) heir = symbol;
+  }
+  return { chain, above: null, made: null };
+}
+
+/** The type of a package that a class extends, at any depth. */
+export function externalBase(state: InterpreterState, ref: ClassRef): ExternalValue | null {
+  const { chain, above: base, made } = heritageOf(state, ref);
+  if (made !== null) return madeBase(state, ref, valueOfBase(state, made));
+  if (base?.kind === 'variable' || base?.kind === 'interface' || base?.kind === 'alias')
+    return madeBase(state, ref, valueOfSymbol(state, base));
+  if (base?.kind !== 'external') return null;
+  const last = chain.at(-1) as ClassRef;
+  const type = withTypeArgs(
+    state,
+    last.file,
+    externalType(state, ...foreignBase(state, base.module, base.name), entityOf(state, chain)),
+    state.program.classFact(last).baseArgs,
+  );
+  return asEntity(state, { ...type, heir: ref }, ref);
+}
+
+/** Of a type whose heirs are entities that save themselves, the one of this class. */
+function asEntity(state: InterpreterState, value: ExternalValue, ref: ClassRef): ExternalValue {
+  return state.catalog.type(`${value.module}:${value.type}`)?.isEntity === true
+    ? { ...value, target: state.program.classFact(ref).name, entity: ref }
+    : value;
+}
+
+/** A class that extends what a call has made: `const Model = mongoose.model('Order', schema); class Order extends Model`. An interface may share its name. */
+function madeBase(state: InterpreterState, ref: ClassRef, value: Value): ExternalValue | null {
+  const made = alternatives(value).find(
+    (one) => one.kind === 'external' || one.kind === 'symbol' || one.kind === 'class',
+  );
+  if (made === undefined) return null;
+  // `compose(withViews, withSearch)(BaseModel)`
+  const inner = made.kind === 'class' && made.ref !== ref ? externalBase(state, made.ref) : null;
+  if (made.kind === 'class') return inner === null ? null : { ...asEntity(state, inner, ref), heir: ref };
+  const base = made.kind === 'symbol' ? externalType(state, made.module, made.name) : made;
+  return { ...asEntity(state, base, ref), heir: ref };
+}
+
+/** What stands behind `extends`, evaluated once. */
+function valueOfBase(state: InterpreterState, { heir: { file, id }, base }: NonNullable<Heritage['made']>): Value {
+  const key = `${file}#extends:${base.start}`;
+  const known = state.variables.get(key);
+  if (known !== undefined) return known;
+  state.variables.set(key, UNKNOWN); // a cycle ends here
+  const { functions, classes } = state.program.facts(file);
+  const { start, end } = classes[id] as ClassFact;
+  const home = functions.findLast((fact) => fact.start < start && fact.end >= end) ?? null;
+  const value = valueAt(state, file, home, base);
+  state.variables.set(key, value);
+  return value;
+}
+
+/** The entity that the base's type argument names, also where classes between hand it up: `Orders extends Store<Order>`, `Store<T> extends Repository<T>`. */
+function entityOf(state: InterpreterState, chain: readonly ClassRef[]): string | null {
+  let index = 0;
+  for (const ref of chain.toReversed()) {
+    const { baseArgs, typeParameters } = state.program.classFact(ref);
+    const name = baseArgs[index]?.name ?? null;
+    if (name === null || !typeParameters.includes(name)) return name;
+    index = typeParameters.indexOf(name);
+  }
+  return null;
+}
+
+/** What `super` is where no class of the project below it has the method: the class of a package, in the transaction of `this`. */
+export function externalSuper(state: InterpreterState, frame: Frame, method: string): ExternalValue | null {
+  if (frame.classRef === null) return null;
+  const parent = state.program.baseOf(frame.classRef);
+  if (parent?.kind === 'class' && methodOf(state, parent, method) !== null) return null;
+  const base = externalBase(state, frame.self.kind === 'instance' ? frame.self.ref : frame.classRef);
+  return base === null || frame.self.kind !== 'instance' ? base : { ...base, transaction: frame.self.transaction };
+}

@@ -1,0 +1,95 @@
+import { ANY_FIELD, EXPORTED, type Expression, type FileFacts, type Step } from '../../ir/facts.js';
+import { UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
+import { fillersOf, SOME_EXPORT } from '../symbols/assignments.js';
+import { moduleNamed } from './folders.js';
+import { assignedLater } from './late-assignments.js';
+import { moduleFrame, valueOfSymbol } from './modules.js';
+import type { Frame, InterpreterState } from './state.js';
+import { runSteps } from './steps.js';
+
+/** What a module exports under a name that is made at run time: `names.forEach((name) => { exports[name] = require(`./${name}`); })`. */
+export function exportedLater(state: InterpreterState, file: string, name: string): Value {
+  const looked = exportKey(file, '');
+  if (!state.variables.has(looked)) {
+    state.variables.set(looked, UNKNOWN); // a cycle ends here
+    runSteps(state, moduleFrame(state, file), fillersOf(state.program.facts(file), SOME_EXPORT));
+    assignedLater(state, { file, target: SOME_EXPORT, key: looked, self: UNKNOWN });
+  }
+  return (
+    state.assigned.get(exportKey(file, name)) ??
+    moduleNamed(state.assigned.get(exportKey(file, ANY_FIELD)) ?? UNKNOWN, name)
+  );
+}
+
+/** Key of what a module exports under a name made at run time. */
+export function exportKey(file: string, name: string): string {
+  return `${file}#exports[${name}]`;
+}
+
+/** What `exports` and `module.exports` stand for. */
+export function ownExports(state: InterpreterState, file: string): Value {
+  const whole = state.program.exportOf(file, '*default');
+  return whole === null ? { kind: 'namespace', file } : valueOfSymbol(state, whole);
+}
+
+const exported = new WeakMap<FileFacts, ReadonlySet<number>>();
+
+/** What `this` is in a function: of one that is put on the exports, `exports.close = function () { this.tell(); }`, `module.exports = { close() { this.tell(); } }`, these. */
+export function selfOf(state: InterpreterState, { file, id, self }: FunctionValue): Value {
+  if (self.kind !== 'unknown') return self;
+  const facts = state.program.facts(file);
+  let ids = exported.get(facts);
+  if (ids === undefined)
+    exported.set(facts, (ids = new Set(facts.top.flatMap((step) => methodsExported(facts, step)))));
+  return ids.has(id) ? ownExports(state, file) : self;
+}
+
+function methodsExported({ functions }: FileFacts, step: Step): readonly number[] {
+  if (step.kind !== 'declare' || step.binding.kind !== 'name') return [];
+  const {
+    binding: { name },
+    value,
+  } = step;
+  if (name.startsWith(`${EXPORTED}.`)) return value?.kind === 'function' ? [value.id] : [];
+  return name !== EXPORTED || value?.kind !== 'object'
+    ? []
+    : value.properties.flatMap(({ value: each }) =>
+        each.kind === 'function' && functions[each.id]?.isArrow === false ? [each.id] : [],
+      );
+}
+
+/** What a module exports beside the whole, asked for by the name of that: `routes.tell()` of `module.exports = router; module.exports.tell = …`. Null: it is no such member. */
+export function besideWhole(state: InterpreterState, frame: Frame, e: Expression): Value | null {
+  if (e.kind !== 'member' || e.object.kind !== 'name') return null;
+  const { program } = state;
+  const module = wholesIn(program.facts(frame.file)).get(e.object.name);
+  const whole = module === undefined || isLocal(frame, e.object.name) ? null : program.moduleOf(frame.file, module);
+  if (whole === null || !('file' in whole) || whole.kind === 'namespace') return null;
+  const isBeside = program
+    .facts(whole.file)
+    .exports.some(({ name, local }) => name === e.name && local === `${EXPORTED}.${name}`);
+  return isBeside ? valueOfSymbol(state, program.exportOf(whole.file, e.name)) : null;
+}
+
+const wholes = new WeakMap<FileFacts, ReadonlyMap<string, string>>();
+
+/** Names that stand for all of a module, and which that is. */
+function wholesIn(facts: FileFacts): ReadonlyMap<string, string> {
+  let found = wholes.get(facts);
+  if (found === undefined)
+    wholes.set(
+      facts,
+      (found = new Map(
+        facts.imports.flatMap(({ local, module, name }) =>
+          name === '*' || name === 'default' ? [[local, module]] : [],
+        ),
+      )),
+    );
+  return found;
+}
+
+function isLocal({ scope }: Frame, name: string): boolean {
+  for (let current: Frame['scope'] | null = scope; current !== null; current = current.parent)
+    if (current.names.get(name) !== undefined) return true;
+  return false;
+}

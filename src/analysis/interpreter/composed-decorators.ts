@@ -1,0 +1,99 @@
+import type { DecoratorFact, Expression, FunctionFact } from '../../ir/facts.js';
+import { visitSteps } from '../../ir/visit.js';
+import { alternatives, externalOf, UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
+import { symbolKey } from '../symbols/program.js';
+import { valueAt } from './allocation-sites.js';
+import { asWritten } from './constants.js';
+import { evaluate } from './evaluate.js';
+import { memberValue } from './members.js';
+import { moduleFrame, valueOfSymbol } from './modules.js';
+import { homeOf, type InterpreterState } from './state.js';
+import { summarizeFunction } from './summaries.js';
+
+/** A decorator of a package, and what it is given. */
+interface Part {
+  readonly name: string;
+  readonly args: readonly Value[];
+}
+
+const known = new WeakMap<DecoratorFact, Value>();
+
+/** What a decorator of the project is, or what its call gives: a function that is called with what it decorates, or what a package has made of its arguments. */
+export function composedOf(state: InterpreterState, file: string, decorator: DecoratorFact): Value {
+  let value = known.get(decorator);
+  if (value === undefined) {
+    known.set(decorator, UNKNOWN); // a cycle ends here
+    known.set(decorator, (value = find(state, file, decorator)));
+  }
+  return value;
+}
+
+function find(state: InterpreterState, file: string, decorator: DecoratorFact): Value {
+  const named = namedValue(state, file, decorator.name);
+  const fn = alternatives(named).find((each): each is FunctionValue => each.kind === 'function');
+  if (!decorator.isCalled || fn === undefined) return named;
+  const frame = moduleFrame(state, file);
+  const args = decorator.args.map((arg) => evaluate(state, frame, arg));
+  return summarizeFunction(state, {
+    value: fn,
+    args,
+    home: homeOf(state, fn.file, state.program.functionFact(fn.file, fn.id)),
+  }).value;
+}
+
+/** What is declared under a name in the project, or is a static of a class: `Tx.required`. Of a package: nothing. */
+function namedValue(state: InterpreterState, file: string, name: string): Value {
+  const symbol = state.program.lookup(file, name);
+  const dot = name.lastIndexOf('.');
+  const owner = symbol === null && dot > 0 ? state.program.lookup(file, name.slice(0, dot)) : null;
+  if (owner?.kind === 'class')
+    return memberValue(state, moduleFrame(state, file), valueOfSymbol(state, owner), name.slice(dot + 1));
+  return symbol === null || symbol.kind === 'external' ? UNKNOWN : valueOfSymbol(state, symbol);
+}
+
+/** The decorators of packages that a decorator is, or is composed of: each by its name, with what it is given. */
+export function decoratorsIn(state: InterpreterState, file: string, decorator: DecoratorFact): readonly Part[] {
+  const symbol = state.program.lookup(file, decorator.name);
+  if (symbol?.kind !== 'external') return parts(state, composedOf(state, file, decorator));
+  const name = symbolKey(symbol);
+  if (!state.catalog.makesDecorator(name)) return [];
+  const frame = moduleFrame(state, file);
+  return parts(
+    state,
+    externalOf(name, {
+      extra: new Map(
+        decorator.args.map((arg, index) => [String(index), asWritten(state, frame, arg, evaluate(state, frame, arg))]),
+      ),
+    }),
+  );
+}
+
+function parts(state: InterpreterState, value: Value): readonly Part[] {
+  return alternatives(value).flatMap((each) => {
+    if (each.kind === 'function') return appliedBy(state, each);
+    if (each.kind !== 'external') return [];
+    const name = `${each.module}:${each.type}`;
+    const args = [...(each.extra?.values() ?? [])];
+    if (state.catalog.isComposer(name)) return args.flatMap((arg) => parts(state, arg));
+    return state.catalog.makesDecorator(name) ? [{ name, args }] : [];
+  });
+}
+
+const applied = new WeakMap<FunctionFact, readonly Part[]>();
+
+/** What a decorator of the project puts on what it is called with: `(target, key, descriptor) => UseInterceptors(Audit)(target, key, descriptor)`. */
+function appliedBy(state: InterpreterState, { file, id }: FunctionValue): readonly Part[] {
+  const fact = state.program.functionFact(file, id);
+  const found = applied.get(fact);
+  if (found !== undefined) return found;
+  applied.set(fact, []); // a cycle ends here
+  const target = fact.parameters[0]?.binding;
+  const callees: Expression[] = [];
+  if (target?.kind === 'name')
+    visitSteps(fact.body, (e) => {
+      if (e.kind === 'call' && e.args[0]?.kind === 'name' && e.args[0].name === target.name) callees.push(e.callee);
+    });
+  const result = callees.flatMap((callee) => parts(state, valueAt(state, file, fact, callee)));
+  applied.set(fact, result);
+  return result;
+}

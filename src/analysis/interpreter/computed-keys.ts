@@ -1,0 +1,77 @@
+import type { Expression, FunctionFact } from '../../ir/facts.js';
+import { visitSteps } from '../../ir/visit.js';
+import { alternatives, union, UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
+import { homeFact } from '../symbols/assignments.js';
+import { classKey } from '../symbols/keys.js';
+import { symbolKey, type ClassRef, type Program } from '../symbols/program.js';
+import { instanceOf } from './instances.js';
+import { homeOf, type Frame, type InterpreterState } from './state.js';
+import { summarizeFunction } from './summaries.js';
+
+const indexes = new WeakMap<
+  Program,
+  ReadonlyMap<string, readonly { readonly file: string; readonly fact: FunctionFact }[]>
+>();
+
+/** What a constant of a module stands for as the key of a member: `context[MANAGER] = manager`. Null: the key is no such constant. */
+export function constantKey(
+  { program }: InterpreterState,
+  { file }: Pick<Frame, 'file'>,
+  index: Expression,
+): string | null {
+  const symbol = index.kind === 'name' ? program.lookup(file, index.name) : null;
+  return symbol?.kind === 'variable' ? `[${symbolKey(symbol)}]` : null;
+}
+
+/** What functions, wherever they are, put on instances of a class under a constant. They are run to see. */
+export function keyedMember(state: InterpreterState, frame: Frame, ref: ClassRef, index: Expression): Value {
+  const key = constantKey(state, frame, index);
+  if (key === null) return UNKNOWN;
+  const name = `${classKey(ref)}.${key}`;
+  if (!state.variables.has(name)) {
+    state.variables.set(name, UNKNOWN); // a cycle ends here
+    for (const { file, fact } of settersOf(state, key)) {
+      const owner = fact.classId === null ? null : { file, id: fact.classId };
+      const value: FunctionValue = {
+        kind: 'function',
+        file,
+        id: fact.id,
+        self: owner === null ? UNKNOWN : fact.isStatic ? { kind: 'class', ref: owner } : instanceOf(owner),
+        scope: null,
+      };
+      summarizeFunction(state, { value, args: [], home: homeOf(state, file, fact), isEntry: true });
+    }
+  }
+  const values = alternatives(state.assigned.get(name) ?? UNKNOWN);
+  const handles = values.flatMap((value) =>
+    value.kind === 'external' && value.transaction.kind !== 'none' ? [{ ...value, isUncertain: false }] : [],
+  );
+  return union(...(handles.length > 0 ? handles : values));
+}
+
+function settersOf(
+  state: InterpreterState,
+  key: string,
+): readonly { readonly file: string; readonly fact: FunctionFact }[] {
+  let index = indexes.get(state.program);
+  if (index === undefined) indexes.set(state.program, (index = makeIndex(state)));
+  return index.get(key) ?? [];
+}
+
+function makeIndex(state: InterpreterState): Map<string, { file: string; fact: FunctionFact }[]> {
+  const index = new Map<string, { file: string; fact: FunctionFact }[]>();
+  for (const facts of state.program.files.values()) {
+    const { file, functions } = facts;
+    for (const fact of functions) {
+      visitSteps(fact.body, (e) => {
+        const key =
+          e.kind === 'assign' && e.target.kind === 'index' ? constantKey(state, { file }, e.target.index) : null;
+        if (key === null) return;
+        const home = homeFact(facts, fact);
+        const setters = index.get(key) ?? [];
+        if (!setters.some((setter) => setter.fact === home)) index.set(key, [...setters, { file, fact: home }]);
+      });
+    }
+  }
+  return index;
+}

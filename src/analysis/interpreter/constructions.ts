@@ -1,0 +1,191 @@
+import type { FunctionRef } from '../../core/finding.js';
+import type { CallFact, ClassFact, Expression, FunctionFact } from '../../ir/facts.js';
+import { visitExpression, visitSteps } from '../../ir/visit.js';
+import { kindsIn, NO_KINDS, type Node } from '../domain/effects.js';
+import { beginList } from '../domain/lists.js';
+import type { InstanceValue, Value } from '../domain/values.js';
+import { classKey, spanOf } from '../symbols/keys.js';
+import type { ClassRef, Program } from '../symbols/program.js';
+import type { Call } from './calls.js';
+import { chainOf } from './class-hierarchy.js';
+import { evaluate } from './evaluate.js';
+import { instanceOf } from './instances.js';
+import { fieldValue } from './members.js';
+import { moduleFrame } from './modules.js';
+import { pushCall } from './push-calls.js';
+import { functionRef, type Frame, type InterpreterState } from './state.js';
+import { summarizeFunction } from './summaries.js';
+
+interface Made {
+  readonly ref: ClassRef;
+  readonly self: Value;
+  readonly args: readonly Value[];
+}
+
+/** Adds what making an instance of a class does: the initial values of its fields, and its constructor. */
+export function pushConstruction(
+  state: InterpreterState,
+  frame: Frame,
+  made: Made,
+  at: Extract<Expression, { kind: 'new' }>,
+): void {
+  if (mayAct(state, made.ref))
+    push(state, frame, made, {
+      ...at,
+      kind: 'call',
+      awaited: true,
+      waited: false,
+      discarded: false,
+      kept: null,
+      tagged: false,
+    });
+}
+
+/** What a constructor returns in place of the object that was made, `constructor(db) { return db.model('Order'); }`. Null: nothing, or nothing that is known. */
+export function givenByConstructor(
+  state: InterpreterState,
+  { home }: Frame,
+  { ref: { file, id }, self, args }: Made,
+): Value | null {
+  const { constructorId } = state.program.classFact({ file, id });
+  if (
+    constructorId === null ||
+    !state.program
+      .functionFact(file, constructorId)
+      .body.some((step) => step.kind === 'return' && step.value !== null && step.value.kind !== 'this')
+  )
+    return null;
+  const { value } = summarizeFunction(state, {
+    value: { kind: 'function', file, id: constructorId, self, scope: null },
+    args,
+    home,
+  });
+  return value.kind === 'unknown' || value.kind === 'undefined' ? null : value;
+}
+
+/** An object that is made just now: its lists are empty, whatever others have put into those of its class. */
+export function newInstance(state: InterpreterState, ref: ClassRef): InstanceValue {
+  const lists = chainOf(state, ref).flatMap((each) =>
+    state.program
+      .classFact(each)
+      .fields.filter(({ isStatic, value }) => !isStatic && value?.kind === 'array' && value.items.length === 0),
+  );
+  for (const { name } of lists) beginList(state.lists, fieldValue(state, ref, name));
+  return lists.length === 0 ? instanceOf(ref) : { ...instanceOf(ref), hasOwnLists: true };
+}
+
+/** Adds what `super(…)` does: the constructor of the base, then the initial values of the fields of the class itself. */
+export function pushSuper(state: InterpreterState, frame: Frame, call: Call): void {
+  const { classRef: ref, self } = frame;
+  if (ref === null) return;
+  const base = state.program.baseOf(ref);
+  if (base?.kind === 'class' && mayAct(state, base))
+    push(state, frame, { ref: base, self, args: call.args }, call.fact);
+  frame.nodes.push(...initialised(state, ref, self));
+}
+
+function push(state: InterpreterState, frame: Frame, made: Made, fact: CallFact): void {
+  const body = constructed(state, frame.home, made);
+  if (kindsIn(body) === NO_KINDS) return;
+  const callee = makerOf(state, made.ref);
+  pushCall(
+    frame,
+    fact,
+    {
+      kind: 'call',
+      span: spanOf(frame.file, fact),
+      line: fact.line,
+      caller: frame.home,
+      callee,
+      home: callee,
+      detached: false,
+      body,
+      isGuess: false,
+      args: fact.args.map((arg) => ({ span: spanOf(frame.file, arg), parameter: null })),
+    },
+    false,
+  );
+}
+
+/** The constructor of a class, or the class where it has none. */
+function makerOf(state: InterpreterState, { file, id }: ClassRef): FunctionRef {
+  const { constructorId, name, line, start, end } = state.program.classFact({ file, id });
+  if (constructorId !== null) return functionRef(state, file, state.program.functionFact(file, constructorId));
+  return { file, line, span: { file, start, end }, className: name, name: `${name ?? '(anonymous)'}.constructor` };
+}
+
+function constructed(state: InterpreterState, home: FunctionRef, { ref, self, args }: Made): readonly Node[] {
+  const key = `new:${classKey(ref)}`;
+  if (state.running.has(key)) return [];
+  state.running.add(key);
+  const { constructorId } = state.program.classFact(ref);
+  const base = state.program.baseOf(ref);
+  const before =
+    base?.kind === 'class' ? (constructorId === null ? constructed(state, home, { ref: base, self, args }) : []) : [];
+  // `super(…)` sets the fields of a class that has a constructor and a base.
+  const own = constructorId !== null && base?.kind === 'class' ? [] : initialised(state, ref, self);
+  const body =
+    constructorId === null
+      ? []
+      : summarizeFunction(state, {
+          value: { kind: 'function', file: ref.file, id: constructorId, self, scope: null },
+          args,
+          home,
+        }).nodes;
+  state.running.delete(key);
+  return [...before, ...own, ...body];
+}
+
+/** What the initial values of the fields of a class do. */
+function initialised(state: InterpreterState, ref: ClassRef, self: Value): readonly Node[] {
+  const key = `fields:${classKey(ref)}`;
+  const known = state.summaries.get(key);
+  if (known !== undefined) return known.nodes;
+  const maker = makerOf(state, ref);
+  const frame: Frame = { ...moduleFrame(state, ref.file), ref: maker, home: maker, classRef: ref, self };
+  state.summaries.set(key, { nodes: [], value: self, reads: false }); // a cycle ends here
+  for (const { isStatic, value } of state.program.classFact(ref).fields)
+    if (!isStatic && value !== null && acts(value)) evaluate(state, frame, value);
+  state.summaries.set(key, { nodes: frame.nodes, value: self, reads: false });
+  return frame.nodes;
+}
+
+const acting = new WeakMap<Program, Map<string, boolean>>();
+
+/** Whether making an instance of a class may do more than keep what it is given. */
+function mayAct(state: InterpreterState, ref: ClassRef): boolean {
+  let known = acting.get(state.program);
+  if (known === undefined) acting.set(state.program, (known = new Map<string, boolean>()));
+  const key = classKey(ref);
+  let result = known.get(key);
+  if (result === undefined) {
+    result = chainOf(state, ref).some((each) =>
+      classActs(state.program.classFact(each), (id) => state.program.functionFact(each.file, id)),
+    );
+    known.set(key, result);
+  }
+  return result;
+}
+
+function classActs({ constructorId, fields }: ClassFact, functionOf: (id: number) => FunctionFact): boolean {
+  if (fields.some(({ isStatic, value }) => !isStatic && value !== null && acts(value))) return true;
+  if (constructorId === null) return false;
+  const { body, parameters } = functionOf(constructorId);
+  let result = parameters.some(({ defaultValue }) => defaultValue !== null && acts(defaultValue));
+  visitSteps(body, (e) => {
+    result ||= isAct(e) && !(e.kind === 'call' && e.callee.kind === 'super');
+  });
+  return result;
+}
+
+function acts(expression: Expression): boolean {
+  let result = false;
+  visitExpression(expression, (e) => {
+    result ||= isAct(e);
+  });
+  return result;
+}
+
+function isAct({ kind }: Expression): boolean {
+  return kind === 'call' || kind === 'new';
+}

@@ -1,0 +1,182 @@
+import type { Expression, Step } from '../../ir/facts.js';
+import { allSteps, visitExpression, visitSteps } from '../../ir/visit.js';
+import {
+  alternatives,
+  isTold,
+  orElse,
+  union,
+  UNKNOWN,
+  varying,
+  type ExternalValue,
+  type Value,
+} from '../domain/values.js';
+import { isMerge } from '../symbols/assignments.js';
+import type { ClassRef, Program } from '../symbols/program.js';
+import { givenToConstructor, isHandedIn, isLeftOut } from './allocation-sites.js';
+import { evaluate } from './evaluate.js';
+import { instanceOf } from './instances.js';
+import { memberValue } from './members.js';
+import { injectedInto } from './model.js';
+import { moduleFrame } from './modules.js';
+import { bind } from './parameters.js';
+import { functionRef, homeOf, type Frame, type InterpreterState } from './state.js';
+
+/** What a constructor puts into a field, in the objects of a class below it too. */
+export function constructorField(state: InterpreterState, ref: ClassRef, name: string, heir = ref): Value {
+  const { constructorId } = state.program.classFact(ref);
+  if (constructorId === null) return UNKNOWN;
+  const fact = state.program.functionFact(ref.file, constructorId);
+  const property = fact.parameters.findIndex(
+    (parameter) => parameter.isField && parameter.binding.kind === 'name' && parameter.binding.name === name,
+  );
+  if (property >= 0) return constructorParameter(state, ref, property, heir);
+  const steps = allSteps(fact.body);
+  for (const [at, step] of steps.entries()) {
+    const given = step.kind === 'expression' ? putOnThis(step.expression, name) : null;
+    if (given === null) continue;
+    const home = homeOf(state, ref.file, fact);
+    const frame: Frame = {
+      ...moduleFrame(state, ref.file),
+      ref: functionRef(state, ref.file, fact),
+      home,
+      self: instanceOf(heir),
+    };
+    const { names: used, variables } = usedBy(state.program, ref.file, given.value, steps.slice(0, at));
+    fact.parameters.forEach(({ binding }, index) => {
+      if (binding.kind !== 'name' || used.has(binding.name))
+        bind(state, frame, binding, constructorParameter(state, ref, index, heir));
+    });
+    for (const { binding, value } of variables)
+      if (value !== null) bind(state, frame, binding, evaluate(state, frame, value));
+    const value = evaluate(state, frame, given.value);
+    const field = given.isWhole
+      ? union(...alternatives(value).map((each) => memberValue(state, frame, each, name)))
+      : value;
+    if (isTold(field) || !given.isWhole) return field;
+  }
+  return UNKNOWN;
+}
+
+/** The names that an expression of a constructor takes, also in closures, and the variables among them that are declared before: `const self = this`. */
+function usedBy(
+  program: Program,
+  file: string,
+  e: Expression,
+  before: readonly Step[],
+): { readonly names: ReadonlySet<string>; readonly variables: readonly Declared[] } {
+  const names = new Set<string>();
+  const add = (part: Expression): void => {
+    if (part.kind === 'name') names.add(part.name);
+    if (part.kind === 'function') visitSteps(program.functionFact(file, part.id).body, add);
+  };
+  visitExpression(e, add);
+  const variables: Declared[] = [];
+  for (const step of before.toReversed()) {
+    if (step.kind !== 'declare' || (step.binding.kind === 'name' && !names.has(step.binding.name))) continue;
+    variables.unshift(step);
+    if (step.value !== null) visitExpression(step.value, add);
+  }
+  return { names, variables };
+}
+
+type Declared = Extract<Step, { kind: 'declare' }>;
+
+/** What a statement puts on `this` under a name, or what it puts on it as a whole: `Object.assign(this, services)`. */
+function putOnThis(e: Expression, name: string): { readonly value: Expression; readonly isWhole: boolean } | null {
+  if (e.kind === 'assign')
+    return e.target.kind === 'member' && e.target.object.kind === 'this' && e.target.name === name
+      ? { value: e.value, isWhole: false }
+      : null;
+  if (
+    e.kind !== 'call' ||
+    e.callee.kind !== 'member' ||
+    !isMerge(e.callee.name) ||
+    e.args[0]?.kind !== 'this' ||
+    e.args[1] === undefined
+  )
+    return null;
+  return { value: e.args[1], isWhole: true };
+}
+
+/** What a parameter of a constructor holds: injected, or else given where the class is made. */
+export function constructorParameter(state: InterpreterState, ref: ClassRef, index: number, heir = ref): Value {
+  const { constructorId } = state.program.classFact(ref);
+  const parameter =
+    constructorId === null ? undefined : state.program.functionFact(ref.file, constructorId).parameters[index];
+  if (parameter === undefined || constructorId === null) return UNKNOWN;
+  const named = state.model.injectArguments(state, ref.file, state.program.functionFact(ref.file, constructorId))?.[
+    index
+  ];
+  if (named !== undefined && named.kind !== 'unknown') return named;
+  const inFile = (file: string, expression: Expression): Value =>
+    evaluate(state, { ...moduleFrame(state, file), self: instanceOf(ref) }, expression);
+  const injected = injectedInto(state, ref.file, parameter, inFile);
+  const givenAnywhere = (): Value => givenToConstructor(state, ref, index, heir);
+  if (
+    injected.kind === 'external' &&
+    injected.target === null &&
+    parameter.type !== null &&
+    parameter.type.args.length > 0
+  )
+    return { ...injected, target: targetOf(injected, givenAnywhere()) };
+  if (injected.kind !== 'unknown' && injected.kind !== 'maker')
+    return completed(state, chosenAmong(injected, givenAnywhere), givenAnywhere);
+  const anywhere = givenAnywhere();
+  // Of a function, the code says more than its type.
+  const given = injected.kind === 'maker' && !isTold(anywhere) ? injected : orElse(anywhere, injected);
+  if (parameter.defaultValue === null || (isTold(given) && !isLeftOut(state, ref, index))) return given;
+  const byDefault = inFile(ref.file, parameter.defaultValue);
+  return isTold(given)
+    ? union(byDefault, given)
+    : orElse(isHandedIn(state, ref, index) ? varying(byDefault) : byDefault, given);
+}
+
+/** The table of a store whose type leaves it open, `Model<Entity>`, where all that the class is given are stores of that one: `super(orders)`. */
+function targetOf({ module, type }: ExternalValue, given: Value): string | null {
+  const targets = new Set(
+    alternatives(given).map((each) =>
+      each.kind === 'external' && each.module === module && each.type === type ? each.target : null,
+    ),
+  );
+  const [only = null] = targets;
+  return targets.size === 1 ? only : null;
+}
+
+/** An object whose type tells some of its members, with what the others are given where the class is made: `constructor(parts: Parts)`. A client of a package may be all that a type of the project's own asks for. */
+export function completed(state: InterpreterState, declared: Value, given: () => Value): Value {
+  if (declared.kind === 'array' && declared.items.every(({ kind }) => kind === 'unknown' || kind === 'maker'))
+    return functionsAmong(given()) ?? declared;
+  if (declared.kind !== 'object') return declared;
+  const all = alternatives(given());
+  const clients = all.filter(
+    (each) => each.kind === 'external' && state.catalog.type(`${each.module}:${each.type}`) !== undefined,
+  );
+  if (clients.length > 0) return union(...clients);
+  const fields = new Map(declared.fields);
+  for (const each of all)
+    for (const [name, field] of each.kind === 'object' ? each.fields : []) {
+      const own = declared.fields.get(name) ?? UNKNOWN;
+      if (!isTold(field)) continue;
+      fields.set(name, isTold(own) ? completed(state, own, () => field) : union(fields.get(name) ?? UNKNOWN, field));
+    }
+  return { ...declared, fields };
+}
+
+/** The functions in the lists that a class is made with, `new Bus([audit, forward])`; null: there are none. */
+function functionsAmong(lists: Value): Value | null {
+  const items = alternatives(lists)
+    .flatMap((each) => (each.kind === 'array' ? each.items.flatMap(alternatives) : []))
+    .filter(({ kind }) => kind === 'function');
+  return items.length === 0 ? null : { kind: 'array', items };
+}
+
+/** Of several implementations that a type allows, those that the class is made with: `new PlaceOrder(new StoredEvents(db))`. */
+function chosenAmong(allowed: Value, given: () => Value): Value {
+  const all = alternatives(allowed);
+  if (all.length < 2 || !all.every((each) => each.kind === 'instance' && each.isGuess)) return allowed;
+  const chosen = given();
+  const isAllowed = (value: Value): boolean =>
+    value.kind === 'instance' &&
+    all.some((each) => each.kind === 'instance' && each.ref.file === value.ref.file && each.ref.id === value.ref.id);
+  return alternatives(chosen).every(isAllowed) ? chosen : allowed;
+}

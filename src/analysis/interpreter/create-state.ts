@@ -1,0 +1,50 @@
+import { noLists } from '../domain/lists.js';
+import { keptNothing } from './async-context.js';
+import { BUDGET } from './budget.js';
+import type { InterpreterState, Project } from './state.js';
+
+/** Returns the state of an interpreter that has run nothing yet. */
+export function createState(project: Project): InterpreterState {
+  const state: InterpreterState = {
+    ...project,
+    handlers: new Map(),
+    contextTypes: new Set(),
+    extensions: { values: new Map(), sought: new Set() },
+    byName: { known: new Map(), isSeeking: false },
+    summaries: new Map(),
+    ofClosures: new Map(),
+    lost: new Map(),
+    running: new Set(),
+    caller: null,
+    nested: new Map(),
+    fields: new Map(),
+    methods: new Map(),
+    instances: new Map(),
+    shapes: new Map(),
+    variables: new Map(),
+    assigned: new Map(),
+    lists: noLists(),
+    kept: keptNothing(),
+    transactions: new Map(),
+    calls: new Map(),
+    handedOver: new Map(),
+    notRun: new Map(),
+    owners: new Map(),
+    arounds: new Map(),
+    added: new Map(),
+    called: new Set(),
+    choosers: new Set(),
+    tooDeep: new Set(),
+    failures: new Map(),
+    unreadCalls: new Map(),
+    cut: new Map(),
+    cuts: 0,
+    budget: BUDGET,
+    given: BUDGET,
+    spent: 0,
+    inVain: new Map(),
+    depth: 0,
+  };
+  project.model.setup(state);
+  return state;
+}

@@ -1,0 +1,100 @@
+import type { Asking } from '../../adapters/type-shape.js';
+import type { InterceptorMatcher } from '../../adapters/wiring.js';
+import type { Expression, FunctionFact } from '../../ir/facts.js';
+import { dotted } from '../../ir/visit.js';
+import {
+  alternatives,
+  NOTHING,
+  THERE,
+  UNKNOWN,
+  type ExternalValue,
+  type FunctionValue,
+  type Value,
+} from '../domain/values.js';
+import { mayPut } from '../symbols/decorator-keys.js';
+import type { ClassRef, Program } from '../symbols/program.js';
+import { tokenKey } from '../symbols/tokens.js';
+import type { Call } from './calls.js';
+import { chainOf } from './class-hierarchy.js';
+import { decoratorsIn } from './composed-decorators.js';
+import type { Frame, InterpreterState } from './state.js';
+
+/** What an interceptor is told of the handler that it is around: the handler and its class, each with its decorators. */
+export function toldOfHandler(
+  state: InterpreterState,
+  { file, self }: FunctionValue,
+  fact: FunctionFact,
+  { tells }: InterceptorMatcher,
+): ReadonlyMap<string, Value> {
+  const own: ClassRef | null =
+    self.kind === 'instance' ? self.ref : fact.classId === null ? null : { file, id: fact.classId };
+  const classes = own === null ? [] : chainOf(state, own);
+  const ofClass = classes.flatMap((ref) =>
+    state.program.classFact(ref).decorators.map((decorator) => ({ file: ref.file, decorator })),
+  );
+  return new Map<string, Value>([
+    [
+      tells.handler,
+      { kind: 'decorated', id: `${file}#${fact.id}`, by: fact.decorators.map((decorator) => ({ file, decorator })) },
+    ],
+    [tells.owner, { kind: 'decorated', id: `${own?.file ?? ''}#class${own?.id ?? ''}`, by: ofClass }],
+  ]);
+}
+
+/** What a call gives that asks for the handler, `context.getHandler()`, or for what its decorators have put there; null: it asks for something else, or it isn't known what. */
+export function askedOfHandler(
+  state: InterpreterState,
+  frame: Frame,
+  receiver: ExternalValue,
+  call: Call,
+): Value | null {
+  const method = call.method as string;
+  const told = receiver.extra?.get(method);
+  if (told?.kind === 'decorated') return told;
+  const asking = state.catalog.type(`${receiver.module}:${receiver.type}`)?.asksDecorators?.[method];
+  return asking === undefined ? null : underKey(state, frame, asking, call);
+}
+
+/** What is there under the key in the first argument, on what the second one is: nothing, where no decorator of that says anything of the key. */
+export function underKey(state: InterpreterState, frame: Frame, asking: Asking, { args, fact }: Call): Value | null {
+  const { program } = state;
+  const key = keyOf(program, frame, fact.args[0], args[0]);
+  const on = args[1]?.kind === 'array' ? args[1].items : alternatives(args[1] ?? UNKNOWN);
+  if (key === null || on.length === 0) return null;
+  const found = on.map(
+    (each) =>
+      each.kind !== 'decorated' || each.by.some(({ file, decorator }) => mayPut(program, { file, decorator }, key)),
+  );
+  if (asking === 'each') return { kind: 'array', items: found.map((isThere) => (isThere ? UNKNOWN : NOTHING)) };
+  const first = on[found.indexOf(true)];
+  return first === undefined ? NOTHING : first.kind === 'decorated' && isSet(state, first, key) ? THERE : null;
+}
+
+/** Whether one of the decorators says `true` under a key: `@Silent()`. */
+function isSet(state: InterpreterState, { by }: Extract<Value, { kind: 'decorated' }>, key: string): boolean {
+  return by
+    .flatMap(({ file, decorator }) => decoratorsIn(state, file, decorator))
+    .some(
+      ({ name, args: [under, value] }) =>
+        state.catalog.isMarker(name) &&
+        under?.kind === 'string' &&
+        `"${under.value}` === key &&
+        value?.kind === 'boolean' &&
+        value.value,
+    );
+}
+
+/** The key that is asked for; null: it can't be told, or a package has made it, whose decorators may put it there. */
+function keyOf(
+  program: Program,
+  { file, scope }: Frame,
+  e: Expression | undefined,
+  value: Value | undefined,
+): string | null {
+  if (value?.kind === 'string' && value.varies !== true) return `"${value.value}`;
+  const name = e === undefined ? null : dotted(e);
+  if (e === undefined || name === null || program.lookup(file, name)?.kind === 'external') return null;
+  const [head = ''] = name.split('.');
+  for (let at: Frame['scope'] | null = scope; at !== null; at = at.parent) if (at.names.has(head)) return null;
+  return tokenKey(program, file, e);
+}

@@ -1,0 +1,48 @@
+import type { CallFact, Expression } from '../../ir/facts.js';
+import { dotted } from '../../ir/visit.js';
+import { hasKind, kindsIn, type Node } from '../domain/effects.js';
+import { spanOf } from '../symbols/keys.js';
+import { transactionAt, type Frame, type InterpreterState } from './state.js';
+
+/** Where the nodes of a call begin, and those of its arguments, which are in front. */
+interface Places {
+  readonly args: number;
+  readonly call: number;
+}
+
+/** What functions are called that run in a transaction what they are given. */
+const TRANSACTS = /^(?:(?:with|in|run_?in)_?)?transaction(?:al)?$/i;
+
+/**
+ * `client.transaction(Effect.gen(function* () { … }))`: what an argument describes is done by whoever is given it, in the transaction that the call opens. Puts
+ * the nodes of the arguments in there.
+ */
+export function runDescribed(state: InterpreterState, frame: Frame, fact: CallFact, { args, call }: Places): void {
+  const { nodes } = frame;
+  if (args === call || !fact.args.some((arg) => isDescription(state, frame.file, arg))) return;
+  const isOpened =
+    hasKind(kindsIn(nodes, call), 'transaction') || (fact.callee.kind === 'member' && TRANSACTS.test(fact.callee.name));
+  if (!isOpened) return;
+  const transaction = transactionAt(
+    state,
+    { style: 'ambient', span: spanOf(frame.file, fact), function: frame.home.name },
+    null,
+  );
+  const scope: Node = {
+    kind: 'scope',
+    transaction,
+    ambient: 'all',
+    holdsOthers: true,
+    body: nodes.slice(args, call),
+    line: fact.line,
+  };
+  nodes.splice(args, call - args, scope);
+}
+
+/** `Effect.gen(…)`, `Effect.tryPromise(…).pipe(…)`. */
+function isDescription(state: InterpreterState, file: string, e: Expression): boolean {
+  if (e.kind !== 'call') return false;
+  if (e.callee.kind === 'member' && e.callee.object.kind === 'call') return isDescription(state, file, e.callee.object);
+  const symbol = state.program.lookup(file, dotted(e.callee) ?? '');
+  return symbol?.kind === 'external' && state.catalog.isDescriber(symbol.module);
+}

@@ -1,0 +1,370 @@
+import { ANY_FIELD, EXPORTED, type Expression, type Range } from '../../ir/facts.js';
+import { besides, concatenated, either, statementOf } from '../domain/strings.js';
+import {
+  alternatives,
+  externalOf,
+  isKnown,
+  mapAlternatives,
+  mayVary,
+  MOST_ITEMS,
+  Names,
+  NOTHING,
+  orElse,
+  THERE,
+  truthOf,
+  UNDEFINED,
+  union,
+  UNKNOWN,
+  varying,
+  type ExternalValue,
+  type FunctionValue,
+  type Value,
+} from '../domain/values.js';
+import { functionKey } from '../symbols/keys.js';
+import { runAccessor } from './accessors.js';
+import { assign } from './assigning.js';
+import { evaluateCall } from './calls.js';
+import { pushSettled } from './chains.js';
+import { handOver, makeFunction, noteMade } from './closures.js';
+import { anyOf, isThing, spreadable } from './collections.js';
+import { besideWhole, ownExports } from './commonjs.js';
+import { comparedConstant } from './constants.js';
+import { memberOrHung } from './field-based.js';
+import { namedByFolder } from './folder-names.js';
+import { globalName, globalValue } from './globals.js';
+import { indexValue } from './indexed.js';
+import { methodOf } from './members.js';
+import { isOnlyNamed } from './model-methods.js';
+import { moduleValue } from './modules.js';
+import { newValue } from './new-values.js';
+import { asMethod } from './prototypes.js';
+import { awaitedValue } from './queries.js';
+import { emptyWrite, SENSES, withoutWrite } from './row-count-tests.js';
+import { setByClosures } from './set-by-closures.js';
+import type { Frame, InterpreterState } from './state.js';
+import { filledByType, typeValue } from './typing.js';
+
+/** What an expression yields; its effects are added to the frame in the order in which they happen. */
+export function evaluate(state: InterpreterState, frame: Frame, e: Expression): Value {
+  switch (e.kind) {
+    case 'name':
+      return nameValue(state, frame, e.name);
+    case 'this':
+      return frame.self;
+    case 'super':
+      return frame.self;
+    case 'number':
+    case 'boolean':
+      return UNKNOWN;
+    case 'string':
+      return { kind: 'string', value: e.value };
+    case 'template':
+      return templateValue(state, frame, e);
+    case 'member':
+      return memberExpression(state, frame, e);
+    case 'index':
+      return indexValue(state, frame, e);
+    case 'call':
+      return evaluateCall(state, frame, e);
+    case 'new':
+      return newValue(state, frame, e);
+    case 'object':
+      return objectValue(state, frame, e);
+    case 'array':
+      return { kind: 'array', items: e.items.flatMap((item) => itemsIn(item, evaluate(state, frame, item))) };
+    case 'function':
+      return makeFunction(state, frame, e.id);
+    case 'class':
+      return { kind: 'class', ref: { file: frame.file, id: e.id } };
+    case 'spread':
+      return evaluate(state, frame, e.of);
+    case 'await': {
+      const operand = evaluate(state, frame, e.of);
+      const value = state.model.await(state, frame, e.of, operand) ?? operand;
+      pushSettled(frame, e.of);
+      if (e.gives !== undefined && isThing(value))
+        frame.returns.push({ kind: 'array', items: [e.gives === 'item' ? value : anyOf(value)] });
+      return value.kind === 'class'
+        ? (state.model.inject(state, frame.file, { kind: 'tag', ref: value.ref }) ?? value)
+        : awaitedValue(state, value);
+    }
+    case 'choice':
+      return choiceValue(state, frame, e);
+    case 'assign':
+      return assign(state, frame, e);
+    case 'cast': {
+      const value = evaluate(state, frame, e.of);
+      const type = typeValue(state, frame.file, e.type);
+      if (value === NOTHING) return value;
+      if (value.kind === 'symbol') return orElse(type, value);
+      return value.kind === 'unknown' || value.kind === 'undefined'
+        ? type
+        : filledByType(state, frame.file, value, e.type);
+    }
+    case 'other': {
+      const parts = e.parts.map((part) => evaluate(state, frame, part));
+      if (e.operator === ',') return parts.at(-1) ?? UNKNOWN;
+      if (parts[0] === NOTHING || parts[0] === THERE) return answerTo(e.operator, parts[0] === THERE);
+      return e.operator === '+' && parts.length > 1 ? statementOf(parts) : UNKNOWN;
+    }
+  }
+}
+
+/** What a test comes to that asks for something of which it is certain whether it is there: `!audit`, `audit === undefined`. */
+function answerTo(operator: string | undefined, isThere: boolean): Value {
+  const sense = SENSES.get(operator ?? '');
+  return sense === undefined ? UNKNOWN : sense === isThere ? THERE : NOTHING;
+}
+
+/** What an item of a list stands for: of one that is spread, its own. */
+function itemsIn({ kind }: Expression, value: Value): readonly Value[] {
+  return kind !== 'spread'
+    ? [value]
+    : alternatives(value)
+        .flatMap((each) => (each.kind === 'array' ? each.items : [each]))
+        .slice(0, MOST_ITEMS);
+}
+
+/** A name: a local, then the module, then nothing. */
+export function nameValue(state: InterpreterState, frame: Frame, name: string): Value {
+  for (let scope: Frame['scope'] | null = frame.scope; scope !== null; scope = scope.parent) {
+    const value = scope.names.get(name);
+    if (
+      value?.kind === 'undefined' &&
+      !scope.parameters.has(name) &&
+      setByClosures(state.program.facts(frame.file)).has(name)
+    )
+      return UNKNOWN;
+    if (value !== undefined) return orOfLibrary(state, name, value);
+  }
+  if (name === 'undefined') return UNDEFINED;
+  if (name === 'arguments') return givenArguments(frame);
+  const value = moduleValue(state, frame.file, name);
+  if (value.kind === 'unknown' && state.program.lookup(frame.file, name) === null && name !== EXPORTED) {
+    const known = orOfLibrary(state, name, orElse(globalValue(state, frame.file, name), value));
+    return isKnown(known) ? known : orElse(namedByFolder(state, frame.file, name), known);
+  }
+  return name === EXPORTED && (value.kind === 'unknown' || (value.kind === 'object' && value.fields.size === 0))
+    ? ownExports(state, frame.file)
+    : value;
+}
+
+/** The value, or, where it isn't known, what a library puts into a variable of every file, or hands to functions under this name. */
+function orOfLibrary({ catalog }: InterpreterState, name: string, value: Value): Value {
+  const told = isKnown(value) && value.kind !== 'undefined' ? undefined : catalog.variable(name);
+  if (told === undefined) return value;
+  return told.endsWith(':*') ? { kind: 'symbol', module: told.slice(0, -':*'.length), name: '*' } : externalOf(told);
+}
+
+/** `arguments` of the function around that is no arrow. */
+function givenArguments({ scope }: Frame): Value {
+  for (let current: Frame['scope'] | null = scope; current !== null; current = current.parent)
+    if (current.given !== undefined) return { kind: 'array', items: [...current.given] };
+  return UNKNOWN;
+}
+
+function templateValue(state: InterpreterState, frame: Frame, e: Extract<Expression, { kind: 'template' }>): Value {
+  return concatenated(e.parts.map((part) => evaluate(state, frame, part)));
+}
+
+function memberExpression(state: InterpreterState, frame: Frame, e: Extract<Expression, { kind: 'member' }>): Value {
+  if (e.object.kind === 'super') return superMember(state, frame, e);
+  if (globalName(e) !== null) return globalValue(state, frame.file, e.name);
+  if (e.name === EXPORTED && e.object.kind === 'name' && e.object.name === 'module')
+    return ownExports(state, frame.file);
+  const beside = besideWhole(state, frame, e);
+  if (beside !== null) return beside;
+  const object = evaluate(state, frame, e.object);
+  return reading(frame, e, () => mapAlternatives(object, (value) => memberOrHung(state, frame, value, e.name)));
+}
+
+/** What reading a member yields; where an accessor gives it, that is called there. */
+export function reading<T>(frame: Frame, at: Range, read: () => T): T {
+  const outer = frame.at;
+  frame.at = at;
+  const value = read();
+  frame.at = outer;
+  return value;
+}
+
+function superMember(
+  state: InterpreterState,
+  frame: Frame,
+  { name, ...at }: Extract<Expression, { kind: 'member' }>,
+): Value {
+  const base = frame.classRef === null ? null : state.program.baseOf(frame.classRef);
+  if (base?.kind !== 'class') return UNKNOWN;
+  const method = methodOf(state, base, name, frame.self.kind === 'class');
+  if (method === null) return UNKNOWN;
+  const fn: FunctionValue = { kind: 'function', ...method, self: frame.self, scope: null };
+  return state.program.functionFact(method.file, method.id).isAccessor ? runAccessor(state, frame, fn, [], at) : fn;
+}
+
+function objectValue(state: InterpreterState, frame: Frame, e: Extract<Expression, { kind: 'object' }>): Value {
+  const fields = new Map<string, Value>();
+  const object: Value = { kind: 'object', fields, id: `${frame.file}:${e.start}` };
+  let client: ExternalValue | null = null;
+  for (const property of e.properties) {
+    const key = property.key === undefined ? null : evaluate(state, frame, property.key);
+    const given =
+      property.name === null && key === null
+        ? spreadable(state, evaluate(state, frame, property.value))
+        : evaluate(state, frame, property.value);
+    if (
+      state.contextTypes.size > 0 &&
+      given.kind === 'function' &&
+      state.handlers.has(functionKey(given.file, given.id))
+    )
+      handOver(state, [given]);
+    const value = property.value.kind === 'function' ? ownMethod(state, given, object) : given;
+    if (key !== null)
+      fields.set(
+        key.kind === 'string' ? key.value : ANY_FIELD,
+        key.kind === 'string' ? value : union(fields.get(ANY_FIELD) ?? UNKNOWN, value),
+      );
+    else if (property.name !== null) fields.set(property.name, value);
+    else if (isOneOfObjects(value))
+      for (const [name, field] of fieldsOfAny(alternatives(value), fields)) fields.set(name, field);
+    else if (value.kind === 'external') client = value;
+    else for (const [name, field] of fields) fields.set(name, isHandle(field) ? field : besides(field, UNKNOWN));
+  }
+  state.model.objectLiteral(state, frame, e, object);
+  return client === null
+    ? object
+    : { ...client, extra: new Map([...(client.extra ?? []), ...ownMembers(state, fields)]) };
+}
+
+/** Whether it is a client, or works in a transaction: data that is spread behind it has no other one, `{ manager, ...input }`. */
+function isHandle(value: Value): boolean {
+  return alternatives(value).some(
+    (each) =>
+      (each.kind === 'external' && each.isRow !== true && each.sql === undefined) ||
+      (each.kind === 'instance' && each.transaction.kind !== 'none'),
+  );
+}
+
+function isOneOfObjects(value: Value): boolean {
+  return alternatives(value).every(({ kind }) => kind === 'object');
+}
+
+/** What the fields of one of several objects may be; what one of them doesn't have is as it was before. */
+function fieldsOfAny(objects: readonly Value[], before: ReadonlyMap<string, Value>): ReadonlyMap<string, Value> {
+  const all = objects.flatMap((each) => (each.kind === 'object' ? [each.fields] : []));
+  const [only] = all;
+  if (only !== undefined && all.length === 1) return only;
+  const names = new Set(all.flatMap((fields) => [...fields.keys()]));
+  return new Map(
+    [...names].map((name) => [name, union(...all.flatMap((fields) => fields.get(name) ?? before.get(name) ?? []))]),
+  );
+}
+
+/** What is put beside the members of a client, `{ ...db, pool }`. What gets a member of that anew, `get insert() {…}`, gives the same. */
+function ownMembers(
+  state: InterpreterState,
+  fields: ReadonlyMap<string, Value>,
+): readonly (readonly [string, Value])[] {
+  return [...fields].filter(
+    ([, field]) => field.kind !== 'function' || !state.program.functionFact(field.file, field.id).isAccessor,
+  );
+}
+
+/** A function that an object literal has: `this` in it is the object. */
+function ownMethod(state: InterpreterState, value: Value, object: Value): Value {
+  const method = value.kind === 'function' ? asMethod(state, { ...value, self: UNKNOWN }, object) : value;
+  if (value.kind !== 'function' || method.kind !== 'function' || method.self.kind !== 'object') return value;
+  if (method.scope === null) state.owners.set(functionKey(method.file, method.id), object);
+  else noteMade(state, method);
+  return method;
+}
+
+/** `Array.isArray(x) ? x : [x]`: what is a list in the one arm is none in the other. */
+function narrowedChoice(
+  state: InterpreterState,
+  frame: Frame,
+  { first, arms }: Extract<Expression, { kind: 'choice' }>,
+): Value | null {
+  const [asked] =
+    first.kind === 'call' && first.callee.kind === 'member' && first.callee.name === 'isArray' ? first.args : [];
+  const value = asked?.kind === 'name' ? nameValue(state, frame, asked.name) : UNKNOWN;
+  if (
+    asked?.kind !== 'name' ||
+    arms.length !== 2 ||
+    value.kind !== 'union' ||
+    !value.of.some(({ kind }) => kind === 'array')
+  )
+    return null;
+  const within = (isList: boolean): Frame => {
+    const names = new Names([[asked.name, union(...value.of.filter(({ kind }) => (kind === 'array') === isList))]]);
+    return { ...frame, scope: { ...frame.scope, parent: frame.scope, names } };
+  };
+  return union(...arms.map((arm, index) => evaluate(state, within(index === 0), arm)));
+}
+
+/** Whether it is what one writes for nothing, `?? false`, `?? []`, `?? {}`. */
+function standsForNothing(e: Expression): boolean {
+  switch (e.kind) {
+    case 'boolean':
+    case 'string':
+    case 'number':
+      return !e.value;
+    case 'array':
+      return e.items.length === 0;
+    case 'object':
+      return e.properties.length === 0;
+    case 'name':
+      return e.name === 'undefined';
+    default:
+      return false;
+  }
+}
+
+function choiceValue(state: InterpreterState, frame: Frame, e: Extract<Expression, { kind: 'choice' }>): Value {
+  const narrowed = e.yieldsFirst ? null : narrowedChoice(state, frame, e);
+  if (narrowed !== null) return narrowed;
+  const first = evaluate(state, frame, e.first);
+  const truth = (e.yieldsFirst ? null : comparedConstant(state, frame, e.first)) ?? truthOf(first);
+  const chosen = (arm: Expression): Value =>
+    mayVary(first) ? varying(evaluate(state, frame, arm)) : evaluate(state, frame, arm);
+  if (e.yieldsFirst) {
+    // `first || other`, `first ?? other`
+    if (truth === true && !isOnlyNamed(state, first)) return first;
+    const [other] = e.arms as [Expression];
+    if (first === NOTHING && standsForNothing(other)) return first;
+    return truth === false
+      ? chosen(other)
+      : either(first, branch(state, frame, { test: null, arms: [other], orNone: true }));
+  }
+  if (e.arms.length === 1)
+    return truth === false ? first : branch(state, frame, { test: e.first, arms: e.arms, orNone: truth !== true });
+  if (truth !== null) return chosen(e.arms[truth ? 0 : 1] as Expression);
+  return branch(state, frame, { test: e.first, arms: e.arms, orNone: false });
+}
+
+/** Evaluates expressions of which one runs, or perhaps none. The first of them does so where the test is true. */
+function branch(
+  state: InterpreterState,
+  frame: Frame,
+  {
+    test,
+    arms,
+    orNone,
+  }: { readonly test: Expression | null; readonly arms: readonly Expression[]; readonly orNone: boolean },
+): Value {
+  const outer = frame.nodes;
+  const bodies = arms.map((arm) => {
+    frame.nodes = [];
+    const value = evaluate(state, frame, arm);
+    return { value, nodes: frame.nodes };
+  });
+  frame.nodes = outer;
+  if (bodies.some((body) => body.nodes.length > 0)) {
+    const empty = test === null ? null : emptyWrite(state, frame, test);
+    frame.nodes.push({
+      kind: 'choice',
+      arms: [...bodies.map((body) => body.nodes), ...(orNone ? [[]] : [])].map((nodes, index) =>
+        withoutWrite(empty, nodes, index === 0),
+      ),
+    });
+  }
+  return either(...bodies.map((body) => body.value));
+}

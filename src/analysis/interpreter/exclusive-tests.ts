@@ -1,0 +1,97 @@
+import type { Expression, Step } from '../../ir/facts.js';
+import { dotted, visitExpression, visitSteps } from '../../ir/visit.js';
+
+type If = Extract<Step, { kind: 'if' }>;
+
+/** A test of a value against a constant, `message.kind === 'paid'`, or of whether a flag is set: `dry`, `!dry`. */
+interface Test {
+  readonly subject: string;
+  readonly constant: string;
+  readonly isFlag: boolean;
+}
+
+/** The steps of a closure, by its id. */
+type BodyOf = (id: number) => readonly Step[];
+
+const known = new WeakMap<readonly Step[], readonly Step[]>();
+
+/** Steps in which tests of one value, each against another constant, are one choice: `if (kind === PAID) …` and then `if (kind === SENT) …`. */
+export function asChoices(steps: readonly Step[], bodyOf: BodyOf): readonly Step[] {
+  if (steps.length < 2) return steps;
+  let result = known.get(steps);
+  if (result === undefined)
+    known.set(
+      steps,
+      (result = steps.some((step, index) => step.kind === 'if' && steps[index + 1]?.kind === 'if')
+        ? joined(steps, bodyOf)
+        : steps),
+    );
+  return result;
+}
+
+function joined(steps: readonly Step[], bodyOf: BodyOf): readonly Step[] {
+  const result: Step[] = [];
+  for (let at = 0; at < steps.length;) {
+    const row = rowFrom(steps.slice(at), bodyOf);
+    result.push(
+      row.length > 1 ? row.reduceRight((next, step) => ({ ...step, otherwise: [next] })) : (steps[at] as Step),
+    );
+    at += Math.max(row.length, 1);
+  }
+  return result;
+}
+
+/** The tests that steps begin with, of which only one can hold. */
+function rowFrom(steps: readonly Step[], bodyOf: BodyOf): readonly If[] {
+  const row: If[] = [];
+  const constants = new Set<string>();
+  let first: Test | null = null;
+  for (const step of steps) {
+    const test = step.kind === 'if' && step.otherwise.length === 0 ? testOf(step.test) : null;
+    if (
+      step.kind !== 'if' ||
+      test === null ||
+      (first !== null && (test.subject !== first.subject || test.isFlag !== first.isFlag)) ||
+      constants.has(test.constant)
+    )
+      break;
+    row.push(step);
+    constants.add(test.constant);
+    first ??= test;
+    if (assigns(step.then, test.subject, bodyOf)) break;
+  }
+  return row;
+}
+
+function testOf(test: Expression): Test | null {
+  // `state === 'granted' && isNew`
+  if (test.kind === 'choice' && !test.yieldsFirst && test.arms.length === 1)
+    return [test.first, ...test.arms].map(testOf).find((part) => part?.isFlag === false) ?? null;
+  if (test.kind === 'name') return { subject: test.name, constant: 'true', isFlag: true };
+  if (test.kind === 'other' && test.operator === '!' && test.parts[0]?.kind === 'name')
+    return { subject: test.parts[0].name, constant: 'false', isFlag: true };
+  if (test.kind !== 'other' || (test.operator !== '===' && test.operator !== '==')) return null;
+  const [left, right] = test.parts as [Expression, Expression];
+  const [subject, constant] = [dotted(left), constantOf(right)];
+  return subject === null || constant === null ? null : { subject, constant, isFlag: false };
+}
+
+/** A literal, or a name as constants and enums have it. */
+function constantOf(e: Expression): string | null {
+  if (e.kind === 'string' || e.kind === 'number') return JSON.stringify(e.value);
+  const name = dotted(e);
+  return name !== null && /^[A-Z]/.test(name) ? name : null;
+}
+
+/** Whether steps, or the closures in them, assign to a name or a member, perhaps as a part: `[order] = await save()`. */
+function assigns(steps: readonly Step[], subject: string, bodyOf: BodyOf): boolean {
+  let result = false;
+  visitSteps(steps, (e) => {
+    if (e.kind === 'function') result ||= assigns(bodyOf(e.id), subject, bodyOf);
+    if (e.kind === 'assign')
+      visitExpression(e.target, (target) => {
+        result ||= dotted(target) === subject;
+      });
+  });
+  return result;
+}

@@ -1,0 +1,138 @@
+import type { Expression, MemberFact, TypeFact } from '../../ir/facts.js';
+import { isOfTests } from '../../workspace/paths.js';
+import { alternatives, union, UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
+import { symbolKey, type Program, type Symbol } from '../symbols/program.js';
+import { valueAt } from './allocation-sites.js';
+import { homeOf, type InterpreterState } from './state.js';
+import { summarizeFunction } from './summaries.js';
+
+/** A function that says what it makes, or a variable that is declared as that: `const store: Store = { … }`. */
+type Maker = { readonly file: string; readonly makes: Written } & (
+  { readonly id: number } | { readonly object: Expression }
+);
+
+/** A type in the file that writes it. `isLater`: a function gives it that is made first, `createStore(db): () => Store`. */
+interface Written {
+  readonly file: string;
+  readonly type: TypeFact;
+  readonly isLater?: boolean;
+}
+
+/** Of so many objects, one is what a service has. Most functions that give one may only pass on what another makes: `getStore()`. */
+const MOST = 3;
+const MOST_MAKERS = 16;
+
+const known = new WeakMap<Program, ReadonlyMap<string, readonly Maker[]>>();
+
+/** What implements a port without a class: objects that are declared as one, or that functions of the project say they make, `createBus(): Bus`. */
+export function madeObjects(state: InterpreterState, symbol: Symbol, members: readonly MemberFact[]): Value {
+  if (!members.some(({ isMethod }) => isMethod)) return UNKNOWN;
+  const key = `${symbolKey(symbol)}:made`;
+  const known = state.instances.get(key);
+  if (known !== undefined) return known;
+  state.instances.set(key, UNKNOWN);
+  const makers = makersOf(state.program, symbol);
+  if (makers.length > MOST_MAKERS) return UNKNOWN;
+  const declared = makers.flatMap((maker) =>
+    'object' in maker ? alternatives(valueAt(state, maker.file, null, maker.object)) : [],
+  );
+  state.instances.set(key, eachOf(declared)); // a function may need one itself, or only give one of them
+  const made = eachOf([...declared, ...makers.flatMap((maker) => ('id' in maker ? madeBy(state, maker) : []))]);
+  const chosen = alternatives(made).length > MOST ? UNKNOWN : made;
+  state.instances.set(key, chosen);
+  return chosen;
+}
+
+/** Several are guesses: the service runs with one of them. */
+function eachOf(values: readonly Value[]): Value {
+  const objects = alternatives(union(...values)).filter(
+    (value) => value.kind === 'object' || value.kind === 'instance',
+  );
+  return union(...(objects.length < 2 ? objects : objects.map((each) => ({ ...each, isGuess: true }))));
+}
+
+function madeBy(
+  state: InterpreterState,
+  { file, id, makes }: Extract<Maker, { readonly id: number }>,
+): readonly Value[] {
+  const made = resultsOf(state, { kind: 'function', file, id, self: UNKNOWN, scope: null });
+  return makes.isLater === true
+    ? made.flatMap((each) => (each.kind === 'function' ? resultsOf(state, each) : []))
+    : made;
+}
+
+function resultsOf(state: InterpreterState, fn: FunctionValue): readonly Value[] {
+  return alternatives(
+    summarizeFunction(state, {
+      value: fn,
+      args: [],
+      home: homeOf(state, fn.file, state.program.functionFact(fn.file, fn.id)),
+      isEntry: true,
+    }).value,
+  );
+}
+
+function makersOf(program: Program, symbol: Symbol): readonly Maker[] {
+  return (
+    makersIn(program)
+      .get('name' in symbol ? symbol.name : '')
+      ?.filter(({ makes: { file, type } }) => {
+        const found = symbolOf(program, file, type);
+        return found !== null && symbolKey(found) === symbolKey(symbol);
+      }) ?? []
+  );
+}
+
+/** Functions and objects at the top of modules, by the last name of the type that they give or have. */
+function makersIn(program: Program): ReadonlyMap<string, readonly Maker[]> {
+  let makers = known.get(program);
+  if (makers === undefined) known.set(program, (makers = findMakers(program)));
+  return makers;
+}
+
+function findMakers(program: Program): ReadonlyMap<string, readonly Maker[]> {
+  const found = new Map<string, Maker[]>();
+  const note = (maker: Maker): void => {
+    const name = maker.makes.type.name.slice(maker.makes.type.name.lastIndexOf('.') + 1);
+    found.set(name, [...(found.get(name) ?? []), maker]);
+  };
+  for (const { file, functions, top } of program.files.values()) {
+    if (isOfTests(file)) continue;
+    for (const { id, parent, classId, returns, hasBody } of functions) {
+      const makes = parent === null && classId === null && hasBody ? givenBy(program, { file, type: returns }) : null;
+      if (makes !== null) note({ file, makes, id });
+    }
+    for (const step of top) {
+      if (step.kind === 'declare' && step.type?.kind === 'reference' && step.value?.kind === 'object')
+        note({ file, makes: { file, type: step.type }, object: step.value });
+    }
+  }
+  return found;
+}
+
+function givenBy(
+  program: Program,
+  {
+    file,
+    type,
+    isLater,
+  }: { readonly file: string; readonly type: TypeFact | null | undefined; readonly isLater?: boolean },
+): Written | null {
+  if (type?.kind === 'function')
+    return isLater === true ? null : givenBy(program, { file, type: type.args[0], isLater: true });
+  if (type?.kind !== 'reference') return null;
+  if (type.name === 'Promise' || type.name === 'Effect.Effect')
+    return givenBy(program, { file, type: type.args[0], ...(isLater === true ? { isLater } : {}) });
+  const symbol = isLater === true ? null : symbolOf(program, file, type);
+  const alias =
+    symbol?.kind === 'alias'
+      ? program.facts(symbol.file).aliases.find(({ name }) => name === symbol.name)?.type
+      : undefined;
+  return symbol?.kind === 'alias' && alias?.kind === 'function'
+    ? givenBy(program, { file: symbol.file, type: alias })
+    : { file, type, ...(isLater === true ? { isLater } : {}) };
+}
+
+function symbolOf(program: Program, file: string, { module, name }: TypeFact): Symbol | null {
+  return module === undefined ? program.lookup(file, name) : program.exportOfModule(file, module, name);
+}

@@ -1,0 +1,159 @@
+import { ANY_FIELD, type Expression } from '../../ir/facts.js';
+import { visitFile, visitSteps } from '../../ir/visit.js';
+import { alternatives, orElse, UNKNOWN, type Value } from '../domain/values.js';
+import { ANYTHING, decoration, runPutting, seenFrom } from './extensions.js';
+import { noGroups, noteGroupCall, type Groups } from './groups.js';
+import { memberValue } from './members.js';
+import type { Extension, Frame, InterpreterState } from './state.js';
+
+/** What has a store for each kind of data, and nothing else: `const { Order } = context.dataAccess`. */
+const STORES = /^(?:dataAccess|repositories|daos)$/;
+
+/** Steps that may be taken to see what is put under one name. */
+const BUDGET = 1_000;
+
+/** A member of a value, or, where that may have been given more than is known here, what is put under this name: `ctx.bus`, `const { bus } = ctx`. */
+export function memberOrHung(state: InterpreterState, frame: Frame, value: Value, name: string): Value {
+  const isOpen =
+    value.kind === 'unknown'
+      ? value.foreign === undefined
+      : value.kind === 'object' && !value.fields.has(name) && !value.fields.has(ANY_FIELD);
+  const own = isOpen ? UNKNOWN : memberValue(state, frame, value, name);
+  const mayBeDecorated =
+    own.kind === 'unknown' &&
+    value.kind === 'external' &&
+    state.catalog.isForeign(value.module) &&
+    namesAsked(state).decorated.has(name);
+  const found = isOpen || mayBeDecorated ? orElse(resolvePropertyByName(state, frame.file, name), own) : own;
+  return found.kind === 'unknown' && found.foreign === undefined && STORES.test(name)
+    ? { kind: 'unknown', foreign: 'data-access' }
+    : found;
+}
+
+/**
+ * Field-based fallback for an unknown receiver, such as a context that start-up code fills: `ctx.bus = makeBus()`. It
+ * applies if the package, or else the whole project, assigns only one value under that name.
+ */
+function resolvePropertyByName(state: InterpreterState, file: string, name: string): Value {
+  const { byName } = state;
+  if (!namesAsked(state).all.has(name)) return UNKNOWN;
+  if (!byName.known.has(name)) {
+    // While one is sought, the others may not be found yet: what is seen then is not kept.
+    if (byName.isSeeking) state.kept.changes += 1;
+    else byName.known.set(name, seek(state, name));
+  }
+  const all = alternatives(seenFrom(state, file, byName.known.get(name)));
+  const [thing, other] = all.length > 1 ? all.filter((each) => !isIdle(state, each)) : all;
+  return thing === undefined || other !== undefined || !isThing(state, thing) ? UNKNOWN : supposed(thing);
+}
+
+function seek(state: InterpreterState, name: string): Extension {
+  const { budget, depth, cuts, cut } = state;
+  Object.assign(state, { budget: BUDGET, depth: 0, cut: new Map() });
+  state.byName.isSeeking = true;
+  try {
+    runPutting(state, name);
+  } finally {
+    // Code that nests too deeply ends the run of the entry, and not the search for other names.
+    state.byName.isSeeking = false;
+    Object.assign(state, { budget, depth, cuts, cut });
+  }
+  return state.extensions.values.get(`${ANYTHING}.${name}`) ?? new Map<string, Value>();
+}
+
+/** Whether nothing that it has does anything: it stands in for what works, `{ publish: async () => {} }`. */
+function isIdle({ program }: InterpreterState, value: Value): boolean {
+  return (
+    value.kind === 'object' &&
+    value.fields.size > 0 &&
+    [...value.fields.values()].every(
+      (field) => field.kind === 'function' && program.functionFact(field.file, field.id).body.length === 0,
+    )
+  );
+}
+
+/** The name alone says so: what is done through it is found with less confidence, and not rewritten. */
+function supposed(thing: Value): Value {
+  return thing.kind === 'external'
+    ? { ...thing, isUncertain: true }
+    : thing.kind === 'instance'
+      ? { ...thing, isGuess: true }
+      : thing;
+}
+
+/** Whether something works for others: it is no data, and no transaction, which is another one each time. */
+function isThing(state: InterpreterState, value: Value): boolean {
+  if (value.kind === 'external')
+    return value.transaction.kind === 'none' && state.catalog.type(`${value.module}:${value.type}`)?.isEntity !== true;
+  if (value.kind === 'instance') return value.transaction.kind === 'none';
+  return (
+    value.kind === 'object' &&
+    [...value.fields.values()].some((field) =>
+      alternatives(field).some(({ kind }) => kind === 'function' || kind === 'external' || kind === 'instance'),
+    )
+  );
+}
+
+/** The groups of functions that the project gathers from plug-ins. */
+export function groupsOf(state: InterpreterState): Groups {
+  return namesAsked(state).groups;
+}
+
+interface Names {
+  readonly all: ReadonlySet<string>;
+  /** Those that a framework is told. */
+  readonly decorated: ReadonlySet<string>;
+  readonly groups: Groups;
+}
+
+const asked = new WeakMap<InterpreterState, Names>();
+
+/** The names behind which some call may write or publish: store, bus in `ctx.store.collection('orders').insertOne(…)`, `ctx.bus.emit(…)`; and those that a framework is told, `server.decorate('request', 'bus', bus)`. */
+function namesAsked(state: InterpreterState): Names {
+  const known = asked.get(state);
+  if (known !== undefined) return known;
+  const names = new Set<string>();
+  const decorated = new Set<string>();
+  const groups = noGroups();
+  const own = ownEffectNames(state);
+  for (const facts of state.program.files.values()) {
+    visitFile(facts, (e) => {
+      if (e.kind !== 'call') return;
+      noteGroupCall(state, groups, { file: facts.file, call: e });
+      const told = decoration(e);
+      if (told !== null) decorated.add(told);
+      if (e.callee.kind === 'member' && (own.has(e.callee.name) || state.catalog.isEffectName(e.callee.name)))
+        addNames(e.callee.object, names);
+    });
+  }
+  const found = { all: new Set([...names, ...decorated]), decorated, groups };
+  asked.set(state, found);
+  return found;
+}
+
+/** Methods of the project that write or publish through what their object has, `deliver(parcel) { return this.client.send(parcel); }`, by their names. */
+function ownEffectNames({ catalog, program }: InterpreterState): ReadonlySet<string> {
+  const names = new Set<string>();
+  for (const { functions } of program.files.values())
+    for (const { name, classId, body } of functions) {
+      if (classId === null || name === null) continue;
+      visitSteps(body, (e) => {
+        const receiver =
+          e.kind === 'call' && e.callee.kind === 'member' && catalog.isEffectName(e.callee.name)
+            ? e.callee.object
+            : null;
+        if (receiver?.kind === 'member' && receiver.object.kind === 'this') names.add(name);
+      });
+    }
+  return names;
+}
+
+function addNames(receiver: Expression, names: Set<string>): void {
+  for (let e = receiver; ;) {
+    if (e.kind === 'member' || e.kind === 'name') names.add(e.name);
+    if (e.kind === 'member') e = e.object;
+    else if (e.kind === 'call') e = e.callee;
+    else if (e.kind === 'await' || e.kind === 'cast') e = e.of;
+    else return;
+  }
+}

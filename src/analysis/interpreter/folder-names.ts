@@ -1,0 +1,39 @@
+import { posix } from 'node:path';
+import { externalOf, UNKNOWN, type Value } from '../domain/values.js';
+import type { Program } from '../symbols/program.js';
+import { valueOfSymbol } from './modules.js';
+import type { InterpreterState } from './state.js';
+
+/** Files by the names that others know them by, and the folder that each is in. */
+type Index = ReadonlyMap<string, readonly { readonly file: string; readonly folder: string }[]>;
+
+const indexes = new WeakMap<Program, Index>();
+
+/** What a name stands for that no code declares, where a framework gives every file what is in a folder: `Order` is `api/models/Order.js`. */
+export function namedByFolder(state: InterpreterState, from: string, name: string): Value {
+  let index = indexes.get(state.program);
+  if (index === undefined) indexes.set(state.program, (index = indexOf(state)));
+  // Each application has its own.
+  const found = index
+    .get(name)
+    ?.find(({ file, folder }) => from.startsWith(file.slice(0, file.lastIndexOf(`${folder}/`))));
+  const yields = found === undefined ? undefined : state.catalog.folders.get(found.folder);
+  if (found === undefined || yields === undefined) return UNKNOWN;
+  const whole = state.program.exportOf(found.file, '*default');
+  if (yields === 'exports') return valueOfSymbol(state, whole ?? { kind: 'namespace', file: found.file });
+  // Whoever has no use for the models of the framework keeps those of another library there.
+  const own = whole === null ? UNKNOWN : valueOfSymbol(state, whole);
+  return own.kind === 'external' || own.kind === 'class' ? own : externalOf(yields, { target: name });
+}
+
+function indexOf({ program, catalog }: InterpreterState): Index {
+  const index = new Map<string, { file: string; folder: string }[]>();
+  for (const file of program.files.keys()) {
+    const folder = [...catalog.folders.keys()].find(
+      (each) => posix.dirname(file) === each || posix.dirname(file).endsWith(`/${each}`),
+    );
+    const name = posix.basename(file, posix.extname(file));
+    if (folder !== undefined) index.set(name, [...(index.get(name) ?? []), { file, folder }]);
+  }
+  return index;
+}

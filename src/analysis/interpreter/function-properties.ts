@@ -1,0 +1,62 @@
+import type { FileFacts } from '../../ir/facts.js';
+import { visitSteps } from '../../ir/visit.js';
+import { UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
+import { fillersOf } from '../symbols/assignments.js';
+import { evaluate } from './evaluate.js';
+import { moduleFrame } from './modules.js';
+import type { InterpreterState } from './state.js';
+
+/** Puts something on a closure: `guard.later = later`. */
+export function hang({ id, scope }: FunctionValue, name: string, value: Value): void {
+  scope?.names.set(keyOn(id, name), value);
+}
+
+/** No variable has such a name. */
+function keyOn(id: number, name: string): string {
+  return `${id}.${name}`;
+}
+
+/** What is hung on a function: on a closure, or `create` of `function Order() {}; Order.create = …` at the top of a module. */
+export function hungOn(state: InterpreterState, { file, id, scope }: FunctionValue, name: string): Value {
+  const own = scope?.names.get(keyOn(id, name));
+  if (own !== undefined) return own;
+  const facts = state.program.facts(file);
+  const owner = nameOfFunction(facts, id);
+  if (owner === null) return UNKNOWN;
+  const key = `${file}#${owner}.${name}`;
+  const known = state.variables.get(key);
+  if (known !== undefined) return known;
+  state.variables.set(key, UNKNOWN); // a cycle ends here
+  let value: Value = UNKNOWN;
+  visitSteps(fillersOf(facts, owner), (e) => {
+    if (
+      e.kind === 'assign' &&
+      e.target.kind === 'member' &&
+      e.target.name === name &&
+      e.target.object.kind === 'name' &&
+      e.target.object.name === owner
+    )
+      value = evaluate(state, moduleFrame(state, file), e.value);
+  });
+  state.variables.set(key, value);
+  return value;
+}
+
+const named = new WeakMap<FileFacts, ReadonlyMap<number, string>>();
+
+/** The name of a function at the top of a module, also that of the variable that holds it. */
+function nameOfFunction(facts: FileFacts, id: number): string | null {
+  let names = named.get(facts);
+  if (names === undefined) {
+    const held = facts.top.flatMap((step) =>
+      step.kind === 'declare' && step.binding.kind === 'name' && step.value?.kind === 'function'
+        ? [[step.value.id, step.binding.name] as const]
+        : [],
+    );
+    const declared = Object.entries(facts.declarations).flatMap(([name, { kind, id: own }]) =>
+      kind === 'function' ? [[own, name] as const] : [],
+    );
+    named.set(facts, (names = new Map([...held, ...declared])));
+  }
+  return names.get(id) ?? null;
+}

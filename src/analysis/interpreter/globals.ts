@@ -1,0 +1,103 @@
+import { EXPORTED, type Expression, type FunctionFact, type Step } from '../../ir/facts.js';
+import { visitSteps } from '../../ir/visit.js';
+import { alternatives, UNKNOWN, type Value } from '../domain/values.js';
+import { assignersAtTop, assignersOf } from '../symbols/assignments.js';
+import type { Program } from '../symbols/program.js';
+import { moduleFrame } from './modules.js';
+import { functionRef, type InterpreterState } from './state.js';
+import { runSteps } from './steps.js';
+import { summarizeFunction } from './summaries.js';
+
+interface Site {
+  readonly file: string;
+  readonly at: FunctionFact | Step;
+}
+
+const OBJECTS: ReadonlySet<string> = new Set(['global', 'globalThis']);
+const indexes = new WeakMap<Program, ReadonlyMap<string, readonly Site[]>>();
+
+/** The name of a property of the global object that an expression stands for: `global.bus`. */
+export function globalName(e: Expression): string | null {
+  return e.kind === 'member' && e.object.kind === 'name' && OBJECTS.has(e.object.name) ? e.name : null;
+}
+
+/** Key of a global that is assigned. */
+export function globalKey(name: string): string {
+  return `global#${name}`;
+}
+
+/** What the project puts into a global, `global.bus = …`, or a file into a variable that it does not declare. */
+export function globalValue(state: InterpreterState, file: string, name: string): Value {
+  const own = `${file}#${name}`;
+  const facts = state.program.facts(file);
+  const [steps, assigners] = [assignersAtTop(facts, name), assignersOf(facts, name)];
+  const sites: readonly Site[] =
+    steps.length + assigners.length > 0
+      ? [...steps, ...assigners].map((at) => ({ file, at }))
+      : (indexOf(state.program).get(name) ?? []);
+  if (sites.length === 0) return UNKNOWN;
+  // A variable of the module may have the same name, `const prisma = global.prisma || …`.
+  const looked = `${globalKey(name)}@${file}`;
+  if (!state.variables.has(looked)) {
+    state.variables.set(looked, UNKNOWN); // a cycle ends here
+    for (const site of sites) run(state, site);
+  }
+  const value = state.assigned.get(own) ?? state.assigned.get(globalKey(name)) ?? UNKNOWN;
+  if (alternatives(value).some(({ kind }) => kind === 'object')) fill(state, name);
+  return value;
+}
+
+/** Other files may put members into a global object: `APP.events = new EventEmitter()`. */
+function fill(state: InterpreterState, name: string): void {
+  const filled = `${globalKey(name)}.`;
+  if (state.variables.has(filled)) return;
+  state.variables.set(filled, UNKNOWN); // a cycle ends here
+  for (const site of indexOf(state.program).get(`${name}.`) ?? []) run(state, site);
+}
+
+function run(state: InterpreterState, { file, at }: Site): void {
+  if (!('parameters' in at)) runSteps(state, moduleFrame(state, file), [at]);
+  else
+    summarizeFunction(state, {
+      value: { kind: 'function', file, id: at.id, self: UNKNOWN, scope: null },
+      args: [],
+      home: functionRef(state, file, at),
+      isEntry: true,
+    });
+}
+
+function indexOf(program: Program): ReadonlyMap<string, readonly Site[]> {
+  let index = indexes.get(program);
+  if (index === undefined) indexes.set(program, (index = makeIndex(program)));
+  return index;
+}
+
+/** Where globals are assigned, by their names, and where members are put into them, by the name and a dot. */
+function makeIndex(program: Program): Map<string, Site[]> {
+  const index = new Map<string, Site[]>();
+  const note =
+    (site: Site) =>
+    (e: Expression): void => {
+      if (e.kind !== 'assign') return;
+      const name = globalName(e.target) ?? filledGlobal(program, site.file, e.target);
+      const sites = name === null ? [] : (index.get(name) ?? []);
+      if (name !== null && sites.at(-1) !== site) index.set(name, [...sites, site]);
+    };
+  for (const { file, top, functions } of program.files.values()) {
+    for (const step of top) visitSteps([step], note({ file, at: step }));
+    for (const fact of functions) if (fact.parent === null) visitSteps(fact.body, note({ file, at: fact }));
+  }
+  return index;
+}
+
+/** `APP.` of `APP.events` and of `global.APP.events`, where no variable of the file has that name. */
+function filledGlobal(program: Program, file: string, target: Expression): string | null {
+  if (target.kind !== 'member') return null;
+  const { object } = target;
+  const name =
+    globalName(object) ??
+    (object.kind === 'name' && object.name !== EXPORTED && program.lookup(file, object.name) === null
+      ? object.name
+      : null);
+  return name === null ? null : `${name}.`;
+}

@@ -1,0 +1,127 @@
+import type { CallFact, Expression, FunctionFact } from '../../ir/facts.js';
+import { dotted } from '../../ir/visit.js';
+import { alternatives, UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
+import { functionKey } from '../symbols/keys.js';
+import { valueAt } from './allocation-sites.js';
+import { onItsOwn } from './budget.js';
+import type { Call } from './calls.js';
+import { invoke } from './invoke.js';
+import type { Frame, InterpreterState } from './state.js';
+import { asObject } from './whole-modules.js';
+
+/** Groups of functions that a host gathers from its plug-ins: `install(plugIn) { merge(this.context.commands, plugIn.commands); }`. */
+export interface Groups {
+  /** By the name of a group, the function that gathers it, and the property that it takes from its first parameter. */
+  readonly gathered: Map<string, { readonly by: string; readonly property: string }>;
+  /** Calls that are given an object first, by the name of what they call. */
+  readonly calls: Map<string, { readonly file: string; readonly given: Extract<Expression, { kind: 'object' }> }[]>;
+  /** The functions of the groups that were asked for; null: several plug-ins have one of this name. */
+  readonly members: Map<string, ReadonlyMap<string, FunctionValue | null>>;
+}
+
+/** Steps that may be taken to see what one plug-in gives. */
+const BUDGET = 1_000;
+
+/** Before any call has been looked at. */
+export function noGroups(): Groups {
+  return { gathered: new Map(), calls: new Map(), members: new Map() };
+}
+
+/** Notes a call that may register a plug-in, or that gathers a group of one. */
+export function noteGroupCall(
+  state: InterpreterState,
+  groups: Groups,
+  { file, call }: { readonly file: string; readonly call: CallFact },
+): void {
+  const [first, second] = call.args;
+  const name = nameOf(call.callee);
+  if (first?.kind === 'object' && name !== null) {
+    if (!groups.calls.has(name)) groups.calls.set(name, []);
+    groups.calls.get(name)?.push({ file, given: first });
+  }
+  if (
+    first?.kind !== 'member' ||
+    second?.kind !== 'member' ||
+    second.object.kind !== 'name' ||
+    !isMerge(state, file, call)
+  )
+    return;
+  const home = functionAround(state, file, call);
+  const parameter = home?.parameters[0]?.binding;
+  if (home?.name != null && parameter?.kind === 'name' && parameter.name === second.object.name)
+    groups.gathered.set(first.name, { by: home.name, property: second.name });
+}
+
+/** Calls a function of a group. Null: the call means none. */
+export function callInGroup(
+  state: InterpreterState,
+  frame: Frame,
+  { groups, call }: { readonly groups: Groups; readonly call: Call },
+): Value | null {
+  const fn = findInGroup(state, groups, call.fact);
+  if (fn === null) return null;
+  const key = functionKey(fn.file, fn.id);
+  const wasCalled = state.called.has(key);
+  // Plug-ins add to the context: what is known of it from where it is made would hide that.
+  const args = call.args.map((arg) =>
+    arg.kind === 'external' && state.contextTypes.has(`${arg.module}:${arg.type}`) ? UNKNOWN : arg,
+  );
+  const { value } = invoke(state, frame, fn, { ...call, args }, true);
+  // Plug-ins that are not seen may call it as well: it stays an entry.
+  if (!wasCalled) state.called.delete(key);
+  return value;
+}
+
+/** The function that a call means, `context.commands.build(…)`, where just one plug-in has it in that group. */
+function findInGroup(state: InterpreterState, groups: Groups, { callee }: CallFact): FunctionValue | null {
+  if (callee.kind !== 'member') return null;
+  const group = nameOf(callee.object) ?? '';
+  const gathered = groups.gathered.get(group);
+  if (gathered === undefined) return null;
+  if (!groups.members.has(group)) {
+    const members = new Map<string, FunctionValue | null>();
+    groups.members.set(group, members); // a cycle ends here
+    const all = (groups.calls.get(gathered.by) ?? []).flatMap(({ file, given }) =>
+      given.properties.flatMap(({ name, value }) =>
+        name === gathered.property ? functionsOf(state, file, value) : [],
+      ),
+    );
+    for (const [name, fn] of all) members.set(name, members.has(name) ? null : fn);
+  }
+  return groups.members.get(group)?.get(callee.name) ?? null;
+}
+
+function functionsOf(
+  state: InterpreterState,
+  file: string,
+  e: Expression,
+): readonly (readonly [string, FunctionValue])[] {
+  const objects = alternatives(
+    onItsOwn(state, BUDGET, () => asObject(state, valueAt(state, file, functionAround(state, file, e), e))),
+  );
+  return objects
+    .flatMap((each) => (each.kind === 'object' ? [...each.fields] : []))
+    .flatMap(([name, value]) => (value.kind === 'function' ? [[name, value] as const] : []));
+}
+
+function nameOf(e: Expression): string | null {
+  return e.kind === 'name' || e.kind === 'member' ? e.name : null;
+}
+
+function isMerge({ program, catalog }: InterpreterState, file: string, { callee }: CallFact): boolean {
+  const name = dotted(callee);
+  const symbol = name === null ? null : program.lookup(file, name);
+  return (
+    name === 'Object.assign' ||
+    (symbol?.kind === 'external' && catalog.result(`${symbol.module}:${symbol.name}`) === 'merged')
+  );
+}
+
+function functionAround({ program }: InterpreterState, file: string, e: Expression): FunctionFact | null {
+  return (
+    program
+      .facts(file)
+      .functions.filter(({ start, end }) => start <= e.start && e.end <= end)
+      .sort((a, b) => b.start - a.start)[0] ?? null
+  );
+}

@@ -1,0 +1,50 @@
+import type { ExternalValue, Value } from '../domain/values.js';
+import type { InterpreterState } from './state.js';
+
+const TRACKED: ReadonlySet<Value['kind']> = new Set(['array', 'function', 'object', 'map', 'instance']);
+
+const listsOnHandles = new WeakSet<Value>();
+
+function keyOf({ transaction: ref, module, type, isRow }: ExternalValue, name: string): string | null {
+  return 'transaction' in ref && isRow !== true ? `transaction ${ref.transaction.id} ${module}:${type}.${name}` : null;
+}
+
+/** A member that an adapter describes keeps its meaning when the project wraps it: `client.query = traced(client.query)`. */
+function isDescribed({ catalog }: InterpreterState, handle: ExternalValue, name: string): boolean {
+  const type = `${handle.module}:${handle.type}`;
+  const members = catalog.type(type)?.members ?? {};
+  return (
+    (catalog.effect(type, name) ?? catalog.transaction(type, name) ?? members[name] ?? members[`${name}()`]) !==
+    undefined
+  );
+}
+
+/** Records a property for every function that is given the handle. Does nothing for other values. */
+export function setHandleProperty(
+  state: InterpreterState,
+  handle: Value,
+  [name, value]: readonly [string, Value],
+): void {
+  const key =
+    handle.kind === 'external' && TRACKED.has(value.kind) && !isDescribed(state, handle, name)
+      ? keyOf(handle, name)
+      : null;
+  if (key === null) return;
+  state.assigned.set(key, value);
+  if (value.kind === 'array') listsOnHandles.add(value);
+  state.kept.changes += 1;
+}
+
+/** Returns the value that was last assigned. The next transaction has another one, so the running calls are not memoized. */
+export function findHandleProperty(state: InterpreterState, handle: ExternalValue, name: string): Value | undefined {
+  const key = keyOf(handle, name);
+  const value = key === null ? undefined : state.assigned.get(key);
+  if (value !== undefined) state.kept.changes += 1;
+  return value;
+}
+
+/** Returns the items that are added to a list, with callbacks marked if the list is a property of a handle. */
+export function asItemsOf(list: Value, items: readonly Value[]): readonly Value[] {
+  if (!listsOnHandles.has(list)) return items;
+  return items.map((item) => (item.kind === 'function' ? { ...item, isOnHandle: true } : item));
+}

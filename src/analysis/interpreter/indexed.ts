@@ -1,0 +1,60 @@
+import { ANY_FIELD, type Expression } from '../../ir/facts.js';
+import { externalOf, union, UNKNOWN, WHOLE, type Value } from '../domain/values.js';
+import { externalBase } from './class-hierarchy.js';
+import { handOver } from './closures.js';
+import { keyedMember } from './computed-keys.js';
+import { evaluate } from './evaluate.js';
+import { memberValue } from './members.js';
+import type { Frame, InterpreterState } from './state.js';
+
+/** Of what a module exports, so many may be meant by a name that is not known: `models[name]`. */
+const MOST_EXPORTS = 40;
+
+/** `models[name]`, `orders[0]`. */
+export function indexValue(state: InterpreterState, frame: Frame, e: Extract<Expression, { kind: 'index' }>): Value {
+  const object = evaluate(state, frame, e.object);
+  const index = evaluate(state, frame, e.index);
+  if (index === WHOLE) return object;
+  if (object.kind === 'array') return union(...object.items);
+  const external =
+    object.kind === 'instance' ? externalBase(state, object.ref) : object.kind === 'external' ? object : null;
+  const any = external === null ? undefined : state.catalog.type(`${external.module}:${external.type}`)?.anyMember;
+  if (external !== null && any !== undefined && 'transaction' in object)
+    return {
+      ...externalOf(any),
+      transaction: object.transaction,
+      isUncertain: external.isUncertain,
+      target: index.kind === 'string' ? index.value : null,
+    };
+  if (
+    object.kind === 'external' &&
+    index.kind === 'string' &&
+    state.catalog.type(`${object.module}:${object.type}`)?.puts !== undefined
+  )
+    return memberValue(state, frame, object, index.value);
+  // What an entity is asked for may be a list of them: `orders[0]`.
+  if (
+    object.kind === 'external' &&
+    index.kind !== 'string' &&
+    state.catalog.type(`${object.module}:${object.type}`)?.isEntity === true
+  )
+    return object;
+  if (object.kind === 'instance') return keyedMember(state, frame, object.ref, e.index);
+  if (object.kind === 'namespace') {
+    const names =
+      index.kind === 'string'
+        ? [index.value]
+        : state.program
+            .facts(object.file)
+            .exports.map(({ name }) => name)
+            .slice(0, MOST_EXPORTS);
+    return union(...names.map((name) => memberValue(state, frame, object, name)));
+  }
+  // One of the things that a package without an adapter has there: `kafka.publishers[topic].publish(order)`.
+  if (object.kind === 'symbol' && state.catalog.isForeign(object.module)) return object;
+  if (object.kind !== 'object') return UNKNOWN;
+  if (index.kind !== 'string') handOver(state, [object]); // any of them may be meant
+  return index.kind === 'string'
+    ? (object.fields.get(index.value) ?? object.fields.get(ANY_FIELD) ?? UNKNOWN)
+    : union(...object.fields.values());
+}

@@ -1,0 +1,83 @@
+import type { InterceptorMatcher } from '../../adapters/wiring.js';
+import type { DecoratorFact, FunctionFact } from '../../ir/facts.js';
+import { visitExpression, visitSteps } from '../../ir/visit.js';
+import { alternatives, UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
+import { symbolKey } from '../symbols/program.js';
+import { decoratorsIn } from './composed-decorators.js';
+import { instanceOf } from './instances.js';
+import { methodOf } from './members.js';
+import type { InterpreterState } from './state.js';
+
+/** A method of the project that a framework calls in place of a handler. */
+interface Interceptor {
+  readonly value: FunctionValue;
+  readonly matcher: InterceptorMatcher;
+}
+
+/** Where errors go: `catchError((error) => …)`, `tap({ error: (error) => … })`. */
+const ERRORS = /^(?:catchError|error|retryWhen)$/;
+
+/** Whether an interceptor takes what the handler gives: `map((order) => …)`, `const order = await lastValueFrom(next.handle())`. */
+export function takesResult({ program }: InterpreterState, { file, id }: FunctionValue, next: string): boolean {
+  const { functions } = program.facts(file);
+  const inside = functions.filter((fact) => isIn(functions, fact, id));
+  const ofErrors = new Set<number>();
+  let isWaitedFor = false;
+  for (const { body } of inside) {
+    visitSteps(body, (e) => {
+      if (e.kind === 'call' && e.callee.kind === 'name' && ERRORS.test(e.callee.name))
+        for (const arg of e.args) if (arg.kind === 'function') ofErrors.add(arg.id);
+      if (e.kind === 'object')
+        for (const { name, value } of e.properties)
+          if (name !== null && ERRORS.test(name) && value.kind === 'function') ofErrors.add(value.id);
+      if (e.kind === 'await')
+        visitExpression(e.of, (part) => {
+          isWaitedFor ||= part.kind === 'member' && part.name === next;
+        });
+    });
+  }
+  return isWaitedFor || inside.some((fact) => fact.id !== id && fact.parameters.length > 0 && !ofErrors.has(fact.id));
+}
+
+function isIn(functions: readonly FunctionFact[], fact: FunctionFact, id: number): boolean {
+  return fact.id === id || (fact.parent !== null && isIn(functions, functions[fact.parent] as FunctionFact, id));
+}
+
+/** The interceptors of a handler, innermost first: its own, those of its class, and those of all. */
+export function interceptorsOf(state: InterpreterState, file: string, fact: FunctionFact): readonly Interceptor[] {
+  if (state.catalog.interceptors.length === 0) return [];
+  const ofClass = fact.classId === null ? [] : state.program.classFact({ file, id: fact.classId }).decorators;
+  const named = [fact.decorators, ofClass].flatMap((decorators) =>
+    decorators.flatMap((decorator) => namedBy(state, file, decorator)).toReversed(),
+  );
+  return isHandler(state, file, fact)
+    ? [
+        ...named,
+        ...state.catalog.interceptors.flatMap((matcher) =>
+          alternatives(state.model.inject(state, file, { kind: 'token', token: matcher.token }) ?? UNKNOWN).flatMap(
+            (value) => methodIn(state, value, matcher),
+          ),
+        ),
+      ]
+    : named;
+}
+
+function isHandler(state: InterpreterState, file: string, { decorators }: FunctionFact): boolean {
+  return decorators.some(({ name }) => {
+    const symbol = state.program.lookup(file, name);
+    return symbol?.kind === 'external' && state.catalog.entry(symbolKey(symbol)) !== undefined;
+  });
+}
+
+function namedBy(state: InterpreterState, file: string, decorator: DecoratorFact): readonly Interceptor[] {
+  return decoratorsIn(state, file, decorator).flatMap(({ name, args }) => {
+    const matcher = state.catalog.interceptor(name);
+    return matcher === undefined ? [] : args.flatMap(alternatives).flatMap((value) => methodIn(state, value, matcher));
+  });
+}
+
+function methodIn(state: InterpreterState, value: Value, matcher: InterceptorMatcher): Interceptor[] {
+  const self = value.kind === 'class' ? instanceOf(value.ref) : value;
+  const method = self.kind === 'instance' ? methodOf(state, self.ref, matcher.method) : null;
+  return method === null ? [] : [{ value: { kind: 'function', ...method, self, scope: null }, matcher }];
+}

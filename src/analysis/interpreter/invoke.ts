@@ -1,0 +1,105 @@
+import type { FunctionRef } from '../../core/finding.js';
+import type { CallNode, Node } from '../domain/effects.js';
+import { mayBeChange } from '../domain/strings.js';
+import { givenTo, orElse, UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
+import { functionKey, spanOf } from '../symbols/keys.js';
+import { leftOver, runCallbacks } from './callbacks.js';
+import type { Call } from './calls.js';
+import { handOver } from './closures.js';
+import { isCaught, passedParameter } from './definitions.js';
+import { askedResult, namedResult } from './generics.js';
+import { callModel } from './model.js';
+import { optionsOf } from './options.js';
+import { isIdle, pushCall, pushIdleCall } from './push-calls.js';
+import { functionRef, homeOf, lineAt, type Frame, type InterpreterState } from './state.js';
+import { summarizeFunction } from './summaries.js';
+
+/** What a function does, in the transaction that each call of it runs in. */
+function bodyOf(state: InterpreterState, { within }: FunctionValue, body: readonly Node[]): readonly Node[] {
+  if (within === undefined || body.length === 0) return body;
+  const { file, start } = within.site.span;
+  return [{ kind: 'scope', transaction: within, ambient: 'all', body, line: lineAt(state, file, start) }];
+}
+
+function interceptedOf({ isBare, preset, isUnseen }: FunctionValue): CallNode['intercepted'] {
+  if (isBare !== true || preset === undefined) return undefined;
+  return isUnseen === true ? 'unseen' : 'seen';
+}
+
+/** Calls a function of the project. */
+export function invoke(
+  state: InterpreterState,
+  frame: Frame,
+  fn: FunctionValue,
+  call: Call,
+  isGuess: boolean,
+  among?: CallNode['among'],
+): { value: Value; ref: FunctionRef } {
+  const fact = state.program.functionFact(fn.file, fn.id);
+  const ref = functionRef(state, fn.file, fact);
+  if (fn.isNext === true && call.args.length > 0) return { value: UNKNOWN, ref };
+  if (fn.isBare !== true && fn.isNext !== true) state.called.add(functionKey(fn.file, fn.id));
+  const special = state.special(fn.file, ref.name);
+  if (special !== undefined) return { value: callModel(state, frame, { kind: 'special', special }, call), ref };
+  const [home, preset] = [homeOf(state, fn.file, fact), fn.preset ?? []];
+  // Kept by the function, and called by nobody that the code shows: they run on their own.
+  if (call.fact.args.some(({ kind }) => kind === 'function')) handOver(state, call.args);
+  const isOwnBus = state.model.enter(state, frame, fn, call) === true;
+  const summary = summarizeFunction(state, {
+    value: fn,
+    args: givenTo(fn, call.args),
+    options: optionsOf(state, frame, { fn, call }),
+    home,
+  });
+  frame.reads ||= summary.reads;
+  const callback = leftOver({ fact: call.fact, args: givenTo(fn, call.args) }, fact);
+  const awaited = call.fact.awaited || fn.isWaited === true || callback !== null;
+  const body = bodyOf(state, fn, summary.nodes);
+  if (isIdle(body)) pushIdleCall(frame, body, fact.isAsync && awaited);
+  else {
+    const span = spanOf(frame.file, call.fact);
+    const { discarded, returned, taken, line } = call.fact;
+    pushCall(
+      frame,
+      awaited === call.fact.awaited ? call.fact : { ...call.fact, awaited, kept: null },
+      {
+        kind: 'call',
+        span,
+        line,
+        caller: frame.home,
+        callee: ref,
+        home,
+        body,
+        isGuess,
+        among,
+        isOwnBus,
+        isOnHandle: fn.isOnHandle,
+        detached: fact.isAsync && !awaited,
+        intercepted: interceptedOf(fn),
+        isGivenChange: call.args.some(mayBeChange),
+        isCaught: isCaught(frame.scope),
+        result: discarded ? 'dropped' : returned === true ? 'returned' : undefined,
+        isTaken: taken,
+        args: [
+          ...preset.map(() => ({ span, parameter: null })),
+          ...call.fact.args.map((arg) => ({
+            span: spanOf(frame.file, arg),
+            parameter: passedParameter(state.program, frame.file, frame.scope, arg),
+          })),
+        ],
+      },
+      fact.isAsync,
+    );
+  }
+  if (callback !== null) runCallbacks(state, frame, { ...call, args: [callback] }, [UNKNOWN, summary.value]);
+  const value = askedResult(
+    state,
+    summary.value,
+    { file: frame.file, typeArgs: call.fact.typeArgs },
+    { file: fn.file, returns: fact.returns },
+  );
+  return {
+    value: value.kind === 'unknown' ? orElse(namedResult(state, fn, fact, givenTo(fn, call.args)), value) : value,
+    ref,
+  };
+}

@@ -1,0 +1,84 @@
+import type { FileFacts, FunctionFact } from '../../ir/facts.js';
+import { apart } from '../domain/lists.js';
+import { either, mayBeStatement } from '../domain/strings.js';
+import { alternatives, isTold, UNKNOWN, varying, type Value } from '../domain/values.js';
+import { assignersAtTop, assignersOf, isReplaced } from '../symbols/assignments.js';
+import { constructorField } from './constructor-fields.js';
+import { instanceOf } from './instances.js';
+import { isSetter } from './members.js';
+import { functionRef, type InterpreterState } from './state.js';
+import { summarizeFunction } from './summaries.js';
+
+/** A variable or field that functions may assign to. */
+export interface Place {
+  readonly file: string;
+  readonly target: string;
+  readonly key: string;
+  readonly self: Value;
+}
+
+/** What a variable or a field holds; where that is a text, functions may put others there. */
+export function orLater(state: InterpreterState, value: Value, place: Place): Value {
+  const { self } = place;
+  const facts = state.program.facts(place.file);
+  const isGiven = assignersOf(facts, place.target).some(
+    ({ classId }) => self.kind !== 'instance' || classId === self.ref.id,
+  );
+  if (value.kind === 'function' && isGiven) return either(value, assignedLater(state, place));
+  if (!mayBeStatement(value))
+    return (isGiven && mayBeReplaced(value, facts, place.target)) || assignersAtTop(facts, place.target).length > 0
+      ? varying(value)
+      : value;
+  const later = assignedLater(state, place);
+  return isGiven || isTold(later) ? either(value, later) : value;
+}
+
+/** A bus within the process may only stand in until a method has connected to a broker: then it is the client of that. */
+export function orBroker(state: InterpreterState, value: Value, place: Place): Value {
+  const transportOf = (each: Value): string | null => {
+    const matcher =
+      each.kind === 'external' ? state.catalog.effect(`${each.module}:${each.type}`, 'publish')?.matcher : undefined;
+    return matcher !== undefined && 'bus' in matcher ? matcher.transport : null;
+  };
+  if (transportOf(value) !== 'in-process') return value;
+  return alternatives(assignedLater(state, place)).find((each) => transportOf(each) === 'broker') ?? value;
+}
+
+/** Whether what assigns to something, or puts something into it, may leave another one there: a queue that is given a task stays the same. */
+export function mayBeReplaced(value: Value, facts: FileFacts, target: string): boolean {
+  return value.kind !== 'external' || value.madeAt === undefined || isReplaced(facts, target);
+}
+
+/** What functions put into a variable or a field that says nothing by itself: they are run to see. */
+export function assignedLater(state: InterpreterState, { file, target, key, self }: Place): Value {
+  for (const fact of assignersOf(state.program.facts(file), target)) {
+    if (self.kind === 'instance' && fact.classId !== self.ref.id) continue;
+    if (self.kind === 'class' && target.startsWith('this.') && !(fact.isStatic && fact.classId === self.ref.id))
+      continue;
+    const value: Value = {
+      kind: 'function',
+      file,
+      id: fact.id,
+      self:
+        (self.kind === 'class' || self.kind === 'unknown') && fact.classId !== null && !fact.isStatic
+          ? instanceOf({ file, id: fact.classId })
+          : self,
+      scope: null,
+    };
+    apart(state.lists, () =>
+      summarizeFunction(state, {
+        value,
+        args: givenTo(state, self, fact),
+        home: functionRef(state, file, fact),
+        isEntry: true,
+      }),
+    );
+  }
+  return state.assigned.get(key) ?? UNKNOWN;
+}
+
+/** What a setter is given: what the constructor assigns to its property. */
+function givenTo(state: InterpreterState, self: Value, fact: FunctionFact): readonly Value[] {
+  if (self.kind !== 'instance' || !isSetter(fact) || fact.name === null) return [];
+  return [constructorField(state, self.ref, fact.name)];
+}

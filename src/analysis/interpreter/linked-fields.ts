@@ -1,0 +1,82 @@
+import type { Expression, FunctionFact } from '../../ir/facts.js';
+import { visitSteps } from '../../ir/visit.js';
+import { apart } from '../domain/lists.js';
+import { alternatives, UNDEFINED, union, type InstanceValue, type Value } from '../domain/values.js';
+import { assignersOf } from '../symbols/assignments.js';
+import { classKey } from '../symbols/keys.js';
+import type { ClassRef, Program } from '../symbols/program.js';
+import { valueAt } from './allocation-sites.js';
+import { chainOf } from './class-hierarchy.js';
+import type { InterpreterState } from './state.js';
+
+/** Calls that link objects; more of them tell nothing new. */
+const MOST_LINKS = 60;
+
+/** What the last one of a chain has: it is told, and false. */
+const NOBODY: Value = { kind: 'string', value: '' };
+
+const followed = new WeakMap<Program, Set<string>>();
+
+/** A field of an object of a class, and the class that declares it: a base, perhaps. */
+interface Field {
+  readonly ref: ClassRef;
+  readonly owner: ClassRef;
+  readonly name: string;
+}
+
+/**
+ * What follows an object in a chain of its own kind. The type of the field would allow any of them; the calls that link them say which one it is,
+ * `check.setNext(save).setNext(tell)`, and behind the last one comes nothing. The value itself where there is no such chain.
+ */
+export function linkedValue(state: InterpreterState, { ref, owner, name }: Field, declared: Value): Value {
+  const kinds = alternatives(declared).filter(
+    (value): value is InstanceValue => value.kind === 'instance' && value.isGuess,
+  );
+  if (
+    kinds.length < 2 ||
+    !kinds.some((kind) => chainOf(state, kind.ref).some((each) => classKey(each) === classKey(owner)))
+  )
+    return declared;
+  const linkers = assignersOf(state.program.facts(owner.file), `this.${name}`).filter(
+    (fact) => fact.classId === owner.id && fact.name !== 'constructor',
+  );
+  for (const linker of linkers) if (linker.name !== null) followLinks(state, linker.name);
+  const next = (of: ClassRef): readonly Value[] =>
+    alternatives(state.assigned.get(`${classKey(of)}.${name}`) ?? UNDEFINED).filter(
+      (value) => value.kind === 'instance' && !value.isGuess,
+    );
+  if (![ref, ...kinds.map((kind) => kind.ref)].some((each) => next(each).length > 0)) return declared;
+  return next(ref).length === 0 ? NOBODY : union(...next(ref));
+}
+
+/** Runs the calls of a method by this name, wherever they are, once: they note what they put into fields. */
+function followLinks(state: InterpreterState, method: string): void {
+  const known = followed.get(state.program) ?? new Set();
+  followed.set(state.program, known);
+  if (known.has(method)) return;
+  known.add(method);
+  apart(state.lists, () =>
+    callsOf(state.program, method).forEach(({ file, home, call }) => valueAt(state, file, home, call)),
+  );
+}
+
+interface Link {
+  readonly file: string;
+  readonly home: FunctionFact | null;
+  readonly call: Expression;
+}
+
+function callsOf(program: Program, method: string): readonly Link[] {
+  const links: Link[] = [];
+  for (const { file, top, functions } of program.files.values()) {
+    const note =
+      (home: FunctionFact | null) =>
+      (e: Expression): void => {
+        if (e.kind === 'call' && e.callee.kind === 'member' && e.callee.name === method && links.length < MOST_LINKS)
+          links.push({ file, home, call: e });
+      };
+    visitSteps(top, note(null));
+    for (const fact of functions) visitSteps(fact.body, note(fact));
+  }
+  return links;
+}

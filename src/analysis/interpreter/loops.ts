@@ -1,0 +1,168 @@
+import { oncePerObject } from '../../core/memo.js';
+import type { CallFact, Expression, Step } from '../../ir/facts.js';
+import { allSteps, visitSteps } from '../../ir/visit.js';
+import { alternatives, MOST_ALTERNATIVES, MOST_ITEMS, NOTHING, union, UNKNOWN, type Value } from '../domain/values.js';
+import { runAccessor } from './accessors.js';
+import { chainOf } from './class-hierarchy.js';
+import { isEmptyList, itemsOf } from './collections.js';
+import { definitionOf } from './definitions.js';
+import { evaluate } from './evaluate.js';
+import { memberValue } from './members.js';
+import { frameOfLoop } from './modules.js';
+import { bind } from './parameters.js';
+import { awaitedValue } from './queries.js';
+import type { Frame, InterpreterState } from './state.js';
+import { collect, labelled, runSteps } from './steps.js';
+
+export function runLoop(state: InterpreterState, outer: Frame, step: Extract<Step, { kind: 'loop' }>): void {
+  const frame = step.binding === null ? outer : frameOfLoop(outer);
+  const gone = step.over === null ? UNKNOWN : evaluate(state, frame, step.over);
+  if (gone === NOTHING) return;
+  if (step.over !== null) runIterators(state, frame, gone, step.over);
+  const over = itemsOf(gone.kind === 'external' && gone.row !== undefined ? awaitedValue(state, gone) : gone);
+  state.model.loop(state, frame, over);
+  const body = collect(frame, () => {
+    const rounds = roundsOver(over, step.body);
+    for (const item of rounds) {
+      if (step.binding !== null) bind(state, frame, step.binding, item);
+      for (const part of step.head) evaluate(state, frame, part);
+      runSteps(state, frame, step.body);
+    }
+    // What a round has handed over to be called later, `bus.on(name, () => listener.hear())`, has the item of that round.
+    if (step.binding !== null && rounds.length > 1) bind(state, frame, step.binding, union(...rounds));
+  });
+  if (body.length > 0)
+    frame.nodes.push({
+      kind: 'loop',
+      body,
+      rows: rowsOf(over),
+      ...readAt(frame, step.over),
+      hasItems: step.binding !== null,
+      ...(isEndless(state, frame, step) ? { isEndless: true } : {}),
+      ...labelled(step.label),
+    });
+}
+
+const ITERATORS = ['[Symbol.asyncIterator]', '[Symbol.iterator]'];
+
+/** Going over something of the project calls what it says for that. */
+function runIterators(state: InterpreterState, frame: Frame, over: Value, at: Expression): void {
+  for (const each of alternatives(over)) {
+    if (each.kind !== 'instance' && each.kind !== 'object') continue;
+    for (const name of ITERATORS) {
+      const iterator = memberValue(state, frame, each, name);
+      if (iterator.kind === 'function') runAccessor(state, frame, iterator, [], at);
+    }
+  }
+}
+
+/** Where a function reads what a loop goes over: `const orders = await repository.find()`. */
+export function readAt({ scope }: Frame, over: Expression | null): { readonly readAt?: number } {
+  const read = over?.kind === 'name' ? definitionOf(scope, over.name) : over;
+  return read?.kind === 'await' ? { readAt: read.start } : {};
+}
+
+/** `for (;;) …` and `while (true) …` that no code in it leaves, and `while (this.isRunning) …` that goes on until somebody calls `stop()`. */
+function isEndless(
+  state: InterpreterState,
+  frame: Frame,
+  { over, head, body }: Extract<Step, { kind: 'loop' }>,
+): boolean {
+  if (
+    over !== null ||
+    !head.every((part) => (part.kind === 'boolean' && part.value) || isUntilStopped(state, frame, part))
+  )
+    return false;
+  return allSteps(body).every((step) => step.kind !== 'return' && !(step.kind === 'jump' && step.by === 'break'));
+}
+
+const STOPS =
+  /^(?:stop|close|shut_?down|destroy|dispose|terminate|halt|onModuleDestroy|(?:on|before)ApplicationShutdown)/i;
+
+/** Whether a condition asks for a field that a method sets by which the object is stopped. */
+function isUntilStopped(state: InterpreterState, { classRef }: Frame, condition: Expression): boolean {
+  const asked = condition.kind === 'other' && condition.operator === '!' ? condition.parts[0] : condition;
+  if (asked?.kind !== 'member' || asked.object.kind !== 'this' || classRef === null) return false;
+  const sets = (e: Expression): boolean =>
+    e.kind === 'assign' &&
+    e.target.kind === 'member' &&
+    e.target.object.kind === 'this' &&
+    e.target.name === asked.name;
+  return chainOf(state, classRef).some(({ file, id }) =>
+    state.program.classFact({ file, id }).methods.some(({ name, id: method }) => {
+      let isSet = false;
+      if (STOPS.test(name))
+        visitSteps(state.program.functionFact(file, method).body, (e) => {
+          isSet ||= sets(e);
+        });
+      return isSet;
+    }),
+  );
+}
+
+/** A list of more steps than this is taken for a list of items that are alike. */
+const MOST_STEPS = 8;
+
+/** The rounds of a loop that differ: objects and functions of the project that are listed one by one all have their turn, and names of modules that are loaded in it, or of events that are listened to. */
+export function roundsOver(over: Value, body: readonly Step[]): readonly Value[] {
+  if (isEmptyList(over)) return [];
+  const all = [...new Set(alternatives(over).flatMap((each) => (each.kind === 'array' ? each.items : [])))];
+  if (all.length > 1 && all.every(({ kind }) => kind === 'string') && loadsByName(body)) return all;
+  if (all.length > 1 && all.length <= MOST_ITEMS && listensByName(body)) return all;
+  const items = all.filter(({ kind }) => kind !== 'unknown'); // what nobody in the project gives
+  const isList =
+    items.length > 1 &&
+    items.length <= MOST_STEPS &&
+    items.every(({ kind }) => kind === 'instance' || kind === 'function');
+  if (isList) return items;
+  // So many handlers, `for (const { queue, handle } of workers) …`, are more than one value can stand for.
+  const isCallable =
+    items.length > MOST_ALTERNATIVES &&
+    items.every(({ kind }) => kind === 'instance' || kind === 'function' || kind === 'object');
+  return isCallable
+    ? all.flatMap((_, index) =>
+        index % MOST_ALTERNATIVES === 0 ? [union(...all.slice(index, index + MOST_ALTERNATIVES))] : [],
+      )
+    : [union(...all)];
+}
+
+/** Tells whether code has such a call. */
+function calling(isMeant: (call: CallFact) => boolean): (body: readonly Step[]) => boolean {
+  return oncePerObject((body: readonly Step[]) => {
+    let found = false;
+    visitSteps(body, (e) => {
+      found ||= e.kind === 'call' && isMeant(e);
+    });
+    return found;
+  });
+}
+
+/** Whether code loads modules by names that it is given: `` require(`./${name}`) ``. */
+const loadsByName = calling(
+  ({ callee, args }) => callee.kind === 'name' && callee.name === 'require' && args[0]?.kind === 'template',
+);
+
+/** Whether code listens to events by names that it is given: `bus.on(name, forward)`. */
+const listensByName = calling(
+  ({ callee, args }) =>
+    callee.kind === 'member' &&
+    /^(?:on|once|addListener)$/.test(callee.name) &&
+    args.length > 1 &&
+    args[0]?.kind !== 'string',
+);
+
+/** The entity or table whose rows a value holds, or what was made of them: `rows.map((row) => ({ id: row.id }))`. */
+export function rowsOf(value: Value): string | null {
+  const items = value.kind === 'array' ? value.items.flatMap(alternatives) : [];
+  const row = items.find((item) => item.kind === 'external' && item.type === 'Row');
+  return row?.kind === 'external' ? row.target : (items.map(madeOfRow).find((target) => target !== null) ?? null);
+}
+
+/** The table whose columns an object has, where they are all of one. */
+function madeOfRow(item: Value): string | null {
+  const fields = item.kind === 'object' ? [...item.fields.values()].flatMap(alternatives) : [];
+  const [table = null, other] = new Set(
+    fields.flatMap((field) => (field.kind === 'unknown' && field.column !== undefined ? [field.column] : [])),
+  );
+  return other === undefined ? table : null;
+}

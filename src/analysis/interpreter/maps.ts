@@ -1,0 +1,111 @@
+import { mayBeStatement } from '../domain/strings.js';
+import {
+  addItem,
+  alternatives,
+  MOST_ITEMS,
+  OF_THE_LANGUAGE,
+  orElse,
+  union,
+  UNKNOWN,
+  varying,
+  type Value,
+} from '../domain/values.js';
+import { classKey } from '../symbols/keys.js';
+import type { Call } from './calls.js';
+import { handOver } from './closures.js';
+import type { InterpreterState } from './state.js';
+
+export type MapValue = Extract<Value, { kind: 'map' }>;
+
+/** A map that is declared to hold these values; what is unknown is left out. */
+export function mapOf(values: readonly Value[]): MapValue {
+  return { kind: 'map', declared: values.filter(({ kind }) => kind !== 'unknown'), values: [], keyed: new Map() };
+}
+
+/** What a map may hold under any key. */
+export function held(map: MapValue): Value {
+  return varying(orElse(union(...valuesIn(map)), OF_THE_LANGUAGE));
+}
+
+export function valuesIn({ declared, values, keyed }: MapValue): readonly Value[] {
+  return [...declared, ...values, ...[...keyed.values()].flat()];
+}
+
+/** What a call on a map yields; null: it goes through it. */
+export function callMap(
+  state: InterpreterState,
+  map: MapValue,
+  { method, args: [key = UNKNOWN, value = UNKNOWN] }: Pick<Call, 'method' | 'args'>,
+): Value | null {
+  const name = nameOf(key);
+  switch (method) {
+    case 'get':
+      return name === null ? held(map) : heldUnder(map, name);
+    case 'set':
+      handOver(state, [value]);
+      put(map, name, value);
+      return map;
+    case 'forEach':
+      return null;
+    default:
+      return OF_THE_LANGUAGE;
+  }
+}
+
+/** What tells a key from others: a text that can't be another one, or a class. */
+function nameOf(key: Value): string | null {
+  if (key.kind === 'class') return classKey(key.ref);
+  return key.kind === 'string' && key.varies !== true ? `'${key.value}'` : null;
+}
+
+/** What was put there under a key, or under one that is not known; where nothing was, what the type of the map says. A list that it may hold is that of the key alone. */
+function heldUnder(map: MapValue, name: string): Value {
+  const own = map.keyed.get(name) ?? (map.declared.some(isList) ? [{ kind: 'array' as const, items: [] }] : []);
+  if (own.length > 0 && map.keyed.size < MOST_ITEMS) map.keyed.set(name, own);
+  const found = [...own, ...map.values];
+  const declared = found.some(tells)
+    ? []
+    : map.declared.map((value) => (value.kind === 'array' ? { ...value, items: [...value.items] } : value));
+  return varying(orElse(union(...found, ...declared), OF_THE_LANGUAGE));
+}
+
+function isList({ kind }: Value): boolean {
+  return kind === 'array';
+}
+
+function tells(value: Value): boolean {
+  return value.kind === 'array' ? value.items.some(tells) : value.kind !== 'unknown';
+}
+
+/** Things are found again, data is not looked at. Of very many keys, only the first are told apart. */
+function put(map: MapValue, name: string | null, value: Value): void {
+  if (name !== null && (map.keyed.has(name) || map.keyed.size < MOST_ITEMS)) {
+    const own = map.keyed.get(name) ?? [];
+    map.keyed.set(name, own);
+    for (const each of alternatives(value)) if (isThing(each) || isList(each)) addItem(own, each);
+    return;
+  }
+  // Whoever does not know the key may have found what he puts there under all of them.
+  const known = new Set(
+    [...map.keyed.values()].flat().flatMap((each) => (each.kind === 'array' ? [each, ...each.items] : [each])),
+  );
+  for (const each of alternatives(value)) {
+    if (each.kind !== 'array') {
+      if (isThing(each)) addItem(map.values, each);
+    } else if (!known.has(each)) {
+      const items = each.items.filter((item) => isThing(item) && !known.has(item));
+      if (items.length > 0) addItem(map.values, { kind: 'array', items });
+    }
+  }
+}
+
+function isThing(value: Value): boolean {
+  return (
+    mayBeStatement(value) ||
+    value.kind === 'external' ||
+    value.kind === 'class' ||
+    value.kind === 'instance' ||
+    value.kind === 'function' ||
+    value.kind === 'object'
+  );
+}

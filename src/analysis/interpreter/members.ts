@@ -1,0 +1,395 @@
+import type { Yield } from '../../adapters/adapter.js';
+import { promisified } from '../../adapters/catalog.js';
+import { ANY_FIELD, type Expression, type FunctionFact } from '../../ir/facts.js';
+import type { TransactionRef } from '../domain/effects.js';
+import { valueKey } from '../domain/keys.js';
+import { apart, keepList, lookAt } from '../domain/lists.js';
+import {
+  alternatives,
+  externalOf,
+  isEmptyMap,
+  isKnown,
+  isTold,
+  union,
+  UNKNOWN,
+  type ExternalValue,
+  type FunctionValue,
+  type Value,
+} from '../domain/values.js';
+import { isEmptied } from '../symbols/assignments.js';
+import { functionKey, memberKey } from '../symbols/keys.js';
+import type { ClassRef } from '../symbols/program.js';
+import { runAccessor } from './accessors.js';
+import { isMadeOften } from './allocation-sites.js';
+import { handleType } from './ambient-handles.js';
+import { chainOf, externalBase } from './class-hierarchy.js';
+import { anyOf, flattened, merged, picked } from './collections.js';
+import { exportedLater } from './commonjs.js';
+import { completed, constructorField } from './constructor-fields.js';
+import { evaluate } from './evaluate.js';
+import { extensionOf, orDeclared } from './extensions.js';
+import { moduleNamed } from './folders.js';
+import { hungOn } from './function-properties.js';
+import { findHandleProperty } from './handle-properties.js';
+import { handleOr } from './handles.js';
+import { instanceOf } from './instances.js';
+import { assignedLater, orBroker, orLater } from './late-assignments.js';
+import { linkedValue } from './linked-fields.js';
+import { classOfModel, findModelMethod, withMethods } from './model-methods.js';
+import { injectedInto } from './model.js';
+import { moduleFrame, valueOfSymbol } from './modules.js';
+import { ownConnection } from './own-handles.js';
+import { asMethod, bound } from './prototypes.js';
+import type { Frame, InterpreterState } from './state.js';
+import { staticMember } from './statics.js';
+import { heldField } from './type-arguments.js';
+import { filledByType } from './typing.js';
+import { foreignHandle, unknownOf } from './unknown-packages.js';
+
+/** Where the libraries put the number of rows that a write changed. */
+const COUNTS = new Set([
+  'affected',
+  'affectedRows',
+  'rowCount',
+  'modifiedCount',
+  'deletedCount',
+  'numUpdatedRows',
+  'numDeletedRows',
+  'count',
+  'length',
+]);
+
+/** A member of a value. */
+export function memberValue(state: InterpreterState, frame: Frame, value: Value, name: string): Value {
+  switch (value.kind) {
+    case 'external':
+      return (
+        state.model.member(state, frame, value, name) ??
+        findHandleProperty(state, value, name) ??
+        externalMember(state, frame, value, name)
+      );
+    case 'symbol': {
+      const symbol = state.program.member({ ...value, kind: 'external' }, name);
+      return symbol === null ? UNKNOWN : valueOfSymbol(state, symbol);
+    }
+    case 'namespace': {
+      const symbol = state.program.exportOf(value.file, name);
+      return symbol === null ? exportedLater(state, value.file, name) : valueOfSymbol(state, symbol);
+    }
+    case 'function':
+      return hungOn(state, value, name);
+    case 'class':
+      return staticMember(state, value.ref, name, frame);
+    case 'instance':
+      return instanceMember(state, frame, value, name);
+    case 'object':
+      return objectMember(state, frame, value, name);
+    case 'string':
+    case 'template':
+      return name === 'text' || name === 'sql' ? value : UNKNOWN; // of a statement that a tag has made
+    case 'event':
+      return memberValue(state, frame, value.of, name);
+    case 'written':
+      return COUNTS.has(name) ? value : memberValue(state, frame, value.of, name);
+    case 'enum': {
+      const member = state.program
+        .facts(value.file)
+        .enums.find((e) => e.name === value.name)
+        ?.members.find((m) => m.name === name);
+      return member?.value == null ? UNKNOWN : { kind: 'string', value: member.value };
+    }
+    case 'undefined':
+      return value.otherwise === undefined
+        ? value
+        : {
+            kind: 'undefined',
+            otherwise: union(...alternatives(value.otherwise).map((each) => memberValue(state, frame, each, name))),
+          };
+    case 'unknown':
+      return (value.foreign === undefined ? undefined : foreignHandle(state, value.foreign, name)) ?? value;
+    default:
+      return UNKNOWN;
+  }
+}
+
+function objectMember(
+  state: InterpreterState,
+  frame: Frame,
+  { fields }: Extract<Value, { kind: 'object' }>,
+  name: string,
+): Value {
+  const field = fields.get(name);
+  if (field === undefined) return named(state, fields.get(ANY_FIELD) ?? UNKNOWN, name);
+  return field.kind === 'function' && state.program.functionFact(field.file, field.id).isAccessor
+    ? runAccessor(state, frame, field, [], frame.at)
+    : field;
+}
+
+/** A table that is kept under its name: of many, the one that has it, or one that has none. */
+function named(state: InterpreterState, value: Value, name: string): Value {
+  const all = alternatives(value);
+  const own = all.find((each) => each.kind === 'external' && each.target === name);
+  if (own !== undefined) return own;
+  const [first] = all;
+  const isOfOneKind =
+    first?.kind === 'external' &&
+    all.every((each) => each.kind === 'external' && each.module === first.module && each.type === first.type);
+  if (!isOfOneKind || (first.target !== null && all.length === 1)) return moduleNamed(value, name);
+  return modelNamed(state, { ...first, target: name }, name);
+}
+
+/** A model that is asked for by its name: the class of the project that has it, or else one with the methods that were added to it. */
+function modelNamed(state: InterpreterState, model: ExternalValue, name: string): Value {
+  const type = `${model.module}:${model.type}`;
+  const own = state.catalog.type(type)?.isEntity === true ? classOfModel(state, type, name) : null;
+  return own === null ? withMethods(state, model, name) : { kind: 'class', ref: own };
+}
+
+function externalMember(state: InterpreterState, frame: Frame, value: ExternalValue, name: string): Value {
+  const added = value.extra?.get(name) ?? value.extra?.get(promisified(name));
+  const type = `${value.module}:${value.type}`;
+  const shape = state.catalog.type(type);
+  const isDeclared = shape?.puts !== undefined && shape.typed?.[name] === undefined && shape.typed?.[''] !== undefined;
+  if (added !== undefined && !isDeclared) return asMethod(state, added, value);
+  const handle = state.catalog.ambientHandle(type, name);
+  if (handle !== undefined) return externalOf(handleType(state, handle), { transaction: { kind: 'ambient' } });
+  const yields = shape !== undefined && Object.hasOwn(shape.members, name) ? shape.members[name] : undefined;
+  if (yields !== undefined) return yieldValue(yields, value, []);
+  const hasEffect =
+    state.catalog.effect(type, name) !== undefined || state.catalog.transaction(type, name) !== undefined;
+  if (hasEffect) return { kind: 'method', object: value, name };
+  const ofModel = shape?.collects === undefined ? findModelMethod(state, value, name) : undefined;
+  if (ofModel !== undefined) return asMethod(state, ofModel, value);
+  if (shape?.puts !== undefined) {
+    const own = lookAt(state.lists, orDeclared(value, name, extensionOf(state, { file: frame.file, type, name })));
+    const plugged = shape.plugged?.[name];
+    return isKnown(own) || plugged === undefined ? own : externalOf(plugged);
+  }
+  if (type === 'database:Row' && value.target !== null) return { kind: 'unknown', column: value.target };
+  const any = shape?.anyMember;
+  if (any === undefined)
+    return (
+      state.model.unknownMember(state, frame, value, name) ??
+      foreignHandle(state, value.module, name) ??
+      unknownOf(state, value.module)
+    );
+  return modelNamed(
+    state,
+    { ...externalOf(any), transaction: value.transaction, isUncertain: value.isUncertain, target: name },
+    name,
+  );
+}
+
+/** What an adapter says a member yields; what the receiver carries goes along. */
+export function yieldValue(yields: Yield, receiver: ExternalValue | null, args: readonly Value[]): Value {
+  const carried =
+    receiver === null
+      ? {}
+      : {
+          transaction: receiver.transaction,
+          target: receiver.target,
+          token: receiver.token,
+          isUncertain: receiver.isUncertain,
+          ...(receiver.entity === undefined ? {} : { entity: receiver.entity }),
+        };
+  if (yields === 'this') return receiver ?? UNKNOWN;
+  if (yields === 'entity') return UNKNOWN;
+  if (yields.startsWith('list:')) return { kind: 'array', items: [externalOf(yields.slice('list:'.length), carried)] };
+  if (yields === 'merged') return merged(args);
+  if (yields === 'item') return anyOf(args[0] ?? UNKNOWN);
+  if (yields === 'chunks') return { kind: 'array', items: args.slice(0, 1) };
+  if (yields === 'flat') return flattened([anyOf(args[0] ?? UNKNOWN)]);
+  if (yields === 'picked') return picked(args);
+  if (yields.startsWith('in:'))
+    return {
+      kind: 'object',
+      fields: new Map([[yields.slice('in:'.length), args[0] ?? UNKNOWN]]),
+      id: `${yields}:${valueKey(args[0] ?? UNKNOWN)}`,
+    };
+  if (yields === 'bound')
+    return args[0]?.kind === 'function' || args[0]?.kind === 'method' ? bound(args[0], args.slice(1)) : UNKNOWN;
+  if (yields === 'data') return receiver === null ? UNKNOWN : { kind: 'unknown', foreign: receiver.module };
+  if (yields.startsWith('text:')) return { kind: 'template', text: yields.slice('text:'.length) };
+  const argument = /^(argument|instance-of):(\d+)$/.exec(yields);
+  if (argument === null) return externalOf(yields, carried);
+  const given = args[Number(argument[2])] ?? UNKNOWN;
+  const transaction = receiver?.transaction ?? { kind: 'none' as const };
+  if (argument[1] === 'instance-of')
+    return given.kind === 'class'
+      ? { kind: 'instance', ref: given.ref, transaction, token: null, isGuess: false }
+      : UNKNOWN;
+  const rebind = (value: Value): Value =>
+    value.kind === 'external' || value.kind === 'instance' ? { ...value, transaction } : value;
+  return given.kind === 'union' ? union(...given.of.map(rebind)) : rebind(given);
+}
+
+/** A method of a class or of its bases: where it is declared. A static one may share its name with another: `Mail.send(order)` makes a mail and calls its `send()`. */
+export function methodOf(
+  state: InterpreterState,
+  ref: ClassRef,
+  name: string,
+  isStatic = false,
+): { file: string; id: number } | null {
+  const key = memberKey(ref, isStatic ? `static ${name}` : name);
+  const known = state.methods.get(key);
+  if (known !== undefined) return known;
+  const found = findMethod(state, ref, name, isStatic) ?? findMethod(state, ref, name, !isStatic);
+  state.methods.set(key, found);
+  return found;
+}
+
+function findMethod(
+  state: InterpreterState,
+  ref: ClassRef,
+  name: string,
+  isStatic: boolean,
+): { file: string; id: number } | null {
+  for (const cls of chainOf(state, ref)) {
+    // Of a pair of accessors, the one that gives the value.
+    const method = state.program.classFact(cls).methods.find((candidate) => {
+      if (candidate.name !== name) return false;
+      const fact = state.program.functionFact(cls.file, candidate.id);
+      return fact.isStatic === isStatic && !isSetter(fact);
+    });
+    if (method !== undefined) return { file: cls.file, id: method.id };
+  }
+  return null;
+}
+
+/** Whether a function sets a property. */
+export function isSetter({ isAccessor, parameters }: FunctionFact): boolean {
+  return isAccessor && parameters.length === 1;
+}
+
+function instanceMember(
+  state: InterpreterState,
+  frame: Frame,
+  value: Extract<Value, { kind: 'instance' }>,
+  name: string,
+): Value {
+  if (name === value.table?.field) return { kind: 'string', value: value.table.name };
+  if (name === 'constructor') return value.isGuess ? UNKNOWN : { kind: 'class', ref: value.ref };
+  const method = methodOf(state, value.ref, name);
+  if (method !== null) {
+    const fact = state.program.functionFact(method.file, method.id);
+    const fn: FunctionValue = { kind: 'function', file: method.file, id: method.id, self: value, scope: null };
+    return fact.isAccessor ? runAccessor(state, frame, fn, [], frame.at) : fn;
+  }
+  const field =
+    heldField(state, value, name) ?? handleOr(state, memberKey(value.ref, name), fieldValue(state, value.ref, name));
+  const own = value.connections?.get(name);
+  if (own !== undefined) return ownConnection(state, own, field);
+  if (field.kind === 'array' && value.hasOwnLists !== true) return { ...field, isWhole: false }; // it may be another object than the one that the entry has filled
+  if (isKnown(field)) return asMethod(state, kept(ownAmong(field, value), value.transaction), value);
+  const base = externalBase(state, value.ref);
+  return base === null ? UNKNOWN : externalMember(state, frame, { ...base, transaction: value.transaction }, name);
+}
+
+/** Of the functions that the objects of a class have in a field, those that this one was made with. */
+function ownAmong(field: Value, { functions }: Extract<Value, { kind: 'instance' }>): Value {
+  const own =
+    field.kind === 'union' && functions !== undefined
+      ? field.of.filter((each) => each.kind === 'function' && functions.includes(functionKey(each.file, each.id)))
+      : [];
+  return own.length === 0 ? field : union(...own);
+}
+
+/** What an object holds that keeps the handle of a transaction: it is in that. */
+function kept(field: Value, transaction: TransactionRef): Value {
+  if (transaction.kind === 'none') return field;
+  if (field.kind === 'union') return union(...field.of.map((each) => kept(each, transaction)));
+  return field.kind === 'external' || field.kind === 'instance' ? { ...field, transaction } : field;
+}
+
+/** What a field of a class holds: injected, initialised, or assigned in the constructor. */
+export function fieldValue(state: InterpreterState, ref: ClassRef, name: string): Value {
+  const assigned = memberKey(ref, name);
+  const key = ref.madeAt === undefined ? assigned : `${assigned}@${ref.madeAt}`;
+  const known = state.fields.get(key);
+  // What was not known where a cycle ended may have been assigned since.
+  if (known !== undefined) return lookAt(state.lists, isTold(known) ? known : (state.assigned.get(assigned) ?? known));
+  state.fields.set(key, UNKNOWN);
+  let value: Value = UNKNOWN;
+  for (const cls of chainOf(state, ref)) {
+    value = linkedValue(
+      state,
+      { ref, owner: cls, name },
+      apart(state.lists, () =>
+        orBroker(state, ownField(state, cls, name, ref), {
+          file: cls.file,
+          target: `this.${name}`,
+          key: memberKey(cls, name),
+          self: instanceOf(cls),
+        }),
+      ),
+    );
+    if (isKnown(value)) break;
+  }
+  state.fields.set(
+    key,
+    keepList(state.lists, value, {
+      isEmptied:
+        value.kind === 'array' &&
+        chainOf(state, ref).some(({ file }) => isEmptied(state.program.facts(file), `this.${name}`)),
+    }),
+  );
+  if (isEmptyMap(value))
+    for (const { file, id } of chainOf(state, ref))
+      assignedLater(state, { file, target: `this.${name}`, key: assigned, self: instanceOf({ file, id }) });
+  return lookAt(state.lists, value);
+}
+
+/** Whether the code says more of a field than its type: which functions that object was given, or which steps a list has, `[new Charge(), new Ship()]`. */
+function isToldApart(value: Value): boolean {
+  return value.kind === 'instance'
+    ? value.ref.madeAt !== undefined
+    : value.kind === 'array' && value.items.length > 1 && value.items.every(({ kind }) => kind === 'instance');
+}
+
+function ownField(state: InterpreterState, ref: ClassRef, name: string, heir: ClassRef): Value {
+  const cls = state.program.classFact(ref);
+  const inFile = (file: string, expression: Expression): Value =>
+    evaluate(state, { ...moduleFrame(state, file), self: instanceOf(heir) }, expression);
+  const field = cls.fields.find((candidate) => !candidate.isStatic && candidate.name === name);
+  const declared = field === undefined ? UNKNOWN : injectedInto(state, ref.file, field, inFile);
+  if (declared.kind === 'array' || (declared.kind === 'instance' && isMadeOften(state.program, declared.ref))) {
+    const own = field?.value == null ? constructorField(state, ref, name, heir) : inFile(ref.file, field.value);
+    return isToldApart(own) ? own : declared;
+  }
+  // Of a function, the code says more than its type.
+  if (declared.kind !== 'unknown' && declared.kind !== 'maker' && !isOfSomeOne(state, declared, field?.value ?? null)) {
+    return field?.value == null ? completed(state, declared, () => constructorField(state, ref, name, heir)) : declared;
+  }
+  const initial =
+    field?.value == null ? UNKNOWN : filledByType(state, ref.file, inFile(ref.file, field.value), field.type);
+  if (initial.kind !== 'unknown')
+    return orLater(state, initial, {
+      file: ref.file,
+      target: `this.${name}`,
+      key: memberKey(ref, name),
+      self: instanceOf(ref),
+    });
+  const given = constructorField(state, ref, name, heir);
+  // `this.data = {}` waits for what start-up puts there.
+  const isEmpty = given.kind === 'object' && given.fields.size === 0;
+  if (isTold(given) && !isEmpty) return given;
+  const later = assignedLater(state, {
+    file: ref.file,
+    target: `this.${name}`,
+    key: memberKey(ref, name),
+    self: instanceOf(ref),
+  });
+  if (isEmpty) return isTold(later) && later !== given ? union(given, later) : given;
+  return [later, declared, initial, given].find(isKnown) ?? UNKNOWN;
+}
+
+/** A queue, topic, table or router whose declared type does not say which one, or an in-process bus that is made there: what the field is given may. */
+function isOfSomeOne({ catalog }: InterpreterState, value: Value, given: Expression | null): boolean {
+  if (value.kind !== 'external' || value.token !== null) return false;
+  const type = `${value.module}:${value.type}`;
+  return (
+    (given?.kind === 'new' && catalog.isEmitter(type)) ||
+    (value.extra === null && catalog.type(type)?.routing !== undefined) ||
+    (value.target === null && catalog.isForOne(type))
+  );
+}

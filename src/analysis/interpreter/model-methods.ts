@@ -1,0 +1,179 @@
+import type { TypeShape } from '../../adapters/type-shape.js';
+import { getOrMake } from '../../core/memo.js';
+import type { Expression } from '../../ir/facts.js';
+import { externalOf, UNKNOWN, type ExternalValue, type Value } from '../domain/values.js';
+import { functionKey } from '../symbols/keys.js';
+import type { ClassRef } from '../symbols/program.js';
+import { chainOf, externalBase } from './class-hierarchy.js';
+import { handOver } from './closures.js';
+import { asMethod } from './prototypes.js';
+import type { InterpreterState } from './state.js';
+
+/** What the project adds to models and schemas of a package: their methods, under the name of the model, or of a schema where it is made. */
+export type Methods = Map<string, Map<string, Value>>;
+
+/** Keyed by the methods of a schema, which all values of that schema share. */
+const modelsBySchema = new WeakMap<ReadonlyMap<string, Value>, ReadonlySet<string>>();
+
+/** The names of the models that were made from a schema. */
+export function modelsOf({ extra }: ExternalValue): readonly string[] {
+  return extra === null ? [] : [...(modelsBySchema.get(extra) ?? [])];
+}
+
+/** A model or a schema with the methods that the project gives it, those of the schema that it is made of among them. Of one model there are many values. */
+export function withMethods(
+  state: InterpreterState,
+  value: ExternalValue,
+  name: string | null,
+  made: readonly Value[] = [],
+): ExternalValue {
+  const type = `${value.module}:${value.type}`;
+  if (name === null || state.catalog.type(type)?.collects === undefined) return value;
+  const key = `${type}#${name}`;
+  const methods = state.added.get(key) ?? new Map<string, Value>();
+  state.added.set(key, methods);
+  for (const given of made) {
+    if (given.kind === 'external' && given.module === value.module && given.extra !== null) {
+      for (const [method, fn] of given.extra) methods.set(method, fn);
+      modelsBySchema.set(given.extra, new Set(modelsBySchema.get(given.extra)).add(name));
+    }
+  }
+  return { ...value, extra: methods };
+}
+
+/** A model with the methods that an object literal gives it; `this` in them is the model, or a row of it. */
+export function extended(
+  state: InterpreterState,
+  model: ExternalValue,
+  own: readonly (readonly [string, Value])[],
+): ExternalValue {
+  // All that know it by its name see the same.
+  const methods = [...state.added.values()].find((each) => each === model.extra) ?? new Map(model.extra ?? []);
+  const made = { ...model, extra: methods };
+  for (const [name, each] of own) {
+    methods.set(name, each);
+    if (each.kind !== 'function' || each.scope !== null) continue;
+    const { isArrow, classId } = state.program.functionFact(each.file, each.id);
+    if (!isArrow && classId === null) state.owners.set(functionKey(each.file, each.id), made);
+  }
+  return made;
+}
+
+/** Notes `schema.methods.rename = …`, `schema.statics = { … }`, `Order.place = …`, `Order.prototype.cancel = …`. False: nothing of the kind. */
+export function noteMethod(
+  state: InterpreterState,
+  target: Extract<Expression, { kind: 'member' }>,
+  value: Value,
+  valueOf: (e: Expression) => Value,
+): boolean {
+  if (value.kind === 'object' && [...value.fields.values()].some(({ kind }) => kind === 'function'))
+    return noteMethods(state, valueOf(target.object), { into: target.name, args: [value] });
+  if (value.kind !== 'function') return false;
+  const direct = valueOf(target.object);
+  if (direct.kind === 'external') return add(state, direct, '', target.name, value);
+  if (target.object.kind !== 'member') return false;
+  const owner = valueOf(target.object.object);
+  return owner.kind === 'external' && add(state, owner, target.object.name, target.name, value);
+}
+
+/** Notes the methods of an object, or one that is given behind its name. False: the owner collects none there. */
+export function noteMethods(
+  state: InterpreterState,
+  owner: Value,
+  { into, args: [first, second = UNKNOWN] }: { readonly into: string; readonly args: readonly Value[] },
+): boolean {
+  if (owner.kind !== 'external') return false;
+  const given =
+    first?.kind === 'string' ? [[first.value, second] as const] : first?.kind === 'object' ? [...first.fields] : [];
+  return given.filter(([name, fn]) => fn.kind === 'function' && add(state, owner, into, name, fn)).length > 0;
+}
+
+/** Stands for every model of a type. */
+const EVERY = '*';
+
+/** Notes the methods that a call gives the models of a client. */
+export function noteModelMethods(
+  { added }: InterpreterState,
+  { anyMember, extendsMembers }: TypeShape,
+  given: Value | undefined,
+): void {
+  const models = given?.kind === 'object' ? given.fields.get(extendsMembers?.property ?? '') : undefined;
+  for (const [model, own] of models?.kind === 'object' ? models.fields : []) {
+    const methods = getOrMake(
+      added,
+      `${anyMember}#${model === extendsMembers?.all ? EVERY : model}`,
+      () => new Map<string, Value>(),
+    );
+    for (const [name, fn] of own.kind === 'object' ? own.fields : []) if (fn.kind === 'function') methods.set(name, fn);
+  }
+}
+
+/** Such a method of a model; undefined: it was given none of this name. */
+export function findModelMethod(
+  { added }: InterpreterState,
+  { module, type, target }: ExternalValue,
+  name: string,
+): Value | undefined {
+  return target === null
+    ? undefined
+    : (added.get(`${module}:${type}#${target}`)?.get(name) ?? added.get(`${module}:${type}#${EVERY}`)?.get(name));
+}
+
+/** Whether it is a model that is known by its name alone, and may have yet to be made: `mongoose.models.Order || mongoose.model('Order', schema)`. */
+export function isOnlyNamed({ catalog }: InterpreterState, value: Value): boolean {
+  return (
+    value.kind === 'external' &&
+    value.extra?.size === 0 &&
+    value.isRow !== true &&
+    catalog.type(`${value.module}:${value.type}`)?.collects !== undefined
+  );
+}
+
+/** Notes what a class has that a schema is given, `schema.loadClass(OrderMethods)`, and what that extends. */
+export function noteClass(state: InterpreterState, owner: ExternalValue, given: Value | undefined): void {
+  if (given?.kind !== 'class') return;
+  for (const { file, id } of chainOf(state, given.ref).toReversed())
+    for (const method of state.program.classFact({ file, id }).methods) {
+      const { isAccessor, isStatic } = state.program.functionFact(file, method.id);
+      if (!isAccessor)
+        add(state, owner, isStatic ? 'statics' : 'methods', method.name, {
+          kind: 'function',
+          file,
+          id: method.id,
+          self: UNKNOWN,
+          scope: null,
+        });
+    }
+}
+
+function add(state: InterpreterState, owner: ExternalValue, through: string, name: string, value: Value): boolean {
+  const self = state.catalog.type(`${owner.module}:${owner.type}`)?.collects?.[through];
+  const methods = self === undefined ? undefined : [...state.added.values()].find((each) => each === owner.extra);
+  if (self === undefined || methods === undefined) return false;
+  const made = externalOf(self, { target: owner.target, extra: methods });
+  // A method of a class that gives what it has to a schema is called on the model from then on.
+  const method =
+    value.kind === 'function' &&
+    value.self.kind === 'unknown' &&
+    state.program.functionFact(value.file, value.id).classId !== null
+      ? { ...value, self: made }
+      : asMethod(state, value, made);
+  methods.set(name, method);
+  if (method.kind === 'function' && method.scope === null)
+    state.owners.set(functionKey(method.file, method.id), method.self);
+  handOver(state, [method]);
+  return true;
+}
+
+/** The class that an ORM keeps under its name, `sequelize.models.order`: it may have methods of its own. */
+export function classOfModel(state: InterpreterState, type: string, name: string): ClassRef | null {
+  const called = [name, name.replace(/^./, (first) => first.toUpperCase())].flatMap((each) =>
+    state.program.classesNamed(each),
+  );
+  return (
+    called.find((ref) => {
+      const base = externalBase(state, ref);
+      return base !== null && `${base.module}:${base.type}` === type;
+    }) ?? null
+  );
+}

@@ -1,0 +1,186 @@
+import { EXPORTED, type Expression } from '../../ir/facts.js';
+import { apart, keepList, lookAt } from '../domain/lists.js';
+import { mayBeStatement } from '../domain/strings.js';
+import {
+  alternatives,
+  externalOf,
+  isEmptyMap,
+  isKnown,
+  isTold,
+  Names,
+  union,
+  UNKNOWN,
+  type Scope,
+  type Value,
+} from '../domain/values.js';
+import { assignersAtTop, fillersOf, isEmptied } from '../symbols/assignments.js';
+import { declarationOf, declarationsOf } from '../symbols/declarations.js';
+import { MODULE, moduleRef } from '../symbols/keys.js';
+import type { Symbol } from '../symbols/program.js';
+import { onItsOwn } from './budget.js';
+import { exportedLater } from './commonjs.js';
+import { evaluate } from './evaluate.js';
+import { assignedLater, orLater } from './late-assignments.js';
+import { memberValue } from './members.js';
+import type { Frame, InterpreterState } from './state.js';
+import { runSteps } from './steps.js';
+import { filledByType, symbolValue, typeValue } from './typing.js';
+import { foreignHandle } from './unknown-packages.js';
+
+/** What a name at the top of a module stands for. */
+export function moduleValue(state: InterpreterState, file: string, name: string): Value {
+  return valueOfSymbol(state, state.program.lookup(file, name));
+}
+
+/** Steps that the variable of a module may take at least: it is evaluated once, for all. */
+const LEAST_STEPS = 2_000;
+
+/** The value of a symbol; a variable is evaluated once. It may share its name with a type: `type Order = …; const Order = model('Order', schema)`. */
+export function valueOfSymbol(state: InterpreterState, symbol: Symbol | null): Value {
+  if (symbol?.kind === 'external') return exportedValue(state, symbol);
+  if (symbol?.kind !== 'variable' && symbol?.kind !== 'interface' && symbol?.kind !== 'alias')
+    return symbolValue(symbol);
+  const key = `${symbol.file}#${symbol.name}`;
+  const known = state.variables.get(key);
+  // What was not known where a cycle ended may have been assigned since.
+  if (known !== undefined)
+    return known.kind === 'unknown' ? (state.assigned.get(key) ?? known) : lookAt(state.lists, known);
+  state.variables.set(key, UNKNOWN); // a cycle ends here
+  const found = onItsOwn(state, Math.max(state.budget, LEAST_STEPS), () =>
+    apart(state.lists, () => topLevelValue(state, symbol.file, symbol.name)),
+  );
+  const fillers =
+    found.kind === 'object' ||
+    found.kind === 'array' ||
+    found.kind === 'map' ||
+    found.kind === 'unknown' ||
+    (found.kind === 'external' && found.extra !== null)
+      ? fillersOf(state.program.facts(symbol.file), symbol.name)
+      : [];
+  const filled: Value = { kind: 'object', fields: new Map(), id: key };
+  // What comes out of a package has its own members besides: `store.orders.countAll = …`.
+  const value: Value =
+    fillers.length === 0
+      ? found
+      : found.kind !== 'unknown'
+        ? asOwn(found, key)
+        : (found.foreign ?? '') === ''
+          ? filled
+          : { kind: 'union', of: [found, filled] };
+  // What functions put in there, some function takes out again.
+  if (value.kind === 'array' && value.items.length === 0 && isEmptied(state.program.facts(symbol.file), symbol.name))
+    keepList(state.lists, value, { isEmptied: true });
+  state.variables.set(key, value);
+  if (fillers.length > 0) runSteps(state, moduleFrame(state, symbol.file), fillers);
+  if (isEmptyMap(value)) assignedLater(state, { file: symbol.file, target: symbol.name, key, self: UNKNOWN });
+  return lookAt(state.lists, value);
+}
+
+/** The top of the module makes an equal object. Equal runs are done once, so a helper would fill only one of the two. */
+function asOwn(value: Value, id: string): Value {
+  return value.kind === 'object' && value.fields.size === 0 ? { ...value, id } : value;
+}
+
+/** What a package exports: an object of one of its types, or what can be called or made; of a package without an adapter, `prisma`, `db.knex` and the like are what they are called. */
+function exportedValue(state: InterpreterState, symbol: Extract<Symbol, { kind: 'external' }>): Value {
+  const type = state.catalog.exported(`${symbol.module}:${symbol.name}`);
+  const name = symbol.name.slice(symbol.name.lastIndexOf('.') + 1);
+  if (type === undefined)
+    return (/^[a-z]/.test(name) ? foreignHandle(state, symbol.module, name) : null) ?? symbolValue(symbol);
+  return externalOf(type);
+}
+
+function topLevelValue(state: InterpreterState, file: string, name: string): Value {
+  const facts = state.program.facts(file);
+  if (
+    (name === EXPORTED || name.startsWith(`${EXPORTED}.`)) &&
+    facts.exports.some(({ isPerhaps }) => isPerhaps === true)
+  )
+    return exportedPerhaps(state, file, name);
+  const declaration = declarationOf(facts, name);
+  if (declaration === null) return memberOfVariable(state, file, name);
+  const value =
+    declaration.value === null
+      ? UNKNOWN
+      : filledByType(state, file, evaluate(state, moduleFrame(state, file), declaration.value), declaration.type);
+  if (isTold(value)) {
+    const later = isEmptyObject(declaration.value)
+      ? assignedLater(state, { file, target: name, key: `${file}#${name}`, self: UNKNOWN })
+      : UNKNOWN;
+    if (later.kind === 'external' || later.kind === 'instance') return later;
+    if (mayBeStatement(value)) runSteps(state, moduleFrame(state, file), assignersAtTop(facts, name));
+    return orLater(state, value, { file, target: name, key: `${file}#${name}`, self: UNKNOWN });
+  }
+  const declared = typeValue(state, file, declaration.type);
+  if (isTold(declared)) return declared;
+  runSteps(state, moduleFrame(state, file), assignersAtTop(facts, name));
+  const later = assignedLater(state, { file, target: name, key: `${file}#${name}`, self: UNKNOWN });
+  return isKnown(later) ? later : value;
+}
+
+/** `let runner = {} as Runner`: it only keeps the place of what is made later. */
+function isEmptyObject(e: Expression | null): boolean {
+  return e?.kind === 'cast' ? isEmptyObject(e.of) : e?.kind === 'object' && e.properties.length === 0;
+}
+
+/** All that a module may export under a name: `if (isLive) { module.exports = require('./live'); } else { module.exports = { tell() {} }; }`. */
+function exportedPerhaps(state: InterpreterState, file: string, name: string): Value {
+  const frame = moduleFrame(state, file);
+  const valuesOf = (each: string): readonly Value[] =>
+    declarationsOf(state.program.facts(file), each).map(({ value }) =>
+      value === null ? UNKNOWN : evaluate(state, frame, value),
+    );
+  const wholes =
+    name === EXPORTED
+      ? []
+      : valuesOf(EXPORTED)
+          .flatMap(alternatives)
+          .map((whole) => memberValue(state, frame, whole, name.slice(EXPORTED.length + 1)));
+  return union(...valuesOf(name), ...wholes);
+}
+
+/** `models.Order` of what a module exports as a whole. */
+function memberOfVariable(state: InterpreterState, file: string, name: string): Value {
+  const dot = name.lastIndexOf('.');
+  if (dot < 0) return UNKNOWN;
+  const put = name.startsWith(`${EXPORTED}.`) ? exportedLater(state, file, name.slice(EXPORTED.length + 1)) : UNKNOWN;
+  if (isKnown(put)) return put;
+  const whole = valueOfSymbol(state, { kind: 'variable', file, name: name.slice(0, dot) });
+  return union(
+    ...alternatives(whole).map((each) => memberValue(state, moduleFrame(state, file), each, name.slice(dot + 1))),
+  );
+}
+
+/** A frame for code at the top of a module, whose effects nobody looks at. */
+export function moduleFrame(state: InterpreterState, file: string): Frame {
+  const ref = moduleRef(file);
+  return {
+    file,
+    ref,
+    home: ref,
+    classRef: null,
+    self: UNKNOWN,
+    returns: [],
+    nodes: [],
+    reads: false,
+    tries: 0,
+    at: null,
+    registers: false,
+    atEnd: [],
+    batches: [],
+    scope: { parent: null, names: new Names(), parameters: new Map(), definitions: new Map(), isBoundary: true },
+  };
+}
+
+/** A loop at the top of a module has a scope of its own, and functions that are made there know its items; from any other frame, that one. */
+export function frameOfLoop(frame: Frame): Frame {
+  if (frame.ref.name !== MODULE) return frame;
+  const scope: Scope = {
+    parent: frame.scope,
+    names: new Names(),
+    parameters: new Map(),
+    definitions: new Map(),
+    isBoundary: false,
+  };
+  return { ...frame, scope: { ...scope, ofLoop: { ...scope, parent: frame.scope.ofLoop ?? null, isBoundary: true } } };
+}

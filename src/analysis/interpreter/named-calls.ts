@@ -1,0 +1,41 @@
+import type { CallFact } from '../../ir/facts.js';
+import { alternatives } from '../domain/values.js';
+import { evaluate } from './evaluate.js';
+import type { Frame, InterpreterState } from './state.js';
+
+/** More names than this are those of a table of functions, of which nothing says which one is called. */
+const MOST_NAMES = 3;
+
+/** A table of routes has any of them: `for (const { method, path, handle } of routes) app[method](path, handle)`. */
+const VERBS: ReadonlySet<string> = new Set([
+  'get',
+  'post',
+  'put',
+  'patch',
+  'delete',
+  'del',
+  'head',
+  'options',
+  'all',
+  'use',
+]);
+
+/** `orders['save'](order)` is `orders.save(order)`; `orders[isNew ? 'add' : 'save'](order)` is one of two calls. */
+export function byItsName(state: InterpreterState, frame: Frame, fact: CallFact): readonly CallFact[] {
+  const { callee } = fact;
+  if (callee.kind !== 'index') return [fact];
+  const names = alternatives(evaluate(state, frame, callee.index));
+  if (names.length > MOST_NAMES && !names.every((name) => name.kind === 'string' && VERBS.has(name.value)))
+    return [fact];
+  const calls = names.flatMap((name): CallFact[] =>
+    name.kind === 'string'
+      ? [
+          {
+            ...fact,
+            callee: { start: callee.start, end: callee.end, kind: 'member', object: callee.object, name: name.value },
+          },
+        ]
+      : [],
+  );
+  return calls.length === names.length ? calls : [fact];
+}

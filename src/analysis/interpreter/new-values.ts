@@ -1,0 +1,89 @@
+import type { Expression } from '../../ir/facts.js';
+import {
+  allAlternatives,
+  alternatives,
+  OF_THE_LANGUAGE,
+  union,
+  UNKNOWN,
+  type FunctionValue,
+  type Value,
+} from '../domain/values.js';
+import { functionKey } from '../symbols/keys.js';
+import type { ClassRef } from '../symbols/program.js';
+import { isMadeOften, siteKey } from './allocation-sites.js';
+import { handOver } from './closures.js';
+import { givenByConstructor, newInstance, pushConstruction } from './constructions.js';
+import { evaluate } from './evaluate.js';
+import { madeWithHandle } from './own-handles.js';
+import type { Frame, InterpreterState } from './state.js';
+import { summarizeFunction } from './summaries.js';
+import { tableGiven } from './table-arguments.js';
+import { holdsHandle } from './transaction-handles.js';
+import { madeToHold } from './type-arguments.js';
+
+/** What `new` makes. */
+export function newValue(state: InterpreterState, frame: Frame, e: Extract<Expression, { kind: 'new' }>): Value {
+  const callee = evaluate(state, frame, e.callee);
+  const args = e.args.map((arg) => evaluate(state, frame, arg));
+  const builtIn = state.model.construction(state, frame, { kind: 'built-in', expression: e, callee, args });
+  if (builtIn !== null) return builtIn;
+  const isGlobal = e.callee.kind === 'name' && state.program.lookup(frame.file, e.callee.name) === null;
+  handOver(state, args);
+  return union(
+    ...alternatives(callee).map((value): Value => {
+      if (value.kind === 'class') {
+        const made = madeToHold(
+          state,
+          frame.file,
+          madeWith(state, placed(state, value.ref, siteKey(frame.file, e), args), args),
+          e.typeArgs,
+        );
+        pushConstruction(state, frame, { ref: value.ref, self: made, args }, e);
+        return givenByConstructor(state, frame, { ref: value.ref, self: made, args }) ?? made;
+      }
+      if (value.kind === 'function') return madeBy(state, frame, value, { e, args });
+      const made = state.model.construction(state, frame, { kind: 'library', expression: e, callee: value, args });
+      return made ?? (isGlobal && value.kind === 'unknown' ? OF_THE_LANGUAGE : UNKNOWN);
+    }),
+  );
+}
+
+/** A class with the place where an object of it is made, where that is given functions, and others elsewhere. */
+function placed(state: InterpreterState, ref: ClassRef, madeAt: string, args: readonly Value[]): ClassRef {
+  const isFunction = ({ kind }: Value): boolean => kind === 'function';
+  return args.some((arg) => isFunction(arg) || (arg.kind === 'object' && [...arg.fields.values()].some(isFunction))) &&
+    isMadeOften(state.program, ref)
+    ? { ...ref, madeAt }
+    : ref;
+}
+
+/** What a function makes that is called with `new`: what it puts on `this`, or what it gives. */
+function madeBy(
+  state: InterpreterState,
+  frame: Frame,
+  fn: FunctionValue,
+  { e, args }: { readonly e: Extract<Expression, { kind: 'new' }>; readonly args: readonly Value[] },
+): Value {
+  const made: Value = { kind: 'object', fields: new Map(), id: `new:${frame.file}:${e.start}` };
+  const { value } = summarizeFunction(state, { value: { ...fn, self: made }, args, home: frame.home });
+  state.called.add(functionKey(fn.file, fn.id));
+  handOver(state, [made]);
+  return value.kind === 'unknown' || value.kind === 'undefined' ? made : value;
+}
+
+/** An instance of a class; one that is given the handle of a transaction keeps it. */
+function madeWith(state: InterpreterState, ref: ClassRef, args: readonly Value[]): Value {
+  const handle = args
+    .flatMap(alternatives)
+    .find((arg) => (arg.kind === 'external' || arg.kind === 'instance') && arg.transaction.kind !== 'none');
+  const instance = newInstance(state, ref);
+  const row = state.model.instance(state, instance) ?? instance;
+  const table = tableGiven(state, ref, args);
+  const named = table === null ? row : { ...row, table };
+  const functions = allAlternatives(args).flatMap((arg) =>
+    arg.kind === 'function' ? functionKey(arg.file, arg.id) : [],
+  );
+  const given = functions.length > 0 ? { ...named, functions } : named;
+  const made = args.some((arg) => holdsHandle(state, arg)) ? madeWithHandle(state, given, args) : given;
+  return handle !== undefined && 'transaction' in handle ? { ...made, transaction: handle.transaction } : made;
+}

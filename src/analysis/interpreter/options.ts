@@ -1,0 +1,90 @@
+import { oncePerObject } from '../../core/memo.js';
+import type { BindingFact, Expression, FileFacts, FunctionFact } from '../../ir/facts.js';
+import { allSteps, boundNames, dotted, visitExpression, visitSteps } from '../../ir/visit.js';
+import type { FunctionValue, Options, Scope } from '../domain/values.js';
+import type { Call } from './calls.js';
+import type { Frame, InterpreterState } from './state.js';
+
+/** The options of a call that stay what they are in the whole run of the callee; undefined: there are none. */
+export function optionsOf(
+  { program }: InterpreterState,
+  { file }: Frame,
+  { fn, call }: { readonly fn: FunctionValue; readonly call: Call },
+): Options | undefined {
+  const fact = program.functionFact(fn.file, fn.id);
+  if (fn.preset !== undefined || fn.isGivenList === true || fact.decorators.length > 0) return undefined;
+  let options: Map<string, boolean> | undefined;
+  call.fact.args.forEach((arg, index) => {
+    const [given, parameter] = [call.args[index], fact.parameters[index]];
+    // A library gives a callback other arguments than those that are written at its own call.
+    if (
+      arg.kind !== 'object' ||
+      parameter === undefined ||
+      given?.kind !== 'object' ||
+      given.id !== `${file}:${arg.start}`
+    )
+      return;
+    const lastOpen = arg.properties.findLastIndex(({ name, key }) => name === null || key !== undefined);
+    for (const { name, value } of arg.properties.slice(lastOpen + 1)) {
+      if (value.kind !== 'boolean') continue;
+      for (const own of namesFor(name as string, parameter.binding, usesIn(program.facts(fn.file))(fact)))
+        (options ??= new Map()).set(own, value.value);
+    }
+  });
+  return options;
+}
+
+/** What an expression is that names such an option; null: it names none. */
+export function optionAt(scope: Scope, e: Expression): boolean | null {
+  const head = e.kind === 'member' ? e.object : e;
+  if (head.kind !== 'name') return null;
+  for (let at: Scope | null = scope; at !== null; at = at.parent)
+    if (at.names.has(head.name)) return at.options?.get(dotted(e) as string) ?? null;
+  return null;
+}
+
+/** What a function and its closures do with names. */
+interface Uses {
+  /** Those that are assigned to, as a whole or in a part, or declared twice. */
+  readonly changed: ReadonlySet<string>;
+  /** Those that are more than read from: whoever gets such an object may change it. */
+  readonly handedOn: ReadonlySet<string>;
+  /** `const { notify } = options` */
+  readonly patterns: readonly { readonly of: string; readonly binding: BindingFact }[];
+}
+
+function namesFor(option: string, binding: BindingFact, uses: Uses): readonly string[] {
+  if (binding.kind === 'object')
+    return binding.properties.flatMap(({ key, binding: inner }) =>
+      key === option && inner.kind === 'name' && !uses.changed.has(inner.name) ? [inner.name] : [],
+    );
+  if (binding.kind !== 'name' || uses.changed.has(binding.name) || uses.handedOn.has(binding.name)) return [];
+  return [
+    `${binding.name}.${option}`,
+    ...uses.patterns.flatMap((pattern) => (pattern.of === binding.name ? namesFor(option, pattern.binding, uses) : [])),
+  ];
+}
+
+const usesIn = oncePerObject(({ functions }: FileFacts) =>
+  oncePerObject((fact: FunctionFact): Uses => {
+    const steps = allSteps(fact.body);
+    const declared = [...fact.parameters, ...steps].flatMap((each) =>
+      'binding' in each && each.binding !== null ? boundNames(each.binding) : [],
+    );
+    const patterns = steps.flatMap((step) =>
+      step.kind === 'declare' && step.binding.kind === 'object' && step.value?.kind === 'name'
+        ? [{ of: step.value.name, binding: step.binding, value: step.value }]
+        : [],
+    );
+    const changed = new Set(declared.filter((name, index) => declared.indexOf(name) < index));
+    const [handedOn, read] = [new Set<string>(), new Set<Expression>(patterns.map(({ value }) => value))];
+    const visit = (e: Expression): void => {
+      if (e.kind === 'member') read.add(e.object);
+      else if (e.kind === 'name' && !read.has(e)) handedOn.add(e.name);
+      else if (e.kind === 'function') visitSteps((functions[e.id] as FunctionFact).body, visit);
+      else if (e.kind === 'assign') visitExpression(e.target, (part) => part.kind === 'name' && changed.add(part.name));
+    };
+    visitSteps(fact.body, visit);
+    return { changed, handedOn, patterns };
+  }),
+);

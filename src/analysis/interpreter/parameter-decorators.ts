@@ -1,0 +1,27 @@
+import type { ParameterFact } from '../../ir/facts.js';
+import { alternatives, externalOf, union, UNKNOWN, type Value } from '../domain/values.js';
+import { valueOfSymbol } from './modules.js';
+import { homeOf, type InterpreterState } from './state.js';
+import { summarizeFunction } from './summaries.js';
+
+/** What a decorator of the project gives a parameter: the result of the function that it was made of, `createParamDecorator((data, context) => …)`. */
+export function decoratedParameter(state: InterpreterState, file: string, { decorators, type }: ParameterFact): Value {
+  for (const decorator of decorators) {
+    const symbol = state.program.lookup(file, decorator.name);
+    if (symbol?.kind !== 'variable') continue;
+    const value = valueOfSymbol(state, symbol);
+    const gives = value.kind === 'external' ? state.catalog.parameterMaker(`${value.module}:${value.type}`) : undefined;
+    const made = value.kind === 'external' ? value.extra?.get('0') : undefined;
+    if (gives === undefined || made?.kind !== 'function') continue;
+    const { value: given } = summarizeFunction(state, {
+      value: made,
+      args: [UNKNOWN, externalOf(gives)],
+      home: homeOf(state, made.file, state.program.functionFact(made.file, made.id)),
+    });
+    // A handler that declares one relies on it.
+    return type?.kind === 'reference'
+      ? union(...alternatives(given).filter(({ kind }) => kind !== 'undefined'))
+      : given;
+  }
+  return UNKNOWN;
+}

@@ -1,0 +1,148 @@
+import type { BindingFact, Expression, ParameterFact } from '../../ir/facts.js';
+import { besides } from '../domain/strings.js';
+import {
+  alternatives,
+  mapAlternatives,
+  orElse,
+  UNDEFINED,
+  union,
+  UNKNOWN,
+  type ExternalValue,
+  type Value,
+} from '../domain/values.js';
+import { functionKey } from '../symbols/keys.js';
+import { asWritten } from './constants.js';
+import { evaluate } from './evaluate.js';
+import { memberOrHung } from './field-based.js';
+import { decoratedParameter } from './parameter-decorators.js';
+import type { Frame, InterpreterState } from './state.js';
+import { collect, pushChoice } from './steps.js';
+import type { Run } from './summaries.js';
+import { saysNothing, typeValue } from './typing.js';
+
+export function bindParameter(
+  state: InterpreterState,
+  frame: Frame,
+  parameter: ParameterFact,
+  run: Run,
+  index: number,
+): void {
+  const declared = (): Value => {
+    const type = typeValue(state, frame.file, parameter.type);
+    return run.isEntry === true && type.kind === 'external' ? { ...type, isUncertain: true } : type;
+  };
+  let value: Value;
+  if (parameter.rest) value = { kind: 'array', items: restOf(run.args.slice(index)) ?? [declared()] };
+  else {
+    const given =
+      run.args[index] ??
+      (run.isEntry === true
+        ? UNKNOWN
+        : (state.handlers.get(functionKey(run.value.file, run.value.id))?.[index] ?? UNDEFINED));
+    value = orDefault(state, frame, given, parameter.defaultValue);
+    const decorated =
+      given.kind === 'unknown' && parameter.decorators.length > 0
+        ? decoratedParameter(state, frame.file, parameter)
+        : UNKNOWN;
+    if (decorated.kind !== 'unknown') value = decorated;
+    else if (given.kind === 'unknown' || value.kind === 'unknown') value = told(declared(), value);
+    else if (value.kind === 'object' && parameter.type !== null && [...value.fields.values()].some(saysNothing))
+      value = withFieldsOf(value, declared());
+    else if (value.kind === 'external' && parameter.type !== null && isToldByType(state, value))
+      value = withDeclared(value, declared());
+  }
+  bind(state, frame, parameter.binding, value);
+}
+
+/** Arguments beyond these are alike. */
+const MOST_APART = 8;
+
+function restOf(args: readonly Value[]): Value[] | null {
+  return args.length === 0 ? null : args.length > MOST_APART ? [union(...args)] : [...args];
+}
+
+/** What the type says, or else what is known otherwise. */
+function told(declared: Value, value: Value): Value {
+  return declared.kind === 'unknown' && value.kind !== 'unknown' ? value : orElse(declared, value);
+}
+
+/** What is given, or else the default value; where it is not known what is given, what making that does may be done. */
+function orDefault(state: InterpreterState, frame: Frame, given: Value, defaultValue: Expression | null): Value {
+  if (defaultValue === null || (given.kind !== 'undefined' && given.kind !== 'unknown')) return given;
+  if (given.kind === 'undefined') return asWritten(state, frame, defaultValue, evaluate(state, frame, defaultValue));
+  let made: Value = UNKNOWN;
+  const body = collect(frame, () => {
+    made = evaluate(state, frame, defaultValue);
+  });
+  if (body.length > 0) pushChoice(frame, [body, []]);
+  const isTool =
+    TOOLS.has(made.kind) || (made.kind === 'object' && [...made.fields.values()].some(({ kind }) => TOOLS.has(kind)));
+  return isTool ? made : besides(made, given);
+}
+
+/** Kinds of what is there to be called, `deps = { save, notify }`: who gives another one means it to do the same. */
+const TOOLS: ReadonlySet<Value['kind']> = new Set([
+  'external',
+  'instance',
+  'written',
+  'function',
+  'method',
+  'namespace',
+  'class',
+]);
+
+/** An object of which not every field is known, with what its declared type says of the others: `rename({ manager, id })`. */
+function withFieldsOf(value: Extract<Value, { kind: 'object' }>, declared: Value): Value {
+  if (declared.kind !== 'object') return value;
+  const told = [...declared.fields].filter(([name]) => saysNothing(value.fields.get(name) ?? UNDEFINED));
+  return told.length === 0 ? value : { ...value, fields: new Map([...value.fields, ...told]) };
+}
+
+/** Whether the declared type of what a framework hands over says what is in it. */
+function isToldByType(state: InterpreterState, { module, type }: ExternalValue): boolean {
+  return state.contextTypes.has(`${module}:${type}`) || state.catalog.type(`${module}:${type}`)?.typed !== undefined;
+}
+
+/** What a framework hands over, with what its declared type says of its members. */
+function withDeclared(value: ExternalValue, declared: Value): Value {
+  if (declared.kind === 'instance') return declared;
+  if (declared.kind === 'external' && declared.extra !== null) return { ...value, extra: declared.extra };
+  return declared.kind === 'object' ? { ...value, extra: declared.fields } : value;
+}
+
+/** Binds the names of a pattern. */
+export function bind(state: InterpreterState, frame: Frame, binding: BindingFact, given: Value): void {
+  const value = orDefault(state, frame, given, binding.defaultValue ?? null);
+  if (binding.kind === 'name') {
+    frame.scope.names.set(binding.name, value);
+    return;
+  }
+  if (binding.kind === 'array') {
+    binding.items.forEach((item, index) => {
+      const exact = alternatives(value).map((each) => itemAt(each, index));
+      if (item?.isRest === true) bind(state, frame, item, value);
+      else if (item !== null) bind(state, frame, item, exact.length === 1 ? (exact[0] as Value) : union(...exact));
+    });
+    return;
+  }
+  for (const { key, binding: inner } of binding.properties) {
+    const field = key === null ? restOfObject(value) : fieldOf(state, frame, value, key);
+    bind(state, frame, inner, field);
+  }
+}
+
+/** An item of a list; a list with one item stands for any number of them. What a write gives tells in each part whether it changed anything: `const [result] = …`. */
+export function itemAt(value: Value, index: number): Value {
+  if (value.kind === 'written') return { ...value, of: itemAt(value.of, index) };
+  if (value.kind !== 'array') return UNKNOWN;
+  return (value.items.length > 1 ? value.items[index] : value.items[0]) ?? UNKNOWN;
+}
+
+/** What is left of an object is taken for all of it. */
+function restOfObject(value: Value): Value {
+  return value.kind === 'object' || value.kind === 'instance' ? value : UNKNOWN;
+}
+
+function fieldOf(state: InterpreterState, frame: Frame, value: Value, key: string): Value {
+  return mapAlternatives(value, (each) => memberOrHung(state, frame, each, key));
+}

@@ -1,0 +1,49 @@
+import type { MemberFact, TypeFact } from '../../ir/facts.js';
+import type { Value } from '../domain/values.js';
+import { instancesOf } from './instances.js';
+import type { InterpreterState } from './state.js';
+import { aliasOf, DEEPEST, objectType, symbolOf } from './typing.js';
+
+/** `Pick<Parts, 'pool' | 'bus'>`: what makes the other parts may need this one. Null: the type says more than what its members are. */
+export function pickedValue(
+  state: InterpreterState,
+  file: string,
+  { args: [of, names] }: TypeFact,
+  depth: number,
+): Value | null {
+  const picked = new Set(
+    (names?.kind === 'union' ? names.args : [names]).flatMap((each) =>
+      each?.kind === 'other' && each.name !== '' ? [each.name] : [],
+    ),
+  );
+  const whole = picked.size === 0 ? null : listedType(state, file, of);
+  return whole === null
+    ? null
+    : objectType(
+        state,
+        whole.file,
+        { kind: 'object', name: whole.name, args: [], members: whole.members.filter(({ name }) => picked.has(name)) },
+        depth,
+      );
+}
+
+/** A type that is nothing but its members, also behind aliases. Null: a class implements it, or it is made of others. */
+function listedType(
+  state: InterpreterState,
+  file: string,
+  type: TypeFact | undefined,
+  depth = 0,
+): { readonly file: string; readonly name: string; readonly members: readonly MemberFact[] } | null {
+  const symbol = type?.kind === 'reference' && depth < DEEPEST ? symbolOf(state, file, type) : null;
+  if ((symbol?.kind !== 'interface' && symbol?.kind !== 'alias') || instancesOf(state, symbol).kind !== 'unknown')
+    return null;
+  if (symbol.kind === 'interface') {
+    const fact = state.program.interfaceFact(symbol.file, symbol.name);
+    return fact?.bases.length === 0 ? { file: symbol.file, name: symbol.name, members: fact.members } : null;
+  }
+  const aliased = aliasOf(state, symbol)?.type;
+  if (aliased?.members === undefined) return listedType(state, symbol.file, aliased, depth + 1);
+  return aliased.members.some(({ isMethod }) => isMethod)
+    ? null
+    : { file: symbol.file, name: symbol.name, members: aliased.members };
+}

@@ -1,0 +1,129 @@
+import type { CallFact, Expression, FunctionFact } from '../../ir/facts.js';
+import { allSteps, visitSteps } from '../../ir/visit.js';
+import type { Node } from '../domain/effects.js';
+import { addItem, alternatives, union, UNKNOWN, type FunctionValue, type Scope, type Value } from '../domain/values.js';
+import { runCallbacks } from './callbacks.js';
+import type { Call } from './calls.js';
+import type { Frame, InterpreterState } from './state.js';
+import { collect } from './steps.js';
+import { summarizeFunction } from './summaries.js';
+
+type Resolver = Extract<Value, { kind: 'resolver' }>;
+
+let resolversMade = 0;
+
+/** `new Promise((resolve) => …)`. The executor runs at once, as part of the function around it; that of Bluebird and its like, too. */
+export function newPromise(
+  state: InterpreterState,
+  frame: Frame,
+  e: Extract<Expression, { kind: 'new' }>,
+  args: readonly Value[],
+): Value {
+  const fact: CallFact = {
+    ...e,
+    kind: 'call',
+    awaited: true,
+    waited: true,
+    discarded: false,
+    kept: null,
+    tagged: false,
+  };
+  return resolvedBy((resolver) => {
+    const body = collect(frame, () =>
+      runCallbacks(state, frame, { fact, args, receiver: null, method: null }, [resolver, UNKNOWN]),
+    );
+    frame.nodes.push(...untilResolved(body));
+  });
+}
+
+/** Runs an executor with a new `resolve` function, and returns what that was called with. */
+export function resolvedBy(execute: (resolver: Value) => void): Value {
+  const resolver: Resolver = { kind: 'resolver', given: [], id: (resolversMade += 1) };
+  execute(resolver);
+  return resolver.given.some(isThing) ? union(...resolver.given) : UNKNOWN;
+}
+
+/** Whether more can be done with a value than to look at it: what else a promise may give is not known. */
+function isThing({ kind }: Value): boolean {
+  return kind !== 'unknown' && kind !== 'undefined' && kind !== 'string' && kind !== 'template' && kind !== 'boolean';
+}
+
+/** `resolve(channel)`. */
+export function resolve({ given }: Resolver, { args: [value] }: Call): void {
+  for (const each of value === undefined ? [] : alternatives(value)) addItem(given, each);
+}
+
+/**
+ * What listeners resolve a promise with, `client.on('ready', () => resolve(client))`, or put into a variable of the module, `() => { connection = client; }`: they are run to see that. What else
+ * they do is done later.
+ */
+export function resolveLater(state: InterpreterState, frame: Frame, { args }: Call): void {
+  for (const value of args.flatMap(alternatives)) {
+    if (value.kind !== 'function') continue;
+    const { parameters } = state.program.functionFact(value.file, value.id);
+    if (!seesResolver(value.scope) && !keepsThing(state, value)) continue;
+    summarizeFunction(state, { value, args: parameters.map(() => UNKNOWN), home: frame.home, isInline: true });
+  }
+}
+
+/** How deep closures of a listener are looked into. */
+const DEEPEST = 4;
+
+/**
+ * Whether a listener, or a closure in it, puts something into a variable of the module or a field that is no part of what the listener is given: `channel = connection.createChannel()`,
+ * and in `connection.exchange('orders', (exchange) => { orders = exchange; })` also what its closures are given.
+ */
+function keepsThing({ program }: InterpreterState, { file, id, scope, self }: FunctionValue): boolean {
+  const isOfScope = (name: string): boolean => {
+    for (let at = scope; at !== null; at = at.parent) if (at.names.has(name)) return true;
+    return false;
+  };
+  const given = namesOf(program.functionFact(file, id).parameters);
+  const keeps = (fact: FunctionFact, around: ReadonlySet<string>, depth: number): boolean => {
+    const declared = allSteps(fact.body).flatMap((step) =>
+      step.kind === 'declare' && step.binding.kind === 'name' ? [step.binding.name] : [],
+    );
+    const own = new Set([...around, ...namesOf(fact.parameters), ...declared]);
+    let found = false;
+    visitSteps(fact.body, (e) => {
+      if (e.kind === 'function' && depth < DEEPEST) found ||= keeps(program.functionFact(file, e.id), own, depth + 1);
+      if (e.kind !== 'assign') return;
+      const isKept =
+        e.target.kind === 'name'
+          ? !own.has(e.target.name) && !isOfScope(e.target.name)
+          : e.target.kind === 'member' && e.target.object.kind === 'this' && self.kind === 'instance';
+      const from = e.value.kind === 'new' ? '' : sourceOf(e.value);
+      found ||= isKept && from !== null && !given.includes(from);
+    });
+    return found;
+  };
+  return keeps(program.functionFact(file, id), new Set(), 0);
+}
+
+function namesOf(parameters: FunctionFact['parameters']): readonly string[] {
+  return parameters.flatMap(({ binding }) => (binding.kind === 'name' ? [binding.name] : []));
+}
+
+/** What a name, or a call, comes from: `connection` of `await connection.createChannel()`. Null: it is data. */
+function sourceOf(e: Expression): string | null {
+  let at = e.kind === 'await' ? e.of : e;
+  if (at.kind !== 'name' && at.kind !== 'call') return null;
+  while (at.kind === 'call' || at.kind === 'member') at = at.kind === 'call' ? at.callee : at.object;
+  return at.kind === 'name' ? at.name : at.kind === 'this' ? 'this' : null;
+}
+
+function seesResolver(scope: Scope | null): boolean {
+  return (
+    scope !== null && ([...scope.names.values()].some(({ kind }) => kind === 'resolver') || seesResolver(scope.parent))
+  );
+}
+
+/** What an executor starts without waiting for it resolves the promise, mostly: whoever waits for that waits for all of it. */
+export function untilResolved(nodes: readonly Node[]): readonly Node[] {
+  return nodes.flatMap((node): readonly Node[] => {
+    if (node.kind === 'unawaited') return node.until === null ? untilResolved(node.body) : [node];
+    if (node.kind === 'inline') return [{ ...node, body: untilResolved(node.body) }];
+    if (node.kind === 'choice') return [{ ...node, arms: node.arms.map(untilResolved) }];
+    return [node.kind === 'write' ? { ...node, awaited: true } : node];
+  });
+}

@@ -1,0 +1,54 @@
+import { dotted, visitExpression } from '../../ir/visit.js';
+import type { FunctionValue, Value } from '../domain/values.js';
+import { functionKey } from '../symbols/keys.js';
+import type { ClassRef, Program } from '../symbols/program.js';
+import type { InterpreterState } from './state.js';
+
+const known = new WeakMap<Program, ReadonlyMap<string, readonly ClassRef[]>>();
+
+/** Classes that a function belongs to though it is no method: one declared elsewhere, `Order.prototype.place = place`, or written in a field, `place = wrap(async (request) => …)`. */
+export function classesWith({ program }: InterpreterState, file: string, id: number): readonly ClassRef[] {
+  let index = known.get(program);
+  if (index === undefined) known.set(program, (index = indexOf(program)));
+  return index.get(functionKey(file, id)) ?? [];
+}
+
+function indexOf(program: Program): Map<string, ClassRef[]> {
+  const index = new Map<string, ClassRef[]>();
+  const classes = [...program.files.values()].flatMap(({ file, classes: own }) =>
+    own.map(({ id, fields }) => ({ file, id, fields })),
+  );
+  for (const { file, id, fields } of classes)
+    for (const { value, isStatic } of fields) {
+      if (value === null || isStatic) continue;
+      const add = (key: string): void => {
+        index.set(key, [...(index.get(key) ?? []), { file, id }]);
+      };
+      const name = dotted(value);
+      const symbol = name === null ? null : program.lookup(file, name);
+      if (symbol?.kind === 'function') add(functionKey(symbol.file, symbol.id));
+      visitExpression(value, (e) => {
+        if (e.kind === 'function' && program.functionFact(file, e.id).isArrow) add(functionKey(file, e.id));
+      });
+    }
+  return index;
+}
+
+/** A function as a method of what it is called on: `this` in it is that, where nothing has bound it. */
+export function asMethod({ program }: InterpreterState, value: Value, self: Value): Value {
+  if (value.kind !== 'function') return value;
+  const { isArrow, classId, isOfObject } = program.functionFact(value.file, value.id);
+  return isArrow || (classId !== null && !isOfObject) || value.self.kind === 'instance' || value.preset !== undefined
+    ? value
+    : withSelf(value, self);
+}
+
+function withSelf(value: FunctionValue, self: Value): FunctionValue {
+  return { ...value, self };
+}
+
+/** A function that has been given its first arguments. */
+export function bound(fn: Extract<Value, { kind: 'function' | 'method' }>, preset: readonly Value[]): Value {
+  if (preset.length === 0) return fn;
+  return { ...fn, preset: [...(fn.preset ?? []), ...preset] };
+}

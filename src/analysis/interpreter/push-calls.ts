@@ -1,0 +1,104 @@
+import type { CallFact } from '../../ir/facts.js';
+import { childrenOf, hasKind, kindsOfCall, NO_KINDS, type CallNode, type Node } from '../domain/effects.js';
+import { spanKey, spanOf } from '../symbols/keys.js';
+import type { Frame } from './state.js';
+
+const RISK: Node = { kind: 'risk' };
+
+/** Adds a call to the frame. */
+export function pushCall(frame: Frame, fact: CallFact, node: CallNode, isAsync: boolean): void {
+  if (isIdle(node.body)) pushIdleCall(frame, node.body, isAsync && fact.awaited);
+  else if (hasKind(kindsOfCall(node.body), 'write')) pushAwaited(frame, fact, node);
+  else frame.nodes.push(node);
+}
+
+/** Whether the body of a call has no effects, and may return. Most are so. */
+export function isIdle(body: readonly Node[]): boolean {
+  const last = body.at(-1);
+  return kindsOfCall(body) === NO_KINDS && !(last?.kind === 'exit' && last.by === 'throw');
+}
+
+/** A call without effects is at most something that may throw: by its own words, or because its promise is waited for. */
+export function pushIdleCall(frame: Frame, body: readonly Node[], isWaited: boolean): void {
+  if (frame.nodes.at(-1) !== RISK && ((isWaited && frame.tries > 0) || mayThrow(body))) frame.nodes.push(RISK);
+}
+
+const MAY_THROW: readonly Node[] = [RISK];
+const RETURNS: readonly Node[] = [{ kind: 'exit', by: 'return' }];
+
+/** Of a body without effects, only whether it may throw is worth keeping. */
+export function asCallersSeeIt(body: readonly Node[]): readonly Node[] {
+  if (body.length === 0 || !isIdle(body)) return body;
+  return mayThrow(body) ? MAY_THROW : RETURNS;
+}
+
+/** Whether code does nothing but branch and leave: `(item) => item.id`. Paths go through it unchanged. */
+export function onlyReturns(nodes: readonly Node[]): boolean {
+  return nodes.every((node) =>
+    node.kind === 'exit' ? node.by === 'return' : node.kind === 'choice' && node.arms.every(onlyReturns),
+  );
+}
+
+/** What settles a message that came in: when that fails, the message comes again, and whoever handles it tells again. */
+const SETTLING = new Set([
+  'ack',
+  'nack',
+  'completeMessage',
+  'abandonMessage',
+  'deadLetterMessage',
+  'deferMessage',
+  'commitOffsets',
+]);
+
+/** A call that the code says throws whatever happens: `context.throw(404)`, `rethrowDatabaseError(error)`; not `throwIfEmpty(list)`. */
+const THROWS = /^(?:re)?throw(?!.*(?:If|Unless|When|On[A-Z]))/;
+
+/** Functions of packages that say how something went: `err(error)` and `ok(order)` of neverthrow, `left(error)` and `right(order)` of others. */
+export const SAYS_FAILED = /^(?:err|left|fail|failure)$/i;
+export const SAYS_DONE = /^(?:ok|right|success)$/i;
+
+/** Adds that a call may fail, where a `try` looks after that; or that it does so always. */
+export function pushRisk(frame: Frame, fact: CallFact, method: string | null): void {
+  const name = method ?? (fact.callee.kind === 'name' ? fact.callee.name : '');
+  if (THROWS.test(name) && (fact.discarded || name.startsWith('re'))) {
+    frame.nodes.push({ kind: 'exit', by: 'throw' });
+    return;
+  }
+  if (
+    frame.tries > 0 &&
+    fact.awaited &&
+    !SAYS_DONE.test(name) &&
+    !SAYS_FAILED.test(name) &&
+    !(method !== null && SETTLING.has(method))
+  )
+    frame.nodes.push(RISK);
+}
+
+/** Adds what a call does, and whether the code waits for it. */
+export function pushAwaited(frame: Frame, fact: CallFact, node: Node): void {
+  const until = fact.kept === null ? null : spanKey(spanOf(frame.file, fact.kept));
+  frame.nodes.push(fact.awaited && until === null ? node : { kind: 'unawaited', body: [node], until });
+}
+
+/** What `pushAwaited` was given. */
+export function awaitedNode(node: Node): Node | undefined {
+  return node.kind === 'unawaited' ? node.body[0] : node;
+}
+
+/** Bodies of calls never change once they are made, and are shared by all callers. */
+const throwing = new WeakMap<readonly Node[], boolean>();
+
+function mayThrow(nodes: readonly Node[]): boolean {
+  return nodes.some(
+    (node) =>
+      node.kind === 'risk' ||
+      (node.kind === 'exit' && node.by === 'throw') ||
+      (node.kind === 'call' ? bodyMayThrow(node.body) : childrenOf(node).some(mayThrow)),
+  );
+}
+
+function bodyMayThrow(body: readonly Node[]): boolean {
+  let result = throwing.get(body);
+  if (result === undefined) throwing.set(body, (result = mayThrow(body)));
+  return result;
+}

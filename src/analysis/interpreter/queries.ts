@@ -1,0 +1,41 @@
+import { externalOf, union, UNKNOWN, within, type ExternalValue, type Value } from '../domain/values.js';
+import { instanceOf } from './instances.js';
+import type { InterpreterState } from './state.js';
+
+export type WrittenQuery = Extract<Value, { kind: 'written' }> & { readonly of: ExternalValue };
+
+export function isQuery(state: InterpreterState, value: Value): value is ExternalValue {
+  return value.kind === 'external' && state.catalog.type(`${value.module}:${value.type}`)?.isQuery === true;
+}
+
+/** Whether the value is a query with a write in it that is still being built. */
+export function isWrittenQuery(state: InterpreterState, value: Value): value is WrittenQuery {
+  return value.kind === 'written' && isQuery(state, value.of);
+}
+
+/** What waiting for a value yields: of a query its rows. */
+export function awaitedValue(state: InterpreterState, value: Value): Value {
+  if (value.kind === 'array' && value.items.some((item) => isWrittenQuery(state, item) || isQuery(state, item)))
+    return { kind: 'array', items: value.items.map((item) => awaitedValue(state, item)) };
+  if (value.kind === 'union') return union(...value.of.map((each) => awaitedValue(state, each)));
+  if (isWrittenQuery(state, value) && value.of.row !== undefined)
+    return { ...value, of: within(value.of.row, value.of.transaction) };
+  if (isWrittenQuery(state, value))
+    return { ...value, of: value.of.entity === undefined ? UNKNOWN : instanceOf(value.of.entity) };
+  if (!isQuery(state, value)) return value;
+  if (value.row !== undefined) return within(value.row, value.transaction);
+  const row = externalOf('database:Row', { target: value.target, isUncertain: true });
+  return value.entity === undefined
+    ? { kind: 'array', items: [row] }
+    : union(instanceOf(value.entity), { kind: 'array', items: [union(row, instanceOf(value.entity))] });
+}
+
+/** Whether a call runs a query and is given a callback for its end: `query.exec((error, order) => …)`. */
+export function isDone(state: InterpreterState, value: Value, method: string | null): boolean {
+  const query = value.kind === 'written' ? value.of : value;
+  return (
+    method !== null &&
+    isQuery(state, query) &&
+    state.catalog.type(`${query.module}:${query.type}`)?.callbacks?.includes(method) === true
+  );
+}

@@ -1,0 +1,45 @@
+import type { Expression } from '../../ir/facts.js';
+import type { Value } from '../domain/values.js';
+import { classKey } from '../symbols/keys.js';
+import type { Call } from './calls.js';
+import { definitionOf } from './definitions.js';
+import type { Frame } from './state.js';
+
+/** The classes that a field may hold an instance of, `this.queue`, that a function makes one of by the settings, `makeSink()`, or that a map holds under a key that is not known, `handlers.get(type)`; undefined: there is only one. What a list gives is another one each time. */
+export function classesAmong(frame: Frame, receiver: Expression | null, values: readonly Value[]): Call['among'] {
+  if (values.length < 2) return undefined;
+  const picked = isPicked(frame, receiver);
+  const field = picked
+    ? PICKED
+    : receiver?.kind === 'member' && receiver.object.kind === 'this'
+      ? receiver.name
+      : makerOf(frame, receiver);
+  if (field === null) return undefined;
+  const classes = new Set(values.flatMap((value) => (value.kind === 'instance' ? [classKey(value.ref)] : [])));
+  return classes.size < 2
+    ? undefined
+    : { field, classes: [...classes].sort().join(), ...(picked ? { isPicked: true } : {}) };
+}
+
+const PICKED = '[]';
+
+/** Functions that give the same kind of thing each time they are called, and not the next one of several. */
+const MAKES = /^(?:make|create|build|get|use|provide)[A-Z]/;
+
+/** `makeSink()` of a call of what that gives, and of a variable that holds it. Whoever gives it something may ask for another kind. */
+function makerOf({ scope }: Frame, e: Expression | null): string | null {
+  const written = e?.kind === 'name' ? definitionOf(scope, e.name) : e;
+  const made = written?.kind === 'await' ? written.of : written;
+  return made?.kind === 'call' && made.args.length === 0 && made.callee.kind === 'name' && MAKES.test(made.callee.name)
+    ? `${made.callee.name}()`
+    : null;
+}
+
+/** `handlers.get(type)`, `handlers[type]`, or a variable that holds that. */
+function isPicked({ scope }: Frame, e: Expression | null): boolean {
+  const made = e?.kind === 'name' ? definitionOf(scope, e.name) : e;
+  return (
+    made?.kind === 'index' ||
+    (made?.kind === 'call' && made.callee.kind === 'member' && made.callee.name === 'get' && made.args.length === 1)
+  );
+}

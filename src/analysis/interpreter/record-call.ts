@@ -1,0 +1,79 @@
+import type { FunctionRef, Receiver, ResolvedCall } from '../../core/finding.js';
+import type { CallFact } from '../../ir/facts.js';
+import { isUnread } from '../../ir/modules.js';
+import { hasKind, type Kinds } from '../domain/effects.js';
+import type { Value } from '../domain/values.js';
+import { spanOf } from '../symbols/keys.js';
+import type { Frame, InterpreterState } from './state.js';
+
+type Callee = ResolvedCall['callee'];
+
+/** What one alternative of a call turned out to be, and to yield. */
+export interface Outcome {
+  readonly value: Value;
+  readonly callee: Callee;
+  readonly receiver: Receiver | null;
+}
+
+/** Keeps what is known of a call for the codemods; what other runs of it did is added up. */
+export function recordCall(
+  state: InterpreterState,
+  frame: Frame,
+  fact: CallFact,
+  { outcomes: all, kinds }: { outcomes: readonly Outcome[]; kinds: Kinds },
+): void {
+  const outcomes = all.map(asKnown);
+  const previous = state.calls.get(fact);
+  const effects = addEffects(previous?.effects, kinds, frame.reads);
+  const callee = calleeOf(outcomes, previous?.callee);
+  if (previous !== undefined && previous.callee === callee && previous.effects === effects) return;
+  state.calls.set(fact, {
+    span: spanOf(frame.file, fact),
+    awaited: fact.awaited,
+    callee,
+    receiver: outcomes[0]?.receiver ?? previous?.receiver ?? null,
+    effects,
+  });
+}
+
+/** A module of the project that can't be read is no package: nobody knows what is called there. */
+function asKnown(outcome: Outcome): Outcome {
+  const { callee } = outcome;
+  return callee.kind === 'external' && isUnread(callee.module)
+    ? { ...outcome, callee: { kind: 'unknown', text: callee.member ?? '' }, receiver: null }
+    : outcome;
+}
+
+/** Calls with equal effects have the same object. */
+const sharedEffects: ResolvedCall['effects'][] = [];
+
+function addEffects(
+  before: ResolvedCall['effects'] | undefined,
+  kinds: Kinds,
+  reads: boolean,
+): ResolvedCall['effects'] {
+  const write = hasKind(kinds, 'write') || before?.write === true;
+  const read = reads || before?.read === true;
+  const publish = hasKind(kinds, 'publish') || before?.publish === true;
+  const store = hasKind(kinds, 'store') || before?.store === true;
+  const transaction = hasKind(kinds, 'transaction') || before?.transaction === true;
+  const bits = Number(write) + 2 * Number(read) + 4 * Number(publish) + 8 * Number(store) + 16 * Number(transaction);
+  return (sharedEffects[bits] ??= { write, read, publish, store, transaction });
+}
+
+/** The callee, joined with that of other runs: functions of the project are collected, and win over what is not known. */
+function calleeOf(outcomes: readonly Outcome[], before: Callee | undefined): Callee {
+  const functions: FunctionRef[] = [];
+  for (const { callee } of outcomes) if (callee.kind === 'project') functions.push(...callee.functions);
+  if (before?.kind === 'project') {
+    const more = functions.filter((fn) => !before.functions.includes(fn));
+    return more.length === 0 ? before : { kind: 'project', functions: unique([...before.functions, ...more]) };
+  }
+  if (functions.length > 0) return { kind: 'project', functions: unique(functions) };
+  const first = outcomes[0]?.callee ?? { kind: 'unknown', text: '' };
+  return before !== undefined && first.kind !== 'external' ? before : first;
+}
+
+function unique(functions: readonly FunctionRef[]): FunctionRef[] {
+  return [...new Set(functions)];
+}

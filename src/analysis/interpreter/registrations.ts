@@ -1,0 +1,206 @@
+import type { CallFact, Expression, FunctionFact } from '../../ir/facts.js';
+import { dotted, visitSteps } from '../../ir/visit.js';
+import { alternatives, type Value } from '../domain/values.js';
+import type { Program } from '../symbols/program.js';
+import type { InterpreterState } from './state.js';
+
+/** Packages whose objects are given functions to run later, one for each request: routes, hooks, procedures. */
+const FRAMEWORKS = new Set([
+  'express',
+  'express-promise-router',
+  'koa-router',
+  '@koa/router',
+  'koa',
+  'fastify',
+  'hono',
+  'restify',
+  'polka',
+  '@hapi/hapi',
+  'elysia',
+  'itty-router',
+  'h3',
+  '@trpc/server',
+  '@tinyhttp/app',
+  'find-my-way',
+]);
+const ROUTES: ReadonlySet<string> = new Set([
+  'get',
+  'post',
+  'put',
+  'patch',
+  'delete',
+  'del',
+  'head',
+  'options',
+  'all',
+  'use',
+]);
+const OTHERS: ReadonlySet<string> = new Set([
+  'addHook',
+  'register',
+  'openapi',
+  'param',
+  'ws',
+  'any',
+  'onError',
+  'onRequest',
+  'procedure',
+  'input',
+  'output',
+  'query',
+  'mutation',
+  'subscription',
+  'middleware',
+]);
+
+/** Packages that read a command line: each run of the program does the work of one command. */
+const COMMAND_LINES = new Set(['yargs', 'commander', 'cac', 'sade', '@caporal/core', 'vorpal']);
+const COMMANDS: ReadonlySet<string> = new Set(['command', 'action']);
+
+/** Packages that offer tools to language models: each is run when one asks for it. */
+const TOOL_SERVERS = new Set(['@modelcontextprotocol/sdk', 'fastmcp']);
+const TOOLS: ReadonlySet<string> = new Set([
+  'tool',
+  'registerTool',
+  'addTool',
+  'resource',
+  'registerResource',
+  'addResource',
+  'prompt',
+  'registerPrompt',
+  'addPrompt',
+]);
+
+/** What packages call it to be given the function that is to run for each message. */
+const CONSUMES = /handler|listen|subscri|consum|worker|^on(?=[A-Z]|$)|^(?:process|receive|handle|poll)(?=[A-Z]|$)/i;
+
+/** Whether a call only says who handles which requests, or which messages of a package without an adapter: the handlers run later, each by itself, and not one after the other. `object`: what is called, or has the method. */
+export function registersHandlers(state: InterpreterState, file: string, fact: CallFact, object: Value): boolean {
+  const { callee, args } = fact;
+  if (args[0]?.kind === 'string' && ENDS.has(args[0].value)) return false;
+  if (!alternatives(object).every((value) => isOpen(state, value))) return false;
+  if (isNamedHandler(state.program, file, fact)) return true;
+  if (makesJob(fact) && alternatives(object).every((value) => (packageOf(value) ?? '') !== '')) return true;
+  if (callee.kind !== 'member') return callee.kind === 'index' && alternatives(object).some(isOfFramework);
+  if ((ROUTES.has(callee.name) || OTHERS.has(callee.name)) && alternatives(object).some(isOfFramework)) return true;
+  if (COMMANDS.has(callee.name) && alternatives(object).some((value) => COMMAND_LINES.has(packageOf(value) ?? '')))
+    return true;
+  if (TOOLS.has(callee.name) && alternatives(object).some((value) => TOOL_SERVERS.has(packageOf(value) ?? '')))
+    return true;
+  if (
+    CONSUMES.test(callee.name) &&
+    args.length > 0 &&
+    !isMadeOf(callee.object) &&
+    alternatives(object).every((value) => (packageOf(value) ?? '') !== '')
+  )
+    return true;
+  if (
+    /^(?:subscribe|consume)$/.test(callee.name) &&
+    args.length > 1 &&
+    args[0]?.kind !== 'function' &&
+    callee.object.kind !== 'call'
+  )
+    return true;
+  if (callee.name === 'route')
+    return args[0]?.kind === 'object' && args[0].properties.some(({ name }) => name === 'handler');
+  return ROUTES.has(callee.name) && (isPath(args[0]) || isBehindRoute(callee.object));
+}
+
+function isOfFramework(value: Value): boolean {
+  const module = packageOf(value) ?? '';
+  return FRAMEWORKS.has(module) || module.endsWith('router');
+}
+
+/** `const sweep = createJob(() => carts.expire(), 60_000)`. Where nobody keeps the result, the function is called back with that. */
+function makesJob({ callee, discarded }: CallFact): boolean {
+  return (
+    !discarded &&
+    (callee.kind === 'name' || callee.kind === 'member') &&
+    /^(?:create|make|define|register)\w*(?:Job|Cron|Worker|Consumer|Schedule|Poller)/.test(callee.name)
+  );
+}
+
+/** How a handler is written: `place`, `orders.place`, `async () => …`. */
+const HANDLERS: ReadonlySet<string> = new Set(['function', 'name', 'member']);
+
+/** What a callback is given first that says how one call went: `cache.get('harbour', (error, harbour) => …)`. It goes on behind that call. */
+const ERROR = /^_?(?:e|err|error)$/i;
+
+/** Events that come once, behind what the code does here: `response.on('finish', …)`, `stream.once('end', …)`. */
+export const ENDS: ReadonlySet<string> = new Set(['finish', 'end']);
+
+/** `bot.command('join', async (ctx) => …);`: nobody waits for what a function does that is told under a name. */
+function isNamedHandler(program: Program, file: string, { args, discarded, awaited }: CallFact): boolean {
+  const last = args.at(-1);
+  if (
+    !discarded ||
+    awaited ||
+    args.length < 2 ||
+    args[0]?.kind !== 'string' ||
+    last === undefined ||
+    !HANDLERS.has(last.kind)
+  )
+    return false;
+  const named = last.kind === 'function' ? null : program.lookup(file, dotted(last) ?? '');
+  const handler =
+    last.kind === 'function'
+      ? program.functionFact(file, last.id)
+      : named?.kind === 'function'
+        ? program.functionFact(named.file, named.id)
+        : null;
+  const first = handler?.parameters[0]?.binding;
+  return first?.kind !== 'name' || !ERROR.test(first.name);
+}
+
+/** Whether a function says who handles which requests: `module.exports = (app) => { app.post('/orders', orders.place); }`. */
+export function registersRoutes({ body }: FunctionFact): boolean {
+  let found = false;
+  visitSteps(body, (e) => {
+    found ||=
+      e.kind === 'call' &&
+      e.callee.kind === 'member' &&
+      ROUTES.has(e.callee.name) &&
+      e.args.length > 1 &&
+      isPath(e.args[0]);
+  });
+  return found;
+}
+
+/** Functions of rxjs that make a stream of what is done here and now: who subscribes to it goes on behind that. */
+const STARTS = new Set(['from', 'of', 'defer', 'forkJoin', 'zip']);
+
+/** `from(orders.save(order)).pipe(…)`. */
+function isMadeOf(e: Expression): boolean {
+  if (e.kind !== 'call') return false;
+  return e.callee.kind === 'name'
+    ? STARTS.has(e.callee.name)
+    : e.callee.kind === 'member' && e.callee.name === 'pipe' && isMadeOf(e.callee.object);
+}
+
+/** Whether nothing of the project, and no adapter, says what a value does. */
+function isOpen({ catalog }: InterpreterState, value: Value): boolean {
+  const module = packageOf(value);
+  return value.kind === 'unknown' || (module !== undefined && (FRAMEWORKS.has(module) || catalog.isForeign(module)));
+}
+
+function packageOf(value: Value): string | undefined {
+  return value.kind === 'external' || value.kind === 'symbol'
+    ? value.module
+    : value.kind === 'unknown'
+      ? value.foreign
+      : undefined;
+}
+
+function isPath(e: Expression | undefined): boolean {
+  if (e?.kind === 'array') return isPath(e.items[0]);
+  // Restify: `server.post({ name: 'place', path: '/orders' }, …)`.
+  if (e?.kind === 'object') return e.properties.some(({ name, value }) => name === 'path' && isPath(value));
+  const text = e?.kind === 'string' ? e.value : e?.kind === 'template' ? e.text : '';
+  return /^(?:\/|\*$|\$\{\}\/)/.test(text);
+}
+
+/** `router.route('/orders').get(…).post(…)`. */
+function isBehindRoute(e: Expression): boolean {
+  if (e.kind !== 'call' || e.callee.kind !== 'member') return false;
+  return e.callee.name === 'route' ? isPath(e.args[0]) : ROUTES.has(e.callee.name) && isBehindRoute(e.callee.object);
+}

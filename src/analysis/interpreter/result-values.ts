@@ -1,0 +1,176 @@
+import type { Expression, FileFacts, FunctionFact, Step } from '../../ir/facts.js';
+import { allSteps, dotted, visitSteps } from '../../ir/visit.js';
+import type { CallNode, Node } from '../domain/effects.js';
+import type { ClassRef } from '../symbols/program.js';
+import { methodOf } from './members.js';
+import { SAYS_DONE, SAYS_FAILED } from './push-calls.js';
+import type { Frame, InterpreterState } from './state.js';
+
+/** What a function says with what it returns: which of its fields and methods are true, under their names, and whether the whole is, under none. */
+export type Outcome = ReadonlyMap<string, boolean>;
+
+const WHOLE = '';
+const FAILED = new Set(['isErr', 'isError', 'isFailure', 'isLeft', 'err']);
+const DONE = new Set(['isOk', 'isSuccess', 'isRight', 'ok']);
+/** How deep functions that make results may call each other. */
+const DEEPEST = 3;
+
+/** What an expression that is returned says: `{ isError: true }`, `failure(error)`, `new Result(false, error)`, `err(error)` of a package. Null: nothing. */
+export function outcomeOf(state: InterpreterState, file: string, e: Expression, depth = 0): Outcome | null {
+  switch (e.kind) {
+    case 'await':
+    case 'cast':
+      return outcomeOf(state, file, e.of, depth);
+    case 'boolean':
+      return new Map([[WHOLE, e.value]]);
+    case 'name':
+      return e.name === 'undefined' ? new Map([[WHOLE, false]]) : null;
+    case 'object':
+      return new Map([
+        [WHOLE, true],
+        ...e.properties.flatMap(({ name, value }) =>
+          name !== null && value.kind === 'boolean' ? [[name, value.value] as const] : [],
+        ),
+      ]);
+    case 'new': {
+      const name = dotted(e.callee);
+      const symbol = name === null ? null : state.program.lookup(file, name);
+      return symbol?.kind === 'class' ? ofClass(state, symbol, e.args) : null;
+    }
+    case 'call':
+      return depth >= DEEPEST ? null : ofCall(state, file, e.callee, depth);
+    default:
+      return null;
+  }
+}
+
+function ofCall(state: InterpreterState, file: string, callee: Expression, depth: number): Outcome | null {
+  const name = dotted(callee);
+  const symbol = name === null ? null : state.program.lookup(file, name);
+  if (symbol?.kind === 'external') return ofPackage(name?.split('.').at(-1) ?? '');
+  if (symbol?.kind === 'function')
+    return ofFunction(state, symbol.file, state.program.functionFact(symbol.file, symbol.id), depth);
+  const owner = callee.kind === 'member' ? dotted(callee.object) : null;
+  const cls = owner === null ? null : state.program.lookup(file, owner);
+  if (cls?.kind !== 'class' || callee.kind !== 'member')
+    return cls?.kind === 'external' && callee.kind === 'member' ? ofPackage(callee.name) : null;
+  const method = methodOf(state, cls, callee.name, true);
+  return method === null
+    ? null
+    : ofFunction(state, method.file, state.program.functionFact(method.file, method.id), depth);
+}
+
+function ofPackage(name: string): Outcome | null {
+  const isFailure = SAYS_FAILED.test(name);
+  if (!isFailure && !SAYS_DONE.test(name)) return null;
+  return new Map([
+    ...[...FAILED].map((each) => [each, isFailure] as const),
+    ...[...DONE].map((each) => [each, !isFailure] as const),
+  ]);
+}
+
+/** What a function says whichever way it ends. */
+function ofFunction(state: InterpreterState, file: string, { body }: FunctionFact, depth: number): Outcome | null {
+  const all = allSteps(body).flatMap((step) =>
+    step.kind === 'return' && step.value !== null ? [outcomeOf(state, file, step.value, depth + 1)] : [],
+  );
+  const [first, ...rest] = all;
+  if (first == null || rest.some((other) => other === null)) return null;
+  return new Map([...first].filter(([name, is]) => rest.every((other) => other?.get(name) === is)));
+}
+
+/** What the constructor of a class is given, and keeps, and methods that always say the same. */
+function ofClass(state: InterpreterState, ref: ClassRef, args: readonly Expression[]): Outcome {
+  const cls = state.program.classFact(ref);
+  const outcome = new Map([
+    [WHOLE, true],
+    ...cls.fields.flatMap(({ name, value, isStatic }) =>
+      !isStatic && value?.kind === 'boolean' ? [[name, value.value] as const] : [],
+    ),
+  ]);
+  const given = new Map<string, boolean>();
+  const maker = cls.constructorId === null ? null : state.program.functionFact(ref.file, cls.constructorId);
+  maker?.parameters.forEach(({ binding, isField }, index) => {
+    const arg = args[index];
+    if (binding.kind !== 'name' || arg?.kind !== 'boolean') return;
+    given.set(binding.name, arg.value);
+    if (isField) outcome.set(binding.name, arg.value);
+  });
+  for (const step of maker?.body ?? []) {
+    if (step.kind !== 'expression' || step.expression.kind !== 'assign') continue;
+    const { target, value } = step.expression;
+    const is = saidOf(value, (e) => (e.kind === 'name' ? given.get(e.name) : undefined));
+    if (target.kind === 'member' && target.object.kind === 'this' && is !== undefined) outcome.set(target.name, is);
+  }
+  for (const { name, id } of cls.methods) {
+    const [only, ...others] = state.program.functionFact(ref.file, id).body;
+    if (only?.kind !== 'return' || only.value === null || others.length > 0) continue;
+    const is = saidOf(only.value, (e) =>
+      e.kind === 'member' && e.object.kind === 'this' ? outcome.get(e.name) : undefined,
+    );
+    if (is !== undefined) outcome.set(name, is);
+  }
+  return outcome;
+}
+
+function saidOf(e: Expression, known: (e: Expression) => boolean | undefined): boolean | undefined {
+  if (e.kind === 'boolean') return e.value;
+  if (e.kind !== 'other' || e.operator !== '!') return known(e);
+  const is = saidOf(e.parts[0] as Expression, known);
+  return is === undefined ? undefined : !is;
+}
+
+/** A test that asks what a call said: `await save(order)`, `result.isError`, `!result.ok`, `result.isErr()`, `!isSaved`. */
+export interface Question {
+  readonly call: CallNode;
+  readonly name: string;
+  /** What it said when the test is true. */
+  readonly is: boolean;
+}
+
+/** The call whose result a test asks about. */
+export function questionIn(state: InterpreterState, frame: Frame, test: Expression): Question | null {
+  if (test.kind === 'other' && test.operator === '!') {
+    const question = questionIn(state, frame, test.parts[0] as Expression);
+    return question === null ? null : { ...question, is: !question.is };
+  }
+  if (test.kind === 'other' && /^[!=]==?$/.test(test.operator ?? '') && test.parts[1]?.kind === 'boolean') {
+    const question = questionIn(state, frame, test.parts[0] as Expression);
+    return question === null
+      ? null
+      : { ...question, is: question.is === (test.parts[1].value === (test.operator?.startsWith('=') === true)) };
+  }
+  // `if (await tellKnown(ship)) return;`
+  const called = test.kind === 'await' && test.of.kind === 'call' ? callAt(frame.nodes, test.of) : null;
+  if (called !== null) return { call: called, name: WHOLE, is: true };
+  const asked = test.kind === 'call' && test.args.length === 0 ? test.callee : test;
+  const of = asked.kind === 'member' ? asked.object : asked;
+  if (of.kind !== 'name' || (test.kind === 'call' && asked.kind !== 'member')) return null;
+  let made = frame.scope.definitions.get(of.name);
+  while (made?.kind === 'await' || made?.kind === 'cast') made = made.of;
+  if (made?.kind !== 'call' || assignedIn(state.program.facts(frame.file)).has(of.name)) return null;
+  const call = callAt(frame.nodes, made);
+  return call === null ? null : { call, name: asked.kind === 'member' ? asked.name : WHOLE, is: true };
+}
+
+/** What a call of the project's own did, where it was waited for. */
+export function callAt(nodes: readonly Node[], { start, end }: Expression): CallNode | null {
+  const found = nodes.findLast((node) => node.kind === 'call' && node.span.start === start && node.span.end === end);
+  return found?.kind === 'call' ? found : null;
+}
+
+const assigned = new WeakMap<FileFacts, ReadonlySet<string>>();
+
+/** Names that are given another value somewhere in a file. */
+function assignedIn(facts: FileFacts): ReadonlySet<string> {
+  let names = assigned.get(facts);
+  if (names === undefined) {
+    const found = new Set<string>();
+    const steps: readonly Step[] = [...facts.top, ...facts.functions.flatMap(({ body }) => body)];
+    visitSteps(steps, (e) => {
+      if (e.kind === 'assign' && e.target.kind === 'name') found.add(e.target.name);
+    });
+    assigned.set(facts, (names = found));
+  }
+  return names;
+}

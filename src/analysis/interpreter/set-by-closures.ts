@@ -1,0 +1,39 @@
+import type { Expression, FileFacts, FunctionFact } from '../../ir/facts.js';
+import { allSteps, boundNames, visitSteps } from '../../ir/visit.js';
+
+const known = new WeakMap<FileFacts, ReadonlySet<string>>();
+
+/** Variables of a function that another one inside it sets, `let found; await walk({ map: (name) => { found = name; } })`: whether and when that runs, only its caller knows. */
+export function setByClosures(facts: FileFacts): ReadonlySet<string> {
+  let names = known.get(facts);
+  if (names === undefined)
+    known.set(
+      facts,
+      (names = new Set(facts.functions.flatMap((fact) => (fact.parent === null ? [] : setOutside(fact))))),
+    );
+  return names;
+}
+
+function setOutside({ parameters, body }: FunctionFact): readonly string[] {
+  const set: string[] = [];
+  visitSteps(body, (e) => {
+    if (e.kind === 'assign') set.push(...namesIn(e.target));
+  });
+  if (set.length === 0) return set;
+  const own = new Set(
+    [
+      ...parameters.map(({ binding }) => binding),
+      ...allSteps(body).flatMap((step) => (step.kind === 'declare' ? step.binding : [])),
+    ].flatMap(boundNames),
+  );
+  return set.filter((name) => !own.has(name));
+}
+
+function namesIn(target: Expression): readonly string[] {
+  if (target.kind === 'name') return [target.name];
+  return target.kind === 'array'
+    ? target.items.flatMap(namesIn)
+    : target.kind === 'object'
+      ? target.properties.flatMap(({ value }) => namesIn(value))
+      : [];
+}

@@ -1,0 +1,275 @@
+import type { Catalog } from '../../adapters/catalog.js';
+import type { FunctionRef, ResolvedCall } from '../../core/finding.js';
+import type { CallFact, FunctionFact, Range } from '../../ir/facts.js';
+import type { Batch, Node, Transaction } from '../domain/effects.js';
+import type { Lists, ListUse } from '../domain/lists.js';
+import type { ExternalValue, FunctionValue, Scope, Value } from '../domain/values.js';
+import { spanOf } from '../symbols/keys.js';
+import type { Together } from '../symbols/processes.js';
+import type { ClassRef, Program } from '../symbols/program.js';
+import type { Arounds } from './aspects.js';
+import type { AsyncContextState } from './async-context.js';
+import type { Failure } from './internal-errors.js';
+import type { Methods } from './model-methods.js';
+import type { Model } from './model.js';
+import { givenBack } from './returned-closures.js';
+
+/** Functions of the project that mean something to the analysis: generated outbox code and wrappers named in the configuration. */
+export type SpecialFunction =
+  | { readonly kind: 'store' | 'store-all' | 'guard' | 'event' | ScopeFunction }
+  | { readonly kind: 'publish'; readonly transport: 'broker' | 'in-process' | 'same-database'; readonly name: string }
+  | { readonly kind: 'write'; readonly name: string };
+
+/** What a run of a function does and yields. */
+export interface Summary {
+  readonly nodes: readonly Node[];
+  readonly value: Value;
+  readonly reads: boolean;
+  /** Not all of what it calls was followed. */
+  readonly isCut?: boolean;
+  readonly lists?: ListUse;
+}
+
+/** What is put somewhere under a name, by the package that does: each service of a monorepo has an application of its own. */
+export type Extension = ReadonlyMap<string, Value>;
+
+/** What the interpreter is told about a project. None of it changes. */
+export interface Project {
+  readonly program: Program;
+  readonly catalog: Catalog;
+  readonly model: Required<Model>;
+  readonly special: (file: string, name: string) => SpecialFunction | undefined;
+  readonly specialExternal: (module: string, name: string) => SpecialFunction | undefined;
+  /** Returns the folder of the package that a file belongs to. */
+  readonly packageOf: (file: string) => string;
+  /** Whether two files may run in one process, and so share an in-process bus. */
+  readonly isTogether: Together;
+  /** Specifiers of imports that cannot be resolved, by the module name of their symbols. */
+  readonly missingModules: ReadonlyMap<string, string>;
+}
+
+/** The abstract heap, and the results of lookups in it. */
+interface Heap {
+  /** Fields, by class and name. */
+  readonly fields: Map<string, Value>;
+  readonly methods: Map<string, { readonly file: string; readonly id: number } | null>;
+  /** The instances that a class or interface type may hold. */
+  readonly instances: Map<string, Value>;
+  /** The values of declared types, for each depth. */
+  readonly shapes: Map<string, Value>;
+  /** Module-level variables. */
+  readonly variables: Map<string, Value>;
+  /** What functions have assigned to module-level variables and fields. */
+  readonly assigned: Map<string, Value>;
+  readonly lists: Lists;
+  /** Properties that the project adds to a framework's objects, by type and name, and the names already searched for. */
+  readonly extensions: { readonly values: Map<string, Extension>; readonly sought: Set<string> };
+  /** The field-based fallback: what any object has under a name. */
+  readonly byName: { readonly known: Map<string, Extension>; isSeeking: boolean };
+  /** Methods that the project adds to an ORM's models. */
+  readonly added: Methods;
+  /** `this` for the functions of module-level object literals. */
+  readonly owners: Map<string, Value>;
+  readonly kept: AsyncContextState;
+  readonly transactions: Map<string, Transaction>;
+  /** The decorators and interceptors around each method. */
+  readonly arounds: Arounds;
+  /** The arguments with which a framework calls a function, by the function's key. */
+  readonly handlers: Map<string, readonly Value[]>;
+  /** The types of request contexts that the project builds itself. */
+  readonly contextTypes: Set<string>;
+}
+
+/** The call stack, the summaries, and the call graph found so far. */
+interface Calls {
+  /** Summaries by calling context. */
+  readonly summaries: Map<string, Summary>;
+  /** Summaries that depend on a closure's scope. They last for one entry. */
+  readonly ofClosures: Map<string, Summary>;
+  /** The contexts on the stack. */
+  readonly running: Set<string>;
+  /** How often each function is on the stack. */
+  readonly nested: Map<string, number>;
+  /** The function at the top of the stack. */
+  caller: FunctionValue | null;
+  depth: number;
+  readonly calls: Map<CallFact, ResolvedCall>;
+  /** The keys of functions that have a known caller. */
+  readonly called: Set<string>;
+  /** Closures that escape to unknown code, which may run them later. They become entries. */
+  readonly handedOver: Map<string, FunctionValue>;
+  /** Every closure that was created. Null once it has run. */
+  readonly notRun: Map<FunctionFact, FunctionValue | null>;
+  /** Functions that ran for one case of a `switch` over event types, and may have code for others. */
+  readonly choosers: Set<FunctionRef>;
+}
+
+/** The step budget, and the places where the analysis is incomplete. */
+interface Limits {
+  /** Steps left for the current entry. */
+  budget: number;
+  /** The budget that the current entry started with. */
+  given: number;
+  /** Steps taken by all earlier entries. */
+  spent: number;
+  /** For each package, the entries that exhausted their budget without reaching a publish. */
+  readonly inVain: Map<string, number>;
+  /** How often each context was cut short. */
+  readonly lost: Map<string, number>;
+  /** Functions with callees that were not followed, for lack of budget or depth. */
+  cut: Map<string, FunctionRef>;
+  /** The number of calls that were not followed. */
+  cuts: number;
+  /** Files whose code overflowed the stack. */
+  readonly tooDeep: Set<string>;
+  /** Functions in which the analysis itself threw, by their spans. */
+  readonly failures: Map<string, Failure>;
+  /** Names that are called on unresolved imports, each with the specifiers. */
+  readonly unreadCalls: Map<string, Set<string>>;
+}
+
+/** Mutable state of the abstract interpreter for one project. Each model keeps its own, through `modelState`. */
+export interface InterpreterState extends Project, Heap, Calls, Limits {}
+
+/** One function being run. */
+export interface Frame {
+  readonly file: string;
+  readonly ref: FunctionRef;
+  /** Class whose body this code stands in. */
+  readonly classRef: ClassRef | null;
+  /** The named function that this code belongs to. */
+  readonly home: FunctionRef;
+  self: Value;
+  readonly scope: Scope;
+  readonly returns: Value[];
+  /** Where effects go. */
+  nodes: Node[];
+  reads: boolean;
+  tries: number;
+  /** What reads a member just now: it calls the accessor, if the member has one. */
+  at: Range | null;
+  /** Functions that are given away here are handlers, which run later. */
+  registers: boolean;
+  /** What runs when the function is done: `response.on('finish', …)`. */
+  readonly atEnd: Node[];
+  readonly batches: Batch[];
+  /** The bus whose events it picks and turns into commands, which that runs: a saga. */
+  commands?: string;
+}
+export const DEPTH_LIMIT = 60;
+
+/** The 1-based line of an offset. */
+export function lineAt(state: InterpreterState, file: string, offset: number): number {
+  const starts = state.program.facts(file).lineStarts;
+  let low = 0;
+  let high = starts.length - 1;
+  while (low < high) {
+    const middle = (low + high + 1) >> 1;
+    if ((starts[middle] as number) <= offset) low = middle;
+    else high = middle - 1;
+  }
+  return low + 1;
+}
+
+/** What people call a function: `Class.method`, its own name, or that of the function around it. */
+export function functionRef(state: Pick<InterpreterState, 'program'>, file: string, fact: FunctionFact): FunctionRef {
+  const known = refs.get(fact);
+  if (known !== undefined) return known;
+  const ref = makeRef(state, file, fact);
+  refs.set(fact, ref);
+  return ref;
+}
+
+const refs = new WeakMap<FunctionFact, FunctionRef>();
+
+function makeRef(state: Pick<InterpreterState, 'program'>, file: string, fact: FunctionFact): FunctionRef {
+  let named = fact;
+  while (named.name === null && named.parent !== null) named = state.program.functionFact(file, named.parent);
+  const className = named.classId === null ? null : state.program.classFact({ file, id: named.classId }).name;
+  const own = named.name ?? '(anonymous)';
+  return {
+    file,
+    line: fact.line,
+    span: spanOf(file, fact),
+    className,
+    name: className === null ? own : `${className}.${own}`,
+  };
+}
+
+/** The function that a closure is part of: the one around it that somebody calls by itself. */
+export function homeOf(state: InterpreterState, file: string, fact: FunctionFact): FunctionRef {
+  let current = fact;
+  for (
+    let around = parentOf(state, file, current);
+    around !== null && !isOnItsOwn(state, file, current);
+    around = parentOf(state, file, current)
+  )
+    current = around;
+  return functionRef(state, file, current);
+}
+
+function parentOf({ program }: InterpreterState, file: string, { parent }: FunctionFact): FunctionFact | null {
+  return parent === null ? null : program.functionFact(file, parent);
+}
+
+/** Whether a function is a method, declared at the top, the handler of a request, or what one of these gives back. */
+function isOnItsOwn(state: InterpreterState, file: string, fact: FunctionFact): boolean {
+  const maker = parentOf(state, file, fact);
+  return (
+    maker === null ||
+    fact.classId !== null ||
+    isRoute(fact) ||
+    (givenBack(maker).has(fact.id) && isOnItsOwn(state, file, maker))
+  );
+}
+
+/** Whether a function is called by the request that it answers: `POST /orders`. */
+function isRoute({ name }: FunctionFact): boolean {
+  return name !== null && /^[A-Z]+ \//.test(name);
+}
+
+/** Something that opens transactions of its own, a router, or an in-process bus, where it is made: what is done through it is told apart from what is done through another. */
+export function withIdentity(
+  state: InterpreterState,
+  frame: Frame,
+  value: ExternalValue,
+  at: { readonly start: number; readonly end: number },
+): ExternalValue {
+  if (
+    state.catalog.isEmitter(`${value.module}:${value.type}`) ||
+    state.catalog.type(`${value.module}:${value.type}`)?.routing !== undefined
+  )
+    return { ...value, madeAt: `${frame.file}:${at.start}` };
+  return state.catalog.opensByCall(`${value.module}:${value.type}`) && value.transaction.kind === 'none'
+    ? runnerMadeAt(state, frame, value, at)
+    : value;
+}
+
+/** A value with transactions of its own, whichever it has open at a moment. */
+export function runnerMadeAt(
+  state: InterpreterState,
+  frame: Frame,
+  value: ExternalValue,
+  at: { readonly start: number; readonly end: number },
+): ExternalValue {
+  const site = { style: 'query-runner' as const, span: spanOf(frame.file, at), function: frame.home.name };
+  return { ...value, transaction: { kind: 'runner', transaction: transactionAt(state, site, null) } };
+}
+
+/** The transaction that is opened at a place; the same place gives the same one. */
+export function transactionAt(
+  state: InterpreterState,
+  site: Transaction['site'],
+  parent: Transaction | null,
+): Transaction {
+  const key = `${site.style}:${site.span.file}:${site.span.start}:${parent?.id ?? ''}`;
+  const known = state.transactions.get(key);
+  if (known !== undefined) return known;
+  const transaction: Transaction = { id: state.transactions.size + 1, site, parent };
+  state.transactions.set(key, transaction);
+  return transaction;
+}
+
+/** The functions of the generated scope. The interpreter sees through them and records where they are called. */
+export type ScopeFunction =
+  'with-outbox' | 'with-inbox' | 'enlist' | 'capture' | 'capture-call' | 'wait-for' | 'after-commit';

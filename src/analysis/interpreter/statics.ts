@@ -1,0 +1,89 @@
+import type { FieldFact } from '../../ir/facts.js';
+import { keepList, lookAt } from '../domain/lists.js';
+import { isTold, UNKNOWN, varying, type FunctionValue, type Value } from '../domain/values.js';
+import { assignersOf } from '../symbols/assignments.js';
+import { classKey } from '../symbols/keys.js';
+import type { ClassRef } from '../symbols/program.js';
+import { runAccessor } from './accessors.js';
+import { chainOf, externalBase } from './class-hierarchy.js';
+import { evaluate } from './evaluate.js';
+import { instanceOf } from './instances.js';
+import { assignedLater, mayBeReplaced } from './late-assignments.js';
+import { memberValue, methodOf } from './members.js';
+import { moduleFrame } from './modules.js';
+import type { Frame, InterpreterState } from './state.js';
+import { filledByType, typeValue } from './typing.js';
+
+export function staticMember(state: InterpreterState, ref: ClassRef, name: string, frame: Frame): Value {
+  if (name === 'prototype') return instanceOf(ref);
+  const method = methodOf(state, ref, name, true);
+  if (method !== null) {
+    const fn: FunctionValue = { kind: 'function', ...method, self: { kind: 'class', ref }, scope: null };
+    return state.program.functionFact(method.file, method.id).isAccessor
+      ? runAccessor(state, frame, fn, [], frame.at)
+      : fn;
+  }
+  for (const cls of chainOf(state, ref)) {
+    const field = state.program
+      .classFact(cls)
+      .fields.find((candidate) => candidate.isStatic && candidate.name === name);
+    const value = field === undefined ? UNKNOWN : initialValue(state, ref, { cls, field });
+    const facts = state.program.facts(cls.file);
+    const told = !isTold(value)
+      ? staticGivenLater(state, cls, name)
+      : targetsOf(state, cls, name).some(
+            (target) => assignersOf(facts, target).length > 0 && mayBeReplaced(value, facts, target),
+          )
+        ? varying(value)
+        : value;
+    if (field !== undefined || isTold(told)) return isTold(told) ? told : value;
+  }
+  const base = externalBase(state, ref);
+  // `Order.sequelize`
+  if (base !== null && state.catalog.type(`${base.module}:${base.type}`)?.members[name] !== undefined)
+    return memberValue(state, frame, base, name);
+  const className = name === 'name' ? state.program.classFact(ref).name : null;
+  return className === null ? UNKNOWN : { kind: 'string', value: className };
+}
+
+/** What a static begins with. It is made once: what is put into a list, a map or an object later on stays there. */
+function initialValue(
+  state: InterpreterState,
+  ref: ClassRef,
+  { cls, field: { name, type, value } }: { readonly cls: ClassRef; readonly field: FieldFact },
+): Value {
+  if (value === null) return typeValue(state, cls.file, type);
+  const key = staticKey(ref, name);
+  if (!state.fields.has(key)) {
+    state.fields.set(key, UNKNOWN); // a cycle ends here
+    const made = evaluate(
+      state,
+      { ...moduleFrame(state, cls.file), classRef: cls, self: { kind: 'class', ref } },
+      value,
+    );
+    state.fields.set(key, keepList(state.lists, filledByType(state, cls.file, made, type)));
+  }
+  return lookAt(state.lists, state.fields.get(key) ?? UNKNOWN);
+}
+
+/** What functions put into a static of a class: `Hub.instance = new Hub()`, also as `this.instance` in a static method. */
+function staticGivenLater(state: InterpreterState, ref: ClassRef, name: string): Value {
+  const key = staticKey(ref, name);
+  if (!state.variables.has(key)) {
+    state.variables.set(key, UNKNOWN); // a cycle ends here
+    for (const target of targetsOf(state, ref, name))
+      assignedLater(state, { file: ref.file, target, key, self: { kind: 'class', ref } });
+  }
+  return state.assigned.get(key) ?? UNKNOWN;
+}
+
+/** How a static of a class is written where it is assigned. */
+function targetsOf(state: InterpreterState, ref: ClassRef, name: string): readonly string[] {
+  const className = state.program.classFact(ref).name;
+  return className === null ? [] : [`${className}.${name}`, `this.${name}`];
+}
+
+/** Key of a static that is assigned. */
+export function staticKey(ref: ClassRef, name: string): string {
+  return `${classKey(ref)}.static.${name}`;
+}

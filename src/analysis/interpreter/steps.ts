@@ -1,0 +1,282 @@
+import type { Expression, Step } from '../../ir/facts.js';
+import type { Node } from '../domain/effects.js';
+import {
+  Names,
+  NOTHING,
+  orElse,
+  plain,
+  THERE,
+  truthOf,
+  UNDEFINED,
+  UNKNOWN,
+  type ExternalValue,
+  type Value,
+} from '../domain/values.js';
+import { pushSettled } from './chains.js';
+import { chosenCase, comparedConstant, flagOf } from './constants.js';
+import { evaluate, nameValue, reading } from './evaluate.js';
+import { asChoices } from './exclusive-tests.js';
+import { runLoop } from './loops.js';
+import { bind } from './parameters.js';
+import { callAt, outcomeOf, questionIn, type Question } from './result-values.js';
+import { emptyWrite, SENSES, withoutWrite } from './row-count-tests.js';
+import type { Frame, InterpreterState } from './state.js';
+import { isInstance, isList } from './type-tests.js';
+import { filledByType, typeValue } from './typing.js';
+
+/** Runs steps in order; effects go to the frame. */
+export function runSteps(state: InterpreterState, frame: Frame, steps: readonly Step[]): void {
+  for (const step of asChoices(steps, (id) => state.program.functionFact(frame.file, id).body)) {
+    runStep(state, frame, step);
+    if (frame.nodes.at(-1)?.kind === 'exit') return; // nothing gets further
+  }
+}
+
+function runStep(state: InterpreterState, frame: Frame, step: Step): void {
+  switch (step.kind) {
+    case 'expression':
+      evaluate(state, frame, step.expression);
+      break;
+    case 'declare':
+      declare(state, frame, step);
+      break;
+    case 'if':
+      runIf(state, frame, step);
+      break;
+    case 'switch': {
+      evaluate(state, frame, step.subject);
+      const chosen = chosenCase(state, frame, step);
+      if (chosen !== undefined) {
+        if (chosen !== null)
+          pushChoice(frame, [collect(frame, () => runSteps(state, frame, fallThrough(step.cases, chosen)))], true);
+        break;
+      }
+      const arms = step.cases.map((_, index) =>
+        collect(frame, () => runSteps(state, frame, fallThrough(step.cases, index))),
+      );
+      pushChoice(frame, step.hasDefault ? arms : [...arms, []], true);
+      break;
+    }
+    case 'loop':
+      runLoop(state, frame, step);
+      break;
+    case 'try':
+      runTry(state, frame, step);
+      break;
+    case 'return':
+      frame.returns.push(step.value === null ? UNKNOWN : evaluate(state, frame, step.value));
+      if (step.value !== null) pushSettled(frame, step.value);
+      if (!isThrow(frame.nodes.at(-1)))
+        frame.nodes.push({ kind: 'exit', by: 'return', ...saying(state, frame, step.value) });
+      break;
+    case 'throw':
+      if (step.value !== null) evaluate(state, frame, step.value);
+      frame.nodes.push({ kind: 'exit', by: 'throw' });
+      break;
+    case 'jump':
+      frame.nodes.push({ kind: 'exit', by: step.by, ...labelled(step.label) });
+      break;
+    case 'block':
+      runBlock(state, frame, step);
+      break;
+  }
+}
+
+/** What a `return` says of how the function went. */
+function saying(
+  state: InterpreterState,
+  frame: Frame,
+  value: Expression | null,
+): Pick<Extract<Node, { kind: 'exit' }>, 'says' | 'passes'> {
+  if (value === null) return {};
+  const says = outcomeOf(state, frame.file, value);
+  if (says !== null) return { says };
+  const passes = callAt(frame.nodes.slice(-2), value.kind === 'await' ? value.of : value);
+  return passes === null ? {} : { passes };
+}
+
+function isThrow(node: Node | undefined): boolean {
+  return node?.kind === 'exit' && node.by === 'throw';
+}
+
+/** The steps of a case and, when it does not end, of those behind it. */
+function fallThrough(cases: readonly (readonly Step[])[], from: number): readonly Step[] {
+  const steps: Step[] = [];
+  for (const body of cases.slice(from)) {
+    steps.push(...body);
+    if (isEnd(body.at(-1))) break;
+  }
+  return steps;
+}
+
+function isEnd(step: Step | undefined): boolean {
+  return (
+    step !== undefined &&
+    (step.kind === 'jump' ||
+      step.kind === 'return' ||
+      step.kind === 'throw' ||
+      (step.kind === 'block' && isEnd(step.body.at(-1))))
+  );
+}
+
+function declare(state: InterpreterState, frame: Frame, step: Extract<Step, { kind: 'declare' }>): void {
+  const given = step.value === null ? UNDEFINED : plain(evaluate(state, frame, step.value));
+  // Of something that a package exports, a declared type tells more: `const context: OrderContext = RequestContext.current`.
+  const isTypeBetter =
+    step.type !== null &&
+    ((given.kind === 'undefined' && given !== NOTHING && step.value !== null) || given.kind === 'symbol');
+  const isKnown = given.kind !== 'unknown' && !isTypeBetter;
+  let value: Value = isKnown
+    ? filledByType(state, frame.file, given, step.type)
+    : orElse(typeValue(state, frame.file, step.type), given);
+  if (value.kind === 'array' && value.items.length === 0 && step.type !== null) value = { kind: 'array', items: [] };
+  if (step.binding.kind === 'name' && step.value !== null) frame.scope.definitions.set(step.binding.name, step.value);
+  if (step.binding.kind === 'name' || step.value === null) bind(state, frame, step.binding, value);
+  else reading(frame, step.value, () => bind(state, frame, step.binding, value));
+}
+
+function runIf(state: InterpreterState, frame: Frame, step: Extract<Step, { kind: 'if' }>): void {
+  const truth = testTruth(state, frame, step.test);
+  if (truth !== null && !(isOfThis(step.test) && refuses((truth ? step.then : step.otherwise).at(-1)))) {
+    runSteps(state, frame, truth ? step.then : step.otherwise);
+    return;
+  }
+  const then = collect(frame, () => runSteps(state, frame, step.then));
+  const otherwise = collect(frame, () => runSteps(state, frame, step.otherwise));
+  const empty = emptyWrite(state, frame, step.test);
+  if (empty !== null) pushChoice(frame, [withoutWrite(empty, then, true), withoutWrite(empty, otherwise, false)]);
+  else
+    pushChoice(
+      frame,
+      then.length + otherwise.length === 0 ? [] : answered(questionIn(state, frame, step.test), then, otherwise),
+    );
+}
+
+/** The arms of a test that asks how a call went, each for the ways that it can have gone there. */
+function answered(
+  question: Question | null,
+  then: readonly Node[],
+  otherwise: readonly Node[],
+): readonly (readonly Node[])[] {
+  if (question === null) return [then, otherwise];
+  const { call, name, is } = question;
+  return [
+    [{ kind: 'answered', call, name, is }, ...then],
+    [{ kind: 'answered', call, name, is: !is }, ...otherwise],
+  ];
+}
+
+/** `this.transaction`, or what asks whether it is there: another method may have put it there, or not yet. */
+function isOfThis(test: Expression): boolean {
+  if (test.kind === 'other' && test.parts.length === 1) return isOfThis(test.parts[0] as Expression);
+  return test.kind === 'member' && test.object.kind === 'this';
+}
+
+/** Whether a function goes no further, and gives nothing: `if (this.transaction) throw new Error('It is open.')`. */
+function refuses(step: Step | undefined): boolean {
+  return (
+    step?.kind === 'throw' ||
+    (step?.kind === 'return' && step.value === null) ||
+    (step?.kind === 'block' && refuses(step.body.at(-1)))
+  );
+}
+
+export function collectValue(state: InterpreterState, frame: Frame, e: Expression): Value {
+  let value: Value = UNKNOWN;
+  collect(frame, () => {
+    value = evaluate(state, frame, e);
+  });
+  return value;
+}
+
+/** Truth of a test, when it asks just whether a parameter was given; null when it can go either way. */
+function testTruth(state: InterpreterState, frame: Frame, test: Expression): boolean | null {
+  const given = evaluate(state, frame, test);
+  if (given === NOTHING || given === THERE) return given === THERE;
+  const flag = flagOf(state, frame, test);
+  if (flag !== null) return flag;
+  if (test.kind === 'name') {
+    const value = nameValue(state, frame, test.name);
+    // Only what is passed as a handle or callback is decided: strings and objects are data.
+    return value.kind === 'undefined' ||
+      (value.kind === 'external' && !isEntity(state, value)) ||
+      value.kind === 'function'
+      ? truthOf(value)
+      : null;
+  }
+  if (test.kind === 'member' || test.kind === 'index') {
+    const value = collectValue(state, frame, test);
+    return value.kind === 'undefined' || (value.kind === 'external' && value.transaction.kind !== 'none')
+      ? truthOf(value)
+      : null;
+  }
+  const told =
+    test.kind === 'other' && test.operator === 'instanceof'
+      ? isInstance(state, frame, test)
+      : (isList(state, frame, test) ?? comparedConstant(state, frame, test));
+  if (told !== null) return told;
+  const [asked] = test.kind === 'other' && test.parts.length === 1 ? test.parts : [];
+  const sense = test.kind === 'other' ? SENSES.get(test.operator ?? '') : undefined;
+  if (sense === undefined || asked === undefined) return null;
+  const isOfMany = isList(state, frame, asked);
+  if (isOfMany !== null) return isOfMany === sense;
+  if (asked.kind !== 'name' && asked.kind !== 'member' && asked.kind !== 'index') return null;
+  const truth = testTruth(state, frame, asked);
+  return truth === null ? null : truth === sense;
+}
+
+/** A type of a package that has nothing to call, or that of what is stored: `User` of a generated client. There may be none. */
+function isEntity(state: InterpreterState, { module, type, transaction }: ExternalValue): boolean {
+  const shape = state.catalog.type(`${module}:${type}`);
+  return transaction.kind === 'none' && (shape === undefined || shape.isEntity === true);
+}
+
+function runBlock(state: InterpreterState, frame: Frame, { body, label }: Extract<Step, { kind: 'block' }>): void {
+  if (label === undefined) runSteps(state, frame, body);
+  else pushChoice(frame, [collect(frame, () => runSteps(state, frame, body))], label);
+}
+
+export function labelled(label: string | undefined): { readonly label?: string } {
+  return label === undefined ? {} : { label };
+}
+
+function runTry(state: InterpreterState, frame: Frame, step: Extract<Step, { kind: 'try' }>): void {
+  frame.tries += 1;
+  const block = collect(frame, () => runSteps(state, frame, step.block));
+  frame.tries -= 1;
+  const handler = step.handler === null ? null : runHandler(state, frame, step.handler);
+  const finalizer = collect(frame, () => runSteps(state, frame, step.finalizer ?? []));
+  if (block.length + (handler?.length ?? 0) + finalizer.length > 0)
+    frame.nodes.push({ kind: 'try', block, handler, finalizer });
+}
+
+function runHandler(state: InterpreterState, frame: Frame, steps: readonly Step[]): readonly Node[] {
+  const scope = {
+    parent: frame.scope,
+    names: new Names(),
+    parameters: new Map(),
+    definitions: new Map(),
+    isBoundary: false,
+    isCaught: true,
+  };
+  const inside: Frame = { ...frame, scope };
+  const nodes = collect(inside, () => runSteps(state, inside, steps));
+  frame.reads ||= inside.reads;
+  return nodes;
+}
+
+/** The effects of some work, apart from the frame's own list. */
+export function collect(frame: Frame, work: () => void): Node[] {
+  const outer = frame.nodes;
+  const inner: Node[] = [];
+  frame.nodes = inner;
+  work();
+  frame.nodes = outer;
+  // A list that has been pushed to has room for 17 items; most of these have one, and all are kept.
+  return inner.length === 0 ? inner : inner.slice();
+}
+
+export function pushChoice(frame: Frame, arms: readonly (readonly Node[])[], isSwitch: boolean | string = false): void {
+  if (arms.some((arm) => arm.length > 0))
+    frame.nodes.push({ kind: 'choice', arms, ...(typeof isSwitch === 'string' ? { label: isSwitch } : { isSwitch }) });
+}

@@ -1,0 +1,250 @@
+import { hash } from 'node:crypto';
+import type { FunctionRef } from '../../core/finding.js';
+import { oncePerObject } from '../../core/memo.js';
+import type { FunctionFact } from '../../ir/facts.js';
+import { valueKey } from '../domain/keys.js';
+import { endRun, isVariant, keyAtStart, keyNow, repeat, startRun } from '../domain/lists.js';
+import { either } from '../domain/strings.js';
+import { Names, orElse, UNKNOWN, type FunctionValue, type Scope, type Value } from '../domain/values.js';
+import { functionKey } from '../symbols/keys.js';
+import type { ClassRef } from '../symbols/program.js';
+import { runAround } from './aspects.js';
+import { keptKey } from './async-context.js';
+import { selfOf } from './commonjs.js';
+import { genericResult } from './generics.js';
+import { tellHandlesApart } from './handle-parameters.js';
+import { recordFailure } from './internal-errors.js';
+import { bindParameter } from './parameters.js';
+import { asCallersSeeIt } from './push-calls.js';
+import { DEPTH_LIMIT, functionRef, homeOf, type Frame, type InterpreterState, type Summary } from './state.js';
+import { runSteps } from './steps.js';
+import { heldAs, withHeld } from './type-arguments.js';
+import { typeValue } from './typing.js';
+
+const NOTHING: Summary = { nodes: [], value: UNKNOWN, reads: false };
+
+export interface Run {
+  readonly value: FunctionValue;
+  readonly args: readonly Value[];
+  readonly options?: Scope['options'];
+  readonly home: FunctionRef;
+  /** Nobody in the project calls it: parameters have what their types promise, or are missing. */
+  readonly isEntry?: boolean;
+  /** A library runs the closure in place: it is part of its home. */
+  readonly isInline?: boolean;
+}
+
+/** Returns the function's effect summary, memoized per calling context. A recursive call has no effects. */
+export function summarizeFunction(state: InterpreterState, run: Run): Summary {
+  const { value, args } = run;
+  const key = shortened(
+    `${functionKey(value.file, value.id)}${value.isBare === true ? '-' : ''}(${value.self.kind === 'object' ? value.self.id : valueKey(value.self)};${args.map((arg) => valueKey(arg)).join()})${run.isEntry === true ? '!' : ''}${run.options === undefined ? '' : [...run.options].join()}${keptKey(state)}`,
+  );
+  const scopes = scopesIn([value, ...args]);
+  // Closures do the same as long as what they see does not change; the next entry makes others.
+  const shared = scopes.length === 0 ? key : `${key}~${scopes.map(markOf).join()}`;
+  const memory = scopes.length === 0 ? state.summaries : state.ofClosures;
+  const known = recall(state, memory, shared);
+  if (known !== undefined) return known;
+  const fact = state.program.functionFact(value.file, value.id);
+  // `traced('save', () => traced('tell', tell))`: the function that the inner closure calls is another one.
+  const seen = value.scope === null ? '' : functionsSeenBy(value.scope);
+  // What is given a closure that calls it again ends there; what calls itself with another closure each time would go on for ever.
+  const given =
+    state.caller !== null && isWithin(state, state.caller, value) ? '' : scopesIn(args).map(functionsSeenBy).join();
+  const [current, nesting] = [`${key}~${seen}~${given}`, `${nestingKey(run)}~${seen}`];
+  const nested = state.nested.get(nesting) ?? 0;
+  const isAgain = state.running.has(current) || nested >= NESTING_LIMIT;
+  const isOver = state.depth >= DEPTH_LIMIT || state.budget <= 0;
+  if (!isAgain && isOver) {
+    state.cuts += 1;
+    state.cut.set(functionKey(run.home.file, run.home.span.start), run.home);
+  }
+  if (isAgain || isOver) return { ...NOTHING, value: promisedBy(state, value.file, fact) };
+  const { caller } = state;
+  state.caller = value;
+  state.running.add(current);
+  state.nested.set(nesting, nested + 1);
+  state.depth += 1;
+  const { changes } = state.kept;
+  const start = startRun(state.lists);
+  const done = runIsolated(state, run, fact);
+  const lists = endRun(state.lists, start);
+  const summary: Summary =
+    lists === undefined ? done : { nodes: done.nodes, value: done.value, reads: done.reads, isCut: done.isCut, lists };
+  state.depth -= 1;
+  state.nested.set(nesting, nested);
+  state.running.delete(current);
+  state.caller = caller;
+  if (state.kept.changes === changes) keep(state, memory, shared, summary);
+  return summary;
+}
+
+/** Runs a function; an internal error ends only this run. A stack overflow is left to the entry. */
+function runIsolated(state: InterpreterState, run: Run, fact: FunctionFact): Summary {
+  try {
+    return runAround(state, run, fact) ?? runBody(state, run, fact);
+  } catch (error) {
+    if (error instanceof RangeError) throw error;
+    return { ...NOTHING, nodes: [recordFailure(state, functionRef(state, run.value.file, fact), error)] };
+  }
+}
+
+/** What a function says that it gives. That may be what it gives itself: `get oars(): Shed['oars']`. */
+function promisedBy(state: InterpreterState, file: string, { id, returns }: FunctionFact): Value {
+  const key = `:${functionKey(file, id)}`;
+  if (state.running.has(key)) return UNKNOWN;
+  state.running.add(key);
+  const value = typeValue(state, file, returns);
+  state.running.delete(key);
+  return value;
+}
+
+/** Whether a function is another one, or stands in it. */
+function isWithin({ program }: InterpreterState, { file, id }: FunctionValue, outer: FunctionValue): boolean {
+  if (file !== outer.file) return false;
+  for (let at: number | null = id; at !== null; at = program.functionFact(file, at).parent)
+    if (at === outer.id) return true;
+  return false;
+}
+
+const LONGEST_KEY = 200;
+
+/** A short key for a long one, which may hold pages of SQL and is kept until the scan ends. */
+function shortened(key: string): string {
+  return key.length <= LONGEST_KEY ? key : hash('sha1', key, 'base64');
+}
+
+/** Changes with what a closure can see. */
+function markOf(scope: Scope): string {
+  return scope.parent === null ? scope.names.mark : `${scope.names.mark}<${markOf(scope.parent)}`;
+}
+
+const functionsSeen = new WeakMap<Scope, { readonly mark: string; readonly keys: string }>();
+
+/** Equal for scopes whose names stand for the same functions. */
+function functionsSeenBy(scope: Scope): string {
+  const { mark } = scope.names;
+  let known = functionsSeen.get(scope);
+  if (known?.mark !== mark) {
+    known = {
+      mark,
+      keys: [...scope.names.values()].flatMap((value) => (value.kind === 'function' ? [valueKey(value)] : [])).join(),
+    };
+    functionsSeen.set(scope, known);
+  }
+  return scope.parent === null ? known.keys : `${known.keys}<${functionsSeenBy(scope.parent)}`;
+}
+
+/** Runs that were cut short, after which what they gave is kept: it will be no more for the next one. */
+const MOST_LOST = 2;
+
+/** What an equal run did before; it does the same to lists. */
+function recall(state: InterpreterState, memory: ReadonlyMap<string, Summary>, key: string): Summary | undefined {
+  const latest = memory.get(key);
+  const lists = latest?.lists;
+  const known =
+    lists === undefined
+      ? latest
+      : (memory.get(keyNow(key, lists)) ?? (isVariant(state.lists, key) ? undefined : latest));
+  if (known?.lists !== undefined) repeat(state.lists, known.lists);
+  if (known?.isCut === true) state.cuts += 1;
+  return known;
+}
+
+/** Keeps what a run does. What was cut short for one entry may be whole for the next. */
+function keep(state: InterpreterState, memory: Map<string, Summary>, key: string, summary: Summary): void {
+  if (state.budget > 0) {
+    memory.set(key, summary);
+    if (summary.lists !== undefined) memory.set(keyAtStart(key, summary.lists), summary);
+    return;
+  }
+  const lost = (state.lost.get(key) ?? 0) + 1;
+  state.lost.set(key, lost);
+  if (lost >= MOST_LOST) memory.set(key, { ...summary, isCut: true });
+}
+
+/** What the closures among some values see, and those among their fields. */
+function scopesIn(values: readonly Value[], found: Scope[] = []): readonly Scope[] {
+  for (const value of values) {
+    if (value.kind === 'function' && value.scope !== null) found.push(value.scope);
+    if (value.kind === 'union') scopesIn(value.of, found);
+    if (value.kind !== 'object') continue;
+    for (const field of value.fields.values())
+      if (field.kind === 'function' && field.scope !== null) found.push(field.scope);
+  }
+  return found;
+}
+
+/** A function that calls itself with other data each time, down a tree say, does the same at each level: it is followed this far. */
+const NESTING_LIMIT = 2;
+
+/** Equal for runs of one function that were given the same things to call. */
+function nestingKey({ value, args }: Run): string {
+  const callables = args.filter(
+    ({ kind }) => kind === 'function' || kind === 'instance' || kind === 'external' || kind === 'method',
+  );
+  return `${functionKey(value.file, value.id)}(${valueKey(value.self)};${callables.map((arg) => valueKey(arg)).join()})`;
+}
+
+function runBody(state: InterpreterState, run: Run, fact: FunctionFact): Summary {
+  const { value } = run;
+  state.budget -= 1 + fact.body.length;
+  if (value.scope !== null) state.notRun.set(fact, null);
+  const scope: Scope = {
+    parent: value.scope,
+    names: new Names(),
+    definitions: new Map(),
+    isBoundary: run.isInline !== true,
+    given: fact.isArrow ? undefined : run.args,
+    parameters: parameterIndexes(fact),
+    options: run.options,
+  };
+  const frame: Frame = {
+    file: value.file,
+    ref: run.isInline === true ? run.home : functionRef(state, value.file, fact),
+    home: value.scope === null ? homeOf(state, value.file, fact) : run.home,
+    classRef: classAround(state, value.file, fact),
+    self: selfOf(state, value),
+    scope,
+    returns: [],
+    nodes: [],
+    reads: false,
+    tries: 0,
+    at: null,
+    registers: false,
+    atEnd: [],
+    batches: [],
+  };
+  fact.parameters.forEach((parameter, index) => bindParameter(state, frame, parameter, run, index));
+  if (run.isEntry === true && scope.names.size > 1) tellHandlesApart(state, frame);
+  runSteps(state, frame, fact.body);
+  if (frame.atEnd.length > 0)
+    frame.nodes = [{ kind: 'try', block: frame.nodes, handler: null, finalizer: frame.atEnd }];
+  const given = heldAs(state, value.self, fact.returns) ?? either(...frame.returns);
+  const returned =
+    given.kind === 'unknown' && fact.returns !== null ? genericResult(state, value.file, fact, run.args) : given;
+  const result = returned.kind === 'unknown' ? orElse(typeValue(state, value.file, fact.returns), given) : returned;
+  state.model.finish(state, frame, fact);
+  const { nodes } = frame;
+  return {
+    nodes: value.scope === null && run.isEntry !== true ? asCallersSeeIt(nodes) : nodes,
+    value: withHeld(state, value.file, fact.returns, result),
+    reads: frame.reads,
+  };
+}
+
+const parameterIndexes = oncePerObject(
+  ({ parameters }: FunctionFact): Scope['parameters'] =>
+    new Map(
+      parameters.flatMap(({ binding }, index) => (binding.kind === 'name' ? [[binding.name, index] as const] : [])),
+    ),
+);
+
+/** An arrow function keeps the `super` of the method that it stands in. */
+function classAround(state: InterpreterState, file: string, fact: FunctionFact): ClassRef | null {
+  if (fact.classId !== null) return { file, id: fact.classId };
+  return fact.isArrow && fact.parent !== null
+    ? classAround(state, file, state.program.functionFact(file, fact.parent))
+    : null;
+}

@@ -1,0 +1,55 @@
+import { visitSteps } from '../../ir/visit.js';
+import type { InstanceValue, Value } from '../domain/values.js';
+import type { ClassRef, Program } from '../symbols/program.js';
+import type { InterpreterState } from './state.js';
+
+/** A query builder of the project's own keeps the name of its table under one like it. */
+const TABLE = /^[_#]*(?:table|collection)(?:_?name)?$/i;
+
+/** A parameter of a constructor, and the field that keeps it. */
+interface Kept {
+  readonly index: number;
+  readonly field: string;
+}
+
+const known = new WeakMap<Program, Map<string, Kept | null>>();
+
+/** The table that an object is made for, by what its constructor is given: each object of a query builder has its own. */
+export function tableGiven(
+  { program }: InterpreterState,
+  ref: ClassRef,
+  args: readonly Value[],
+): InstanceValue['table'] | null {
+  let classes = known.get(program);
+  if (classes === undefined) known.set(program, (classes = new Map()));
+  const key = `${ref.file}#${ref.id}`;
+  let kept = classes.get(key);
+  if (kept === undefined) classes.set(key, (kept = keptTable(program, ref)));
+  const given = kept === null ? undefined : args[kept.index];
+  return kept !== null && given?.kind === 'string' && given.value !== ''
+    ? { field: kept.field, name: given.value }
+    : null;
+}
+
+/** `constructor(table) { this.table = table; }`, `constructor(private readonly table: string) {}` */
+function keptTable(program: Program, ref: ClassRef): Kept | null {
+  const { constructorId } = program.classFact(ref);
+  if (constructorId === null) return null;
+  const { parameters, body } = program.functionFact(ref.file, constructorId);
+  const names = parameters.map(({ binding }) => (binding.kind === 'name' ? binding.name : null));
+  const own = parameters.findIndex(({ isField }, index) => isField && TABLE.test(names[index] ?? ''));
+  let kept: Kept | null = own < 0 ? null : { index: own, field: names[own] as string };
+  visitSteps(body, (e) => {
+    if (
+      e.kind !== 'assign' ||
+      e.value.kind !== 'name' ||
+      e.target.kind !== 'member' ||
+      e.target.object.kind !== 'this' ||
+      !TABLE.test(e.target.name)
+    )
+      return;
+    const index = names.indexOf(e.value.name);
+    if (index >= 0) kept = { index, field: e.target.name };
+  });
+  return kept;
+}

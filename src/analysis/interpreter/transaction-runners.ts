@@ -1,0 +1,32 @@
+import { isWithin, type Span } from '../../core/place.js';
+import type { CallFact } from '../../ir/facts.js';
+import { childrenOf, hasKind, kindsIn, NO_KINDS, type Node } from '../domain/effects.js';
+import { spanOf } from '../symbols/keys.js';
+import type { Frame } from './state.js';
+
+/**
+ * What the implementations do that a call may end in, of which some open a transaction for the work that they are given: `transactions.run(async () => …)`.
+ * One that just does the work stands in for them in tests, or is what the work itself is given, where a transaction is open.
+ */
+export function withoutStandIns(
+  frame: Frame,
+  { args }: CallFact,
+  bodies: readonly (readonly Node[])[],
+): readonly (readonly Node[])[] {
+  const work = args.filter(({ kind }) => kind === 'function').map((arg) => spanOf(frame.file, arg));
+  if (work.length === 0 || !bodies.some((body) => hasKind(kindsIn(body), 'transaction'))) return bodies;
+  return bodies.filter((body) => hasKind(kindsIn(body), 'transaction') || !onlyDoes(body, work));
+}
+
+/** Whether nodes have no effects but those of functions that were given. */
+function onlyDoes(nodes: readonly Node[], work: readonly Span[]): boolean {
+  return nodes.every((node) => {
+    if (
+      kindsIn([node]) === NO_KINDS ||
+      (node.kind === 'call' && work.some((given) => isWithin(node.callee.span, given)))
+    )
+      return true;
+    const parts = childrenOf(node);
+    return parts.length > 0 && parts.every((part) => onlyDoes(part, work));
+  });
+}

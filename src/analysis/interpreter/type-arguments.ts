@@ -1,0 +1,92 @@
+import type { TypeFact } from '../../ir/facts.js';
+import { alternatives, union, type InstanceValue, type Value } from '../domain/values.js';
+import type { InterpreterState } from './state.js';
+import { typeValue } from './typing.js';
+
+/** A type as a file writes it; what its names stand for may be told by whoever uses it. */
+interface Written {
+  readonly file: string;
+  readonly type: TypeFact;
+}
+
+/** How deep types may lie within each other: `Promise<Either<Failure, Result<Order>>>`. */
+const DEEPEST = 4;
+
+/** What a function gives, with what its declared type says that it holds: `Promise<Result<Order>>` is a `Result` that has an order, whoever else keeps other things in one. */
+export function withHeld(state: InterpreterState, file: string, returns: TypeFact | null, value: Value): Value {
+  if (returns === null || returns.args.length === 0 || !alternatives(value).some((each) => isContainer(state, each)))
+    return value;
+  return union(
+    ...alternatives(value).map((each) => {
+      if (!isContainer(state, each)) return each;
+      const given = argumentsOf(state, each, { file, type: returns }, 0);
+      const holds = given?.map((one) => typeValue(state, one.file, one.type)) ?? [];
+      return holds.some(({ kind }) => kind !== 'unknown') ? { ...each, holds } : each;
+    }),
+  );
+}
+
+/** An object of a class that gives the members of its type argument by their names, with these: `new Parts<{ orders: Orders }>()`. */
+export function madeToHold(state: InterpreterState, file: string, made: Value, typeArgs: readonly TypeFact[]): Value {
+  if (typeArgs.length === 0 || made.kind !== 'instance') return made;
+  const { methods, typeParameters } = state.program.classFact(made.ref);
+  const givesByName = methods.some(({ id }) => {
+    const { returns } = state.program.functionFact(made.ref.file, id);
+    const type = returns?.name === 'Promise' ? returns.args[0] : returns;
+    return type?.kind === 'keyed' && typeParameters.includes(type.args[0]?.name ?? '');
+  });
+  return givesByName ? { ...made, holds: typeArgs.map((type) => typeValue(state, file, type)) } : made;
+}
+
+function isContainer(state: InterpreterState, value: Value): value is InstanceValue {
+  return (
+    value.kind === 'instance' &&
+    value.holds === undefined &&
+    state.program.classFact(value.ref).typeParameters.length > 0
+  );
+}
+
+/** The arguments that a type gives the class of an instance; null: it is about another class. */
+function argumentsOf(
+  state: InterpreterState,
+  instance: InstanceValue,
+  { file, type }: Written,
+  depth: number,
+): readonly Written[] | null {
+  if (depth > DEEPEST) return null;
+  const args = type.args.map((arg): Written => ({ file, type: arg }));
+  const symbol = type.kind === 'reference' ? state.program.lookup(file, type.name) : null;
+  if (symbol?.kind === 'class' && symbol.file === instance.ref.file && symbol.id === instance.ref.id) return args;
+  if (symbol?.kind === 'alias') {
+    const alias = state.program.facts(symbol.file).aliases.find(({ name }) => name === symbol.name);
+    const given =
+      alias === undefined ? null : argumentsOf(state, instance, { file: symbol.file, type: alias.type }, depth + 1);
+    return given?.map((one) => args[alias?.parameters?.indexOf(one.type.name) ?? -1] ?? one) ?? null;
+  }
+  for (const arg of type.kind === 'union' || type.name === 'Promise' ? args : []) {
+    const given = argumentsOf(state, instance, arg, depth + 1);
+    if (given !== null) return given;
+  }
+  return null;
+}
+
+/** What a container that is known to hold something has in a field, or gives by a method, whose declared type is one of its type parameters: `value: T`, `unwrap(): T`. Null: it says nothing of it. */
+export function heldAs(state: InterpreterState, self: Value, type: TypeFact | null): Value | null {
+  if (self.kind !== 'instance' || self.holds === undefined || type === null) return null;
+  if (type.kind === 'union' || type.name === 'Promise')
+    return type.args.map((arg) => heldAs(state, self, arg)).find((held) => held !== null) ?? null;
+  const held =
+    type.kind === 'reference'
+      ? self.holds[state.program.classFact(self.ref).typeParameters.indexOf(type.name)]
+      : undefined;
+  return held === undefined || held.kind === 'unknown' ? null : held;
+}
+
+/** The same for a field by its name. */
+export function heldField(state: InterpreterState, self: InstanceValue, name: string): Value | null {
+  if (self.holds === undefined) return null;
+  const { fields, constructorId } = state.program.classFact(self.ref);
+  const parameters = constructorId === null ? [] : state.program.functionFact(self.ref.file, constructorId).parameters;
+  const given = parameters.find(({ isField, binding }) => isField && binding.kind === 'name' && binding.name === name);
+  return heldAs(state, self, (given ?? fields.find((field) => field.name === name))?.type ?? null);
+}

@@ -1,0 +1,72 @@
+import type { Expression, TypeFact } from '../../ir/facts.js';
+import { alternatives } from '../domain/values.js';
+import { chainOf } from './class-hierarchy.js';
+import { evaluate, nameValue } from './evaluate.js';
+import type { Frame, InterpreterState } from './state.js';
+import { typeValue } from './typing.js';
+
+/** Truth of `order instanceof Order`, asked of a parameter whose type, if it has one, is known in all of its parts. */
+export function isInstance(
+  state: InterpreterState,
+  frame: Frame,
+  { parts: [value, cls] }: Extract<Expression, { kind: 'other' }>,
+): boolean | null {
+  const index = value?.kind === 'name' ? frame.scope.parameters.get(value.name) : undefined;
+  if (value?.kind !== 'name' || cls?.kind !== 'name' || index === undefined || !isKnownType(state, frame, index))
+    return null;
+  const of = evaluate(state, frame, cls);
+  if (of.kind !== 'class') return null;
+  const answers = new Set(
+    alternatives(nameValue(state, frame, value.name)).map((each) => {
+      if (each.kind === 'instance')
+        return chainOf(state, each.ref).some(({ file, id }) => file === of.ref.file && id === of.ref.id);
+      return each.kind === 'class' || each.kind === 'undefined' ? false : null;
+    }),
+  );
+  return answers.size === 1 ? ([...answers][0] ?? null) : null;
+}
+
+/** Truth of `Array.isArray(orders)`, asked of a parameter that may be one or many by its type: `Order | Order[]`. */
+export function isList(state: InterpreterState, frame: Frame, test: Expression): boolean | null {
+  const {
+    callee,
+    args: [value],
+  } = test.kind === 'call' ? test : { callee: null, args: [] };
+  const isAsked =
+    callee?.kind === 'member' &&
+    callee.name === 'isArray' &&
+    callee.object.kind === 'name' &&
+    callee.object.name === 'Array';
+  const index = isAsked && value?.kind === 'name' ? frame.scope.parameters.get(value.name) : undefined;
+  if (value?.kind !== 'name' || index === undefined || !isOneOrMany(state, frame, index)) return null;
+  const answers = new Set(
+    alternatives(nameValue(state, frame, value.name)).map(({ kind }) =>
+      kind === 'array' ? true : kind === 'instance' ? false : null,
+    ),
+  );
+  return answers.size === 1 ? ([...answers][0] ?? null) : null;
+}
+
+/** Of a type like `string | string[]`, the value would only tell of the list. */
+function isOneOrMany(state: InterpreterState, frame: Frame, index: number): boolean {
+  const parts = partsOfType(state, frame, index);
+  return (
+    parts.some(({ kind }) => kind === 'array') &&
+    parts.every(
+      (part) =>
+        part.kind === 'array' || (part.kind === 'reference' && typeValue(state, frame.file, part).kind !== 'unknown'),
+    )
+  );
+}
+
+function isKnownType(state: InterpreterState, frame: Frame, index: number): boolean {
+  return partsOfType(state, frame, index).every(
+    (part) => part.kind !== 'reference' || typeValue(state, frame.file, part).kind !== 'unknown',
+  );
+}
+
+/** What a parameter may be, by its type; nothing: it has none. */
+function partsOfType({ program }: InterpreterState, { ref }: Frame, index: number): readonly TypeFact[] {
+  const type = program.functionAt(ref.span)?.parameters[index]?.type ?? null;
+  return type?.kind === 'union' ? type.args : type === null ? [] : [type];
+}

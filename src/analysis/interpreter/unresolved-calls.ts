@@ -1,0 +1,78 @@
+import type { FunctionFact } from '../../ir/facts.js';
+import type { DoubtEffect } from '../domain/effects.js';
+import { alternatives, type Value } from '../domain/values.js';
+import { spanOf } from '../symbols/keys.js';
+import type { ClassRef } from '../symbols/program.js';
+import type { Call } from './calls.js';
+import { classesLeftOut } from './instances.js';
+import { methodOf } from './members.js';
+import type { Frame, InterpreterState } from './state.js';
+import { pushUnreadValue } from './unread-calls.js';
+
+/** Notes a call of a method whose name is put together at run time, on something that stores or publishes. */
+export function noteComputed(state: InterpreterState, frame: Frame, object: Value, call: Call): void {
+  for (const value of alternatives(object)) {
+    pushUnreadValue(state, frame, { call, value });
+    if (value.kind === 'external' && state.catalog.isOnlyBus(value.module))
+      pushDoubt(frame, call, 'publish', '[…]', true);
+    else if (
+      (value.kind === 'external' && state.catalog.isStore(value.module)) ||
+      (value.kind === 'instance' && call.fact.waited)
+    )
+      pushDoubt(frame, call, 'write', '[…]');
+  }
+}
+
+/** Notes a call that may run a method of a class which is not followed, though its type allows it. Whoever only asks for something, and does not wait, wants nothing done. */
+export function noteLeftOut(
+  state: InterpreterState,
+  frame: Frame,
+  { call, followed }: { readonly call: Call; readonly followed: readonly Value[] },
+): void {
+  const { method, fact } = call;
+  const others = classesLeftOut(followed);
+  if (method === null || others.length === 0 || !(fact.waited || fact.discarded)) return;
+  const codeOf = (ref: ClassRef): FunctionFact[] => {
+    const found = methodOf(state, ref, method);
+    return found === null ? [] : [state.program.functionFact(found.file, found.id)];
+  };
+  const seen = new Set(followed.flatMap((value) => (value.kind === 'instance' ? codeOf(value.ref) : [])));
+  pushLeftOut(
+    frame,
+    call,
+    [...new Set(others.flatMap(codeOf))].filter((code) => !seen.has(code)),
+  );
+}
+
+/** A call that is in doubt if one of these functions turns out to write or to publish. */
+export function pushLeftOut(frame: Frame, { method, fact }: Call, leftOut: readonly FunctionFact[]): void {
+  const doubt = (may: DoubtEffect['may']): DoubtEffect => ({
+    kind: 'doubt',
+    may,
+    isTold: false,
+    text: `${method}(…)`,
+    span: spanOf(frame.file, fact),
+    line: fact.line,
+    awaited: fact.awaited,
+    leftOut,
+  });
+  if (leftOut.length > 0) frame.nodes.push({ kind: 'choice', arms: [[doubt('write')], [doubt('publish')]] });
+}
+
+/** Notes a statement whose text is not known: it may change rows. */
+export function noteUnknownSql(frame: Frame, call: Call): void {
+  pushDoubt(frame, call, 'write', call.method ?? 'query');
+}
+
+export function pushDoubt(frame: Frame, call: Call, may: DoubtEffect['may'], name: string, isTold = false): void {
+  const { line, awaited } = call.fact;
+  frame.nodes.push({
+    kind: 'doubt',
+    may,
+    isTold,
+    text: `${name}(…)`,
+    span: spanOf(frame.file, call.fact),
+    line,
+    awaited,
+  });
+}

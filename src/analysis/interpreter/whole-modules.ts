@@ -1,0 +1,33 @@
+import type { Value } from '../domain/values.js';
+import { valueOfSymbol } from './modules.js';
+import type { InterpreterState } from './state.js';
+
+/** A module as a whole, `import * as orders`, as the object that `{ ...orders }` and `Object.values(orders)` make of it; any other value as it is. */
+export function asObject(state: InterpreterState, value: Value): Value {
+  if (value.kind !== 'namespace') return value;
+  const names = exportedNames(state, value.file, new Set());
+  return {
+    kind: 'object',
+    fields: new Map([...names].map((name) => [name, valueOfSymbol(state, state.program.exportOf(value.file, name))])),
+    id: `exports:${value.file}`,
+  };
+}
+
+/** The names that a file exports, those of `export * from` among them. */
+function exportedNames(
+  { program }: Pick<InterpreterState, 'program'>,
+  file: string,
+  seen: Set<string>,
+): ReadonlySet<string> {
+  if (seen.has(file)) return new Set();
+  seen.add(file);
+  return new Set(
+    program.facts(file).exports.flatMap(({ name, module }) => {
+      if (name !== '*') return name === '*default' ? [] : [name];
+      const from = module === null ? null : program.moduleOf(file, module);
+      return from?.kind === 'namespace'
+        ? [...exportedNames({ program }, from.file, seen)].filter((each) => each !== 'default')
+        : [];
+    }),
+  );
+}

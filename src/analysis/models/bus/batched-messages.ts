@@ -1,0 +1,43 @@
+import type { Expression } from '../../../ir/facts.js';
+import { childrenOf, type Node } from '../../domain/effects.js';
+import type { Call } from '../../interpreter/calls.js';
+import { definitionOf } from '../../interpreter/definitions.js';
+import type { Frame, InterpreterState } from '../../interpreter/state.js';
+import { isReplaced } from '../../symbols/assignments.js';
+
+/** By what the variable that holds them is declared as. */
+const heldBy = new WeakMap<Expression, WeakSet<Node>>();
+
+function holderOf({ scope }: Frame, { receiver }: Call): Expression | null {
+  return receiver?.kind === 'name' ? definitionOf(scope, receiver.name) : null;
+}
+
+/** Notes that these publishes wait in what the call is made on. */
+export function holdMessages(
+  { program }: InterpreterState,
+  frame: Frame,
+  call: Call,
+  publishes: readonly Node[],
+): void {
+  const holder = holderOf(frame, call);
+  if (holder === null || call.receiver?.kind !== 'name' || isReplaced(program.facts(frame.file), call.receiver.name))
+    return;
+  for (const publish of publishes) heldBy.set(holder, (heldBy.get(holder) ?? new WeakSet<Node>()).add(publish));
+}
+
+/** Moves them to the call that sends them, with the loops and branches around them that do nothing else. Others stay where they are written. */
+export function sendHeld(frame: Frame, call: Call): void {
+  const holder = holderOf(frame, call);
+  const held = holder === null ? undefined : heldBy.get(holder);
+  if (holder === null || held === undefined) return;
+  heldBy.delete(holder);
+  const leavesOf = (node: Node): readonly Node[] =>
+    node.kind === 'loop' || node.kind === 'choice' || node.kind === 'inline'
+      ? childrenOf(node).flat().flatMap(leavesOf)
+      : [node];
+  const sent = frame.nodes.filter((node) => {
+    const leaves = leavesOf(node);
+    return leaves.length > 0 && leaves.every((leaf) => held.has(leaf));
+  });
+  frame.nodes.splice(0, frame.nodes.length, ...frame.nodes.filter((node) => !sent.includes(node)), ...sent);
+}

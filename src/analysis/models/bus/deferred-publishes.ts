@@ -1,0 +1,114 @@
+import { hasKind, kindsIn, type Node } from '../../domain/effects.js';
+import { apart, isFilled, listOf, putInto, type KeptList } from '../../domain/lists.js';
+import { alternatives, NO_TRANSACTION, type FunctionValue, type Value } from '../../domain/values.js';
+import type { Call } from '../../interpreter/calls.js';
+import { isCaught } from '../../interpreter/definitions.js';
+import { functionRef, homeOf, type Frame, type InterpreterState, type Summary } from '../../interpreter/state.js';
+import { summarizeFunction } from '../../interpreter/summaries.js';
+import { functionKey, spanOf } from '../../symbols/keys.js';
+import { busState } from './state.js';
+
+/** A function that runs by itself later on and publishes what a list holds then. */
+interface Teller {
+  readonly value: FunctionValue;
+  /** It does so when the request is done for which the list was made. */
+  readonly isBehind: boolean;
+}
+
+/** Those functions, by their lists. */
+export type Tellers = ReadonlyMap<KeptList, Teller>;
+
+interface Ran {
+  readonly value: FunctionValue;
+  readonly summary: Summary;
+}
+
+/** Notes functions that a timer runs, and the one that sets it: what they do may run at any time. */
+export function noteTimed(state: InterpreterState, { home }: Frame, { args: [given] }: Call): void {
+  const { timed } = busState(state);
+  const { program } = state;
+  const setter = program.functionAt(home.span);
+  if (setter !== undefined) timed.add(functionKey(home.file, setter.id));
+  for (const value of given === undefined ? [] : alternatives(given))
+    if (value.kind === 'function') timed.add(functionKey(value.file, value.id));
+}
+
+/**
+ * Who tells later what others put into a list: `setInterval(flush, 1000)`, where `flush()` empties the list and publishes what was in it; or a middleware or a hook that
+ * publishes what the handler has put on the request, `await next(); for (const event of ctx.events) …`. One that writes as well is a handler of its own. To be asked when
+ * every function has been run.
+ */
+export function tellersAmong(
+  state: InterpreterState,
+  functions: readonly Ran[],
+  isTimed: (fn: FunctionValue) => boolean,
+): Tellers {
+  const tellers = new Map<KeptList, Teller>();
+  for (const {
+    value,
+    summary: { nodes, lists },
+  } of functions) {
+    const isOwn = (list: KeptList): boolean =>
+      lists?.puts.some((put) => put.list === list && put.values.length > 0) === true;
+    const filled = [...(lists?.reads.keys() ?? [])].filter(
+      (list) => (list.isEmptied || list.isOfRequest) && isFilled(list) && !tellers.has(list) && !isOwn(list),
+    );
+    const kinds = kindsIn(nodes);
+    if (filled.length === 0 || !hasKind(kinds, 'publish') || hasKind(kinds, 'write')) continue;
+    const key = functionKey(value.file, value.id);
+    const isLater = busState(state).timed.has(key) || isTimed(value);
+    for (const list of filled)
+      if (list.isOfRequest ? state.handlers.has(key) : isLater)
+        tellers.set(list, { value, isBehind: list.isOfRequest });
+  }
+  return tellers;
+}
+
+/** Whether a run puts something into a list of which somebody tells later. */
+export function leavesToTell(state: InterpreterState, { lists }: Summary): boolean {
+  const { tellers } = busState(state);
+  return lists !== undefined && lists.puts.some(({ list, values }) => values.length > 0 && tellers.has(list));
+}
+
+/** Adds what is published later of what a call puts into a list. Nobody takes it out again should the caller fail: a timer tells it as if that were done here. */
+export function pushToldLater(
+  state: InterpreterState,
+  frame: Frame,
+  list: Extract<Value, { kind: 'array' }>,
+  { args, fact }: Call,
+): void {
+  const kept = listOf(state.lists, list);
+  const teller = kept === undefined ? undefined : busState(state).tellers.get(kept);
+  // What is put there in a `catch` is what could not be sent at once.
+  if (kept === undefined || teller === undefined || isCaught(frame.scope)) return;
+  const { value, isBehind } = teller;
+  const own = state.program.functionFact(value.file, value.id);
+  const ref = functionRef(state, value.file, own);
+  const body = apart(state.lists, (): readonly Node[] => {
+    putInto(state.lists, { kind: 'array', items: kept.items }, args);
+    return summarizeFunction(state, {
+      value,
+      args: state.handlers.get(functionKey(value.file, value.id)) ?? [],
+      home: homeOf(state, value.file, own),
+      isEntry: true,
+    }).nodes;
+  });
+  const told: Node = {
+    kind: 'call',
+    span: spanOf(frame.file, fact),
+    line: fact.line,
+    caller: frame.home,
+    callee: ref,
+    home: ref,
+    detached: true,
+    body,
+    isGuess: false,
+    bus: isBehind ? 'the framework' : 'a timer',
+    args: [],
+  };
+  frame.nodes.push({
+    kind: 'unawaited',
+    until: null,
+    body: isBehind ? [{ kind: 'deferred', body: [told], transaction: NO_TRANSACTION }] : [told],
+  });
+}

@@ -1,0 +1,15 @@
+import type { Emitter } from '../../domain/effects.js';
+import type { ExternalValue } from '../../domain/values.js';
+import { chainOf } from '../../interpreter/class-hierarchy.js';
+import type { InterpreterState } from '../../interpreter/state.js';
+import { classKey } from '../../symbols/keys.js';
+
+export function emitterOf(state: InterpreterState, { madeAt, heir }: ExternalValue): Emitter {
+  return heir === undefined ? (madeAt === undefined ? [] : [madeAt]) : chainOf(state, heir).map(classKey);
+}
+
+/** Whether what is told by the one may be heard from the other. */
+export function mayBeOne(a: Emitter, b: Emitter): boolean {
+  const [first, second] = [a[0], b[0]];
+  return first === undefined || second === undefined || a.includes(second) || b.includes(first);
+}

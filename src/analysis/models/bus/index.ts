@@ -1,0 +1,22 @@
+import type { Model } from '../../interpreter/model.js';
+import { functionRef } from '../../interpreter/state.js';
+import { eventSource, noteOwnListener, toldBy } from './project-buses.js';
+import { pushOwnPublish, takesPart } from './publishes.js';
+import { noteLoop } from './subscriptions.js';
+
+/** Buses that the project implements itself, and loops that consume a subscription. */
+export const busModel: Model = {
+  enter(state, frame, fn, call) {
+    const fact = state.program.functionFact(fn.file, fn.id);
+    const event = eventSource(state.program.facts(fn.file), fact);
+    const bound = fn.preset?.length ?? 0;
+    const isOwnBus = event !== null && (event.parameter ?? bound) >= bound;
+    if (isOwnBus) {
+      const { name } = functionRef(state, fn.file, fact);
+      pushOwnPublish(state, frame, name, toldBy(state, frame, event, call, fn), takesPart(state, call));
+    }
+    noteOwnListener(state, frame, call.fact, fn);
+    return isOwnBus ? true : null;
+  },
+  loop: noteLoop,
+};

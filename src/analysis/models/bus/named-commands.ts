@@ -1,0 +1,50 @@
+import type { Expression } from '../../../ir/facts.js';
+import type { ExternalValue, Value } from '../../domain/values.js';
+import type { Call } from '../../interpreter/calls.js';
+import type { Frame, InterpreterState } from '../../interpreter/state.js';
+import { pushPublish } from './publishes.js';
+
+/** An argument, and where the code writes it; null: somewhere else. */
+interface Part {
+  readonly value: Value;
+  readonly written: Expression | null;
+}
+
+/** Adds what a call publishes that is told commands by their names: `redis.call('PUBLISH', channel, text)`, `redis.multi([['publish', channel, text]])`. */
+export function pushSpelled(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): void {
+  const type = `${receiver.module}:${receiver.type}`;
+  if (state.catalog.type(type)?.spelled?.includes(call.method as string) !== true) return;
+  for (const [name, ...parts] of commandsIn(
+    call.args.map((value, index) => ({ value, written: call.fact.args[index] ?? null })),
+  )) {
+    const method = name?.value.kind === 'string' ? name.value.value.toLowerCase() : '';
+    const matcher = state.catalog.effect(type, method)?.matcher;
+    if (matcher === undefined || !('bus' in matcher)) continue;
+    const { start, end } = name?.written ?? call.fact;
+    const args = parts.map(({ written }) => written ?? { kind: 'other' as const, parts: [], start, end });
+    pushPublish(state, frame, matcher, receiver, {
+      ...call,
+      method,
+      args: parts.map(({ value }) => value),
+      fact: { ...call.fact, args },
+    });
+  }
+}
+
+/** The commands among some arguments, each with its name first: one word by word, one as a list, or a list of these. */
+function commandsIn(parts: readonly Part[]): readonly (readonly Part[])[] {
+  const [first, second, ...others] = parts;
+  if (first === undefined) return [];
+  if (first.value.kind === 'string')
+    return [second?.value.kind === 'array' && others.length === 0 ? [first, ...itemsOf(second)] : parts];
+  const items = itemsOf(first);
+  return items[0]?.value.kind === 'string'
+    ? [items]
+    : items.map(itemsOf).filter(([name]) => name?.value.kind === 'string');
+}
+
+function itemsOf({ value, written }: Part): readonly Part[] {
+  if (value.kind !== 'array') return [];
+  const items = written?.kind === 'array' && written.items.every(({ kind }) => kind !== 'spread') ? written.items : [];
+  return value.items.map((item, index) => ({ value: item, written: items[index] ?? null }));
+}

@@ -1,0 +1,457 @@
+import type { Expression, FileFacts, FunctionFact, Step } from '../../../ir/facts.js';
+import { allSteps, boundNames, visitSteps } from '../../../ir/visit.js';
+import { UNKNOWN, type FunctionValue } from '../../domain/values.js';
+import type { Call } from '../../interpreter/calls.js';
+import { nameValue } from '../../interpreter/evaluate.js';
+import { memberValue } from '../../interpreter/members.js';
+import { functionRef, type Frame, type InterpreterState } from '../../interpreter/state.js';
+import { functionKey } from '../../symbols/keys.js';
+import { noteHeard } from './listeners.js';
+import { eventName } from './publishes.js';
+
+/** In English, and as the same words begin in French, Spanish, Portuguese and Italian, `publier`, `emitir`, `notificar`; then in German. */
+const SENDS =
+  /^(?:publi(?:sh|e|ca|que)|pubblic|emit|[eé]mett|dispatch|despach|raise|fire|trigger|dispar|d[eé]clench|notif[iy]|broadcast|diffuse|difund|announce|annonce|anuncia|ver(?:ö|oe)ffentlich|verk(?:ü|ue)nd|benachrichtig)/i;
+/** What a bus calls on those who listen, when they are objects. */
+const HEARS =
+  /^(?:handle|execute|notify|update|invoke|run|call|next|process|react|consume|receive|on(?:[A-Z]|$)|fn$|cb$|func$|listener$|subscriber$|observer$)/;
+/** What such objects are called, in the same languages: they hear whatever is called on them, unless that asks them something. */
+const LISTENERS =
+  /handler|listener|sub?scri|observer|consumer|abonn|[eé]couteur|auditeur|gestionnaire|manejador|oyente|observador|ouvinte|assinante|manipulador|zuh(?:ö|oe)rer|beobachter|empf(?:ä|ae)nger/i;
+const ASKS =
+  /^(?:can|is|has|get|should|wants|accepts|supports|matches|applies|toString|equals|includes|test|subscri|push|add|remove|delete|log)/;
+/** A command has one handler: sending it is a call. */
+const COMMANDS = /command|query|queries/i;
+/** `logger[level](text, event)` */
+const LOGS = /log|console|metric/i;
+const ROUNDS = new Set(['forEach', 'map', 'filter', 'some', 'every', 'flatMap', 'reduce']);
+
+/** What a bus does by itself with the events that it has kept. */
+const LETS_GO = /^(?:flush|drain|release)/i;
+/** What is kept and let go elsewhere as well. */
+const NO_EVENTS = /log|metric|trac[ei]|telemetry|cache|buffer|batch|write/i;
+/** What gives the items of a list as they are. */
+const SAME_ITEMS = new Set(['splice', 'slice', 'filter', 'reverse', 'sort', 'values', 'concat']);
+
+/** Where the events of a bus come from. */
+export interface EventSource {
+  /** Which parameter is the event, or has it; null: the bus has kept it. */
+  readonly parameter: number | null;
+  /** Members that lead from there, or from the bus, to a list of events: `aggregate.events`, `this.queue`. Null: something else does. */
+  readonly path: readonly string[] | null;
+  /** It is one of that list. */
+  readonly isItem?: boolean;
+}
+
+interface OwnBus {
+  readonly event: EventSource;
+  /** The calls by which it hands that on, in it or in its helpers: each with the names that the parameters of the bus have there, up to the event. */
+  readonly deliveries: ReadonlyMap<Expression, readonly (string | undefined)[]>;
+}
+
+/** What names mean in a bus, or in a helper of it. */
+interface Names {
+  /** Its parameters. */
+  readonly own: readonly string[];
+  /** What a name stands for that the bus is given or keeps; of a list of events, each: `for (const event of events)`. */
+  readonly given: Map<string, EventSource>;
+  readonly listeners: Set<string>;
+}
+
+const known = new WeakMap<FunctionFact, OwnBus | null>();
+/** The bus that a delivery belongs to. */
+const owners = new WeakMap<Expression, { readonly bus: OwnBus; readonly fact: FunctionFact }>();
+
+/**
+ * Where a function has its events from, where it is an in-process bus of the project's own: its name says that it sends, and it hands what it is given, or has
+ * kept, to those whom it has in a list or a map of its own, or to a subject of rxjs. Null: it is none.
+ */
+export function eventSource(facts: FileFacts, fact: FunctionFact): EventSource | null {
+  return ownBus(facts, fact)?.event ?? null;
+}
+
+/** What such a bus is given to tell, as a call of it: the arguments up to the event, or the events that it finds in one, or has kept. */
+export function toldBy(
+  state: InterpreterState,
+  frame: Frame,
+  { parameter, path }: EventSource,
+  call: Call,
+  { self, preset = [] }: FunctionValue,
+): Call {
+  const last = (parameter ?? -1) - preset.length;
+  if (path?.length === 0)
+    return {
+      ...call,
+      args: call.args.slice(0, last + 1),
+      fact: { ...call.fact, args: call.fact.args.slice(0, last + 1) },
+    };
+  const from = parameter === null ? self : (call.args[last] ?? UNKNOWN);
+  return {
+    ...call,
+    args: path === null ? [] : [path.reduce((value, name) => memberValue(state, frame, value, name), from)],
+    fact: { ...call.fact, args: [] },
+  };
+}
+
+function ownBus(facts: FileFacts, fact: FunctionFact): OwnBus | null {
+  const seen = known.get(fact);
+  if (seen !== undefined) return seen;
+  const bus = find(facts, fact);
+  known.set(fact, bus);
+  for (const delivery of bus?.deliveries.keys() ?? [])
+    if (bus !== null && !owners.has(delivery)) owners.set(delivery, { bus, fact });
+  return bus;
+}
+
+/** Notes who hears an event of such a bus, where this is the call that hands it to them. */
+export function noteOwnListener(
+  state: InterpreterState,
+  frame: Frame,
+  call: Expression,
+  { file, id }: FunctionValue,
+): void {
+  const home = state.program.functionAt(frame.home.span);
+  if (home === undefined) return;
+  ownBus(state.program.facts(frame.home.file), home);
+  const owner = owners.get(call);
+  const names = owner?.bus.deliveries.get(call);
+  if (owner === undefined || names === undefined) return;
+  const destination = eventName(
+    state,
+    names.map((name) => (name === undefined ? UNKNOWN : nameValue(state, frame, name))),
+  );
+  if (destination !== null)
+    noteHeard(state, {
+      bus: functionRef(state, frame.home.file, owner.fact).name,
+      destination,
+      emitter: [],
+      listener: functionKey(file, id),
+    });
+}
+
+/** Whether the name of a function says that it sends events, or lets those go that were kept. */
+function isCalledBus({ classes }: FileFacts, { name, classId }: FunctionFact): boolean {
+  const words = `${name} ${(classId === null ? undefined : classes[classId])?.name ?? ''}`;
+  return name !== null && (SENDS.test(name) || (LETS_GO.test(name) && !NO_EVENTS.test(words))) && !COMMANDS.test(words);
+}
+
+function find(facts: FileFacts, fact: FunctionFact): OwnBus | null {
+  if (!isCalledBus(facts, fact)) return null;
+  const seen = new Set<FunctionFact>([fact]);
+  let found: EventSource | null = null;
+  const deliveries = new Map<Expression, readonly (string | undefined)[]>();
+  const lookLater = (args: readonly Expression[], names: Names): void => {
+    for (const arg of args) {
+      const later = arg.kind === 'function' ? facts.functions[arg.id] : undefined;
+      if (later === undefined || seen.has(later)) continue;
+      seen.add(later);
+      look(later.body, names);
+    }
+  };
+  const asked = new Set<string>();
+  const lookInto = (helper: FunctionFact, names: Names): void => {
+    const key = askedKey(helper, names);
+    if (asked.has(key)) return;
+    asked.add(key);
+    look(helper.body, names);
+  };
+  const look = (steps: readonly Step[], names: Names): void => {
+    const { own, given, listeners } = names;
+    for (const step of allSteps(steps)) {
+      nameParts(step, names);
+      // `const next = (index) => (index < middlewares.length ? … : this.deliver(event))`
+      if (step.kind === 'declare' && step.value !== null) lookLater([step.value], names);
+    }
+    visitSteps(steps, (e) => {
+      // `new Promise((resolve) => resolve(listener.handle(event)))`
+      if (e.kind === 'new') lookLater(e.args, names);
+      if (e.kind !== 'call') return;
+      for (const { event, source, body } of givenEvents(facts, e, given)) {
+        given.set(event, source);
+        look(body, names);
+      }
+      const innermost = innermostOf(facts, e);
+      if (innermost !== null && !seen.has(innermost)) {
+        seen.add(innermost);
+        innermost.parameters.forEach(({ binding }, index) => {
+          for (const name of boundNames(binding))
+            given.set(name, { parameter: Math.min(index, fact.parameters.length - 1), path: [] });
+        });
+        look(innermost.body, names);
+      }
+      for (const listener of givenItems(facts, e, own)) {
+        const [first] = listener.parameters;
+        for (const name of first === undefined ? [] : boundNames(first.binding))
+          addItem(name, e.callee.kind === 'member' ? e.callee.object : e.callee, names);
+        seen.add(listener);
+        look(listener.body, names);
+      }
+      // `setImmediate(() => listener.handle(event))`
+      lookLater(e.args, names);
+      const helper = helperOf(facts, fact, e.callee);
+      // One that is a bus itself is told each of a list.
+      const isBus =
+        SENDS.test(helper?.name ?? '') &&
+        !isToldOne(e.args, names) &&
+        e.args.some((arg) => arg.kind === 'name' && given.get(arg.name)?.path?.length !== 0);
+      if (helper !== undefined && !isBus && !seen.has(helper)) lookInto(helper, namesIn(helper, e.args, names));
+      if (!hears(facts, fact, e, listeners)) return;
+      const event = eventAmong(e.args, given);
+      if (event === undefined) return;
+      if (found === null || (found.parameter === null && event.source.parameter !== null)) found = event.source;
+      deliveries.set(e, namesOf(event.name, event.source, given));
+    });
+  };
+  const parameters = fact.parameters.map(({ binding }) => boundNames(binding));
+  look(fact.body, {
+    own: parameters.flat(),
+    given: new Map(
+      parameters.flatMap((each, parameter) => each.map((name) => [name, { parameter, path: [] }] as const)),
+    ),
+    listeners: new Set(),
+  });
+  return found === null ? null : { event: found, deliveries };
+}
+
+/** A helper with what it is given: `deliver(event, listener)` may be called at once, and from a queue of the bus. */
+function askedKey({ id }: FunctionFact, { given, listeners }: Names): string {
+  return [
+    id,
+    ...[...given].flatMap(([name, { parameter }]) => (parameter === null ? [] : [name])),
+    '',
+    ...listeners,
+  ].join();
+}
+
+/** Whether a helper is given what the bus is, and one of those who listen: `dispatch(event, subscription)`. */
+function isToldOne(args: readonly Expression[], { given, listeners }: Names): boolean {
+  const isEvent = (arg: Expression): boolean => {
+    const source = arg.kind === 'name' ? given.get(arg.name) : undefined;
+    return source?.parameter != null && source.path?.length === 0;
+  };
+  return args.some(isEvent) && args.some((arg) => arg.kind === 'name' && listeners.has(arg.name));
+}
+
+/** The event among what a listener is handed, also in what is put together for it: `listener.handle({ name, data })`. */
+function eventAmong(
+  args: readonly Expression[],
+  given: Names['given'],
+): { readonly name: string; readonly source: EventSource } | undefined {
+  const handed = args.flatMap((arg) =>
+    arg.kind === 'object' ? arg.properties.map(({ value }) => value) : arg.kind === 'spread' ? [arg.of] : [arg],
+  );
+  const events = handed.flatMap((arg) => {
+    const source = arg.kind === 'name' ? given.get(arg.name) : undefined;
+    return arg.kind === 'name' && source !== undefined ? [{ name: arg.name, source }] : [];
+  });
+  return events.find(({ source }) => source.parameter !== null) ?? events.find(({ source }) => source.isItem === true);
+}
+
+/** What tells the name of an event where it is handed on: the parameters up to it, or the event that comes out of a list. */
+function namesOf(
+  event: string,
+  { parameter, path }: EventSource,
+  given: Names['given'],
+): readonly (string | undefined)[] {
+  if (parameter === null || path?.length !== 0) return [event];
+  return Array.from(
+    { length: parameter + 1 },
+    (_, index) => [...given].find(([, each]) => each.parameter === index && each.path?.length === 0)?.[0],
+  );
+}
+
+/** Notes what the names stand for that a step binds: `for (const event of aggregate.events)`, `const events = this.queue`. */
+function nameParts(step: Step, names: Names): void {
+  if (step.kind === 'loop' && step.binding !== null && step.over !== null)
+    for (const name of boundNames(step.binding)) addItem(name, step.over, names);
+  // `for (let at = 0; …) { const listener = this.listeners[at]; … }`
+  for (const inner of step.kind === 'loop' && step.over === null ? allSteps(step.body) : []) {
+    if (inner.kind === 'declare' && inner.binding.kind === 'name' && inner.value?.kind === 'index')
+      addItem(inner.binding.name, inner.value.object, names);
+  }
+  if (
+    step.kind !== 'declare' ||
+    step.value === null ||
+    step.binding.kind !== 'name' ||
+    names.given.has(step.binding.name)
+  )
+    return;
+  const source = sourceOf(step.value, names.given);
+  if (source !== undefined && source.path?.length !== 0) names.given.set(step.binding.name, source);
+}
+
+/** Notes a name for each item of a list: events that the bus is given, or what it keeps, listeners as well as events. */
+function addItem(name: string, list: Expression, { own, given, listeners }: Names): void {
+  const source = sourceOf(list, given);
+  if (source !== undefined && source.parameter !== null) given.set(name, { ...source, isItem: true });
+  else if (isOwn(list, own)) {
+    listeners.add(name);
+    if (!given.has(name)) given.set(name, { parameter: null, path: source?.path ?? null, isItem: true });
+  }
+}
+
+/** Where something comes from that a bus is given, or has in a field. */
+function sourceOf(e: Expression, given: Names['given']): EventSource | undefined {
+  const of = (
+    object: Expression,
+    more: (path: readonly string[]) => readonly string[] | null,
+  ): EventSource | undefined => {
+    const source = sourceOf(object, given);
+    return source === undefined
+      ? undefined
+      : { parameter: source.parameter, path: source.path === null ? null : more(source.path) };
+  };
+  switch (e.kind) {
+    case 'name':
+      return given.get(e.name);
+    case 'this':
+      return { parameter: null, path: [] };
+    case 'member':
+      return of(e.object, (path) => [...path, e.name]);
+    case 'index':
+      return of(e.object, () => null);
+    case 'call':
+      return e.callee.kind !== 'member'
+        ? undefined
+        : SAME_ITEMS.has(e.callee.name)
+          ? sourceOf(e.callee.object, given)
+          : of(e.callee.object, () => null);
+    case 'choice':
+      return e.yieldsFirst ? sourceOf(e.first, given) : undefined;
+    case 'array':
+      return e.items[0]?.kind === 'spread' ? sourceOf(e.items[0].of, given) : undefined;
+    case 'await':
+    case 'cast':
+      return sourceOf(e.of, given);
+    default:
+      return undefined;
+  }
+}
+
+/** Another method of the class of a bus that it calls, `this.deliver(handler, event)`, or a function beside it, in its module or in the function that makes the bus. */
+function helperOf(
+  { classes, declarations, functions }: FileFacts,
+  { classId, parent }: FunctionFact,
+  callee: Expression,
+): FunctionFact | undefined {
+  const beside =
+    callee.kind === 'name' && parent !== null
+      ? functions.find((fact) => fact.parent === parent && fact.name === callee.name)
+      : undefined;
+  if (beside !== undefined) return beside;
+  const declared = callee.kind === 'name' ? declarations[callee.name] : undefined;
+  if (declared?.kind === 'function') return functions[declared.id];
+  if (classId === null || callee.kind !== 'member' || callee.object.kind !== 'this') return undefined;
+  const method = classes[classId]?.methods.find(({ name }) => name === callee.name);
+  return method === undefined ? undefined : functions[method.id];
+}
+
+/** What the parameters of a helper stand for that is called with these arguments. */
+function namesIn(helper: FunctionFact, args: readonly Expression[], { given, listeners }: Names): Names {
+  const inner: Names = {
+    own: helper.parameters.flatMap(({ binding }) => boundNames(binding)),
+    given: new Map(),
+    listeners: new Set(),
+  };
+  for (const [index, { binding }] of helper.parameters.entries()) {
+    const arg = args[index];
+    if (binding.kind !== 'name') continue;
+    // `deliver(event, subscription.handler)`
+    if (
+      arg?.kind === 'member' &&
+      arg.object.kind === 'name' &&
+      listeners.has(arg.object.name) &&
+      LISTENERS.test(arg.name)
+    )
+      inner.listeners.add(binding.name);
+    if (arg?.kind !== 'name') continue;
+    const parameter = given.get(arg.name);
+    if (parameter !== undefined) inner.given.set(binding.name, parameter);
+    if (listeners.has(arg.name)) inner.listeners.add(binding.name);
+  }
+  return inner;
+}
+
+/** Functions that a call runs for each event of a list that the bus is given: `events.forEach((event) => …)`. */
+function givenEvents(
+  facts: FileFacts,
+  { callee, args }: Extract<Expression, { kind: 'call' }>,
+  given: Names['given'],
+): readonly { readonly event: string; readonly source: EventSource; readonly body: readonly Step[] }[] {
+  const source = callee.kind === 'member' && ROUNDS.has(callee.name) ? sourceOf(callee.object, given) : undefined;
+  if (source === undefined || source.parameter === null) return [];
+  return args.flatMap((arg) => {
+    const fn = arg.kind === 'function' ? (facts.functions[arg.id] as FunctionFact) : null;
+    const event = fn?.parameters[0]?.binding;
+    return fn === null || event?.kind !== 'name'
+      ? []
+      : { event: event.name, source: { ...source, isItem: true }, body: fn.body };
+  });
+}
+
+/** The function that others are put around, which is given what the bus is: `middlewares.reduceRight((next, each) => (event) => each(event, next), (event) => this.deliver(event))`. */
+function innermostOf(
+  { functions }: FileFacts,
+  { callee, args }: Extract<Expression, { kind: 'call' }>,
+): FunctionFact | null {
+  const [, last] = args;
+  return callee.kind === 'member' && callee.name.startsWith('reduce') && last?.kind === 'function'
+    ? (functions[last.id] ?? null)
+    : null;
+}
+
+/** Functions that a call runs for each item of a list that is not given to the bus itself. */
+function givenItems(
+  facts: FileFacts,
+  { callee, args }: Extract<Expression, { kind: 'call' }>,
+  parameters: readonly string[],
+): readonly FunctionFact[] {
+  if (callee.kind !== 'member' || !ROUNDS.has(callee.name) || !isOwn(callee.object, parameters)) return [];
+  return args.flatMap((arg) => (arg.kind === 'function' ? [facts.functions[arg.id] as FunctionFact] : []));
+}
+
+/** Whether a list is not one of the parameters, nor a part of one: `aggregate.events` are no listeners. */
+function isOwn(list: Expression, parameters: readonly string[]): boolean {
+  if (list.kind === 'name') return !parameters.includes(list.name);
+  if (list.kind === 'member' || list.kind === 'index') return isOwn(list.object, parameters);
+  if (list.kind === 'call') return list.callee.kind === 'member' && isOwn(list.callee.object, parameters);
+  if (list.kind === 'choice') return isOwn(list.first, parameters);
+  if (list.kind === 'cast') return isOwn(list.of, parameters);
+  // `[...(listeners[type] ?? [])]`
+  if (list.kind === 'array') return list.items[0]?.kind === 'spread' && isOwn(list.items[0].of, parameters);
+  return list.kind === 'this';
+}
+
+/** Whether a call is one of a listener: an item itself, or what is made of it, a method of it that says so, an entry of a table, or `next` of a subject. */
+function hears(
+  facts: FileFacts,
+  bus: FunctionFact,
+  { callee, args }: Extract<Expression, { kind: 'call' }>,
+  listeners: ReadonlySet<string>,
+): boolean {
+  if (callee.kind === 'name') return listeners.has(callee.name);
+  // `wrap(listener)(event)`, `compose(middlewares)(event, listener)`
+  if (callee.kind === 'call')
+    return [...callee.args, ...args].some((arg) => arg.kind === 'name' && listeners.has(arg.name));
+  if (callee.kind === 'index')
+    return (
+      (callee.object.kind === 'name' || (callee.object.kind === 'member' && callee.object.object.kind === 'this')) &&
+      !LOGS.test(callee.object.name)
+    );
+  if (callee.kind !== 'member') return false;
+  if (callee.object.kind === 'name' && listeners.has(callee.object.name))
+    return HEARS.test(callee.name) || (LISTENERS.test(callee.object.name) && !ASKS.test(callee.name));
+  return (
+    callee.name === 'next' &&
+    callee.object.kind === 'member' &&
+    callee.object.object.kind === 'this' &&
+    isSubject(facts, bus, callee.object.name)
+  );
+}
+
+function isSubject(facts: FileFacts, { classId }: FunctionFact, name: string): boolean {
+  const field =
+    classId === null ? undefined : facts.classes[classId]?.fields.find((candidate) => candidate.name === name);
+  const made = field?.value?.kind === 'new' && field.value.callee.kind === 'name' ? field.value.callee.name : '';
+  return /Subject$/.test(made) || /Subject$/.test(field?.type?.name ?? '');
+}

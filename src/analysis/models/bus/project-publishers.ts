@@ -1,0 +1,17 @@
+import type { PublishMatcher } from '../../../adapters/adapter.js';
+import { alternatives } from '../../domain/values.js';
+import type { Call } from '../../interpreter/calls.js';
+import { extensionOf } from '../../interpreter/extensions.js';
+import { invoke } from '../../interpreter/invoke.js';
+import { memberValue } from '../../interpreter/members.js';
+import type { Frame, InterpreterState } from '../../interpreter/state.js';
+
+/** What the project has made the publisher of a bus, `eventBus.publisher = new KafkaPublisher()`, is given the event. */
+export function callOwnPublisher(state: InterpreterState, frame: Frame, { through }: PublishMatcher, call: Call): void {
+  const method = through?.calls[call.method as string];
+  if (through === undefined || method === undefined) return;
+  for (const own of alternatives(extensionOf(state, { file: frame.file, type: through.on, name: through.member }))) {
+    const fn = own.kind === 'instance' ? memberValue(state, frame, own, method) : own;
+    if (fn.kind === 'function') invoke(state, frame, fn, call, false);
+  }
+}

@@ -1,0 +1,407 @@
+import type { ArgumentPath, PublishMatcher } from '../../../adapters/adapter.js';
+import type { PublishRoute, Transport } from '../../../core/finding.js';
+import type { Expression } from '../../../ir/facts.js';
+import { visitExpression } from '../../../ir/visit.js';
+import type { PublishEffect, TransactionRef } from '../../domain/effects.js';
+import {
+  alternatives,
+  mayVary,
+  truthOf,
+  UNKNOWN,
+  type ExternalValue,
+  type Scope,
+  type Value,
+} from '../../domain/values.js';
+import { argument, expressionAt, isGiven, textOf, textsOf } from '../../interpreter/arguments.js';
+import { isCalledAnywhere } from '../../interpreter/call-sites.js';
+import type { Call } from '../../interpreter/calls.js';
+import { isParameter } from '../../interpreter/constants.js';
+import {
+  definitionOf,
+  isCaught,
+  messageExpression,
+  parameterBehind,
+  parameterValue,
+  passedParameter,
+} from '../../interpreter/definitions.js';
+import type { Frame, InterpreterState } from '../../interpreter/state.js';
+import { holdsHandle } from '../../interpreter/transaction-handles.js';
+import { spanOf } from '../../symbols/keys.js';
+import { isConfirmed } from './confirmations.js';
+import { emitterOf } from './emitters.js';
+import { jobTransaction } from './jobs.js';
+import { mayNote, takeNoted } from './recorded-events.js';
+import { noteRelayed } from './relays.js';
+import { isAnswered, onlyAsks, promisesAnswer } from './replies.js';
+import { isReceivedBody, isSentBack } from './retries.js';
+
+export const UNKNOWN_ROUTE: PublishRoute = {
+  transport: 'unknown',
+  client: null,
+  pattern: null,
+  exchange: null,
+  routingKey: null,
+  queue: null,
+};
+
+/** A call that an adapter knows as a publish or a request. */
+export function pushPublish(
+  state: InterpreterState,
+  frame: Frame,
+  matcher: PublishMatcher,
+  receiver: ExternalValue,
+  call: Call,
+): void {
+  if (matcher.unless !== undefined && (isGiven(call, matcher.unless) || isNamed(frame, call, matcher.unless))) return;
+  if (matcher.only !== undefined && !isMeant(matcher.only, call)) return;
+  if (matcher.connectedBy?.every((member) => !isCalledAnywhere(state, `.${member}`)) === true) return;
+  const isNoted = matcher.tellsNoted?.includes(call.method as string) === true;
+  if (isNoted && !mayNote(state, receiver)) return;
+  const body = bodyOf(frame, matcher.message, call);
+  const parameter = body === null ? null : parameterBehind(frame.scope, body);
+  noteRelayed(state, call.args);
+  const value =
+    typeof matcher.message === 'object' && 'of' in matcher.message ? UNKNOWN : argument(call, matcher.message);
+  const passed = parameterValue(frame.scope, parameter);
+  // What an aggregate has noted goes out on the bus of all.
+  const emitter = matcher.transport === 'in-process' && !isNoted ? emitterOf(state, receiver) : undefined;
+  const isSignal = matcher.effect === 'signal';
+  const made = isSignal
+    ? (emitter?.[0] ?? null)
+    : matcher.isOfClass === true
+      ? classOf(state, receiver)
+      : matcher.isForOne === undefined
+        ? null
+        : (receiver.token ?? receiver.target);
+  const texts = matcher.isForOne === 'first' && made !== null ? [made] : textsOf(call, matcher.destination);
+  if (texts.some((text) => matcher.except?.includes(text) === true)) return;
+  const classes = classNames(state, isNoted ? takeNoted(state, receiver) : value);
+  const destinations =
+    texts.length > 0
+      ? texts
+      : made !== null
+        ? [made]
+        : classes.length > 0
+          ? classes
+          : passed === null
+            ? []
+            : classNames(state, passed);
+  const isReply = matcher.effect === 'request';
+  const isHook = matcher.transport === 'in-process' && takesPart(state, call);
+  const isScheduled =
+    matcher.repeats !== undefined &&
+    isSchedule(matcher.repeats, receiver, call) &&
+    (matcher.repeats.by.length > 0 || body === null || isFixed(frame.scope, body));
+  const route = routeOf(matcher, receiver, call);
+  const isReceived =
+    body !== null &&
+    matcher.received !== undefined &&
+    isReceivedBody(frame.scope, body, matcher.received) &&
+    isSentBack(frame, route, call);
+  const isRetry = isReceived && isCaught(frame.scope);
+  const isUnheard =
+    call.fact.discarded && !(matcher.isCall === true && call.fact.awaited) && !onlyAsks(destinations[0] ?? null);
+  const asks = isAsking(frame, matcher, call);
+  const isCold = matcher.isCold === true && call.fact.taken !== true;
+  const isUnsent = isCold && call.fact.discarded;
+  const effect: PublishEffect = {
+    kind: 'publish',
+    publisher: frame.home,
+    span: spanOf(frame.file, call.fact),
+    line: call.fact.line,
+    awaited: call.fact.awaited,
+    bus: matcher.bus,
+    transport: matcher.transport,
+    destination: destinations[0] ?? null,
+    ...(emitter === undefined ? {} : { emitter }),
+    route,
+    ...(isConfirmed(state.program.facts(frame.file), matcher, call) ? { isConfirmed: true } : {}),
+    ...(isSignal ? { isSignal } : {}),
+    ...(matcher.transport === 'in-process' && isOfItself(call) ? { isOfItself: true } : {}),
+    isRequest:
+      isHook ||
+      isSignal ||
+      isScheduled ||
+      isRetry ||
+      matcher.effect === 'dispatch' ||
+      (isReply && (!isUnheard || isUnsent)) ||
+      isAnswer(frame, matcher, call) ||
+      asks ||
+      isAnswered(state, frame, matcher, call),
+    isCommand: isReply && isUnheard && !isUnsent,
+    ...(isReply && matcher.isCall !== true && call.fact.returned === true ? { givesReply: true, isCold } : {}),
+    ...(asks && promisesAnswer(state, frame, call) ? { givesReply: true } : {}),
+    ...(isUnsent ? { isUnsent } : {}),
+    ...(matcher.isFleeting === true ? { isFleeting: true } : {}),
+    ...(isScheduled ? { isSchedule: true } : {}),
+    ...(isRetry ? { isRetry } : {}),
+    ...(isReceived ? { isReceived } : {}),
+    message: body === null ? null : messageExpression(frame.file, frame.scope, body),
+    messageParameter: body === null ? null : passedParameter(state.program, frame.file, frame.scope, body),
+    ...(body !== null && value.kind === 'string' ? { isConstant: true } : {}),
+    event: eventOf(value) ?? (passed === null ? null : eventOf(passed)),
+    ...(matcher.database === undefined
+      ? {}
+      : {
+          database: matcher.database,
+          joins:
+            matcher.joins === undefined
+              ? undefined
+              : (jobTransaction(state, call, matcher.joins) ?? ownTransaction(receiver)),
+        }),
+  };
+  const ofBroker = (part: number): Pick<PublishEffect, 'part'> => (matcher.transport === 'in-process' ? {} : { part });
+  frame.nodes.push(
+    effect,
+    ...destinations
+      .slice(1)
+      .map((destination, index): PublishEffect => ({ ...effect, destination, ...ofBroker(index + 1) })),
+  );
+}
+
+/** `this.emit('opened')`, under a name that the class itself gives. */
+function isOfItself({
+  receiver,
+  args: [name],
+  fact: {
+    args: [written],
+  },
+}: Call): boolean {
+  return receiver?.kind === 'this' && name?.kind === 'string' && written?.kind !== 'name';
+}
+
+/** The class of the project that a call was made on. */
+function classOf({ program }: InterpreterState, { heir }: ExternalValue): string | null {
+  return heir === undefined ? null : program.classFact(heir).name;
+}
+
+/** Whether a property is written somewhere in what a call is given: `send(new PublishCommand(merge({ PhoneNumber: to }, more)))`. */
+function isNamed({ scope }: Frame, { fact: { args } }: Call, path: ArgumentPath): boolean {
+  if (typeof path === 'number') return false;
+  let isThere = false;
+  for (const arg of args) {
+    visitExpression((arg.kind === 'name' ? definitionOf(scope, arg.name) : null) ?? arg, (e) => {
+      isThere ||= e.kind === 'object' && e.properties.some(({ name }) => name === path.property);
+    });
+  }
+  return isThere;
+}
+
+/** Whether the text of an argument, as far as the code tells it, says what the matcher asks for. */
+function isMeant({ argument: path, matches }: NonNullable<PublishMatcher['only']>, call: Call): boolean {
+  const written = expressionAt(call, path);
+  return matches.test(textOf(call, [path]) ?? (written?.kind === 'template' ? written.text : ''));
+}
+
+/** Whether the code fixes by what a job that runs again and again is known: starting the service once more makes the same schedule. */
+function isSchedule(
+  { by, when }: NonNullable<PublishMatcher['repeats']>,
+  { target }: ExternalValue,
+  call: Call,
+): boolean {
+  if (when !== undefined && (!isGiven(call, when) || mayBeNone(expressionAt(call, when)))) return false;
+  if (by.length === 0) return target !== null;
+  return by
+    .filter((path) => isGiven(call, path))
+    .every((path) => alternatives(argument(call, path)).every(({ kind }) => kind === 'string'));
+}
+
+/** Whether what a schedule brings is the same each time, and not made of a row: `{ id: order.id }`. */
+function isFixed(scope: Scope, body: Expression, depth = 0): boolean {
+  let isSame = true;
+  visitExpression(body, (e) => {
+    if (!isSame || e.kind !== 'name') return;
+    const definition = definitionOf(scope, e.name);
+    isSame =
+      definition === null
+        ? !isLocal(scope, e.name)
+        : depth < 3 && definition.kind !== 'await' && isFixed(scope, definition, depth + 1);
+  });
+  return isSame;
+}
+
+function isLocal({ names, parent }: Scope, name: string): boolean {
+  return names.has(name) || (parent !== null && isLocal(parent, name));
+}
+
+/** `cron ? { cron } : null`, `cron && { cron }`: at other times there is nothing. */
+function mayBeNone(e: Expression | null | undefined): boolean {
+  return (
+    e?.kind === 'choice' &&
+    !e.yieldsFirst &&
+    (e.arms.length === 1 ||
+      e.arms.some((arm) => arm.kind === 'other' || (arm.kind === 'name' && arm.name === 'undefined')))
+  );
+}
+
+function ownTransaction({ transaction }: ExternalValue): TransactionRef | undefined {
+  return transaction.kind === 'none' ? undefined : transaction;
+}
+
+/** Whether it goes to where a message wants its reply. */
+function isAnswer(frame: Frame, { destination, replyTo }: PublishMatcher, call: Call): boolean {
+  if (replyTo === undefined) return false;
+  return destination.some((path) => {
+    const written = expressionAt(call, path);
+    const to = written?.kind === 'name' ? definitionOf(frame.scope, written.name) : written;
+    // `const { replyTo } = message.properties`
+    return [written, to].some((e) => (e?.kind === 'member' || e?.kind === 'name') && e.name === replyTo);
+  });
+}
+
+/** Whether it says where the reply is to go. What options that were handed in say of it may be missing there. */
+function isAsking({ scope }: Frame, { asks }: PublishMatcher, call: Call): boolean {
+  const address = asks === undefined ? null : expressionAt(call, asks);
+  if (asks === undefined || address === null || truthOf(argument(call, asks)) === false) return false;
+  return address.kind !== 'member' || address.object.kind !== 'name' || !isParameter(scope, address.object.name);
+}
+
+/** What becomes the message body, as it is written at the call, or at the one that made the receiver. */
+function bodyOf(frame: Frame, path: PublishMatcher['message'], call: Call): Expression | null {
+  if (typeof path === 'number' || 'property' in path) return expressionAt(call, path);
+  let maker = call.receiver;
+  while (maker !== null) {
+    if (maker.kind === 'name') maker = definitionOf(frame.scope, maker.name);
+    else if (maker.kind === 'await') maker = maker.of;
+    else if (maker.kind !== 'call' || maker.callee.kind !== 'member') return null;
+    else if (maker.callee.name === path.of) return maker.args[path.argument] ?? null;
+    else maker = maker.callee.object;
+  }
+  return null;
+}
+
+/** A call of an in-process bus of the project's own, whose last argument is the event. `isHook`: as `takesPart` says of the whole call. */
+export function pushOwnPublish(state: InterpreterState, frame: Frame, name: string, call: Call, isHook: boolean): void {
+  frame.nodes.push({
+    ...wrapperPublish(state, frame, 'in-process', name, call),
+    isRequest: isHook,
+    destination: eventName(state, call.args),
+  });
+}
+
+/** `await emitter.emitAsync('order.placing', { order, manager })`: its subscribers take part in the transaction, and fail with it. */
+export function takesPart(state: InterpreterState, { fact, args }: Call): boolean {
+  return fact.awaited && args.some((arg) => holdsHandle(state, arg));
+}
+
+/** What an event is called that such a bus is given: by a text, or by its class. */
+export function eventName(state: InterpreterState, args: readonly Value[]): string | null {
+  const text = args.flatMap(alternatives).find((value) => value.kind === 'string' && value.value !== '');
+  return text?.kind === 'string' ? text.value : onlyClass(state, args);
+}
+
+/** The class of the message, the last argument. Of all that an aggregate may have noted, none is the one. */
+function onlyClass(state: InterpreterState, args: readonly Value[]): string | null {
+  const [name = null, ...others] = classNames(state, args.at(-1) ?? UNKNOWN);
+  return others.length === 0 ? name : null;
+}
+
+/** A call of a wrapper that is a publish: the configuration names it, or its own names say so. */
+export function pushWrapperPublish(
+  state: InterpreterState,
+  frame: Frame,
+  transport: Transport,
+  name: string,
+  call: Call,
+): void {
+  frame.nodes.push(wrapperPublish(state, frame, transport, name, call));
+}
+
+/** What an operator of a saga gives are commands, each of which goes to its handler: `events$.pipe(ofType(OrderPlaced), map(({ id }) => new PackOrder(id)))`. */
+export function pushCommands(state: InterpreterState, frame: Frame, bus: string, given: Value, call: Call): void {
+  for (const destination of classNames(state, given))
+    frame.nodes.push({
+      ...wrapperPublish(state, frame, 'in-process', bus, call),
+      isRequest: true,
+      destination,
+      message: null,
+    });
+}
+
+function wrapperPublish(
+  state: InterpreterState,
+  frame: Frame,
+  transport: Transport,
+  name: string,
+  call: Call,
+): PublishEffect {
+  noteRelayed(state, call.args);
+  const body = call.fact.args.at(-1) ?? null;
+  const [first] = call.args;
+  return {
+    kind: 'publish',
+    publisher: frame.home,
+    span: spanOf(frame.file, call.fact),
+    line: call.fact.line,
+    awaited: call.fact.awaited,
+    bus: name,
+    transport,
+    isRequest: false,
+    isCommand: false,
+    destination: first?.kind === 'string' ? first.value : onlyClass(state, call.args),
+    route: UNKNOWN_ROUTE,
+    message: body === null ? null : messageExpression(frame.file, frame.scope, body),
+    messageParameter: body === null ? null : passedParameter(state.program, frame.file, frame.scope, body),
+    event: eventOf(call.args.at(-1) ?? UNKNOWN),
+  };
+}
+
+function routeOf(matcher: PublishMatcher, receiver: ExternalValue, call: Call): PublishRoute {
+  const { route } = matcher;
+  if (route === undefined) return UNKNOWN_ROUTE;
+  const text = (path: ArgumentPath): string | null => {
+    const value = argument(call, path);
+    return value.kind === 'string' ? value.value : null;
+  };
+  const varies = (...paths: readonly ArgumentPath[]): Pick<PublishRoute, 'varies'> =>
+    paths.some((path) => mayVary(argument(call, path))) ? { varies: true } : {};
+  if (route.transport === 'nest')
+    return {
+      ...UNKNOWN_ROUTE,
+      transport: 'nest',
+      client: receiver.token,
+      pattern: text(route.pattern),
+      ...varies(route.pattern),
+    };
+  if ('queue' in route)
+    return { ...UNKNOWN_ROUTE, transport: 'amqp', queue: text(route.queue), ...varies(route.queue) };
+  return {
+    ...UNKNOWN_ROUTE,
+    transport: 'amqp',
+    exchange: text(route.exchange),
+    routingKey: text(route.routingKey),
+    ...varies(route.exchange, route.routingKey),
+  };
+}
+
+/** Classes of a message, or of the messages of a list. */
+function classNames(state: InterpreterState, value: Value): readonly string[] {
+  const names = alternatives(value).flatMap((each): readonly (string | null)[] => {
+    const inner = each.kind === 'event' ? each.of : each;
+    if (inner.kind === 'array') return inner.items.flatMap((item) => classNames(state, item));
+    // `new OrderPlaced(order)`, of a package of contracts that several services share.
+    if (inner.kind === 'external') return inner.isMade === true ? [inner.type] : [];
+    // One of all the events there are, by its declared type: that names none.
+    return inner.kind === 'instance' && !inner.isGuess ? [state.program.classFact(inner.ref).name] : [];
+  });
+  return [...new Set(names)].filter((name) => name !== null);
+}
+
+/** Where a message that has headers, or a key, carries its body: Kafka's in `value`, Pub/Sub's in `data`. */
+const BODIES = ['value', 'data'];
+
+/** Identity of the integration event among the possibilities of a value. */
+export function eventOf(value: Value): string | null {
+  for (const each of alternatives(value)) {
+    if (each.kind === 'event') return each.id;
+    if (each.kind === 'object') {
+      const body = BODIES.map((name) => each.fields.get(name)).find((field) => field !== undefined);
+      if (body !== undefined) return eventOf(body);
+    }
+    if (each.kind === 'array') {
+      const inner = each.items.map(eventOf).find((id) => id !== null);
+      if (inner != null) return inner;
+    }
+  }
+  return null;
+}

@@ -1,0 +1,102 @@
+import type { FileFacts } from '../../../ir/facts.js';
+import { keepList, lookAt, ownItems, putInto, replaceList } from '../../domain/lists.js';
+import { UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
+import { callWithOne, isCalledAnywhere, ownCall } from '../../interpreter/call-sites.js';
+import type { Call } from '../../interpreter/calls.js';
+import { chainOf, externalBase } from '../../interpreter/class-hierarchy.js';
+import type { InterpreterState } from '../../interpreter/state.js';
+import { classKey } from '../../symbols/keys.js';
+import type { ClassRef, Program } from '../../symbols/program.js';
+
+type List = Extract<Value, { kind: 'array' }>;
+
+/** An aggregate takes note of an event, which it publishes later: `this.apply(new OrderPlaced())`. What comes with options is restored, and told already. */
+export function noteEvent(
+  state: InterpreterState,
+  { heir, module, type }: ExternalValue,
+  { args: [event, options], method }: Call,
+): void {
+  if (
+    heir === undefined ||
+    event === undefined ||
+    (options !== undefined && options.kind !== 'undefined') ||
+    state.catalog.type(`${module}:${type}`)?.notes?.includes(method as string) !== true
+  )
+    return;
+  const list = lookAt(state.lists, listOf(state, heir));
+  if (list.kind === 'array') putInto(state.lists, list, [event]);
+}
+
+const known = new WeakMap<Program, Map<string, boolean>>();
+
+/** Whether an aggregate may note events at all: where neither its class nor anybody else ever gives it one, it has none to tell. */
+export function mayNote(state: InterpreterState, { heir, module, type }: ExternalValue): boolean {
+  const names = state.catalog.type(`${module}:${type}`)?.notes;
+  if (heir === undefined || names === undefined) return true;
+  let ofProgram = known.get(state.program);
+  if (ofProgram === undefined) known.set(state.program, (ofProgram = new Map<string, boolean>()));
+  let may = ofProgram.get(classKey(heir));
+  if (may === undefined)
+    ofProgram.set(
+      classKey(heir),
+      (may = names.some((name) => isGivenAny(state, { heir, of: `${module}:${type}` }, name))),
+    );
+  return may || ownItems(state.lists, listOf(state, heir)).length > 0;
+}
+
+/** Whether the class gives itself events, or a file does that may have its objects in hand: one that names other aggregates, and not this one, gives them to those. */
+function isGivenAny(
+  state: InterpreterState,
+  { heir, of }: { readonly heir: ClassRef; readonly of: string },
+  name: string,
+): boolean {
+  const chain = chainOf(state, heir);
+  if (chain.some(({ file }) => isCalledAnywhere(state, ownCall(file, name)))) return true;
+  const isOfChain = (ref: ClassRef): boolean =>
+    chain.some((own) => classKey(own) === classKey(ref)) ||
+    chainOf(state, ref).some((own) => classKey(own) === classKey(heir));
+  return [...state.program.files.values()].some((facts) => {
+    if (!isCalledAnywhere(state, callWithOne(facts.file, name))) return false;
+    const named = classesNamedIn(state.program, facts).filter(
+      (ref) => isOfChain(ref) || isOf(externalBase(state, ref), of),
+    );
+    return named.length === 0 || named.some(isOfChain);
+  });
+}
+
+function isOf(base: ExternalValue | null, type: string): boolean {
+  return base !== null && `${base.module}:${base.type}` === type;
+}
+
+/** The classes of the project that a file imports or has itself. */
+function classesNamedIn(program: Program, { file, imports, classes }: FileFacts): readonly ClassRef[] {
+  const imported = imports.map(({ local }) => program.lookup(file, local));
+  return [
+    ...imported.flatMap((symbol) => (symbol?.kind === 'class' ? [{ file: symbol.file, id: symbol.id }] : [])),
+    ...classes.map(({ id }) => ({ file, id })),
+  ];
+}
+
+/** The events that an aggregate has noted in this run, which it has no longer. */
+export function takeNoted(state: InterpreterState, { heir }: ExternalValue): List {
+  if (heir === undefined) return { kind: 'array', items: [] };
+  const kept = listOf(state, heir);
+  lookAt(state.lists, kept);
+  const events: List = { kind: 'array', items: [...ownItems(state.lists, kept)] };
+  replaceList(state.lists, kept, { kind: 'array', items: [] });
+  return events;
+}
+
+/** The events that an aggregate has noted, which it still has. */
+export function notedEvents(state: InterpreterState, { heir }: ExternalValue): Value {
+  return heir === undefined ? UNKNOWN : lookAt(state.lists, listOf(state, heir));
+}
+
+function listOf(state: InterpreterState, heir: NonNullable<ExternalValue['heir']>): List {
+  const key = `${classKey(heir)}.noted events`;
+  const known = state.fields.get(key);
+  if (known?.kind === 'array') return known;
+  const list: List = { kind: 'array', items: [] };
+  state.fields.set(key, keepList(state.lists, list));
+  return list;
+}

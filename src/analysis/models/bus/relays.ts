@@ -1,0 +1,124 @@
+import { OUTBOX } from '../../../core/finding.js';
+import { oncePerText } from '../../../core/memo.js';
+import type { PublishEffect, WriteEffect } from '../../domain/effects.js';
+import type { Occurrence, Pair } from '../../domain/occurrences.js';
+import { alternatives, type Value } from '../../domain/values.js';
+import { areHandedInApart } from '../../interpreter/handle-parameters.js';
+import type { InterpreterState } from '../../interpreter/state.js';
+import { busState } from './state.js';
+
+const inserts = oncePerText((operation) => /^(?:create|insert|add)/i.test(operation));
+
+/** Messages are looked into this deep. */
+const DEEPEST = 3;
+
+/** Notes the tables that a message is made of: whoever publishes it may be a relay. */
+export function noteRelayed(state: InterpreterState, message: readonly Value[], depth = 0): void {
+  for (const value of message.flatMap(alternatives)) {
+    if (value.kind === 'external' && value.type === 'Row' && value.target !== null)
+      busState(state).relayed.add(value.target);
+    else if (value.kind === 'unknown' && value.column !== undefined) busState(state).relayed.add(value.column);
+    else if (depth < DEEPEST && value.kind === 'array') noteRelayed(state, value.items, depth + 1);
+    else if (depth < DEEPEST && value.kind === 'object') noteRelayed(state, [...value.fields.values()], depth + 1);
+  }
+}
+
+/** Whether the name of a table says that it is an outbox. */
+export const isCalledOutbox = oncePerText((table) => /outbox/i.test(table));
+
+/** Whether the name of a table says that it holds events or is a queue. Of concerts there are events, too: only one that workers take rows from is meant. */
+export function isEventQueue(table: string): boolean {
+  return /(?:^|_)(?:events?|queue)$/i.test(table);
+}
+
+const CLAIMS = /\bfor\s+(?:no\s+key\s+)?update\b[^;]*\bskip\s+locked\b/i;
+
+/** Notes the table whose rows a statement takes so that no other worker gets them: `SELECT … FOR UPDATE SKIP LOCKED`. */
+export function noteClaimed(state: InterpreterState, sql: string, table: string | null): void {
+  const { claimed } = busState(state);
+  if (table !== null && CLAIMS.test(sql)) claimed.add(table);
+}
+
+/** Whether a message goes to a queue that is named for an outbox, or says nothing on a channel of Redis. Behind an event that was stored there, it only says that there is one: a relay that looks by itself finds it, too. */
+export function wakesRelay({
+  effect: { bus, destination, isConstant, isFleeting },
+}: Occurrence<PublishEffect>): boolean {
+  return (
+    bus !== OUTBOX &&
+    ((destination !== null && isCalledOutbox(destination)) || (isConstant === true && isFleeting === true))
+  );
+}
+
+/** Which tables are outboxes of the project's own. */
+export interface Outboxes {
+  readonly isOutbox: (table: string | null) => boolean;
+}
+
+/** The name of an outbox says so, or it is given events, and somebody publishes its rows, or workers take them for the subscribers. */
+export function outboxesOf(state: InterpreterState): Outboxes {
+  const { relayed, eventTables, claimed } = busState(state);
+  return {
+    isOutbox: (table) =>
+      table !== null &&
+      (isCalledOutbox(table) ||
+        (eventTables.has(table) && relayed.has(table)) ||
+        (claimed.has(table) && isEventQueue(table))),
+  };
+}
+
+/** Whether a relay is at work: it claims the rows of an outbox before it publishes them, and marks them after. */
+export function isMark(
+  { isOutbox }: Outboxes,
+  { effect: write, stack }: Pick<Occurrence<WriteEffect>, 'effect' | 'stack'>,
+  { effect, rows }: Occurrence<PublishEffect>,
+): boolean {
+  const { target } = write;
+  // A relay sends what the rows say: an event of the code's own, told in the process, is another one than the row that is saved next.
+  if (effect.bus === OUTBOX || !changesRow(write) || (effect.transport === 'in-process' && effect.destination !== null))
+    return false;
+  // A unit of work does not say what it writes, and a name of a table that is made at run time neither: `OutboxRepository.markSent`.
+  if (target === null) return rows?.some(isOutbox) === true || isCalledOutbox(stack.at(-1)?.callee.name ?? '');
+  return isCalledOutbox(target) || (isOutbox(target) && rows?.includes(target) === true);
+}
+
+/** Whether a write changes or deletes rows that were there. */
+export function changesRow({ operation, isInsert }: Pick<WriteEffect, 'operation' | 'isInsert'>): boolean {
+  return isInsert !== true && !inserts(operation);
+}
+
+interface Before {
+  readonly publishes: readonly Occurrence<PublishEffect>[];
+  /** Tables over whose rows the code goes. */
+  readonly rows: readonly string[];
+}
+
+/** The event that a write stores for others to publish; null: there is none, or a relay says of it that it was sent. */
+export function eventIn({ isOutbox }: Outboxes, write: WriteEffect, { publishes, rows }: Before): PublishEffect | null {
+  const { event, target } = write;
+  if (event === undefined || target === null || !isOutbox(target)) return null;
+  const isSent =
+    rows.includes(target) ||
+    publishes.some(
+      (publish) => publish.effect.bus !== OUTBOX && (changesRow(write) || publish.rows?.includes(target) === true),
+    );
+  return isSent ? null : event;
+}
+
+/**
+ * Whether an event is stored as it should be, for all that is known: in a transaction that some caller gives, as is the write, or that of the write whose hook stores it; with changes of other
+ * rows of its table; or by one of several storages, of which another one may join the transaction.
+ */
+export function isWellStored(pair: Pair): boolean {
+  const { write, publish } = pair;
+  if (publish.effect.bus !== OUTBOX) return false;
+  if (
+    publish.effect.isHandedIn === true &&
+    (write.effect.isHandedIn || write.effect.isHooked === true) &&
+    !areHandedInApart(pair)
+  )
+    return true;
+  return (
+    write.effect.target === publish.effect.destination ||
+    publish.stack.some((call, depth) => call.isGuess && call !== write.stack[depth])
+  );
+}

@@ -1,0 +1,122 @@
+import type { PublishMatcher } from '../../../adapters/adapter.js';
+import type { Expression, Range, Step } from '../../../ir/facts.js';
+import { allSteps, visitSteps } from '../../../ir/visit.js';
+import type { CallNode, PublishEffect } from '../../domain/effects.js';
+import type { Call } from '../../interpreter/calls.js';
+import type { Frame, InterpreterState } from '../../interpreter/state.js';
+
+/** What only asks, by its name: whoever drops the reply wants to know that there is one. */
+const ASKS =
+  /(?:^|[^a-z])(?:get|find|fetch|list|search|check|validate|verify|authenticate|authorize|calculate|exists|ping|health)(?![a-z])/;
+
+/** Whether the name of a request says that it changes nothing: `user.find`, `validate_token`, `checkConnection`. */
+export function onlyAsks(destination: string | null): boolean {
+  return destination !== null && ASKS.test(destination.replace(/([a-z\d])([A-Z])/g, '$1-$2').toLowerCase());
+}
+
+const commands = new WeakMap<PublishEffect, PublishEffect>();
+const unsent = new WeakMap<PublishEffect, PublishEffect>();
+
+/** A request as a run meets it: where a helper gives the reply to callers that drop it, it is a command, or is not even sent. */
+export function asHeard(effect: PublishEffect, stack: readonly CallNode[]): PublishEffect {
+  if (effect.givesReply !== true || !effect.isRequest) return effect;
+  const last = stack.findLastIndex(({ result }) => result !== 'returned');
+  if (stack[last]?.result !== 'dropped') return effect;
+  if (effect.isCold === true && !stack.slice(last).some(({ isTaken }) => isTaken === true))
+    return known(unsent, effect, { isUnsent: true });
+  return onlyAsks(effect.destination) ? effect : known(commands, effect, { isRequest: false, isCommand: true });
+}
+
+const answered = new WeakMap<PublishEffect, PublishEffect>();
+
+/** A command whose failure changes what the code does is a request: it was its answer that mattered. */
+export function asAnswered(effect: PublishEffect): PublishEffect {
+  return effect.isCommand ? known(answered, effect, { isRequest: true, isCommand: false }) : effect;
+}
+
+/** The same object for the same effect: runs meet it again and again. */
+function known(
+  changed: WeakMap<PublishEffect, PublishEffect>,
+  effect: PublishEffect,
+  change: Partial<PublishEffect>,
+): PublishEffect {
+  const result = changed.get(effect) ?? { ...effect, ...change };
+  changed.set(effect, result);
+  return result;
+}
+
+/** Whether the function that makes a call looks at what comes of it in the end, by a member of what the call gives. */
+export function isAnswered(
+  { program }: InterpreterState,
+  { file }: Frame,
+  { answeredBy }: PublishMatcher,
+  { fact }: Call,
+): boolean {
+  if (answeredBy === undefined) return false;
+  const holds = ({ start, end }: Range): boolean => start <= fact.start && end >= fact.end;
+  const body = program.facts(file).functions.findLast(holds)?.body ?? [];
+  const names = allSteps(body).flatMap((step) =>
+    step.kind === 'declare' && step.binding.kind === 'name' && step.value !== null && holds(step.value)
+      ? [step.binding.name]
+      : [],
+  );
+  const isGiven = (e: Expression): boolean => (e.kind === 'name' ? names.includes(e.name) : holds(e));
+  let isThere = false;
+  visitSteps(body, (e) => {
+    isThere ||=
+      e.kind === 'call' &&
+      !e.discarded &&
+      e.callee.kind === 'member' &&
+      answeredBy.includes(e.callee.name) &&
+      isGiven(e.callee.object);
+  });
+  return isThere;
+}
+
+/** Whether a function around a call gives its callers a promise of its own that is kept with something: `return new Promise((resolve) => waiting.set(id, resolve))`. */
+export function promisesAnswer({ program }: InterpreterState, { file }: Frame, { fact }: Call): boolean {
+  const { functions } = program.facts(file);
+  const isWithin = (inner: Range, outer: Range): boolean => inner.start >= outer.start && inner.end <= outer.end;
+  const usesWithin = (range: Range, name: string): number => {
+    let uses = 0;
+    // `resolve()` says that it is done, and gives no answer.
+    for (const { body } of functions.filter((fn) => isWithin(fn, range))) {
+      visitSteps(body, (e) => {
+        uses +=
+          e.kind === 'name' && e.name === name
+            ? 1
+            : e.kind === 'call' && e.args.length === 0 && e.callee.kind === 'name' && e.callee.name === name
+              ? -1
+              : 0;
+      });
+    }
+    return uses;
+  };
+  const isAnswer = (e: Expression): boolean => {
+    const executor =
+      e.kind === 'new' && e.callee.kind === 'name' && e.callee.name === 'Promise' ? e.args[0] : undefined;
+    const resolve =
+      executor?.kind === 'function' ? program.functionFact(file, executor.id).parameters[0]?.binding : undefined;
+    return resolve?.kind === 'name' && usesWithin(e, resolve.name) > 0;
+  };
+  return functions.some(({ body, ...range }) => isWithin(fact, range) && returnedBy(body).some(isAnswer));
+}
+
+/** What a function returns, or what the variable was declared as that it returns. */
+function returnedBy(body: readonly Step[]): readonly Expression[] {
+  const steps = allSteps(body);
+  return steps.flatMap((step) => {
+    const value =
+      step.kind === 'return' && step.value?.kind === 'await'
+        ? step.value.of
+        : step.kind === 'return'
+          ? step.value
+          : null;
+    if (value?.kind !== 'name') return value === null ? [] : [value];
+    return steps.flatMap((each) =>
+      each.kind === 'declare' && each.binding.kind === 'name' && each.binding.name === value.name && each.value !== null
+        ? [each.value]
+        : [],
+    );
+  });
+}

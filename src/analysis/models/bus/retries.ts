@@ -1,0 +1,58 @@
+import type { PublishRoute } from '../../../core/finding.js';
+import type { Expression } from '../../../ir/facts.js';
+import type { CallNode, PublishEffect } from '../../domain/effects.js';
+import type { Scope, Value } from '../../domain/values.js';
+import { textOf } from '../../interpreter/arguments.js';
+import type { Call } from '../../interpreter/calls.js';
+import { definitionOf } from '../../interpreter/definitions.js';
+import type { Frame } from '../../interpreter/state.js';
+
+/** Whether it is the body of a message that the function was given: `message.content`, `input.message.content`. */
+export function isReceivedBody(scope: Scope, body: Expression, received: string): boolean {
+  if (body.kind !== 'member' || body.name !== received) return false;
+  let root = body.object;
+  while (root.kind === 'member') root = root.object;
+  return root.kind === 'name' && isGiven(scope, root.name);
+}
+
+/** Whether a function around has a name from its parameters, whole or in parts: `({ message }) => …`. */
+function isGiven(scope: Scope, name: string): boolean {
+  if (scope.parameters.has(name)) return true;
+  if (scope.names.has(name)) return definitionOf(scope, name) === null;
+  return scope.parent !== null && isGiven(scope.parent, name);
+}
+
+/** What people call another try, and the place for what can't be handled. */
+const AGAIN =
+  /(?<![a-z])(?:retry|retries|again|attempts?|delay|requeue|resend|republish|redeliver|dead|dl[qx]|park(?:ed|ing)?|poison|quarantine)(?![a-z])/;
+
+/**
+ * Whether a message that was received is tried again or put aside, when it is published once more. To a queue it goes as it is. Under a key or a
+ * type that the code gives it, the same body says something new, `channel.publish('orders', 'order.rejected', message.content)`, unless some word tells.
+ */
+export function isSentBack({ home }: Frame, { exchange, routingKey }: PublishRoute, call: Call): boolean {
+  const given =
+    (exchange === '' ? null : routingKey) ?? textOf(call, [{ argument: call.args.length - 1, property: 'type' }]);
+  return (
+    given === null ||
+    [home.name, ...call.args.flatMap(wordsOf)].some((word) =>
+      AGAIN.test(word.replace(/([a-z\d])([A-Z])/g, '$1-$2').toLowerCase()),
+    )
+  );
+}
+
+/** Texts of an argument, and what the properties of options are called. */
+function wordsOf(value: Value): readonly string[] {
+  if (value.kind === 'string') return [value.value];
+  return value.kind === 'object' ? [...value.fields].flatMap(([name, field]) => [name, ...wordsOf(field)]) : [];
+}
+
+const retries = new WeakMap<PublishEffect, PublishEffect>();
+
+/** A publish as a run meets it: where a helper sends on what it was given, and is called in a `catch`, the message that has failed is sent again. */
+export function asSentAgain(effect: PublishEffect, stack: readonly CallNode[]): PublishEffect {
+  if (effect.isReceived !== true || effect.isRequest || !stack.some((call) => call.isCaught === true)) return effect;
+  const retry = retries.get(effect) ?? { ...effect, isRequest: true, isRetry: true };
+  retries.set(effect, retry);
+  return retry;
+}

@@ -1,0 +1,66 @@
+import type { InProcessDelivery } from '../../../core/finding.js';
+import type { Span } from '../../../core/place.js';
+import type { Emitter } from '../../domain/effects.js';
+import type { FunctionValue } from '../../domain/values.js';
+import { modelState } from '../../interpreter/model-state.js';
+import type { Tellers } from './deferred-publishes.js';
+import type { Hearing } from './listeners.js';
+
+/** An action of a service: a function of the project, or what a library stores by itself. */
+export interface ServiceAction {
+  readonly file: string;
+  readonly does: FunctionValue | { readonly orm: string; readonly target: string };
+}
+
+/** A subscriber found on the way: a callback handed to a bus. */
+export interface CallbackSubscriber {
+  readonly value: FunctionValue;
+  readonly bus: string;
+  readonly destination: string | null;
+  /** Under which key `sources` tells it, where another call says where the messages come from. */
+  readonly source?: string;
+  /** It takes the messages in a loop. */
+  readonly isLoop?: boolean;
+  /** On which bus of its kind. */
+  readonly emitter: Emitter;
+  readonly span: Span;
+  readonly line: number;
+}
+
+interface BusState {
+  readonly subscribers: Map<string, CallbackSubscriber>;
+  /** The keys that each function has had in `subscribers`. */
+  readonly subscribed: Map<string, Set<string>>;
+  /** The source that one call names for a callback that another call passes, by file and receiver. Null: several. */
+  readonly sources: Map<string, string | null>;
+  /** The listeners of in-process buses. */
+  readonly hearing: Map<string, Hearing>;
+  /** The listeners that each in-process publish reaches, by its span. */
+  readonly deliveries: Map<string, InProcessDelivery[]>;
+  /** The actions that services offer by name: `orders.create`. */
+  readonly actions: Map<string, ServiceAction[]>;
+  /** The keys of functions that timers run. */
+  readonly timed: Set<string>;
+  /** The functions that later publish what was put into a list. */
+  tellers: Tellers;
+  /** Tables whose rows are published. */
+  readonly relayed: Set<string>;
+  /** Tables in which events are stored. */
+  readonly eventTables: Set<string>;
+  /** Tables from which workers claim rows. */
+  readonly claimed: Set<string>;
+}
+
+export const busState = modelState<BusState>(() => ({
+  subscribers: new Map(),
+  subscribed: new Map(),
+  sources: new Map(),
+  hearing: new Map(),
+  deliveries: new Map(),
+  actions: new Map(),
+  timed: new Set(),
+  tellers: new Map(),
+  relayed: new Set(),
+  eventTables: new Set(),
+  claimed: new Set(),
+}));

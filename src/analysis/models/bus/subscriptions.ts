@@ -1,0 +1,324 @@
+import type { ArgumentPath } from '../../../adapters/adapter.js';
+import type { CallSubscriber } from '../../../adapters/catalog.js';
+import type { CallFact, Expression } from '../../../ir/facts.js';
+import type { Emitter } from '../../domain/effects.js';
+import { alternatives, type ExternalValue, type FunctionValue, type Value } from '../../domain/values.js';
+import { argument, expressionAt, isGiven, textOf } from '../../interpreter/arguments.js';
+import type { Call } from '../../interpreter/calls.js';
+import { closureKey, knownNames } from '../../interpreter/closures.js';
+import { isParameter } from '../../interpreter/constants.js';
+import { definitionOf } from '../../interpreter/definitions.js';
+import { evaluate } from '../../interpreter/evaluate.js';
+import { instanceOf } from '../../interpreter/instances.js';
+import { memberValue, methodOf } from '../../interpreter/members.js';
+import { moduleFrame } from '../../interpreter/modules.js';
+import { homeOf, type Frame, type InterpreterState } from '../../interpreter/state.js';
+import { summarizeFunction } from '../../interpreter/summaries.js';
+import { functionKey, spanKey, spanOf } from '../../symbols/keys.js';
+import { symbolKey, type ClassRef } from '../../symbols/program.js';
+import { emitterOf, mayBeOne } from './emitters.js';
+import { classNamesIn } from './event-classes.js';
+import { forwardedBy } from './forwarded.js';
+import { noteHeard, RESOLVER, SOMEBODY } from './listeners.js';
+import { busState, type CallbackSubscriber } from './state.js';
+import { setSubscriber } from './subscribed.js';
+
+/** Notes the callbacks that a bus is given to call with its messages. False: the call is about something else, or gives none. */
+export function noteSubscribers(
+  state: InterpreterState,
+  frame: Frame,
+  { callback, bus, destination, events, isAround, gives, method, picks }: CallSubscriber,
+  receiver: ExternalValue,
+  call: Call,
+): boolean {
+  if (isAround === true) return noteAround(state, frame, { bus, gives }, call.args);
+  if (picks !== undefined) return notePicked(state, frame, { bus, callback, picks }, call);
+  if (events !== undefined && !events.includes(textOf(call, [0]) ?? '')) return false;
+  const emitter = emitterOf(state, receiver);
+  if (callback.length === 0) return noteSource(state, frame, call, destination);
+  const isStream = destination.length === 0 && state.catalog.isInProcess(bus);
+  const named = isStream
+    ? (emitter[0] ?? null)
+    : (textOf(call, destination) ?? classAt(state, call, destination) ?? receiver.target ?? null);
+  const found = [
+    ...(isStream ? workOnTheWay(state, frame, call) : []),
+    ...callback.flatMap((path) => alternatives(argument(call, path))),
+  ].flatMap((value) =>
+    value.kind === 'array' && method !== undefined
+      ? methodsIn(state, value.items, method).map((one) => ({ value: one, to: named }))
+      : callbacksIn(value, named),
+  );
+  if (state.catalog.isInProcess(bus)) noteHearing(state, frame, call, { bus, emitter, named, callback, found });
+  for (const { value, to } of found) {
+    note(state, {
+      value,
+      bus,
+      destination: to,
+      ...(to === null ? { source: sourceKey(frame, call) } : {}),
+      emitter,
+      span: spanOf(frame.file, call.fact),
+      line: call.fact.line,
+    });
+  }
+  // `client.subscribe('orders')`, of a version whose callback another call gives.
+  if (found.length === 0 && events === undefined && !state.catalog.isInProcess(bus))
+    noteSource(state, frame, call, destination);
+  return found.length > 0 || events === undefined;
+}
+
+/** Notes where the messages come from whose callback another call gives. */
+function noteSource(
+  state: InterpreterState,
+  frame: Frame,
+  call: Call,
+  destination: CallSubscriber['destination'],
+): false {
+  const key = sourceKey(frame, call);
+  const isThere = (path: ArgumentPath): boolean =>
+    typeof path === 'number' ? path < call.args.length : isGiven(call, path);
+  const given = destination
+    .filter(isThere)
+    .map((path) => argument(call, path))
+    .filter(({ kind }) => kind !== 'function');
+  const [source, another] = given.flatMap((value) => (value.kind === 'array' ? value.items : [value]));
+  const text = source?.kind === 'string' ? source.value : null;
+  const known = busState(state).sources.get(key);
+  busState(state).sources.set(key, another === undefined && (known === undefined || known === text) ? text : null);
+  return false;
+}
+
+/** A field is that of the whole class, a variable that of the function. */
+function sourceKey({ file, home }: Frame, { receiver }: Call): string {
+  return receiver?.kind === 'member'
+    ? `${file}#${receiver.name}`
+    : `${file}:${home.span.start}#${receiver?.kind === 'name' ? receiver.name : ''}`;
+}
+
+/** Notes who hears an event of an in-process bus. Whom a function is given as a parameter, its callers say. */
+function noteHearing(
+  state: InterpreterState,
+  frame: Frame,
+  call: Call,
+  {
+    bus,
+    emitter,
+    named,
+    callback,
+    found,
+  }: {
+    bus: string;
+    emitter: Emitter;
+    named: string | null;
+    callback: CallSubscriber['callback'];
+    found: ReturnType<typeof callbacksIn>;
+  },
+): void {
+  const isGiven = (path: (typeof callback)[number]): boolean => {
+    const written = expressionAt(call, path);
+    return written?.kind === 'name' && isParameter(frame.scope, written.name);
+  };
+  const isResolver = callback.some((path) => argument(call, path).kind === 'resolver');
+  const listeners =
+    found.length > 0
+      ? found.map(({ value, to }) => [to, functionKey(value.file, value.id)] as const)
+      : isResolver
+        ? [[named, frame.file + RESOLVER] as const]
+        : callback.some(isGiven)
+          ? []
+          : [[named, SOMEBODY] as const];
+  for (const [destination, listener] of listeners) noteHeard(state, { bus, destination, emitter, listener });
+}
+
+/** A callback, or those of an object that is given in place of one, under the names that it has them. */
+function callbacksIn(
+  value: Value,
+  to: string | null,
+): readonly { readonly value: FunctionValue; readonly to: string | null }[] {
+  if (value.kind === 'function') return [{ value, to }];
+  if (value.kind !== 'object') return [];
+  return [...value.fields].flatMap(([name, field]) =>
+    alternatives(field).flatMap((each) => (each.kind === 'function' ? [{ value: each, to: name }] : [])),
+  );
+}
+
+/** The class of the events that are heard: `emitter.on(OrderPlaced, tell)`. */
+function classAt(state: InterpreterState, call: Call, paths: CallSubscriber['destination']): string | null {
+  const found = paths.map((path) => argument(call, path)).find((value) => value.kind === 'class');
+  return found?.kind === 'class' ? state.program.classFact(found.ref).name : null;
+}
+
+/** Methods of the classes in a list, which may have the name of the method, too: `[TellSales, 'placed']`, `[TellSales, TellStock]`. */
+function methodsIn(state: InterpreterState, items: readonly Value[], method: string): readonly FunctionValue[] {
+  const name = items.find((item) => item.kind === 'string');
+  return items
+    .flatMap((item) => classesIn(state, item))
+    .flatMap((ref): FunctionValue[] => {
+      const found = methodOf(state, ref, name?.kind === 'string' ? name.value : method);
+      return found === null ? [] : [{ kind: 'function', ...found, self: instanceOf(ref), scope: null }];
+    });
+}
+
+/** A class, or that which a function loads: `() => import('./tell-sales')`. */
+function classesIn(state: InterpreterState, value: Value): readonly ClassRef[] {
+  if (value.kind === 'class') return [value.ref];
+  if (value.kind !== 'function') return [];
+  const loaded = summarizeFunction(state, {
+    value,
+    args: [],
+    home: homeOf(state, value.file, state.program.functionFact(value.file, value.id)),
+  }).value;
+  return alternatives(loaded).flatMap((each) => {
+    const exported =
+      each.kind === 'namespace' ? memberValue(state, moduleFrame(state, each.file), each, 'default') : each;
+    return exported.kind === 'class' ? [exported.ref] : [];
+  });
+}
+
+/** Notes the function around a call that picks events by their classes: `events$.pipe(ofType(OrderPlaced), …)`. */
+function noteAround(
+  state: InterpreterState,
+  frame: Frame,
+  { bus, gives }: Pick<CallSubscriber, 'bus' | 'gives'>,
+  picked: readonly Value[],
+): boolean {
+  const { file, span, line } = frame.home;
+  const fact = state.program.functionAt(span);
+  const isSaga = fact?.decorators.some(({ name }) => {
+    const symbol = state.program.lookup(file, name);
+    return symbol?.kind === 'external' && symbolKey(symbol) === gives;
+  });
+  if (isSaga === true) frame.commands = bus;
+  const names = picked.flatMap((value) => classNamesIn(state, value));
+  const value: FunctionValue | null =
+    fact === undefined ? null : { kind: 'function', file, id: fact.id, self: frame.self, scope: null };
+  if (value !== null)
+    for (const name of names)
+      setSubscriber(state, `${spanKey(span)}#${name}`, { value, bus, destination: name, emitter: [], span, line });
+  return true;
+}
+
+/** Notes the callbacks that a stream of events is given, for those that it picks by their classes: `bus.pipe(ofType(OrderPlaced)).subscribe(tell)`. */
+function notePicked(
+  state: InterpreterState,
+  frame: Frame,
+  {
+    bus,
+    callback,
+    picks,
+  }: { readonly bus: string; readonly callback: CallSubscriber['callback']; readonly picks: string },
+  call: Call,
+): boolean {
+  const operators = operatorsOf(frame, call.receiver);
+  const picking = operators.filter((operator) => nameOf(operator) === picks);
+  const names = picking.flatMap(({ args }) => args).flatMap((arg) => classNamesIn(state, evaluate(state, frame, arg)));
+  // Not the function around hears them, which sets up the stream.
+  for (const name of names) busState(state).subscribers.delete(`${spanKey(frame.home.span)}#${name}`);
+  const isAll = picking.length === 0 && operators.every((operator) => !CHOOSES.test(nameOf(operator) ?? ''));
+  const destinations = names.length > 0 ? names : [isAll ? '**' : null];
+  const found = [
+    ...workOnTheWay(state, frame, call),
+    ...callback.flatMap((path) => alternatives(argument(call, path))),
+  ].flatMap((value) => (value.kind === 'function' ? [value] : []));
+  for (const destination of destinations) {
+    noteHearing(state, frame, call, {
+      bus,
+      emitter: [],
+      named: destination,
+      callback,
+      found: found.map((value) => ({ value, to: destination })),
+    });
+    for (const value of found)
+      setSubscriber(state, `${functionKey(value.file, value.id)}#${destination ?? ''}`, {
+        value,
+        bus,
+        destination,
+        emitter: [],
+        span: spanOf(frame.file, call.fact),
+        line: call.fact.line,
+      });
+  }
+  return found.length > 0;
+}
+
+/** Operators whose function does something for each event. */
+const WORKS = /^(?:tap|(?:concat|merge|switch|exhaust|flat)Map)$/;
+
+/** What a stream runs for its events before they get to whoever subscribes: `placed.pipe(concatMap(tell)).subscribe()`. */
+function workOnTheWay(state: InterpreterState, frame: Frame, { receiver }: Call): readonly Value[] {
+  const given = operatorsOf(frame, receiver)
+    .filter((operator) => WORKS.test(nameOf(operator) ?? ''))
+    .flatMap(({ args }) => args.slice(0, 1));
+  return given
+    .flatMap((e) => alternatives(evaluate(state, { ...frame, nodes: [] }, e)))
+    .filter(({ kind }) => kind === 'function');
+}
+
+/** Operators that let only some events through. */
+const CHOOSES = /^(?:filter|first|find|take|skip|partition|single|elementAt|last)/;
+
+/** The operators that a stream was piped through, as far as they are calls: `bus.pipe(ofType(OrderPlaced), delay(10))`. */
+function operatorsOf(frame: Frame, stream: Expression | null): readonly CallFact[] {
+  const source = stream?.kind === 'name' ? definitionOf(frame.scope, stream.name) : stream;
+  if (source?.kind !== 'call' || source.callee.kind !== 'member') return [];
+  return [
+    ...operatorsOf(frame, source.callee.object),
+    ...source.args.flatMap((arg) => (arg.kind === 'call' ? [arg] : [])),
+  ];
+}
+
+function nameOf({ callee }: CallFact): string | null {
+  return callee.kind === 'name' || callee.kind === 'member' ? callee.name : null;
+}
+
+/** Notes the function around a loop that takes the messages of a subscription one by one. */
+export function noteLoop(state: InterpreterState, frame: Frame, over: Value): void {
+  for (const value of alternatives(over)) {
+    const bus = value.kind === 'external' ? state.catalog.subscriberLoop(`${value.module}:${value.type}`) : undefined;
+    const fact = bus === undefined ? undefined : state.program.functionAt(frame.home.span);
+    if (bus === undefined || fact === undefined || value.kind !== 'external') continue;
+    const listener: FunctionValue = {
+      kind: 'function',
+      file: frame.home.file,
+      id: fact.id,
+      self: frame.self,
+      scope: null,
+    };
+    note(state, {
+      value: listener,
+      bus,
+      destination: value.target,
+      isLoop: true,
+      emitter: [],
+      span: frame.home.span,
+      line: frame.home.line,
+    });
+  }
+}
+
+/**
+ * Keeps a subscriber; a run that knows where the messages come from, or more of what the callback can see, tells more than one that does not.
+ * On a bus within the process, one function may hear several events.
+ */
+function note(state: InterpreterState, subscriber: CallbackSubscriber): void {
+  const { value, bus, destination, emitter } = subscriber;
+  // `follow(queue, pack)`, `follow(returns, unpack)`: what a helper subscribes differs by what it is to call.
+  const given = state.catalog.isInProcess(bus) ? [] : forwardedBy(state, value);
+  const own = [value, ...given.map((each) => each.value)].map((each) => closureKey(each)).join('>');
+  const first = busState(state).subscribers.get(own);
+  const isSame =
+    first === undefined ||
+    first.destination === null ||
+    destination === null ||
+    (first.destination === destination && mayBeOne(first.emitter, emitter));
+  const key = isSame || !state.catalog.isInProcess(bus) ? own : `${own}#${destination}@${emitter[0] ?? ''}`;
+  const known = busState(state).subscribers.get(key);
+  if (
+    known !== undefined &&
+    known.destination !== null &&
+    (destination === null ||
+      (emitter.length === 0 && known.emitter.length > 0) ||
+      knownNames(known.value) > knownNames(subscriber.value))
+  )
+    return;
+  setSubscriber(state, key, subscriber);
+}

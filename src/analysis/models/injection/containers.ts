@@ -1,0 +1,415 @@
+import type { ExternalName } from '../../../adapters/adapter.js';
+import type { Catalog } from '../../../adapters/catalog.js';
+import type { BindingMatcher, ContainerMatcher, Use } from '../../../adapters/wiring.js';
+import type { ClassFact, DecoratorFact, Expression, FileFacts, FunctionFact } from '../../../ir/facts.js';
+import { packageName } from '../../../ir/modules.js';
+import { dotted, visitExpression, visitSteps } from '../../../ir/visit.js';
+import { filesLoaded } from '../../symbols/files-loaded.js';
+import { functionKey } from '../../symbols/keys.js';
+import { symbolKey, type ClassRef, type Program, type Symbol } from '../../symbols/program.js';
+import { constantText, declaredAt, tokenKey } from '../../symbols/tokens.js';
+import type { Injected, Provider } from './state.js';
+
+type CallExpression = Extract<Expression, { kind: 'call' }>;
+type ObjectBinding = Extract<BindingMatcher, { by: 'object' }>;
+
+/** What a project tells its dependency injection containers, found without running anything. */
+export interface Bindings {
+  readonly providers: Map<string, Provider[]>;
+  /** What the functions that are given to a container are given by it, by their key. */
+  readonly given: Map<string, readonly (ExternalName | null)[]>;
+  /** Functions and constructors that a container calls with what the names of their parameters say, by their key. */
+  readonly injected: Map<string, Injected>;
+  /** What importing a package puts on values of a framework's type, `type.name`, and what that is. */
+  readonly hung: Map<string, ExternalName>;
+}
+
+/** What is being looked through. */
+interface Search extends Bindings {
+  readonly program: Program;
+  readonly catalog: Catalog;
+  /** Those that it uses. */
+  readonly containers: readonly ContainerMatcher[];
+  /** Those that may give each parameter what it is called. */
+  readonly classic: Set<ContainerMatcher>;
+  /** What calls say behind these. */
+  readonly behind: Map<Expression, readonly string[]>;
+  /** Functions that tell a container what they are given, by their key. */
+  readonly helpers: Map<string, Helper[]>;
+}
+
+/** A function of the project around a binding: `function provide(token, value) { container.register(token, { useValue: value }); }`. */
+interface Helper {
+  readonly provider: Provider;
+  readonly token: number;
+  readonly names: readonly string[];
+}
+
+/** Key of what a token stands for under a name: `bind(TOKEN).to(Cold).whenTargetNamed('cold')`. */
+export function namedKey(token: string, names: readonly string[]): string {
+  return [token, ...names].join('\0');
+}
+
+/** What calls and decorators tell the containers of packages. Nothing, where the project imports none of these. */
+export function collectBindings(program: Program, catalog: Catalog): Bindings {
+  const imported = new Set([...program.importedModules()].flatMap((name) => [name, packageName(name)]));
+  const containers = catalog.containers.filter((container) => packagesOf(container).some((name) => imported.has(name)));
+  const hung = containers.flatMap((container) =>
+    (container.hung ?? []).flatMap(({ module, on, name }) =>
+      imported.has(module) ? [[`${on}.${name}`, container.on[0] as ExternalName] as const] : [],
+    ),
+  );
+  const search: Search = {
+    program,
+    catalog,
+    containers,
+    providers: new Map(),
+    given: new Map(),
+    injected: new Map(),
+    hung: new Map(hung),
+    classic: new Set(),
+    behind: new Map(),
+    helpers: new Map(),
+  };
+  if (containers.length === 0) return search;
+  for (const facts of program.files.values()) {
+    visitHomes(facts, (e, home) => note(search, facts.file, home, e));
+    for (const cls of facts.classes) noteClass(search, facts, cls);
+  }
+  if (search.helpers.size > 0)
+    for (const facts of program.files.values()) visitHomes(facts, (e, home) => noteHelped(search, facts.file, home, e));
+  for (const [key, { matcher }] of search.injected)
+    search.injected.set(key, { matcher, isClassic: search.classic.has(matcher) });
+  return search;
+}
+
+function visitHomes(facts: FileFacts, visit: (e: Expression, home: FunctionFact | null) => void): void {
+  visitSteps(facts.top, (e) => visit(e, null));
+  for (const fact of facts.functions) visitSteps(fact.body, (e) => visit(e, fact));
+}
+
+/** The packages of a container that is told something by calls or decorators. */
+function packagesOf({ on, binds, decorators = [], hung = [], byName, told = [] }: ContainerMatcher): readonly string[] {
+  if (binds.length === 0 && told.length === 0) return [];
+  const names = [
+    ...on,
+    ...told.map(({ by }) => by),
+    ...decorators.map(({ decorator }) => decorator),
+    ...(byName?.functions ?? []),
+  ];
+  return [...names.map((name) => name.slice(0, name.lastIndexOf(':'))), ...hung.map(({ module }) => module)];
+}
+
+function noteClass(search: Search, { file }: FileFacts, { id, decorators, fields }: ClassFact): void {
+  for (const { value } of fields) if (value !== null) visitExpression(value, (e) => note(search, file, null, e));
+  for (const decorator of decorators) noteDecorator(search, file, { file, id }, decorator);
+}
+
+function noteDecorator(search: Search, file: string, cls: ClassRef, { name, args }: DecoratorFact): void {
+  const symbol = search.program.lookup(file, name);
+  const key = symbol?.kind === 'external' ? symbolKey(symbol) : null;
+  for (const matcher of search.containers) {
+    const at = { file, home: null, container: { matcher, receiver: null } };
+    const places = (matcher.decorators ?? []).flatMap(({ decorator, token }) => (decorator === key ? [token] : []));
+    for (const where of places) {
+      if (typeof where === 'object' && 'by' in where) noteObjects(search, at, where, args);
+      const token =
+        typeof where === 'number'
+          ? args[where]
+          : 'by' in where
+            ? undefined
+            : propertyOf(args[where.argument], where.property);
+      if (token !== undefined && token.kind !== 'object')
+        add(search, { ...at, use: 'class', of: { symbol: { kind: 'class', ...cls } } }, token, []);
+    }
+  }
+}
+
+function propertyOf(e: Expression | undefined, name: string): Expression | undefined {
+  return e?.kind === 'object' ? e.properties.find((property) => property.name === name)?.value : undefined;
+}
+
+function note(search: Search, file: string, home: FunctionFact | null, e: Expression): void {
+  if (e.kind === 'new') noteGiven(search, file, e);
+  const word = e.kind === 'member' ? e.name : e.kind === 'string' ? e.value : null;
+  for (const matcher of search.containers)
+    if (word !== null && matcher.byName?.classic.includes(word) === true) search.classic.add(matcher);
+  if (e.kind !== 'call') return;
+  noteInjected(search, file, e);
+  noteTold(search, file, home, e);
+  const method = e.callee.kind === 'member' ? e.callee.name : '';
+  if (
+    search.containers.some(({ binds }) =>
+      binds.some((binding) => binding.by === 'next' && binding.named.includes(method)),
+    )
+  )
+    noteBehind(search, file, e);
+  for (const matcher of search.containers) {
+    for (const binding of matcher.binds) {
+      if (binding.by === 'next') noteChain(search, { file, home, matcher, binding }, e);
+      else if (e.callee.kind === 'member' && binding.call.includes(e.callee.name))
+        noteCall(
+          search,
+          { file, home, container: { matcher, receiver: { of: e.callee.object, file, home } } },
+          binding,
+          e,
+        );
+    }
+  }
+}
+
+/** `Module('loyalty', { service: Loyalty })`: a function of the package tells the container. */
+function noteTold(search: Search, file: string, home: FunctionFact | null, e: CallExpression): void {
+  for (const matcher of search.containers) {
+    const name = matcher.told === undefined ? null : nameOfCallee(search.program, file, e);
+    for (const { by, binding } of matcher.told ?? [])
+      if (by === name) noteCall(search, { file, home, container: { matcher, receiver: null } }, binding, e);
+  }
+}
+
+/** `new ContainerModule((bind) => …)`: what the function is given. */
+function noteGiven({ program, catalog, given }: Search, file: string, e: Extract<Expression, { kind: 'new' }>): void {
+  const name = dotted(e.callee);
+  const symbol = name === null ? null : program.lookup(file, name);
+  const gives =
+    symbol?.kind === 'external' ? catalog.handler(catalog.canonical(symbolKey(symbol)), '')?.gives : undefined;
+  for (const arg of gives === undefined ? [] : e.args) {
+    const named = arg.kind === 'name' ? program.lookup(file, arg.name) : null;
+    const fn = arg.kind === 'function' ? { file, id: arg.id } : named?.kind === 'function' ? named : null;
+    if (fn !== null && gives !== undefined) given.set(functionKey(fn.file, fn.id), gives);
+  }
+}
+
+type At = Omit<Provider, 'use' | 'of'>;
+
+/** `bind(TOKEN).to(Orders).whenTargetNamed('cold')`, from its last call on: the names are behind the binding. */
+function noteChain(
+  search: Search,
+  {
+    file,
+    home,
+    matcher,
+    binding,
+  }: {
+    file: string;
+    home: FunctionFact | null;
+    matcher: ContainerMatcher;
+    binding: Extract<BindingMatcher, { by: 'next' }>;
+  },
+  e: CallExpression,
+): void {
+  const { callee } = e;
+  const use =
+    callee.kind === 'member' && Object.hasOwn(binding.uses, callee.name) ? binding.uses[callee.name] : undefined;
+  if (use === undefined || callee.kind !== 'member') return;
+  const asked = callee.object.kind === 'await' ? callee.object.of : callee.object;
+  const [token] = asked.kind === 'call' ? asked.args : [];
+  if (asked.kind !== 'call' || token === undefined) return;
+  const receiver =
+    asked.callee.kind === 'member' && binding.call.includes(asked.callee.name)
+      ? asked.callee.object
+      : binding.call.includes('')
+        ? asked.callee
+        : null;
+  const expression = use === 'self' ? token : e.args[0];
+  if (receiver === null || expression === undefined) return;
+  add(
+    search,
+    {
+      file,
+      use: use === 'self' ? 'class' : use,
+      of: expression,
+      home,
+      container: { matcher, receiver: { of: receiver, file, home } },
+    },
+    token,
+    search.behind.get(e) ?? [],
+  );
+}
+
+/** Notes for the calls in front of `whenTargetNamed('cold')` what parameters must ask for. It is met before they are. */
+function noteBehind({ program, behind }: Search, file: string, e: CallExpression): void {
+  const names = [...qualifiersIn(program, file, e.args), ...(behind.get(e) ?? [])];
+  for (let at = e.callee; at.kind === 'member' && at.object.kind === 'call'; at = at.object.callee)
+    behind.set(at.object, names);
+}
+
+/** The words that a name or a tag is made of. */
+export function qualifiersIn(program: Program, file: string, args: readonly Expression[]): readonly string[] {
+  return args.map((arg) => constantText(program, file, arg) ?? tokenKey(program, file, arg) ?? dotted(arg) ?? '');
+}
+
+function noteCall(
+  search: Search,
+  at: At,
+  binding: Exclude<BindingMatcher, { by: 'next' }>,
+  { args }: CallExpression,
+): void {
+  const [token, second] = args;
+  if (binding.by === 'object') noteObjects(search, at, binding, args);
+  else if (binding.by === 'names') noteNames(search, at, binding.uses, args);
+  else if (binding.by === 'files') noteFiles(search, at, args);
+  else if (binding.by === 'each') for (const of of args) addTo(search, binding.token, { ...at, use: 'value', of });
+  else if (token !== undefined && !(binding.use === 'class' && second?.kind === 'object'))
+    add(search, { ...at, use: second === undefined ? 'class' : binding.use, of: second ?? token }, token, []);
+}
+
+function noteObjects(
+  search: Search,
+  at: At,
+  { argument, token, uses }: ObjectBinding,
+  args: readonly Expression[],
+): void {
+  const given = args[argument];
+  const objects = given?.kind === 'array' ? given.items : given === undefined ? [] : [given];
+  for (const object of objects) {
+    const named = token === undefined ? args[0] : propertyOf(object, token);
+    if (named === undefined) continue;
+    for (const [property, use] of Object.entries<Use>(uses)) {
+      const of = propertyOf(object, property);
+      if (of !== undefined) add(search, { ...at, use, of }, named, []);
+    }
+  }
+}
+
+/** `register({ orders: asClass(Orders).singleton() })`, also by a constant object, or `register('orders', asClass(Orders))`. */
+function noteNames(
+  search: Search,
+  at: At,
+  uses: Readonly<Record<string, Use>>,
+  [first, second]: readonly Expression[],
+  depth = 0,
+): void {
+  const placed = first === undefined ? null : declaredAt(search.program, at.file, first);
+  if (placed === null) return;
+  const { file, expression } = placed;
+  if (expression.kind === 'string' && second !== undefined) noteWrapped(search, at, uses, expression.value, second);
+  if (depth > DEEPEST) return;
+  if (expression.kind === 'call') noteMadeNames(search, { ...at, file }, uses, expression, depth);
+  if (expression.kind !== 'object') return;
+  const there = file === at.file ? at : { ...at, file, home: null };
+  for (const { name, value } of expression.properties) {
+    if (name === null) noteNames(search, there, uses, [value.kind === 'spread' ? value.of : value], depth + 1);
+    else noteWrapped(search, there, uses, name, value);
+  }
+}
+
+const DEEPEST = 4;
+
+/** `register({ ...makeStores(config), orders: asClass(Orders) })`: what a function of the project returns. */
+function noteMadeNames(
+  search: Search,
+  at: At,
+  uses: Readonly<Record<string, Use>>,
+  { callee }: CallExpression,
+  depth: number,
+): void {
+  const name = dotted(callee);
+  const symbol = name === null ? null : search.program.lookup(at.file, name);
+  if (symbol?.kind !== 'function') return;
+  const home = search.program.functionFact(symbol.file, symbol.id);
+  for (const step of home.body)
+    if (step.kind === 'return' && step.value !== null)
+      noteNames(search, { ...at, file: symbol.file, home }, uses, [step.value], depth + 1);
+}
+
+function noteWrapped(
+  search: Search,
+  at: At,
+  uses: Readonly<Record<string, Use>>,
+  name: string,
+  written: Expression,
+): void {
+  let e: Expression = written;
+  for (; e.kind === 'call'; e = e.callee.kind === 'member' ? e.callee.object : e.callee) {
+    const wrapper = nameOfCallee(search.program, at.file, e);
+    const [of] = e.args;
+    if (wrapper === null || of === undefined || !Object.hasOwn(uses, wrapper)) continue;
+    addTo(search, `"${name}`, { ...at, use: uses[wrapper] as Use, of, container: at.container });
+    return;
+  }
+}
+
+/** The name of the function of a package that a call is of; null: of something else. */
+function nameOfCallee(program: Program, file: string, { callee }: { readonly callee: Expression }): string | null {
+  const name = dotted(callee);
+  const symbol = name === null ? null : program.lookup(file, name);
+  return symbol?.kind === 'external' ? symbolKey(symbol) : null;
+}
+
+/** `asClass(Orders)`, `makeInvoker(makeApi)`: what a container calls by the names of its parameters. */
+function noteInjected(search: Search, file: string, e: CallExpression): void {
+  const name = nameOfCallee(search.program, file, e);
+  const matcher =
+    name === null ? undefined : search.containers.find(({ byName }) => byName?.functions.some((fn) => fn === name));
+  const [of] = e.args;
+  const loader =
+    name === null ? undefined : search.containers.find(({ byName }) => byName?.files.some((fn) => fn === name));
+  for (const { file: loaded } of loader === undefined ? [] : filesLoaded(search.program, file, e.args)) {
+    for (const { name: exported } of search.program.facts(loaded).exports)
+      noteCallable(search, loader as ContainerMatcher, search.program.exportOf(loaded, exported));
+  }
+  const known = of === undefined ? null : dotted(of);
+  const symbol =
+    of?.kind === 'function' || of?.kind === 'class'
+      ? { kind: of.kind, file, id: of.id }
+      : known === null
+        ? null
+        : search.program.lookup(file, known);
+  if (matcher !== undefined && symbol !== null) noteCallable(search, matcher, symbol);
+}
+
+function noteCallable({ program, injected }: Search, matcher: ContainerMatcher, symbol: Symbol | null): void {
+  let at = symbol;
+  while (at?.kind === 'class' && program.classFact(at).constructorId === null) at = program.baseOf(at);
+  if (at?.kind !== 'class' && at?.kind !== 'function') return;
+  injected.set(functionKey(at.file, at.kind === 'function' ? at.id : (program.classFact(at).constructorId as number)), {
+    matcher,
+    isClassic: false,
+  });
+}
+
+/** `loadModules(['services/*.js'], { formatName: 'camelCase' })`: what each of these files exports. */
+function noteFiles(search: Search, at: At, args: readonly Expression[]): void {
+  for (const { file, name } of filesLoaded(search.program, at.file, args)) {
+    const symbol = search.program.exportOf(file, '*default') ?? search.program.exportOf(file, 'default');
+    if (symbol === null || at.container === null) continue;
+    noteCallable(search, at.container.matcher, symbol);
+    addTo(search, `"${name}`, { ...at, use: 'class', of: { symbol } });
+  }
+}
+
+function add(search: Search, provider: Provider, token: Expression, names: readonly string[]): void {
+  const index = parameterIndex(provider.home, token);
+  const found = index >= 0 ? null : tokenKey(search.program, provider.file, token);
+  if (found !== null) addTo(search, namedKey(found, names), provider);
+  if (index < 0 || provider.home === null) return;
+  const key = functionKey(provider.file, provider.home.id);
+  search.helpers.set(key, [...(search.helpers.get(key) ?? []), { provider, token: index, names }]);
+}
+
+function parameterIndex(home: FunctionFact | null, e: Expression): number {
+  return e.kind === 'name' && home !== null
+    ? home.parameters.findIndex(({ binding }) => binding.kind === 'name' && binding.name === e.name)
+    : -1;
+}
+
+/** A call of a helper: what it is given is bound as the helper does it. */
+function noteHelped(search: Search, file: string, home: FunctionFact | null, e: Expression): void {
+  const name = e.kind === 'call' ? dotted(e.callee) : null;
+  const symbol = name === null ? null : search.program.lookup(file, name);
+  if (e.kind !== 'call' || symbol?.kind !== 'function') return;
+  for (const { provider, token, names } of search.helpers.get(functionKey(symbol.file, symbol.id)) ?? []) {
+    const key = e.args[token] === undefined ? null : tokenKey(search.program, file, e.args[token]);
+    const index = 'kind' in provider.of ? parameterIndex(provider.home, provider.of) : -1;
+    const of = e.args[index];
+    if (key !== null)
+      addTo(search, namedKey(key, names), of === undefined ? provider : { ...provider, file, home, of });
+  }
+}
+
+function addTo({ providers }: Search, key: string, provider: Provider): void {
+  const list = providers.get(key);
+  if (list === undefined) providers.set(key, [provider]);
+  else list.push(provider);
+}

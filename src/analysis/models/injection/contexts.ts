@@ -1,0 +1,202 @@
+import type { ExternalName } from '../../../adapters/adapter.js';
+import type { Catalog } from '../../../adapters/catalog.js';
+import type { ContextMatcher } from '../../../adapters/wiring.js';
+import type { Expression, FileFacts, FunctionFact, TypeFact } from '../../../ir/facts.js';
+import { dotted, visitExpression, visitSteps } from '../../../ir/visit.js';
+import { alternatives, externalOf, union, UNKNOWN, type Value } from '../../domain/values.js';
+import { valueAt } from '../../interpreter/allocation-sites.js';
+import { writtenAt } from '../../interpreter/arguments.js';
+import { memberValue } from '../../interpreter/members.js';
+import { moduleFrame } from '../../interpreter/modules.js';
+import { homeOf, type InterpreterState } from '../../interpreter/state.js';
+import { summarizeFunction } from '../../interpreter/summaries.js';
+import { typeValue } from '../../interpreter/typing.js';
+import { functionKey } from '../../symbols/keys.js';
+import { symbolKey, type Program } from '../../symbols/program.js';
+import { variableValue } from '../../symbols/tokens.js';
+import { ofCradle } from './injection.js';
+import { injectionState } from './state.js';
+
+/** Where the project makes what a framework hands to its handlers. */
+interface Made {
+  readonly file: string;
+  readonly home: FunctionFact | null;
+  readonly of: Expression | { readonly type: TypeFact };
+  /** Only this member is made here. */
+  readonly member: string | null;
+}
+
+/** Contexts by their type, and what the functions of objects that handle requests are given, by their key; null: data. */
+export interface Contexts {
+  readonly made: ReadonlyMap<string, readonly Made[]>;
+  readonly given: ReadonlyMap<string, readonly (ExternalName | null)[]>;
+}
+
+type CallLike = Extract<Expression, { kind: 'call' | 'new' }>;
+
+/** How many functions a context may be wrapped in: `createContext: () => makeContext(kafka)`. */
+const DEEPEST = 3;
+
+/** Finds where contexts are made, and the objects of resolvers. Nothing, where the project imports none of the packages. */
+export function findContexts(program: Program, catalog: Catalog): Contexts {
+  const made = new Map<string, Made[]>();
+  const given = new Map<string, readonly (ExternalName | null)[]>();
+  const imported = program.importedModules();
+  const matchers = catalog.contexts.filter(({ packages }) => packages.some((name) => imported.has(name)));
+  const note =
+    (facts: FileFacts, home: FunctionFact | null) =>
+    (e: Expression): void => {
+      for (const matcher of matchers) {
+        const found = e.kind === 'call' || e.kind === 'new' ? madeBy(program, facts.file, matcher, e) : [];
+        if (found.length > 0)
+          made.set(matcher.type, [
+            ...(made.get(matcher.type) ?? []),
+            ...found.map((one) => ({ file: facts.file, home, ...one })),
+          ]);
+        if (e.kind === 'object' && matcher.resolvers !== undefined)
+          noteResolvers(program, facts.file, matcher.resolvers, e, given);
+      }
+    };
+  if (matchers.length === 0) return { made, given };
+  for (const facts of program.files.values()) {
+    visitSteps(facts.top, note(facts, null));
+    for (const fact of facts.functions) visitSteps(fact.body, note(facts, fact));
+    const values = facts.classes.flatMap(({ fields }) => fields.flatMap(({ value }) => value ?? []));
+    for (const value of values) visitExpression(value, note(facts, null));
+  }
+  // Of a context that nobody is seen to make, the declared type says more.
+  for (const [fn, gives] of given)
+    given.set(
+      fn,
+      gives.map((name) => (name !== null && made.has(name) ? name : null)),
+    );
+  return { made, given };
+}
+
+function madeBy(
+  program: Program,
+  file: string,
+  { made, passedBy }: ContextMatcher,
+  e: CallLike,
+): readonly Pick<Made, 'of' | 'member'>[] {
+  // A plug-in is called when it is registered: `app.register(mercurius, { context })`.
+  const name = dotted(e.callee.kind === 'member' && e.callee.name === 'register' ? (e.args[0] ?? e.callee) : e.callee);
+  const passed =
+    passedBy !== undefined &&
+    (e.callee.kind === 'name' || e.callee.kind === 'member') &&
+    e.callee.name === passedBy.call
+      ? writtenAt(e.args, passedBy.at)
+      : null;
+  const symbol = name === null ? null : program.lookup(file, name);
+  const callee = symbol?.kind === 'external' ? symbolKey(symbol) : null;
+  const found =
+    callee === null
+      ? []
+      : made
+          .filter(({ by }) => by.some((one) => one === callee))
+          .flatMap(({ from, member = null }): Pick<Made, 'of' | 'member'>[] => {
+            const of =
+              from === 'type'
+                ? e.typeArgs[0] === undefined
+                  ? null
+                  : { type: e.typeArgs[0] }
+                : writtenAt(e.args, from);
+            return of === null ? [] : [{ of, member }];
+          });
+  return passed === null ? found : [...found, { of: passed, member: null }];
+}
+
+/** `{ Mutation: { place(parent, args, context) {…}, cancel } }`. */
+function noteResolvers(
+  program: Program,
+  file: string,
+  { roots, gives }: NonNullable<ContextMatcher['resolvers']>,
+  e: Extract<Expression, { kind: 'object' }>,
+  given: Map<string, readonly (ExternalName | null)[]>,
+): void {
+  for (const { name, value } of e.properties) {
+    if (name === null || !roots.includes(name)) continue;
+    for (const fn of functionsIn(program, file, value, 0)) given.set(fn, gives);
+  }
+}
+
+/** Keys of the functions in an object, also one that is a module: `const Mutation = require('./mutations')`. */
+export function functionsIn(program: Program, file: string, e: Expression, depth: number): readonly string[] {
+  if (depth > DEEPEST) return [];
+  if (e.kind === 'function') return [functionKey(file, e.id)];
+  if (e.kind === 'object')
+    return e.properties.flatMap(({ value }) =>
+      functionsIn(program, file, value.kind === 'spread' ? value.of : value, depth + 1),
+    );
+  const name = dotted(e);
+  const symbol = name === null ? null : program.lookup(file, name);
+  if (symbol?.kind === 'function') return [functionKey(symbol.file, symbol.id)];
+  if (symbol?.kind === 'namespace') {
+    return program.facts(symbol.file).exports.flatMap((entry) => {
+      const exported = program.exportOf(symbol.file, entry.name);
+      return exported?.kind === 'function' ? [functionKey(exported.file, exported.id)] : [];
+    });
+  }
+  const declaration = symbol?.kind === 'variable' ? variableValue(program, symbol.file, symbol.name) : null;
+  return declaration === null || symbol?.kind !== 'variable'
+    ? []
+    : functionsIn(program, symbol.file, declaration, depth + 1);
+}
+
+const known = new WeakMap<InterpreterState, Map<Made, Value>>();
+
+/** What a value has under a name that a container, or a framework, gives: all that is in the container, or what the project hands to handlers. Null: it is something else. */
+export function givenMember(state: InterpreterState, file: string, type: string, name: string): Value | null {
+  if (state.catalog.isCradle(type)) return ofCradle(state, file, name);
+  return injectionState(state).contexts.has(type) ? contextMember(state, type, name) : null;
+}
+
+/** What a context has under a name, whoever made it. One that is handed on, `next({ ctx })`, has what is put beside it, `{ ...ctx, user }`. */
+function contextMember(state: InterpreterState, type: string, name: string): Value {
+  return union(
+    UNKNOWN,
+    ...(injectionState(state).contexts.get(type) ?? []).flatMap((made) => {
+      if (made.member !== null && made.member !== name) return [];
+      const value = valueOf(state, made);
+      if (made.member !== null) return [value];
+      return alternatives(value).map((each) =>
+        each.kind === 'external' && `${each.module}:${each.type}` === type
+          ? (each.extra?.get(name) ?? UNKNOWN)
+          : memberValue(state, moduleFrame(state, made.file), each, name),
+      );
+    }),
+  );
+}
+
+function valueOf(state: InterpreterState, made: Made): Value {
+  let values = known.get(state);
+  if (values === undefined) known.set(state, (values = new Map<Made, Value>()));
+  const before = values.get(made);
+  if (before !== undefined) return before;
+  values.set(made, UNKNOWN); // a cycle ends here
+  const { file, home, of } = made;
+  const value = called(state, 'kind' in of ? valueAt(state, file, home, of) : typeValue(state, file, of.type), 0);
+  values.set(made, value);
+  return value;
+}
+
+/** What a function gives in the end that makes a context for a request. */
+function called(state: InterpreterState, value: Value, depth: number): Value {
+  if (depth > DEEPEST) return UNKNOWN;
+  return union(
+    ...alternatives(value).map((each): Value => {
+      if (each.kind !== 'function') return each;
+      const fact = state.program.functionFact(each.file, each.id);
+      return called(
+        state,
+        summarizeFunction(state, { value: each, args: [], home: homeOf(state, each.file, fact), isEntry: true }).value,
+        depth + 1,
+      );
+    }),
+  );
+}
+
+/** What is given to a function as the framework gives it. */
+export function givenValues(gives: readonly (ExternalName | null)[]): readonly Value[] {
+  return gives.map((name) => (name === null ? UNKNOWN : externalOf(name)));
+}

@@ -1,0 +1,56 @@
+import type { ExternalName } from '../../../adapters/adapter.js';
+import type { ServiceMatcher } from '../../../adapters/wiring.js';
+import type { ClassFact, DecoratorFact } from '../../../ir/facts.js';
+import { externalOf } from '../../domain/values.js';
+import { evaluate } from '../../interpreter/evaluate.js';
+import { instanceOf } from '../../interpreter/instances.js';
+import { moduleFrame } from '../../interpreter/modules.js';
+import type { InterpreterState } from '../../interpreter/state.js';
+import { symbolKey } from '../../symbols/program.js';
+import { noteAction } from './service-objects.js';
+
+/** Notes what classes do for whoever asks them by name: `@Service({ name: 'orders' }) class Orders { @Action() place(ctx) {…} }`. */
+export function noteDecoratedServices(state: InterpreterState): void {
+  const all = [...state.program.files.values()].flatMap(({ file, classes }) =>
+    classes.filter(({ decorators }) => decorators.length > 0).map((cls) => ({ file, cls })),
+  );
+  for (const matcher of state.catalog.services) {
+    for (const { file, cls } of all) {
+      const service = decoratorAmong(state, file, cls.decorators, matcher.decorated.service);
+      if (service !== undefined) noteMethods(state, file, cls, { matcher, service });
+    }
+  }
+}
+
+function noteMethods(
+  state: InterpreterState,
+  file: string,
+  { id, name, methods }: ClassFact,
+  { matcher, service }: { readonly matcher: ServiceMatcher; readonly service: DecoratorFact },
+): void {
+  const [options] = service.args;
+  const given = options === undefined ? undefined : evaluate(state, moduleFrame(state, file), options);
+  const own = given?.kind === 'object' ? given.fields.get('name') : undefined;
+  const target = own?.kind === 'string' ? own.value : name;
+  const preset = (matcher.groups[matcher.callable]?.gives ?? []).map((gives) => externalOf(gives));
+  for (const method of methods) {
+    const { decorators } = state.program.functionFact(file, method.id);
+    if (decoratorAmong(state, file, decorators, matcher.decorated.action) === undefined) continue;
+    noteAction(state, `${target}.${method.name}`, {
+      file,
+      does: { kind: 'function', file, id: method.id, self: instanceOf({ file, id }), scope: null, preset },
+    });
+  }
+}
+
+function decoratorAmong(
+  { program }: InterpreterState,
+  file: string,
+  decorators: readonly DecoratorFact[],
+  names: readonly ExternalName[],
+): DecoratorFact | undefined {
+  return decorators.find(({ name }) => {
+    const symbol = program.lookup(file, name);
+    return symbol?.kind === 'external' && names.some((each) => each === symbolKey(symbol));
+  });
+}

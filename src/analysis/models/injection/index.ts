@@ -1,0 +1,24 @@
+import { union } from '../../domain/values.js';
+import type { Model } from '../../interpreter/model.js';
+import { givenMember } from './contexts.js';
+import { givenByName, injectedValue, providedUnder, taggedService } from './injection.js';
+import { bindService } from './service-objects.js';
+import { seedInterpreter } from './state.js';
+
+/** Dependency injection containers, request contexts, and services that a framework builds from object literals. */
+export const injectionModel: Model = {
+  setup: seedInterpreter,
+  inject(state, file, request) {
+    switch (request.kind) {
+      case 'declaration':
+        return injectedValue(state, file, request.type, request.decorators, request.evaluate);
+      case 'token':
+        return union(...providedUnder(state, file, request.token));
+      case 'tag':
+        return taggedService(state, file, request.ref);
+    }
+  },
+  injectArguments: givenByName,
+  unknownMember: (state, { file }, { module, type }, name) => givenMember(state, file, `${module}:${type}`, name),
+  objectLiteral: bindService,
+};

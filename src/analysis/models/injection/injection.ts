@@ -1,0 +1,365 @@
+import type { ExternalName } from '../../../adapters/adapter.js';
+import type { ContainerMatcher } from '../../../adapters/wiring.js';
+import { getOrMake } from '../../../core/memo.js';
+import type { DecoratorFact, Expression, FunctionFact, TypeFact } from '../../../ir/facts.js';
+import { commonFolders } from '../../../ir/modules.js';
+import { dotted } from '../../../ir/visit.js';
+import { alternatives, externalOf, union, UNKNOWN, type Value } from '../../domain/values.js';
+import { valueAt } from '../../interpreter/allocation-sites.js';
+import { handleType } from '../../interpreter/ambient-handles.js';
+import type { Call } from '../../interpreter/calls.js';
+import { externalBase } from '../../interpreter/class-hierarchy.js';
+import { evaluate } from '../../interpreter/evaluate.js';
+import { instancesOf } from '../../interpreter/instances.js';
+import { moduleFrame, valueOfSymbol } from '../../interpreter/modules.js';
+import { homeOf, type InterpreterState } from '../../interpreter/state.js';
+import { summarizeFunction } from '../../interpreter/summaries.js';
+import { externalType, typeValue } from '../../interpreter/typing.js';
+import { functionKey } from '../../symbols/keys.js';
+import { symbolKey, type ClassRef, type Program, type Symbol } from '../../symbols/program.js';
+import { constantText, tokenKey, unwrapped } from '../../symbols/tokens.js';
+import { namedKey, qualifiersIn } from './containers.js';
+import { injectionState, type Provider } from './state.js';
+
+/** What is asked of a container: the token, and which of several things it stands for. */
+interface Asked {
+  readonly token: Expression | null;
+  readonly names: readonly string[];
+  readonly isAll: boolean;
+}
+
+type Evaluate = (file: string, expression: Expression) => Value;
+
+/** What the container puts into a parameter or field. */
+export function injectedValue(
+  state: InterpreterState,
+  file: string,
+  type: TypeFact | null,
+  decorators: readonly DecoratorFact[],
+  inFile: Evaluate,
+): Value {
+  const asked: { token: Expression | null; names: string[]; isAll: boolean } = { token: null, names: [], isAll: false };
+  let otherwise: ExternalName | undefined;
+  // `@InjectRepository(Order)` names a class, too, and asks for something else.
+  let isForClass = false;
+  for (const decorator of decorators) {
+    const symbol = decoratorBehind(state.program, file, decorator.name);
+    if (symbol?.kind !== 'external') continue;
+    const name = symbolKey(symbol);
+    const given = state.catalog.injected(name);
+    if (given !== undefined)
+      return externalOf(handleType(state, given), given.ambient ? { transaction: { kind: 'ambient' } } : {});
+    otherwise ??= state.catalog.injects(name);
+    const asks = state.catalog.injector(name);
+    if (asks === 'which') asked.names.push(...qualifiersIn(state.program, file, decorator.args));
+    else if (asks !== undefined) {
+      asked.token = decorator.args[0] ?? null;
+      asked.isAll = asks === 'all';
+      isForClass = symbol.name.toLowerCase() === 'inject';
+    }
+  }
+  const found = askedValue(state, file, type, asked, inFile);
+  if (found.kind !== 'unknown') return found;
+  if (otherwise === undefined)
+    return asked.token !== null && isForClass ? valueOfToken(state, file, asked.token) : found;
+  return externalOf(
+    otherwise,
+    asked.token === null ? {} : { token: constantText(state.program, file, asked.token) ?? dotted(asked.token) },
+  );
+}
+
+/** What a decorator is, or that of a package to which one of the project's own hands what it is given: `function FromPort(token) { return Inject(token); }`. */
+function decoratorBehind(program: Program, file: string, name: string): Symbol | null {
+  const symbol = program.lookup(file, name);
+  if (symbol?.kind !== 'function') return symbol;
+  const {
+    body: [step],
+    parameters,
+  } = program.functionFact(symbol.file, symbol.id);
+  const made = step?.kind === 'return' ? step.value : null;
+  if (made?.kind !== 'call' || made.args.length === 0) return symbol;
+  const isHandedOn = made.args.every(
+    (arg, index) =>
+      arg.kind === 'name' && parameters[index]?.binding.kind === 'name' && parameters[index].binding.name === arg.name,
+  );
+  return isHandedOn ? program.lookup(symbol.file, dotted(made.callee) ?? '') : symbol;
+}
+
+function askedValue(
+  state: InterpreterState,
+  file: string,
+  type: TypeFact | null,
+  { token, names, isAll }: Asked,
+  inFile: Evaluate,
+): Value {
+  const declared = typeValue(state, file, type);
+  const key = token === null ? classToken(state, file, type) : tokenKey(state.program, file, token);
+  if (key !== null && isAll) return listOf(boundValues(state, file, namedKey(key, names), inFile, 0), declared);
+  const bound = key === null ? UNKNOWN : boundValue(state, file, namedKey(key, names), inFile);
+  if (
+    bound.kind === 'array' &&
+    declared.kind === 'array' &&
+    bound.items.length > 0 &&
+    bound.items.every(({ kind }) => kind === 'unknown')
+  )
+    return declared;
+  if (bound.kind !== 'unknown' && !alternatives(declared).some((value) => value.kind === 'external')) return bound;
+  if (bound.kind !== 'unknown' && alternatives(bound).every((value) => extendsDeclared(state, value, declared)))
+    return bound;
+  const text = token === null ? null : (constantText(state.program, file, token) ?? dotted(token));
+  const withToken = alternatives(declared).map((value): Value =>
+    value.kind === 'external' ? { ...value, token: text } : value,
+  );
+  const result = union(...withToken);
+  return result.kind === 'unknown' ? bound : result;
+}
+
+/** What a container gives that is asked for a token in code: `container.get(TYPES.Orders)`. Null: the call is about something else. */
+export function callContainer(state: InterpreterState, file: string, type: string, call: Call): Value | null {
+  const container = state.catalog.container(type);
+  const gives = container?.gives[call.method as string];
+  const [token, name] = call.fact.args;
+  const [given = UNKNOWN] = call.args;
+  if (container === undefined || gives === undefined || token === undefined) return null;
+  if (gives === 'made') return builtOf(state, { container: { matcher: container, receiver: null } }, given);
+  const [of] = call.fact.typeArgs;
+  const inFile: Evaluate = (at, expression) => evaluate(state, moduleFrame(state, at), expression);
+  const asked = {
+    token,
+    names: gives === 'named' && name !== undefined ? qualifiersIn(state.program, file, call.fact.args.slice(1)) : [],
+    isAll: gives === 'all',
+  };
+  const found = askedValue(state, file, of ?? null, asked, inFile);
+  if (found.kind !== 'unknown') return found;
+  if (given.kind === 'class') return instancesOf(state, { kind: 'class', ...given.ref });
+  const held = container.holds === undefined ? undefined : heldBy(container.holds, given);
+  return held === undefined ? found : externalOf(held);
+}
+
+/** What the framework itself has put into its container under a token. */
+function heldBy(holds: NonNullable<ContainerMatcher['holds']>, token: Value): ExternalName | undefined {
+  const name = token.kind === 'string' ? token.value : token.kind === 'symbol' ? token.name : '';
+  return Object.hasOwn(holds, name) ? holds[name] : undefined;
+}
+
+/** What a container calls a function with, by the names of its parameters or by the tokens that its provider names; null: none calls it so. */
+export function givenByName(state: InterpreterState, file: string, fact: FunctionFact): readonly Value[] | null {
+  const injected = injectionState(state).injected.get(functionKey(file, fact.id));
+  if (injected === undefined) return givenByTokens(state, file, fact);
+  const cradle = externalOf(injected.matcher.byName?.cradle as string);
+  return fact.parameters.map(({ binding, type }, index) => {
+    const isNamed =
+      injected.isClassic && binding.kind === 'name' && injectionState(state).providers.has(`"${binding.name}`);
+    if (isNamed) return ofCradle(state, file, binding.name);
+    return index === 0 && !(injected.isClassic && isService(state, file, type))
+      ? { ...cradle, extra: unregistered(state, file, type) }
+      : UNKNOWN;
+  });
+}
+
+/** What `inject` names for the parameters of a factory whose types don't tell; null: it is no factory. */
+function givenByTokens(
+  state: InterpreterState,
+  file: string,
+  { id, parameters }: FunctionFact,
+): readonly Value[] | null {
+  const providers = injectionState(state).factories.get(functionKey(file, id));
+  if (providers === undefined) return null;
+  const length =
+    parameters.at(-1)?.rest === true ? Math.max(...providers.map(({ tokens }) => tokens.length)) : parameters.length;
+  return Array.from({ length }, (_, index) =>
+    getOrMake(state.variables, `${functionKey(file, id)}:inject:${index}`, (key) => {
+      state.variables.set(key, UNKNOWN); // a cycle ends here
+      if (isService(state, file, parameters[index]?.type ?? null)) return UNKNOWN;
+      return union(
+        ...providers.map(({ file: at, tokens }) =>
+          tokens.slice(0, index).some(({ kind }) => kind === 'spread')
+            ? UNKNOWN
+            : valueOfToken(state, at, tokens[index]),
+        ),
+      );
+    }),
+  );
+}
+
+/** What is provided under a token, or else an instance of the class that it is. */
+function valueOfToken(state: InterpreterState, file: string, token: Expression | undefined): Value {
+  if (token === undefined) return UNKNOWN;
+  const provided = union(...providedUnder(state, file, tokenKey(state.program, file, token) ?? ''));
+  const symbol =
+    provided.kind === 'unknown'
+      ? state.program.lookup(file, dotted(unwrapped(state.program, file, token)) ?? '')
+      : null;
+  // Other packages export tokens that are no types: `@Inject(REQUEST)`.
+  if (symbol?.kind === 'external' && (state.catalog.isStore(symbol.module) || state.catalog.isBroker(symbol.module)))
+    return externalType(state, symbol.module, symbol.name);
+  return symbol?.kind === 'class' ? instancesOf(state, symbol) : provided;
+}
+
+/** Whether a declared type is that of one service, and no list of them: what a container of the project's own has under a name may not be known. */
+function isService(state: InterpreterState, file: string, type: TypeFact | null): boolean {
+  return alternatives(typeValue(state, file, type)).some(({ kind }) => kind === 'instance' || kind === 'external');
+}
+
+/** What the declared type of a cradle has that nobody was seen to register: a project may have a builder around its container. */
+function unregistered(state: InterpreterState, file: string, type: TypeFact | null): ReadonlyMap<string, Value> | null {
+  const declared = typeValue(state, file, type);
+  const left =
+    declared.kind === 'object'
+      ? [...declared.fields].filter(([name]) => !injectionState(state).providers.has(`"${name}`))
+      : [];
+  return left.length === 0 ? null : new Map(left);
+}
+
+/** What a container has under a name. */
+export function ofCradle(state: InterpreterState, file: string, name: string): Value {
+  return boundValue(state, file, `"${name}`, (at, expression) => evaluate(state, moduleFrame(state, at), expression));
+}
+
+function classToken(state: InterpreterState, file: string, type: TypeFact | null): string | null {
+  const symbol = type?.kind === 'reference' ? state.program.lookup(file, type.name) : null;
+  return symbol?.kind === 'class' || symbol?.kind === 'external' ? symbolKey(symbol) : null;
+}
+
+/** Whether a value is of a class of the project that extends the declared one of a package: `{ provide: EventBus, useClass: KafkaEventBus }`; or that with more methods, `repository.extend({ … })`. */
+function extendsDeclared(state: InterpreterState, value: Value, declared: Value): boolean {
+  const base =
+    value.kind === 'instance'
+      ? externalBase(state, value.ref)
+      : value.kind === 'external' && (value.extra?.size ?? 0) > 0
+        ? value
+        : null;
+  return (
+    base !== null &&
+    alternatives(declared).some(
+      (each) => each.kind === 'external' && each.module === base.module && each.type === base.type,
+    )
+  );
+}
+
+/** How far a token that stands for another is followed. */
+const DEEPEST = 4;
+
+function listOf(values: readonly Bound[], declared: Value): Value {
+  return values.length === 0 ? declared : { kind: 'array', items: values.map(({ value }) => value) };
+}
+
+interface Bound {
+  readonly provider: Provider;
+  readonly value: Value;
+}
+
+/** What a token stands for: where a container is told several things, which of them it has is known when it runs. */
+function boundValue(state: InterpreterState, file: string, key: string, inFile: Evaluate, depth = 0): Value {
+  const bound = boundValues(state, file, key, inFile, depth);
+  const values = bound.map(({ value }) => value);
+  if (bound.length < 2 || bound.every(({ provider }) => provider.container === null)) return union(...values);
+  return values.some(({ kind }) => kind === 'unknown') ? UNKNOWN : guessed(union(...values));
+}
+
+/** How a tag says itself what its service is: `extends Effect.Service<Orders>()('Orders', { effect: makeOrders })`. */
+const MADE_BY = new Set(['effect', 'scoped', 'succeed', 'sync']);
+
+/** The service that a class is the tag of, `yield* Orders`: what a layer provides, or else what its type says, `extends Context.Tag('Orders')<Orders, OrdersShape>()`. Null: it is none. */
+export function taggedService(state: InterpreterState, file: string, ref: ClassRef): Value | null {
+  const provided = union(...providedUnder(state, file, symbolKey({ kind: 'class', ...ref })));
+  const { base } = state.program.classFact(ref);
+  if (base?.kind !== 'call') return provided.kind === 'unknown' ? null : provided;
+  const own = base.args
+    .flatMap((arg) => (arg.kind === 'object' ? arg.properties : []))
+    .find(({ name }) => name !== null && MADE_BY.has(name));
+  if (own !== undefined) {
+    const made = valueAt(state, ref.file, null, own.value);
+    return made.kind === 'function' ? factoryValue(state, undefined, made) : made;
+  }
+  const shape = base.typeArgs[1] ?? (base.callee.kind === 'call' ? base.callee.typeArgs[1] : undefined) ?? null;
+  // Some place may provide another one than the service itself does: a stand-in for a preview, say.
+  return shape === null && provided.kind === 'unknown' ? null : union(provided, typeValue(state, ref.file, shape));
+}
+
+/** What the project provides under a token of a package, for the code in a file. */
+export function providedUnder(state: InterpreterState, file: string, token: string): readonly Value[] {
+  return !injectionState(state).providers.has(token)
+    ? []
+    : alternatives(
+        boundValue(state, file, token, (from, expression) => evaluate(state, moduleFrame(state, from), expression)),
+      );
+}
+
+/** What the providers of a token yield. Of several, those nearest to the injecting file count: services of a monorepo share token names. */
+function boundValues(
+  state: InterpreterState,
+  file: string,
+  key: string,
+  inFile: Evaluate,
+  depth: number,
+): readonly Bound[] {
+  const all = (injectionState(state).providers.get(key) ?? []).filter((provider) => isTold(state, provider));
+  const nearest = Math.max(...all.map((provider) => commonFolders(provider.file, file)));
+  return all
+    .filter((provider) => commonFolders(provider.file, file) === nearest)
+    .map((provider) => ({ provider, value: providedValue(state, provider, inFile, depth) }));
+}
+
+function guessed(value: Value): Value {
+  return value.kind === 'union'
+    ? union(...value.of.map((each): Value => (each.kind === 'instance' ? { ...each, isGuess: true } : each)))
+    : value;
+}
+
+const told = new WeakMap<Provider, boolean>();
+
+/** Whether what a binding is told to is a container. */
+function isTold(state: InterpreterState, provider: Provider): boolean {
+  const { container } = provider;
+  if (container === null || container.receiver === null) return true;
+  const { of, file, home } = container.receiver;
+  const known = told.get(provider);
+  if (known !== undefined) return known;
+  told.set(provider, false); // a cycle ends here
+  const isContainer = alternatives(valueAt(state, file, home, of)).some(
+    (value) => value.kind === 'external' && container.matcher.on.includes(`${value.module}:${value.type}`),
+  );
+  told.set(provider, isContainer);
+  return isContainer;
+}
+
+function providedValue(state: InterpreterState, provider: Provider, inFile: Evaluate, depth: number): Value {
+  const { file, use, of, home } = provider;
+  if ('symbol' in of && of.symbol.kind === 'external' && use === 'value')
+    return externalType(state, of.symbol.module, of.symbol.name);
+  if ('symbol' in of)
+    return of.symbol.kind === 'class'
+      ? instancesOf(state, of.symbol)
+      : builtOf(state, provider, valueOfSymbol(state, of.symbol));
+  const given = (): Value => (home === null ? inFile(file, of) : valueAt(state, file, home, of));
+  if (use === 'value') return given();
+  if (use === 'factory') return factoryValue(state, provider.container?.matcher, given());
+  if (use === 'existing') {
+    const target = tokenKey(state.program, file, of);
+    if (target !== null && depth < DEEPEST && injectionState(state).providers.has(target))
+      return boundValue(state, file, target, inFile, depth + 1);
+  }
+  const name = dotted(of);
+  const symbol = name === null ? null : state.program.lookup(file, name);
+  if (symbol !== null && symbol.kind !== 'variable') return instancesOf(state, symbol);
+  return builtOf(state, provider, given());
+}
+
+/** What a container makes of a class or a function. */
+function builtOf(state: InterpreterState, { container }: Pick<Provider, 'container'>, value: Value): Value {
+  return value.kind === 'class'
+    ? instancesOf(state, { kind: 'class', ...value.ref })
+    : factoryValue(state, container?.matcher, value);
+}
+
+function factoryValue(state: InterpreterState, matcher: ContainerMatcher | undefined, value: Value): Value {
+  if (value.kind !== 'function') return UNKNOWN;
+  const fact = state.program.functionFact(value.file, value.id);
+  const declared = typeValue(state, value.file, fact.returns);
+  // Of an object that is declared as a port, the type tells less than the function that makes it.
+  if (declared.kind !== 'unknown' && declared.kind !== 'object') return declared;
+  const args = givenByName(state, value.file, fact) ?? (matcher?.factories ?? []).map((name) => externalOf(name));
+  const made = summarizeFunction(state, { value, args, home: homeOf(state, value.file, fact), isEntry: true }).value;
+  return declared.kind === 'unknown' || made.kind === 'object' ? made : declared;
+}

@@ -1,0 +1,86 @@
+import type { Catalog } from '../../../adapters/catalog.js';
+import { getOrMake } from '../../../core/memo.js';
+import type { CallFact, Expression } from '../../../ir/facts.js';
+import { dotted, visitFile } from '../../../ir/visit.js';
+import { functionKey } from '../../symbols/keys.js';
+import { symbolKey, type Program } from '../../symbols/program.js';
+import { tokenKey } from '../../symbols/tokens.js';
+import { collectBindings, type Bindings } from './containers.js';
+import type { Factories } from './state.js';
+
+const USES = [
+  ['useClass', 'class'],
+  ['useExisting', 'existing'],
+  ['useFactory', 'factory'],
+  ['useValue', 'value'],
+] as const;
+
+/** Every `{ provide, useClass | useExisting | useFactory | useValue }` of the project, by token, and what its containers are told. */
+export function collectProviders(program: Program, catalog: Catalog): Bindings & { readonly factories: Factories } {
+  const bindings = collectBindings(program, catalog);
+  const { providers } = bindings;
+  const factories = new Map<string, { file: string; tokens: readonly Expression[] }[]>();
+  for (const facts of program.files.values()) {
+    visitFile(facts, (expression) => {
+      if (expression.kind === 'call') noteRegistered(program, catalog, facts.file, expression, providers);
+      if (expression.kind !== 'object') return;
+      const property = (name: string): Expression | undefined =>
+        expression.properties.find((p) => p.name === name)?.value;
+      const provide = property('provide');
+      const token = provide === undefined ? null : tokenKey(program, facts.file, provide);
+      if (token === null) return;
+      const [factory, inject] = [keyOfFunction(program, facts.file, property('useFactory')), property('inject')];
+      if (factory !== null && inject?.kind === 'array')
+        getOrMake(factories, factory, () => []).push({ file: facts.file, tokens: inject.items });
+      for (const [name, use] of USES) {
+        const value = property(name);
+        if (value !== undefined)
+          providers.set(token, [
+            ...(providers.get(token) ?? []),
+            { file: facts.file, use, of: value, home: null, container: null },
+          ]);
+      }
+    });
+  }
+  return { ...bindings, factories };
+}
+
+/** The function that is written or named there; null: it is none. */
+function keyOfFunction(program: Program, file: string, e: Expression | undefined): string | null {
+  if (e?.kind === 'function') return functionKey(file, e.id);
+  const symbol = e === undefined ? null : program.lookup(file, dotted(e) ?? '');
+  return symbol?.kind === 'function' ? functionKey(symbol.file, symbol.id) : null;
+}
+
+/** What a module of a package provides under names: `ClientsModule.register([{ name: 'ORDERS', transport }])`. */
+function noteRegistered(
+  program: Program,
+  catalog: Catalog,
+  file: string,
+  { callee, args: [given] }: CallFact,
+  providers: Bindings['providers'],
+): void {
+  const name = given === undefined ? null : dotted(callee);
+  const symbol = name === null ? null : program.lookup(file, name);
+  const yields = symbol?.kind === 'external' ? catalog.registers(symbolKey(symbol)) : undefined;
+  if (yields === undefined) return;
+  const clients =
+    given?.kind === 'object' ? given.properties.find((property) => property.name === 'clients')?.value : given;
+  for (const client of clients?.kind === 'array' ? clients.items : []) {
+    const called =
+      client.kind === 'object' ? client.properties.find((property) => property.name === 'name')?.value : undefined;
+    const token = called === undefined ? null : tokenKey(program, file, called);
+    const colon = yields.lastIndexOf(':');
+    if (token !== null)
+      providers.set(token, [
+        ...(providers.get(token) ?? []),
+        {
+          file,
+          use: 'value',
+          of: { symbol: { kind: 'external', module: yields.slice(0, colon), name: yields.slice(colon + 1) } },
+          home: null,
+          container: null,
+        },
+      ]);
+  }
+}

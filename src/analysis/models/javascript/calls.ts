@@ -1,0 +1,251 @@
+import { harmless } from '../../../adapters/harmless.js';
+import { putInto } from '../../domain/lists.js';
+import { madeOfText } from '../../domain/strings.js';
+import {
+  alternatives,
+  externalOf,
+  NO_TRANSACTION,
+  NOTHING,
+  orElse,
+  union,
+  UNKNOWN,
+  type Value,
+} from '../../domain/values.js';
+import { givenAtTop, HANDLERS_FOR_LATER, isLoop, runAtEnd, runCallbacks } from '../../interpreter/callbacks.js';
+import { callThrough, type Call } from '../../interpreter/calls.js';
+import { handOver } from '../../interpreter/closures.js';
+import { callCollection, flattened, itemsOf, merged, spreadable, valuesOf } from '../../interpreter/collections.js';
+import { underKey } from '../../interpreter/decorator-metadata.js';
+import { noteDecoration } from '../../interpreter/extensions.js';
+import { runLoaded } from '../../interpreter/folders.js';
+import { asItemsOf, setHandleProperty } from '../../interpreter/handle-properties.js';
+import { givenByTimer, isInterval, isOf, isTimer, promiseValue } from '../../interpreter/language-calls.js';
+import { readAt, roundsOver, rowsOf } from '../../interpreter/loops.js';
+import { assignHandles, fieldsAmong } from '../../interpreter/own-handles.js';
+import { resolveLater } from '../../interpreter/promises.js';
+import { pushAwaited, pushRisk } from '../../interpreter/push-calls.js';
+import { ENDS } from '../../interpreter/registrations.js';
+import type { Frame, InterpreterState } from '../../interpreter/state.js';
+import { collect } from '../../interpreter/steps.js';
+import { typeValue } from '../../interpreter/typing.js';
+import { pushUnreadValue } from '../../interpreter/unread-calls.js';
+import { MODULE } from '../../symbols/keys.js';
+import { noteTimed, pushToldLater } from '../bus/deferred-publishes.js';
+import { noteRelayed } from '../bus/relays.js';
+import { isToldByCallback, noteDoubt, noteUnseenMethod } from '../libraries/guesses.js';
+import { followStream } from '../libraries/streams.js';
+import { failureOf } from '../orm/writes.js';
+import { callReflection } from './reflection.js';
+import { isOwnTask } from './timers.js';
+
+/** By these a query goes on. */
+const CONDITION = /^(?:and|or)?where(?:In|Not)?$/i;
+
+/** By these a store gives what may be changed and saved again: `const loan = await loans.findById(id)`. */
+const FINDS = /^(?:find|get|load|fetch|create|insert|new|model|collection|table)(?![a-z])/;
+
+function isOfPackage(value: Value): boolean {
+  return value.kind === 'unknown' && (value.foreign ?? '') !== '';
+}
+
+/** Whatever they are called on, they run a function after a commit. */
+const AFTER_COMMIT = /^(?:after|on)(?:Transaction)?Commit$/;
+
+/** Calls of `Reflect` that ask what decorators have put there. */
+const METADATA = /^(?:get|has)(?:Own)?Metadata$/;
+
+/** Calls by which one asks a container. */
+const LOOK_UP = /^(?:get|resolve|inject|make)/;
+
+/** A call of something that the code does not tell: callbacks still run. */
+export function callUnknown(state: InterpreterState, frame: Frame, object: Value, call: Call): Value {
+  const method = call.method ?? '';
+  if (object.kind === 'array' && (method === 'push' || method === 'unshift' || method === 'add')) {
+    pushToldLater(state, frame, object, call);
+    putInto(state.lists, object, asItemsOf(object, call.args));
+    return UNKNOWN;
+  }
+  if (object === NOTHING && isLoop(method)) return UNKNOWN;
+  if (followStream(state, frame, call)) return UNKNOWN;
+  if (isTimer(call)) noteTimed(state, frame, call);
+  if ((HANDLERS_FOR_LATER.test(method) && !isAtEnd(call)) || isInterval(call)) {
+    handOver(state, call.args);
+    resolveLater(state, frame, call);
+    return UNKNOWN;
+  }
+  if (isAtEnd(call) && (isOf(call, 'res') || isOf(call, 'response'))) {
+    runAtEnd(state, frame, call);
+    return UNKNOWN;
+  }
+  if (method === 'exit' && isOf(call, 'process')) {
+    // Whoever calls this function is taken to go on: a timer may run it, long after.
+    frame.nodes.push({ kind: 'exit', by: 'return' });
+    return UNKNOWN;
+  }
+  const ofLanguage = calledOfLanguage(state, frame, object, call);
+  if (ofLanguage !== null) return ofLanguage;
+  if (method === 'assign' && isOf(call, 'Object') && object.kind === 'unknown') return assigned(state, frame, call);
+  const made = object.kind === 'unknown' ? madeOf(state, frame, call) : null;
+  if (made !== null) return made;
+  if (object.kind === 'unknown' || object.kind === 'object') noteDecoration(state, frame.file, call);
+  // `new Observable((subscriber) => { … subscriber.next(row); })`: whoever subscribes is told the rows of a table.
+  if (object.kind === 'unknown' && method === 'next') noteRelayed(state, call.args);
+  const noted = collect(frame, () => {
+    if (object.kind === 'unknown' && object.foreign !== '') noteDoubt(state, frame, call, object.foreign ?? null);
+    else if (object.kind === 'object' || object.kind === 'instance') noteUnseenMethod(state, frame, call);
+  });
+  const [write] = noted;
+  if (write?.kind === 'write' && isToldByCallback(call)) {
+    // Whoever is called back goes on when it is done.
+    pushAwaited(frame, call.fact, {
+      kind: 'chain',
+      first: noted,
+      fulfilled: collect(frame, () => runCallbacks(state, frame, call, [failureOf(write)])),
+      rejected: null,
+    });
+    return UNKNOWN;
+  }
+  frame.nodes.push(...noted);
+  pushRisk(frame, call.fact, call.method);
+  if (isLoop(method) && call.args[0]?.kind === 'symbol') pushUnreadValue(state, frame, { call, value: call.args[0] });
+  if (isLoop(method) && call.args.some((arg) => arg.kind === 'function'))
+    return runOverItems(state, frame, valuesOf(object), call);
+  if (isOf(call, 'Promise'))
+    return method === 'try' ? runCallbacks(state, frame, call, call.args.slice(1)) : promiseValue(call);
+  if ((isOf(call, 'JSON') && method === 'stringify') || (isOf(call, 'Buffer') && method === 'from')) {
+    // An event on its way to the wire is still that event.
+    return alternatives(call.args[0] ?? UNKNOWN).find((value) => value.kind === 'event') ?? UNKNOWN;
+  }
+  if (isOf(call, 'console') || method === 'isArray') return UNKNOWN; // they look at a function, and don't call it
+  if (AFTER_COMMIT.test(method)) {
+    frame.nodes.push({
+      kind: 'deferred',
+      body: collect(frame, () => runCallbacks(state, frame, call, [])),
+      transaction: NO_TRANSACTION,
+    });
+    return UNKNOWN;
+  }
+  if (frame.ref.name !== MODULE && isOwnTask(state, call)) {
+    frame.nodes.push({
+      kind: 'inline',
+      isApart: true,
+      body: collect(frame, () => runCallbacks(state, frame, call, [])),
+    });
+    return UNKNOWN;
+  }
+  const given =
+    frame.ref.name === MODULE ? givenAtTop(state, call, object) : runCallbacks(state, frame, call, givenByTimer(call));
+  const asked = LOOK_UP.test(method) ? askedOf(state, frame.file, call) : UNKNOWN;
+  if (asked.kind !== 'unknown') return asked;
+  // `socket.broadcast.to(room).emit(…)`: what a harmless package makes is harmless. `db.from('orders').where(…).update(…)`: a query is of its store.
+  return object.kind === 'unknown' &&
+    (harmless[object.foreign ?? ''] === 'neither' ||
+      CONDITION.test(method) ||
+      (isOfPackage(object) && FINDS.test(method)))
+    ? orElse(given, object)
+    : given;
+}
+
+/** What `Object.assign` gives. */
+function assigned(state: InterpreterState, frame: Frame, { args, fact }: Call): Value {
+  const object = merged(args.map((arg) => spreadable(state, arg)));
+  for (const field of fieldsAmong(args)) setHandleProperty(state, object, field);
+  return object.kind === 'instance'
+    ? assignHandles(state, frame, { object, written: fact.args[0] ?? null }, fieldsAmong(args))
+    : object;
+}
+
+/** What a call gives that only reads or makes data; null: it is another one. */
+function calledOfLanguage(state: InterpreterState, frame: Frame, object: Value, call: Call): Value | null {
+  const method = call.method ?? '';
+  if (method === 'apply' && isOf(call, 'Reflect')) return applied(state, frame, call);
+  const told = METADATA.test(method) && isOf(call, 'Reflect') ? underKey(state, frame, 'any', call) : null;
+  if (told !== null) return told;
+  if (/^from(?:Async)?$/.test(method) && isOf(call, 'Array') && call.args[1]?.kind === 'function')
+    return runOverItems(state, frame, itemsOf(call.args[0] ?? UNKNOWN), {
+      ...call,
+      method: 'map',
+      args: [call.args[1]],
+      receiver: call.fact.args[0] ?? null,
+    });
+  // `Layer.succeed(Orders, Orders.of({ place }))`
+  if (method === 'of' && object.kind === 'class' && call.args.length === 1) return call.args[0] ?? UNKNOWN;
+  if (method === 'raw' && call.fact.tagged && isOf(call, 'String')) return call.args[0] ?? UNKNOWN;
+  return (
+    madeOfText(object, method, call.args) ?? callReflection(state, frame, call) ?? callCollection(state, object, call)
+  );
+}
+
+/** What an unknown container is asked for by its type: `container.get<EntityManager>('manager')`. Data is of no interest. */
+function askedOf(
+  state: InterpreterState,
+  file: string,
+  {
+    fact: {
+      typeArgs: [type, ...others],
+    },
+  }: Call,
+): Value {
+  const asked = type === undefined || others.length > 0 ? UNKNOWN : typeValue(state, file, type);
+  return asked.kind === 'external' || asked.kind === 'instance' || asked.kind === 'union' ? asked : UNKNOWN;
+}
+
+/** Whether a call is told what runs once, behind what the code does here. */
+function isAtEnd({ args: [event] }: Call): boolean {
+  return event?.kind === 'string' && ENDS.has(event.value);
+}
+
+/** `Reflect.apply(fn, self, args)`. */
+function applied(state: InterpreterState, frame: Frame, call: Call): Value {
+  const [fn = UNKNOWN, ...args] = call.args;
+  const inner: Call = { ...call, args, fact: { ...call.fact, args: call.fact.args.slice(1) }, method: 'apply' };
+  return union(
+    ...alternatives(fn).map((each) =>
+      each.kind === 'function' || each.kind === 'method' ? callThrough(state, frame, each, inner).value : UNKNOWN,
+    ),
+  );
+}
+
+/** What an unknown function makes of what it is given, as far as the package of its arguments tells: a model of a connection. */
+function madeOf(state: InterpreterState, frame: Frame, call: Call): Value | null {
+  const [source, kit] = call.args;
+  const { callee } = call.fact;
+  const loaded =
+    callee.kind === 'call' && callee.callee.kind === 'name' && callee.callee.name === 'require'
+      ? callee.args[0]
+      : undefined;
+  const isOfKit =
+    kit === undefined
+      ? loaded !== undefined
+      : kit.kind === 'symbol' && source?.kind === 'external' && kit.module === source.module;
+  const makes =
+    source?.kind === 'external' && isOfKit ? state.catalog.type(`${source.module}:${source.type}`)?.makes : undefined;
+  if (makes === undefined) return null;
+  if (loaded !== undefined) runLoaded(state, frame, loaded, call.args);
+  return externalOf(makes);
+}
+
+function runOverItems(state: InterpreterState, frame: Frame, object: Value, call: Call): Value {
+  if (object.kind === 'array') state.budget -= object.items.length;
+  const [callback] = call.args;
+  const rounds = roundsOver(
+    object,
+    callback?.kind === 'function' ? state.program.functionFact(callback.file, callback.id).body : [],
+  );
+  if (rounds.length === 0) return object;
+  const isFold = call.method === 'reduce' || call.method === 'reduceRight';
+  const results: Value[] = [];
+  const body = collect(frame, () => {
+    for (const item of rounds)
+      results.push(runCallbacks(state, frame, call, isFold ? [call.args[1] ?? UNKNOWN, item] : [item]));
+  });
+  const result = union(...results);
+  if (body.length > 0)
+    frame.nodes.push({ kind: 'loop', body, rows: rowsOf(object), ...readAt(frame, call.receiver), hasItems: true });
+  // Pairs, `names.map((name) => [name, load(name)])`, are kept apart.
+  if (call.method === 'flatMap') return flattened(results);
+  if (call.method === 'map')
+    return { kind: 'array', items: results.every(({ kind }) => kind === 'array') ? results : [result] };
+  if (isFold) return result.kind === 'unknown' ? object : result;
+  return call.method === 'find' || call.method === 'findLast' ? union(...rounds) : object;
+}

@@ -1,0 +1,54 @@
+import {
+  alternatives,
+  mapAlternatives,
+  union,
+  UNKNOWN,
+  WHOLE,
+  type FunctionValue,
+  type Value,
+} from '../../domain/values.js';
+import type { Call } from '../../interpreter/calls.js';
+import { memberValue } from '../../interpreter/members.js';
+import type { Frame, InterpreterState } from '../../interpreter/state.js';
+import { summarizeFunction } from '../../interpreter/summaries.js';
+
+/** What a proxy stands for. Most hand on what they are asked for; one around a function may have code that is called in its place. */
+export function proxyOf(state: InterpreterState, frame: Frame, [target = UNKNOWN, traps]: readonly Value[]): Value {
+  const [apply, get] = [functionIn(traps, 'apply'), functionIn(traps, 'get')];
+  const isCalled =
+    target.kind === 'function' || target.kind === 'method' || target.kind === 'maker' || target.kind === 'unknown';
+  if (apply !== null && isCalled) return { ...apply, preset: [target, UNKNOWN], isGivenList: true };
+  const isEmpty = target.kind === 'unknown' || (target.kind === 'object' && target.fields.size === 0);
+  if (get === null || !isEmpty) return target;
+  // A client that is made when it is first used: `new Proxy({}, { get: (_, name) => connected()[name] })`.
+  const { value } = summarizeFunction(state, { value: get, args: [target, WHOLE, UNKNOWN], home: frame.home });
+  const behind = alternatives(value).filter(
+    (each) => each !== target && ['external', 'instance', 'object', 'namespace'].includes(each.kind),
+  );
+  return behind.length === 0 ? target : union(...behind);
+}
+
+/** What a call gives that reads or defines a member by its name; null: it is another one. */
+export function callReflection(state: InterpreterState, frame: Frame, { receiver, method, args }: Call): Value | null {
+  if (receiver?.kind !== 'name' || (receiver.name !== 'Reflect' && receiver.name !== 'Object')) return null;
+  const [object = UNKNOWN, key = UNKNOWN, given = UNKNOWN] = args;
+  if (method === 'get' && key === WHOLE) return object;
+  if (key.kind !== 'string') return null;
+  if (method === 'get') return mapAlternatives(object, (each) => memberValue(state, frame, each, key.value));
+  if (object.kind !== 'object' || (method !== 'set' && method !== 'defineProperty')) return null;
+  const value = method === 'set' ? given : describedBy(state, frame, given);
+  // It may be defined on some paths only, or get nothing but attributes.
+  object.fields.set(key.value, union(object.fields.get(key.value) ?? value, value));
+  return object;
+}
+
+function describedBy(state: InterpreterState, { home }: Frame, descriptor: Value): Value {
+  const getter = functionIn(descriptor, 'get');
+  if (getter !== null) return summarizeFunction(state, { value: getter, args: [], home }).value;
+  return (descriptor.kind === 'object' ? descriptor.fields.get('value') : undefined) ?? UNKNOWN;
+}
+
+function functionIn(object: Value | undefined, name: string): FunctionValue | null {
+  const field = object?.kind === 'object' ? object.fields.get(name) : undefined;
+  return field?.kind === 'function' ? field : null;
+}

@@ -1,0 +1,23 @@
+import type { Expression } from '../../../ir/facts.js';
+import { visitSteps } from '../../../ir/visit.js';
+import type { ExternalValue } from '../../domain/values.js';
+import { chainOf } from '../../interpreter/class-hierarchy.js';
+import type { InterpreterState } from '../../interpreter/state.js';
+
+/** What a class of the project gives the constructor of a package's that it extends and that stores something, `super(repository)`: the names of its types. */
+export function storesGiven(state: InterpreterState, { heir }: ExternalValue): readonly string[] {
+  const { catalog, program } = state;
+  const last = heir === undefined ? undefined : chainOf(state, heir).at(-1);
+  const id = last === undefined ? null : program.classFact(last).constructorId;
+  if (last === undefined || id === null) return [];
+  const { body, parameters } = program.functionFact(last.file, id);
+  const given: Expression[] = [];
+  visitSteps(body, (e) => {
+    if (e.kind === 'call' && e.callee.kind === 'super') given.push(...e.args);
+  });
+  return parameters.flatMap(({ binding, type }) => {
+    const isGiven = binding.kind === 'name' && given.some((arg) => arg.kind === 'name' && arg.name === binding.name);
+    const symbol = isGiven && type?.kind === 'reference' ? program.lookup(last.file, type.name) : null;
+    return symbol?.kind === 'external' && catalog.isStore(symbol.module) ? [symbol.name] : [];
+  });
+}

@@ -1,0 +1,443 @@
+import { harmless } from '../../../adapters/harmless.js';
+import { mayBeStatement } from '../../domain/strings.js';
+import { alternatives, externalOf, UNKNOWN, within, type ExternalValue, type Value } from '../../domain/values.js';
+import { allTexts, textOf } from '../../interpreter/arguments.js';
+import { callKeeper } from '../../interpreter/async-context.js';
+import {
+  givenAtTop,
+  HANDLERS_FOR_LATER,
+  isLoop,
+  isMadeAtTop,
+  runAtEnd,
+  runCallbacks,
+  runInPlace,
+} from '../../interpreter/callbacks.js';
+import type { Call } from '../../interpreter/calls.js';
+import { handOver } from '../../interpreter/closures.js';
+import { askedOfHandler } from '../../interpreter/decorator-metadata.js';
+import { callFramework, noteDecoration } from '../../interpreter/extensions.js';
+import { loadedFolder, runLoaded } from '../../interpreter/folders.js';
+import { yieldValue } from '../../interpreter/members.js';
+import { extended, noteClass, noteMethods, noteModelMethods, withMethods } from '../../interpreter/model-methods.js';
+import { callModel } from '../../interpreter/model.js';
+import { resolveLater, untilResolved } from '../../interpreter/promises.js';
+import { pushRisk } from '../../interpreter/push-calls.js';
+import { runnerMadeAt, withIdentity, type Frame, type InterpreterState } from '../../interpreter/state.js';
+import { collect } from '../../interpreter/steps.js';
+import { changeReceiver, joinedTransaction } from '../../interpreter/transaction-handles.js';
+import { withTypeArgs } from '../../interpreter/typing.js';
+import { foreignHandle, unknownOf } from '../../interpreter/unknown-packages.js';
+import { MODULE, spanOf } from '../../symbols/keys.js';
+import { holdMessages, sendHeld } from '../bus/batched-messages.js';
+import { pushSpelled } from '../bus/named-commands.js';
+import { callOwnPublisher } from '../bus/project-publishers.js';
+import { pushCommands, pushPublish, pushWrapperPublish } from '../bus/publishes.js';
+import { notedEvents, noteEvent } from '../bus/recorded-events.js';
+import { noteSubscribers } from '../bus/subscriptions.js';
+import { nameEvent } from '../bus/unknown-publishers.js';
+import { callContainer, taggedService } from '../injection/injection.js';
+import { noteCompletion } from '../middleware/completed-jobs.js';
+import { noteRouting, noteSharedPlugIn } from '../middleware/routers.js';
+import { callInVisit } from '../middleware/visits.js';
+import { callWrapped, toWrapped } from '../middleware/wrapped-handlers.js';
+import { createdValue } from '../orm/entities.js';
+import { noteHooks } from '../orm/hook-registrations.js';
+import { callTransaction, controlOf } from '../orm/transactions.js';
+import { carriedBy, nameOfTarget, pushWrapperWrite, pushWrite } from '../orm/writes.js';
+import { storesGiven } from './base-stores.js';
+import { callContinuation } from './continuations.js';
+import { noteDoubt } from './guesses.js';
+import { invokeByPath } from './invoke-by-path.js';
+import { pushStore } from './outbox-stores.js';
+import { followStream, isPipeline, runStreams } from './streams.js';
+
+/** Calls a method of a type of a package. */
+export function callExternal(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): Value {
+  const type = `${receiver.module}:${receiver.type}`;
+  const method = call.method as string;
+  if (callWrapper(state, frame, receiver.module, `${receiver.type}.${method}`, call)) return UNKNOWN;
+  const hook = state.catalog.hookCall(type, method);
+  if (
+    hook !== undefined &&
+    noteHooks(
+      state,
+      frame.file,
+      hook,
+      { args: call.args, method, at: call.fact, on: receiver },
+      receiver.target ?? textOf(call, [0]),
+    )
+  )
+    return receiver;
+  const transaction = state.catalog.transaction(type, method);
+  if (transaction !== undefined && (transaction.style !== 'statement' || controlOf(transaction, call) !== null))
+    return callTransaction(state, frame, transaction, receiver, call);
+  const store = state.catalog.outboxStore(type, method);
+  if (store !== undefined) {
+    pushStore(state, frame, { matcher: store, call });
+    return UNKNOWN;
+  }
+  adopt(state, frame, receiver, call);
+  noteEvent(state, receiver, call);
+  const asked = callContainer(state, frame.file, type, call);
+  if (asked !== null) return asked;
+  const told = askedOfHandler(state, frame, receiver, call);
+  if (told !== null) return told;
+  const found =
+    callInVisit(state, frame, { receiver, call }) ??
+    callKeeper(state, frame, receiver, call) ??
+    callFramework(state, frame.file, receiver, call);
+  if (found !== null) return found;
+  const shape = state.catalog.type(type);
+  const branch =
+    shape?.routing === undefined ? null : noteRouting(state, frame, { receiver, call, routing: shape.routing });
+  if (branch !== null) return branch;
+  if (shape?.completes !== undefined) noteCompletion(state, frame, { receiver, call });
+  if (shape?.wraps !== undefined) return callWrapped(state, frame, { receiver, call, wraps: shape.wraps });
+  const effect = state.catalog.effect(type, method);
+  if (effect !== undefined) {
+    const { matcher } = effect;
+    if (matcher.commands !== undefined && !isCommandOf(state, frame, matcher.commands, receiver, call)) return UNKNOWN;
+    if (matcher.effect === 'stage') {
+      frame.reads = true;
+      frame.nodes.push({
+        kind: 'staged',
+        span: spanOf(frame.file, call.fact),
+        line: call.fact.line,
+        awaited: call.fact.awaited,
+        orm: effect.adapter,
+      });
+      return memberResult(state, frame, receiver, call);
+    }
+    if ('bus' in matcher) {
+      const before = frame.nodes.length;
+      pushPublish(state, frame, matcher, receiver, call);
+      if (shape?.sentBy !== undefined) holdMessages(state, frame, call, frame.nodes.slice(before));
+      callOwnPublisher(state, frame, matcher, call);
+      // `send(messages, (error) => …)`
+      if (matcher.transport === 'broker') runCallbacks(state, frame, call, []);
+      if (state.catalog.type(type)?.fluent === true) return receiver;
+    } else return pushWrite(state, frame, matcher, effect.adapter, receiver, call);
+    return UNKNOWN;
+  }
+  if (shape?.sentBy?.includes(method) === true) sendHeld(frame, call);
+  pushSpelled(state, frame, receiver, call);
+  const subscriber = state.catalog.subscriberCall(type, method);
+  if (subscriber !== undefined && noteSubscribers(state, frame, subscriber, receiver, call)) {
+    return state.catalog.type(type)?.members[`${method}()`] === undefined
+      ? UNKNOWN
+      : memberResult(state, frame, receiver, call);
+  }
+  pushRisk(frame, call.fact, call.method);
+  // A row is no package: what its methods do, only the library tells that gave it, or whoever has added them to its model.
+  if (type === 'database:Row' || receiver.isRow === true || state.catalog.type(type)?.isOpen === true)
+    noteDoubt(state, frame, call, null);
+  else if (state.catalog.isForeign(receiver.module)) {
+    noteDecoration(state, frame.file, call);
+    noteDoubt(state, frame, call, receiver.module, [receiver.type, ...storesGiven(state, receiver)].join('.'));
+    nameEvent(state, frame, receiver, call.fact);
+  }
+  return memberResult(state, frame, receiver, call);
+}
+
+/** Puts the variable that a call is made on into the transaction that the call names. */
+function adopt(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): void {
+  if (
+    call.receiver?.kind !== 'name' ||
+    state.catalog.type(`${receiver.module}:${receiver.type}`)?.adopts?.includes(call.method as string) !== true
+  )
+    return;
+  const joined = joinedTransaction(call, null) ?? joinedTransaction(call, 'session');
+  if (joined === null) return;
+  changeReceiver(frame, call, (known) => within(known, joined.transaction));
+}
+
+function memberResult(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): Value {
+  const shape = state.catalog.type(`${receiver.module}:${receiver.type}`);
+  const method = call.method as string;
+  const carried = carriedBy(state, receiver, call);
+  const yields = shape?.members[`${method}()`];
+  if (followStream(state, frame, call)) return carried;
+  const [event] = call.args;
+  if (
+    frame.ref.name !== MODULE &&
+    HANDLERS_FOR_LATER.test(method) &&
+    event?.kind === 'string' &&
+    shape?.endsWith?.includes(event.value) === true
+  )
+    runAtEnd(state, frame, call);
+  else if (HANDLERS_FOR_LATER.test(method)) {
+    handOver(state, call.args);
+    resolveLater(state, frame, call);
+  }
+  if (shape?.collectsFrom?.includes(method) === true) noteClass(state, receiver, call.args[0]);
+  for (const { call: name, into } of shape?.collectsBy ?? [])
+    if (name === method) noteMethods(state, receiver, { into, args: call.args });
+  if (shape?.extendsMembers?.call === method) noteModelMethods(state, shape, call.args[0]);
+  if (shape?.noted?.includes(method) === true) return notedEvents(state, receiver);
+  if (shape?.plugsIn?.includes(method) === true) {
+    const [plugIn = UNKNOWN, ...options] = call.args;
+    runCallbacks(state, frame, { ...call, args: [plugIn] }, [carried, ...options]);
+    return carried;
+  }
+  if (shape !== undefined && shape.extendedBy === method) {
+    const base = yields === undefined || yields === 'this' ? carried : yieldValue(yields, carried, call.args);
+    const own = call.args.flatMap((arg) => (arg.kind === 'object' ? [...arg.fields] : []));
+    if (base === carried) return extended(state, { ...carried, extra: new Map(carried.extra ?? []) }, own);
+    if (own.length > 0 && base.kind === 'external')
+      return extended(state, withMethods(state, base, base.target, call.args), own);
+  }
+  if (yields === 'entity') {
+    const [given = UNKNOWN] = call.args;
+    return given.kind === 'array'
+      ? { kind: 'array', items: [createdValue(state, frame, receiver, given.items[0] ?? UNKNOWN)] }
+      : createdValue(state, frame, receiver, given);
+  }
+  if (yields !== undefined) {
+    const yielded = yieldValue(yields, carried, call.args);
+    const value =
+      yielded.kind === 'external' && yielded !== receiver
+        ? withMethods(state, yielded, yielded.target, call.args)
+        : yielded;
+    if (shape?.loads?.includes(method) === true)
+      runLoaded(state, frame, call.fact.args[0], [receiver, externalPackage(receiver.module)]);
+    const result =
+      value.kind === 'external' && shape?.identityOf?.includes(method) === true
+        ? runnerMadeAt(state, frame, value, call.fact)
+        : value;
+    if (shape?.becomes?.includes(method) === true) changeReceiver(frame, call, () => result);
+    const sql = shape?.sqlOf?.includes(method) === true ? allTexts(call, [0]) : [];
+    if (sql.length > 0 && result.kind === 'external') return { ...result, sql };
+    if (shape?.callbacks?.includes(method) === true) runCallbacks(state, frame, call, [UNKNOWN, result]);
+    // `connection.exchange('orders', (exchange) => …)`, which also gives it back.
+    else if (shape?.gives?.[method] === yields) runCallbacks(state, frame, call, [result]);
+    return result;
+  }
+  const handle = foreignHandle(state, receiver.module, method, true);
+  if (handle !== null) return handle;
+  if (shape === undefined && !HANDLERS_FOR_LATER.test(method) && isMadeAtTop(frame, call))
+    return givenAtTop(state, call, unknownOf(state, receiver.module));
+  const given = shape?.gives?.[method];
+  const result = HANDLERS_FOR_LATER.test(method)
+    ? UNKNOWN
+    : runCallbacks(
+        state,
+        frame,
+        call,
+        given === undefined
+          ? []
+          : [
+              withIdentity(
+                state,
+                frame,
+                externalOf(given, { target: carried.target, transaction: carried.transaction }),
+                call.fact,
+              ),
+            ],
+      );
+  if (shape?.fluent === true) return carried;
+  return result.kind === 'unknown' ? unknownOf(state, receiver.module) : result;
+}
+
+/** Runs functions, those in lists and objects among them, in their order. */
+function runAll(state: InterpreterState, frame: Frame, call: Call, given: readonly Value[], depth = 0): void {
+  for (const value of given.flatMap(alternatives)) {
+    if (value.kind === 'function') runInPlace(state, frame, value, call, []);
+    else if (depth < 2 && value.kind === 'array') runAll(state, frame, call, value.items, depth + 1);
+    else if (depth < 2 && value.kind === 'object') runAll(state, frame, call, [...value.fields.values()], depth + 1);
+  }
+}
+
+function externalPackage(module: string): Value {
+  return { kind: 'symbol', module, name: '*' };
+}
+
+/** `_.find(orders, isOpen)` is `orders.find(isOpen)`. Null: the function does something else. */
+function callOverList(state: InterpreterState, frame: Frame, name: string, call: Call): Value | null {
+  const [list, ...args] = call.args;
+  const method = name.slice(name.lastIndexOf('.') + 1);
+  if ((list?.kind !== 'array' && list?.kind !== 'map') || !isLoop(method)) return null;
+  return callModel(
+    state,
+    frame,
+    { kind: 'unknown', object: list },
+    {
+      ...call,
+      args,
+      fact: { ...call.fact, args: call.fact.args.slice(1) },
+      method,
+    },
+  );
+}
+
+/** Calls a function that a package exports. */
+export function callSymbol(state: InterpreterState, frame: Frame, module: string, name: string, call: Call): Value {
+  const folder = loadedFolder(state, frame, module, call);
+  if (folder !== null) return folder;
+  const whole = `${module}:${name}`;
+  if (state.catalog.isScheduler(module)) {
+    handOver(state, call.args);
+    return unknownOf(state, module);
+  }
+  if (isPipeline(whole)) {
+    runStreams(state, frame, call);
+    return UNKNOWN;
+  }
+  const overList = state.catalog.isListHelper(module)
+    ? (invokeByPath(state, frame, { name, call }) ?? callOverList(state, frame, name, call))
+    : null;
+  if (overList !== null) return overList;
+  const isWrapper = callWrapper(state, frame, module, name, call);
+  const dot = name.lastIndexOf('.');
+  const transaction =
+    state.catalog.transaction(`${module}:*`, name) ??
+    (dot > 0 ? state.catalog.transaction(`${module}:${name.slice(0, dot)}`, name.slice(dot + 1)) : undefined);
+  if (transaction !== undefined) return callTransaction(state, frame, transaction, externalOf(whole), call);
+  if (state.catalog.makesDecorator(whole))
+    return externalOf(whole, { extra: new Map(call.args.map((arg, index) => [String(index), arg])) });
+  const hook = state.catalog.hookCall(`${module}:*`, name);
+  if (
+    hook !== undefined &&
+    noteHooks(state, frame.file, hook, { args: call.args, method: name, at: call.fact }, textOf(call, [0]))
+  )
+    return UNKNOWN;
+  const continuation = state.catalog.continuation(whole);
+  if (continuation !== undefined) return callContinuation(state, frame, continuation, call);
+  const effect = state.catalog.effect(`${module}:*`, name);
+  if (effect !== undefined && 'bus' in effect.matcher) {
+    pushPublish(state, frame, effect.matcher, externalOf(whole), call);
+    return UNKNOWN;
+  }
+  const subscriber = state.catalog.subscriberCall(`${module}:*`, name);
+  const yields = state.catalog.result(whole);
+  if (yields !== undefined && state.catalog.type(yields)?.castBy === whole && call.args[0]?.kind === 'external')
+    return call.args[0];
+  if (yields !== undefined && state.catalog.type(yields)?.wraps !== undefined)
+    return toWrapped(state, externalOf(yields), call.args[0]);
+  // A queue that is made with its worker: `queue(pack, 4)`.
+  const heard =
+    yields !== undefined && state.catalog.isEmitter(yields)
+      ? withIdentity(state, frame, externalOf(yields), call.fact)
+      : externalOf(whole);
+  const isNoted = subscriber !== undefined && noteSubscribers(state, frame, subscriber, heard, call);
+  const handler = state.catalog.handler(`${module}:*`, name);
+  if (handler !== undefined) callFramework(state, frame.file, externalOf(`${module}:*`), { ...call, method: name });
+  pushRisk(frame, call.fact, call.method);
+  if (!isWrapper && state.catalog.isForeign(module))
+    noteDoubt(state, frame, call, module, name.slice(0, Math.max(0, name.lastIndexOf('.'))));
+  // `Class.method(…)`: a static of an external class that is itself a described type, as `DataSource` in TypeORM's active record.
+  if (
+    yields === undefined &&
+    dot > 0 &&
+    state.catalog.effect(`${module}:${name.slice(0, dot)}`, name.slice(dot + 1)) !== undefined
+  ) {
+    return callExternal(state, frame, externalOf(`${module}:${name.slice(0, dot)}`), {
+      ...call,
+      method: name.slice(dot + 1),
+    });
+  }
+  // A tag of any package, before SQL: `` sql`INSERT …` `` is that statement, for the client that it is given to.
+  if (yields === undefined && call.fact.tagged && call.args[0] !== undefined && mayBeStatement(call.args[0]))
+    return call.args[0];
+  const made = yields === undefined ? UNKNOWN : yieldValue(yields, null, call.args);
+  const isPassedOn = (yields === 'bound' || yields?.startsWith('argument:') === true) && made.kind === 'function';
+  if (isPassedOn) handOver(state, call.args);
+  if (isPassedOn) noteSharedPlugIn(state, module, made);
+  if (state.catalog.isSequencer(module) && !isNoted && !frame.registers) {
+    frame.nodes.push(...untilResolved(collect(frame, () => runAll(state, frame, call, call.args))));
+    return UNKNOWN;
+  }
+  if (yields === undefined && !isNoted && isMadeAtTop(frame, call))
+    return givenAtTop(state, call, foreignHandle(state, module, name.slice(dot + 1), true) ?? unknownOf(state, module));
+  // `Effect.flatMap(Orders, (orders) => orders.place(order))`
+  const service = call.args[0]?.kind === 'class' ? taggedService(state, frame.file, call.args[0].ref) : null;
+  // `create(options, (error, broker) => …)`
+  const value =
+    isNoted || isPassedOn
+      ? UNKNOWN
+      : runCallbacks(
+          state,
+          frame,
+          call,
+          made.kind === 'external' && made !== call.args[0] ? [UNKNOWN, made] : service === null ? [] : [service],
+        );
+  if (frame.commands !== undefined) pushCommands(state, frame, frame.commands, value, call);
+  // What such a helper takes out of something of the project is of the project: `_.get(services, 'loans')`.
+  if (
+    yields === undefined &&
+    state.catalog.isListHelper(module) &&
+    ['object', 'array', 'instance', 'namespace'].includes(call.args[0]?.kind ?? '')
+  )
+    return value;
+  // A harmless package may return an object of the project that it is given, or an instance of such a class.
+  if (
+    yields === undefined &&
+    module in harmless &&
+    call.args.some(({ kind }) => kind === 'class' || kind === 'instance')
+  )
+    return value;
+  if (yields === undefined)
+    return value.kind === 'unknown'
+      ? (foreignHandle(state, module, name.slice(dot + 1), true) ?? unknownOf(state, module))
+      : value;
+
+  if (made.kind === 'function' && handler?.isWaited === true) return { ...made, isWaited: true };
+  return made.kind !== 'external' || made === call.args[0]
+    ? made
+    : asMadeBy(state, frame, { made, maker: whole, call });
+}
+
+/** What a function of a package has made, with what the call says of it: its table or queue, its SQL, its methods. */
+function asMadeBy(
+  state: InterpreterState,
+  frame: Frame,
+  { made, maker, call }: { readonly made: ExternalValue; readonly maker: string; readonly call: Call },
+): Value {
+  const sql = allTexts(call, [0]);
+  const paths = state.catalog.madeFor(maker);
+  const target = paths === undefined ? nameOfTarget(state, call.args[0]) : textOf(call, paths);
+  return withIdentity(
+    state,
+    frame,
+    withMethods(
+      state,
+      {
+        ...withTypeArgs(state, frame.file, made, call.fact.typeArgs),
+        target,
+        ...(call.fact.tagged && sql.length > 0 ? { sql } : {}),
+      },
+      target,
+      call.args,
+    ),
+    call.fact,
+  );
+}
+
+/** Calls a function or method of a package that the configuration names as a wrapper; false: it names none. */
+function callWrapper(state: InterpreterState, frame: Frame, module: string, name: string, call: Call): boolean {
+  const special = state.specialExternal(module, name);
+  if (special?.kind === 'publish') pushWrapperPublish(state, frame, special.transport, name, call);
+  else if (special?.kind === 'write') pushWrapperWrite(frame, name, call);
+  return special !== undefined;
+}
+
+/** Whether a client is sent one of these commands, or given the class of one. Which one it is may not be known: then it may be any. */
+function isCommandOf(
+  state: InterpreterState,
+  frame: Frame,
+  commands: readonly string[],
+  receiver: ExternalValue,
+  call: Call,
+): boolean {
+  const [given] = call.args;
+  const values = alternatives(given ?? UNKNOWN);
+  if (
+    values.some(
+      (value) =>
+        (value.kind === 'external' && commands.includes(`${value.module}:${value.type}`)) ||
+        (value.kind === 'symbol' && commands.includes(`${value.module}:${value.name}`)),
+    )
+  )
+    return true;
+  if (values.some((value) => value.kind === 'unknown')) noteDoubt(state, frame, call, receiver.module);
+  return false;
+}

@@ -1,0 +1,79 @@
+import type { Expression } from '../../../ir/facts.js';
+import { externalOf, type Value } from '../../domain/values.js';
+import { allTexts, textOf } from '../../interpreter/arguments.js';
+import type { Call } from '../../interpreter/calls.js';
+import { externalBase } from '../../interpreter/class-hierarchy.js';
+import { withMethods } from '../../interpreter/model-methods.js';
+import { withIdentity, type Frame, type InterpreterState } from '../../interpreter/state.js';
+import { withTypeArgs } from '../../interpreter/typing.js';
+import { jobTransaction } from '../bus/jobs.js';
+import { noteSubscribers } from '../bus/subscriptions.js';
+import { noteHooks } from '../orm/hook-registrations.js';
+import { runnersOf } from './runners.js';
+import { streamMethods } from './streams.js';
+
+/** Notes the functions that `super(…)` gives a class of a package to call with messages. False: it gives none. */
+export function subscribesBase(state: InterpreterState, frame: Frame, call: Call): boolean {
+  const base = frame.classRef === null ? null : externalBase(state, frame.classRef);
+  const name = base === null ? '' : `${base.module}:${base.type}`;
+  const subscriber = state.catalog.subscriberCall(name, '');
+  return (
+    base !== null &&
+    subscriber !== undefined &&
+    noteSubscribers(state, frame, subscriber, { ...base, target: madeFor(state, name, call.args) }, call)
+  );
+}
+
+/** What the arguments of a constructor of a package name: the one queue or topic that is worked with. */
+export function madeFor(state: InterpreterState, name: string, args: readonly Value[]): string | null {
+  const paths = state.catalog.madeFor(name);
+  if (paths !== undefined) return textOf({ args }, paths);
+  return args[0]?.kind === 'string' && state.catalog.isForOne(name) ? args[0].value : null;
+}
+
+/** An instance of a class of a package: made for what a text names, with what an object says, with callbacks that it will call. */
+export function externalInstance(
+  state: InterpreterState,
+  frame: Frame,
+  name: string,
+  e: Extract<Expression, { kind: 'new' }>,
+  args: readonly Value[],
+): Value {
+  const [first] = args;
+  const module = name.slice(0, name.lastIndexOf(':'));
+  const isKeeper = state.catalog.type(name)?.keeps !== undefined;
+  const own = withTypeArgs(
+    state,
+    frame.file,
+    externalOf(name, {
+      target: isKeeper ? `${frame.file}:${e.start}` : madeFor(state, name, args),
+      extra:
+        first?.kind === 'object' && state.catalog.isCommand(name)
+          ? first.fields
+          : (streamMethods(module, args) ?? runnersOf(state, module, args)),
+    }),
+    e.typeArgs,
+  );
+  const made = {
+    ...(own.extra === null ? withMethods(state, own, `${frame.file}:${e.start}`) : own),
+    ...(state.catalog.isForeign(own.module) ? { isMade: true } : {}),
+  };
+  const hook = state.catalog.hookCall(name, '');
+  // Options come last, whatever a constructor takes before them.
+  if (hook !== undefined) noteHooks(state, frame.file, hook, { args: args.slice(-1), method: '', at: e }, null);
+  const madeIn = state.catalog.type(name)?.madeIn;
+  const transaction = madeIn === undefined ? undefined : jobTransaction(state, { args }, madeIn);
+  if (transaction !== undefined) return { ...made, transaction };
+  const sqlAt = state.catalog.type(name)?.sqlAt;
+  if (sqlAt !== undefined) return { ...made, sql: allTexts({ args }, [sqlAt]) };
+  const subscriber = state.catalog.subscriberCall(name, '');
+  const result = withIdentity(state, frame, made, e);
+  if (subscriber !== undefined)
+    noteSubscribers(state, frame, subscriber, result, {
+      fact: { ...e, kind: 'call', awaited: false, waited: false, discarded: false, kept: null, tagged: false },
+      args,
+      receiver: null,
+      method: null,
+    });
+  return result;
+}

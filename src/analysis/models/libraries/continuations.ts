@@ -1,0 +1,28 @@
+import { alternatives, UNKNOWN, type Value } from '../../domain/values.js';
+import { runCallbacks } from '../../interpreter/callbacks.js';
+import type { Call } from '../../interpreter/calls.js';
+import type { Frame, InterpreterState } from '../../interpreter/state.js';
+import { collect, pushChoice } from '../../interpreter/steps.js';
+
+/** A call that is given what is to run when something goes on, and when it has failed: `catchError(undo)`, `tap(commit, undo)`, `tap({ next: commit, error: undo })`. */
+export function callContinuation(state: InterpreterState, frame: Frame, kind: 'failed' | 'either', call: Call): Value {
+  const { done, failed } = kind === 'failed' ? { done: [], failed: call.args } : split(call.args);
+  const value = runCallbacks(state, frame, { ...call, args: done }, []);
+  const undone = collect(frame, () => runCallbacks(state, frame, { ...call, args: failed }, []));
+  pushChoice(frame, [[], undone]);
+  return kind === 'failed' ? UNKNOWN : value;
+}
+
+function split([first = UNKNOWN, second, third]: readonly Value[]): {
+  readonly done: readonly Value[];
+  readonly failed: readonly Value[];
+} {
+  const given = alternatives(first).find((value) => value.kind === 'object');
+  if (given?.kind !== 'object')
+    return { done: [first, ...(third === undefined ? [] : [third])], failed: second === undefined ? [] : [second] };
+  const fields = [...given.fields];
+  return {
+    done: fields.filter(([name]) => name !== 'error').map(([, field]) => field),
+    failed: fields.filter(([name]) => name === 'error').map(([, field]) => field),
+  };
+}

@@ -1,0 +1,226 @@
+import { isBuiltin } from 'node:module';
+import { harmless } from '../../../adapters/harmless.js';
+import type { Expression } from '../../../ir/facts.js';
+import { specifierOf } from '../../../ir/modules.js';
+import { changesRows, isStatement, tableOf } from '../../domain/sql.js';
+import { ASIDE, GLOBALS } from '../../heuristics/names.js';
+import { allTexts } from '../../interpreter/arguments.js';
+import type { Call } from '../../interpreter/calls.js';
+import type { Frame, InterpreterState } from '../../interpreter/state.js';
+import { isOfBus, isPublishByName, isStoreByName } from '../../interpreter/unknown-packages.js';
+import { pushUnreadCall, recordUnreadCall } from '../../interpreter/unread-calls.js';
+import { pushDoubt, pushLeftOut } from '../../interpreter/unresolved-calls.js';
+import type { Program } from '../../symbols/program.js';
+import { pushWrapperPublish } from '../bus/publishes.js';
+import { pushWrapperWrite } from '../orm/writes.js';
+import { namesakesOf } from './namesakes.js';
+
+/** Names of what changes stored data, as repositories, ports and drivers call it. */
+const WRITE =
+  /^(?:find(?:One|ById)And|save|insert|update|upsert|delete|remove|create(?!.*(?:stream|hash|hmac|server|element|client|connection|url)$)|persist|soft|restore|replace(?!all)|bulk|archive|destroy|truncate|increment(?!s)|decrement)/i;
+/** Names that say so only of something of the project's own: a package has many things to store, mark or execute. */
+const OWN_WRITE =
+  /^(?:store|add|put|append|mark|set|merge|execute|query|flush|commit|register|record|\[Symbol\.asyncDispose)/i;
+/** What takes a statement: its text tells more than any name. */
+const RUNS_SQL = /^(?:query|execute|exec|run|raw|unsafe|none|any|one|many|all|first)/i;
+const PUBLISH = /^(?:publish|emit|dispatch|produce)/i;
+/** What it calls the things that its data are kept by: `this.orderRepository.save(order)`. */
+const STORES = /Repositor(?:y|ies)|^repositor(?:y|ies)$|(?:Dao|DAO)$/;
+/** What a project calls a thing that has a store for each kind of data: `context.db.orders.create(order)`. */
+const ALL_STORES = /^(?:dataAccess|repositories|daos|models|orm|db|database|waterline)$/;
+/** What a project calls the handle of a transaction: `tx.saveReservation(order)`, `tx.order.create(…)`. */
+const HANDLE = /^(?:tx|trx|txn|transaction(?:al)?(?:Entity)?Manager)$/;
+/** Names that say it of any object: `signals.publishOrderEvent(order)`. */
+const TELLS_EVENT = /^(?:publish|produce)\w*Events?$/;
+/** What a project calls the thing that its events go to: `context.appEvents.emit('order.placed', …)`. */
+const OWN_BUS = /^(?:events|event(?:Bus|Emitter|Dispatcher)|bus|emitter)$|(?:Events|Bus|Emitter|EventDispatcher)$/;
+
+/** What chooses the sockets that something is sent to. */
+const ROOMS = new Set(['to', 'in', 'except']);
+/** What a project calls those. */
+const SOCKETS = /^(?:io|broadcast)$|sockets?$/i;
+
+/** Notes a call of which the code doesn't tell what it does, when its name is that of a write or a publish. `module`: the package it comes from, `exported`: what of it has the method. */
+export function noteDoubt(
+  state: InterpreterState,
+  frame: Frame,
+  call: Call,
+  module: string | null,
+  exported = '',
+): void {
+  const name = call.method ?? (call.fact.callee.kind === 'name' ? call.fact.callee.name : null);
+  if (name === null || (call.receiver?.kind === 'name' && GLOBALS.has(call.receiver.name))) return;
+  if (module !== null) recordUnreadCall(state, { module, name });
+  if (
+    ASIDE.test(name) ||
+    ASIDE.test(lastName(call.receiver)) ||
+    ((name === 'emit' || name === 'broadcast') && isToBrowsers(call.receiver))
+  )
+    return;
+  if (closesAll(call, name)) return;
+  const about =
+    module === null
+      ? undefined
+      : (harmless[module] ??
+        (isBuiltin(module)
+          ? ('neither' as const)
+          : state.catalog.isOnlyBus(module)
+            ? ('no-store' as const)
+            : undefined));
+  if (about === 'neither' || (name === 'replace' && isOfText(call))) return;
+  const sql = RUNS_SQL.test(name)
+    ? [...allTexts(call, [0]), ...preparedText(call.receiver)].find(changesRows)
+    : undefined;
+  if (sql !== undefined)
+    return pushWrapperWrite(frame, name, call, { orm: module ?? 'sql', isPerhaps: true, target: tableOf(sql) });
+  const owner =
+    about === undefined && call.receiver !== null && (call.fact.waited || isToldByCallback(call))
+      ? state.catalog.ownerOfWrite(name)
+      : undefined;
+  if (owner !== undefined) return pushWrapperWrite(frame, name, call, { orm: owner, isPerhaps: true });
+  if (
+    module === null &&
+    call.fact.waited &&
+    WRITE.test(name) &&
+    (STORES.test(lastName(call.receiver)) || HANDLE.test(lastName(call.receiver)) || isBelowStore(call.receiver))
+  )
+    return pushWrapperWrite(frame, name, call, { orm: 'repository', isPerhaps: true });
+  if (module !== null && about === undefined && pushGuess(state, frame, call, name, [module, exported])) return;
+  if (module !== null && pushUnreadCall(state, frame, { call, module, name }) && !PUBLISH.test(name)) return;
+  if (
+    module === null &&
+    PUBLISH.test(name) &&
+    call.args.length > 0 &&
+    (OWN_BUS.test(lastName(call.receiver)) ||
+      (call.receiver !== null && TELLS_EVENT.test(name) && !isOwnMethod(state.program, name)))
+  )
+    return pushWrapperPublish(state, frame, 'unknown', lastName(call.receiver), call);
+  if (
+    call.receiver !== null &&
+    (PUBLISH.test(name) || state.catalog.isPublishName(name) || (module !== null && name === 'enqueue'))
+  )
+    pushDoubt(frame, call, 'publish', name, module === null && state.catalog.isPublishName(name));
+  else if (about !== 'no-store' && mayWrite(state, call, name, module)) pushDoubt(frame, call, 'write', name);
+  else if (module === null && call.method !== null && call.fact.waited)
+    pushLeftOut(frame, call, namesakesOf(state, frame.home.span, name));
+}
+
+/** Notes a call of a method that an object of the project is not seen to have: `Object.assign(found, changes).save()`. */
+export function noteUnseenMethod(state: InterpreterState, frame: Frame, call: Call): void {
+  const { method, receiver, fact } = call;
+  if (method === null || !fact.waited || ASIDE.test(method) || ASIDE.test(lastName(receiver))) return;
+  if (method === 'replace' && isOfText(call)) return;
+  if (WRITE.test(method)) pushDoubt(frame, call, 'write', method);
+  else if (PUBLISH.test(method)) pushDoubt(frame, call, 'publish', method);
+  else pushLeftOut(frame, call, namesakesOf(state, frame.home.span, method));
+}
+
+/** Whether the name of a call, and how it is made, are those of a write. */
+function mayWrite({ catalog }: InterpreterState, call: Call, name: string, module: string | null): boolean {
+  if (!call.fact.waited)
+    return (
+      call.receiver !== null &&
+      (catalog.ownerOfWrite(name) !== undefined ||
+        (isToldByCallback(call) && /^(?:save|insert|update|upsert|remove|destroy)$/.test(name)))
+    );
+  // `db.sql('close_order')`: the statement is kept elsewhere.
+  if (
+    /^(?:sql|query|execute)$/.test(name) &&
+    /^(?:db|database)$/.test(lastName(call.receiver)) &&
+    !allTexts(call, [0]).some(isStatement)
+  )
+    return true;
+  return WRITE.test(name) || (module === null && call.method !== null && OWN_WRITE.test(name));
+}
+
+/** What a project calls its connections. */
+const CONNECTION =
+  /^(?:db|database|knex|pool|conn|connection|client|(?:app)?dataSource)$|(?:Knex|Pool|Connection|DataSource)$/i;
+
+/** `destroyAll()`, `knex.destroy()`: that closes connections. A row has data of its own, `order.destroy()`. */
+function closesAll({ receiver, args }: Call, name: string): boolean {
+  return args.length === 0 && /^destroy/.test(name) && (receiver === null || CONNECTION.test(lastName(receiver)));
+}
+
+/** Adds what the names of a package say that the call does. */
+function pushGuess(
+  state: InterpreterState,
+  frame: Frame,
+  call: Call,
+  name: string,
+  names: readonly [string, string],
+): boolean {
+  const isPublish =
+    isPublishByName(names, name) || (call.fact.discarded && call.args.length > 0 && isOfBus(names[1], name));
+  const isWrite =
+    !isPublish &&
+    (call.fact.waited ? isStoreByName(names) : call.fact.discarded && isStoreByName([names[1]])) &&
+    WRITE.test(name);
+  if (isPublish) pushWrapperPublish(state, frame, 'unknown', specifierOf(names[0]), call);
+  else if (isWrite) pushWrapperWrite(frame, name, call, { orm: specifierOf(names[0]), isPerhaps: false });
+  return isPublish || isWrite;
+}
+
+/** What was prepared before it is run: `env.DB.prepare('INSERT …').bind(id).run()`. */
+function preparedText(receiver: Expression | null): readonly string[] {
+  if (receiver?.kind !== 'call' || receiver.callee.kind !== 'member') return [];
+  const [text] = receiver.args;
+  if (receiver.callee.name !== 'prepare') return preparedText(receiver.callee.object);
+  return text?.kind === 'string' ? [text.value] : text?.kind === 'template' ? [text.text] : [];
+}
+
+/** `text.replace(/a/g, 'b')`: of a store, one replaces the one thing with the other, and waits for it. */
+function isOfText({ fact: { args } }: Call): boolean {
+  const [, by] = args;
+  return (
+    args.length === 2 &&
+    (by?.kind === 'string' ||
+      by?.kind === 'template' ||
+      by?.kind === 'function' ||
+      args[0]?.kind === 'string' ||
+      args[0]?.kind === 'other')
+  );
+}
+
+function lastName(receiver: Expression | null): string {
+  return receiver?.kind === 'member' || receiver?.kind === 'name' ? receiver.name : '';
+}
+
+const methods = new WeakMap<Program, ReadonlySet<string>>();
+
+/** Whether a class of the project has a method of this name, so that what it does is told there. */
+function isOwnMethod(program: Program, name: string): boolean {
+  let names = methods.get(program);
+  if (names === undefined)
+    methods.set(
+      program,
+      (names = new Set(
+        [...program.files.values()].flatMap(({ classes }) =>
+          classes.flatMap((cls) => cls.methods.map((method) => method.name)),
+        ),
+      )),
+    );
+  return names.has(name);
+}
+
+/** `collection.insertOne(order, (error) => …)` */
+export function isToldByCallback({ args }: Call): boolean {
+  return args.at(-1)?.kind === 'function';
+}
+
+/** Whether something is one of the stores that something else has. */
+function isBelowStore(receiver: Expression | null): boolean {
+  for (
+    let e = receiver?.kind === 'member' ? receiver.object : null;
+    e !== null;
+    e = e.kind === 'member' ? e.object : null
+  )
+    if (ALL_STORES.test(lastName(e)) || HANDLE.test(lastName(e))) return true;
+  return false;
+}
+
+/** `io.to(room).emit('typing')`, `socket.broadcast.emit('joined')`: nobody but browsers has rooms. */
+function isToBrowsers(receiver: Expression | null): boolean {
+  if (receiver?.kind === 'call') return receiver.callee.kind === 'member' && ROOMS.has(receiver.callee.name);
+  return SOCKETS.test(lastName(receiver));
+}

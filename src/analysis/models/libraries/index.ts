@@ -1,0 +1,31 @@
+import { UNKNOWN } from '../../domain/values.js';
+import type { Model } from '../../interpreter/model.js';
+import { callExternal, callSymbol } from './calls.js';
+import { externalInstance, subscribesBase } from './constructions.js';
+import { callPipe } from './pipes.js';
+import { withCapturedArguments } from './scope-calls.js';
+import { callSpecial } from './special-calls.js';
+
+/** Calls into packages. It looks each one up in the adapters, and passes it to the ORM, bus or other model that it concerns. */
+export const librariesModel: Model = {
+  specialForm: callPipe,
+  arguments: (state, { file }, call) => withCapturedArguments(state, file, call),
+  call(state, frame, target, call) {
+    switch (target.kind) {
+      case 'method':
+        return callExternal(state, frame, target.receiver, call);
+      case 'export':
+        return callSymbol(state, frame, target.module, target.name, call);
+      case 'special':
+        return callSpecial(state, frame, target.special, call);
+      case 'super':
+        return subscribesBase(state, frame, call) ? UNKNOWN : null;
+      default:
+        return null;
+    }
+  },
+  construction(state, frame, { kind, callee, expression, args }) {
+    if (kind !== 'library' || callee.kind !== 'symbol') return null;
+    return externalInstance(state, frame, state.catalog.canonical(`${callee.module}:${callee.name}`), expression, args);
+  },
+};

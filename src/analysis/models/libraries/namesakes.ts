@@ -1,0 +1,37 @@
+import { groupBy } from '../../../core/group.js';
+import { oncePerObject } from '../../../core/memo.js';
+import type { Span } from '../../../core/place.js';
+import type { FunctionFact } from '../../../ir/facts.js';
+import type { InterpreterState } from '../../interpreter/state.js';
+import type { Program } from '../../symbols/program.js';
+
+/** A name that more functions have says nothing of which one is meant. */
+const MOST_NAMESAKES = 3;
+/** Names that things of every package have. */
+const COMMON =
+  /^(?:get|find|send|json|status|end|run|exec|start|stop|close|connect|init|handle|process|post|patch|check|request|call|next|resolve|all|map|write|read|list|validate|verify)$/;
+
+const functionsByName = oncePerObject((program: Program) =>
+  groupBy(
+    [...program.files.values()].flatMap(({ file, functions }) =>
+      functions
+        .filter(({ name, hasBody, decorators }) => name !== null && hasBody && decorators.length === 0)
+        .map((fact) => ({ file, fact })),
+    ),
+    ({ fact }) => fact.name,
+  ),
+);
+
+/** The other functions of the project that a call in a function may mean by a name, where nothing is known of what it is made on: `request.user.pay()`. */
+export function namesakesOf(
+  { program, isTogether }: InterpreterState,
+  { file, start }: Span,
+  name: string,
+): readonly FunctionFact[] {
+  const all = COMMON.test(name) ? [] : (functionsByName(program).get(name) ?? []);
+  return all.length > MOST_NAMESAKES
+    ? []
+    : all
+        .filter((each) => isTogether(file, each.file) && !(each.file === file && each.fact.start === start))
+        .map(({ fact }) => fact);
+}

@@ -1,0 +1,115 @@
+import { isWithin, type Span } from '../../../core/place.js';
+import type { Expression } from '../../../ir/facts.js';
+import { alternatives, union, UNKNOWN, type Value } from '../../domain/values.js';
+import { runInPlace } from '../../interpreter/callbacks.js';
+import type { Call } from '../../interpreter/calls.js';
+import { modelState } from '../../interpreter/model-state.js';
+import type { Frame, InterpreterState, ScopeFunction } from '../../interpreter/state.js';
+import { spanKey, spanOf } from '../../symbols/keys.js';
+
+/** A call of `withOutbox`. */
+export interface ScopeCall {
+  readonly span: Span;
+  readonly line: number;
+  /** Null if it is computed. */
+  readonly stage: string | null;
+  readonly events: readonly { readonly type: string | null; readonly transport: string | null }[];
+}
+
+export interface ScopeCalls {
+  readonly scopes: Map<string, ScopeCall>;
+  /** Calls of `withInbox`. */
+  readonly inboxes: Map<string, Span>;
+  readonly enlisted: Map<string, Span>;
+  /** Calls of `capture` and `captureCall`. */
+  readonly captured: Map<string, Span>;
+  /** The `captureCall` whose block is running, with the expressions in its `args`. */
+  sending: { readonly span: Span; readonly args: readonly Expression[] } | null;
+}
+
+export const scopeCallsOf = modelState<ScopeCalls>(() => ({
+  scopes: new Map(),
+  inboxes: new Map(),
+  enlisted: new Map(),
+  captured: new Map(),
+  sending: null,
+}));
+
+export function callScopeFunction(state: InterpreterState, frame: Frame, kind: ScopeFunction, call: Call): Value {
+  const span = spanOf(frame.file, call.fact);
+  const { scopes, enlisted, captured } = scopeCallsOf(state);
+  const [first = UNKNOWN, second = UNKNOWN, third = UNKNOWN] = call.args;
+  const run = (callback: Value, values: readonly Value[]): Value =>
+    union(
+      ...alternatives(callback).map((fn) =>
+        fn.kind === 'function' ? runInPlace(state, frame, fn, call, values) : UNKNOWN,
+      ),
+    );
+  switch (kind) {
+    case 'with-outbox': {
+      const events = itemsOf(fieldOf(first, 'events')).map((route) => ({
+        type: textOf(fieldOf(route, 'type')),
+        transport: textOf(fieldOf(route, 'transport')),
+      }));
+      scopes.set(spanKey(span), { span, line: call.fact.line, stage: textOf(fieldOf(first, 'stage')), events });
+      return run(second, []);
+    }
+    case 'with-inbox':
+      scopeCallsOf(state).inboxes.set(spanKey(span), span);
+      return run(second, []);
+    case 'enlist':
+      enlisted.set(spanKey(span), span);
+      return first;
+    case 'capture':
+      captured.set(spanKey(span), span);
+      return second;
+    case 'capture-call': {
+      captured.set(spanKey(span), span);
+      const outer = scopeCallsOf(state).sending;
+      scopeCallsOf(state).sending = { span, args: writtenArguments(call) };
+      const value = run(third, itemsOf(fieldOf(second, 'args')));
+      scopeCallsOf(state).sending = outer;
+      return value;
+    }
+    case 'wait-for':
+      return first;
+    case 'after-commit':
+      return run(first, []);
+  }
+}
+
+function writtenArguments({
+  fact: {
+    args: [, described],
+  },
+}: Call): readonly Expression[] {
+  const list =
+    described?.kind === 'object' ? described.properties.find(({ name }) => name === 'args')?.value : undefined;
+  return list?.kind === 'array' ? list.items : [];
+}
+
+/** Reads `channel.publish(...args)` in the block of a `captureCall` as if the expressions of its `args` stood there. */
+export function withCapturedArguments(
+  state: InterpreterState,
+  file: string,
+  call: Pick<Call, 'fact' | 'args'>,
+): Pick<Call, 'fact' | 'args'> {
+  const { sending } = scopeCallsOf(state);
+  const { fact } = call;
+  if (sending === null || sending.args.length !== fact.args.length || !isWithin(spanOf(file, fact), sending.span))
+    return call;
+  const isForwarded = fact.args.every((arg) => arg.kind === 'spread' && arg.of.kind === 'name');
+  return isForwarded ? { ...call, fact: { ...fact, args: sending.args } } : call;
+}
+
+function fieldOf(value: Value, name: string): Value {
+  return value.kind === 'object' ? (value.fields.get(name) ?? UNKNOWN) : UNKNOWN;
+}
+
+function itemsOf(value: Value): readonly Value[] {
+  return value.kind === 'array' ? value.items : [];
+}
+
+function textOf(value: Value): string | null {
+  return value.kind === 'string' ? value.value : null;
+}

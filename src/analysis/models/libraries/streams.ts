@@ -1,0 +1,75 @@
+import type { Expression } from '../../../ir/facts.js';
+import type { Node } from '../../domain/effects.js';
+import { allAlternatives, alternatives, type Value } from '../../domain/values.js';
+import { runInPlace } from '../../interpreter/callbacks.js';
+import type { Call } from '../../interpreter/calls.js';
+import { definitionOf } from '../../interpreter/definitions.js';
+import { memberValue } from '../../interpreter/members.js';
+import type { Frame, InterpreterState } from '../../interpreter/state.js';
+import { collect } from '../../interpreter/steps.js';
+import { MODULE } from '../../symbols/keys.js';
+
+/** What a stream runs, in this order. As methods of a class they begin with `_`. */
+const WORK = ['transform', 'write', 'writev', 'flush', 'final'];
+const PIPELINES = /^(?:stream:(?:promises\.)?pipeline|pump:.*)$/;
+/** Calls that give a stream which comes to an end. A socket or a consumer tells `data`, too, for as long as the process lives. */
+const SOURCES = /^(?:createReadStream|createInterface|pipe|stream|cursor|parse(?:File|Stream|String)?)$/;
+const FOR_EACH = new Set(['data', 'line']);
+const AT_END = new Set(['end', 'finish', 'close']);
+/** Calls and variables between a listener and the source of its stream. */
+const FARTHEST = 8;
+
+/** The methods of a stream that is given them as options: `new Writable({ write })`. Null: something else is made. */
+export function streamMethods(module: string, [options]: readonly Value[]): ReadonlyMap<string, Value> | null {
+  if (module !== 'stream' || options?.kind !== 'object') return null;
+  return new Map([...options.fields].filter(([name]) => WORK.includes(name)).map(([name, fn]) => [`_${name}`, fn]));
+}
+
+/** Whether a function of a package, `module:name`, pipes the streams that it is given into each other. */
+export function isPipeline(name: string): boolean {
+  return PIPELINES.test(name);
+}
+
+/** Runs the streams of the project among the arguments, and the functions between them: `pipeline(rows, new Importer(), done)`. */
+export function runStreams(state: InterpreterState, frame: Frame, call: Call): void {
+  for (const stream of allAlternatives(call.args)) {
+    const work =
+      stream.kind === 'instance' || stream.kind === 'external'
+        ? WORK.flatMap((name) => alternatives(memberValue(state, frame, stream, `_${name}`)))
+        : [stream];
+    const waited: Call = { ...call, fact: { ...call.fact, awaited: true, kept: null } };
+    for (const fn of work)
+      if (fn.kind === 'function')
+        frame.nodes.push(...untilCalledBack(collect(frame, () => runInPlace(state, frame, fn, waited, []))));
+  }
+}
+
+/** A stream calls back when what it has started is done, and only then does the next one go on. */
+function untilCalledBack(nodes: readonly Node[]): readonly Node[] {
+  return nodes.length === 0 ? nodes : [...nodes, { kind: 'settled', until: null }];
+}
+
+/** Runs what is piped into, or listens to, a stream that the function has opened: `createReadStream(file).on('data', save)`. False: the call is no such listener's. */
+export function followStream(state: InterpreterState, frame: Frame, call: Call): boolean {
+  if (frame.ref.name === MODULE) return false;
+  if (call.method === 'pipe')
+    runStreams(state, frame, { ...call, args: allAlternatives(call.args).filter(({ kind }) => kind !== 'function') });
+  const [event] = call.args;
+  if ((call.method !== 'on' && call.method !== 'once') || event?.kind !== 'string') return false;
+  if (!(FOR_EACH.has(event.value) || AT_END.has(event.value)) || !isOpenedIn(frame, call.receiver)) return false;
+  const body = collect(frame, () => runStreams(state, frame, call));
+  if (body.length > 0)
+    frame.nodes.push(
+      FOR_EACH.has(event.value) ? { kind: 'loop', body, rows: null, hasItems: true } : { kind: 'inline', body },
+    );
+  return true;
+}
+
+function isOpenedIn(frame: Frame, stream: Expression | null, depth = 0): boolean {
+  if (stream === null || depth > FARTHEST) return false;
+  if (stream.kind === 'name') return isOpenedIn(frame, definitionOf(frame.scope, stream.name), depth + 1);
+  if (stream.kind === 'await') return isOpenedIn(frame, stream.of, depth + 1);
+  const callee = stream.kind === 'call' ? stream.callee : null;
+  if (callee?.kind !== 'name' && callee?.kind !== 'member') return false;
+  return SOURCES.test(callee.name) || (callee.kind === 'member' && isOpenedIn(frame, callee.object, depth + 1));
+}

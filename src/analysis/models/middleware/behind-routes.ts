@@ -1,0 +1,95 @@
+import { hasKind, kindsIn, type Node } from '../../domain/effects.js';
+import { union, type Value } from '../../domain/values.js';
+import type { Frame, InterpreterState } from '../../interpreter/state.js';
+import { runAlone, runGiven, toFrameworkCall, toTellingOf, type Followed } from './framework-calls.js';
+import { middlewareState } from './middlewares.js';
+import { findOrder, type Layer } from './routers.js';
+import { toArguments, type Left, type Visit } from './visits.js';
+
+/** A middleware that sees the requests of a route. `isLater`: it was added behind the route, and runs when that calls `next()`. */
+interface Covering {
+  readonly layer: Layer;
+  readonly isLater: boolean;
+}
+
+/** Express calls a middleware with so many parameters only with an error. */
+const OF_ERRORS = 4;
+
+/** The routes that write and leave something on the request, each with what the middlewares above it publish of that. To be asked when every function has been run. */
+export function followRoutes(state: InterpreterState): Followed[] {
+  const publishing = [...middlewareState(state).used.values()].filter(
+    (layer) =>
+      !isForErrors(state, layer) &&
+      hasKind(
+        kindsIn(
+          runAlone(state, layer.value, toArguments(state, layer.given, toVisit({ layer, isLater: false }, new Map()))),
+        ),
+        'publish',
+      ),
+  );
+  return [...middlewareState(state).routes.values()].flatMap((route) => {
+    const covering = publishing.flatMap((layer) => {
+      const order = findOrder(state, layer, route);
+      return order === null ? [] : [{ layer, isLater: order === 'behind' }];
+    });
+    return covering.length === 0 ? [] : followRoute(state, route, covering);
+  });
+}
+
+function isForErrors({ program }: InterpreterState, { routing, value }: Layer): boolean {
+  return routing.behind !== 'all' && program.functionFact(value.file, value.id).parameters.length === OF_ERRORS;
+}
+
+/** Runs a route twice: to see all that it leaves, and then with the middlewares at each place where it does so. */
+function followRoute(state: InterpreterState, { value, given }: Layer, covering: readonly Covering[]): Followed[] {
+  const run = (visit: Visit): readonly Node[] => runAlone(state, value, toArguments(state, given, visit));
+  const all = new Map<string, Value>();
+  let goesOn = false;
+  const own = run({
+    onNext: () => {
+      goesOn = true;
+    },
+    onLeft: (_, left) => all.set(left.slot, union(all.get(left.slot) ?? left.value, left.value)),
+  });
+  if (all.size === 0 || !hasKind(kindsIn(own), 'write')) return [];
+  // A publish may depend on several slots, such as a topic and a message: it is shown at the first.
+  const slots = new Map<string, string>();
+  const onLeft = (frame: Frame, { slot, value: left, ...at }: Left): void => {
+    for (const each of covering.filter(({ isLater }) => goesOn || !isLater)) {
+      const { layer } = each;
+      const { body, ways } = toTellingOf(left, (seen) =>
+        runGiven(state, layer.value, toArguments(state, layer.given, toVisit(each, new Map(all).set(slot, seen)))),
+      );
+      const first = new Map([...ways].filter(([way]) => (slots.get(way) ?? slot) === slot));
+      for (const way of first.keys()) slots.set(way, slot);
+      if (first.size > 0)
+        frame.nodes.push(
+          toFrameworkCall(state, layer.value, { ...at, body, ways: first, caller: frame.home, isBehind: true }),
+        );
+    }
+  };
+  const nodes = run({ onLeft });
+  return slots.size === 0 ? [] : [{ value, nodes }];
+}
+
+function toVisit(
+  {
+    layer: {
+      routing: { behind },
+    },
+    isLater,
+  }: Covering,
+  left: ReadonlyMap<string, Value>,
+): Visit {
+  if (isLater || behind === 'all') return { left, isBehind: true };
+  const visit: Visit =
+    behind === 'next'
+      ? {
+          left,
+          onNext: () => {
+            visit.isBehind = true;
+          },
+        }
+      : { left, ends: behind };
+  return visit;
+}

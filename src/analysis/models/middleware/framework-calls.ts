@@ -1,0 +1,141 @@
+import type { FunctionRef } from '../../../core/finding.js';
+import {
+  childrenOf,
+  hasKind,
+  kindsIn,
+  type CallNode,
+  type Node,
+  type PublishEffect,
+  type Transaction,
+} from '../../domain/effects.js';
+import type { Commit, Pair } from '../../domain/occurrences.js';
+import { givenTo, NOTHING, type FunctionValue, type Value } from '../../domain/values.js';
+import { guarded } from '../../interpreter/budget.js';
+import { functionRef, homeOf, type InterpreterState } from '../../interpreter/state.js';
+import { summarizeFunction } from '../../interpreter/summaries.js';
+import { spanKey } from '../../symbols/keys.js';
+import type { At } from './middlewares.js';
+
+/** What a handler does, together with what a framework runs for it. */
+export interface Followed {
+  readonly value: FunctionValue;
+  readonly nodes: readonly Node[];
+}
+
+/** What a middleware does, and those of its publishes that tell of the handler, by the ways that lead to them. */
+export interface Telling {
+  readonly body: readonly Node[];
+  readonly ways: ReadonlyMap<string, PublishEffect>;
+}
+
+/** Marks what a handler has left, so that it is recognised as a message. */
+const LEFT = 'left by the handler';
+/** Publishes of one middleware that are looked at. */
+const MOST_WAYS = 200;
+
+const tellings = new WeakMap<CallNode, Telling & { readonly isBehind: boolean }>();
+
+/** What a function does when a framework calls it. */
+export function runGiven(state: InterpreterState, value: FunctionValue, args: readonly Value[]): readonly Node[] {
+  return summarizeFunction(state, {
+    value,
+    args: givenTo(value, args),
+    home: homeOf(state, value.file, state.program.functionFact(value.file, value.id)),
+    isEntry: true,
+  }).nodes;
+}
+
+/** The same, as an entry of its own. */
+export function runAlone(state: InterpreterState, value: FunctionValue, args: readonly Value[]): readonly Node[] {
+  return guarded(state, value.file, () => runGiven(state, value, args), []);
+}
+
+/** All publishes of a run. */
+export function toTelling(body: readonly Node[]): Telling {
+  const ways = new Map<string, PublishEffect>();
+  let left = MOST_WAYS;
+  const visit = (nodes: readonly Node[], way: string): void => {
+    for (const node of nodes) {
+      if (left <= 0 || !hasKind(kindsIn([node]), 'publish')) continue;
+      if (node.kind === 'publish') {
+        ways.set(`${way}${spanKey(node.span)}>`, node);
+        left -= 1;
+      }
+      for (const inner of childrenOf(node)) visit(inner, node.kind === 'call' ? `${way}${spanKey(node.span)}>` : way);
+    }
+  };
+  visit(body, '');
+  return { body, ways };
+}
+
+/** The publishes that depend on what a handler leaves: it is their message, or without it they are not done, or go elsewhere. An access log goes out either way. */
+export function toTellingOf(left: Value, run: (left: Value) => readonly Node[]): Telling {
+  const without = toTelling(run(NOTHING)).ways;
+  const isData = left.kind === 'object' || left.kind === 'unknown' || left.kind === 'written';
+  const { body, ways } = toTelling(run(isData ? { kind: 'event', id: LEFT, of: left } : left));
+  return {
+    body,
+    ways: new Map(
+      [...ways].filter(
+        ([way, { event, destination }]) => event === LEFT || without.get(way)?.destination !== destination,
+      ),
+    ),
+  };
+}
+
+/** The call of a middleware by its framework, shown at the place that causes it. */
+export function toFrameworkCall(
+  state: InterpreterState,
+  { file, id }: FunctionValue,
+  { span, line, caller, ...telling }: At & Telling & { readonly caller: FunctionRef; readonly isBehind: boolean },
+): Node {
+  const callee = functionRef(state, file, state.program.functionFact(file, id));
+  const call: CallNode = {
+    kind: 'call',
+    span,
+    line,
+    caller,
+    callee,
+    home: callee,
+    detached: false,
+    body: telling.body,
+    isGuess: false,
+    bus: 'the framework',
+    result: 'dropped',
+    args: [],
+  };
+  tellings.set(call, telling);
+  return { kind: 'inline', body: [call] };
+}
+
+/** Of the pairs of a run, those whose publish a middleware does for the handler. One that runs behind the handler finds its writes committed, wherever the call is shown. */
+export function pairsThroughFramework(nodes: readonly Node[], pairs: readonly Pair[]): Pair[] {
+  return pairs.flatMap((pair): Pair[] => {
+    const {
+      write,
+      publish: { stack, effect },
+      order,
+    } = pair;
+    const at = stack.findIndex((call) => tellings.has(call));
+    const telling = stack[at] === undefined ? undefined : tellings.get(stack[at]);
+    if (telling === undefined || write.stack.some((call) => tellings.has(call))) return [];
+    const way = [...stack.slice(at + 1), effect].map(({ span }) => `${spanKey(span)}>`).join('');
+    if (![...telling.ways.keys()].some((each) => way.startsWith(each))) return [];
+    if (!telling.isBehind || order === 'committed' || !write.effect.awaited) return [pair];
+    const commit = write.transaction === null ? null : findCommit(nodes, write.transaction);
+    return [commit === undefined ? pair : { ...pair, order: 'committed', commit }];
+  });
+}
+
+function findCommit(nodes: readonly Node[], transaction: Transaction): Commit | undefined {
+  // A set goes on over what is added while it is gone through.
+  const lists = new Set([nodes]);
+  for (const list of lists) {
+    for (const node of list) {
+      if ((node.kind === 'commit' || node.kind === 'scope') && node.transaction === transaction)
+        return { span: node.span ?? transaction.site.span, line: node.line, isEnd: node.kind === 'scope' };
+      if (node.kind !== 'call' || !tellings.has(node)) childrenOf(node).forEach((inner) => lists.add(inner));
+    }
+  }
+  return undefined;
+}

@@ -1,0 +1,93 @@
+import { hasKind, kindsIn, type Node } from '../../domain/effects.js';
+import { UNKNOWN, type FunctionValue, type Value } from '../../domain/values.js';
+import { closureKey } from '../../interpreter/closures.js';
+import { functionRef, type InterpreterState } from '../../interpreter/state.js';
+import { functionKey, spanKey } from '../../symbols/keys.js';
+import { runAlone, toFrameworkCall, toTelling, toTellingOf, type Followed, type Telling } from './framework-calls.js';
+import { keepBest, middlewareState, type At } from './middlewares.js';
+
+/** A function that a framework runs before a handler, or when that has succeeded, and where it is told to. */
+export interface HandlerHook extends At {
+  readonly value: FunctionValue;
+  readonly isBehind: boolean;
+  /** What it is called with, given the result of the handler. */
+  readonly given: (result: Value) => readonly Value[];
+  /** Whether it is there for handlers in general, where its registration says so. */
+  readonly isGeneral?: boolean;
+}
+
+/** A hook on one handler. */
+export interface Hooked extends HandlerHook {
+  readonly handler: FunctionValue;
+}
+
+interface Ran {
+  readonly hook: Hooked;
+  readonly telling: Telling;
+  /** Equal for hooks that publish the same. */
+  readonly says: string;
+  /** What the handler does. */
+  readonly nodes: readonly Node[];
+}
+
+/** Notes that a handler has a hook. */
+export function noteHooked(state: InterpreterState, handler: FunctionValue, hook: HandlerHook): void {
+  const middlewares = middlewareState(state);
+  keepBest(middlewares.hooked, `${spanKey(hook.span)}:${closureKey(handler)}:${closureKey(hook.value)}`, {
+    ...hook,
+    handler,
+  });
+}
+
+/** The handlers that write, each with a hook that publishes. Of a hook for handlers in general, only what depends on their result counts. To be asked when every function has been run. */
+export function followHooks(state: InterpreterState): Followed[] {
+  const all = [...middlewareState(state).hooked.values()].flatMap((hook) => runHooked(state, hook));
+  return all.filter(writes).flatMap((ran): Followed[] => {
+    const {
+      hook: { value, given, handler, isBehind, span, line },
+      nodes,
+    } = ran;
+    const telling = isGeneral(ran, all)
+      ? toTellingOf(UNKNOWN, (result) => runAlone(state, value, given(result)))
+      : ran.telling;
+    if (telling.ways.size === 0) return [];
+    const caller = functionRef(state, handler.file, state.program.functionFact(handler.file, handler.id));
+    // Reports show the first call of a finding among the lines of its handler's file.
+    const at = span.file === caller.file ? { span, line } : { span: caller.span, line: caller.line };
+    const call = toFrameworkCall(state, value, { ...at, ...telling, caller, isBehind });
+    return [{ value: handler, nodes: isBehind ? [{ kind: 'inline', body: nodes }, call] : [call, ...nodes] }];
+  });
+}
+
+function runHooked(state: InterpreterState, hook: Hooked): Ran[] {
+  const { value, given, handler } = hook;
+  const telling = toTelling(runAlone(state, value, given(UNKNOWN)));
+  if (telling.ways.size === 0) return [];
+  const says = [...telling.ways].map(([way, { destination }]) => way + (destination ?? '')).join();
+  return [
+    {
+      hook,
+      telling,
+      says,
+      nodes: runAlone(state, handler, state.handlers.get(functionKey(handler.file, handler.id)) ?? []),
+    },
+  ];
+}
+
+function writes({ nodes }: Ran): boolean {
+  return hasKind(kindsIn(nodes), 'write');
+}
+
+/** Whether one registration has a hook say the same of several handlers, or it says the same of one that writes nothing. */
+function isGeneral({ hook, says }: Ran, all: readonly Ran[]): boolean {
+  const isOther = ({ handler }: Hooked): boolean => closureKey(handler) !== closureKey(hook.handler);
+  return (
+    hook.isGeneral ??
+    all.some(
+      (other) =>
+        other.says === says &&
+        isOther(other.hook) &&
+        (!writes(other) || spanKey(other.hook.span) === spanKey(hook.span)),
+    )
+  );
+}

@@ -1,0 +1,49 @@
+import type { Span } from '../../../core/place.js';
+import type { FunctionValue } from '../../domain/values.js';
+import { knownNames } from '../../interpreter/closures.js';
+import { modelState } from '../../interpreter/model-state.js';
+import type { Completion } from './completed-jobs.js';
+import type { Hooked } from './hooked-handlers.js';
+import type { Layer, Mount } from './routers.js';
+import type { Visit } from './visits.js';
+
+/** What frameworks run around the handlers of the project, as far as the code has been run. */
+export interface Middlewares {
+  readonly routes: Map<string, Layer>;
+  readonly used: Map<string, Layer>;
+  /** Where each router is mounted. */
+  readonly mounts: Map<string, Map<string, Mount>>;
+  /** Plug-ins whose hooks are those of whoever registers them: `fp(plugIn)`. */
+  readonly shared: Set<string>;
+  readonly hooked: Map<string, Hooked>;
+  readonly completions: Map<string, Completion>;
+  /** Requests that are being followed, by the token that their objects carry. */
+  readonly visits: Map<string, Visit>;
+}
+
+/** A place in the code. */
+export interface At {
+  readonly span: Span;
+  readonly line: number;
+}
+
+/** Before anything has been run. */
+function noMiddlewares(): Middlewares {
+  return {
+    routes: new Map(),
+    used: new Map(),
+    mounts: new Map(),
+    shared: new Set(),
+    hooked: new Map(),
+    completions: new Map(),
+    visits: new Map(),
+  };
+}
+
+/** Keeps a registration. Its code may be run several times: the run counts that knows most of what the function sees. */
+export function keepBest<T extends { readonly value: FunctionValue }>(all: Map<string, T>, key: string, one: T): void {
+  const known = all.get(key);
+  if (known === undefined || knownNames(known.value) < knownNames(one.value)) all.set(key, one);
+}
+
+export const middlewareState = modelState(noMiddlewares);

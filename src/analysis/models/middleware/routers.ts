@@ -1,0 +1,158 @@
+import type { Routing } from '../../../adapters/wiring.js';
+import type { Span } from '../../../core/place.js';
+import { alternatives, type ExternalValue, type FunctionValue, type Value } from '../../domain/values.js';
+import { textOf } from '../../interpreter/arguments.js';
+import type { Call } from '../../interpreter/calls.js';
+import { closureKey } from '../../interpreter/closures.js';
+import type { Frame, InterpreterState } from '../../interpreter/state.js';
+import { functionKey, MODULE, spanKey, spanOf } from '../../symbols/keys.js';
+import { noteHooked } from './hooked-handlers.js';
+import { keepBest, middlewareState } from './middlewares.js';
+
+/** Where something is added to an application or a router. */
+export interface Mount {
+  readonly router: string;
+  /** Segments of its path; `${}`: any number of them that are not known. */
+  readonly path: readonly string[];
+  readonly span: Span;
+  /** The function that adds it: within one, the order is known. */
+  readonly within: string;
+}
+
+/** The function of a route, or a middleware. */
+export interface Layer extends Mount {
+  readonly value: FunctionValue;
+  readonly routing: Routing;
+  /** What the framework calls it with. */
+  readonly given: readonly Value[];
+}
+
+const UNTOLD = '${}';
+/** Routers that lie deeper within each other are not followed. */
+const DEEPEST = 6;
+
+/** Notes what a call adds to an application or a router. Gives the router that it makes; null: none. */
+export function noteRouting(
+  state: InterpreterState,
+  frame: Frame,
+  { receiver, call, routing }: { readonly receiver: ExternalValue; readonly call: Call; readonly routing: Routing },
+): Value | null {
+  const [method, { caller }, middlewares] = [call.method ?? '', state, middlewareState(state)];
+  const within = frame.ref.name === MODULE || caller === null ? frame.file : functionKey(caller.file, caller.id);
+  const mount: Mount = {
+    router: receiver.madeAt ?? within,
+    path: routing.events === undefined ? pathOf(call) : [],
+    span: spanOf(frame.file, call.fact),
+    within,
+  };
+  const key = `${mount.router}@${spanKey(mount.span)}/${mount.path.join('/')}`;
+  const addBelow = (router: string): unknown =>
+    middlewares.mounts.set(router, (middlewares.mounts.get(router) ?? new Map<string, Mount>()).set(key, mount));
+  if (routing.branches?.includes(method) === true) {
+    addBelow(key);
+    return { ...receiver, madeAt: key };
+  }
+  const isUse = method === routing.use && (routing.events?.includes(textOf(call, [0]) ?? '') ?? true);
+  const layers = isUse ? middlewares.used : routing.routes.includes(method) ? middlewares.routes : null;
+  if (layers === middlewares.routes) noteOwnHooks(state, call, routing);
+  for (const value of call.args.flatMap(alternatives).flatMap(partsOf)) {
+    if (value.kind === 'function' && layers !== null)
+      keepBest(layers, `${key}:${closureKey(value)}`, {
+        ...mount,
+        value,
+        routing,
+        given: state.handlers.get(functionKey(value.file, value.id)) ?? [],
+      });
+    else if (!routing.mounts.includes(method)) continue;
+    else if (value.kind === 'function') addBelow(functionKey(value.file, value.id));
+    else if (value.kind === 'external' && value.madeAt !== undefined) addBelow(value.madeAt);
+  }
+  return null;
+}
+
+/** Notes the hooks among the options of a route that run behind it: `app.post('/orders', { onResponse: tell }, place)`. */
+function noteOwnHooks(state: InterpreterState, { args }: Call, { events = [] }: Routing): void {
+  const handler = args.flatMap(partsOf).findLast((value) => value.kind === 'function');
+  const hooks = args.flatMap((arg) =>
+    arg.kind === 'object' ? events.flatMap((event) => arg.fields.get(event) ?? []) : [],
+  );
+  for (const value of hooks.flatMap(partsOf)) {
+    if (handler === undefined || value.kind !== 'function') continue;
+    const fact = state.program.functionFact(value.file, value.id);
+    noteHooked(state, handler, {
+      value,
+      isBehind: true,
+      span: spanOf(value.file, fact),
+      line: fact.line,
+      given: () => state.handlers.get(functionKey(value.file, value.id)) ?? [],
+    });
+  }
+}
+
+/** Notes a plug-in that a package wraps so that it shares the application of whoever registers it. */
+export function noteSharedPlugIn(state: InterpreterState, module: string, { file, id }: FunctionValue): void {
+  const middlewares = middlewareState(state);
+  const { catalog } = state;
+  if (catalog.plugIns.some(({ wrappers }) => wrappers.includes(module))) middlewares.shared.add(functionKey(file, id));
+}
+
+function partsOf(value: Value): readonly Value[] {
+  return value.kind === 'array'
+    ? value.items
+    : [(value.kind === 'object' ? value.fields.get('handler') : undefined) ?? value];
+}
+
+function pathOf({ args }: Call): readonly string[] {
+  const [first] = args;
+  const text = first?.kind === 'string' ? first.value : first?.kind === 'template' ? first.text : null;
+  if (text !== null) return text.split('/').filter((segment) => segment !== '');
+  return args.length > 1 && first?.kind !== 'function' && first?.kind !== 'external' ? [UNTOLD] : [];
+}
+
+/** Whether a middleware was added before a route whose requests it sees, or behind it. Null: it sees none of them. */
+export function findOrder(state: InterpreterState, middleware: Layer, route: Layer): 'before' | 'behind' | null {
+  if (middleware.routing !== route.routing) return null;
+  const routers = routersOf(state, middleware.router, 0);
+  if (routers.includes(null) && state.packageOf(middleware.span.file) === state.packageOf(route.span.file))
+    return 'before';
+  const met = waysTo(state, route, 0).filter(
+    ({ router, path }) => routers.includes(router) && covers(middleware, path),
+  );
+  if (met.length === 0) return null;
+  return middleware.routing.behind !== 'all' &&
+    met.every(({ within, span }) => within === middleware.within && span.end < middleware.span.end)
+    ? 'behind'
+    : 'before';
+}
+
+/** A router, and those that share its hooks. Null: a loader registers it, for the whole application. */
+function routersOf(state: InterpreterState, router: string, depth: number): readonly (string | null)[] {
+  if (!middlewareState(state).shared.has(router) || depth > DEEPEST) return [router];
+  const above = middlewareState(state).mounts.get(router);
+  return above === undefined
+    ? [router, null]
+    : [...above.values()].flatMap((mount) => routersOf(state, mount.router, depth + 1));
+}
+
+/** A route as its own router sees it, and as each of those above does. */
+function waysTo(state: InterpreterState, mount: Mount, depth: number): readonly Mount[] {
+  const above =
+    depth > DEEPEST
+      ? []
+      : [...(middlewareState(state).mounts.get(mount.router)?.values() ?? [])].filter(
+          ({ router }) => router !== mount.router,
+        );
+  return [
+    mount,
+    ...above.flatMap((each) => waysTo(state, { ...each, path: [...each.path, ...mount.path] }, depth + 1)),
+  ];
+}
+
+function covers({ path: prefix, routing }: Layer, path: readonly string[]): boolean {
+  for (const [index, segment] of prefix.entries()) {
+    const other = path[index];
+    if (segment.includes('*') || segment.includes(UNTOLD) || other?.includes(UNTOLD) === true) return true;
+    if (other === undefined || (segment !== other && !segment.startsWith(':'))) return false;
+  }
+  return routing.isExact !== true || prefix.length === 0 || prefix.length === path.length;
+}

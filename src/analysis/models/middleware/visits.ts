@@ -1,0 +1,107 @@
+import type { Range } from '../../../ir/facts.js';
+import { UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
+import { textOf } from '../../interpreter/arguments.js';
+import { runCallbacks } from '../../interpreter/callbacks.js';
+import type { Call } from '../../interpreter/calls.js';
+import { isCaught } from '../../interpreter/definitions.js';
+import { lineAt, type Frame, type InterpreterState } from '../../interpreter/state.js';
+import { spanOf } from '../../symbols/keys.js';
+import { middlewareState, type At } from './middlewares.js';
+
+/** What a route puts on the request: `res.locals.event = …`. */
+export interface Left extends At {
+  /** The type that it is put on, and its name. */
+  readonly slot: string;
+  readonly value: Value;
+}
+
+/** One run of a route or a middleware, with a request of its own. */
+export interface Visit {
+  /** What the route has left, by slot. */
+  readonly left?: ReadonlyMap<string, Value>;
+  /** The route is done, so that this can be seen. */
+  isBehind?: boolean;
+  /** Events of the response whose listeners run behind the route. */
+  readonly ends?: readonly string[];
+  readonly onNext?: () => void;
+  readonly onLeft?: (frame: Frame, left: Left) => void;
+}
+
+/** Stands for `next` among the methods of a request. */
+const NEXT = '(next)';
+
+/** The arguments of a visit: the objects of the request, which carry a token so that no other run is taken for this one, and `next`. */
+export function toArguments(state: InterpreterState, given: readonly Value[], visit: Visit): readonly Value[] {
+  const { visits } = middlewareState(state);
+  const token = `request ${visits.size}`;
+  visits.set(token, visit);
+  const objects = given.flatMap((value) => (value.kind === 'external' ? [{ ...value, token }] : []));
+  return objects[0] === undefined ? [] : [...objects, { kind: 'method', object: objects[0], name: NEXT }];
+}
+
+function visitOf(state: InterpreterState, { token }: ExternalValue): Visit | undefined {
+  const middlewares = middlewareState(state);
+  return token === null ? undefined : middlewares.visits.get(token);
+}
+
+/** What the route has left on an object of the request under a name, where the code that asks runs behind it. */
+export function findLeft(state: InterpreterState, object: ExternalValue, name: string): Value | undefined {
+  const visit = visitOf(state, object);
+  return visit?.isBehind === true ? visit.left?.get(`${object.type}.${name}`) : undefined;
+}
+
+/** Notes what is put on an object of the request. What a `catch` leaves tells of the failure; a list that is begun empty is followed where it is filled. */
+export function noteLeft(
+  state: InterpreterState,
+  frame: Frame,
+  {
+    object,
+    name,
+    value,
+    at,
+  }: { readonly object: ExternalValue; readonly name: string; readonly value: Value; readonly at: Range },
+): void {
+  const onLeft = visitOf(state, object)?.onLeft;
+  if (
+    onLeft === undefined ||
+    value.kind === 'undefined' ||
+    (value.kind === 'array' && value.items.length === 0) ||
+    isCaught(frame.scope)
+  )
+    return;
+  onLeft(frame, {
+    slot: `${object.type}.${name}`,
+    value,
+    span: spanOf(frame.file, at),
+    line: lineAt(state, frame.file, at.start),
+  });
+}
+
+/** A call on an object of a request that is being followed. Null: it does what it does for any request. */
+export function callInVisit(
+  state: InterpreterState,
+  frame: Frame,
+  { receiver, call }: { readonly receiver: ExternalValue; readonly call: Call },
+): Value | null {
+  const visit = visitOf(state, receiver);
+  if (visit === undefined) return null;
+  const [method, name, shape] = [
+    call.method ?? '',
+    textOf(call, [0]),
+    state.catalog.type(`${receiver.module}:${receiver.type}`),
+  ];
+  if (method === NEXT) {
+    if (call.args.length === 0) visit.onNext?.();
+    return UNKNOWN;
+  }
+  if (name === null) return null;
+  if (shape?.endsWith !== undefined && visit.ends?.includes(name) === true) {
+    visit.isBehind = true;
+    runCallbacks(state, { ...frame, registers: false }, call, []);
+    visit.isBehind = false;
+    return receiver;
+  }
+  if (shape?.puts?.[method] !== undefined)
+    noteLeft(state, frame, { object: receiver, name, value: call.args[1] ?? UNKNOWN, at: call.fact });
+  return shape?.finds?.includes(method) === true ? (findLeft(state, receiver, name) ?? null) : null;
+}

@@ -1,0 +1,67 @@
+import { isWithin, type Span } from '../../../core/place.js';
+import type { Step } from '../../../ir/facts.js';
+import { visitSteps } from '../../../ir/visit.js';
+import { childrenOf, hasKind, kindsIn, type Node } from '../../domain/effects.js';
+import { allAlternatives, type Value } from '../../domain/values.js';
+import type { Frame } from '../../interpreter/state.js';
+import { spanOf } from '../../symbols/keys.js';
+
+/** Notes that a transaction is given this list. Gives its body: what the arguments do, and later on the writes that were made before. */
+export function noteBatch(frame: Frame, list: Value, ofArguments: readonly Node[]): readonly Node[] {
+  const items = allAlternatives(allAlternatives([list]).flatMap((each) => (each.kind === 'array' ? each.items : [])));
+  const body = [...ofArguments];
+  frame.batches.push({ writes: new Set(items.flatMap((item) => (item.kind === 'written' ? [item.write] : []))), body });
+  return body;
+}
+
+/** When a function has been run: moves the writes that it makes for a transaction, `list.push(prisma.order.create(…))`, into that. */
+export function moveIntoBatches(frame: Frame, steps: readonly Step[]): void {
+  const awaited: Span[] = [];
+  visitSteps(steps, (e) => {
+    if (e.kind === 'await') awaited.push(spanOf(frame.file, e));
+  });
+  for (const { writes, body } of frame.batches) {
+    const isOfBatch = (node: Node): boolean =>
+      node.kind === 'write'
+        ? writes.has(node)
+        : childrenOf(node).every((nodes) => !hasKind(kindsIn(nodes), 'write') || nodes.every(isOfBatch));
+    const isPrepared = (node: Node): boolean => {
+      if (node.kind !== 'call') return writes.has(node);
+      // One helper may make a write for the list, and another one that is waited for by itself.
+      if (node.result !== undefined || awaited.some((span) => isWithin(node.span, span))) return false;
+      const kinds = kindsIn([node]);
+      return hasKind(kinds, 'write') && !hasKind(kinds, 'publish') && !hasKind(kinds, 'transaction') && isOfBatch(node);
+    };
+    const taken: Node[] = [];
+    frame.nodes = takeOut(frame.nodes, isPrepared, taken);
+    body.unshift(...taken);
+  }
+}
+
+/** The code of one function without some nodes, which go to `taken`. Those of closures are shared by their runs: nothing is changed in place. */
+function takeOut(nodes: readonly Node[], isTaken: (node: Node) => boolean, taken: Node[]): Node[] {
+  const rest = (inner: readonly Node[]): Node[] => takeOut(inner, isTaken, taken);
+  return nodes.flatMap((node): Node[] => {
+    switch (node.kind) {
+      case 'loop':
+      case 'inline':
+      case 'unawaited':
+        return [{ ...node, body: rest(node.body) }];
+      case 'choice':
+        return [{ ...node, arms: node.arms.map(rest) }];
+      case 'try':
+        return [
+          {
+            ...node,
+            block: rest(node.block),
+            handler: node.handler && rest(node.handler),
+            finalizer: rest(node.finalizer),
+          },
+        ];
+      default:
+        if (!isTaken(node)) return [node];
+        taken.push(node);
+        return [];
+    }
+  });
+}

@@ -1,0 +1,73 @@
+import { getOrMake } from '../../../core/memo.js';
+import type { WriteEffect } from '../../domain/effects.js';
+import type { Occurrence } from '../../domain/occurrences.js';
+import { isOnlyDeclared } from '../../interpreter/transaction-handles.js';
+import type { Program } from '../../symbols/program.js';
+import type { Hook } from './hooks.js';
+import { implicitlyTransactional } from './implicit-transactions.js';
+
+/** `batch`: one of a list of queries that is sent as a transaction, whose results arrive after the commit. */
+type Enclosure = 'transaction' | 'batch' | 'none';
+
+interface SeenWrite {
+  readonly effect: WriteEffect;
+  readonly enclosure: Enclosure;
+}
+
+/** The writes that the walks have met, once for each call site, entity and enclosure. */
+export type SeenWrites = Map<string, SeenWrite>;
+
+/** Adds the writes of one walk. */
+export function recordWrites(seen: SeenWrites, writes: readonly Occurrence<WriteEffect>[]): void {
+  for (const write of writes) {
+    const [{ effect }, enclosure] = [write, enclosureOf(write)];
+    const { file, start, end } = effect.span;
+    getOrMake(seen, `${file}:${start}:${end}:${effect.target ?? ''}:${enclosure}`, () => ({ effect, enclosure }));
+  }
+}
+
+function enclosureOf({ effect, transaction }: Occurrence<WriteEffect>): Enclosure {
+  if (transaction === null) return namesTransaction(effect) ? 'transaction' : 'none';
+  return effect.transaction.kind === 'none' && transaction.site.style === 'callback' ? 'batch' : 'transaction';
+}
+
+/** Whether a write is given a transaction by an unseen caller. A connection or manager from such a caller does not imply one. */
+function namesTransaction(write: WriteEffect): boolean {
+  const { transaction: ref } = write;
+  const isDeclaredHandle = ref.kind === 'runner' && ref.orAmbient !== true && isOnlyDeclared(ref);
+  return write.isHandedIn && (isDeclaredHandle || 'handleParameter' in write);
+}
+
+/**
+ * Whether a hook runs inside a transaction. If its writes differ, both kinds of finding are true and one is chosen: inside if the
+ * ORM usually opens a transaction and some write has one, otherwise as most writes are.
+ */
+export function runsInTransaction(program: Program, seen: SeenWrites, hook: Hook): boolean {
+  const implicit = implicitlyTransactional(program, hook.matcher);
+  const isUsuallyInside = implicit.includes(hook.matcher.firedBy?.[0] ?? '');
+  const writes = firingWrites([...seen.values()], hook, isUsuallyInside);
+  const inside = writes.filter(
+    ({ effect, enclosure }) =>
+      enclosure === 'transaction' ||
+      (enclosure === 'batch' && hook.runsWrite !== true) ||
+      (effect.hasImplicitTransaction ?? implicit.includes(effect.operation)),
+  ).length;
+  return isUsuallyInside ? inside > 0 || writes.length === 0 : inside > writes.length - inside;
+}
+
+/** The best match: by entity and operation, then by operation where the entity is not known, then by entity alone. */
+function firingWrites(all: readonly SeenWrite[], { matcher, entities }: Hook, isExact: boolean): readonly SeenWrite[] {
+  const ofOrm = all.filter(({ effect }) => effect.orm === matcher.orm);
+  const isOfEntity = ({ effect }: SeenWrite): boolean =>
+    entities.length === 0 || entities.includes(effect.target ?? '');
+  const firing = ofOrm.filter(
+    ({ effect }) =>
+      matcher.firedBy?.some((name) => name === effect.operation || name === effect.receiver?.type) ?? true,
+  );
+  const matches = [
+    firing.filter(isOfEntity),
+    firing.filter(({ effect }) => effect.target === null),
+    isExact || entities.length === 0 ? [] : ofOrm.filter(isOfEntity),
+  ];
+  return matches.find((writes) => writes.length > 0) ?? [];
+}

@@ -1,0 +1,45 @@
+import type { ExternalValue, Value } from '../../domain/values.js';
+import type { Call } from '../../interpreter/calls.js';
+import { yieldValue } from '../../interpreter/members.js';
+import { pushAwaited } from '../../interpreter/push-calls.js';
+import { isQuery, type WrittenQuery } from '../../interpreter/queries.js';
+import type { Frame, InterpreterState } from '../../interpreter/state.js';
+import { doneAtOnce, joinedTransaction, notDone, rejoin } from '../../interpreter/transaction-handles.js';
+import { spanOf } from '../../symbols/keys.js';
+import { changesRow } from '../bus/relays.js';
+
+/** The query that a call yields which adds a write to one, or starts one; null: the call does not build. */
+export function queryAfter(state: InterpreterState, receiver: ExternalValue, call: Call): ExternalValue | null {
+  const yields = state.catalog.type(`${receiver.module}:${receiver.type}`)?.members[`${call.method ?? ''}()`];
+  const value = yields === undefined ? receiver : yieldValue(yields, receiver, call.args);
+  return isQuery(state, value) ? value : null;
+}
+
+/** What a call on a query with a write in it yields: the same query, in the transaction that the call names. */
+export function continueQuery(state: InterpreterState, frame: Frame, query: WrittenQuery, call: Call): Value {
+  const shape = state.catalog.type(`${query.of.module}:${query.of.type}`);
+  const isAtOnce = shape?.runs?.includes(call.method ?? '') === true;
+  if (shape?.preparedBy === call.method) return { ...query, write: notDone(frame, query.write), isPrepared: true };
+  if (query.isPrepared === true) {
+    const here = { span: spanOf(frame.file, call.fact), line: call.fact.line, awaited: call.fact.awaited };
+    const write = {
+      ...query.write,
+      ...here,
+      operation: call.method as string,
+      isInsert: !changesRow(query.write),
+      event: query.write.event && { ...query.write.event, ...here, publisher: frame.home },
+    };
+    pushAwaited(frame, call.fact, write);
+    return { kind: 'written', write: isAtOnce && !write.awaited ? doneAtOnce(frame, write) : write, of: query.of };
+  }
+  if (!query.write.awaited && isAtOnce) return { ...query, write: doneAtOnce(frame, query.write) };
+  const joins = shape?.joins?.includes(call.method ?? '') === true;
+  const joined = joins ? joinedTransaction(call, null) : null;
+  return joined === null
+    ? query
+    : {
+        kind: 'written',
+        write: rejoin(frame, query.write, joined.transaction),
+        of: { ...query.of, transaction: joined.transaction },
+      };
+}

@@ -1,0 +1,12 @@
+import type { TransactionRef } from '../../domain/effects.js';
+import type { ExternalValue } from '../../domain/values.js';
+import { transactionAt, type InterpreterState } from '../../interpreter/state.js';
+import { MODULE } from '../../symbols/keys.js';
+
+/** The transaction of a value: its own, or where it has none and is shared by a request, whichever the request has begun. */
+export function transactionOfValue(state: InterpreterState, value: ExternalValue): TransactionRef {
+  if (value.transaction.kind !== 'none' || state.catalog.type(`${value.module}:${value.type}`)?.isShared !== true)
+    return value.transaction;
+  const site = { style: 'query-runner' as const, span: { file: value.module, start: 0, end: 0 }, function: MODULE };
+  return { kind: 'runner', transaction: transactionAt(state, site, null), orAmbient: true };
+}

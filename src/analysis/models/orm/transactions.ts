@@ -1,0 +1,213 @@
+import type { ExternalName, TransactionMatcher } from '../../../adapters/adapter.js';
+import type { Node, Transaction, TransactionRef } from '../../domain/effects.js';
+import { changesRows, transactionControl, writesFirst } from '../../domain/sql.js';
+import {
+  alternatives,
+  externalOf,
+  OF_THE_LANGUAGE,
+  UNKNOWN,
+  type ExternalValue,
+  type FunctionValue,
+  type Value,
+} from '../../domain/values.js';
+import { allTexts, textOf } from '../../interpreter/arguments.js';
+import { isCalledAnywhere } from '../../interpreter/call-sites.js';
+import { runInPlace } from '../../interpreter/callbacks.js';
+import type { Call } from '../../interpreter/calls.js';
+import { handOver } from '../../interpreter/closures.js';
+import { pushAwaited } from '../../interpreter/push-calls.js';
+import { transactionAt, type Frame, type InterpreterState } from '../../interpreter/state.js';
+import { collect } from '../../interpreter/steps.js';
+import { joinedTransaction } from '../../interpreter/transaction-handles.js';
+import { spanOf } from '../../symbols/keys.js';
+import { noteBatch } from './batches.js';
+import { ambientScope } from './propagation.js';
+import { transactionOfValue } from './request-transactions.js';
+import { flushedAtCommit, flushedAtEnd } from './unit-of-work.js';
+import { pushWrite } from './writes.js';
+
+/** A call that opens, commits or rolls back a transaction, or runs a function in one or behind one. */
+export function callTransaction(
+  state: InterpreterState,
+  frame: Frame,
+  matcher: TransactionMatcher,
+  receiver: ExternalValue,
+  call: Call,
+): Value {
+  const span = spanOf(frame.file, call.fact);
+  const functions = call.args.flatMap(alternatives).filter((arg): arg is FunctionValue => arg.kind === 'function');
+  // `executionPromise.then(tell, ignore)`: the second one runs where there was no commit.
+  const callback = matcher.style === 'after-commit' ? functions[0] : functions.at(-1);
+  if (call.batch !== undefined && callback !== undefined) frame.nodes.push(...call.batch);
+  const run = (values: readonly Value[]): Value =>
+    callback === undefined ? UNKNOWN : runInPlace(state, frame, callback, call, values);
+  if (matcher.style === 'wrapper')
+    return callback === undefined
+      ? UNKNOWN
+      : { ...callback, within: transactionAt(state, { style: 'ambient', span, function: frame.home.name }, null) };
+  if (matcher.style === 'after-commit') {
+    if (matcher.event !== undefined && textOf(call, [0]) !== matcher.event) {
+      handOver(state, call.args); // after a rollback, it runs by itself
+      return receiver;
+    }
+    const body = collect(frame, () => run([]));
+    frame.nodes.push({ kind: 'deferred', body, transaction: receiver.transaction });
+    return UNKNOWN;
+  }
+  if (matcher.style === 'imperative' || matcher.style === 'statement') {
+    const kind = controlOf(matcher, call) ?? 'rollback';
+    const declared = transactionAt(
+      state,
+      { style: 'query-runner', span: { file: frame.file, start: 0, end: 0 }, function: frame.home.name },
+      null,
+    );
+    const own = transactionOfValue(state, receiver);
+    if (kind === 'commit' && matcher.style === 'imperative')
+      frame.nodes.push(
+        ...flushedAtCommit(frame.nodes, call, matcher, { span, line: call.fact.line, transaction: own }),
+      );
+    const control: Node = {
+      kind,
+      transaction: 'transaction' in own ? own.transaction : declared,
+      span,
+      line: call.fact.line,
+    };
+    const texts = matcher.style === 'statement' ? allTexts(call, matcher.sql) : [];
+    const writes = texts.some(changesRows) ? writesOf(state, frame, receiver, call) : [];
+    frame.nodes.push(...(texts.some(writesFirst) ? [...writes, control] : [control, ...writes]));
+    run([]);
+    return OF_THE_LANGUAGE;
+  }
+  if (matcher.style === 'decorator') return UNKNOWN;
+  if (matcher.style === 'session') return runInSession(state, frame, receiver, call, () => run([receiver]));
+  if (matcher.style === 'callback' && matcher.opens === true && callback === undefined)
+    return openHandle(state, frame, matcher.handle, receiver, call);
+  const outer = outerOf(matcher, receiver, call);
+  const site = {
+    style: matcher.style === 'callback' ? ('callback' as const) : ('ambient' as const),
+    span,
+    function: frame.home.name,
+  };
+  const transaction = outer ?? transactionAt(state, site, null);
+  const ref: TransactionRef = matcher.style === 'callback' ? { kind: 'handle', transaction } : { kind: 'ambient' };
+  let value: Value = UNKNOWN;
+  const readsBefore = frame.reads;
+  frame.reads = false;
+  const work = collect(frame, () => {
+    if (callback === undefined) frame.nodes.push(...(call.batch ?? []));
+    value = run(matcher.handle === undefined ? [] : [externalOf(matcher.handle, { transaction: ref })]);
+  });
+  const body = flushedAtEnd(work, frame.reads, matcher, { span, line: call.fact.line });
+  frame.reads ||= readsBefore;
+  const isBatch = callback === undefined && call.batch !== undefined;
+  if (outer !== null)
+    frame.nodes.push(...body); // a savepoint commits nothing by itself
+  else if (matcher.style === 'callback')
+    pushAwaited(frame, call.fact, {
+      kind: 'scope',
+      transaction,
+      ambient: isBatch || isAmbient(state, matcher) ? 'all' : 'no',
+      body: isBatch ? noteBatch(frame, call.args[0] ?? UNKNOWN, body) : body,
+      line: call.fact.line,
+    });
+  else
+    for (const node of ambientScope(
+      { kind: 'scope', transaction, ambient: matcher.joins, body, line: call.fact.line },
+      call.args,
+    ))
+      pushAwaited(frame, call.fact, node);
+  return isBatch ? (call.args[0] ?? UNKNOWN) : value;
+}
+
+/** The write of SQL that also opens or ends its transaction. What the call runs afterwards is no part of it. */
+function writesOf(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): readonly Node[] {
+  const { matcher, adapter = '' } =
+    state.catalog.effect(`${receiver.module}:${receiver.type}`, call.method as string) ?? {};
+  const alone: Call = {
+    ...call,
+    args: call.args.filter(({ kind }) => kind !== 'function'),
+    fact: { ...call.fact, awaited: true, kept: null },
+  };
+  return matcher === undefined || 'bus' in matcher
+    ? []
+    : collect(frame, () => pushWrite(state, frame, matcher, adapter, receiver, alone));
+}
+
+/** `session.withTransaction(async () => { … })`: what names the session takes part. */
+function runInSession(
+  state: InterpreterState,
+  frame: Frame,
+  { transaction: ref }: ExternalValue,
+  call: Call,
+  run: () => Value,
+): Value {
+  const transaction =
+    'transaction' in ref
+      ? ref.transaction
+      : transactionAt(
+          state,
+          { style: 'callback', span: spanOf(frame.file, call.fact), function: frame.home.name },
+          null,
+        );
+  let value: Value = UNKNOWN;
+  const body = collect(frame, () => {
+    value = run();
+  });
+  pushAwaited(frame, call.fact, {
+    kind: 'scope',
+    transaction,
+    ambient: 'no',
+    body,
+    line: call.fact.line,
+    span: spanOf(frame.file, call.fact),
+  });
+  return value;
+}
+
+/** What a call of a handle or a connection does to its transaction; null: nothing, it is a statement like any other. */
+export function controlOf(
+  matcher: Extract<TransactionMatcher, { style: 'imperative' | 'statement' }>,
+  call: Call,
+): 'open' | 'commit' | 'rollback' | null {
+  if (matcher.style === 'statement') {
+    const controls = allTexts(call, matcher.sql).map(transactionControl);
+    // `error ? 'ROLLBACK' : 'COMMIT'`: who goes on has committed.
+    return controls.find((control) => control === 'commit') ?? controls[0] ?? null;
+  }
+  return matcher.open === call.method ? 'open' : call.method === matcher.commit ? 'commit' : 'rollback';
+}
+
+/** `const t = await sequelize.transaction()`: it is open until its handle ends it. What is called itself, `begun()`, gives the same one each time. */
+function openHandle(
+  state: InterpreterState,
+  frame: Frame,
+  handle: ExternalName,
+  receiver: ExternalValue,
+  call: Call,
+): Value {
+  const span = spanOf(frame.file, call.fact);
+  const transaction =
+    call.method === '' && 'transaction' in receiver.transaction
+      ? receiver.transaction.transaction
+      : transactionAt(state, { style: 'query-runner', span, function: frame.home.name }, null);
+  frame.nodes.push({ kind: 'open', transaction, span, line: call.fact.line });
+  return externalOf(handle, { transaction: { kind: 'runner', transaction } });
+}
+
+/** Whether the project lets every write take part in the transactions of the library. */
+function isAmbient(
+  state: InterpreterState,
+  { on, ambientBy }: Extract<TransactionMatcher, { style: 'callback' }>,
+): boolean {
+  return ambientBy !== undefined && on.some((type) => isCalledAnywhere(state, `${type}.${ambientBy}`));
+}
+
+/** The transaction that the new one is a savepoint of. */
+function outerOf(matcher: TransactionMatcher, receiver: ExternalValue, call: Call): Transaction | null {
+  const joined =
+    matcher.style === 'callback' && matcher.joins !== undefined
+      ? joinedTransaction(call, matcher.joins)?.transaction
+      : undefined;
+  const ref = joined ?? receiver.transaction;
+  return ref.kind === 'handle' ? ref.transaction : null;
+}

@@ -1,0 +1,85 @@
+import type { Flush, TransactionMatcher } from '../../../adapters/adapter.js';
+import type { Span } from '../../../core/place.js';
+import {
+  childrenOf,
+  hasKind,
+  kindsIn,
+  type Node,
+  type StagedEffect,
+  type TransactionRef,
+} from '../../domain/effects.js';
+import { isCalledAnywhere } from '../../interpreter/call-sites.js';
+import type { InterpreterState } from '../../interpreter/state.js';
+
+/** What a transaction does whose end flushes: what was read or staged inside, and not written there, is written behind it, wherever it returns. */
+export function flushedAtEnd(
+  body: readonly Node[],
+  isTouched: boolean,
+  matcher: TransactionMatcher,
+  { span, line }: { readonly span: Span; readonly line: number },
+): readonly Node[] {
+  if (!('flushes' in matcher) || matcher.flushes === undefined || !isTouched || hasKind(kindsIn(body), 'write'))
+    return body;
+  return [
+    { kind: 'inline', body },
+    {
+      kind: 'write',
+      span,
+      line,
+      awaited: true,
+      ...matcher.flushes,
+      target: null,
+      receiver: null,
+      transaction: { kind: 'ambient' },
+      isHandedIn: false,
+    },
+  ];
+}
+
+/** What a commit does that flushes: what the function has read or staged, and not written, is written before it. */
+export function flushedAtCommit(
+  before: readonly Node[],
+  { isTouched }: { readonly isTouched?: boolean },
+  { flushes }: { readonly flushes?: Flush },
+  at: { readonly span: Span; readonly line: number; readonly transaction: TransactionRef },
+): readonly Node[] {
+  if (flushes === undefined || isTouched !== true || hasKind(kindsIn(before), 'write')) return [];
+  return [{ kind: 'write', ...at, awaited: true, ...flushes, target: null, receiver: null, isHandedIn: false }];
+}
+
+/** What an entry does that stages and writes nothing itself: whoever called it flushes behind it, an interceptor or a bus of the project's own. In a project that flushes nowhere, nobody does. */
+export function flushedBehind(state: InterpreterState, nodes: readonly Node[]): readonly Node[] {
+  const kinds = kindsIn(nodes);
+  if (!FLUSHES.some((name) => isCalledAnywhere(state, name))) return nodes;
+  const staged =
+    hasKind(kinds, 'staged') && hasKind(kinds, 'publish') && !hasKind(kinds, 'write') ? stagedIn(nodes) : null;
+  if (staged === null) return nodes;
+  return [
+    { kind: 'inline', body: nodes },
+    {
+      ...staged,
+      kind: 'write',
+      awaited: true,
+      operation: 'flush',
+      target: null,
+      receiver: null,
+      transaction: { kind: 'none' },
+      isHandedIn: false,
+      isPerhaps: true,
+    },
+  ];
+}
+
+/** Calls that write what was staged. */
+const FLUSHES = ['.flush', '.persistAndFlush', '.transactional', '.commit'];
+
+function stagedIn(nodes: readonly Node[]): StagedEffect | null {
+  for (const node of nodes) {
+    if (node.kind === 'staged') return node;
+    for (const inner of childrenOf(node)) {
+      const found = hasKind(kindsIn(inner), 'staged') ? stagedIn(inner) : null;
+      if (found !== null) return found;
+    }
+  }
+  return null;
+}

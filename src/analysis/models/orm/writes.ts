@@ -1,0 +1,339 @@
+import type { WriteMatcher } from '../../../adapters/adapter.js';
+import { promisified } from '../../../adapters/catalog.js';
+import type { Receiver } from '../../../core/finding.js';
+import type { TransactionRef, WriteEffect } from '../../domain/effects.js';
+import { languageOf } from '../../domain/query-languages.js';
+import {
+  alternatives,
+  externalOf,
+  NO_TRANSACTION,
+  union,
+  UNKNOWN,
+  within,
+  type ExternalValue,
+  type Value,
+} from '../../domain/values.js';
+import { allTexts, argument, textOf } from '../../interpreter/arguments.js';
+import { runCallbacks } from '../../interpreter/callbacks.js';
+import type { Call } from '../../interpreter/calls.js';
+import { handleParameterOf } from '../../interpreter/handle-parameters.js';
+import { pushAwaited } from '../../interpreter/push-calls.js';
+import { awaitedValue } from '../../interpreter/queries.js';
+import type { Frame, InterpreterState } from '../../interpreter/state.js';
+import { collect } from '../../interpreter/steps.js';
+import { changeReceiver, joinedTransaction, type Joined } from '../../interpreter/transaction-handles.js';
+import { noteUnknownSql } from '../../interpreter/unresolved-calls.js';
+import { spanOf } from '../../symbols/keys.js';
+import { pushJob } from '../bus/jobs.js';
+import { noteClaimed } from '../bus/relays.js';
+import { entityValue } from './entities.js';
+import { implicitTransactionOf } from './implicit-transactions.js';
+import { queryAfter } from './queries.js';
+import { transactionOfValue } from './request-transactions.js';
+import { changeOf } from './row-changes.js';
+import { holdsEvent, isNewEvent, storedEvent } from './stored-events.js';
+
+const INSERT = /^\s*insert\b/i;
+/** `DELETE FROM outbox … RETURNING *`, `findOneAndDelete(…)`. */
+const TAKES_OUT = /\bdelete\s+from\b[^]*\breturning\b/i;
+const FOUND_AND_DELETED = /^find(?:One|ById)?And(?:Delete|Remove)$/;
+
+/** A call that an adapter knows as a write or a read; gives what the call yields. */
+export function pushWrite(
+  state: InterpreterState,
+  frame: Frame,
+  matcher: WriteMatcher,
+  orm: string,
+  receiver: ExternalValue,
+  call: Call,
+): Value {
+  if (matcher.effect === 'read' || (matcher.stages !== undefined && !hasStage(call, matcher.stages))) {
+    frame.reads = true;
+    if (matcher.stages !== undefined && stagesOf(call).some(({ kind }) => kind !== 'object'))
+      noteUnknownSql(frame, call);
+    const { transaction } = transactionOfCall(state, matcher, receiver, call);
+    const found = foundValue(state, frame, { matcher, receiver, call, transaction }) ?? UNKNOWN;
+    runDone(state, frame, receiver, call, found);
+    return found;
+  }
+  if (matcher.isTag === true && !call.fact.tagged) return UNKNOWN;
+  const statements = matcher.sql === undefined ? [] : sqlOf(matcher.sql, receiver, call);
+  const language = languageOf(matcher);
+  const sql = statements.find((statement) => language.changes(statement)) ?? null;
+  for (const statement of statements) noteClaimed(state, statement, language.targetOf(statement));
+  if (matcher.sql !== undefined) {
+    const stored = statements.find((statement) => state.catalog.jobIn(statement) !== undefined);
+    const job = stored === undefined ? undefined : state.catalog.jobIn(stored);
+    if (
+      sql === null &&
+      (statements.length === 0 || statements.some((statement) => statement !== stored && language.isUntold(statement)))
+    )
+      noteUnknownSql(frame, call);
+    if (stored !== undefined && job !== undefined)
+      pushJob(frame, job, {
+        sql: stored,
+        call,
+        joins: transactionOfCall(state, matcher, receiver, call).transaction,
+      });
+    if (sql === null) {
+      frame.reads = true;
+      runDone(state, frame, receiver, call, UNKNOWN);
+      return rowsValue(matcher, statements[0] === undefined ? null : language.targetOf(statements[0]));
+    }
+  }
+  const asked = matcher.target === undefined ? UNKNOWN : argument(call, matcher.target);
+  // `{ TableName: 'orders' }` names a table, `delete('17')` a row.
+  const isNamed = asked.kind === 'string' && typeof matcher.target === 'object' && asked.value !== '';
+  const target = isNamed ? asked.value : targetOf(state, asked);
+  const carried = carriedBy(state, receiver, call);
+  const plain: WriteEffect = {
+    kind: 'write',
+    span: spanOf(frame.file, call.fact),
+    line: call.fact.line,
+    awaited: call.fact.awaited || matcher.isSync === true,
+    isSync: matcher.isSync === true,
+    orm,
+    database: state.catalog.databaseOf(orm),
+    operation: call.method as string,
+    target: (sql === null ? null : language.targetOf(sql)) ?? carried.target ?? target,
+    receiver: receiverOf(frame, receiver, call),
+    ...transactionOfCall(state, matcher, carried, call),
+    isPerhaps: !statements.every((statement) => language.changes(statement)),
+  };
+  const isInsert =
+    sql === null
+      ? plain.target !== null && (receiver.isNew === true || isNewEvent(plain.target, call.args))
+      : INSERT.test(sql);
+  if (receiver.isNew === true)
+    changeReceiver(frame, call, (row) => (row.kind === 'external' ? { ...row, isNew: false } : row));
+  const handed =
+    plain.isHandedIn && typeof matcher.joins === 'string'
+      ? { handleParameter: handleParameterOf(state, frame, { call, option: matcher.joins }) }
+      : {};
+  const known = {
+    ...plain,
+    ...handed,
+    hasImplicitTransaction: implicitTransactionOf(matcher, call),
+    ...(isInsert ? { isInsert } : {}),
+    ...((sql === null ? FOUND_AND_DELETED.test(plain.operation) : TAKES_OUT.test(sql)) ? { takesOut: true } : {}),
+    ...changeOf(call, sql),
+    ...(call.args.some((arg) => arg.kind === 'object' && arg.fields.has('upsert')) ? { mayInsert: true } : {}),
+  };
+  const event = storedEvent(state, frame, { write: known, receiver: carried, call, sql });
+  const write: WriteEffect = event === undefined ? known : { ...known, event };
+  const written = writtenValue(state, frame, { matcher, receiver: carried, call, write });
+  const done = collect(frame, () => runDone(state, frame, carried, call, written, failureOf(write)));
+  pushAwaited(
+    frame,
+    call.fact,
+    done.length === 0 ? write : { kind: 'chain', first: [write], fulfilled: done, rejected: null },
+  );
+  return written;
+}
+
+/** Whether a list of stages has one of these. */
+function hasStage(call: Call, stages: readonly string[]): boolean {
+  return stagesOf(call).some((item) => item.kind === 'object' && stages.some((stage) => item.fields.has(stage)));
+}
+
+function stagesOf({ args: [list] }: Call): readonly Value[] {
+  return list === undefined
+    ? []
+    : alternatives(list).flatMap((each) => (each.kind === 'array' ? each.items.flatMap(alternatives) : [each]));
+}
+
+/** What was found or written, in the transaction that it was found or written in; where the call builds a query, that; null: it gives no rows. */
+function foundValue(
+  state: InterpreterState,
+  frame: Frame,
+  {
+    matcher,
+    receiver,
+    call,
+    transaction,
+  }: { matcher: WriteMatcher; receiver: ExternalValue; call: Call; transaction: TransactionRef },
+): Value | null {
+  const method = promisified(call.method as string);
+  const isCounted = matcher.counted?.includes(method) === true;
+  const isMany = isCounted || matcher.many?.includes(method) === true;
+  if (!isMany && matcher.one?.includes(method) !== true) return null;
+  const one = within(
+    entityValue(state, frame, receiver, matcher.effect === 'read' ? call.args[0] : undefined),
+    transaction,
+  );
+  const [asked] = call.args;
+  const target =
+    receiver.target ?? (asked?.kind === 'class' || asked?.kind === 'symbol' ? nameOfTarget(state, asked) : null);
+  const rows = matcher.effect === 'read' ? union(externalOf('database:Row', { target, isUncertain: true }), one) : one;
+  const isList = isMany || (matcher.effect === 'write' && call.args[0]?.kind === 'array'); // `create([…])`
+  const found: Value = isList ? { kind: 'array', items: [rows] } : one;
+  if (isCounted) return rowsValue(matcher, target, rows);
+  const query = queryAfter(state, receiver, call);
+  return query === null ? found : { ...query, transaction, row: found };
+}
+
+/** The transaction that a call names, or else that of what it is called on. */
+function transactionOfCall(
+  state: InterpreterState,
+  { joins }: WriteMatcher,
+  receiver: ExternalValue,
+  call: Call,
+): Joined {
+  const joined = joins === undefined ? null : joinedTransaction(call, typeof joins === 'string' ? joins : null);
+  return joined ?? { transaction: transactionOfValue(state, receiver), isHandedIn: receiver.isUncertain };
+}
+
+/** Every SQL that a call may run. */
+function sqlOf(where: NonNullable<WriteMatcher['sql']>, receiver: ExternalValue, call: Call): readonly string[] {
+  if (where === 'receiver') return receiver.sql ?? [];
+  return allTexts(call, Array.isArray(where) ? where : [where]);
+}
+
+/** What a query gives: rows of a table. */
+function rowsValue(
+  { rows }: WriteMatcher,
+  table: string | null,
+  row: Value = externalOf('database:Row', { target: table, isUncertain: true }),
+): Value {
+  if (rows === undefined) return UNKNOWN;
+  const list: Value = { kind: 'array', items: [row] };
+  if (rows === 'itself') return list;
+  return rows === 'first'
+    ? { kind: 'array', items: [list, UNKNOWN] }
+    : { kind: 'object', fields: new Map([[rows.property, list]]), id: `rows:${table ?? ''}` };
+}
+
+/** What the callback of a write is given first: where it is there, nothing was written. */
+export function failureOf(write: WriteEffect): Value {
+  return { kind: 'written', write, of: UNKNOWN, isError: true };
+}
+
+/** Runs the callback of a call, `(error, result) => …`, which is told when it is done. */
+function runDone(
+  state: InterpreterState,
+  frame: Frame,
+  receiver: ExternalValue,
+  call: Call,
+  result: Value,
+  error: Value = UNKNOWN,
+): void {
+  if (state.catalog.type(`${receiver.module}:${receiver.type}`)?.callbacks?.includes(call.method as string) === true)
+    runCallbacks(state, frame, call, [error, awaitedValue(state, result)]);
+}
+
+function receiverOf(frame: Frame, receiver: ExternalValue, call: Call): Receiver | null {
+  return call.receiver === null
+    ? null
+    : { span: spanOf(frame.file, call.receiver), module: receiver.module, type: receiver.type };
+}
+
+function targetOf(state: InterpreterState, value: Value): string | null {
+  const first = value.kind === 'array' ? (value.items[0] ?? UNKNOWN) : value;
+  if (first.kind === 'union')
+    return first.of.map((each) => targetOf(state, each)).find((name) => name !== null) ?? null;
+  if (first.kind === 'class' || first.kind === 'instance') return state.program.classFact(first.ref).name;
+  return first.kind === 'external' ? first.target : null;
+}
+
+/** `save(order)` gives the order back; a call of a builder gives the query, which is executed when it is waited for. */
+function writtenValue(
+  state: InterpreterState,
+  frame: Frame,
+  {
+    matcher,
+    receiver,
+    call,
+    write,
+  }: { matcher: WriteMatcher; receiver: ExternalValue; call: Call; write: WriteEffect },
+): Value {
+  const found = foundValue(state, frame, { matcher, receiver, call, transaction: write.transaction });
+  if (found !== null) return { kind: 'written', write, of: found };
+  const query = queryAfter(state, receiver, call);
+  if (query !== null) return { kind: 'written', write, of: query };
+  // `transaction.query(…).query(…).commit()`
+  if (state.catalog.type(`${receiver.module}:${receiver.type}`)?.members[`${call.method as string}()`] === 'this')
+    return { kind: 'written', write, of: receiver };
+  const last = call.args.at(-1) ?? UNKNOWN;
+  return {
+    kind: 'written',
+    write,
+    of: call.method === 'save' && (last.kind === 'instance' || last.kind === 'array') ? last : UNKNOWN,
+  };
+}
+
+/** Entity or table that an argument names. */
+export function nameOfTarget(state: InterpreterState, value: Value | undefined): string | null {
+  if (value?.kind === 'class') return state.program.classFact(value.ref).name;
+  if (value?.kind === 'symbol') return value.name;
+  if (value?.kind === 'external') return value.target;
+  return value?.kind === 'string' ? value.value : null;
+}
+
+/** The name of a table of which nothing else is known: its schema is a package of its own, say. */
+function nameOfUnknown({
+  fact: {
+    args: [written],
+  },
+  args: [value],
+}: Call): string | null {
+  return written?.kind === 'name' && value?.kind === 'unknown' ? written.name : null;
+}
+
+/** The receiver with what the call tells: the entity or table, and the transaction that it takes part in. */
+export function carriedBy(state: InterpreterState, receiver: ExternalValue, call: Call): ExternalValue {
+  const shape = state.catalog.type(`${receiver.module}:${receiver.type}`);
+  const method = call.method as string;
+  const paths = shape?.targetAt?.[method];
+  const named =
+    paths !== undefined
+      ? textOf(call, paths)
+      : shape?.targetOf?.includes(method) === true
+        ? (nameOfTarget(state, call.args[0]) ?? nameOfUnknown(call))
+        : null;
+  const target = named ?? receiver.target;
+  const joined = shape?.joins?.includes(method) === true ? joinedTransaction(call, null) : null;
+  const hasEvent = target !== null && (receiver.hasEvent === true || holdsEvent(state, target, call.args));
+  return {
+    ...receiver,
+    target,
+    ...(hasEvent ? { hasEvent } : {}),
+    ...(joined === null ? {} : { transaction: joined.transaction, isUncertain: joined.isHandedIn }),
+  };
+}
+
+/** What says that a call of something unknown writes: the names of its package, or else, `isPerhaps`, the call itself. */
+interface Guess {
+  readonly orm: string;
+  readonly isPerhaps: boolean;
+  readonly target?: string | null;
+}
+
+/** A call of a wrapper that is a write: the configuration names it, or something else says so. */
+export function pushWrapperWrite(frame: Frame, name: string, call: Call, guess?: Guess): void {
+  const joined = guess === undefined ? null : (joinedTransaction(call, 'transaction') ?? joinedTransaction(call, null));
+  frame.nodes.push({
+    kind: 'write',
+    span: spanOf(frame.file, call.fact),
+    line: call.fact.line,
+    awaited: call.fact.awaited,
+    orm: guess?.orm ?? 'configured',
+    operation: name,
+    target: guess === undefined ? null : (guess.target ?? tableByName(call)),
+    receiver: null,
+    transaction: joined?.transaction ?? NO_TRANSACTION,
+    isHandedIn: joined?.isHandedIn ?? false,
+    isGuess: guess?.isPerhaps === false,
+    isPerhaps: guess?.isPerhaps === true,
+  });
+}
+
+/** `db.hold.update(…)` changes holds, `db.update(holds)` and `db.from('holds').where(…).update(…)` as well. */
+function tableByName({ receiver, fact }: Call): string | null {
+  for (let part = receiver; part?.kind === 'call' && part.callee.kind === 'member'; part = part.callee.object) {
+    const [table] = part.args;
+    if (table?.kind === 'string' && /^(?:from|into|table|collection|model)$/.test(part.callee.name)) return table.value;
+  }
+  const [first] = fact.args;
+  if (first?.kind === 'name') return first.name;
+  return receiver?.kind === 'member' ? receiver.name : null;
+}

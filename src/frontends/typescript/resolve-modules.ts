@@ -1,0 +1,272 @@
+import { isBuiltin } from 'node:module';
+import { posix } from 'node:path';
+import { getOrMake, oncePerText } from '../../core/memo.js';
+import { ts } from '../../core/typescript.js';
+import { AT_RUN_TIME, isPath, LAYER, packageName, type ModuleLinks, type ModuleResolver } from '../../ir/modules.js';
+import { parseLooseJson, toObject } from '../../workspace/json.js';
+import { isDeclaration } from '../../workspace/paths.js';
+import { isBeside, type Workspace } from '../../workspace/workspace.js';
+import {
+  packageFinder,
+  pathsInPackage,
+  pathsOfAlias,
+  pathsOfImports,
+  workspacePackages,
+  type WorkspacePackage,
+} from './package-entries.js';
+import { endingFinder } from './path-endings.js';
+
+/** What has code comes before what only declares. */
+const EXTENSIONS = ['.ts', '.tsx', '.mts', '.cts', '.js', '.jsx', '.mjs', '.cjs', '.d.ts'];
+
+/** Specifiers that no package can have; SvelteKit makes some modules of them itself. */
+const ALIAS = /^(?:~|@\/|\$(?!env\/|app\/|service-worker))/;
+
+interface PathConfig {
+  /** Folder that `paths` are relative to. */
+  readonly base: string;
+  readonly hasBaseUrl: boolean;
+  readonly paths: readonly (readonly [string, readonly string[]])[];
+}
+
+/** Makes a resolver that knows relative paths, tsconfig `paths` and `baseUrl`, and workspace packages by their name. */
+export function moduleResolver(workspace: Workspace): ModuleResolver {
+  return moduleLinks(workspace).resolve;
+}
+
+/** As `moduleResolver`, and tells what it can't reach. */
+export function moduleLinks(workspace: Workspace): ModuleLinks {
+  const top = workspace.surroundings?.root ?? '.';
+  const find = fileFinder(workspace);
+  const packages = workspacePackages(workspace);
+  const configs = new Map<string, PathConfig | null>();
+  const relative = new Map<string, string | null>();
+  const named = new Map<PathConfig | null, Map<string, string | null>>();
+  const aliased = new Map<string, string | null>();
+  const packageAround = packageFinder(workspace, top);
+  const versionOf = declaredVersions(workspace);
+  const inheriting = new Map<string, boolean>();
+
+  const configOf = (directory: string): PathConfig | null => {
+    const known = configs.get(directory);
+    if (known !== undefined) return known;
+    const own =
+      readPathConfig(workspace, posix.join(directory, 'tsconfig.json'), 0) ??
+      readPathConfig(workspace, posix.join(directory, 'jsconfig.json'), 0) ??
+      nodePathOf(workspace, directory);
+    const result = own ?? (directory === top ? null : configOf(posix.join(directory, '..')));
+    configs.set(directory, result);
+    return result;
+  };
+
+  /** What a name means depends on the compiler's paths for the folder, on nothing else. */
+  const resolveName = (specifier: string, config: PathConfig | null): string | null => {
+    const mapped = config === null ? null : firstFile(find, pathsOf(config, specifier));
+    return mapped ?? throughPackages(find, packages, specifier);
+  };
+  const endingWith = endingFinder(workspace);
+  const resolveIn = (directory: string, specifier: string): string | null => {
+    if (specifier.startsWith('.')) {
+      const path = posix.join(directory, specifier);
+      return getOrMake(relative, path, () => findFile(find, path));
+    }
+    if (LAYER.test(specifier)) return endingWith(specifier.replace(LAYER, '${}/'), directory);
+    const config = configOf(directory);
+    const found = getOrMake(
+      getOrMake(named, config, () => new Map<string, string | null>()),
+      specifier,
+      () => resolveName(specifier, config),
+    );
+    const own = found === null && !isBuiltin(specifier) ? packageAround(directory) : null;
+    if (own === null) return found;
+    return getOrMake(aliased, `${own.directory}\0${specifier}`, () =>
+      firstFile(find, specifier.startsWith('#') ? pathsOfImports(own, specifier) : pathsOfAlias(own, specifier)),
+    );
+  };
+  const ofFolder = oncePerText((directory) => oncePerText((specifier) => resolveIn(directory, specifier)));
+  const ofFile = oncePerText((file) => ofFolder(posix.dirname(file)));
+  const resolve: ModuleResolver = (specifier, from) =>
+    specifier.startsWith(AT_RUN_TIME)
+      ? getOrMake(relative, `${specifier}\0${posix.dirname(from)}`, () => endingWith(specifier, from))
+      : ofFile(from)(specifier);
+  const beyond = posix.join(top, '..');
+  const isOut = (path: string): boolean => path === beyond || path.startsWith(`${beyond}/`);
+  /** Whether a tsconfig of the project inherits from one that is out of reach: a name that no manifest declares may be one of its `paths`. */
+  const inheritsFromOutside = (directory: string): boolean =>
+    getOrMake(
+      inheriting,
+      directory,
+      () =>
+        basesOf(workspace, directory).some(isOut) ||
+        (directory !== '.' && !isBeside(directory) && inheritsFromOutside(posix.dirname(directory))),
+    );
+  return {
+    resolve,
+    leadsOut: (specifier, from) => {
+      const directory = posix.dirname(from);
+      if (isPath(specifier))
+        return specifier.startsWith('.') ? isOut(posix.join(directory, specifier)) : LAYER.test(specifier);
+      if (ALIAS.test(specifier)) return true;
+      const config = configOf(directory);
+      if (config !== null && pathsOf({ ...config, hasBaseUrl: false }, specifier).some(isOut)) return true;
+      const name = packageName(specifier);
+      const version = versionOf(name);
+      if (packages.has(name) || (version === null && config !== null && isMapped(config, specifier))) return true;
+      return version === null
+        ? !isBuiltin(specifier) && inheritsFromOutside(directory)
+        : /^(?:file|link|portal|workspace):/.test(version);
+    },
+  };
+}
+
+/** Finds a file under its own name, also where the path to it leads out of the project and in again; null: there is none. `isLoose`: capitals don't matter, as on the disks of Windows and macOS. */
+type FindFile = (path: string, isLoose?: boolean) => string | null;
+
+function fileFinder({ files, links, surroundings, read }: Workspace): FindFile {
+  // The name in the list is given, not an equal text: tables of files find that one without comparing.
+  const own = new Map(files().map((file) => [file, file]));
+  let byLowerCase: ReadonlyMap<string, string> | null = null;
+  let beside: ReadonlySet<string> | null = null;
+  const home = surroundings === null ? null : `${posix.join(surroundings.root, surroundings.project)}/`;
+  const find: FindFile = (path, isLoose = false) => {
+    const listed = own.get(path);
+    if (listed !== undefined) return listed;
+    if (isLoose) {
+      byLowerCase ??= new Map(files().map((file) => [file.toLowerCase(), file]));
+      return byLowerCase.get(path.toLowerCase()) ?? null;
+    }
+    // Declarations are in no list of files: they are read where an import leads to them.
+    if (isDeclaration(path) && !isBeside(path) && !path.includes('node_modules/'))
+      return read(path) === null ? null : path;
+    for (const [link, target] of links()) {
+      if (path === link) return find(target);
+      if (path.startsWith(`${link}/`)) return find(posix.join(target, path.slice(link.length)));
+    }
+    if (surroundings === null || home === null || !isBeside(path)) return null;
+    if (path.startsWith(home)) return own.get(path.slice(home.length)) ?? null;
+    beside ??= new Set(surroundings.files());
+    return beside.has(path) ? path : null;
+  };
+  return find;
+}
+
+function findFile(find: FindFile, path: string): string | null {
+  const stems = new Set([path, path.replace(/\.[cm]?jsx?$/, ''), posix.join(path, 'index')]);
+  for (const isLoose of [false, true]) {
+    let found = find(path, isLoose);
+    for (const stem of stems) for (const extension of EXTENSIONS) found ??= find(stem + extension, isLoose);
+    if (found !== null) return found;
+  }
+  return null;
+}
+
+/** The paths that tsconfig maps a specifier to, in its order. */
+function pathsOf({ base, hasBaseUrl, paths }: PathConfig, specifier: string): readonly string[] {
+  const mapped = paths.flatMap(([pattern, targets]) => {
+    const [prefix, suffix] = pattern.split('*') as [string, string | undefined];
+    const matches =
+      suffix === undefined ? specifier === prefix : specifier.startsWith(prefix) && specifier.endsWith(suffix);
+    if (!matches) return [];
+    const middle = suffix === undefined ? '' : specifier.slice(prefix.length, specifier.length - suffix.length);
+    return targets.map((target) => posix.join(base, target.replace('*', middle)));
+  });
+  return hasBaseUrl ? [...mapped, posix.join(base, specifier)] : mapped;
+}
+
+/** Whether tsconfig says by its name that a specifier is a script of the project. One that is not there is made later: a link, or generated code. */
+function isMapped(config: PathConfig, specifier: string): boolean {
+  const targets = pathsOf(
+    { ...config, hasBaseUrl: false, paths: config.paths.filter(([pattern]) => /\w/.test(pattern)) },
+    specifier,
+  );
+  return targets.length > 0 && !targets.some((target) => /node_modules\/|\.(?:vue|svelte|astro)$/.test(target));
+}
+
+/** How the project's manifest asks for a package; null: it does not. */
+function declaredVersions(workspace: Workspace): (name: string) => string | null {
+  const { dependencies, devDependencies, peerDependencies, optionalDependencies } = toObject(
+    parseLooseJson(workspace.read('package.json') ?? ''),
+  );
+  const groups = [dependencies, devDependencies, peerDependencies, optionalDependencies].filter(
+    (group): group is Record<string, unknown> => typeof group === 'object' && group !== null,
+  );
+  return (name) => groups.map((group) => group[name]).find((version) => typeof version === 'string') ?? null;
+}
+
+/** The folder below which Node looks for modules as well, as the scripts of a manifest say: `NODE_PATH=src node src/main.js`. */
+function nodePathOf(workspace: Workspace, directory: string): PathConfig | null {
+  const { scripts } = toObject(parseLooseJson(workspace.read(posix.join(directory, 'package.json')) ?? ''));
+  const folder = Object.values(toObject(scripts)).flatMap(
+    (script) => /\bNODE_PATH=["']?([\w./-]+)/.exec(String(script))?.[1] ?? [],
+  )[0];
+  return folder === undefined ? null : { base: posix.join(directory, folder), hasBaseUrl: true, paths: [] };
+}
+
+/** What the tsconfig of a folder inherits from, as paths. */
+function basesOf(workspace: Workspace, directory: string): readonly string[] {
+  const file = posix.join(directory, 'tsconfig.json');
+  const text = workspace.read(file);
+  if (text === null) return [];
+  const { config } = ts.parseConfigFileTextToJson(file, text) as { config?: { extends?: unknown } };
+  return [config?.extends]
+    .flat()
+    .filter((base): base is string => typeof base === 'string' && base.startsWith('.'))
+    .map((base) => posix.join(directory, base));
+}
+
+function readPathConfig(workspace: Workspace, file: string, depth: number): PathConfig | null {
+  const text = workspace.read(file);
+  if (text === null || depth > 8) return null;
+  const { config } = ts.parseConfigFileTextToJson(file, text) as {
+    config?: { extends?: unknown; compilerOptions?: { baseUrl?: unknown; paths?: unknown } };
+  };
+  const options = config?.compilerOptions ?? {};
+  const directory = posix.dirname(file);
+  const hasBaseUrl = typeof options.baseUrl === 'string';
+  const own =
+    typeof options.paths === 'object' && options.paths !== null
+      ? Object.entries(options.paths as Record<string, unknown>)
+      : [];
+  if (hasBaseUrl || own.length > 0) {
+    const base = hasBaseUrl ? posix.join(directory, options.baseUrl as string) : directory;
+    const paths = own.map(
+      ([pattern, targets]) =>
+        [pattern, Array.isArray(targets) ? targets.filter((t) => typeof t === 'string') : []] as const,
+    );
+    if (paths.length > 0) return { base, hasBaseUrl, paths };
+    const inherited = inheritedConfig(workspace, config?.extends, directory, depth);
+    return { base, hasBaseUrl, paths: inherited?.paths ?? [] };
+  }
+  return (
+    inheritedConfig(workspace, config?.extends, directory, depth) ??
+    (depth === 0 ? { base: directory, hasBaseUrl: false, paths: [] } : null)
+  );
+}
+
+function inheritedConfig(workspace: Workspace, bases: unknown, directory: string, depth: number): PathConfig | null {
+  for (const base of Array.isArray(bases) ? [...(bases as unknown[])].reverse() : [bases]) {
+    if (typeof base !== 'string' || !base.startsWith('.')) continue;
+    const path = posix.join(directory, base);
+    const found = readPathConfig(workspace, path.endsWith('.json') ? path : `${path}.json`, depth + 1);
+    if (found !== null) return found;
+  }
+  return null;
+}
+
+function throughPackages(
+  find: FindFile,
+  packages: ReadonlyMap<string, WorkspacePackage>,
+  specifier: string,
+): string | null {
+  const name = packageName(specifier);
+  const found = packages.get(name);
+  return found === undefined ? null : firstFile(find, pathsInPackage(found, specifier.slice(name.length + 1)));
+}
+
+function firstFile(find: FindFile, paths: readonly string[]): string | null {
+  for (const path of paths) {
+    const file = findFile(find, path);
+    if (file !== null) return file;
+  }
+  return null;
+}

@@ -1,0 +1,61 @@
+import { oncePerText } from '../core/memo.js';
+
+/** How many folders, and perhaps the name, two paths begin with. */
+export function commonFolders(a: string, b: string): number {
+  const left = a.split('/');
+  const right = b.split('/');
+  let count = 0;
+  while (count < left.length && left[count] === right[count]) count += 1;
+  return count;
+}
+
+/** What a path begins with that only a run of the program tells: `require(ROOT + '/bus')` asks for `${ROOT}/bus`. */
+export const AT_RUN_TIME = '${';
+
+/** Where AWS Lambda puts the files of layers, https://docs.aws.amazon.com/lambda/latest/dg/packaging-layers.html. */
+export const LAYER = /^\/opt\/(?:nodejs\/(?!node_modules))?/;
+
+/** Finds the file of the project behind a module specifier. Null: external, or not there. */
+export type ModuleResolver = (specifier: string, from: string) => string | null;
+
+/** Where module specifiers lead. */
+export interface ModuleLinks {
+  readonly resolve: ModuleResolver;
+  /** Whether a specifier that `resolve` knows nothing of means code of the user's that is out of reach: no installed package. */
+  readonly leadsOut: (specifier: string, from: string) => boolean;
+}
+
+/** Whether a specifier is that of a file, and of no package. */
+export function isPath(specifier: string): boolean {
+  return specifier.startsWith('.') || specifier.startsWith(AT_RUN_TIME) || LAYER.test(specifier);
+}
+
+/** What stands for a module of the project that is missing or can't be read: nobody knows what it does. Null for data and styles, which do nothing. */
+export function unreadModule(specifier: string): string | null {
+  return isCode(specifier) ? `${UNREAD}${specifier}` : null;
+}
+
+/** Whether a module is one of the project that is missing or can't be read. */
+export function isUnread(module: string): boolean {
+  return module.startsWith(UNREAD);
+}
+
+/** How the code names a module, also one that can't be read. */
+export function specifierOf(module: string): string {
+  return isUnread(module) ? module.slice(UNREAD.length) : module;
+}
+
+const UNREAD = 'unread:';
+
+/** Data and styles have no effects. */
+export function isCode(specifier: string): boolean {
+  return !/\.(?:json|css|s[ac]ss|less|svg|png|jpe?g|txt|md|graphql|gql|html|ya?ml|proto|sql|node|wasm)$/.test(
+    specifier,
+  );
+}
+
+/** `@scope/name/sub` → `@scope/name`; `node:events` → `events`. */
+export const packageName = oncePerText((specifier): string => {
+  const parts = specifier.replace(/^node:/, '').split('/');
+  return specifier.startsWith('@') ? parts.slice(0, 2).join('/') : (parts[0] ?? specifier);
+});
