@@ -82,9 +82,9 @@ const layers: Readonly<Record<string, readonly string[]>> = {
 
 /** The folders of the analysis. Each imports only from those before it; the files beside them may import all. */
 const analysisLayers = [
+  'heuristics',
   'symbols',
   'domain',
-  'heuristics',
   'interpreter',
   'models/bus',
   'models/orm',

@@ -12,6 +12,7 @@ import { isBeside, readingOnce, type Workspace } from '../workspace/workspace.js
 import type { Analysis } from './analysis.js';
 import { withAnalysisCache } from './cache.js';
 import { analyseProgram } from './findings/analyse-program.js';
+import { DOCS_FOLDER } from './heuristics/control-flow.js';
 import { functionRef } from './interpreter/state.js';
 import { typescript } from './languages.js';
 import { candidatesAmong } from './symbols/candidates.js';
@@ -39,7 +40,7 @@ export function analyse(project: Workspace, config: Config, options: AnalyseOpti
   const catalog = (sharedCatalog ??= buildCatalog(adapters));
   const sources = frontend.findSources(files);
   // What only documentation or a test holds is no part of the service, unless that imports it.
-  const isOfDocs = (file: string): boolean => file.startsWith('docs/') && basename(workspace.root) !== 'src';
+  const isOfDocs = (file: string): boolean => DOCS_FOLDER.test(file) && basename(workspace.root) !== 'src';
   const candidates = candidatesAmong(
     sources.filter((file) => !isOfDocs(file) && !frontend.isTestSuite(workspace.read(file) ?? '')),
     { workspace, resolve: links.resolve, frontend, catalog, config },

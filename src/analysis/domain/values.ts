@@ -1,4 +1,5 @@
 import type { DecoratorFact, Expression } from '../../ir/facts.js';
+import { EVENT_TYPE_FIELD } from '../heuristics/buses.js';
 import type { ClassRef } from '../symbols/program.js';
 import type { Transaction, TransactionRef, WriteEffect } from './effects.js';
 import { keysAmong, valueKey } from './keys.js';
@@ -277,13 +278,10 @@ export function mayVary(value: Value): boolean {
   return value.kind === 'string' && value.varies === true;
 }
 
-/** Fields that say which event an object is. */
-export const TAGS: readonly string[] = ['type', 'eventType', 'eventName'];
-
 /** A text that may be another one at times, `process.env.EXCHANGE ?? 'orders'`; an event, `given ?? { type: 'placed' }`; or a bus, `global.bus ?? new EventEmitter()`. */
 export function varying(value: Value): Value {
   if (value.kind === 'object') {
-    const sure = TAGS.flatMap((name) => {
+    const sure = EVENT_TYPE_FIELD.words.flatMap((name) => {
       const tag = value.fields.get(name);
       return tag?.kind === 'string' && tag.varies !== true ? [[name, varying(tag)] as const] : [];
     });

@@ -1,6 +1,7 @@
 import type { Span } from '../../core/place.js';
 import type { CallNode } from '../domain/effects.js';
 import type { Pair } from '../domain/occurrences.js';
+import { BACKFILLING_LOOKUP } from '../heuristics/bookkeeping.js';
 import { commonStackDepth } from '../paths/stack-depth.js';
 import { mayGoWithout, mayReturnBefore } from './one-of-several.js';
 
@@ -66,11 +67,12 @@ function isPassedBy({ write, publish }: Pair, depth: number): boolean {
   );
 }
 
-const LOOKUP = /(?:^|\.)(?:get|find|load|fetch|resolve|ensure|lookup)(?![a-z])\w*$/;
-
 /** Whether the write is made on the side by what is asked for something: `getAccount` fills in what an old row lacks. */
 function isOfLookup(pair: Pair, depth: number): boolean {
-  return pair.write.stack.slice(depth).some(({ callee }) => LOOKUP.test(callee.name)) && isPerhapsWritten(pair, depth);
+  return (
+    pair.write.stack.slice(depth).some(({ callee }) => BACKFILLING_LOOKUP.test(callee.name)) &&
+    isPerhapsWritten(pair, depth)
+  );
 }
 
 /** Whether what that function calls may come back without having written. */

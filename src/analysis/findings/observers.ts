@@ -4,7 +4,8 @@ import type { CallFact, Expression, FileFacts, FunctionFact } from '../../ir/fac
 import { visitFile, visitSteps } from '../../ir/visit.js';
 import { listenerFinder } from '../domain/destinations.js';
 import type { PublishEffect } from '../domain/effects.js';
-import { ASIDE, GLOBALS } from '../heuristics/names.js';
+import { METER_METHOD, OBSERVER_OBJECT, REDIS_CLIENT } from '../heuristics/observers.js';
+import { CACHE_OR_LOGGER, GLOBAL_OBJECT } from '../heuristics/unknown-calls.js';
 import type { InterpreterState } from '../interpreter/state.js';
 import { mayBeOne } from '../models/bus/emitters.js';
 import { RESOLVER, SOMEBODY, type Hearing } from '../models/bus/listeners.js';
@@ -67,20 +68,6 @@ const OF_DATA = new Set([
   'finally',
   'bind',
 ]);
-/** Methods of meters and loggers, on whatever they are called. */
-const OF_METERS = new Set([
-  'labels',
-  'observe',
-  'inc',
-  'dec',
-  'startTimer',
-  'debug',
-  'info',
-  'warn',
-  'error',
-  'trace',
-  'verbose',
-]);
 /** A listener may take itself away. */
 const LEAVES = new Set(['off', 'removeListener', 'removeEventListener']);
 /** Functions of the language and of Node. */
@@ -100,7 +87,6 @@ const PLAIN = new Set([
   'structuredClone',
   'require',
 ]);
-const MEASURES = /log|metric|cach|gauge|histogram|counter|tracer|telemetry|prometheus/i;
 /** By these Redis is a broker or a queue; what else it is told, it keeps as a cache does. */
 const SENDS = /publish|push|^xadd$/i;
 
@@ -259,22 +245,22 @@ function isOfObserver(state: InterpreterState, call: CallFact): boolean {
 
 /** A call of which only its words tell: one of the language, of data, or of a logger, a meter or a cache. */
 function isAside({ callee, args }: CallFact): boolean {
-  if (callee.kind === 'name') return PLAIN.has(callee.name) || ASIDE.test(callee.name);
+  if (callee.kind === 'name') return PLAIN.has(callee.name) || CACHE_OR_LOGGER.test(callee.name);
   if (callee.kind !== 'member') return callee.kind === 'super';
   const words = wordsOf(callee.object);
   // A cache is told what to drop, `client.del(key)`; a query has said so before, `db('orders').where({ id }).del()`.
   const isOfCache =
     (callee.name === 'del' && args.length > 0) ||
     /^flush(?:db|all)$/i.test(callee.name) ||
-    (words.some((word) => /redis/i.test(word)) && !SENDS.test(callee.name));
+    (words.some((word) => REDIS_CLIENT.test(word)) && !SENDS.test(callee.name));
   return (
     isOfCache ||
     OF_DATA.has(callee.name) ||
-    OF_METERS.has(callee.name) ||
+    METER_METHOD.test(callee.name) ||
     LEAVES.has(callee.name) ||
-    GLOBALS.has(words[0] ?? '') ||
+    GLOBAL_OBJECT.test(words[0] ?? '') ||
     PLAIN.has(words[0] ?? '') ||
-    words.some((word) => MEASURES.test(word))
+    words.some((word) => OBSERVER_OBJECT.test(word))
   );
 }
 

@@ -3,6 +3,7 @@ import type { Expression, FunctionFact, Range, Step } from '../../ir/facts.js';
 import { allSteps, expressionsOf, partsOf, visitSteps } from '../../ir/visit.js';
 import type { PublishEffect } from '../domain/effects.js';
 import type { Occurrence } from '../domain/occurrences.js';
+import { STORING_METHOD } from '../heuristics/buses.js';
 import { madeAt } from '../interpreter/allocation-sites.js';
 import type { InterpreterState } from '../interpreter/state.js';
 import { functionKey } from '../symbols/keys.js';
@@ -13,9 +14,6 @@ const DEEPEST = 4;
 
 /** Calls by which a process starts: the top of a module calls `main()`, which calls `createApp()`. */
 const MAIN = 2;
-
-/** By these a list or a map keeps what others may take out of it again. */
-const KEEPS = new Set(['set', 'add', 'push', 'unshift', 'register', 'provide', 'decorate']);
 
 /**
  * Whether an entry itself makes the emitter that an event is told on, for as long as it runs: `const chat = new Chat(); chat.on('reply', show); await chat.start()`. Only what this
@@ -144,7 +142,7 @@ function isHandedOn(body: readonly Step[], name: string): boolean {
   visitSteps(body, (e) => {
     isKept ||=
       (e.kind === 'assign' && isWithin(e.value)) ||
-      (e.kind === 'call' && e.callee.kind === 'member' && KEEPS.has(e.callee.name) && e.args.some(isWithin));
+      (e.kind === 'call' && e.callee.kind === 'member' && STORING_METHOD.test(e.callee.name) && e.args.some(isWithin));
   });
   return isKept;
 }

@@ -2,6 +2,7 @@ import { oncePerText } from '../../core/memo.js';
 import type { Expression, Step } from '../../ir/facts.js';
 import { visitSteps } from '../../ir/visit.js';
 import type { Pair } from '../domain/occurrences.js';
+import { SEED_FILE, SERVER_START } from '../heuristics/control-flow.js';
 import type { InterpreterState } from '../interpreter/state.js';
 import { commonStackDepth } from '../paths/stack-depth.js';
 import { functionKey, MODULE } from '../symbols/keys.js';
@@ -48,7 +49,7 @@ function callsIn(steps: readonly Step[], isMeant: (call: CallExpression) => bool
 function isListen(e: CallExpression): boolean {
   return (
     e.callee.kind === 'member' &&
-    e.callee.name === 'listen' &&
+    SERVER_START.test(e.callee.name) &&
     e.callee.object.kind !== 'this' &&
     e.args[0]?.kind !== 'string' &&
     e.args[0]?.kind !== 'function'
@@ -67,10 +68,7 @@ function isStopHeard({ callee, args: [event] }: CallExpression): boolean {
   return event?.kind === 'name' || (event?.kind === 'string' && /^SIG(?:TERM|INT)$/.test(event.value));
 }
 
-/** Files that fill a database with something to begin with. A shop for gardens may well have a `src/seeds`. */
-const SEEDS =
-  /(?:^|\/)(?:seed(?:ers?|ing)|(?:database|db|prisma|scripts)\/seeds?)\/|^seeds?\/|(?:^|[/.-])seed(?:s|er)?(?:[-.](?:database|db|data))?\.[cm]?[jt]sx?$/i;
-const isSeed = oncePerText((file) => SEEDS.test(file));
+const isSeed = oncePerText((file) => SEED_FILE.test(file));
 
 /** Whether a write and a publish are but two steps of a start, or of a script that fills the database: who runs that once more takes both again. */
 export function isStartUp(

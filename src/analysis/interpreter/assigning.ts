@@ -1,7 +1,8 @@
 import { ANY_FIELD, type Expression } from '../../ir/facts.js';
 import { apart, putInto, replaceList } from '../domain/lists.js';
 import { besides, either, mayBeStatement } from '../domain/strings.js';
-import { alternatives, isTold, plain, TAGS, union, UNKNOWN, varying, type Value } from '../domain/values.js';
+import { alternatives, isTold, plain, union, UNKNOWN, varying, type Value } from '../domain/values.js';
+import { EVENT_TYPE_FIELD } from '../heuristics/buses.js';
 import { classKey } from '../symbols/keys.js';
 import { runSetter } from './accessors.js';
 import { handOver } from './closures.js';
@@ -158,7 +159,8 @@ function assignTo(
 function setField({ fields }: Extract<Value, { kind: 'object' }>, name: string, value: Value): void {
   const known = fields.get(name);
   // It may be assigned on some paths only.
-  if (value.kind === 'string' && TAGS.includes(name)) fields.set(name, known === undefined ? value : varying(value));
+  if (value.kind === 'string' && EVENT_TYPE_FIELD.test(name))
+    fields.set(name, known === undefined ? value : varying(value));
   else if (value.kind !== 'unknown' || (known?.kind !== 'external' && known?.kind !== 'instance'))
     fields.set(name, besides(known, value));
 }

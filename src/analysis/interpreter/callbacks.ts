@@ -9,6 +9,7 @@ import {
   type FunctionValue,
   type Value,
 } from '../domain/values.js';
+import { SHUTDOWN_HOOK, UNSUBSCRIBE_METHOD } from '../heuristics/control-flow.js';
 import { functionKey, MODULE } from '../symbols/keys.js';
 import type { Call } from './calls.js';
 import { handOver } from './closures.js';
@@ -18,16 +19,11 @@ import { homeOf, type Frame, type InterpreterState } from './state.js';
 import { collect } from './steps.js';
 import { summarizeFunction } from './summaries.js';
 
-/** Calls that take a listener back. */
-const TAKES_BACK = /^(?:off|unsubscribe|remove(?:Event)?Listener)$/;
-/** Calls that keep a function for the end of what they are called on. */
-const FOR_THE_END = /^on(?:Close|Stop|Shutdown|Exit|Destroy|Dispose)$/;
-
 /** Runs every function among the arguments in place, with these values as its first parameters. */
 export function runCallbacks(state: InterpreterState, frame: Frame, call: Call, values: readonly Value[]): Value {
   const method = call.method ?? '';
-  if (TAKES_BACK.test(method)) return UNKNOWN;
-  if (frame.registers || FOR_THE_END.test(method)) {
+  if (UNSUBSCRIBE_METHOD.test(method)) return UNKNOWN;
+  if (frame.registers || SHUTDOWN_HOOK.test(method)) {
     handOver(state, call.args);
     return UNKNOWN;
   }

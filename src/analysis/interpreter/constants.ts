@@ -1,6 +1,7 @@
 import type { Expression, Step } from '../../ir/facts.js';
 import { dotted } from '../../ir/visit.js';
-import { plain, TAGS, UNKNOWN, type Scope, type Value } from '../domain/values.js';
+import { plain, UNKNOWN, type Scope, type Value } from '../domain/values.js';
+import { EVENT_TYPE_FIELD } from '../heuristics/buses.js';
 import { assignersOf } from '../symbols/assignments.js';
 import { evaluate, nameValue } from './evaluate.js';
 import { optionAt } from './options.js';
@@ -33,7 +34,7 @@ function givenAs(state: InterpreterState, frame: Frame, e: Expression): Value | 
 
 /** The text that a parameter is in this run, or the tag of the object that it is, `event.type`; null: it may be another. */
 function constantOf(state: InterpreterState, frame: Frame, e: Expression): string | null {
-  if (e.kind === 'member' && TAGS.includes(e.name)) {
+  if (e.kind === 'member' && EVENT_TYPE_FIELD.test(e.name)) {
     const event = givenAs(state, frame, e.object);
     const tag = event?.kind === 'object' ? event.fields.get(e.name) : undefined;
     if (tag?.kind !== 'string' || tag.varies === true) return null;

@@ -1,6 +1,7 @@
 import type { CallFact, Expression } from '../../ir/facts.js';
 import { dotted } from '../../ir/visit.js';
 import { hasKind, kindsIn, type Node } from '../domain/effects.js';
+import { TRANSACTION_METHOD } from '../heuristics/databases.js';
 import { spanOf } from '../symbols/keys.js';
 import { transactionAt, type Frame, type InterpreterState } from './state.js';
 
@@ -10,9 +11,6 @@ interface Places {
   readonly call: number;
 }
 
-/** What functions are called that run in a transaction what they are given. */
-const TRANSACTS = /^(?:(?:with|in|run_?in)_?)?transaction(?:al)?$/i;
-
 /**
  * `client.transaction(Effect.gen(function* () { … }))`: what an argument describes is done by whoever is given it, in the transaction that the call opens. Puts
  * the nodes of the arguments in there.
@@ -21,7 +19,8 @@ export function runDescribed(state: InterpreterState, frame: Frame, fact: CallFa
   const { nodes } = frame;
   if (args === call || !fact.args.some((arg) => isDescription(state, frame.file, arg))) return;
   const isOpened =
-    hasKind(kindsIn(nodes, call), 'transaction') || (fact.callee.kind === 'member' && TRANSACTS.test(fact.callee.name));
+    hasKind(kindsIn(nodes, call), 'transaction') ||
+    (fact.callee.kind === 'member' && TRANSACTION_METHOD.test(fact.callee.name));
   if (!isOpened) return;
   const transaction = transactionAt(
     state,

@@ -1,13 +1,11 @@
 import { ANY_FIELD, type Expression } from '../../ir/facts.js';
 import { visitFile, visitSteps } from '../../ir/visit.js';
 import { alternatives, orElse, UNKNOWN, type Value } from '../domain/values.js';
+import { DATA_ACCESS_OBJECT } from '../heuristics/unknown-calls.js';
 import { ANYTHING, decoration, runPutting, seenFrom } from './extensions.js';
 import { noGroups, noteGroupCall, type Groups } from './groups.js';
 import { memberValue } from './members.js';
 import type { Extension, Frame, InterpreterState } from './state.js';
-
-/** What has a store for each kind of data, and nothing else: `const { Order } = context.dataAccess`. */
-const STORES = /^(?:dataAccess|repositories|daos)$/;
 
 /** Steps that may be taken to see what is put under one name. */
 const BUDGET = 1_000;
@@ -25,7 +23,7 @@ export function memberOrHung(state: InterpreterState, frame: Frame, value: Value
     state.catalog.isForeign(value.module) &&
     namesAsked(state).decorated.has(name);
   const found = isOpen || mayBeDecorated ? orElse(resolvePropertyByName(state, frame.file, name), own) : own;
-  return found.kind === 'unknown' && found.foreign === undefined && STORES.test(name)
+  return found.kind === 'unknown' && found.foreign === undefined && DATA_ACCESS_OBJECT.test(name)
     ? { kind: 'unknown', foreign: 'data-access' }
     : found;
 }

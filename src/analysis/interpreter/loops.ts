@@ -2,6 +2,7 @@ import { oncePerObject } from '../../core/memo.js';
 import type { CallFact, Expression, Step } from '../../ir/facts.js';
 import { allSteps, visitSteps } from '../../ir/visit.js';
 import { alternatives, MOST_ALTERNATIVES, MOST_ITEMS, NOTHING, union, UNKNOWN, type Value } from '../domain/values.js';
+import { STOP_METHOD } from '../heuristics/control-flow.js';
 import { runAccessor } from './accessors.js';
 import { chainOf } from './class-hierarchy.js';
 import { isEmptyList, itemsOf } from './collections.js';
@@ -76,9 +77,6 @@ function isEndless(
   return allSteps(body).every((step) => step.kind !== 'return' && !(step.kind === 'jump' && step.by === 'break'));
 }
 
-const STOPS =
-  /^(?:stop|close|shut_?down|destroy|dispose|terminate|halt|onModuleDestroy|(?:on|before)ApplicationShutdown)/i;
-
 /** Whether a condition asks for a field that a method sets by which the object is stopped. */
 function isUntilStopped(state: InterpreterState, { classRef }: Frame, condition: Expression): boolean {
   const asked = condition.kind === 'other' && condition.operator === '!' ? condition.parts[0] : condition;
@@ -91,7 +89,7 @@ function isUntilStopped(state: InterpreterState, { classRef }: Frame, condition:
   return chainOf(state, classRef).some(({ file, id }) =>
     state.program.classFact({ file, id }).methods.some(({ name, id: method }) => {
       let isSet = false;
-      if (STOPS.test(name))
+      if (STOP_METHOD.test(name))
         visitSteps(state.program.functionFact(file, method).body, (e) => {
           isSet ||= sets(e);
         });

@@ -1,5 +1,6 @@
 import type { CallFact } from '../../ir/facts.js';
 import { childrenOf, hasKind, kindsOfCall, NO_KINDS, type CallNode, type Node } from '../domain/effects.js';
+import { FAILURE_FACTORY, SUCCESS_FACTORY, THROWING_FUNCTION } from '../heuristics/control-flow.js';
 import { spanKey, spanOf } from '../symbols/keys.js';
 import type { Frame } from './state.js';
 
@@ -50,25 +51,18 @@ const SETTLING = new Set([
   'commitOffsets',
 ]);
 
-/** A call that the code says throws whatever happens: `context.throw(404)`, `rethrowDatabaseError(error)`; not `throwIfEmpty(list)`. */
-const THROWS = /^(?:re)?throw(?!.*(?:If|Unless|When|On[A-Z]))/;
-
-/** Functions of packages that say how something went: `err(error)` and `ok(order)` of neverthrow, `left(error)` and `right(order)` of others. */
-export const SAYS_FAILED = /^(?:err|left|fail|failure)$/i;
-export const SAYS_DONE = /^(?:ok|right|success)$/i;
-
 /** Adds that a call may fail, where a `try` looks after that; or that it does so always. */
 export function pushRisk(frame: Frame, fact: CallFact, method: string | null): void {
   const name = method ?? (fact.callee.kind === 'name' ? fact.callee.name : '');
-  if (THROWS.test(name) && (fact.discarded || name.startsWith('re'))) {
+  if (THROWING_FUNCTION.test(name) && (fact.discarded || name.startsWith('re'))) {
     frame.nodes.push({ kind: 'exit', by: 'throw' });
     return;
   }
   if (
     frame.tries > 0 &&
     fact.awaited &&
-    !SAYS_DONE.test(name) &&
-    !SAYS_FAILED.test(name) &&
+    !SUCCESS_FACTORY.test(name) &&
+    !FAILURE_FACTORY.test(name) &&
     !(method !== null && SETTLING.has(method))
   )
     frame.nodes.push(RISK);

@@ -1,5 +1,6 @@
 import type { Expression } from '../../ir/facts.js';
 import type { Value } from '../domain/values.js';
+import { FACTORY_FUNCTION } from '../heuristics/control-flow.js';
 import { classKey } from '../symbols/keys.js';
 import type { Call } from './calls.js';
 import { definitionOf } from './definitions.js';
@@ -23,14 +24,14 @@ export function classesAmong(frame: Frame, receiver: Expression | null, values: 
 
 const PICKED = '[]';
 
-/** Functions that give the same kind of thing each time they are called, and not the next one of several. */
-const MAKES = /^(?:make|create|build|get|use|provide)[A-Z]/;
-
 /** `makeSink()` of a call of what that gives, and of a variable that holds it. Whoever gives it something may ask for another kind. */
 function makerOf({ scope }: Frame, e: Expression | null): string | null {
   const written = e?.kind === 'name' ? definitionOf(scope, e.name) : e;
   const made = written?.kind === 'await' ? written.of : written;
-  return made?.kind === 'call' && made.args.length === 0 && made.callee.kind === 'name' && MAKES.test(made.callee.name)
+  return made?.kind === 'call' &&
+    made.args.length === 0 &&
+    made.callee.kind === 'name' &&
+    FACTORY_FUNCTION.test(made.callee.name)
     ? `${made.callee.name}()`
     : null;
 }

@@ -1,6 +1,8 @@
 import type { CallFact, Expression, FunctionFact } from '../../ir/facts.js';
 import { dotted, visitSteps } from '../../ir/visit.js';
 import { alternatives, type Value } from '../domain/values.js';
+import { ERROR_PARAMETER } from '../heuristics/control-flow.js';
+import { CONSUMER_METHOD, JOB_FACTORY, SUBSCRIBE_METHOD } from '../heuristics/unknown-packages.js';
 import type { Program } from '../symbols/program.js';
 import type { InterpreterState } from './state.js';
 
@@ -71,9 +73,6 @@ const TOOLS: ReadonlySet<string> = new Set([
   'addPrompt',
 ]);
 
-/** What packages call it to be given the function that is to run for each message. */
-const CONSUMES = /handler|listen|subscri|consum|worker|^on(?=[A-Z]|$)|^(?:process|receive|handle|poll)(?=[A-Z]|$)/i;
-
 /** Whether a call only says who handles which requests, or which messages of a package without an adapter: the handlers run later, each by itself, and not one after the other. `object`: what is called, or has the method. */
 export function registersHandlers(state: InterpreterState, file: string, fact: CallFact, object: Value): boolean {
   const { callee, args } = fact;
@@ -88,14 +87,14 @@ export function registersHandlers(state: InterpreterState, file: string, fact: C
   if (TOOLS.has(callee.name) && alternatives(object).some((value) => TOOL_SERVERS.has(packageOf(value) ?? '')))
     return true;
   if (
-    CONSUMES.test(callee.name) &&
+    CONSUMER_METHOD.test(callee.name) &&
     args.length > 0 &&
     !isMadeOf(callee.object) &&
     alternatives(object).every((value) => (packageOf(value) ?? '') !== '')
   )
     return true;
   if (
-    /^(?:subscribe|consume)$/.test(callee.name) &&
+    SUBSCRIBE_METHOD.test(callee.name) &&
     args.length > 1 &&
     args[0]?.kind !== 'function' &&
     callee.object.kind !== 'call'
@@ -113,18 +112,11 @@ function isOfFramework(value: Value): boolean {
 
 /** `const sweep = createJob(() => carts.expire(), 60_000)`. Where nobody keeps the result, the function is called back with that. */
 function makesJob({ callee, discarded }: CallFact): boolean {
-  return (
-    !discarded &&
-    (callee.kind === 'name' || callee.kind === 'member') &&
-    /^(?:create|make|define|register)\w*(?:Job|Cron|Worker|Consumer|Schedule|Poller)/.test(callee.name)
-  );
+  return !discarded && (callee.kind === 'name' || callee.kind === 'member') && JOB_FACTORY.test(callee.name);
 }
 
 /** How a handler is written: `place`, `orders.place`, `async () => …`. */
 const HANDLERS: ReadonlySet<string> = new Set(['function', 'name', 'member']);
-
-/** What a callback is given first that says how one call went: `cache.get('harbour', (error, harbour) => …)`. It goes on behind that call. */
-const ERROR = /^_?(?:e|err|error)$/i;
 
 /** Events that come once, behind what the code does here: `response.on('finish', …)`, `stream.once('end', …)`. */
 export const ENDS: ReadonlySet<string> = new Set(['finish', 'end']);
@@ -149,7 +141,7 @@ function isNamedHandler(program: Program, file: string, { args, discarded, await
         ? program.functionFact(named.file, named.id)
         : null;
   const first = handler?.parameters[0]?.binding;
-  return first?.kind !== 'name' || !ERROR.test(first.name);
+  return first?.kind !== 'name' || !ERROR_PARAMETER.test(first.name);
 }
 
 /** Whether a function says who handles which requests: `module.exports = (app) => { app.post('/orders', orders.place); }`. */

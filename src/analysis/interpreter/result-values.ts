@@ -1,17 +1,15 @@
 import type { Expression, FileFacts, FunctionFact, Step } from '../../ir/facts.js';
 import { allSteps, dotted, visitSteps } from '../../ir/visit.js';
 import type { CallNode, Node } from '../domain/effects.js';
+import { FAILURE_FACTORY, FAILURE_TEST, SUCCESS_FACTORY, SUCCESS_TEST } from '../heuristics/control-flow.js';
 import type { ClassRef } from '../symbols/program.js';
 import { methodOf } from './members.js';
-import { SAYS_DONE, SAYS_FAILED } from './push-calls.js';
 import type { Frame, InterpreterState } from './state.js';
 
 /** What a function says with what it returns: which of its fields and methods are true, under their names, and whether the whole is, under none. */
 export type Outcome = ReadonlyMap<string, boolean>;
 
 const WHOLE = '';
-const FAILED = new Set(['isErr', 'isError', 'isFailure', 'isLeft', 'err']);
-const DONE = new Set(['isOk', 'isSuccess', 'isRight', 'ok']);
 /** How deep functions that make results may call each other. */
 const DEEPEST = 3;
 
@@ -61,11 +59,11 @@ function ofCall(state: InterpreterState, file: string, callee: Expression, depth
 }
 
 function ofPackage(name: string): Outcome | null {
-  const isFailure = SAYS_FAILED.test(name);
-  if (!isFailure && !SAYS_DONE.test(name)) return null;
+  const isFailure = FAILURE_FACTORY.test(name);
+  if (!isFailure && !SUCCESS_FACTORY.test(name)) return null;
   return new Map([
-    ...[...FAILED].map((each) => [each, isFailure] as const),
-    ...[...DONE].map((each) => [each, !isFailure] as const),
+    ...FAILURE_TEST.words.map((each) => [each, isFailure] as const),
+    ...SUCCESS_TEST.words.map((each) => [each, !isFailure] as const),
   ]);
 }
 

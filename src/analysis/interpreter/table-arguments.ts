@@ -1,10 +1,8 @@
 import { visitSteps } from '../../ir/visit.js';
 import type { InstanceValue, Value } from '../domain/values.js';
+import { TABLE_FIELD } from '../heuristics/databases.js';
 import type { ClassRef, Program } from '../symbols/program.js';
 import type { InterpreterState } from './state.js';
-
-/** A query builder of the project's own keeps the name of its table under one like it. */
-const TABLE = /^[_#]*(?:table|collection)(?:_?name)?$/i;
 
 /** A parameter of a constructor, and the field that keeps it. */
 interface Kept {
@@ -37,7 +35,7 @@ function keptTable(program: Program, ref: ClassRef): Kept | null {
   if (constructorId === null) return null;
   const { parameters, body } = program.functionFact(ref.file, constructorId);
   const names = parameters.map(({ binding }) => (binding.kind === 'name' ? binding.name : null));
-  const own = parameters.findIndex(({ isField }, index) => isField && TABLE.test(names[index] ?? ''));
+  const own = parameters.findIndex(({ isField }, index) => isField && TABLE_FIELD.test(names[index] ?? ''));
   let kept: Kept | null = own < 0 ? null : { index: own, field: names[own] as string };
   visitSteps(body, (e) => {
     if (
@@ -45,7 +43,7 @@ function keptTable(program: Program, ref: ClassRef): Kept | null {
       e.value.kind !== 'name' ||
       e.target.kind !== 'member' ||
       e.target.object.kind !== 'this' ||
-      !TABLE.test(e.target.name)
+      !TABLE_FIELD.test(e.target.name)
     )
       return;
     const index = names.indexOf(e.value.name);

@@ -1,10 +1,8 @@
 import type { Expression } from '../../ir/facts.js';
 import { visitSteps } from '../../ir/visit.js';
+import { TEST_DOUBLE_METHOD } from '../heuristics/buses.js';
 import type { ClassRef, Program, Symbol } from '../symbols/program.js';
 import { isPublishByName } from './unknown-packages.js';
-
-/** What keeps a message, or tells people of it. */
-const KEEPS = /^(?:push|unshift|set|add|log|trace|debug|info|warn|error)$/;
 
 /** Whether a class only looks like the bus of a package that it implements: what it is given to send goes no further than a list of its own. Tests are run with such classes. */
 export function isStandIn(
@@ -35,6 +33,6 @@ function reachesOut(e: Expression): boolean {
   const { callee } = e;
   return (
     callee.kind !== 'member' ||
-    !(KEEPS.test(callee.name) || (callee.object.kind === 'name' && callee.object.name === 'Promise'))
+    !(TEST_DOUBLE_METHOD.test(callee.name) || (callee.object.kind === 'name' && callee.object.name === 'Promise'))
   );
 }

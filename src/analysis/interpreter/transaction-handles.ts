@@ -1,5 +1,6 @@
 import type { Node, TransactionRef, WriteEffect } from '../domain/effects.js';
 import { alternatives, type Value } from '../domain/values.js';
+import { OPTIONS_ARGUMENT } from '../heuristics/databases.js';
 import type { Call } from './calls.js';
 import { awaitedNode } from './push-calls.js';
 import type { Frame, InterpreterState } from './state.js';
@@ -33,7 +34,7 @@ export function joinedTransaction(call: Call, property: string | null): Joined |
 /** Whether the options of a call are those that somebody gives, of whom nothing is known: `order.save(options)`. */
 function isGivenOptions({ fact, args }: Call): boolean {
   const last = fact.args.at(-1);
-  return last?.kind === 'name' && /^(?:\w+Options|options|opts)$/.test(last.name) && args.at(-1)?.kind === 'unknown';
+  return last?.kind === 'name' && OPTIONS_ARGUMENT.test(last.name) && args.at(-1)?.kind === 'unknown';
 }
 
 /** Whether all that is known of a handle is its declared type: whoever made it may have opened it. */

@@ -1,95 +1,24 @@
-import type { ExternalName } from '../../adapters/adapter.js';
 import { harmless } from '../../adapters/harmless.js';
 import { visitSteps } from '../../ir/visit.js';
 import { externalOf, UNKNOWN, type Value } from '../domain/values.js';
+import {
+  AGGREGATE_BASE_CLASS,
+  BUS_PACKAGE_PHRASE,
+  BUS_PACKAGE_WORD,
+  BUS_UPKEEP_METHOD,
+  DATABASE_PACKAGE_PHRASE,
+  DATABASE_PACKAGE_WORD,
+  EVENT_STORE_PACKAGE,
+  HANDLE_GETTER,
+  MAIL_PACKAGE_WORD,
+  ORM_HANDLE,
+  PACKAGE_PUBLISH_METHOD,
+  PACKAGE_SEND_METHOD,
+  PUBLISH_EXPORT,
+} from '../heuristics/unknown-packages.js';
 import type { ClassRef, Program } from '../symbols/program.js';
 import { isCalledAnywhere } from './call-sites.js';
 import type { InterpreterState } from './state.js';
-
-/**
- * What packages do that no adapter describes, by the words that their own names are made of: a company's `@acme/kafka-client` publishes.
- * A finding that rests on such a guess has low confidence and is a warning, until `publishers` or `writers` names the wrapper.
- */
-const BUS = new Set([
-  'kafka',
-  'rabbit',
-  'rabbitmq',
-  'amqp',
-  'mq',
-  'sns',
-  'sqs',
-  'nats',
-  'kinesis',
-  'eventbridge',
-  'pubsub',
-  'servicebus',
-  'eventbus',
-  'rascal',
-  'mqtt',
-  'stomp',
-  'pulsar',
-  'nsq',
-  'activemq',
-  'rocketmq',
-  'zeromq',
-  'bullmq',
-  'redpanda',
-  'eventhub',
-  'eventhubs',
-  'messaging',
-  'producer',
-  'publisher',
-  'broker',
-  'queue',
-  'queues',
-  'messagebus',
-]);
-const BUS_PAIRS =
-  /(?:message|event|service)-(?:bus|sender|stream|hub|queue|dispatcher)|pub-sub|bus-(?:api|client)|jobs?-(?:client|scheduler)/;
-/** What sends mails and texts to people is called so as well: there, `sendInvitation()` says nothing. */
-const TO_PEOPLE = 'messaging';
-const STORE = new Set([
-  'db',
-  'database',
-  'orm',
-  'sql',
-  'knex',
-  'sequelize',
-  'mongo',
-  'mongodb',
-  'mongoose',
-  'postgres',
-  'postgresql',
-  'mysql',
-  'prisma',
-  'typeorm',
-  'repository',
-  'repositories',
-  'dao',
-  'dynamo',
-  'dynamodb',
-  'cosmos',
-  'cosmosdb',
-  'firestore',
-  'documentdb',
-  'cassandra',
-  'couchbase',
-  'couchdb',
-  'persistence',
-]);
-const STORE_PAIRS = /data-access|data-store/;
-const SEND =
-  /^(?:publish|produce|emit|dispatch|enqueue|broadcast|forward|relay)|^(?:event|message)s?(?:Publish|Produce|Emit|Dispatch)$|^post(?:Event|Message)|^send(?:$|To|All|Batch|Bulk|Message|Event|Command|Notification)/;
-
-const HANDLES: ReadonlyMap<string, ExternalName> = new Map<string, ExternalName>([
-  ['knex', 'knex:Knex'],
-  ['sequelize', 'sequelize:Sequelize'],
-  ['mongoose', 'mongoose:Connection'],
-  ['prisma', '@prisma/client:PrismaClient'],
-  ['prismaclient', '@prisma/client:PrismaClient'],
-  ['datasource', 'typeorm:DataSource'],
-  ['entitymanager', 'typeorm:EntityManager'],
-]);
 
 /** `Util.Kafka` of `@acme/service-kit` → the words util, kafka, acme, service, kit. */
 function wordsOf(names: readonly string[]): string {
@@ -100,25 +29,17 @@ function wordsOf(names: readonly string[]): string {
     .toLowerCase();
 }
 
-/** Names that need no other word beside them: `publishEvent(…)`, `new PublishEventBatch(…)`, `eventPublish(…)`. */
-const PUBLISHES =
-  /(?:^|\.)(?:(?:publish|produce)(?:Event|Message|Task|Job|ToQueue|ToTopic|ToExchange)|(?:event|message)s?(?:Publish|Produce|Emit|Dispatch)$)/i;
-
 /** Whether the names of a package and of a call say that it publishes. */
 export function isPublishByName(names: readonly string[], call: string): boolean {
   const words = wordsOf(names);
-  const buses = words.split('-').filter((word) => BUS.has(word));
-  const isOnlyBus = BUS_PAIRS.test(words) || buses.some((word) => word !== TO_PEOPLE);
+  const buses = words.split('-').filter((word) => BUS_PACKAGE_WORD.test(word));
+  const isOnlyBus = BUS_PACKAGE_PHRASE.test(words) || buses.some((word) => !MAIL_PACKAGE_WORD.test(word));
   return (
-    (isOnlyBus && /^(?:send|notify)[A-Z]/.test(call)) ||
-    (SEND.test(call) &&
-      (isOnlyBus || buses.length > 0 || [...names.slice(1), call].some((name) => PUBLISHES.test(name))))
+    (isOnlyBus && PACKAGE_SEND_METHOD.test(call)) ||
+    (PACKAGE_PUBLISH_METHOD.test(call) &&
+      (isOnlyBus || buses.length > 0 || [...names.slice(1), call].some((name) => PUBLISH_EXPORT.test(name))))
   );
 }
-
-/** What one does with a bus besides publishing: receiving, asking it something, making and closing it. */
-const BESIDES =
-  /^(?:get|set|has|is|can|check|validate|assert|find|list|fetch|read|load|parse|decode|transform|format|create|make|build|new|init|setup|configure|register|add|remove|delete|connect|disconnect|open|close|start|stop|shutdown|destroy|pause|resume|wait|ready|ping|health|on(?:ce)?(?:$|[A-Z])|off(?:$|[A-Z])|listen|subscribe|unsubscribe|consume|receive|pull|poll|handle|process|run|use|ack|nack|reject|commit|seek|log|trace)/;
 
 /**
  * Whether a package exports, under the very name of a bus (`Util.Kafka`, not one word of several), what has this method: `Kafka.proceed(…)`.
@@ -126,16 +47,17 @@ const BESIDES =
  */
 export function isOfBus(exported: string, call: string): boolean {
   const name = exported.slice(exported.lastIndexOf('.') + 1);
-  return BUS.has(name.toLowerCase()) && !BESIDES.test(call);
+  return BUS_PACKAGE_WORD.test(name.toLowerCase()) && !BUS_UPKEEP_METHOD.test(call);
 }
-
-/** Where events are what a service keeps. */
-const EVENT_STORE = /event-?(?:sourc|stor)/;
 
 /** Whether the names of a package say that it stores what a service keeps. */
 export function isStoreByName(names: readonly string[]): boolean {
   const words = wordsOf(names);
-  return words.split('-').some((word) => STORE.has(word)) || STORE_PAIRS.test(words) || EVENT_STORE.test(words);
+  return (
+    words.split('-').some((word) => DATABASE_PACKAGE_WORD.test(word)) ||
+    DATABASE_PACKAGE_PHRASE.test(words) ||
+    EVENT_STORE_PACKAGE.test(words)
+  );
 }
 
 const AGGREGATE = '@nestjs/cqrs:AggregateRoot';
@@ -150,7 +72,7 @@ export function foreignBase(
   const isAggregate =
     catalog.isForeign(module) &&
     catalog.type(AGGREGATE) !== undefined &&
-    (name.endsWith('AggregateRoot') || isUsedAsAggregate(state, module, name));
+    (AGGREGATE_BASE_CLASS.test(name) || isUsedAsAggregate(state, module, name));
   return isAggregate ? ['@nestjs/cqrs', 'AggregateRoot'] : [module, name];
 }
 
@@ -191,7 +113,7 @@ function appliesEvents(program: Program, ref: ClassRef): boolean {
 export function foreignHandle(state: InterpreterState, module: string, name: string, isCall = false): Value | null {
   const handle =
     module !== '' && state.catalog.isForeign(module)
-      ? HANDLES.get((isCall ? name.replace(/^(?:get|use|create|make)(?=[A-Z])/, '') : name).toLowerCase())
+      ? ORM_HANDLE.types.get((isCall ? name.replace(HANDLE_GETTER.pattern, '') : name).toLowerCase())
       : undefined;
   return handle === undefined ? null : externalOf(handle, { isUncertain: true });
 }

@@ -1,9 +1,8 @@
 import { ts } from '../../core/typescript.js';
+import { LOGGING_CALL } from './heuristics.js';
 
 /** Links of a promise or a stream, and operators, whose callbacks are not given what it gives. */
 const OF_FAILURES = new Set(['catch', 'catchError', 'finally', 'finalize', 'retryWhen', 'onErrorResumeNext']);
-/** What only tells people of it. */
-const TELLS = /^(?:console|log|logger|debug)$/i;
 
 /** Whether something is done with what a call gives, in a callback of the chain that goes on with it: `ask().subscribe((reply) => save(reply))`, `ask().then(save)`. */
 export function isHeard(node: ts.Node): boolean {
@@ -42,7 +41,7 @@ function isUsed(node: ts.Node, name: string): boolean {
 function isTelling(callee: ts.Expression): boolean {
   if (!ts.isPropertyAccessExpression(callee)) return false;
   const { expression } = callee;
-  return TELLS.test(
+  return LOGGING_CALL.test(
     ts.isPropertyAccessExpression(expression)
       ? expression.name.text
       : ts.isIdentifier(expression)

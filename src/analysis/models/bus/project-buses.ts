@@ -1,6 +1,17 @@
 import type { Expression, FileFacts, FunctionFact, Step } from '../../../ir/facts.js';
 import { allSteps, boundNames, visitSteps } from '../../../ir/visit.js';
 import { UNKNOWN, type FunctionValue } from '../../domain/values.js';
+import {
+  BUS_METHOD,
+  COMMAND_BUS,
+  FLUSH_METHOD,
+  LISTENER_METHOD,
+  LISTENER_OBJECT,
+  LISTENER_QUERY_METHOD,
+  LOGGER_OBJECT,
+  NON_EVENT_BUFFER,
+  SUBJECT_CLASS,
+} from '../../heuristics/buses.js';
 import type { Call } from '../../interpreter/calls.js';
 import { nameValue } from '../../interpreter/evaluate.js';
 import { memberValue } from '../../interpreter/members.js';
@@ -9,27 +20,8 @@ import { functionKey } from '../../symbols/keys.js';
 import { noteHeard } from './listeners.js';
 import { eventName } from './publishes.js';
 
-/** In English, and as the same words begin in French, Spanish, Portuguese and Italian, `publier`, `emitir`, `notificar`; then in German. */
-const SENDS =
-  /^(?:publi(?:sh|e|ca|que)|pubblic|emit|[eé]mett|dispatch|despach|raise|fire|trigger|dispar|d[eé]clench|notif[iy]|broadcast|diffuse|difund|announce|annonce|anuncia|ver(?:ö|oe)ffentlich|verk(?:ü|ue)nd|benachrichtig)/i;
-/** What a bus calls on those who listen, when they are objects. */
-const HEARS =
-  /^(?:handle|execute|notify|update|invoke|run|call|next|process|react|consume|receive|on(?:[A-Z]|$)|fn$|cb$|func$|listener$|subscriber$|observer$)/;
-/** What such objects are called, in the same languages: they hear whatever is called on them, unless that asks them something. */
-const LISTENERS =
-  /handler|listener|sub?scri|observer|consumer|abonn|[eé]couteur|auditeur|gestionnaire|manejador|oyente|observador|ouvinte|assinante|manipulador|zuh(?:ö|oe)rer|beobachter|empf(?:ä|ae)nger/i;
-const ASKS =
-  /^(?:can|is|has|get|should|wants|accepts|supports|matches|applies|toString|equals|includes|test|subscri|push|add|remove|delete|log)/;
-/** A command has one handler: sending it is a call. */
-const COMMANDS = /command|query|queries/i;
-/** `logger[level](text, event)` */
-const LOGS = /log|console|metric/i;
 const ROUNDS = new Set(['forEach', 'map', 'filter', 'some', 'every', 'flatMap', 'reduce']);
 
-/** What a bus does by itself with the events that it has kept. */
-const LETS_GO = /^(?:flush|drain|release)/i;
-/** What is kept and let go elsewhere as well. */
-const NO_EVENTS = /log|metric|trac[ei]|telemetry|cache|buffer|batch|write/i;
 /** What gives the items of a list as they are. */
 const SAME_ITEMS = new Set(['splice', 'slice', 'filter', 'reverse', 'sort', 'values', 'concat']);
 
@@ -132,7 +124,11 @@ export function noteOwnListener(
 /** Whether the name of a function says that it sends events, or lets those go that were kept. */
 function isCalledBus({ classes }: FileFacts, { name, classId }: FunctionFact): boolean {
   const words = `${name} ${(classId === null ? undefined : classes[classId])?.name ?? ''}`;
-  return name !== null && (SENDS.test(name) || (LETS_GO.test(name) && !NO_EVENTS.test(words))) && !COMMANDS.test(words);
+  return (
+    name !== null &&
+    (BUS_METHOD.test(name) || (FLUSH_METHOD.test(name) && !NON_EVENT_BUFFER.test(words))) &&
+    !COMMAND_BUS.test(words)
+  );
 }
 
 function find(facts: FileFacts, fact: FunctionFact): OwnBus | null {
@@ -191,7 +187,7 @@ function find(facts: FileFacts, fact: FunctionFact): OwnBus | null {
       const helper = helperOf(facts, fact, e.callee);
       // One that is a bus itself is told each of a list.
       const isBus =
-        SENDS.test(helper?.name ?? '') &&
+        BUS_METHOD.test(helper?.name ?? '') &&
         !isToldOne(e.args, names) &&
         e.args.some((arg) => arg.kind === 'name' && given.get(arg.name)?.path?.length !== 0);
       if (helper !== undefined && !isBus && !seen.has(helper)) lookInto(helper, namesIn(helper, e.args, names));
@@ -361,7 +357,7 @@ function namesIn(helper: FunctionFact, args: readonly Expression[], { given, lis
       arg?.kind === 'member' &&
       arg.object.kind === 'name' &&
       listeners.has(arg.object.name) &&
-      LISTENERS.test(arg.name)
+      LISTENER_OBJECT.test(arg.name)
     )
       inner.listeners.add(binding.name);
     if (arg?.kind !== 'name') continue;
@@ -436,11 +432,14 @@ function hears(
   if (callee.kind === 'index')
     return (
       (callee.object.kind === 'name' || (callee.object.kind === 'member' && callee.object.object.kind === 'this')) &&
-      !LOGS.test(callee.object.name)
+      !LOGGER_OBJECT.test(callee.object.name)
     );
   if (callee.kind !== 'member') return false;
   if (callee.object.kind === 'name' && listeners.has(callee.object.name))
-    return HEARS.test(callee.name) || (LISTENERS.test(callee.object.name) && !ASKS.test(callee.name));
+    return (
+      LISTENER_METHOD.test(callee.name) ||
+      (LISTENER_OBJECT.test(callee.object.name) && !LISTENER_QUERY_METHOD.test(callee.name))
+    );
   return (
     callee.name === 'next' &&
     callee.object.kind === 'member' &&
@@ -453,5 +452,5 @@ function isSubject(facts: FileFacts, { classId }: FunctionFact, name: string): b
   const field =
     classId === null ? undefined : facts.classes[classId]?.fields.find((candidate) => candidate.name === name);
   const made = field?.value?.kind === 'new' && field.value.callee.kind === 'name' ? field.value.callee.name : '';
-  return /Subject$/.test(made) || /Subject$/.test(field?.type?.name ?? '');
+  return SUBJECT_CLASS.test(made) || SUBJECT_CLASS.test(field?.type?.name ?? '');
 }

@@ -3,11 +3,12 @@ import { oncePerText } from '../../../core/memo.js';
 import type { PublishEffect, WriteEffect } from '../../domain/effects.js';
 import type { Occurrence, Pair } from '../../domain/occurrences.js';
 import { alternatives, type Value } from '../../domain/values.js';
+import { EVENT_QUEUE_TABLE, INSERT_OPERATION, OUTBOX_NAME } from '../../heuristics/outboxes.js';
 import { areHandedInApart } from '../../interpreter/handle-parameters.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 import { busState } from './state.js';
 
-const inserts = oncePerText((operation) => /^(?:create|insert|add)/i.test(operation));
+const inserts = oncePerText((operation) => INSERT_OPERATION.test(operation));
 
 /** Messages are looked into this deep. */
 const DEEPEST = 3;
@@ -24,11 +25,11 @@ export function noteRelayed(state: InterpreterState, message: readonly Value[], 
 }
 
 /** Whether the name of a table says that it is an outbox. */
-export const isCalledOutbox = oncePerText((table) => /outbox/i.test(table));
+export const isCalledOutbox = oncePerText((table) => OUTBOX_NAME.test(table));
 
 /** Whether the name of a table says that it holds events or is a queue. Of concerts there are events, too: only one that workers take rows from is meant. */
 export function isEventQueue(table: string): boolean {
-  return /(?:^|_)(?:events?|queue)$/i.test(table);
+  return EVENT_QUEUE_TABLE.test(table);
 }
 
 const CLAIMS = /\bfor\s+(?:no\s+key\s+)?update\b[^;]*\bskip\s+locked\b/i;

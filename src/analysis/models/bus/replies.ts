@@ -2,16 +2,15 @@ import type { PublishMatcher } from '../../../adapters/adapter.js';
 import type { Expression, Range, Step } from '../../../ir/facts.js';
 import { allSteps, visitSteps } from '../../../ir/visit.js';
 import type { CallNode, PublishEffect } from '../../domain/effects.js';
+import { READ_ONLY_REQUEST } from '../../heuristics/buses.js';
 import type { Call } from '../../interpreter/calls.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 
-/** What only asks, by its name: whoever drops the reply wants to know that there is one. */
-const ASKS =
-  /(?:^|[^a-z])(?:get|find|fetch|list|search|check|validate|verify|authenticate|authorize|calculate|exists|ping|health)(?![a-z])/;
-
 /** Whether the name of a request says that it changes nothing: `user.find`, `validate_token`, `checkConnection`. */
 export function onlyAsks(destination: string | null): boolean {
-  return destination !== null && ASKS.test(destination.replace(/([a-z\d])([A-Z])/g, '$1-$2').toLowerCase());
+  return (
+    destination !== null && READ_ONLY_REQUEST.test(destination.replace(/([a-z\d])([A-Z])/g, '$1-$2').toLowerCase())
+  );
 }
 
 const commands = new WeakMap<PublishEffect, PublishEffect>();

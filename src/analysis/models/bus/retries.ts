@@ -2,6 +2,7 @@ import type { PublishRoute } from '../../../core/finding.js';
 import type { Expression } from '../../../ir/facts.js';
 import type { CallNode, PublishEffect } from '../../domain/effects.js';
 import type { Scope, Value } from '../../domain/values.js';
+import { RETRY_NAME } from '../../heuristics/buses.js';
 import { textOf } from '../../interpreter/arguments.js';
 import type { Call } from '../../interpreter/calls.js';
 import { definitionOf } from '../../interpreter/definitions.js';
@@ -22,10 +23,6 @@ function isGiven(scope: Scope, name: string): boolean {
   return scope.parent !== null && isGiven(scope.parent, name);
 }
 
-/** What people call another try, and the place for what can't be handled. */
-const AGAIN =
-  /(?<![a-z])(?:retry|retries|again|attempts?|delay|requeue|resend|republish|redeliver|dead|dl[qx]|park(?:ed|ing)?|poison|quarantine)(?![a-z])/;
-
 /**
  * Whether a message that was received is tried again or put aside, when it is published once more. To a queue it goes as it is. Under a key or a
  * type that the code gives it, the same body says something new, `channel.publish('orders', 'order.rejected', message.content)`, unless some word tells.
@@ -36,7 +33,7 @@ export function isSentBack({ home }: Frame, { exchange, routingKey }: PublishRou
   return (
     given === null ||
     [home.name, ...call.args.flatMap(wordsOf)].some((word) =>
-      AGAIN.test(word.replace(/([a-z\d])([A-Z])/g, '$1-$2').toLowerCase()),
+      RETRY_NAME.test(word.replace(/([a-z\d])([A-Z])/g, '$1-$2').toLowerCase()),
     )
   );
 }

@@ -1,12 +1,10 @@
 import type { Range } from '../../../ir/facts.js';
 import { dotted } from '../../../ir/visit.js';
 import type { ExternalValue } from '../../domain/values.js';
+import { DESTINATION_FIELD } from '../../heuristics/buses.js';
 import { chainOf } from '../../interpreter/class-hierarchy.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { constantText } from '../../symbols/tokens.js';
-
-/** What publishers call the field that says where their events go. */
-const WHERE = /^(?:subject|topic|channel|queue|exchange|stream|pattern|routingKey|event)(?:Name|Type)?$/;
 
 /** Where the publish of a call goes that was made on a class which extends a publisher of a package without an adapter: `class OrderPlaced extends Publisher { subject = Subjects.OrderPlaced }`. */
 export function nameEvent(state: InterpreterState, frame: Frame, { heir }: ExternalValue, { start, end }: Range): void {
@@ -20,7 +18,7 @@ export function nameEvent(state: InterpreterState, frame: Frame, { heir }: Exter
   )
     return;
   for (const { file, id } of chainOf(state, heir)) {
-    const value = state.program.classFact({ file, id }).fields.find(({ name }) => WHERE.test(name))?.value;
+    const value = state.program.classFact({ file, id }).fields.find(({ name }) => DESTINATION_FIELD.test(name))?.value;
     const destination = value == null ? null : (constantText(state.program, file, value) ?? dotted(value));
     if (destination === null) continue;
     frame.nodes[frame.nodes.length - 1] = { ...last, destination };

@@ -11,6 +11,12 @@ import {
   UNKNOWN,
   type Value,
 } from '../../domain/values.js';
+import {
+  AFTER_COMMIT_METHOD,
+  CONTAINER_METHOD,
+  QUERY_CONDITION_METHOD,
+  ROW_RETURNING_METHOD,
+} from '../../heuristics/unknown-calls.js';
 import { givenAtTop, HANDLERS_FOR_LATER, isLoop, runAtEnd, runCallbacks } from '../../interpreter/callbacks.js';
 import { callThrough, type Call } from '../../interpreter/calls.js';
 import { handOver } from '../../interpreter/closures.js';
@@ -38,24 +44,12 @@ import { failureOf } from '../orm/writes.js';
 import { callReflection } from './reflection.js';
 import { isOwnTask } from './timers.js';
 
-/** By these a query goes on. */
-const CONDITION = /^(?:and|or)?where(?:In|Not)?$/i;
-
-/** By these a store gives what may be changed and saved again: `const loan = await loans.findById(id)`. */
-const FINDS = /^(?:find|get|load|fetch|create|insert|new|model|collection|table)(?![a-z])/;
-
 function isOfPackage(value: Value): boolean {
   return value.kind === 'unknown' && (value.foreign ?? '') !== '';
 }
 
-/** Whatever they are called on, they run a function after a commit. */
-const AFTER_COMMIT = /^(?:after|on)(?:Transaction)?Commit$/;
-
 /** Calls of `Reflect` that ask what decorators have put there. */
 const METADATA = /^(?:get|has)(?:Own)?Metadata$/;
-
-/** Calls by which one asks a container. */
-const LOOK_UP = /^(?:get|resolve|inject|make)/;
 
 /** A call of something that the code does not tell: callbacks still run. */
 export function callUnknown(state: InterpreterState, frame: Frame, object: Value, call: Call): Value {
@@ -117,7 +111,7 @@ export function callUnknown(state: InterpreterState, frame: Frame, object: Value
     return alternatives(call.args[0] ?? UNKNOWN).find((value) => value.kind === 'event') ?? UNKNOWN;
   }
   if (isOf(call, 'console') || method === 'isArray') return UNKNOWN; // they look at a function, and don't call it
-  if (AFTER_COMMIT.test(method)) {
+  if (AFTER_COMMIT_METHOD.test(method)) {
     frame.nodes.push({
       kind: 'deferred',
       body: collect(frame, () => runCallbacks(state, frame, call, [])),
@@ -135,13 +129,13 @@ export function callUnknown(state: InterpreterState, frame: Frame, object: Value
   }
   const given =
     frame.ref.name === MODULE ? givenAtTop(state, call, object) : runCallbacks(state, frame, call, givenByTimer(call));
-  const asked = LOOK_UP.test(method) ? askedOf(state, frame.file, call) : UNKNOWN;
+  const asked = CONTAINER_METHOD.test(method) ? askedOf(state, frame.file, call) : UNKNOWN;
   if (asked.kind !== 'unknown') return asked;
   // `socket.broadcast.to(room).emit(…)`: what a harmless package makes is harmless. `db.from('orders').where(…).update(…)`: a query is of its store.
   return object.kind === 'unknown' &&
     (harmless[object.foreign ?? ''] === 'neither' ||
-      CONDITION.test(method) ||
-      (isOfPackage(object) && FINDS.test(method)))
+      QUERY_CONDITION_METHOD.test(method) ||
+      (isOfPackage(object) && ROW_RETURNING_METHOD.test(method)))
     ? orElse(given, object)
     : given;
 }

@@ -3,7 +3,25 @@ import { harmless } from '../../../adapters/harmless.js';
 import type { Expression } from '../../../ir/facts.js';
 import { specifierOf } from '../../../ir/modules.js';
 import { changesRows, isStatement, tableOf } from '../../domain/sql.js';
-import { ASIDE, GLOBALS } from '../../heuristics/names.js';
+import {
+  BUS_OBJECT,
+  CACHE_OR_LOGGER,
+  CALLBACK_WRITE_METHOD,
+  CLOSING_METHOD,
+  CONNECTION_OBJECT,
+  DATABASE_OBJECT,
+  GLOBAL_OBJECT,
+  NAMED_QUERY_METHOD,
+  PROJECT_WRITE_METHOD,
+  PUBLISH_EVENT_METHOD,
+  PUBLISH_METHOD,
+  REPOSITORY_GROUP,
+  REPOSITORY_OBJECT,
+  SOCKET_OBJECT,
+  SQL_METHOD,
+  TRANSACTION_VARIABLE,
+  WRITE_METHOD,
+} from '../../heuristics/unknown-calls.js';
 import { allTexts } from '../../interpreter/arguments.js';
 import type { Call } from '../../interpreter/calls.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
@@ -15,30 +33,8 @@ import { pushWrapperPublish } from '../bus/publishes.js';
 import { pushWrapperWrite } from '../orm/writes.js';
 import { namesakesOf } from './namesakes.js';
 
-/** Names of what changes stored data, as repositories, ports and drivers call it. */
-const WRITE =
-  /^(?:find(?:One|ById)And|save|insert|update|upsert|delete|remove|create(?!.*(?:stream|hash|hmac|server|element|client|connection|url)$)|persist|soft|restore|replace(?!all)|bulk|archive|destroy|truncate|increment(?!s)|decrement)/i;
-/** Names that say so only of something of the project's own: a package has many things to store, mark or execute. */
-const OWN_WRITE =
-  /^(?:store|add|put|append|mark|set|merge|execute|query|flush|commit|register|record|\[Symbol\.asyncDispose)/i;
-/** What takes a statement: its text tells more than any name. */
-const RUNS_SQL = /^(?:query|execute|exec|run|raw|unsafe|none|any|one|many|all|first)/i;
-const PUBLISH = /^(?:publish|emit|dispatch|produce)/i;
-/** What it calls the things that its data are kept by: `this.orderRepository.save(order)`. */
-const STORES = /Repositor(?:y|ies)|^repositor(?:y|ies)$|(?:Dao|DAO)$/;
-/** What a project calls a thing that has a store for each kind of data: `context.db.orders.create(order)`. */
-const ALL_STORES = /^(?:dataAccess|repositories|daos|models|orm|db|database|waterline)$/;
-/** What a project calls the handle of a transaction: `tx.saveReservation(order)`, `tx.order.create(…)`. */
-const HANDLE = /^(?:tx|trx|txn|transaction(?:al)?(?:Entity)?Manager)$/;
-/** Names that say it of any object: `signals.publishOrderEvent(order)`. */
-const TELLS_EVENT = /^(?:publish|produce)\w*Events?$/;
-/** What a project calls the thing that its events go to: `context.appEvents.emit('order.placed', …)`. */
-const OWN_BUS = /^(?:events|event(?:Bus|Emitter|Dispatcher)|bus|emitter)$|(?:Events|Bus|Emitter|EventDispatcher)$/;
-
 /** What chooses the sockets that something is sent to. */
 const ROOMS = new Set(['to', 'in', 'except']);
-/** What a project calls those. */
-const SOCKETS = /^(?:io|broadcast)$|sockets?$/i;
 
 /** Notes a call of which the code doesn't tell what it does, when its name is that of a write or a publish. `module`: the package it comes from, `exported`: what of it has the method. */
 export function noteDoubt(
@@ -49,11 +45,11 @@ export function noteDoubt(
   exported = '',
 ): void {
   const name = call.method ?? (call.fact.callee.kind === 'name' ? call.fact.callee.name : null);
-  if (name === null || (call.receiver?.kind === 'name' && GLOBALS.has(call.receiver.name))) return;
+  if (name === null || (call.receiver?.kind === 'name' && GLOBAL_OBJECT.test(call.receiver.name))) return;
   if (module !== null) recordUnreadCall(state, { module, name });
   if (
-    ASIDE.test(name) ||
-    ASIDE.test(lastName(call.receiver)) ||
+    CACHE_OR_LOGGER.test(name) ||
+    CACHE_OR_LOGGER.test(lastName(call.receiver)) ||
     ((name === 'emit' || name === 'broadcast') && isToBrowsers(call.receiver))
   )
     return;
@@ -68,7 +64,7 @@ export function noteDoubt(
             ? ('no-store' as const)
             : undefined));
   if (about === 'neither' || (name === 'replace' && isOfText(call))) return;
-  const sql = RUNS_SQL.test(name)
+  const sql = SQL_METHOD.test(name)
     ? [...allTexts(call, [0]), ...preparedText(call.receiver)].find(changesRows)
     : undefined;
   if (sql !== undefined)
@@ -81,23 +77,25 @@ export function noteDoubt(
   if (
     module === null &&
     call.fact.waited &&
-    WRITE.test(name) &&
-    (STORES.test(lastName(call.receiver)) || HANDLE.test(lastName(call.receiver)) || isBelowStore(call.receiver))
+    WRITE_METHOD.test(name) &&
+    (REPOSITORY_OBJECT.test(lastName(call.receiver)) ||
+      TRANSACTION_VARIABLE.test(lastName(call.receiver)) ||
+      isBelowStore(call.receiver))
   )
     return pushWrapperWrite(frame, name, call, { orm: 'repository', isPerhaps: true });
   if (module !== null && about === undefined && pushGuess(state, frame, call, name, [module, exported])) return;
-  if (module !== null && pushUnreadCall(state, frame, { call, module, name }) && !PUBLISH.test(name)) return;
+  if (module !== null && pushUnreadCall(state, frame, { call, module, name }) && !PUBLISH_METHOD.test(name)) return;
   if (
     module === null &&
-    PUBLISH.test(name) &&
+    PUBLISH_METHOD.test(name) &&
     call.args.length > 0 &&
-    (OWN_BUS.test(lastName(call.receiver)) ||
-      (call.receiver !== null && TELLS_EVENT.test(name) && !isOwnMethod(state.program, name)))
+    (BUS_OBJECT.test(lastName(call.receiver)) ||
+      (call.receiver !== null && PUBLISH_EVENT_METHOD.test(name) && !isOwnMethod(state.program, name)))
   )
     return pushWrapperPublish(state, frame, 'unknown', lastName(call.receiver), call);
   if (
     call.receiver !== null &&
-    (PUBLISH.test(name) || state.catalog.isPublishName(name) || (module !== null && name === 'enqueue'))
+    (PUBLISH_METHOD.test(name) || state.catalog.isPublishName(name) || (module !== null && name === 'enqueue'))
   )
     pushDoubt(frame, call, 'publish', name, module === null && state.catalog.isPublishName(name));
   else if (about !== 'no-store' && mayWrite(state, call, name, module)) pushDoubt(frame, call, 'write', name);
@@ -108,10 +106,11 @@ export function noteDoubt(
 /** Notes a call of a method that an object of the project is not seen to have: `Object.assign(found, changes).save()`. */
 export function noteUnseenMethod(state: InterpreterState, frame: Frame, call: Call): void {
   const { method, receiver, fact } = call;
-  if (method === null || !fact.waited || ASIDE.test(method) || ASIDE.test(lastName(receiver))) return;
+  if (method === null || !fact.waited || CACHE_OR_LOGGER.test(method) || CACHE_OR_LOGGER.test(lastName(receiver)))
+    return;
   if (method === 'replace' && isOfText(call)) return;
-  if (WRITE.test(method)) pushDoubt(frame, call, 'write', method);
-  else if (PUBLISH.test(method)) pushDoubt(frame, call, 'publish', method);
+  if (WRITE_METHOD.test(method)) pushDoubt(frame, call, 'write', method);
+  else if (PUBLISH_METHOD.test(method)) pushDoubt(frame, call, 'publish', method);
   else pushLeftOut(frame, call, namesakesOf(state, frame.home.span, method));
 }
 
@@ -120,26 +119,23 @@ function mayWrite({ catalog }: InterpreterState, call: Call, name: string, modul
   if (!call.fact.waited)
     return (
       call.receiver !== null &&
-      (catalog.ownerOfWrite(name) !== undefined ||
-        (isToldByCallback(call) && /^(?:save|insert|update|upsert|remove|destroy)$/.test(name)))
+      (catalog.ownerOfWrite(name) !== undefined || (isToldByCallback(call) && CALLBACK_WRITE_METHOD.test(name)))
     );
   // `db.sql('close_order')`: the statement is kept elsewhere.
   if (
-    /^(?:sql|query|execute)$/.test(name) &&
-    /^(?:db|database)$/.test(lastName(call.receiver)) &&
+    NAMED_QUERY_METHOD.test(name) &&
+    DATABASE_OBJECT.test(lastName(call.receiver)) &&
     !allTexts(call, [0]).some(isStatement)
   )
     return true;
-  return WRITE.test(name) || (module === null && call.method !== null && OWN_WRITE.test(name));
+  return WRITE_METHOD.test(name) || (module === null && call.method !== null && PROJECT_WRITE_METHOD.test(name));
 }
-
-/** What a project calls its connections. */
-const CONNECTION =
-  /^(?:db|database|knex|pool|conn|connection|client|(?:app)?dataSource)$|(?:Knex|Pool|Connection|DataSource)$/i;
 
 /** `destroyAll()`, `knex.destroy()`: that closes connections. A row has data of its own, `order.destroy()`. */
 function closesAll({ receiver, args }: Call, name: string): boolean {
-  return args.length === 0 && /^destroy/.test(name) && (receiver === null || CONNECTION.test(lastName(receiver)));
+  return (
+    args.length === 0 && CLOSING_METHOD.test(name) && (receiver === null || CONNECTION_OBJECT.test(lastName(receiver)))
+  );
 }
 
 /** Adds what the names of a package say that the call does. */
@@ -155,7 +151,7 @@ function pushGuess(
   const isWrite =
     !isPublish &&
     (call.fact.waited ? isStoreByName(names) : call.fact.discarded && isStoreByName([names[1]])) &&
-    WRITE.test(name);
+    WRITE_METHOD.test(name);
   if (isPublish) pushWrapperPublish(state, frame, 'unknown', specifierOf(names[0]), call);
   else if (isWrite) pushWrapperWrite(frame, name, call, { orm: specifierOf(names[0]), isPerhaps: false });
   return isPublish || isWrite;
@@ -215,12 +211,12 @@ function isBelowStore(receiver: Expression | null): boolean {
     e !== null;
     e = e.kind === 'member' ? e.object : null
   )
-    if (ALL_STORES.test(lastName(e)) || HANDLE.test(lastName(e))) return true;
+    if (REPOSITORY_GROUP.test(lastName(e)) || TRANSACTION_VARIABLE.test(lastName(e))) return true;
   return false;
 }
 
 /** `io.to(room).emit('typing')`, `socket.broadcast.emit('joined')`: nobody but browsers has rooms. */
 function isToBrowsers(receiver: Expression | null): boolean {
   if (receiver?.kind === 'call') return receiver.callee.kind === 'member' && ROOMS.has(receiver.callee.name);
-  return SOCKETS.test(lastName(receiver));
+  return SOCKET_OBJECT.test(lastName(receiver));
 }

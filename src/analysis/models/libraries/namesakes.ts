@@ -2,14 +2,12 @@ import { groupBy } from '../../../core/group.js';
 import { oncePerObject } from '../../../core/memo.js';
 import type { Span } from '../../../core/place.js';
 import type { FunctionFact } from '../../../ir/facts.js';
+import { COMMON_METHOD } from '../../heuristics/unknown-calls.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 import type { Program } from '../../symbols/program.js';
 
 /** A name that more functions have says nothing of which one is meant. */
 const MOST_NAMESAKES = 3;
-/** Names that things of every package have. */
-const COMMON =
-  /^(?:get|find|send|json|status|end|run|exec|start|stop|close|connect|init|handle|process|post|patch|check|request|call|next|resolve|all|map|write|read|list|validate|verify)$/;
 
 const functionsByName = oncePerObject((program: Program) =>
   groupBy(
@@ -28,7 +26,7 @@ export function namesakesOf(
   { file, start }: Span,
   name: string,
 ): readonly FunctionFact[] {
-  const all = COMMON.test(name) ? [] : (functionsByName(program).get(name) ?? []);
+  const all = COMMON_METHOD.test(name) ? [] : (functionsByName(program).get(name) ?? []);
   return all.length > MOST_NAMESAKES
     ? []
     : all

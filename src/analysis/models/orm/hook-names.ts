@@ -1,15 +1,13 @@
 import { oncePerObject } from '../../../core/memo.js';
 import type { FunctionFact } from '../../../ir/facts.js';
 import { visitFile } from '../../../ir/visit.js';
+import { HOOK_FUNCTION } from '../../heuristics/databases.js';
 import type { Program } from '../../symbols/program.js';
-
-const LIFECYCLE =
-  /^\$?(?:(?:before|after)(?:Bulk|Soft|Transaction)?(?:Create|Insert|Update|Upsert|Save|Change|Delete|Destroy|Remove|Restore|Recover|Flush|Commit|Operation)(?:Many)?|onFlush)$/i;
 
 /** The hook that a function is named, decorated or listed as, `hooks: { afterChange: [notify] }`; null if there is none. */
 export function findHookName(program: Program, fact: FunctionFact): string | null {
   const names = [fact.name ?? '', ...fact.decorators.map(({ name }) => name)];
-  return names.find((name) => LIFECYCLE.test(name)) ?? listedHooks(program).get(fact) ?? null;
+  return names.find((name) => HOOK_FUNCTION.test(name)) ?? listedHooks(program).get(fact) ?? null;
 }
 
 const listedHooks = oncePerObject((program: Program): ReadonlyMap<FunctionFact, string> => {
@@ -17,7 +15,7 @@ const listedHooks = oncePerObject((program: Program): ReadonlyMap<FunctionFact, 
   for (const facts of program.files.values())
     visitFile(facts, (e) => {
       for (const { name, value } of e.kind === 'object' ? e.properties : []) {
-        if (name === null || !LIFECYCLE.test(name)) continue;
+        if (name === null || !HOOK_FUNCTION.test(name)) continue;
         for (const item of value.kind === 'array' ? value.items : [value]) {
           const symbol = item.kind === 'name' ? program.lookup(facts.file, item.name) : null;
           if (item.kind === 'function') hooks.set(program.functionFact(facts.file, item.id), name);

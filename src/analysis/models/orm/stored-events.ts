@@ -1,32 +1,36 @@
 import { OUTBOX } from '../../../core/finding.js';
+import type { Heuristic } from '../../../core/heuristic.js';
 import type { PublishEffect, WriteEffect } from '../../domain/effects.js';
 import { alternatives, type ExternalValue, type Value } from '../../domain/values.js';
+import {
+  EVENT_BODY_COLUMN,
+  EVENT_TABLE,
+  EVENT_TABLE_BODY_COLUMN,
+  EVENT_TABLE_TYPE_COLUMN,
+  EVENT_TYPE_COLUMN,
+  ROW_STORING_OPERATION,
+} from '../../heuristics/outboxes.js';
 import type { Call } from '../../interpreter/calls.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { UNKNOWN_ROUTE } from '../bus/publishes.js';
 import { isCalledOutbox, isEventQueue } from '../bus/relays.js';
 import { busState } from '../bus/state.js';
 
-/** Names of tables that hold events to be told, and not those of a calendar or a concert hall. */
-const EVENTS = /(?:domain|integration|outgoing|pending|stored)_?events?|event_?(?:log|store|queue|journal)/i;
-/** By these, rows get into a table. */
-const STORES = /^(?:create|insert|add|save|bulk(?:create|insert))/i;
-
 interface Columns {
   /** Those that say which event a row is. */
-  readonly kind: RegExp;
+  readonly kind: Heuristic;
   /** Those that hold what it tells. */
-  readonly body: RegExp;
+  readonly body: Heuristic;
 }
 
 /** Chats, notices and logs have a type and a text, too: only a table whose name tells of events may have just these. */
 const OF_EVENTS: Columns = {
-  kind: /^(?:(?:event|message)_?(?:type|name)|type|topic|routing_?key)$/i,
-  body: /^(?:payload|body|data|event|message|content|(?:event|message)_?(?:data|body|payload))$/i,
+  kind: EVENT_TABLE_TYPE_COLUMN,
+  body: EVENT_TABLE_BODY_COLUMN,
 };
 const OF_ANY: Columns = {
-  kind: /^(?:event_?(?:type|name)|topic|routing_?key)$/i,
-  body: /^(?:payload|data|event|event_?(?:data|body|payload))$/i,
+  kind: EVENT_TYPE_COLUMN,
+  body: EVENT_BODY_COLUMN,
 };
 
 /** Columns that an `INSERT` names. */
@@ -51,7 +55,7 @@ export function holdsEvent({ program }: InterpreterState, table: string, values:
 }
 
 function hasEventColumns(table: string, names: readonly string[]): boolean {
-  const { kind, body } = isCalledOutbox(table) || EVENTS.test(table) ? OF_EVENTS : OF_ANY;
+  const { kind, body } = isCalledOutbox(table) || EVENT_TABLE.test(table) ? OF_EVENTS : OF_ANY;
   return names.some((name) => kind.test(name)) && names.some((name) => body.test(name));
 }
 
@@ -82,7 +86,7 @@ export function storedEvent(
   if (write.target === null) return undefined;
   const columns =
     sql === null ? null : (INSERTED.exec(sql)?.[1] ?? '').split(',').map((column) => column.replace(/["'`\s]/g, ''));
-  const isRow = sql === null ? STORES.test(write.operation) : write.isInsert === true;
+  const isRow = sql === null ? ROW_STORING_OPERATION.test(write.operation) : write.isInsert === true;
   const isEvent =
     (isRow && isCalledOutbox(write.target)) ||
     (columns === null
