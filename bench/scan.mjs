@@ -1,51 +1,76 @@
 #!/usr/bin/env node
-// How long a scan takes beside tools that only look for text or for a pattern, in one run: of all files, again with nothing changed, and with
-// one file changed. The folder is copied before.
-//   npm run build && node bench/scan.mjs <folder> [rounds]
-// ripgrep (`rg`) and ast-grep (`ast-grep`, from @ast-grep/cli) are taken from the PATH; one that is not there is left out.
-import { appendFileSync, cpSync } from 'node:fs';
+// Times a scan: cold, with one file changed, and with nothing changed. It works on a copy of the folder.
+//   npm run build && node bench/scan.mjs <folder> [rounds] [--against <build>] [--cold]
+//   --against <build>  a built checkout of another version; times are then ratios to its cold scan in the same run
+//   --cold             only the cold scan
+// ripgrep (`rg`) and ast-grep (`ast-grep`, from @ast-grep/cli) are taken from the PATH, if they are there.
+import { appendFileSync, cpSync, existsSync } from 'node:fs';
 import path from 'node:path';
-import { measure, scan, temporary } from './scan/measure.mjs';
+import { parseArgs } from 'node:util';
+import { measure, scan, scanWith, temporary } from './scan/measure.mjs';
 
-const [given, rounds = '3'] = process.argv.slice(2);
-if (given === undefined) {
-  console.error('Name a folder: node bench/scan.mjs <folder> [rounds]');
+function fail(message) {
+  console.error(`${message}\nUsage: node bench/scan.mjs <folder> [rounds] [--against <build>] [--cold]`);
   process.exit(2);
 }
-const folder = path.join(temporary, path.basename(path.resolve(given)));
-cpSync(given, folder, { recursive: true, filter: (file) => !/[\\/](?:node_modules|\.git)$/.test(file) });
 
-const run = (command) => measure(command, folder);
-
-// The first scan fills the cache, and names a file that matters.
-const { findings } = JSON.parse(run([...scan, '--format', 'json']).stdout);
-const changing = path.join(folder, findings[0]?.handler.file ?? 'index.js');
-const change = (round) => appendFileSync(changing, `\nexport function added${round}(order) {\n  return order.items.map((item) => item.price * ${round});\n}\n`);
-
-const candidates = [
-  { name: 'rg', command: ['rg', '-c', String.raw`\.(emit|publish|send|add)\(`, '-g', '*.{ts,tsx,js,jsx}', '.'] },
-  { name: 'ast-grep', command: ['ast-grep', 'run', '-p', '$A.emit($$$)', '.'] },
-  { name: 'loading the parser alone', command: [process.execPath, path.resolve(import.meta.dirname, '../dist/src/core/typescript.js')] },
-  { name: 'outboxify', command: [...scan, '--no-cache'] },
-  { name: 'outboxify, nothing changed', command: scan },
-  { name: 'outboxify, one file changed', command: scan, before: change },
-];
-
-// In turns, so that what else the machine does meets all alike.
-const results = new Map(candidates.map(({ name }) => [name, []]));
-for (let round = 1; round <= Number(rounds); round += 1) {
-  for (const { name, command, before } of candidates) {
-    before?.(round);
-    results.get(name).push(run(command));
+function readArguments() {
+  try {
+    return parseArgs({ allowPositionals: true, options: { against: { type: 'string' }, cold: { type: 'boolean' } } });
+  } catch (error) {
+    return fail(error.message);
   }
 }
 
-const median = (numbers) => numbers.toSorted((a, b) => a - b)[Math.floor(numbers.length / 2)];
-const seconds = (name) => (results.get(name).includes(null) ? null : median(results.get(name).map((result) => result.seconds)));
-const cold = seconds('outboxify');
-for (const { name } of candidates) {
-  const time = seconds(name);
-  if (time === null) console.log(`${name}: not installed`);
-  else if (!name.startsWith('outboxify')) console.log(`${name}: ${time.toFixed(2)} s; a scan takes ${(cold / time).toFixed(1)} times as long`);
-  else console.log(`${name}: ${time.toFixed(2)} s${name === 'outboxify' ? '' : `, ${(time / cold).toFixed(2)} of that`}, ${median(results.get(name).map(({ megabytes }) => megabytes))} MB`);
+const { values: { against, cold: isColdOnly }, positionals: [given, rounds = '3'] } = readArguments();
+if (given === undefined) fail('Name a folder to scan.');
+if (!existsSync(given)) fail(`The folder '${given}' does not exist.`);
+if (!/^[1-9]\d*$/.test(rounds)) fail(`The number of rounds must be a whole number from 1, not '${rounds}'.`);
+if (against !== undefined && !existsSync(path.join(against, 'dist/src/cli/main.js'))) fail(`'${against}' is not a built checkout of outboxify. Run 'npm ci' there.`);
+
+const folder = path.join(temporary, path.basename(path.resolve(given)));
+cpSync(given, folder, { recursive: true, filter: (file) => !/[\\/](?:node_modules|\.git)$/.test(file) });
+const run = (command) => measure(command, folder);
+
+/** Fills the cache, and returns the scans that use it. The file that changes is the first one with a finding. */
+function cachedScans() {
+  const [first] = JSON.parse(run([...scan, '--format', 'sarif']).stdout).runs[0].results;
+  if (first === undefined) fail(`'${given}' has no finding, so there is no file to change. Use --cold.`);
+  const changing = path.join(folder, decodeURIComponent(first.locations[0].physicalLocation.artifactLocation.uri));
+  console.log(`The file that changes: ${path.relative(folder, changing)}`);
+  const change = (round) => appendFileSync(changing, `\nfunction added${round}(order) {\n  return order.items.map((item) => item.price * ${round});\n}\n`);
+  return [
+    { name: 'one file changed', command: scan, before: change },
+    { name: 'nothing changed', command: scan },
+  ];
+}
+
+const cold = { name: 'cold', command: [...scan, '--no-cache'] };
+const scans = [
+  ...(against === undefined ? [] : [{ name: 'other build, cold', command: [...scanWith(against), '--no-cache'] }]),
+  cold,
+  ...(isColdOnly ? [] : cachedScans()),
+];
+const searches = [
+  { name: 'rg', command: ['rg', '-c', String.raw`\.(emit|publish|send|add)\(`, '-g', '*.{ts,tsx,js,jsx}', '.'] },
+  { name: 'ast-grep', command: ['ast-grep', 'run', '-p', '$A.emit($$$)', '.'] },
+];
+
+// The commands take turns, so that other load on the machine slows all of them alike.
+const results = new Map([...scans, ...searches].map((each) => [each, []]));
+for (let round = 1; round <= Number(rounds); round += 1) {
+  for (const [{ command, before }, runs] of results) {
+    before?.(round);
+    runs.push(run(command));
+  }
+}
+
+const median = (each, field) => results.get(each).map((result) => result[field]).sort((a, b) => a - b)[Math.floor(Number(rounds) / 2)];
+const withRatio = (each, field) => [median(each, field).toFixed(2), (median(each, field) / median(scans[0], field)).toFixed(2)];
+const printRow = (name, ...cells) => console.log(name.padEnd(18) + cells.map((cell) => String(cell).padStart(9)).join(''));
+printRow('', 'wall s', 'ratio', 'CPU s', 'ratio', 'peak MB');
+for (const each of scans) printRow(each.name, ...withRatio(each, 'seconds'), ...withRatio(each, 'cpu'), median(each, 'megabytes'));
+for (const each of searches) {
+  if (results.get(each).includes(null)) console.log(`${each.name}: not installed`);
+  else console.log(`${each.name}: ${median(each, 'seconds').toFixed(2)} s; a cold scan takes ${(median(cold, 'seconds') / median(each, 'seconds')).toFixed(1)} times as long`);
 }
