@@ -51,9 +51,10 @@ export function analyse(project: Workspace, config: Config, options: AnalyseOpti
   for (const each of declared) facts.set(each.file, each);
   reader.done();
   const program = new Program(facts, links.resolve, generatedExports(adapters), pathExports(adapters), declared);
+  const skipped = [...workspace.skipped(), ...reader.skipped];
   const { calls, notAnalysed, ...found } = withAnalysisCache(
     workspace,
-    { config, scripts: new Set(facts.keys()) },
+    { config, scripts: new Set(facts.keys()), skipped: skipped.filter(({ file }) => frontend.isSource(file)) },
     (read) =>
       analyseProgram({
         workspace: read,
@@ -63,7 +64,7 @@ export function analyse(project: Workspace, config: Config, options: AnalyseOpti
         links,
         frontend,
         models,
-        skipped: [...workspace.skipped(), ...reader.skipped],
+        skipped,
       }),
   );
   const isWanted = selector(options.paths ?? []);

@@ -1,47 +1,29 @@
-import { createHash } from 'node:crypto';
-import { deserialize, serialize } from 'node:v8';
-import { ts } from '../core/typescript.js';
+import { serialize } from 'node:v8';
+import type { SkippedFile } from '../core/report.js';
 import { isScript } from '../frontends/typescript/parse.js';
 import { FEWEST_FILES } from '../workspace/cache.js';
-import { buildOf } from '../workspace/package.js';
+import { cacheKey, digestOf, isCurrent, restore, type Recorded } from '../workspace/result-cache.js';
 import type { RereadWorkspace, Workspace } from '../workspace/workspace.js';
 
-/** What some work on a project has found, and a digest of every text that it depends on. Null: there was none. */
-interface Kept<T> {
-  readonly seen: ReadonlyMap<string, string | null>;
-  readonly found: T;
-}
-
-/** What some work depends on besides what it reads itself. */
-interface Given {
+/** What the work depends on besides the files that it reads itself. */
+interface Inputs {
   readonly config: unknown;
-  /** Scripts whose facts it is given. The texts of others only tell which these are. */
+  /** Scripts whose facts it is given. The texts of other scripts only decide which these are. */
   readonly scripts: ReadonlySet<string>;
+  readonly skipped: readonly SkippedFile[];
 }
 
 /** Returns the cached result if no input file has changed. The result must be plain data. */
 export function withAnalysisCache<T>(
   workspace: RereadWorkspace,
-  { config, scripts }: Given,
+  { config, scripts, skipped }: Inputs,
   work: (workspace: Workspace) => T,
 ): T {
   const cache = workspace.caches?.analysis;
   if (cache === undefined || workspace.texts.size < FEWEST_FILES) return work(workspace);
-  const key = digest(
-    JSON.stringify([
-      buildOf('.'),
-      ts.version,
-      process.versions.v8,
-      config,
-      [...scripts],
-      workspace.files(),
-      [...workspace.links()],
-      workspace.surroundings?.files(),
-    ]),
-  );
-  const kept = restored<T>(cache.get(key));
-  if (kept !== null && [...kept.seen].every(([file, text]) => digestOf(workspace.read(file)) === text))
-    return kept.found;
+  const key = cacheKey(workspace, [config, [...scripts], skipped]);
+  const cached = restore<Recorded<T>>(cache.get(key));
+  if (cached !== null && isCurrent(workspace, cached)) return cached.found;
   const looked = new Set(scripts);
   const read = (file: string): string | null => {
     looked.add(file);
@@ -53,23 +35,6 @@ export function withAnalysisCache<T>(
       looked.has(file) || !isScript(file) ? [[file, digestOf(text)] as const] : [],
     ),
   );
-  cache.replace(new Map([[key, serialize({ seen, found } satisfies Kept<T>)]]));
+  cache.replace(new Map([[key, serialize({ seen, found } satisfies Recorded<T>)]]));
   return found;
-}
-
-/** Null: nothing was kept, or it can't be read. */
-function restored<T>(bytes: Buffer | null): Kept<T> | null {
-  try {
-    return bytes === null ? null : (deserialize(bytes) as Kept<T>);
-  } catch {
-    return null;
-  }
-}
-
-function digestOf(text: string | null): string | null {
-  return text === null ? null : digest(text);
-}
-
-function digest(text: string): string {
-  return createHash('sha1').update(text).digest('base64');
 }

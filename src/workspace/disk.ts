@@ -38,7 +38,15 @@ export function openWorkspace(root: string, config: Pick<Config, 'exclude'>, { i
       return null;
     },
     surroundings: monorepo === null ? null : surroundingsOf(realRoot, monorepo, config.exclude),
-    ...(isCached ? { caches: { facts: openCache(realRoot, 'facts'), analysis: openCache(realRoot, 'analysis') } } : {}),
+    ...(isCached
+      ? {
+          caches: {
+            facts: openCache(realRoot, 'facts'),
+            analysis: openCache(realRoot, 'analysis'),
+            result: openCache(realRoot, 'result'),
+          },
+        }
+      : {}),
     skipped: () => [...(listing?.skipped ?? []), ...skipped.values()].sort((a, b) => (a.file < b.file ? -1 : 1)),
   };
 }

@@ -1,4 +1,5 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseLooseJson, toObject } from './json.js';
@@ -28,7 +29,15 @@ export function version(): string {
   return String(toObject(parseLooseJson(readPackageFile('package.json')))['version']);
 }
 
-/** Differs between any two states of a folder of outboxify's own code: a checkout has the same version all along. */
+/** Packages whose version decides what is read from a file. */
+const parsers = ['@ts-morph/common', 'flow-remove-types'];
+
+/** Returns the version of a dependency without loading its code. */
+function versionOf(name: string): string {
+  return (createRequire(import.meta.url)(`${name}/package.json`) as { readonly version: string }).version;
+}
+
+/** Changes with the parsers, and with a folder of outboxify's own code: a checkout keeps its version through edits. */
 export function buildOf(folder: string): string {
   const directory = fileURLToPath(new URL(`../${folder}`, import.meta.url));
   const files = readdirSync(directory, { recursive: true, encoding: 'utf8' })
@@ -36,6 +45,7 @@ export function buildOf(folder: string): string {
     .sort();
   return [
     version(),
+    ...parsers.map(versionOf),
     ...files.map((file) => {
       const { size, mtimeMs } = statSync(path.join(directory, file));
       return `${file} ${size} ${mtimeMs}`;

@@ -28,8 +28,8 @@ export interface Workspace {
   readonly surroundings: Surroundings | null;
   /** Files that were asked for and could not be read as text. */
   skipped(): readonly SkippedFile[];
-  /** What earlier runs have worked out: what each file says, and what all of them do. Undefined: nothing is kept. */
-  readonly caches?: { readonly facts: Cache; readonly analysis: Cache };
+  /** The facts of each file, the interpreter's results, and the last scan's report. Undefined: nothing is cached. */
+  readonly caches?: { readonly facts: Cache; readonly analysis: Cache; readonly result?: Cache };
 }
 
 /** A workspace that reads each file once. */

@@ -4,7 +4,6 @@ import { escapeControlCharacters } from '../../core/control-characters.js';
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { isForOutbox } from '../../core/finding.js';
-import type { Analysis } from '../../analysis/analysis.js';
 import type { ScanResult } from '../../core/report.js';
 import { toProjectPath } from '../../workspace/disk.js';
 import { isInFolder } from '../../workspace/paths.js';
@@ -13,6 +12,7 @@ import { writeReportFile } from '../../workspace/write.js';
 import { assertProject, assertServices, openContext, type CommandContext } from '../context.js';
 import type { ScanOptions } from '../options.js';
 import { render } from './render.js';
+import { scanProject, type Scan } from './run.js';
 
 /** `outboxify scan [paths...]` */
 export async function runScan(options: ScanOptions): Promise<ExitCode> {
@@ -20,29 +20,26 @@ export async function runScan(options: ScanOptions): Promise<ExitCode> {
   const opened = await openContext(options);
   // The report quotes the very texts that were analysed.
   const context = { ...opened, workspace: readingOnce(opened.workspace) };
-  const { workspace, config, out, cwd } = context;
+  const { out, cwd } = context;
   assertProject(context);
   assertServices(context);
   const paths = options.paths.map((given) => findPath(context, given));
-  out.progress(`Reading ${workspace.files().length.toLocaleString('en-US')} files…`);
-  const { analyse } = await import('../../analysis/analyse.js');
-  const analysis = timed(analyse(workspace, config, paths.length > 0 ? { paths } : {}), started);
-  out.progress(null);
-  const text = await render(analysis, {
+  const scan = timed(await scanProject(context, paths), started);
+  const text = await render(scan, {
     format: options.format ?? 'pretty',
     context,
     urlOf: ({ file, line }) => `${pathToFileURL(path.join(cwd, file)).href}#L${line}`,
   });
   if (options.output === undefined) out.print(text.replace(/\n$/, ''));
   else writeReport(context, { file: options.output, text });
-  return exitCodeOf(analysis.result);
+  return exitCodeOf(scan.result);
 }
 
 /** With the time that the user has waited: listing the files and loading the code is part of it. */
-function timed(analysis: Analysis, started: number): Analysis {
-  const { result } = analysis;
+function timed(scan: Scan, started: number): Scan {
+  const { result } = scan;
   return {
-    ...analysis,
+    ...scan,
     result: { ...result, stats: { ...result.stats, milliseconds: Math.round(performance.now() - started) } },
   };
 }

@@ -1,14 +1,9 @@
-import type { Analysis } from '../../analysis/analysis.js';
-import type { OutboxSeen } from '../../core/outbox.js';
 import type { Place } from '../../core/place.js';
-import { findOutboxes } from '../../outboxes/check.js';
+import type { ScanResult } from '../../core/report.js';
 import type { Format } from '../../report/format.js';
-import { generatedFile } from '../../workspace/generated.js';
 import { version } from '../../workspace/package.js';
-import { isInFolder } from '../../workspace/paths.js';
-import { outboxFolders } from '../../workspace/services.js';
 import type { CommandContext } from '../context.js';
-import { createPreview } from '../explain/preview.js';
+import type { Scan } from './run.js';
 
 export interface RenderOptions {
   readonly format: Format;
@@ -17,8 +12,7 @@ export interface RenderOptions {
 }
 
 /** The report in the format that was asked for; each reporter is loaded when it is needed. */
-export async function render(analysis: Analysis, { format, context, urlOf }: RenderOptions): Promise<string> {
-  const result = { ...analysis.result, outboxes: handmadeOutboxes(analysis, context) };
+export async function render({ result, analysis }: Scan, { format, context, urlOf }: RenderOptions): Promise<string> {
   const tool = { name: 'outboxify', version: version() };
   switch (format) {
     case 'pretty': {
@@ -33,33 +27,24 @@ export async function render(analysis: Analysis, { format, context, urlOf }: Ren
         width: process.stdout.columns || undefined,
       });
     }
-    case 'json':
+    case 'json': {
+      const { createPreview } = await import('../explain/preview.js');
       return (await import('../../report/json.js')).renderJson(result, {
         tool,
-        rewriteOf: await createPreview(analysis, context),
+        rewriteOf: await createPreview(await analysis(), context),
       });
+    }
     case 'markdown':
       return (await import('../../report/markdown.js')).renderMarkdown(result);
     case 'html':
       return (await import('../../report/html.js')).renderHtml(result, tool);
     default:
-      return renderAnnotations(analysis, { format, tool });
+      return renderAnnotations(result, { format, tool });
   }
 }
 
-/** Those that the project has made itself: what outboxify has written is no news. */
-function handmadeOutboxes(analysis: Analysis, { workspace, config }: CommandContext): readonly OutboxSeen[] {
-  const folders = outboxFolders(workspace, config).filter(
-    (outbox) => workspace.read(generatedFile({ outbox })) !== null,
-  );
-  return findOutboxes(analysis, workspace).filter(
-    ({ inserts, relays, guards }) =>
-      ![...inserts, ...relays, ...guards].some(({ file }) => folders.some((folder) => isInFolder(file, folder))),
-  );
-}
-
 async function renderAnnotations(
-  { result }: Analysis,
+  result: ScanResult,
   options: { readonly format: 'sarif' | 'github' | 'gitlab'; readonly tool: { name: string; version: string } },
 ): Promise<string> {
   const { toAnnotations, scanRules } = await import('../../report/annotation.js');

@@ -1,0 +1,88 @@
+import { mkdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { expect, test, vi } from 'vitest';
+import { analyse } from '../../dist/src/analysis/analyse.js';
+import { temporaryProject } from '../project.js';
+import { outboxify } from './in-process.js';
+import { orderProject, subscriberSource } from './project.js';
+
+vi.mock(import('../../dist/src/analysis/analyse.js'), async (original) => {
+  const actual = await original();
+  return { ...actual, analyse: vi.fn(actual.analyse) };
+});
+
+const service = 'src/order.service.ts';
+const outboxTable =
+  'CREATE TABLE outbox (id uuid PRIMARY KEY, event_type text, payload jsonb, published_at timestamp);';
+
+/** A project that is large enough to be cached, with `node_modules` to hold the cache. */
+function cachedProject(files: Readonly<Record<string, string | Buffer>> = {}): string {
+  const parts = Array.from({ length: 50 }, (_, index) => [`src/part-${index}.ts`, `export const part = ${index};\n`]);
+  return temporaryProject({ ...orderProject, ...Object.fromEntries(parts), 'node_modules/.keep': '', ...files });
+}
+
+/** Returns the report without its duration, and whether the project was analysed for it. */
+async function scan(cwd: string, ...args: string[]): Promise<{ report: string; isAnalysed: boolean }> {
+  vi.mocked(analyse).mockClear();
+  const { code, stdout, stderr } = await outboxify(['scan', '--format', 'markdown', ...args], { cwd });
+  return {
+    report: `${code}\n${stderr}\n${stdout.replace(/[\d.]+ m?s\b/g, '')}`,
+    isAnalysed: vi.mocked(analyse).mock.calls.length > 0,
+  };
+}
+
+test('a scan of an unchanged project repeats the report without analysing it', async () => {
+  const root = cachedProject();
+  const first = await scan(root);
+  expect(first).toMatchObject({ report: expect.stringContaining('OrderService.place'), isAnalysed: true });
+  expect(await scan(root)).toEqual({ report: first.report, isAnalysed: false });
+  expect(await scan(root, '--no-cache')).toEqual(first);
+  expect((await scan(root, 'src/order.ts')).report).not.toContain('OrderService.place');
+});
+
+test('an edit that keeps the size and the modification time is noticed', async () => {
+  const root = cachedProject();
+  const file = path.join(root, service);
+  const { size } = statSync(file);
+  utimesSync(file, 1_000, 1_000);
+  await scan(root);
+  writeFileSync(file, readFileSync(file, 'utf8').replace('order.placed', 'order.taken!'));
+  utimesSync(file, 1_000, 1_000);
+  expect(statSync(file).size).toBe(size);
+  expect((await scan(root)).report).toContain('order.taken!');
+});
+
+test('a skipped file that only the cache check has read is not reported', async () => {
+  const root = cachedProject({ 'db/a.sql': Buffer.from([0xff, 0, 1]), 'db/b.sql': '' });
+  await scan(root);
+  writeFileSync(path.join(root, 'db/b.sql'), outboxTable);
+  expect(await scan(root)).toEqual(await scan(root, '--no-cache'));
+});
+
+test('after random edits, the cached scan equals one without a cache', async () => {
+  const source = orderProject[service] ?? '';
+  /** The contents that each file may have. Null: it is deleted. */
+  const variants: readonly (readonly [string, readonly (string | Buffer | null)[]])[] = [
+    [service, [source, `\n${source}`, source.replace('.save(', '.find('), 'class {{{', Buffer.from([0xff, 0, 1])]],
+    ['src/mail.controller.ts', [null, subscriberSource, `describe('mail', () => {});\n${subscriberSource}`]],
+    ['db/schema.sql', [null, '', outboxTable]],
+    ['.gitignore', [null, 'src/mail.controller.ts\n', 'db\n']],
+    ['outboxify.json', [null, JSON.stringify({ exclude: [service] })]],
+    ['package.json', [orderProject['package.json'] ?? '', '{ "name": ']],
+  ];
+  let state = 1;
+  const pick = <T>(items: readonly T[]): T => items[(state = (state * 48_271) % 2_147_483_647) % items.length] as T;
+  const root = cachedProject();
+  mkdirSync(path.join(root, 'db'));
+  const reports = new Set<string>();
+  for (let edit = 0; edit < 20; edit += 1) {
+    const [file, contents] = pick(variants);
+    const content = pick(contents);
+    if (content === null) rmSync(path.join(root, file), { force: true });
+    else writeFileSync(path.join(root, file), content);
+    const { report } = await scan(root);
+    expect(report, `edit ${edit}, of ${file}`).toBe((await scan(root, '--no-cache')).report);
+    reports.add(report);
+  }
+  expect(reports.size).toBeGreaterThan(3);
+});
