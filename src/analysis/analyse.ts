@@ -5,6 +5,7 @@ import type { Config } from '../core/config.js';
 import type { FunctionRef } from '../core/finding.js';
 import { findOtherLanguages } from '../core/not-read.js';
 import { isWithin, type Place, type Span } from '../core/place.js';
+import { phaseCounter, type OnProgress } from '../core/progress.js';
 import { parseScript } from '../frontends/typescript/parse.js';
 import { brokenManifests } from '../workspace/manifests.js';
 import { findStacks } from '../workspace/stacks.js';
@@ -25,6 +26,8 @@ import { fileReader } from './symbols/read-files.js';
 export interface AnalyseOptions {
   /** Only handlers in these files or folders are reported; the whole project is still read. */
   readonly paths?: readonly string[];
+  /** Called as the analysis advances. */
+  readonly onProgress?: OnProgress;
 }
 
 /** The catalog is read-only, so every analysis of a process uses the same one. */
@@ -41,12 +44,17 @@ export function analyse(project: Workspace, config: Config, options: AnalyseOpti
   const sources = frontend.findSources(files);
   // What only documentation or a test holds is no part of the service, unless that imports it.
   const isOfDocs = (file: string): boolean => DOCS_FOLDER.test(file) && basename(workspace.root) !== 'src';
+  const { onProgress } = options;
+  const countRead = phaseCounter(onProgress, 'reading', () => sources.length);
   const candidates = candidatesAmong(
-    sources.filter((file) => !isOfDocs(file) && !frontend.isTestSuite(workspace.read(file) ?? '')),
+    sources.filter((file) => {
+      countRead(file);
+      return !isOfDocs(file) && !frontend.isTestSuite(workspace.read(file) ?? '');
+    }),
     { workspace, resolve: links.resolve, frontend, catalog, config },
   );
   const reader = fileReader(workspace, frontend);
-  const facts = readReached(candidates.files, sources, { ...links, ...frontend }, reader.read);
+  const facts = readReached(candidates.files, sources, { ...links, ...frontend, onProgress }, reader.read);
   const declared = declaredTypes(workspace, catalog, reader.read);
   for (const each of declared) facts.set(each.file, each);
   reader.done();
@@ -64,6 +72,7 @@ export function analyse(project: Workspace, config: Config, options: AnalyseOpti
         links,
         frontend,
         models,
+        onProgress,
         skipped,
       }),
   );

@@ -4,6 +4,7 @@ import type { Figures } from '../schema/operations/figures.js';
 import { readEvidence } from '../workspace/evidence.js';
 import { notReadProblems } from '../plan/not-read.js';
 import { printable } from '../report/text.js';
+import { analyseProject } from './analyse.js';
 import { assertProject, assertServices, type CommandContext } from './context.js';
 import { neededFlags } from './migration/command.js';
 
@@ -19,11 +20,7 @@ export async function readProject(
 ): Promise<ReadProject> {
   assertProject(context);
   assertServices(context);
-  const { workspace, config, out } = context;
-  out.progress(`Reading ${workspace.files().length.toLocaleString('en-US')} files…`);
-  const { analyse } = await import('../analysis/analyse.js');
-  const analysis = analyse(workspace, config);
-  out.progress(null);
+  const analysis = await analyseProject(context);
   return { analysis, facts: projectFacts(context, analysis, figures) };
 }
 

@@ -2,6 +2,7 @@ import type { Catalog } from '../../adapters/catalog.js';
 import type { Config } from '../../core/config.js';
 import type { ResolvedCall, Unresolved } from '../../core/finding.js';
 import type { Span } from '../../core/place.js';
+import type { OnProgress } from '../../core/progress.js';
 import type { ScanResult, SkippedFile } from '../../core/report.js';
 import type { Frontend } from '../../ir/frontend.js';
 import type { ModuleLinks } from '../../ir/modules.js';
@@ -52,7 +53,9 @@ export function analyseProgram({
   skipped,
   frontend,
   models,
+  onProgress,
 }: {
+  readonly onProgress?: OnProgress;
   readonly frontend: Frontend;
   readonly models: readonly Model[];
   readonly workspace: Workspace;
@@ -78,7 +81,7 @@ export function analyseProgram({
     missingModules: findMissingModules(program, { workspace, links, catalog }),
   });
   const groups = findingGroups();
-  const entries = runEntries(state, groups);
+  const entries = runEntries(state, groups, onProgress);
   const textOf = ({ file, start, end }: Span): string => shorten((workspace.read(file) ?? '').slice(start, end));
   const isObserved = observedEvents(state);
   const findings = groups.findings({ textOf }, isObserved);

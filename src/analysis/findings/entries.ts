@@ -1,6 +1,7 @@
 import type { Entry, FunctionRef } from '../../core/finding.js';
 import { groupBy } from '../../core/group.js';
 import { oncePerObject } from '../../core/memo.js';
+import { phaseCounter, type OnProgress } from '../../core/progress.js';
 import type { FileFacts, FunctionFact, Step } from '../../ir/facts.js';
 import { visitSteps } from '../../ir/visit.js';
 import { hasKind, kindsIn, NO_KINDS, type DoubtEffect, type Node, type PublishEffect } from '../domain/effects.js';
@@ -63,8 +64,8 @@ interface ModuleRun {
 }
 
 /** Runs every function by itself, then follows the paths of those that nothing in the project calls. */
-export function runEntries(state: InterpreterState, groups: FindingGroups): EntryWalk[] {
-  const { modules, candidates, idle } = runFunctions(state);
+export function runEntries(state: InterpreterState, groups: FindingGroups, onProgress?: OnProgress): EntryWalk[] {
+  const { modules, candidates, idle } = runFunctions(state, onProgress);
   const roots = candidates.filter(
     (c) => !state.called.has(functionKey(c.file, c.fact.id)) || ormHooks(state).has(functionKey(c.file, c.fact.id)),
   );
@@ -156,7 +157,11 @@ export function runEntries(state: InterpreterState, groups: FindingGroups): Entr
   const hooks = new Set(
     roots.filter(({ file, fact }) => guarded(state, file, () => findHook(state, file, fact), null) !== null),
   );
-  roots.filter((root) => !hooks.has(root)).forEach(follow);
+  const count = phaseCounter(onProgress, 'paths', () => roots.length - hooks.size);
+  for (const root of roots.filter((each) => !hooks.has(each))) {
+    count(root.file);
+    follow(root);
+  }
   areHooksReached = true;
   hooks.forEach(follow);
   // Events of the types that no caller is seen to give come from elsewhere.
@@ -185,7 +190,10 @@ export function runEntries(state: InterpreterState, groups: FindingGroups): Entr
 }
 
 /** Runs the top of every module, and every function by itself. `candidates`: those that do something. */
-function runFunctions(state: InterpreterState): {
+function runFunctions(
+  state: InterpreterState,
+  onProgress?: OnProgress,
+): {
   readonly modules: readonly ModuleRun[];
   readonly candidates: readonly Candidate[];
   readonly idle: ReadonlySet<string>;
@@ -194,22 +202,30 @@ function runFunctions(state: InterpreterState): {
   /** Functions that do nothing to speak of, all that they call included. */
   const idle = new Set<string>();
   const all = { ran, idle };
-  const modules = [...state.program.files.values()].flatMap((facts) =>
-    guarded(state, facts.file, () => runModule(state, facts), []),
-  );
+  const countModule = phaseCounter(onProgress, 'modules', () => state.program.files.size);
+  const countFile = phaseCounter(onProgress, 'functions', () => state.program.files.size);
+  const countCallback = phaseCounter(onProgress, 'callbacks', () => state.handedOver.size);
+  const modules = [...state.program.files.values()].flatMap((facts) => {
+    countModule(facts.file);
+    return guarded(state, facts.file, () => runModule(state, facts), []);
+  });
   runPlugIns(state);
   // What the handlers of requests are given is known before they are run.
   for (const facts of state.program.files.values())
     for (const value of valuesIn(state, facts))
       if (registersRoutes(state.program.functionFact(value.file, value.id))) candidateOf(state, value);
-  for (const facts of state.program.files.values())
+  for (const facts of state.program.files.values()) {
+    countFile(facts.file);
     for (const value of valuesIn(state, facts)) addCandidate(state, value, all);
+  }
   for (const { value } of busState(state).subscribers.values()) addCandidate(state, value, all);
   for (const { value } of ormHooks(state).values()) if (value.scope !== null) addCandidate(state, value, all);
   for (const facts of state.program.files.values()) handOver(state, wrappedIn(state, facts));
   // Running one may hand over more.
-  for (const value of state.handedOver.values())
+  for (const value of state.handedOver.values()) {
+    countCallback(value.file);
     if (!isSeenWhole(state, value) && !isSubscriber(state, value)) addCandidate(state, value, all);
+  }
   for (const value of state.notRun.values())
     if (value !== null && !state.called.has(functionKey(value.file, value.id))) addCandidate(state, value, all);
   nextEntry(state.lists);

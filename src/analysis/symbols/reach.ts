@@ -1,3 +1,4 @@
+import { phaseCounter, type OnProgress } from '../../core/progress.js';
 import type { UnreadImport } from '../../core/report.js';
 import type { FileFacts } from '../../ir/facts.js';
 import type { Frontend } from '../../ir/frontend.js';
@@ -10,14 +11,20 @@ import { specifiersOf } from './declarations.js';
 export function readReached(
   files: readonly string[],
   sources: readonly string[],
-  { resolve, isSource }: Pick<ModuleLinks, 'resolve'> & Pick<Frontend, 'isSource'>,
+  {
+    resolve,
+    isSource,
+    onProgress,
+  }: Pick<ModuleLinks, 'resolve'> & Pick<Frontend, 'isSource'> & { readonly onProgress?: OnProgress },
   read: (file: string) => FileFacts | null,
 ): Map<string, FileFacts> {
   const facts = new Map<string, FileFacts>();
   const own = new Set(sources);
   const asked = new Set(files);
+  const count = phaseCounter(onProgress, 'parsing', () => asked.size);
   // A set goes on over what is added while it is gone through.
   for (const file of asked) {
+    count(file);
     const found = read(file);
     if (found === null) continue;
     facts.set(file, found);

@@ -4,6 +4,7 @@ import type { ScanResult } from '../../core/report.js';
 import { handlerSubject, subscriberSubject } from '../../core/subject.js';
 import { toJsonFinding, toJsonSafe, toJsonSubscriber } from '../../report/json.js';
 import { version } from '../../workspace/package.js';
+import { analyseProject } from '../analyse.js';
 import { assertProject, assertServices, isProject, openContext, type CommandContext } from '../context.js';
 import type { ExplainOptions } from '../options.js';
 import { createPreview, type PreviewOf } from './preview.js';
@@ -27,8 +28,7 @@ export async function runExplain(options: ExplainOptions): Promise<ExitCode> {
     throw unknownSubject({ findings: [], safe: [], subscribers: [] }, options.subject);
   assertProject(context);
   assertServices(context);
-  const { analyse } = await import('../../analysis/analyse.js');
-  const analysis = analyse(workspace, config);
+  const analysis = await analyseProject(context);
   const subject = findSubject(analysis.result, options.subject);
   const preview = await createPreview(analysis, context);
   if (options.format === 'json') out.print(JSON.stringify(toJson(subject, preview), null, 2));

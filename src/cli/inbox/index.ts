@@ -1,10 +1,10 @@
-import { analyse } from '../../analysis/analyse.js';
 import { UsageError } from '../../core/errors.js';
 import type { ExitCode } from '../../core/exit-code.js';
 import type { Subscriber } from '../../core/finding.js';
 import { nearestNames } from '../../core/nearest.js';
 import { isAt } from '../../core/subject.js';
 import { prepareInbox } from '../../rewrite/execute.js';
+import { analyseProject } from '../analyse.js';
 import { assertProject, assertServices, openContext } from '../context.js';
 import type { InboxOptions } from '../options.js';
 import { assertAnswersFit, parseAnswers } from '../rewrite/answers.js';
@@ -22,15 +22,13 @@ export async function runInbox(options: InboxOptions): Promise<ExitCode> {
   const answers = parseAnswers(options.answer);
   assertProject(context);
   assertServices(context);
-  const { workspace, config, out } = context;
-  out.progress(`Reading ${workspace.files().length.toLocaleString('en-US')} files…`);
-  const analysis = analyse(workspace, config);
+  const { workspace, config } = context;
+  const analysis = await analyseProject(context);
   const subscriber = findSubscriber(analysis.result.subscribers, options.subscriber);
   const prepared = await prepareInbox({ workspace, config, analysis }, subscriber, {
     answers,
     ...(options.idempotent === undefined ? {} : { idempotent: options.idempotent }),
   });
-  out.progress(null);
   assertAnswersFit(answers, prepared);
   return finishChange(context, options, prepared, {
     name: subscriber.name,

@@ -1,4 +1,3 @@
-import { analyse } from '../../analysis/analyse.js';
 import { UsageError } from '../../core/errors.js';
 import type { ExitCode } from '../../core/exit-code.js';
 import type { Finding } from '../../core/finding.js';
@@ -8,6 +7,7 @@ import { eventOf } from '../../plan/handlers.js';
 import { prepareRewrite } from '../../rewrite/execute.js';
 import { findingsOfHandler } from '../../rewrite/planner.js';
 import { hasCodemod } from '../../rewrite/supported.js';
+import { analyseProject } from '../analyse.js';
 import { assertProject, assertServices, openContext } from '../context.js';
 import type { RewriteOptions } from '../options.js';
 import { assertAnswersFit, parseAnswers } from './answers.js';
@@ -38,9 +38,8 @@ export async function runRewrite(options: RewriteOptions): Promise<ExitCode> {
   const answers = parseAnswers(options.answer);
   assertProject(context);
   assertServices(context);
-  const { workspace, config, out } = context;
-  out.progress(`Reading ${workspace.files().length.toLocaleString('en-US')} files…`);
-  const analysis = analyse(workspace, config);
+  const { workspace, config } = context;
+  const analysis = await analyseProject(context);
   const finding = findHandler(analysis.result.findings, options.handler);
   const findings = findingsOfHandler(analysis, finding) ?? [finding];
   // A gate is no matter where no codemod is: that is refused below, with what to do by hand.
@@ -52,7 +51,6 @@ export async function runRewrite(options: RewriteOptions): Promise<ExitCode> {
     closed.length > 0
       ? refusedBy(closed)
       : await prepareRewrite({ workspace, config, analysis }, findings, to, { ...options, answers, gate: [] });
-  out.progress(null);
   assertAnswersFit(answers, prepared);
   return finishChange(context, options, prepared, {
     name: finding.handler.name,
