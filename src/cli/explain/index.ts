@@ -15,7 +15,7 @@ import { findingText, ruleText, safeText, subscriberText } from './text.js';
 /** `outboxify explain <finding|handler|subscriber|rule>` */
 export async function runExplain(options: ExplainOptions): Promise<ExitCode> {
   const context = await openContext(options);
-  const { out, workspace, config } = context;
+  const { out, workspace } = context;
   const rule = findRule(options.subject);
   if (rule) {
     out.print(

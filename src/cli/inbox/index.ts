@@ -22,13 +22,15 @@ export async function runInbox(options: InboxOptions): Promise<ExitCode> {
   const answers = parseAnswers(options.answer);
   assertProject(context);
   assertServices(context);
-  const { workspace, config } = context;
+  const { workspace, config, out } = context;
   const analysis = await analyseProject(context);
   const subscriber = findSubscriber(analysis.result.subscribers, options.subscriber);
+  out.progress('Preparing and checking the change…');
   const prepared = await prepareInbox({ workspace, config, analysis }, subscriber, {
     answers,
     ...(options.idempotent === undefined ? {} : { idempotent: options.idempotent }),
   });
+  out.progress(null);
   assertAnswersFit(answers, prepared);
   return finishChange(context, options, prepared, {
     name: subscriber.name,

@@ -38,7 +38,7 @@ export async function runRewrite(options: RewriteOptions): Promise<ExitCode> {
   const answers = parseAnswers(options.answer);
   assertProject(context);
   assertServices(context);
-  const { workspace, config } = context;
+  const { workspace, config, out } = context;
   const analysis = await analyseProject(context);
   const finding = findHandler(analysis.result.findings, options.handler);
   const findings = findingsOfHandler(analysis, finding) ?? [finding];
@@ -47,10 +47,12 @@ export async function runRewrite(options: RewriteOptions): Promise<ExitCode> {
     options.force === undefined && findings.every(hasCodemod)
       ? await gateReasons(context, options, { analysis, finding, to })
       : [];
+  out.progress('Preparing and checking the change…');
   const prepared =
     closed.length > 0
       ? refusedBy(closed)
       : await prepareRewrite({ workspace, config, analysis }, findings, to, { ...options, answers, gate: [] });
+  out.progress(null);
   assertAnswersFit(answers, prepared);
   return finishChange(context, options, prepared, {
     name: finding.handler.name,
