@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { oncePerText } from '../../core/memo.js';
 import type { TransactionRef } from './effects.js';
 import type { Value } from './values.js';
@@ -15,6 +16,13 @@ const numberOf = oncePerText(() => String((numbered += 1)));
 /** A key that is equal for values that behave the same; closures are told apart by their scope. */
 export function valueKey(value: Value): string {
   return keyWithin(value, 0, { parts: LARGEST_KEY });
+}
+
+const LONGEST_KEY = 200;
+
+/** A short key for a long one, which may hold pages of SQL and is kept until the scan ends. */
+export function shortened(key: string): string {
+  return key.length <= LONGEST_KEY ? key : hash('sha1', key, 'base64');
 }
 
 /** Keys that tell these values apart as `valueKey` does. Objects and lists take long to spell out, which is done only where there is another one like them. */

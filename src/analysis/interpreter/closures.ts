@@ -1,4 +1,6 @@
-import type { FunctionValue, Value } from '../domain/values.js';
+import { getOrMake } from '../../core/memo.js';
+import { shortened } from '../domain/keys.js';
+import type { FunctionValue, Scope, Value } from '../domain/values.js';
 import { classKey, functionKey, MODULE } from '../symbols/keys.js';
 import type { Frame, InterpreterState } from './state.js';
 
@@ -24,16 +26,20 @@ export function noteMade({ program, notRun }: InterpreterState, value: FunctionV
 }
 
 /** Notes the closures among some values: whoever has them now may run them at any time. */
-export function handOver(state: InterpreterState, values: Iterable<Value>, depth = 0): void {
-  for (const value of values) {
-    if (value.kind === 'union') handOver(state, value.of, depth);
-    if (value.kind === 'object' && depth < 2) handOver(state, value.fields.values(), depth + 1);
-    if (value.kind !== 'function' || value.scope === null) continue;
-    const key = closureKey(value);
-    const known = state.handedOver.get(key);
-    if (known === undefined || (known.scope !== value.scope && knownNames(known) < knownNames(value)))
-      state.handedOver.set(key, value);
-  }
+export function handOver({ handedOver }: InterpreterState, given: Iterable<Value>): void {
+  let scopeKeys: ScopeKeys | undefined;
+  const visit = (values: Iterable<Value>, depth: number): void => {
+    for (const value of values) {
+      if (value.kind === 'union') visit(value.of, depth);
+      if (value.kind === 'object' && depth < 2) visit(value.fields.values(), depth + 1);
+      if (value.kind !== 'function' || value.scope === null) continue;
+      const key = closureKey(value, (scopeKeys ??= noScopeKeys()));
+      const known = handedOver.get(key);
+      if (known === undefined || (known.scope !== value.scope && knownNames(known) < knownNames(value)))
+        handedOver.set(key, value);
+    }
+  };
+  visit(given, 0);
 }
 
 /** How many of the names around a closure stand for something that is known. */
@@ -52,22 +58,45 @@ export function closureOf({ handedOver }: InterpreterState, file: string, id: nu
   return undefined;
 }
 
-/** Closures that closures were given tell them apart down to here: `wrap(async (request) => { … options.onCreated(order); })`. */
-const DEEPEST = 1;
+/** The parts of closure keys that come from scopes, at each level. They are valid only until code is interpreted again. */
+interface ScopeKeys {
+  readonly outer: Map<Scope, string>;
+  readonly inner: Map<Scope, string>;
+}
 
-/** Closures of one function differ by the functions that they were given, `wrap(handler)`, `pipe([first, second])`, and by the class whose `this` they use: what a base class makes of a method of its own is another one in each class. */
-export function closureKey({ file, id, scope, self }: FunctionValue, depth = 0): string {
-  let key = self.kind === 'instance' ? `${functionKey(file, id)},${classKey(self.ref)}` : functionKey(file, id);
-  const add = (value: Value): void => {
-    if (value.kind === 'function')
-      key += depth < DEEPEST ? `,(${closureKey(value, depth + 1)})` : `,${functionKey(value.file, value.id)}`;
-  };
-  const addInside = (value: Value): void => {
-    if (value.kind === 'union') value.of.forEach(addInside);
-    else if (value.kind === 'array') value.items.forEach(add);
-    else if (value.kind === 'object') value.fields.forEach(add);
-    else add(value);
-  };
-  scope?.names.forEach(addInside);
-  return key;
+function noScopeKeys(): ScopeKeys {
+  return { outer: new Map(), inner: new Map() };
+}
+
+/**
+ * Closures of one function differ by the functions in their scope, `wrap(handler)`, `pipe([first, second])`, by the
+ * functions in the scopes of those, and by the class whose `this` they use.
+ */
+export function closureKey(value: FunctionValue, known = noScopeKeys()): string {
+  const innerKey = (inner: FunctionValue): string =>
+    `(${ownKey(inner)}${scopeKey(inner.scope, known.inner, ({ file, id }) => functionKey(file, id))})`;
+  return ownKey(value) + scopeKey(value.scope, known.outer, innerKey);
+}
+
+function ownKey({ file, id, self }: FunctionValue): string {
+  return self.kind === 'instance' ? `${functionKey(file, id)},${classKey(self.ref)}` : functionKey(file, id);
+}
+
+/** Lists the functions in a scope. Hundreds of closures may share one, so it is listed once, and a long list is hashed. */
+function scopeKey(scope: Scope | null, known: Map<Scope, string>, keyOf: (value: FunctionValue) => string): string {
+  if (scope === null) return '';
+  return getOrMake(known, scope, () => {
+    let key = '';
+    const add = (value: Value): void => {
+      if (value.kind === 'function') key += `,${keyOf(value)}`;
+    };
+    const addInside = (value: Value): void => {
+      if (value.kind === 'union') value.of.forEach(addInside);
+      else if (value.kind === 'array') value.items.forEach(add);
+      else if (value.kind === 'object') value.fields.forEach(add);
+      else add(value);
+    };
+    scope.names.forEach(addInside);
+    return shortened(key);
+  });
 }

@@ -1,8 +1,7 @@
-import { hash } from 'node:crypto';
 import type { FunctionRef } from '../../core/finding.js';
 import { oncePerObject } from '../../core/memo.js';
 import type { FunctionFact } from '../../ir/facts.js';
-import { valueKey } from '../domain/keys.js';
+import { shortened, valueKey } from '../domain/keys.js';
 import { endRun, isVariant, keyAtStart, keyNow, repeat, startRun } from '../domain/lists.js';
 import { either } from '../domain/strings.js';
 import { Names, orElse, UNKNOWN, type FunctionValue, type Scope, type Value } from '../domain/values.js';
@@ -106,13 +105,6 @@ function isWithin({ program }: InterpreterState, { file, id }: FunctionValue, ou
   for (let at: number | null = id; at !== null; at = program.functionFact(file, at).parent)
     if (at === outer.id) return true;
   return false;
-}
-
-const LONGEST_KEY = 200;
-
-/** A short key for a long one, which may hold pages of SQL and is kept until the scan ends. */
-function shortened(key: string): string {
-  return key.length <= LONGEST_KEY ? key : hash('sha1', key, 'base64');
 }
 
 /** Changes with what a closure can see. */
