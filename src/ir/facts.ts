@@ -195,6 +195,8 @@ export interface FunctionFact extends Range {
   readonly isArrow: boolean;
   /** It is a method of an object literal within its class: named and run with the methods of that, but `this` is whatever it is called on. */
   readonly isOfObject: boolean;
+  /** The name by which a function expression can call itself. */
+  readonly selfName?: string;
   readonly hasBody: boolean;
   readonly returns: TypeFact | null;
   readonly decorators: readonly DecoratorFact[];

@@ -271,6 +271,8 @@ export interface CallNode {
   readonly bus?: string;
   /** It is an in-process bus of the project's own, which calls the subscribers. */
   readonly isOwnBus?: boolean;
+  /** The callee reports its end through a callback. */
+  readonly hasCallback?: boolean;
   /** What becomes of the result: absent, somebody looks at it. */
   readonly result?: 'dropped' | 'returned';
   /** Something is done with the result before: `ask().subscribe()`. */

@@ -91,10 +91,16 @@ export function meetingDepth(pair: Pair): number {
   }
 }
 
-/** Where a helper runs what it was given, `inTransaction(async (manager) => …)`, and that publishes, the handler is who has written it. */
+/**
+ * Where a helper runs a closure that publishes, `inTransaction(async (manager) => …)`, the handler is the function that
+ * contains the closure. A completion callback may be called through further wrappers, such as a lock's release.
+ */
 function ownDepth(stack: readonly CallNode[], depth: number): number {
-  const call = stack[depth];
-  if (call === undefined || call.home === call.callee) return depth;
-  for (let owner = depth - 1; owner >= 0; owner -= 1) if (stack[owner]?.caller === call.home) return owner;
+  const end = stack[depth - 1]?.hasCallback === true ? stack.length : depth + 1;
+  for (const call of stack.slice(depth, end)) {
+    const owner =
+      call.home === call.callee ? -1 : stack.slice(0, depth).findLastIndex(({ caller }) => caller === call.home);
+    if (owner >= 0) return owner;
+  }
   return depth;
 }

@@ -132,7 +132,20 @@ function placeOf(
   { effect, stack }: Occurrence<PublishEffect>,
   joined: ReadonlySet<string>,
 ): { span: CallNode['span']; line: number } | null {
-  return joined.has(spanKey(effect.span)) ? (stack.findLast(({ span }) => !joined.has(spanKey(span))) ?? null) : effect;
+  return joined.has(spanKey(effect.span))
+    ? (outsideWrappers(stack).findLast(({ span }) => !joined.has(spanKey(span))) ?? null)
+    : effect;
+}
+
+/** Drops the calls by which a wrapper gets to a completion callback. Its error path is no publish site of its own. */
+function outsideWrappers(stack: readonly CallNode[]): readonly CallNode[] {
+  const kept: CallNode[] = [];
+  for (const call of stack) {
+    const owner = call.home === call.callee ? -1 : kept.findLastIndex(({ caller }) => caller === call.home);
+    if (kept[owner]?.hasCallback === true) kept.length = owner;
+    else kept.push(call);
+  }
+  return kept;
 }
 
 /** Events that are stored with their write and not published by the handler any more. */

@@ -25,6 +25,12 @@ export const SUCCESS_TEST = byWords('success-test', ['isOk', 'isSuccess', 'isRig
 /** A callback whose first parameter is `err` continues one call and is no handler. */
 export const ERROR_PARAMETER = byPattern('error-parameter', /^_?(?:e|err|error)$/i);
 
+/** A function whose last parameter is `done` or `callback` calls it when its work has ended. */
+export const CALLBACK_PARAMETER = byPattern('callback-parameter', /^(?:cb|callback|done)$|(?:Callback|Cb)$/);
+
+/** A function such as `fireHook` or `hooks.fire` runs its listeners as part of the caller's own work. */
+export const HOOK_RUNNER = byPattern('hook-runner', /(?<!web_?)hook/i);
+
 /** A method such as `off` removes a listener and does not call it. */
 export const UNSUBSCRIBE_METHOD = byPattern('unsubscribe-method', /^(?:off|unsubscribe|remove(?:Event)?Listener)$/);
 

@@ -5,6 +5,7 @@ import { alternatives, isTold, plain, union, UNKNOWN, varying, type Value } from
 import { EVENT_TYPE_FIELD } from '../heuristics/buses.js';
 import { classKey } from '../symbols/keys.js';
 import { runSetter } from './accessors.js';
+import { endsWithCallback, isCallback, isLastIndex, replaceArguments } from './argument-lists.js';
 import { handOver } from './closures.js';
 import { exportKey } from './commonjs.js';
 import { constantKey } from './computed-keys.js';
@@ -134,6 +135,10 @@ function assignTo(
     else if (object.kind === 'instance') noteAssigned(state, `${classKey(object.ref)}.${e.target.name}`, value);
   } else if (e.target.kind === 'index') {
     const object = evaluate(state, frame, e.target.object);
+    if (endsWithCallback(object) && isLastIndex(e.target.index) && isCallback(value)) {
+      replaceArguments(frame, e.target.object, [...object.items.slice(0, -1), value]);
+      return value;
+    }
     const members = object.kind === 'object' ? copied(state, frame, e) : null;
     if (members !== null && object.kind === 'object') {
       for (const [name, member] of members) object.fields.set(name, member);

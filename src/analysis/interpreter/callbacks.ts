@@ -9,7 +9,7 @@ import {
   type FunctionValue,
   type Value,
 } from '../domain/values.js';
-import { SHUTDOWN_HOOK, UNSUBSCRIBE_METHOD } from '../heuristics/control-flow.js';
+import { CALLBACK_PARAMETER, SHUTDOWN_HOOK, UNSUBSCRIBE_METHOD } from '../heuristics/control-flow.js';
 import { functionKey, MODULE } from '../symbols/keys.js';
 import type { Call } from './calls.js';
 import { handOver } from './closures.js';
@@ -127,13 +127,10 @@ export function leftOver(
   { args, fact }: Pick<Call, 'args' | 'fact'>,
   { parameters, body }: FunctionFact,
 ): FunctionValue | null {
-  const last = args.at(-1);
-  if (
-    last?.kind !== 'function' ||
-    args.length <= parameters.length ||
-    parameters.at(-1)?.rest === true ||
-    fact.args.at(-1)?.kind !== 'function'
-  )
+  const [last, written] = [args.at(-1), fact.args.at(-1)];
+  const isCallback =
+    written?.kind === 'function' || (written?.kind === 'name' && CALLBACK_PARAMETER.test(written.name));
+  if (last?.kind !== 'function' || args.length <= parameters.length || parameters.at(-1)?.rest === true || !isCallback)
     return null;
   let takesMore = false;
   visitSteps(body, (e) => {

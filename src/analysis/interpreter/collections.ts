@@ -68,16 +68,18 @@ export function callCollection(state: InterpreterState, object: Value, call: Cal
         ?.members.flatMap(({ value }) => value ?? []) ?? [],
     );
   if (given.kind !== 'object') return null;
-  if (maker === 'Object.keys' && isTable(given)) return namesAmongOthers([...given.fields.keys()]);
+  const isTable = (): boolean => [...given.fields.values()].every(({ kind }) => kind === 'function');
+  if (maker === 'Object.getOwnPropertyNames' || (maker === 'Object.keys' && isTable())) return methodNames(given);
   if (maker === 'Object.values') return { kind: 'array', items: [...given.fields.values()] };
   return maker === 'Object.entries'
     ? { kind: 'array', items: [...given.fields].map(([name, value]) => pairOf({ kind: 'string', value: name }, value)) }
     : null;
 }
 
-/** Whether an object says what to do under each of its names. Data has more fields than are seen. */
-function isTable({ fields }: Extract<Value, { kind: 'object' }>): boolean {
-  return !fields.has(ANY_FIELD) && [...fields.values()].every(({ kind }) => kind === 'function');
+/** Returns the keys of an object that mostly holds functions. Null for data, which has more fields than are seen. */
+export function methodNames({ fields }: Extract<Value, { kind: 'object' }>): Value | null {
+  const functions = [...fields.values()].filter(({ kind }) => kind === 'function');
+  return !fields.has(ANY_FIELD) && 2 * functions.length > fields.size ? namesAmongOthers([...fields.keys()]) : null;
 }
 
 /** A list of texts that may have others, too. Null: there are none, or too many to tell apart. */

@@ -1,3 +1,4 @@
+import { promisified } from '../../adapters/catalog.js';
 import { ANY_FIELD, type Expression } from '../../ir/facts.js';
 import { visitFile, visitSteps } from '../../ir/visit.js';
 import { alternatives, orElse, UNKNOWN, type Value } from '../domain/values.js';
@@ -15,7 +16,7 @@ export function memberOrHung(state: InterpreterState, frame: Frame, value: Value
   const isOpen =
     value.kind === 'unknown'
       ? value.foreign === undefined
-      : value.kind === 'object' && !value.fields.has(name) && !value.fields.has(ANY_FIELD);
+      : value.kind === 'object' && ![name, promisified(name), ANY_FIELD].some((each) => value.fields.has(each));
   const own = isOpen ? UNKNOWN : memberValue(state, frame, value, name);
   const mayBeDecorated =
     own.kind === 'unknown' &&

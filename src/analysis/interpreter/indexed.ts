@@ -1,5 +1,6 @@
 import { ANY_FIELD, type Expression } from '../../ir/facts.js';
 import { externalOf, union, UNKNOWN, WHOLE, type Value } from '../domain/values.js';
+import { endsWithCallback, isLastIndex } from './argument-lists.js';
 import { externalBase } from './class-hierarchy.js';
 import { handOver } from './closures.js';
 import { keyedMember } from './computed-keys.js';
@@ -15,6 +16,7 @@ export function indexValue(state: InterpreterState, frame: Frame, e: Extract<Exp
   const object = evaluate(state, frame, e.object);
   const index = evaluate(state, frame, e.index);
   if (index === WHOLE) return object;
+  if (endsWithCallback(object) && isLastIndex(e.index)) return object.items.at(-1) ?? UNKNOWN;
   if (object.kind === 'array') return union(...object.items);
   const external =
     object.kind === 'instance' ? externalBase(state, object.ref) : object.kind === 'external' ? object : null;

@@ -3,6 +3,7 @@ import type { CallNode, Node } from '../domain/effects.js';
 import { mayBeChange } from '../domain/strings.js';
 import { givenTo, orElse, UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
 import { functionKey, spanOf } from '../symbols/keys.js';
+import { alignCallback, callsBack } from './argument-lists.js';
 import { leftOver, runCallbacks } from './callbacks.js';
 import type { Call } from './calls.js';
 import { handOver } from './closures.js';
@@ -10,6 +11,7 @@ import { isCaught, passedParameter } from './definitions.js';
 import { askedResult, namedResult } from './generics.js';
 import { callModel } from './model.js';
 import { optionsOf } from './options.js';
+import { untilResolved } from './promises.js';
 import { isIdle, pushCall, pushIdleCall } from './push-calls.js';
 import { functionRef, homeOf, lineAt, type Frame, type InterpreterState } from './state.js';
 import { summarizeFunction } from './summaries.js';
@@ -31,12 +33,14 @@ export function invoke(
   state: InterpreterState,
   frame: Frame,
   fn: FunctionValue,
-  call: Call,
+  written: Call,
   isGuess: boolean,
   among?: CallNode['among'],
 ): { value: Value; ref: FunctionRef } {
   const fact = state.program.functionFact(fn.file, fn.id);
   const ref = functionRef(state, fn.file, fact);
+  const args = alignCallback(written, fact);
+  const call = args === written.args ? written : { ...written, args };
   if (fn.isNext === true && call.args.length > 0) return { value: UNKNOWN, ref };
   if (fn.isBare !== true && fn.isNext !== true) state.called.add(functionKey(fn.file, fn.id));
   const special = state.special(fn.file, ref.name);
@@ -54,7 +58,10 @@ export function invoke(
   frame.reads ||= summary.reads;
   const callback = leftOver({ fact: call.fact, args: givenTo(fn, call.args) }, fact);
   const awaited = call.fact.awaited || fn.isWaited === true || callback !== null;
-  const body = bodyOf(state, fn, summary.nodes);
+  const hasCallback = callsBack(fact, call.args);
+  // `promisify` passes the callback, and its promise settles when that is called.
+  const isPromisified = hasCallback && call.fact.waited && givenTo(fn, call.args).length < fact.parameters.length;
+  const body = bodyOf(state, fn, isPromisified ? untilResolved(summary.nodes) : summary.nodes);
   if (isIdle(body)) pushIdleCall(frame, body, fact.isAsync && awaited);
   else {
     const span = spanOf(frame.file, call.fact);
@@ -73,6 +80,7 @@ export function invoke(
         isGuess,
         among,
         isOwnBus,
+        hasCallback,
         isOnHandle: fn.isOnHandle,
         detached: fact.isAsync && !awaited,
         intercepted: interceptedOf(fn),

@@ -1,11 +1,21 @@
 import { oncePerObject } from '../../core/memo.js';
 import type { CallFact, Expression, Step } from '../../ir/facts.js';
 import { allSteps, visitSteps } from '../../ir/visit.js';
-import { alternatives, MOST_ALTERNATIVES, MOST_ITEMS, NOTHING, union, UNKNOWN, type Value } from '../domain/values.js';
+import {
+  alternatives,
+  mayVary,
+  MOST_ALTERNATIVES,
+  MOST_ITEMS,
+  Names,
+  NOTHING,
+  union,
+  UNKNOWN,
+  type Value,
+} from '../domain/values.js';
 import { STOP_METHOD } from '../heuristics/control-flow.js';
 import { runAccessor } from './accessors.js';
 import { chainOf } from './class-hierarchy.js';
-import { isEmptyList, itemsOf } from './collections.js';
+import { isEmptyList, itemsOf, methodNames } from './collections.js';
 import { definitionOf } from './definitions.js';
 import { evaluate } from './evaluate.js';
 import { memberValue } from './members.js';
@@ -20,14 +30,20 @@ export function runLoop(state: InterpreterState, outer: Frame, step: Extract<Ste
   const gone = step.over === null ? UNKNOWN : evaluate(state, frame, step.over);
   if (gone === NOTHING) return;
   if (step.over !== null) runIterators(state, frame, gone, step.over);
-  const over = itemsOf(gone.kind === 'external' && gone.row !== undefined ? awaitedValue(state, gone) : gone);
+  // `for (const name in methods)`
+  const keys = gone.kind === 'object' && assignsByKey(step.body) ? methodNames(gone) : null;
+  const over = keys ?? itemsOf(gone.kind === 'external' && gone.row !== undefined ? awaitedValue(state, gone) : gone);
   state.model.loop(state, frame, over);
   const body = collect(frame, () => {
     const rounds = roundsOver(over, step.body);
+    // Each wrapper that a round makes sees only its own method.
+    const isApart = rounds.length > 1 && isPerMethod(rounds, step.body);
     for (const item of rounds) {
-      if (step.binding !== null) bind(state, frame, step.binding, item);
-      for (const part of step.head) evaluate(state, frame, part);
-      runSteps(state, frame, step.body);
+      const round = isApart ? withOwnScope(frame) : frame;
+      if (step.binding !== null) bind(state, round, step.binding, item);
+      for (const part of step.head) evaluate(state, round, part);
+      runSteps(state, round, step.body);
+      frame.reads ||= round.reads;
     }
     // What a round has handed over to be called later, `bus.on(name, () => listener.hear())`, has the item of that round.
     if (step.binding !== null && rounds.length > 1) bind(state, frame, step.binding, union(...rounds));
@@ -42,6 +58,13 @@ export function runLoop(state: InterpreterState, outer: Frame, step: Extract<Ste
       ...(isEndless(state, frame, step) ? { isEndless: true } : {}),
       ...labelled(step.label),
     });
+}
+
+function withOwnScope(frame: Frame): Frame {
+  const own = { names: new Names(), parameters: new Map(), definitions: new Map(), isBoundary: false };
+  const { ofLoop } = frame.scope;
+  const captured = ofLoop === undefined ? {} : { ofLoop: { ...own, parent: ofLoop.parent, isBoundary: true } };
+  return { ...frame, scope: { ...own, parent: frame.scope, ...captured } };
 }
 
 const ITERATORS = ['[Symbol.asyncIterator]', '[Symbol.iterator]'];
@@ -106,7 +129,7 @@ export function roundsOver(over: Value, body: readonly Step[]): readonly Value[]
   if (isEmptyList(over)) return [];
   const all = [...new Set(alternatives(over).flatMap((each) => (each.kind === 'array' ? each.items : [])))];
   if (all.length > 1 && all.every(({ kind }) => kind === 'string') && loadsByName(body)) return all;
-  if (all.length > 1 && all.length <= MOST_ITEMS && listensByName(body)) return all;
+  if (all.length > 1 && all.length <= MOST_ITEMS && (listensByName(body) || isPerMethod(all, body))) return all;
   const items = all.filter(({ kind }) => kind !== 'unknown'); // what nobody in the project gives
   const isList =
     items.length > 1 &&
@@ -123,6 +146,24 @@ export function roundsOver(over: Value, body: readonly Step[]): readonly Value[]
       )
     : [union(...all)];
 }
+
+/** Whether a loop copies or wraps the methods of an object one by one, going over its keys or entries. */
+function isPerMethod(items: readonly Value[], body: readonly Step[]): boolean {
+  if (items.every(mayVary)) return assignsByKey(body);
+  const entries = items.flatMap((item) =>
+    item.kind === 'array' && item.items[0]?.kind === 'string' ? [item.items] : [],
+  );
+  return entries.length === items.length && entries.some(([, value]) => value?.kind === 'function');
+}
+
+/** Whether code assigns to a member whose name is in a variable: `wrapped[name] = …`. */
+const assignsByKey = oncePerObject((body: readonly Step[]) => {
+  let found = false;
+  visitSteps(body, (e) => {
+    found ||= e.kind === 'assign' && e.target.kind === 'index' && e.target.index.kind === 'name';
+  });
+  return found;
+});
 
 /** Tells whether code has such a call. */
 function calling(isMeant: (call: CallFact) => boolean): (body: readonly Step[]) => boolean {

@@ -118,7 +118,8 @@ function objectMember(
   { fields }: Extract<Value, { kind: 'object' }>,
   name: string,
 ): Value {
-  const field = fields.get(name);
+  // Bluebird's `promisifyAll` adds `saveAsync` beside `save`.
+  const field = fields.get(name) ?? fields.get(promisified(name));
   if (field === undefined) return named(state, fields.get(ANY_FIELD) ?? UNKNOWN, name);
   return field.kind === 'function' && state.program.functionFact(field.file, field.id).isAccessor
     ? runAccessor(state, frame, field, [], frame.at)

@@ -1,6 +1,7 @@
+import { oncePerObject } from '../../core/memo.js';
 import type { CallFact, Expression, FunctionFact } from '../../ir/facts.js';
 import { allSteps, visitSteps } from '../../ir/visit.js';
-import type { Node } from '../domain/effects.js';
+import { hasKind, kindsOfCall, type Node } from '../domain/effects.js';
 import { addItem, alternatives, union, UNKNOWN, type FunctionValue, type Scope, type Value } from '../domain/values.js';
 import { runCallbacks } from './callbacks.js';
 import type { Call } from './calls.js';
@@ -123,7 +124,15 @@ export function untilResolved(nodes: readonly Node[]): readonly Node[] {
   return nodes.flatMap((node): readonly Node[] => {
     if (node.kind === 'unawaited') return node.until === null ? untilResolved(node.body) : [node];
     if (node.kind === 'inline') return [{ ...node, body: untilResolved(node.body) }];
+    if (node.kind === 'call' && node.hasCallback === true) return [{ ...node, body: untilCalledBack(node.body) }];
+    if (node.kind === 'chain') return [{ ...node, fulfilled: untilResolved(node.fulfilled) }];
+    if (node.kind === 'try') return [{ ...node, block: untilResolved(node.block) }];
     if (node.kind === 'choice') return [{ ...node, arms: node.arms.map(untilResolved) }];
     return [node.kind === 'write' ? { ...node, awaited: true } : node];
   });
 }
+
+/** Memoized, since callers share the bodies of calls. */
+const untilCalledBack = oncePerObject((body: readonly Node[]): readonly Node[] =>
+  hasKind(kindsOfCall(body), 'write') ? untilResolved(body) : body,
+);

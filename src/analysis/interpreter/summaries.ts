@@ -208,6 +208,8 @@ function runBody(state: InterpreterState, run: Run, fact: FunctionFact): Summary
     atEnd: [],
     batches: [],
   };
+  if (fact.selfName !== undefined && value.preset === undefined && value.isBare !== true)
+    scope.names.set(fact.selfName, value);
   fact.parameters.forEach((parameter, index) => bindParameter(state, frame, parameter, run, index));
   if (run.isEntry === true && scope.names.size > 1) tellHandlesApart(state, frame);
   runSteps(state, frame, fact.body);

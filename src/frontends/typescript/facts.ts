@@ -114,6 +114,7 @@ class FileReader implements Declarations {
       isAccessor: ts.isAccessor(node),
       isArrow: ts.isArrowFunction(node),
       isOfObject: isMethod && this.enclosingClass.length > 0 && ts.isObjectLiteralExpression(node.parent),
+      ...(ts.isFunctionExpression(node) && node.name !== undefined ? { selfName: node.name.text } : {}),
       hasBody: node.body !== undefined,
       returns: declaredType(node),
       decorators: this.decoratorsOf(field ?? node),

@@ -17,6 +17,7 @@ import {
   QUERY_CONDITION_METHOD,
   ROW_RETURNING_METHOD,
 } from '../../heuristics/unknown-calls.js';
+import { splitCallback } from '../../interpreter/argument-lists.js';
 import { givenAtTop, HANDLERS_FOR_LATER, isLoop, runAtEnd, runCallbacks } from '../../interpreter/callbacks.js';
 import { callThrough, type Call } from '../../interpreter/calls.js';
 import { handOver } from '../../interpreter/closures.js';
@@ -166,7 +167,10 @@ function calledOfLanguage(state: InterpreterState, frame: Frame, object: Value, 
   if (method === 'of' && object.kind === 'class' && call.args.length === 1) return call.args[0] ?? UNKNOWN;
   if (method === 'raw' && call.fact.tagged && isOf(call, 'String')) return call.args[0] ?? UNKNOWN;
   return (
-    madeOfText(object, method, call.args) ?? callReflection(state, frame, call) ?? callCollection(state, object, call)
+    madeOfText(object, method, call.args) ??
+    callReflection(state, frame, call) ??
+    splitCallback(frame, object, call) ??
+    callCollection(state, object, call)
   );
 }
 

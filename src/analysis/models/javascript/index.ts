@@ -1,5 +1,7 @@
 import type { CallFact, Expression } from '../../../ir/facts.js';
+import { dotted } from '../../../ir/visit.js';
 import { alternatives, mayVary, union, type Value } from '../../domain/values.js';
+import { evaluateCall } from '../../interpreter/calls.js';
 import { handOver } from '../../interpreter/closures.js';
 import { itemsOf } from '../../interpreter/collections.js';
 import { evaluate } from '../../interpreter/evaluate.js';
@@ -18,6 +20,8 @@ import { awaitThenables } from './thenables.js';
 /** JavaScript's built-ins. It also takes every call that could not be resolved, and runs its callbacks. */
 export const javascriptModel: Model = {
   specialForm(state, frame, fact) {
+    const direct = asMethodCall(fact);
+    if (direct !== null) return evaluateCall(state, frame, direct);
     const modules = loadedModules(state, frame, fact);
     if (modules.length === 0) return null;
     return union(...modules.map((module) => valueOfSymbol(state, state.program.moduleOrUnread(frame.file, module))));
@@ -77,4 +81,14 @@ function loadedModules(
     [''],
   );
   return parts.some((part) => part.some(mayVary)) ? withThoseAlike(state, frame.file, told) : told;
+}
+
+/** Returns `list.slice(1)` for `Array.prototype.slice.call(list, 1)` or `[].slice.call(list, 1)`, and otherwise null. */
+function asMethodCall(fact: CallFact): CallFact | null {
+  const { callee } = fact;
+  if (callee.kind !== 'member' || callee.name !== 'call' || callee.object.kind !== 'member') return null;
+  const [object, ...args] = fact.args;
+  const owner = callee.object.object;
+  if (object === undefined || (owner.kind !== 'array' && dotted(owner) !== 'Array.prototype')) return null;
+  return { ...fact, callee: { ...callee.object, object }, args };
 }

@@ -14,6 +14,7 @@ import {
 } from '../../interpreter/callbacks.js';
 import type { Call } from '../../interpreter/calls.js';
 import { handOver } from '../../interpreter/closures.js';
+import { methodNames } from '../../interpreter/collections.js';
 import { askedOfHandler } from '../../interpreter/decorator-metadata.js';
 import { callFramework, noteDecoration } from '../../interpreter/extensions.js';
 import { loadedFolder, runLoaded } from '../../interpreter/folders.js';
@@ -255,6 +256,13 @@ function externalPackage(module: string): Value {
 function callOverList(state: InterpreterState, frame: Frame, name: string, call: Call): Value | null {
   const [list, ...args] = call.args;
   const method = name.slice(name.lastIndexOf('.') + 1);
+  if (method === 'mapValues' && list?.kind === 'object' && methodNames(list) !== null) {
+    const mapped = [...list.fields].map(
+      ([key, value]) =>
+        [key, runCallbacks(state, frame, { ...call, args }, [value, { kind: 'string', value: key }])] as const,
+    );
+    return { kind: 'object', fields: new Map(mapped), id: `${frame.file}:${call.fact.start}` };
+  }
   if ((list?.kind !== 'array' && list?.kind !== 'map') || !isLoop(method)) return null;
   return callModel(
     state,

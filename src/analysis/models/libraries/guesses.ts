@@ -3,6 +3,7 @@ import { harmless } from '../../../adapters/harmless.js';
 import type { Expression } from '../../../ir/facts.js';
 import { specifierOf } from '../../../ir/modules.js';
 import { changesRows, isStatement, tableOf } from '../../domain/sql.js';
+import { ERROR_PARAMETER } from '../../heuristics/control-flow.js';
 import {
   BUS_OBJECT,
   CACHE_OR_LOGGER,
@@ -45,6 +46,7 @@ export function noteDoubt(
   exported = '',
 ): void {
   const name = call.method ?? (call.fact.callee.kind === 'name' ? call.fact.callee.name : null);
+  if (name === null && module === null && isLostFunction(call)) return pushDoubt(frame, call, 'write', '[…]');
   if (name === null || (call.receiver?.kind === 'name' && GLOBAL_OBJECT.test(call.receiver.name))) return;
   if (module !== null) recordUnreadCall(state, { module, name });
   if (
@@ -99,14 +101,32 @@ export function noteDoubt(
   )
     pushDoubt(frame, call, 'publish', name, module === null && state.catalog.isPublishName(name));
   else if (about !== 'no-store' && mayWrite(state, call, name, module)) pushDoubt(frame, call, 'write', name);
-  else if (module === null && call.method !== null && call.fact.waited)
+  else if (module === null && ((call.method !== null && call.fact.waited) || hasCompletion(state, call)))
     pushLeftOut(frame, call, namesakesOf(state, frame.home.span, name));
+}
+
+/** Whether the code waits for a function that was looked up or computed at run time: `await handlers[name](order)`. */
+function isLostFunction(call: Call): boolean {
+  const { callee, awaited } = call.fact;
+  return (callee.kind === 'index' || callee.kind === 'call') && (awaited || isToldByCallback(call));
+}
+
+/** Whether the last argument is an error-first callback. */
+function hasCompletion({ program }: InterpreterState, { args }: Call): boolean {
+  const last = args.at(-1);
+  const first = last?.kind === 'function' ? program.functionFact(last.file, last.id).parameters[0]?.binding : undefined;
+  return first?.kind === 'name' && ERROR_PARAMETER.test(first.name);
 }
 
 /** Notes a call of a method that an object of the project is not seen to have: `Object.assign(found, changes).save()`. */
 export function noteUnseenMethod(state: InterpreterState, frame: Frame, call: Call): void {
   const { method, receiver, fact } = call;
-  if (method === null || !fact.waited || CACHE_OR_LOGGER.test(method) || CACHE_OR_LOGGER.test(lastName(receiver)))
+  if (
+    method === null ||
+    !(fact.waited || hasCompletion(state, call)) ||
+    CACHE_OR_LOGGER.test(method) ||
+    CACHE_OR_LOGGER.test(lastName(receiver))
+  )
     return;
   if (method === 'replace' && isOfText(call)) return;
   if (WRITE_METHOD.test(method)) pushDoubt(frame, call, 'write', method);
