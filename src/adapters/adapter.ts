@@ -331,9 +331,6 @@ export interface HookCall {
 export interface StackAdapter {
   /** Kebab-case. */
   readonly name: string;
-  readonly title: string;
-  readonly docs: string;
-  readonly language: 'ts' | 'php';
   /** Packages that switch the adapter on. */
   readonly enablers: readonly string[];
   /** Exports by which a client is known that a generator makes into the project: where its files are not there, they are those of the first enabler. */

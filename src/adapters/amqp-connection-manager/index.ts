@@ -2,12 +2,12 @@ import type { ExternalName, StackAdapter } from '../adapter.js';
 
 const CHANNELS: readonly ExternalName[] = ['amqp-connection-manager:ChannelWrapper'];
 
-/** amqp-connection-manager: a channel that reconnects; `publish` resolves on the broker's confirmation. */
+/**
+ * amqp-connection-manager: a channel that reconnects; `publish` resolves on the broker's confirmation.
+ * @see https://github.com/jwalton/node-amqp-connection-manager
+ */
 const amqpConnectionManager = {
   name: 'amqp-connection-manager',
-  title: 'amqp-connection-manager',
-  docs: 'https://github.com/jwalton/node-amqp-connection-manager',
-  language: 'ts',
   enablers: ['amqp-connection-manager'],
   types: {
     'amqp-connection-manager:AmqpConnectionManager': {

@@ -12,12 +12,12 @@ const SENDERS = {
 } as const;
 const NAMED = { open_sender: ADDRESS, createSender: ADDRESS, createAwaitableSender: ADDRESS };
 
-/** AMQP 1.0 (ActiveMQ Artemis, Qpid, Azure) by rhea and rhea-promise. Facts from their typings: a sender is opened for one address; `connection.send` takes it from the message. */
+/**
+ * AMQP 1.0 (ActiveMQ Artemis, Qpid, Azure) by rhea and rhea-promise. Facts from their typings: a sender is opened for one address; `connection.send` takes it from the message.
+ * @see https://github.com/amqp/rhea#api
+ */
 const amqp10 = {
   name: 'amqp10',
-  title: 'AMQP 1.0 (rhea, rhea-promise)',
-  docs: 'https://github.com/amqp/rhea#api',
-  language: 'ts',
   enablers: ['rhea', 'rhea-promise'],
   types: {
     'rhea:Container': {

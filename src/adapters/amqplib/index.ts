@@ -7,12 +7,12 @@ const PUBLISHERS: readonly ExternalName[] = [...CHANNELS, 'amqplib:Connection'];
 
 const OPENS = ['createChannel', 'createConfirmChannel'];
 
-/** amqplib, promise and callback API, and amqplib-as-promised, whose channels have the same calls. `consume` hands each message to its callback. */
+/**
+ * amqplib, promise and callback API, and amqplib-as-promised, whose channels have the same calls. `consume` hands each message to its callback.
+ * @see https://amqp-node.github.io/amqplib/channel_api.html
+ */
 const amqplib = {
   name: 'amqplib',
-  title: 'amqplib',
-  docs: 'https://amqp-node.github.io/amqplib/channel_api.html',
-  language: 'ts',
   enablers: ['amqplib', 'amqplib-as-promised'],
   types: {
     'amqplib:ChannelModel': {

@@ -10,12 +10,10 @@ const NAMESPACES = ['cls-hooked', 'continuation-local-storage'].flatMap(
 /**
  * What keeps values for as long as something runs. AsyncLocalStorage: https://nodejs.org/api/async_context.html. Namespaces of cls-hooked and
  * continuation-local-storage: their READMEs. nestjs-cls: https://papooch.github.io/nestjs-cls/api/service-interface.
+ * @see https://nodejs.org/api/async_context.html
  */
 const asyncContext = {
   name: 'async-context',
-  title: 'AsyncLocalStorage, cls-hooked, nestjs-cls',
-  docs: 'https://nodejs.org/api/async_context.html',
-  language: 'ts',
   enablers: ['node:async_hooks', 'async_hooks', 'cls-hooked', 'continuation-local-storage', 'nestjs-cls'],
   types: {
     [STORAGE]: { members: {}, keeps: { run: ['run'], set: ['enterWith'], get: ['getStore'] } },

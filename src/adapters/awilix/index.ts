@@ -18,12 +18,10 @@ const INVOKERS = ROUTERS.flatMap((module) =>
 /**
  * Awilix 2 to 13: registrations (`container.d.ts`, `resolvers.d.ts`), by name or by patterns of files; classes and functions that are given the cradle, or in
  * CLASSIC mode what their parameters are called; what awilix-express, awilix-koa and @fastify/awilix put on the request and invoke.
+ * @see https://github.com/jeffijoe/awilix#readme
  */
 const awilix = {
   name: 'awilix',
-  title: 'Awilix',
-  docs: 'https://github.com/jeffijoe/awilix#readme',
-  language: 'ts',
   enablers: ['awilix', 'awilix-express', 'awilix-koa', 'awilix-router-core', '@fastify/awilix', 'fastify-awilix'],
   types: {
     [CONTAINER]: {

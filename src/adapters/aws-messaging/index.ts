@@ -100,12 +100,10 @@ const clients: readonly Client[] = [
 /**
  * What the AWS SDK sends to others: SNS, SQS, EventBridge, Kinesis, Firehose, Batch and Step Functions; commands of version 3, methods of version 2. And events of SST, by the typings of
  * its versions 2 (`node/event-bus`) and 3 (`aws/bus`).
+ * @see https://docs.aws.amazon.com/AWSJavaScriptSDK/v3/latest/
  */
 const awsMessaging = {
   name: 'aws-messaging',
-  title: 'AWS SNS, SQS, EventBridge, Kinesis, Step Functions',
-  docs: 'https://docs.aws.amazon.com/AWSJavaScriptSDK/v3/latest/',
-  language: 'ts',
   enablers: [
     '@aws-sdk/client-sns',
     '@aws-sdk/client-sqs',

@@ -9,12 +9,12 @@ const OUTPUTS = {
   eventGrid: '@azure/functions:EventGridOutput',
 } as const;
 
-/** Azure Service Bus, Event Hubs, Event Grid and Storage Queues; and the clients that were there before, azure-sb and azure-storage (`lib/servicebusservice.js`, `lib/services/queue/queueservice.js`), also as parts of `azure`. */
+/**
+ * Azure Service Bus, Event Hubs, Event Grid and Storage Queues; and the clients that were there before, azure-sb and azure-storage (`lib/servicebusservice.js`, `lib/services/queue/queueservice.js`), also as parts of `azure`.
+ * @see https://learn.microsoft.com/javascript/api/overview/azure/service-bus-readme
+ */
 const azureMessaging = {
   name: 'azure-messaging',
-  title: 'Azure Service Bus, Event Hubs, Event Grid, Storage Queues',
-  docs: 'https://learn.microsoft.com/javascript/api/overview/azure/service-bus-readme',
-  language: 'ts',
   enablers: [
     '@azure/service-bus',
     '@azure/event-hubs',

@@ -5,12 +5,12 @@ const SEARCHES = ['fetch', 'fetchAll', 'fetchPage', 'fetchOne', 'count', 'load',
 
 const RELATIONS = ['hasOne', 'hasMany', 'belongsTo', 'belongsToMany', 'morphOne', 'morphMany', 'morphTo'];
 
-/** Bookshelf 0.10 to 1. Facts from https://bookshelfjs.org/api.html: models are made by `bookshelf.model(name, …)` or extended from `bookshelf.Model`, and run on a client of Knex. */
+/**
+ * Bookshelf 0.10 to 1. Facts from https://bookshelfjs.org/api.html: models are made by `bookshelf.model(name, …)` or extended from `bookshelf.Model`, and run on a client of Knex.
+ * @see https://bookshelfjs.org/api.html
+ */
 const bookshelf = {
   name: 'bookshelf',
-  title: 'Bookshelf',
-  docs: 'https://bookshelfjs.org/api.html',
-  language: 'ts',
   enablers: ['bookshelf'],
   types: {
     'bookshelf:Bookshelf': {

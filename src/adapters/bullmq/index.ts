@@ -5,12 +5,12 @@ const WORKER = {
   completes: { bus: 'bullmq', events: ['completed', 'global:completed'] },
 } as const;
 
-/** BullMQ, Bull, Bee-Queue, Kue and node-resque, which Actionhero runs its tasks by: jobs in Redis, which no transaction of the database covers. A worker takes every job of its queue, whatever the name of the job. */
+/**
+ * BullMQ, Bull, Bee-Queue, Kue and node-resque, which Actionhero runs its tasks by: jobs in Redis, which no transaction of the database covers. A worker takes every job of its queue, whatever the name of the job.
+ * @see https://docs.bullmq.io/guide/queues
+ */
 const bullmq = {
   name: 'bullmq',
-  title: 'BullMQ, Bull, Bee-Queue, Kue, node-resque',
-  docs: 'https://docs.bullmq.io/guide/queues',
-  language: 'ts',
   enablers: [
     'bullmq',
     'bull',

@@ -28,12 +28,10 @@ const CHANGES = ['set', 'create', 'update', 'delete'];
 /**
  * Databases that come as a service: Firestore (also through the Firebase Admin SDK), Datastore, Spanner, Cosmos DB, the tables of Azure Storage, and Supabase. Facts from the typings of their
  * clients, and `lib/services/table/tableservice.js` of `azure-storage`.
+ * @see https://cloud.google.com/nodejs/docs/reference/firestore/latest
  */
 const cloudDatabases = {
   name: 'cloud-databases',
-  title: 'Firestore, Datastore, Spanner, Cosmos DB, Azure Table Storage, Supabase',
-  docs: 'https://cloud.google.com/nodejs/docs/reference/firestore/latest',
-  language: 'ts',
   enablers: [
     '@google-cloud/firestore',
     'firebase-admin',

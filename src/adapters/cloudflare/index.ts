@@ -35,12 +35,12 @@ const SIGNATURES: Readonly<Record<ExternalName, readonly Given[]>> = Object.from
 /** Classes that have the bindings in `this.env`. */
 const CLASSES = ['WorkerEntrypoint', 'DurableObject', 'WorkflowEntrypoint'];
 
-/** What a Worker of Cloudflare is given by its bindings. Facts from `@cloudflare/workers-types`: each statement of D1 commits. */
+/**
+ * What a Worker of Cloudflare is given by its bindings. Facts from `@cloudflare/workers-types`: each statement of D1 commits.
+ * @see https://developers.cloudflare.com/d1/worker-api/prepared-statements/
+ */
 const cloudflare = {
   name: 'cloudflare',
-  title: 'Cloudflare D1, Durable Objects and Queues',
-  docs: 'https://developers.cloudflare.com/d1/worker-api/prepared-statements/',
-  language: 'ts',
   enablers: ['@cloudflare/workers-types', 'cloudflare:workers'],
   database: 'sqlite',
   types: {

@@ -52,12 +52,10 @@ const HOOK_CALLS: readonly HookCall[] = [
 /**
  * Backends that bring their own way to the database. Facts from the typings of `@strapi/types` and `@strapi/database`, `payload`, `@keystone-6/core` (`types/context.d.ts`, `types/config/hooks.d.ts`),
  * `parse` (`ParseObject.d.ts`, `CloudCode.d.ts`), and of the services of Feathers. Strapi and Parse Server give `strapi` and `Parse` to every file.
+ * @see https://docs.strapi.io/cms/api/document-service
  */
 const contentBackends = {
   name: 'content-backends',
-  title: 'Strapi, Payload, Keystone, Parse, services of Feathers',
-  docs: 'https://docs.strapi.io/cms/api/document-service',
-  language: 'ts',
   enablers: [
     '@strapi/strapi',
     'strapi',

@@ -1,11 +1,11 @@
 import type { StackAdapter } from '../adapter.js';
 
-/** Publishes by HTTP: to Dapr's sidecar. Any other request is a call of another service. */
+/**
+ * Publishes by HTTP: to Dapr's sidecar. Any other request is a call of another service.
+ * @see https://docs.dapr.io/reference/api/pubsub_api/
+ */
 const daprHttp = {
   name: 'dapr-http',
-  title: "Dapr's HTTP API, by axios",
-  docs: 'https://docs.dapr.io/reference/api/pubsub_api/',
-  language: 'ts',
   enablers: ['axios', '@nestjs/axios'],
   types: {
     'axios:AxiosInstance': { members: {} },

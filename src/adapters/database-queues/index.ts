@@ -1,11 +1,11 @@
 import type { StackAdapter } from '../adapter.js';
 
-/** Queues in a database: atomic with a write only where both are in one transaction of that database. */
+/**
+ * Queues in a database: atomic with a write only where both are in one transaction of that database.
+ * @see https://timgit.github.io/pg-boss/
+ */
 const databaseQueues = {
   name: 'database-queues',
-  title: 'pg-boss, Graphile Worker, Agenda',
-  docs: 'https://timgit.github.io/pg-boss/',
-  language: 'ts',
   enablers: ['pg-boss', 'graphile-worker', 'agenda', '@hokify/agenda', '@pulsecron/pulse'],
   types: {
     'pg-boss:PgBoss': { members: { 'start()': 'this' }, madeIn: 'db' },

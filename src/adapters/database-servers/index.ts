@@ -17,12 +17,10 @@ const UNTOLD: ArgumentPath = { argument: 0, property: 'sql' };
 /**
  * SQL Server, Oracle Database, Cassandra and ClickHouse. Facts from `@types/mssql` (a request is in the transaction that gave it), `@types/oracledb` and the typings of
  * `cassandra-driver` (`index.d.ts`, `lib/mapping/index.d.ts`); a batch of Cassandra is for writes alone. Of ClickHouse, `dist/client.d.ts` of `@clickhouse/client-common`.
+ * @see https://tediousjs.github.io/node-mssql/
  */
 const databaseServers = {
   name: 'database-servers',
-  title: 'SQL Server (mssql), Oracle Database, Cassandra, ClickHouse',
-  docs: 'https://tediousjs.github.io/node-mssql/',
-  language: 'ts',
   enablers: ['mssql', 'oracledb', 'cassandra-driver', '@clickhouse/client', '@clickhouse/client-web'],
   types: {
     [POOL]: {

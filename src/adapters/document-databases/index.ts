@@ -43,12 +43,10 @@ const named = (
 /**
  * Databases of documents. Facts from the typings of `couchbase` (`collection.d.ts`, `transactions.d.ts`; `openBucket` is that of its second version), `ottoman`, `nano`,
  * `@types/pouchdb-core`, `arangojs`, `@types/rethinkdb`, `monk` and `nedb-promises`. A query of RethinkDB runs when it is told to: `r.table('orders').insert(order).run(connection)`.
+ * @see https://docs.couchbase.com/nodejs-sdk/current/howtos/kv-operations.html
  */
 const documentDatabases = {
   name: 'document-databases',
-  title: 'Couchbase, Ottoman, CouchDB, PouchDB, ArangoDB, RethinkDB, Monk, NeDB',
-  docs: 'https://docs.couchbase.com/nodejs-sdk/current/howtos/kv-operations.html',
-  language: 'ts',
   enablers: [
     'couchbase',
     'ottoman',

@@ -42,12 +42,12 @@ const DATABASES = [
 ];
 const TABLES = ['pgTable', 'mysqlTable', 'sqliteTable', 'singlestoreTable', 'gelTable', 'pgView', 'pgMaterializedView'];
 
-/** Drizzle. Facts from the typings of `drizzle-orm` (`pg-core/db.d.ts`, `mysql-core/db.d.ts`, `sqlite-core/db.d.ts`, `sql/sql.d.ts`): queries run when they are waited for. */
+/**
+ * Drizzle. Facts from the typings of `drizzle-orm` (`pg-core/db.d.ts`, `mysql-core/db.d.ts`, `sqlite-core/db.d.ts`, `sql/sql.d.ts`): queries run when they are waited for.
+ * @see https://orm.drizzle.team/docs/overview
+ */
 const drizzle = {
   name: 'drizzle',
-  title: 'Drizzle',
-  docs: 'https://orm.drizzle.team/docs/overview',
-  language: 'ts',
   enablers: ['drizzle-orm', '@knaadh/nestjs-drizzle-pg', '@knaadh/nestjs-drizzle-postgres'],
   types: {
     [DATABASE]: {

@@ -15,12 +15,10 @@ const WRITE_COMMANDS = ['PutItem', 'UpdateItem', 'UpdateAttributes', 'DeleteItem
 /**
  * Models over DynamoDB. Facts from the typings and guides of dynamodb-toolbox 0.x (methods of entities) and 1 and 2 (`entity.build(PutItemCommand).item(…).send()`),
  * Dynamoose, ElectroDB (`entity.put(…).go()`), OneTable, and the data mapper of AWS with its successor.
+ * @see https://www.dynamodbtoolbox.com/docs/getting-started/overview
  */
 const dynamodbModels = {
   name: 'dynamodb-models',
-  title: 'DynamoDB Toolbox, Dynamoose, ElectroDB, OneTable, DataMapper',
-  docs: 'https://www.dynamodbtoolbox.com/docs/getting-started/overview',
-  language: 'ts',
   enablers: [
     'dynamodb-toolbox',
     'dynamoose',

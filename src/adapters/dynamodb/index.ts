@@ -9,12 +9,12 @@ const COMMANDS: readonly ExternalName[] = [
   ),
 ];
 
-/** DynamoDB through the AWS SDK: commands of version 3 (plain and document client), methods of version 2. */
+/**
+ * DynamoDB through the AWS SDK: commands of version 3 (plain and document client), methods of version 2.
+ * @see https://docs.aws.amazon.com/AWSJavaScriptSDK/v3/latest/client/dynamodb/
+ */
 const dynamodb = {
   name: 'dynamodb',
-  title: 'DynamoDB',
-  docs: 'https://docs.aws.amazon.com/AWSJavaScriptSDK/v3/latest/client/dynamodb/',
-  language: 'ts',
   enablers: ['@aws-sdk/client-dynamodb', '@aws-sdk/lib-dynamodb', 'aws-sdk'],
   database: 'dynamodb',
   aliases: {

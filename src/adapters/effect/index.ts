@@ -2,12 +2,12 @@ import type { StackAdapter } from '../adapter.js';
 
 const VALUE = { by: 'argument', call: [], use: 'value' } as const;
 
-/** Services of Effect 3 and 4: `yield* Orders` gives what a layer says that the tag stands for. Facts from its typings (`Layer.ts`, `Effect.ts`). */
+/**
+ * Services of Effect 3 and 4: `yield* Orders` gives what a layer says that the tag stands for. Facts from its typings (`Layer.ts`, `Effect.ts`).
+ * @see https://effect.website/docs/requirements-management/layers/
+ */
 const effect = {
   name: 'effect',
-  title: 'Effect (services and layers)',
-  docs: 'https://effect.website/docs/requirements-management/layers/',
-  language: 'ts',
   enablers: ['effect'],
   // `Effect.fn('place')(function* (order) {…})` is that function.
   types: { 'effect:Named': { members: { '()': 'argument:0' } } },

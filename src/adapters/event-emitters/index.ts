@@ -32,12 +32,12 @@ const emitters: readonly Emitter[] = [
 
 const HEARS = ['on', 'once', 'addListener'];
 
-/** In-process buses of packages that do what Node's EventEmitter does. Facts from their typings; for AdonisJS, https://docs.adonisjs.com/guides/digging-deeper/emitter: an event may be a class that extends `BaseEvent`. */
+/**
+ * In-process buses of packages that do what Node's EventEmitter does. Facts from their typings; for AdonisJS, https://docs.adonisjs.com/guides/digging-deeper/emitter: an event may be a class that extends `BaseEvent`.
+ * @see https://github.com/primus/eventemitter3
+ */
 const eventEmitters = {
   name: 'event-emitters',
-  title: 'EventEmitter3, Emittery, mitt, Nano Events, tseep, the emitter of AdonisJS and others',
-  docs: 'https://github.com/primus/eventemitter3',
-  language: 'ts',
   enablers: [
     'eventemitter3',
     'emittery',

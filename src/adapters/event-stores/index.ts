@@ -7,12 +7,12 @@ const [CLIENT, NEWER] = [
 const OLDER: ExternalName = 'node-eventstore-client:createConnection';
 const BY_ADDRESS: readonly ExternalName[] = [`${CLIENT}.connectionString`, `${NEWER}.connectionString`];
 
-/** EventStoreDB, which is called KurrentDB by now: what a service appends to a stream is its state. https://docs.kurrent.io/clients/node/latest/appending-events. The client over TCP by the typings of `node-eventstore-client`. */
+/**
+ * EventStoreDB, which is called KurrentDB by now: what a service appends to a stream is its state. https://docs.kurrent.io/clients/node/latest/appending-events. The client over TCP by the typings of `node-eventstore-client`.
+ * @see https://docs.kurrent.io/clients/node/latest/appending-events
+ */
 const eventStores = {
   name: 'event-stores',
-  title: 'EventStoreDB, KurrentDB',
-  docs: 'https://docs.kurrent.io/clients/node/latest/appending-events',
-  language: 'ts',
   enablers: ['@eventstore/db-client', '@kurrent/kurrentdb-client', 'node-eventstore-client'],
   types: { [CLIENT]: { members: {}, targetAt: { appendToStream: [0], deleteStream: [0], tombstoneStream: [0] } } },
   aliases: { [NEWER]: CLIENT, 'node-eventstore-client:EventStoreNodeConnection': CLIENT },

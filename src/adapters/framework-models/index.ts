@@ -59,12 +59,10 @@ const ACCOUNT_STORES = [
  * What comes with a framework. Lucid of AdonisJS 5 to 7: facts from its typings (`build/src/types/model.d.ts`, `relations.d.ts`, `database.d.ts`); models save themselves, and are in a
  * transaction by `useTransaction(trx)` or `{ client: trx }`; version 5 imports them from `@ioc:Adonis/Lucid`. Repositories of LoopBack 4: `@loopback/repository` (`repositories/legacy-juggler-bridge.d.ts`), `{ transaction }`.
  * Adapters of Auth.js: `@auth/core` (`adapters.d.ts`); who is signed in at the moment is no state that events tell of.
+ * @see https://lucid.adonisjs.com/docs/transactions
  */
 const frameworkModels = {
   name: 'framework-models',
-  title: 'Lucid (AdonisJS), repositories of LoopBack 4, adapters of Auth.js',
-  docs: 'https://lucid.adonisjs.com/docs/transactions',
-  language: 'ts',
   enablers: [
     '@adonisjs/lucid',
     '@loopback/repository',

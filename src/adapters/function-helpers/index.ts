@@ -24,13 +24,12 @@ const PIPELINE = 'ramda:Pipeline';
 /** `requireDir('./models')` */
 const folderLoaders = ['auto-load', 'include-all', 'require-all', 'require-dir', 'require-directory', 'requireindex'];
 
-/** What packages make of a function or an object without doing anything: coroutines, promises in place of callbacks, handlers whose rejections are passed on; and of the files of a folder. */
+/**
+ * What packages make of a function or an object without doing anything: coroutines, promises in place of callbacks, handlers whose rejections are passed on; and of the files of a folder.
+ * @see http://bluebirdjs.com/docs/api/promise.coroutine.html
+ */
 const functionHelpers = {
   name: 'function-helpers',
-  title:
-    'Lodash, Ramda, neverthrow, fp-ts, Bluebird, co, async, util.promisify, express-async-handler, require-all, class-transformer',
-  docs: 'http://bluebirdjs.com/docs/api/promise.coroutine.html',
-  language: 'ts',
   enablers: [
     'lodash',
     'lodash-es',

@@ -1,11 +1,11 @@
 import type { StackAdapter } from '../adapter.js';
 
-/** @golevelup/nestjs-rabbitmq: `publish(exchange, routingKey, message)`; `request` waits for a reply. */
+/**
+ * @golevelup/nestjs-rabbitmq: `publish(exchange, routingKey, message)`; `request` waits for a reply.
+ * @see https://golevelup.github.io/nestjs/modules/rabbitmq.html
+ */
 const golevelupRabbitmq = {
   name: 'golevelup-rabbitmq',
-  title: '@golevelup/nestjs-rabbitmq',
-  docs: 'https://golevelup.github.io/nestjs/modules/rabbitmq.html',
-  language: 'ts',
   enablers: ['@golevelup/nestjs-rabbitmq'],
   types: {
     '@golevelup/nestjs-rabbitmq:AmqpConnection': {

@@ -2,12 +2,12 @@ import type { StackAdapter } from '../adapter.js';
 
 const TOPIC = '@google-cloud/pubsub:Topic';
 
-/** Google Cloud Pub/Sub and Cloud Tasks. */
+/**
+ * Google Cloud Pub/Sub and Cloud Tasks.
+ * @see https://cloud.google.com/nodejs/docs/reference/pubsub/latest
+ */
 const googleCloud = {
   name: 'google-cloud',
-  title: 'Google Cloud Pub/Sub, Cloud Tasks',
-  docs: 'https://cloud.google.com/nodejs/docs/reference/pubsub/latest',
-  language: 'ts',
   enablers: ['@google-cloud/pubsub', '@google-cloud/tasks'],
   types: {
     '@google-cloud/pubsub:PubSub': {

@@ -14,12 +14,10 @@ const APOLLO = [
 /**
  * Servers of GraphQL that are given resolvers as objects: what their functions are given third is the context, which the project makes for each request.
  * Apollo Server 2 and 3 (`context`, `dataSources` of the constructor) and 4 (`context` of what starts it), GraphQL Yoga, express-graphql, mercurius.
+ * @see https://www.apollographql.com/docs/apollo-server/data/context
  */
 const graphqlServers = {
   name: 'graphql-servers',
-  title: 'Apollo Server, GraphQL Yoga, express-graphql, mercurius',
-  docs: 'https://www.apollographql.com/docs/apollo-server/data/context',
-  language: 'ts',
   enablers: [
     '@apollo/server',
     ...APOLLO.map((name) => name.slice(0, name.indexOf(':'))),

@@ -1,11 +1,11 @@
 import type { StackAdapter } from '../adapter.js';
 
-/** graphql-subscriptions: events for the subscribers of this process. Apollo Server 2 and GraphQL Yoga 1 hand it on. Through Redis, see `redis-messaging`. */
+/**
+ * graphql-subscriptions: events for the subscribers of this process. Apollo Server 2 and GraphQL Yoga 1 hand it on. Through Redis, see `redis-messaging`.
+ * @see https://github.com/apollographql/graphql-subscriptions
+ */
 const graphqlSubscriptions = {
   name: 'graphql-subscriptions',
-  title: 'graphql-subscriptions',
-  docs: 'https://github.com/apollographql/graphql-subscriptions',
-  language: 'ts',
   enablers: ['graphql-subscriptions'],
   aliases: {
     'graphql-subscriptions:PubSubEngine': 'graphql-subscriptions:PubSub',

@@ -21,12 +21,10 @@ const [BIND, CONTEXT] = ['inversify:Bind', 'inversify:Context'] as const;
 /**
  * InversifyJS 5 to 7: bindings of a container and of its modules (`interfaces.BindingToSyntax`; in 7 `BindToFluentSyntax` of @inversifyjs/container, where the
  * function of a module is given an object with `bind` in place of four functions), names and tags; controllers of inversify-express-utils and @inversifyjs/http-core.
+ * @see https://inversify.io/docs/fundamentals/binding/
  */
 const inversify = {
   name: 'inversify',
-  title: 'InversifyJS',
-  docs: 'https://inversify.io/docs/fundamentals/binding/',
-  language: 'ts',
   enablers: ['inversify', 'inversify-express-utils', 'inversify-binding-decorators', '@inversifyjs/core'],
   types: {
     'inversify:Container': { members: { 'createChild()': 'this', parent: 'this' } },

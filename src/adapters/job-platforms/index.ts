@@ -5,12 +5,10 @@ const HATCHET = '@hatchet-dev/typescript-sdk';
 /**
  * Services that run jobs for events that they are sent over the network: Inngest, Trigger.dev, Hatchet, QStash, Upstash Workflow and Faktory. Facts from their
  * typings. What a function of Inngest sends in a step of its own (`step.sendEvent`) is no publish: the steps before it are kept and done once.
+ * @see https://www.inngest.com/docs/reference/events/send
  */
 const jobPlatforms = {
   name: 'job-platforms',
-  title: 'Inngest, Trigger.dev, Hatchet, QStash, Faktory, CadenceMQ',
-  docs: 'https://www.inngest.com/docs/reference/events/send',
-  language: 'ts',
   enablers: [
     'inngest',
     '@trigger.dev/sdk',

@@ -5,12 +5,10 @@ const PRODUCERS: readonly ExternalName[] = ['kafka-node:Producer', 'kafka-node:P
 /**
  * kafka-node and no-kafka, which many services of before KafkaJS have. Facts from their typings (`types/index.d.ts`, `types/producer.d.ts`): `send([{ topic, messages }], callback)`, and
  * `send({ topic, message: { value } })`.
+ * @see https://github.com/SOHU-Co/kafka-node#producer
  */
 const kafkaNode = {
   name: 'kafka-node',
-  title: 'kafka-node, no-kafka',
-  docs: 'https://github.com/SOHU-Co/kafka-node#producer',
-  language: 'ts',
   enablers: ['kafka-node', 'no-kafka'],
   types: { 'kafka-node:Consumer': { members: {} }, 'kafka-node:ConsumerStream': { members: {} } },
   aliases: {

@@ -2,12 +2,12 @@ import type { ExternalName, StackAdapter } from '../adapter.js';
 
 const PRODUCERS: readonly ExternalName[] = ['kafkajs:Producer', 'kafkajs:Transaction'];
 
-/** KafkaJS, and the same interface of @confluentinc/kafka-javascript. `send` of a producer or of its transaction; `run` hands each message to its callback. */
+/**
+ * KafkaJS, and the same interface of @confluentinc/kafka-javascript. `send` of a producer or of its transaction; `run` hands each message to its callback.
+ * @see https://kafka.js.org/docs/producing
+ */
 const kafkajs = {
   name: 'kafkajs',
-  title: 'KafkaJS, @confluentinc/kafka-javascript',
-  docs: 'https://kafka.js.org/docs/producing',
-  language: 'ts',
   enablers: ['kafkajs', '@confluentinc/kafka-javascript'],
   types: {
     'kafkajs:Kafka': { members: { 'producer()': 'kafkajs:Producer', 'consumer()': 'kafkajs:Consumer' } },

@@ -51,12 +51,12 @@ const CLIENT = {
   identityOf: ['transactionProvider'],
 } as const;
 
-/** Knex 0.9x to 3. Facts from its typings (`types/index.d.ts`): clients and transactions are functions, builders run when they are waited for. */
+/**
+ * Knex 0.9x to 3. Facts from its typings (`types/index.d.ts`): clients and transactions are functions, builders run when they are waited for.
+ * @see https://knexjs.org/guide/
+ */
 const knex = {
   name: 'knex',
-  title: 'Knex',
-  docs: 'https://knexjs.org/guide/',
-  language: 'ts',
   enablers: ['knex', 'nest-knexjs', 'nestjs-knex'],
   types: {
     'knex:Knex': CLIENT,

@@ -26,12 +26,12 @@ const CLIENT = {
 } as const;
 const BUILDER = { members: {}, fluent: true } as const;
 
-/** Kysely. Facts from its typings (`kysely.d.ts`, `query-creator.d.ts`, `raw-builder/raw-builder.d.ts`): builders are executed by a call, raw SQL by one that is given the database. */
+/**
+ * Kysely. Facts from its typings (`kysely.d.ts`, `query-creator.d.ts`, `raw-builder/raw-builder.d.ts`): builders are executed by a call, raw SQL by one that is given the database.
+ * @see https://kysely.dev/docs/intro
+ */
 const kysely = {
   name: 'kysely',
-  title: 'Kysely',
-  docs: 'https://kysely.dev/docs/intro',
-  language: 'ts',
   enablers: ['kysely', 'nestjs-kysely'],
   types: {
     'kysely:Kysely': CLIENT,

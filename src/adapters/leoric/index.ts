@@ -2,12 +2,12 @@ import type { StackAdapter } from '../adapter.js';
 
 const BONE = 'leoric:Bone';
 
-/** Leoric, the ORM of Egg. Models save themselves. Facts from its typings (`types/index.d.ts`, `src/bone.d.ts`). */
+/**
+ * Leoric, the ORM of Egg. Models save themselves. Facts from its typings (`types/index.d.ts`, `src/bone.d.ts`).
+ * @see https://leoric.js.org/
+ */
 const leoric = {
   name: 'leoric',
-  title: 'Leoric',
-  docs: 'https://leoric.js.org/',
-  language: 'ts',
   enablers: ['leoric'],
   types: {
     [BONE]: { members: {}, isEntity: true },

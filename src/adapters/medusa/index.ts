@@ -73,12 +73,10 @@ const named = (modules: readonly string[], name: string, yields: Yield): readonl
 /**
  * Medusa 2. `MedusaService({ Brand })` has methods for each model, `createBrands`; a step and a workflow do what the function does that they are made of. Facts from the typings of
  * `@medusajs/framework` (`utils`, `workflows-sdk`, `types`) and https://docs.medusajs.com/learn/fundamentals/events-and-subscribers/emit-event.
+ * @see https://docs.medusajs.com/learn/fundamentals/workflows
  */
 const medusa = {
   name: 'medusa',
-  title: 'Medusa',
-  docs: 'https://docs.medusajs.com/learn/fundamentals/workflows',
-  language: 'ts',
   enablers: [
     '@medusajs/framework',
     '@medusajs/medusa',

@@ -7,12 +7,12 @@ const MAKERS = ['queue', 'priorityQueue', 'cargo', 'cargoQueue'];
 
 const MODULES = ['async', 'neo-async'] as const;
 
-/** Queues in the memory of a process: each has one worker, which is called with what is put into it. What that publishes is lost with the process. */
+/**
+ * Queues in the memory of a process: each has one worker, which is called with what is put into it. What that publishes is lost with the process.
+ * @see https://caolan.github.io/async/v3/docs.html#queue
+ */
 const memoryQueues = {
   name: 'memory-queues',
-  title: 'Queues in memory: async, neo-async, fastq, better-queue',
-  docs: 'https://caolan.github.io/async/v3/docs.html#queue',
-  language: 'ts',
   enablers: ['async', 'neo-async', 'fastq', 'better-queue'],
   aliases: {
     'async:AsyncQueue': QUEUE,

@@ -7,12 +7,10 @@ const PUBSUB: ExternalName = 'pg-pubsub:PGPubsub';
 /**
  * Clients that are the only ones of their kind: of NSQ, of Celery, of cote's sockets, and of `NOTIFY` by a connection of its own. Facts from `@types/nsqjs`, and from the typings and READMEs of
  * `celery-node`, `cote`, `pg-listen` and `pg-pubsub`.
+ * @see https://github.com/dudleycarr/nsqjs#writer
  */
 const messageQueues = {
   name: 'message-queues',
-  title: 'NSQ (nsqjs), Celery (celery-node), cote, pg-listen, pg-pubsub',
-  docs: 'https://github.com/dudleycarr/nsqjs#writer',
-  language: 'ts',
   enablers: ['nsqjs', 'celery-node', 'cote', 'pg-listen', 'pg-pubsub'],
   types: {
     [CLIENT]: { members: { 'createTask()': TASK }, targetOf: ['createTask'] },

@@ -2,12 +2,12 @@ import type { StackAdapter } from '../adapter.js';
 
 const HANDLER = '@middy/core:MiddyfiedHandler';
 
-/** Middy: middlewares around the handler of a Lambda function. `after` runs when the handler has succeeded, and finds its result in `request.response`. */
+/**
+ * Middy: middlewares around the handler of a Lambda function. `after` runs when the handler has succeeded, and finds its result in `request.response`.
+ * @see https://middy.js.org/docs/intro/how-it-works
+ */
 const middy = {
   name: 'middy',
-  title: 'Middy',
-  docs: 'https://middy.js.org/docs/intro/how-it-works',
-  language: 'ts',
   enablers: ['@middy/core', 'middy'],
   types: {
     [HANDLER]: {

@@ -72,12 +72,10 @@ const FLUSH = { orm: 'mikro-orm', operation: 'flush' };
 /**
  * MikroORM 3 to 7. Facts from the typings of `@mikro-orm/core` 4 and 6 (`EntityManager.d.ts`, `entity/EntityRepository.d.ts`), of `@mikro-orm/knex`
  * (`query/QueryBuilder.d.ts`), and `utils/TransactionManager.js`: a transaction flushes at its end, and whatever manager is injected takes part in it.
+ * @see https://mikro-orm.io/docs/unit-of-work
  */
 const mikroOrm = {
   name: 'mikro-orm',
-  title: 'MikroORM',
-  docs: 'https://mikro-orm.io/docs/unit-of-work',
-  language: 'ts',
   enablers: ['@mikro-orm/core', '@mikro-orm/nestjs', 'mikro-orm', ...DRIVERS],
   types: {
     '@mikro-orm/core:MikroORM': { members: { em: EM, 'init()': 'this', 'initSync()': 'this' } },

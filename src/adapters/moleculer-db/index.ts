@@ -11,12 +11,10 @@ const STORES: readonly ExternalName[] = [STORE, MONGOOSE, SEQUELIZE];
 /**
  * What services of Moleculer store by: the methods that moleculer-db (`src/index.js`) and @moleculer/database (`src/methods.js`) give them as mixins, and their
  * adapters (`memory-adapter.js`; those for MongoDB, Mongoose and Sequelize).
+ * @see https://moleculer.services/docs/0.14/moleculer-db
  */
 const moleculerDb = {
   name: 'moleculer-db',
-  title: 'moleculer-db',
-  docs: 'https://moleculer.services/docs/0.14/moleculer-db',
-  language: 'ts',
   enablers: [
     'moleculer-db',
     '@moleculer/database',

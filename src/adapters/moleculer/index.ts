@@ -40,12 +40,10 @@ const STORES: Readonly<Record<ExternalName, readonly string[]>> = {
 
 /**
  * Moleculer 0.13 and 0.14 (`index.d.ts`): services are objects, by their shape; events and broadcasts (`call` waits for a reply), @moleculer/channels.
+ * @see https://moleculer.services/docs/0.14/services
  */
 const moleculer = {
   name: 'moleculer',
-  title: 'Moleculer',
-  docs: 'https://moleculer.services/docs/0.14/services',
-  language: 'ts',
   enablers: ['moleculer', '@moleculer/channels'],
   types: {
     [CONTEXT]: { members: { broker: BROKER, service: SERVICE, params: 'data', meta: 'data', locals: 'data' } },

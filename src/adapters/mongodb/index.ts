@@ -28,12 +28,10 @@ const BY_NAME = 'mongojs:Database';
 /**
  * The MongoDB driver, 3 to 7. Facts from its typings: an operation takes part in a transaction when it is given the session. Also mongojs, Mongoist and Papr, whose collections and models have the
  * same calls (`lib/collection.js` of the first two, `esm/model.d.ts` of the third).
+ * @see https://www.mongodb.com/docs/drivers/node/current/
  */
 const mongodb = {
   name: 'mongodb',
-  title: 'MongoDB',
-  docs: 'https://www.mongodb.com/docs/drivers/node/current/',
-  language: 'ts',
   enablers: ['mongodb', 'mongodb-legacy', 'mongojs', 'mongoist', 'papr'],
   database: 'mongodb',
   unmistakable: [

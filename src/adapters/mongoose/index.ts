@@ -99,12 +99,12 @@ const HOOK_CALLS = (['pre', 'post'] as const).map((when): HookCall => ({
   row: { yields: 'mongoose:Model', events: ['save', 'remove'], isGiven: when === 'post' },
 }));
 
-/** Mongoose, @nestjs/mongoose and Typegoose. A model and its documents are described alike: both write. Facts from the typings of `mongoose` (`types/models.d.ts`, `document.d.ts`, `connection.d.ts`). */
+/**
+ * Mongoose, @nestjs/mongoose and Typegoose. A model and its documents are described alike: both write. Facts from the typings of `mongoose` (`types/models.d.ts`, `document.d.ts`, `connection.d.ts`).
+ * @see https://mongoosejs.com/docs/api/model.html
+ */
 const mongoose = {
   name: 'mongoose',
-  title: 'Mongoose',
-  docs: 'https://mongoosejs.com/docs/api/model.html',
-  language: 'ts',
   enablers: ['mongoose', '@nestjs/mongoose', '@typegoose/typegoose', 'nestjs-typegoose'],
   database: 'mongodb',
   types: {

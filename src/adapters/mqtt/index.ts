@@ -2,12 +2,12 @@ import type { StackAdapter } from '../adapter.js';
 
 const BROKER = 'aedes:Aedes';
 
-/** MQTT.js, and Aedes, a broker within the service. Facts on this from its typings (`types/instance.d.ts`). */
+/**
+ * MQTT.js, and Aedes, a broker within the service. Facts on this from its typings (`types/instance.d.ts`).
+ * @see https://github.com/mqttjs/MQTT.js#api
+ */
 const mqtt = {
   name: 'mqtt',
-  title: 'MQTT.js, Aedes',
-  docs: 'https://github.com/mqttjs/MQTT.js#api',
-  language: 'ts',
   enablers: ['mqtt', 'async-mqtt', 'aedes'],
   aliases: {
     'aedes:Server': BROKER,

@@ -15,12 +15,10 @@ const named = (names: readonly string[], type: ExternalName): readonly (readonly
 /**
  * mysql, mysql2 and mariadb, with callbacks and with promises. Facts from the typings of `mysql2` (`promise.d.ts`, `typings/mysql/lib/*`) and of
  * `@types/mysql`: a pool commits each statement, a connection has the transaction that it begins. serverless-mysql by its README: `transaction().query(…).query(…).commit()`.
+ * @see https://sidorares.github.io/node-mysql2/docs
  */
 const mysql = {
   name: 'mysql',
-  title: 'MySQL2',
-  docs: 'https://sidorares.github.io/node-mysql2/docs',
-  language: 'ts',
   enablers: ['mysql2', 'mysql', 'mariadb', 'promise-mysql', 'serverless-mysql'],
   database: 'mysql',
   types: {

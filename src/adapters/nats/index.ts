@@ -1,11 +1,11 @@
 import type { StackAdapter } from '../adapter.js';
 
-/** NATS and JetStream, of the packages `nats` and `@nats-io/*`, and node-nats-streaming. `request` waits for a reply. */
+/**
+ * NATS and JetStream, of the packages `nats` and `@nats-io/*`, and node-nats-streaming. `request` waits for a reply.
+ * @see https://github.com/nats-io/nats.js
+ */
 const nats = {
   name: 'nats',
-  title: 'NATS, JetStream, NATS Streaming',
-  docs: 'https://github.com/nats-io/nats.js',
-  language: 'ts',
   enablers: [
     'nats',
     'nats.ws',

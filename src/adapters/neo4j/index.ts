@@ -15,12 +15,10 @@ const FOUND = { 'find()': NODE, 'findById()': NODE, 'first()': NODE, 'query()': 
  * Neo4j. Facts from the typings of `neo4j-driver-core` (`session.d.ts`): what `executeWrite` runs is there to write, what `executeRead` runs can't; elsewhere the statement alone says
  * it. Neogma (`ModelFactory`) and the OGM of `@neo4j/graphql` have methods for each. Of `cypher-query-builder` (`dist/typings/builder.d.ts`), each clause is a call, also on the
  * connection, and `run`, `first` or `stream` executes them. Neode (`types/index.d.ts`) writes by itself, by its models and by the nodes that these give.
+ * @see https://neo4j.com/docs/javascript-manual/current/transactions/
  */
 const neo4j = {
   name: 'neo4j',
-  title: 'Neo4j, Neogma, Neode, cypher-query-builder',
-  docs: 'https://neo4j.com/docs/javascript-manual/current/transactions/',
-  language: 'ts',
   enablers: ['neo4j-driver', 'neogma', 'neode', '@neo4j/graphql-ogm', 'cypher-query-builder'],
   types: {
     [DRIVER]: { members: { 'session()': SESSION } },

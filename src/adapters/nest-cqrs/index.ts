@@ -13,12 +13,10 @@ const CARRIERS = ['@juicycleff/nestjs-event-store', 'nestjs-eventstore', 'nestjs
 /**
  * @nestjs/cqrs: an in-process bus of events, known by their class; commands and queries, which are calls of the one class that handles them;
  * aggregates, which publish what they applied when `commit` is called.
+ * @see https://docs.nestjs.com/recipes/cqrs
  */
 const nestCqrs = {
   name: 'nest-cqrs',
-  title: '@nestjs/cqrs',
-  docs: 'https://docs.nestjs.com/recipes/cqrs',
-  language: 'ts',
   enablers: ['@nestjs/cqrs'],
   types: {
     '@nestjs/cqrs:EventPublisher': {

@@ -2,12 +2,12 @@ import type { ExternalName, StackAdapter } from '../adapter.js';
 
 const EMITTERS: readonly ExternalName[] = ['eventemitter2:EventEmitter2'];
 
-/** EventEmitter2, by itself and through @nestjs/event-emitter: an in-process bus of named events. */
+/**
+ * EventEmitter2, by itself and through @nestjs/event-emitter: an in-process bus of named events.
+ * @see https://docs.nestjs.com/techniques/events
+ */
 const nestEventEmitter = {
   name: 'nest-event-emitter',
-  title: 'EventEmitter2, @nestjs/event-emitter',
-  docs: 'https://docs.nestjs.com/techniques/events',
-  language: 'ts',
   enablers: ['eventemitter2', '@nestjs/event-emitter'],
   aliases: {
     '@nestjs/event-emitter:EventEmitter2': 'eventemitter2:EventEmitter2',

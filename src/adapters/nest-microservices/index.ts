@@ -14,12 +14,12 @@ const CLIENTS: readonly ExternalName[] = [
 /** A text, or an object: `{ cmd: 'register' }`. */
 const PATTERN: readonly ArgumentPath[] = [0, { argument: 0, property: 'cmd' }];
 
-/** Nest's transports: `emit` publishes at once (its observable is hot); `send` waits for a reply, and for somebody who subscribes to that. */
+/**
+ * Nest's transports: `emit` publishes at once (its observable is hot); `send` waits for a reply, and for somebody who subscribes to that.
+ * @see https://docs.nestjs.com/microservices/basics
+ */
 const nestMicroservices = {
   name: 'nest-microservices',
-  title: 'NestJS microservices',
-  docs: 'https://docs.nestjs.com/microservices/basics',
-  language: 'ts',
   enablers: ['@nestjs/microservices'],
   types: {
     '@nestjs/microservices:ClientKafka': {

@@ -1,11 +1,11 @@
 import type { StackAdapter } from '../adapter.js';
 
-/** @nestjs/outbox: `Outbox.add(tx, message)` inserts one message, or a list of them, in the transaction that it is given. */
+/**
+ * @nestjs/outbox: `Outbox.add(tx, message)` inserts one message, or a list of them, in the transaction that it is given.
+ * @see https://docs.nestjs.com/reliability/outbox
+ */
 const nestOutbox = {
   name: 'nest-outbox',
-  title: '@nestjs/outbox',
-  docs: 'https://docs.nestjs.com/reliability/outbox',
-  language: 'ts',
   enablers: ['@nestjs/outbox'],
   stores: [
     { on: '@nestjs/outbox:Outbox', call: 'add', transaction: 0, messages: { argument: 1, destination: 'topic' } },

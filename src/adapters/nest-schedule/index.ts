@@ -1,11 +1,11 @@
 import type { StackAdapter } from '../adapter.js';
 
-/** @nestjs/schedule: timers. */
+/**
+ * @nestjs/schedule: timers.
+ * @see https://docs.nestjs.com/techniques/task-scheduling
+ */
 const nestSchedule = {
   name: 'nest-schedule',
-  title: '@nestjs/schedule',
-  docs: 'https://docs.nestjs.com/techniques/task-scheduling',
-  language: 'ts',
   enablers: ['@nestjs/schedule'],
   entries: [
     { decorator: '@nestjs/schedule:Cron', entry: 'cron' },

@@ -15,12 +15,12 @@ const MADE = ['create', 'createApplicationContext', 'createMicroservice'].map(
   (name): ExternalName => `@nestjs/core:NestFactory.${name}`,
 );
 
-/** Nest itself: routes and injection; what is asked of a `ModuleRef` or of the application by its token; what is around a handler. Facts from the typings of `@nestjs/common` (`interfaces/features`, `decorators/core`). */
+/**
+ * Nest itself: routes and injection; what is asked of a `ModuleRef` or of the application by its token; what is around a handler. Facts from the typings of `@nestjs/common` (`interfaces/features`, `decorators/core`).
+ * @see https://docs.nestjs.com
+ */
 const nest = {
   name: 'nest',
-  title: 'NestJS',
-  docs: 'https://docs.nestjs.com',
-  language: 'ts',
   enablers: ['@nestjs/common'],
   types: {
     [APPLICATION]: { members: { 'select()': 'this', 'connectMicroservice()': APPLICATION } },

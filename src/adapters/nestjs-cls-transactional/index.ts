@@ -10,12 +10,12 @@ const HANDLE: OfAdapter = {
   },
 };
 
-/** @nestjs-cls/transactional: only what goes through `TransactionHost.tx` (or `@InjectTransaction()`) joins. */
+/**
+ * @nestjs-cls/transactional: only what goes through `TransactionHost.tx` (or `@InjectTransaction()`) joins.
+ * @see https://papooch.github.io/nestjs-cls/plugins/available-plugins/transactional
+ */
 const nestjsClsTransactional = {
   name: 'nestjs-cls-transactional',
-  title: '@nestjs-cls/transactional',
-  docs: 'https://papooch.github.io/nestjs-cls/plugins/available-plugins/transactional',
-  language: 'ts',
   enablers: ['@nestjs-cls/transactional'],
   transactions: [
     { style: 'decorator', decorator: '@nestjs-cls/transactional:Transactional', joins: 'handle' },

@@ -3,12 +3,12 @@ import type { ExternalName, StackAdapter } from '../adapter.js';
 const EMITTERS: readonly ExternalName[] = ['events:EventEmitter'];
 const ITERATOR: ExternalName = 'events:EventIterator';
 
-/** Node's own EventEmitter, used as an in-process bus. `error` reports a failure to whoever holds the emitter. */
+/**
+ * Node's own EventEmitter, used as an in-process bus. `error` reports a failure to whoever holds the emitter.
+ * @see https://nodejs.org/api/events.html
+ */
 const nodeEvents = {
   name: 'node-events',
-  title: 'EventEmitter of Node',
-  docs: 'https://nodejs.org/api/events.html',
-  language: 'ts',
   enablers: ['events'],
   aliases: {
     'events:default': 'events:EventEmitter',

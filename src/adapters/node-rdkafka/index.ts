@@ -2,12 +2,12 @@ import type { ArgumentPath, StackAdapter } from '../adapter.js';
 
 const TOPIC_OF_STREAM: readonly ArgumentPath[] = [{ argument: 2, property: 'topic' }];
 
-/** node-rdkafka, and its interface in @confluentinc/kafka-javascript: `produce(topic, partition, message, key)`. */
+/**
+ * node-rdkafka, and its interface in @confluentinc/kafka-javascript: `produce(topic, partition, message, key)`.
+ * @see https://github.com/Blizzard/node-rdkafka#producing-messages
+ */
 const nodeRdkafka = {
   name: 'node-rdkafka',
-  title: 'node-rdkafka',
-  docs: 'https://github.com/Blizzard/node-rdkafka#producing-messages',
-  language: 'ts',
   enablers: ['node-rdkafka', '@confluentinc/kafka-javascript'],
   types: {
     'node-rdkafka:KafkaConsumer': { members: {} },

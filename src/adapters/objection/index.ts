@@ -48,12 +48,10 @@ const HOOKS: readonly HookMatcher[] = Object.entries(FIRED_BY).flatMap(([event, 
 /**
  * Objection 1 to 3. Facts from its typings (`typings/objection/index.d.ts`): queries of models and of their instances, which take the transaction as an argument. What
  * `mixin(Model, …)` and `compose(…)(Model)` give extends the model that they are given.
+ * @see https://vincit.github.io/objection.js/
  */
 const objection = {
   name: 'objection',
-  title: 'Objection',
-  docs: 'https://vincit.github.io/objection.js/',
-  language: 'ts',
   enablers: ['objection'],
   types: {
     'objection:Model': {

@@ -12,12 +12,10 @@ const PROCESS: readonly ArgumentPath[] = [
  * What starts work elsewhere: Temporal workflows, Dapr publishes, processes of Camunda 8. Facts on these from the typings of `zeebe-node` (`ZBClient.d.ts`) and `@camunda8/sdk`
  * (`ZeebeGrpcClient.d.ts`, `CamundaRestClient.d.ts`), on Workflow DevKit from those of `workflow` (`api.d.ts`), and on Azure from those of `durable-functions`
  * (`DurableClient.d.ts`, `durableorchestrationclient.d.ts`).
+ * @see https://docs.temporal.io/develop/typescript/temporal-client
  */
 const orchestration = {
   name: 'orchestration',
-  title: 'Temporal, Dapr, Camunda 8, Workflow DevKit, Durable Functions of Azure',
-  docs: 'https://docs.temporal.io/develop/typescript/temporal-client',
-  language: 'ts',
   enablers: [
     '@temporalio/client',
     'nestjs-temporal-core',

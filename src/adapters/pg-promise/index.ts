@@ -3,12 +3,12 @@ import type { ArgumentPath, StackAdapter } from '../adapter.js';
 const DATABASE = 'pg-promise:IDatabase';
 const SQL: readonly ArgumentPath[] = [0, { argument: 0, property: 'text' }, { argument: 0, property: 'query' }];
 
-/** pg-promise. Facts from its typings (`typescript/pg-promise.d.ts`): tasks share a connection, transactions are given to a callback, helpers make SQL. */
+/**
+ * pg-promise. Facts from its typings (`typescript/pg-promise.d.ts`): tasks share a connection, transactions are given to a callback, helpers make SQL.
+ * @see https://vitaly-t.github.io/pg-promise/
+ */
 const pgPromise = {
   name: 'pg-promise',
-  title: 'pg-promise',
-  docs: 'https://vitaly-t.github.io/pg-promise/',
-  language: 'ts',
   enablers: ['pg-promise'],
   database: 'postgres',
   types: {

@@ -13,12 +13,12 @@ const TEMPLATES = [
   '@nearform/sql:*',
 ] as const;
 
-/** node-postgres. Facts from the typings of `@types/pg`: a pool commits each statement, a client has the transaction that its statements open. */
+/**
+ * node-postgres. Facts from the typings of `@types/pg`: a pool commits each statement, a client has the transaction that its statements open.
+ * @see https://node-postgres.com/features/transactions
+ */
 const pg = {
   name: 'pg',
-  title: 'node-postgres',
-  docs: 'https://node-postgres.com/features/transactions',
-  language: 'ts',
   enablers: ['pg', 'pg-pool', 'pg-format', 'sql-template-strings', '@neondatabase/serverless', '@vercel/postgres'],
   database: 'postgres',
   types: {

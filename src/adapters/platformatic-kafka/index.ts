@@ -1,11 +1,11 @@
 import type { StackAdapter } from '../adapter.js';
 
-/** @platformatic/kafka: each message names its topic. */
+/**
+ * @platformatic/kafka: each message names its topic.
+ * @see https://github.com/platformatic/kafka/blob/main/docs/producer.md
+ */
 const platformaticKafka = {
   name: 'platformatic-kafka',
-  title: '@platformatic/kafka',
-  docs: 'https://github.com/platformatic/kafka/blob/main/docs/producer.md',
-  language: 'ts',
   enablers: ['@platformatic/kafka'],
   types: {
     '@platformatic/kafka:Producer': { members: { 'beginTransaction()': '@platformatic/kafka:Transaction' } },

@@ -2,12 +2,12 @@ import type { StackAdapter } from '../adapter.js';
 
 const SQL = 'postgres:Sql';
 
-/** Postgres.js, and what Neon's driver makes of it for HTTP. Facts from its typings (`types/index.d.ts`): a client is the tag of a template, and a function that helps to make one. */
+/**
+ * Postgres.js, and what Neon's driver makes of it for HTTP. Facts from its typings (`types/index.d.ts`): a client is the tag of a template, and a function that helps to make one.
+ * @see https://github.com/porsager/postgres
+ */
 const postgres = {
   name: 'postgres',
-  title: 'Postgres.js',
-  docs: 'https://github.com/porsager/postgres',
-  language: 'ts',
   enablers: ['postgres', '@neondatabase/serverless'],
   database: 'postgres',
   types: { [SQL]: { members: { 'reserve()': SQL } } },

@@ -54,12 +54,10 @@ const HOOK_CALLS: readonly HookCall[] = [
 /**
  * Prisma 2 to 7. Facts from the typings of `@prisma/client` (`runtime/library.d.ts`) and of a generated client: a delegate for each model,
  * and raw queries as tagged templates, as functions and as `Prisma.sql`.
+ * @see https://www.prisma.io/docs/orm/prisma-client
  */
 const prisma = {
   name: 'prisma',
-  title: 'Prisma',
-  docs: 'https://www.prisma.io/docs/orm/prisma-client',
-  language: 'ts',
   enablers: ['@prisma/client', 'nestjs-prisma'],
   generated: ['PrismaClient', 'Prisma'],
   types: {

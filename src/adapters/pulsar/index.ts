@@ -1,11 +1,11 @@
 import type { StackAdapter } from '../adapter.js';
 
-/** Apache Pulsar: a producer is made for one topic. */
+/**
+ * Apache Pulsar: a producer is made for one topic.
+ * @see https://pulsar.apache.org/docs/client-libraries-node/
+ */
 const pulsar = {
   name: 'pulsar',
-  title: 'Apache Pulsar',
-  docs: 'https://pulsar.apache.org/docs/client-libraries-node/',
-  language: 'ts',
   enablers: ['pulsar-client'],
   types: {
     'pulsar-client:Client': {

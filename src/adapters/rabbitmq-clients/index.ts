@@ -1,11 +1,11 @@
 import type { StackAdapter } from '../adapter.js';
 
-/** Clients of RabbitMQ beside amqplib: rabbitmq-client, @cloudamqp/amqp-client, rabbitmq-stream-js-client, nestjs-rmq. Facts from their typings and READMEs. */
+/**
+ * Clients of RabbitMQ beside amqplib: rabbitmq-client, @cloudamqp/amqp-client, rabbitmq-stream-js-client, nestjs-rmq. Facts from their typings and READMEs.
+ * @see https://cody-greene.github.io/node-rabbitmq-client/
+ */
 const rabbitmqClients = {
   name: 'rabbitmq-clients',
-  title: 'rabbitmq-client, @cloudamqp/amqp-client, rabbitmq-stream-js-client, nestjs-rmq',
-  docs: 'https://cody-greene.github.io/node-rabbitmq-client/',
-  language: 'ts',
   enablers: ['rabbitmq-client', '@cloudamqp/amqp-client', 'rabbitmq-stream-js-client', 'nestjs-rmq'],
   types: {
     'rabbitmq-client:Connection': {

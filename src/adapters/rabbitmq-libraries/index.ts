@@ -13,12 +13,10 @@ const BROKERS: readonly ExternalName[] = ['rabbot:*', 'foo-foo-mq:*', 'wascally:
 /**
  * Libraries that make something of their own of RabbitMQ, most of them older than those of `rabbitmq-clients`. Facts from `@types/amqp` and the README of `amqp`, the typings of `amqp-ts`,
  * `src/index.js` of `rabbot` and `foo-foo-mq` (which says that Wascally's API is the same), `lib/` of `jackrabbit` and `bus/rabbitmq/bus.js` of `servicebus`.
+ * @see https://github.com/postwait/node-amqp#exchange
  */
 const rabbitmqLibraries = {
   name: 'rabbitmq-libraries',
-  title: 'node-amqp, amqp-ts, Rabbot, foo-foo-mq, Jackrabbit, servicebus',
-  docs: 'https://github.com/postwait/node-amqp#exchange',
-  language: 'ts',
   enablers: ['amqp', 'amqp-ts', 'rabbot', 'foo-foo-mq', 'wascally', 'jackrabbit', 'servicebus'],
   types: {
     [AMQP]: {

@@ -1,11 +1,11 @@
 import type { StackAdapter } from '../adapter.js';
 
-/** Rascal over amqplib: publications are named in its configuration. */
+/**
+ * Rascal over amqplib: publications are named in its configuration.
+ * @see https://github.com/onebeyond/rascal
+ */
 const rascal = {
   name: 'rascal',
-  title: 'Rascal',
-  docs: 'https://github.com/onebeyond/rascal',
-  language: 'ts',
   enablers: ['rascal'],
   types: {
     'rascal:BrokerAsPromised': {

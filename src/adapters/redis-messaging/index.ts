@@ -20,12 +20,12 @@ const NO_CACHE = /^(?!.*(?:cache|recent|latest|history|timeline|feeds?\b|logs?\b
 /** Calls that are told a command of Redis by its name, or a list of such. */
 const SPELLED = ['call', 'sendCommand', 'send_command', 'addCommand', 'multi', 'pipeline', 'batch'];
 
-/** Publishes and streams of Redis, by ioredis and node-redis; graphql-redis-subscriptions and node-redis-pubsub (facts from `lib/node-redis-pubsub.js`). */
+/**
+ * Publishes and streams of Redis, by ioredis and node-redis; graphql-redis-subscriptions and node-redis-pubsub (facts from `lib/node-redis-pubsub.js`).
+ * @see https://redis.io/docs/latest/develop/pubsub/
+ */
 const redisMessaging = {
   name: 'redis-messaging',
-  title: 'Redis Pub/Sub and Streams (ioredis, node-redis, graphql-redis-subscriptions)',
-  docs: 'https://redis.io/docs/latest/develop/pubsub/',
-  language: 'ts',
   enablers: ['ioredis', 'redis', '@upstash/redis', 'rsmq', 'graphql-redis-subscriptions', 'node-redis-pubsub'],
   types: {
     'ioredis:Redis': {

@@ -16,12 +16,12 @@ const GRAPHQL = ['Query', 'Mutation', 'Subscription', 'FieldResolver'].map((name
   entry: 'http',
 }));
 
-/** Controllers and resolvers that are classes with decorators: routing-controllers, TSOA, TypeGraphQL. */
+/**
+ * Controllers and resolvers that are classes with decorators: routing-controllers, TSOA, TypeGraphQL.
+ * @see https://github.com/typestack/routing-controllers#readme
+ */
 const routingControllers = {
   name: 'routing-controllers',
-  title: 'routing-controllers, TSOA, TypeGraphQL',
-  docs: 'https://github.com/typestack/routing-controllers#readme',
-  language: 'ts',
   enablers: ['routing-controllers', 'tsoa', '@tsoa/runtime', 'type-graphql'],
   entries: [...ROUTING, ...TSOA, ...GRAPHQL],
 } satisfies StackAdapter;

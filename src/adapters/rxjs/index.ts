@@ -3,12 +3,10 @@ import type { StackAdapter } from '../adapter.js';
 /**
  * RxJS 5 to 7: operators that are given callbacks for when a stream fails, https://rxjs.dev/api/operators/catchError, https://rxjs.dev/api/operators/tap;
  * and subjects, which call whoever subscribes, https://rxjs.dev/guide/subject.
+ * @see https://rxjs.dev
  */
 const rxjs = {
   name: 'rxjs',
-  title: 'RxJS',
-  docs: 'https://rxjs.dev',
-  language: 'ts',
   enablers: ['rxjs'],
   types: { 'rxjs:Subject': { members: { 'pipe()': 'this', 'asObservable()': 'this' } } },
   aliases: {

@@ -26,12 +26,10 @@ const READS = ['find', 'findOne', 'count', 'sum', 'avg', 'stream'];
 /**
  * Sails and its models, of Waterline. Facts from `lib/waterline/methods` of `waterline` (a query runs when it is waited for, or by `exec`), `lib/hooks/services` of `sails`, and
  * `lib/build-registered-datastore-instance.js` of `sails-hook-orm`: a query is in the transaction whose connection `usingConnection(db)` gives it.
+ * @see https://sailsjs.com/documentation/reference/waterline-orm/models
  */
 const sails = {
   name: 'sails',
-  title: 'Sails',
-  docs: 'https://sailsjs.com/documentation/reference/waterline-orm/models',
-  language: 'ts',
   enablers: ['sails', 'sails-hook-orm'],
   types: {
     [SAILS]: { members: { models: 'sails:Models', 'getDatastore()': DATASTORE } },

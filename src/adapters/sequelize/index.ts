@@ -109,12 +109,12 @@ const HOOK_CALLS: readonly HookCall[] = [
   },
 ];
 
-/** Sequelize 5 and 6, and sequelize-typescript. Facts from the typings of `sequelize` (`types/model.d.ts`, `sequelize.d.ts`, `transaction.d.ts`, `query-interface.d.ts`). */
+/**
+ * Sequelize 5 and 6, and sequelize-typescript. Facts from the typings of `sequelize` (`types/model.d.ts`, `sequelize.d.ts`, `transaction.d.ts`, `query-interface.d.ts`).
+ * @see https://sequelize.org/docs/v6/
+ */
 const sequelize = {
   name: 'sequelize',
-  title: 'Sequelize',
-  docs: 'https://sequelize.org/docs/v6/',
-  language: 'ts',
   enablers: ['sequelize', 'sequelize-typescript', '@nestjs/sequelize'],
   types: {
     'sequelize:Sequelize': {

@@ -13,12 +13,12 @@ const same = (...names: readonly string[]): Readonly<Record<ExternalName, Extern
     ),
   );
 
-/** Slonik 20 to 48. Facts from its typings (`dist/types.d.ts`) and those of `@slonik/sql-tag`: a tag makes the SQL, a pool or what its callback is given runs it. */
+/**
+ * Slonik 20 to 48. Facts from its typings (`dist/types.d.ts`) and those of `@slonik/sql-tag`: a tag makes the SQL, a pool or what its callback is given runs it.
+ * @see https://github.com/gajus/slonik
+ */
 const slonik = {
   name: 'slonik',
-  title: 'Slonik',
-  docs: 'https://github.com/gajus/slonik',
-  language: 'ts',
   enablers: ['slonik', 'nestjs-slonik'],
   database: 'postgres',
   types: {

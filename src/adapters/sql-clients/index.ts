@@ -20,12 +20,10 @@ const named = (names: readonly string[], type: ExternalName): Readonly<Record<Ex
  * Clients that stand on a driver. Facts from the typings of `@databases/pg`, `@databases/mysql` and `@databases/sqlite` (queries are templates, `` db.query(sql`…`) ``), from
  * `lib/writable.js` and `lib/database.js` of Massive (a member for each table, or for a schema that has them), and from the typings of `@planetscale/database`,
  * `@pgtyped/runtime` (`lib/tag.d.ts`) and `zapatos` (`dist/db/shortcuts.d.ts`, `transaction.d.ts`), whose queries run on the client that they are given: `insert('orders', order).run(client)`.
+ * @see https://www.atdatabases.org/docs/pg-guide-transactions
  */
 const sqlClients = {
   name: 'sql-clients',
-  title: '@databases, Massive, PlanetScale, PgTyped, Zapatos',
-  docs: 'https://www.atdatabases.org/docs/pg-guide-transactions',
-  language: 'ts',
   enablers: [...MODULES, 'massive', '@planetscale/database', '@pgtyped/runtime', 'zapatos'],
   types: {
     [QUERYABLE]: { members: {}, gives: { task: QUERYABLE } },

@@ -6,12 +6,10 @@ const [LIBSQL, LIBSQL_TRANSACTION] = ['@libsql/client:Client', '@libsql/client:T
 /**
  * better-sqlite3, sqlite3 (also through `sqlite`) and the module of Node. Facts from the typings of `@types/better-sqlite3`, and `lib/sqlite3.d.ts` of `sqlite3`: one connection, statements that are
  * prepared, functions wrapped in a transaction. libSQL by `@libsql/core` (`api.d.ts`): each statement commits.
+ * @see https://github.com/WiseLibs/better-sqlite3/blob/master/docs/api.md
  */
 const sqlite = {
   name: 'sqlite',
-  title: 'SQLite',
-  docs: 'https://github.com/WiseLibs/better-sqlite3/blob/master/docs/api.md',
-  language: 'ts',
   enablers: ['better-sqlite3', 'sqlite3', 'sqlite', '@libsql/client'],
   database: 'sqlite',
   types: {

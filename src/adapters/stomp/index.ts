@@ -1,11 +1,11 @@
 import type { StackAdapter } from '../adapter.js';
 
-/** STOMP (ActiveMQ, RabbitMQ) by stompit and @stomp/stompjs. Facts from the API pages of stompit and the typings of stompjs. */
+/**
+ * STOMP (ActiveMQ, RabbitMQ) by stompit and @stomp/stompjs. Facts from the API pages of stompit and the typings of stompjs.
+ * @see http://gdaws.github.io/node-stomp/api/
+ */
 const stomp = {
   name: 'stomp',
-  title: 'STOMP (stompit, @stomp/stompjs)',
-  docs: 'http://gdaws.github.io/node-stomp/api/',
-  language: 'ts',
   enablers: ['stompit', '@stomp/stompjs'],
   types: {
     'stompit:ConnectFailover': { members: { 'connect()': 'stompit:Client' }, callbacks: ['connect'] },

@@ -19,12 +19,10 @@ const ADAPTERS = [
 /**
  * tRPC 9 to 11: procedures, middlewares, and the context that they are given. https://trpc.io/docs/server/context: `createContext` of an adapter makes it, the type argument
  * of `initTRPC.context<…>()` says what it is, and middlewares add to it by `next({ ctx })`. In 9, `router<…>().mutation(name, { resolve })`.
+ * @see https://trpc.io/docs/server/context
  */
 const trpc = {
   name: 'trpc',
-  title: 'tRPC',
-  docs: 'https://trpc.io/docs/server/context',
-  language: 'ts',
   enablers: ['@trpc/server'],
   types: {
     '@trpc/server:Builder': { members: { 'context()': 'this', 'meta()': 'this', 'create()': '@trpc/server:Root' } },

@@ -3,12 +3,12 @@ import type { StackAdapter } from '../adapter.js';
 const CONTAINER = 'tsyringe:DependencyContainer';
 const USES = { useClass: 'class', useValue: 'value', useFactory: 'factory', useToken: 'existing' } as const;
 
-/** TSyringe 4: `DependencyContainer` (`types/dependency-container.d.ts`), providers, and the decorators that register classes. */
+/**
+ * TSyringe 4: `DependencyContainer` (`types/dependency-container.d.ts`), providers, and the decorators that register classes.
+ * @see https://github.com/microsoft/tsyringe#readme
+ */
 const tsyringe = {
   name: 'tsyringe',
-  title: 'TSyringe',
-  docs: 'https://github.com/microsoft/tsyringe#readme',
-  language: 'ts',
   enablers: ['tsyringe'],
   types: {
     [CONTAINER]: {

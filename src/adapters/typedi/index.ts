@@ -9,12 +9,12 @@ const OF_ITSELF = {
   uses: { type: 'class', value: 'value', factory: 'factory' },
 } as const;
 
-/** TypeDI 0.8 to 0.10: the statics of `Container`, `ContainerInstance`, and `@Service` with a name or a token. */
+/**
+ * TypeDI 0.8 to 0.10: the statics of `Container`, `ContainerInstance`, and `@Service` with a name or a token.
+ * @see https://docs.typestack.community/typedi/
+ */
 const typedi = {
   name: 'typedi',
-  title: 'TypeDI',
-  docs: 'https://docs.typestack.community/typedi/',
-  language: 'ts',
   enablers: ['typedi'],
   types: { [CONTAINER]: { members: { 'of()': 'this', 'set()': 'this' } } },
   exported: { 'typedi:Container': CONTAINER, 'typedi:default': CONTAINER },

@@ -1,11 +1,11 @@
 import type { StackAdapter } from '../adapter.js';
 
-/** typeorm-transactional: patches the data source, so that every repository joins the ambient transaction (README, "Usage"). */
+/**
+ * typeorm-transactional: patches the data source, so that every repository joins the ambient transaction (README, "Usage").
+ * @see https://github.com/Aliheym/typeorm-transactional
+ */
 const typeormTransactional = {
   name: 'typeorm-transactional',
-  title: 'typeorm-transactional',
-  docs: 'https://github.com/Aliheym/typeorm-transactional',
-  language: 'ts',
   enablers: ['typeorm-transactional', 'typeorm-transactional-cls-hooked'],
   aliases: Object.fromEntries(
     ['Repository', 'TreeRepository', 'MongoRepository'].map((name) => [

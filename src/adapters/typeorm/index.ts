@@ -92,12 +92,12 @@ const HOOKS: readonly HookMatcher[] = [
   ),
 ];
 
-/** TypeORM 0.2, 0.3 and 1.x. Facts from the typings of `typeorm` (repository, entity-manager, query-builder, query-runner). */
+/**
+ * TypeORM 0.2, 0.3 and 1.x. Facts from the typings of `typeorm` (repository, entity-manager, query-builder, query-runner).
+ * @see https://typeorm.io
+ */
 const typeorm = {
   name: 'typeorm',
-  title: 'TypeORM',
-  docs: 'https://typeorm.io',
-  language: 'ts',
   enablers: ['typeorm'],
   types: {
     'typeorm:DataSource': {

@@ -70,12 +70,10 @@ function givenTo(
  * Express, Koa, Fastify, Hono: what the handlers of a request are given, and how a project hangs services of its own on the application or on the request.
  * Express: https://expressjs.com/en/4x/api.html (`app.set`, `app.locals`, `req.app`; an application is an EventEmitter). Koa: https://koajs.com/
  * (`app.context`, `ctx.state`, `ctx.app`). Fastify: https://fastify.dev/docs/latest/Reference/Decorators/. Hono: https://hono.dev/docs/api/context#set-get.
+ * @see https://expressjs.com/en/4x/api.html
  */
 const webFrameworks = {
   name: 'web-frameworks',
-  title: 'Express, Koa, Fastify, Hono',
-  docs: 'https://expressjs.com/en/4x/api.html',
-  language: 'ts',
   enablers: [
     'express',
     'restify',

@@ -2,12 +2,12 @@ import type { StackAdapter } from '../adapter.js';
 
 const EMIT = 'cloudevents:EmitterFunction';
 
-/** Messages over HTTP that others have asked for: Svix, and CloudEvents, as Knative takes them. Facts from their typings; what `emitterFor(httpTransport(url))` gives sends an event. */
+/**
+ * Messages over HTTP that others have asked for: Svix, and CloudEvents, as Knative takes them. Facts from their typings; what `emitterFor(httpTransport(url))` gives sends an event.
+ * @see https://docs.svix.com/quickstart
+ */
 const webhooks = {
   name: 'webhooks',
-  title: 'Svix, CloudEvents',
-  docs: 'https://docs.svix.com/quickstart',
-  language: 'ts',
   enablers: ['svix', 'cloudevents'],
   types: { 'svix:Svix': { members: { message: 'svix:Message' } } },
   functions: { 'cloudevents:emitterFor': EMIT },

@@ -1,11 +1,11 @@
 import type { StackAdapter } from '../adapter.js';
 
-/** ZeroMQ 6: sockets that send and hear no answer. `Request`, `Reply`, `Dealer` and `Router` talk with one another. */
+/**
+ * ZeroMQ 6: sockets that send and hear no answer. `Request`, `Reply`, `Dealer` and `Router` talk with one another.
+ * @see https://zeromq.github.io/zeromq.js/
+ */
 const zeromq = {
   name: 'zeromq',
-  title: 'ZeroMQ',
-  docs: 'https://zeromq.github.io/zeromq.js/',
-  language: 'ts',
   enablers: ['zeromq'],
   effects: [
     {
