@@ -2,9 +2,15 @@ import { applyEdits, format, modify, parse, type Edit, type JSONPath, type Parse
 
 /** JSON as people write it in tsconfig files: comments and trailing commas. Null when it can't be read even so. */
 export function parseLooseJson(text: string): unknown {
-  const errors: ParseError[] = [];
-  const value: unknown = parse(withoutMark(text), errors, { allowTrailingComma: true });
-  return errors.length === 0 ? value : null;
+  if (text === '') return null;
+  try {
+    // Most files are strict JSON, which the built-in parser reads much faster.
+    return JSON.parse(text);
+  } catch {
+    const errors: ParseError[] = [];
+    const value: unknown = parse(withoutMark(text), errors, { allowTrailingComma: true });
+    return errors.length === 0 ? value : null;
+  }
 }
 
 /** The line of the first mistake in a text that is no JSON. */

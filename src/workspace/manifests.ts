@@ -40,23 +40,33 @@ export function findManifestsBeside(workspace: Workspace): readonly Manifest[] {
 }
 
 function manifestsAmong(workspace: Workspace, files: readonly string[]): readonly Manifest[] {
-  return files
-    .filter((file) => file === 'package.json' || file.endsWith('/package.json'))
+  return manifestFiles(files)
     .map((file) => toManifest(workspace, file))
     .sort((a, b) => Number(b.root === '.') - Number(a.root === '.') || (a.root < b.root ? -1 : 1));
 }
 
-const contentOf = oncePerText((text) => toObject(parseLooseJson(text)));
+const manifestFiles = oncePerObject((files: readonly string[]): readonly string[] =>
+  files.filter((file) => file === 'package.json' || file.endsWith('/package.json')),
+);
 
+/** A rewrite asks for the manifests at every edit. Each is read every time, so that a cache sees the dependency, but parsed once. */
 function toManifest(workspace: Workspace, file: string): Manifest {
-  const content = contentOf(workspace.read(file) ?? '');
-  const names = [content['dependencies'], content['peerDependencies']].flatMap((group) => Object.keys(toObject(group)));
-  return {
-    root: joinPath(file, '..'),
-    name: typeof content['name'] === 'string' ? content['name'] : null,
-    dependencies: new Set(names),
-  };
+  return manifestAt(file)(workspace.read(file) ?? '');
 }
+
+const manifestAt = oncePerText((file) =>
+  oncePerText((text): Manifest => {
+    const content = toObject(parseLooseJson(text));
+    const names = [content['dependencies'], content['peerDependencies']].flatMap((group) =>
+      Object.keys(toObject(group)),
+    );
+    return {
+      root: joinPath(file, '..'),
+      name: typeof content['name'] === 'string' ? content['name'] : null,
+      dependencies: new Set(names),
+    };
+  }),
+);
 
 /** An application of a monorepo that has no package.json of its own. */
 export interface NestProject {

@@ -2,6 +2,7 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { oncePerText } from '../core/memo.js';
 import { parseLooseJson, toObject } from './json.js';
 
 let root: string | null = null;
@@ -38,7 +39,7 @@ function versionOf(name: string): string {
 }
 
 /** Changes with the parsers, and with a folder of outboxify's own code: a checkout keeps its version through edits. */
-export function buildOf(folder: string): string {
+export const buildOf = oncePerText((folder: string): string => {
   const directory = fileURLToPath(new URL(`../${folder}`, import.meta.url));
   const files = readdirSync(directory, { recursive: true, encoding: 'utf8' })
     .filter((file) => /(?<!\.d)\.[jt]s$/.test(file))
@@ -51,7 +52,7 @@ export function buildOf(folder: string): string {
       return `${file} ${size} ${mtimeMs}`;
     }),
   ].join('\n');
-}
+});
 
 /** Whether the package ships a file; relative to its root. */
 export function hasPackageFile(file: string): boolean {

@@ -3,7 +3,7 @@ import { posix } from 'node:path';
 import { getOrMake, oncePerText } from '../../core/memo.js';
 import { ts } from '../../core/typescript.js';
 import { AT_RUN_TIME, isPath, LAYER, packageName, type ModuleLinks, type ModuleResolver } from '../../ir/modules.js';
-import { parseLooseJson, toObject } from '../../workspace/json.js';
+import { isObject, parseLooseJson, toObject } from '../../workspace/json.js';
 import { isDeclaration } from '../../workspace/paths.js';
 import { isBeside, type Workspace } from '../../workspace/workspace.js';
 import {
@@ -202,12 +202,23 @@ function nodePathOf(workspace: Workspace, directory: string): PathConfig | null 
   return folder === undefined ? null : { base: posix.join(directory, folder), hasBaseUrl: true, paths: [] };
 }
 
+interface Tsconfig {
+  readonly extends?: unknown;
+  readonly compilerOptions?: { readonly baseUrl?: unknown; readonly paths?: unknown };
+}
+
+/** The compiler's parser is slower, but recovers from syntax errors. */
+function parseTsconfig(file: string, text: string): Tsconfig | undefined {
+  const parsed = parseLooseJson(text);
+  return isObject(parsed) ? parsed : (ts.parseConfigFileTextToJson(file, text).config as Tsconfig | undefined);
+}
+
 /** What the tsconfig of a folder inherits from, as paths. */
 function basesOf(workspace: Workspace, directory: string): readonly string[] {
   const file = posix.join(directory, 'tsconfig.json');
   const text = workspace.read(file);
   if (text === null) return [];
-  const { config } = ts.parseConfigFileTextToJson(file, text) as { config?: { extends?: unknown } };
+  const config = parseTsconfig(file, text);
   return [config?.extends]
     .flat()
     .filter((base): base is string => typeof base === 'string' && base.startsWith('.'))
@@ -217,9 +228,7 @@ function basesOf(workspace: Workspace, directory: string): readonly string[] {
 function readPathConfig(workspace: Workspace, file: string, depth: number): PathConfig | null {
   const text = workspace.read(file);
   if (text === null || depth > 8) return null;
-  const { config } = ts.parseConfigFileTextToJson(file, text) as {
-    config?: { extends?: unknown; compilerOptions?: { baseUrl?: unknown; paths?: unknown } };
-  };
+  const config = parseTsconfig(file, text);
   const options = config?.compilerOptions ?? {};
   const directory = posix.dirname(file);
   const hasBaseUrl = typeof options.baseUrl === 'string';
