@@ -70,13 +70,15 @@ export function analyseProgram({
   const manifests = findManifests(workspace);
   const packageOf = nearest(manifests.map(({ root }) => root));
   const isDependency = (name: string): boolean => manifests.some(({ dependencies }) => dependencies.has(name));
-  const isTogether = togetherIn(program, nearest(findParts(workspace)));
+  const serviceOf = nearest(findParts(workspace));
+  const isTogether = togetherIn(program, serviceOf);
   const state = createState({
     program,
     catalog,
     model: combineModels(models),
     ...specialFunctions({ program, config, outboxes, isDependency }),
     packageOf,
+    serviceOf,
     isTogether,
     missingModules: findMissingModules(program, { workspace, links, catalog }),
   });

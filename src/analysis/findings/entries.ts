@@ -8,7 +8,7 @@ import { hasKind, kindsIn, NO_KINDS, type DoubtEffect, type Node, type PublishEf
 import { isStale, nextEntry } from '../domain/lists.js';
 import type { Occurrence } from '../domain/occurrences.js';
 import { UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
-import { guarded, noteInVain } from '../interpreter/budget.js';
+import { guarded } from '../interpreter/budget.js';
 import { closureOf, handOver } from '../interpreter/closures.js';
 import { instanceOf } from '../interpreter/instances.js';
 import { fieldValue, methodOf } from '../interpreter/members.js';
@@ -168,11 +168,16 @@ export function runEntries(state: InterpreterState, groups: FindingGroups, onPro
   for (const c of candidates)
     if (state.choosers.has(functionRef(state, c.file, c.fact)) && publishesUnreached(c.summary.nodes, reached))
       follow(c);
-  let left = MOST_CUT;
+  /** For each service, how many of the entries below were cut short as well. */
+  const cutAgain = new Map<string, number>();
+  const followWithinLimit = (c: Candidate, isNeeded: (c: Candidate) => boolean): void => {
+    const service = state.serviceOf(c.file);
+    const count = cutAgain.get(service) ?? 0;
+    if (count < MOST_CUT && !isRoot.has(c) && isNeeded(c) && follow(c)) cutAgain.set(service, count + 1);
+  };
   const followRest = (seen: ReadonlySet<string>): void => {
     for (const c of candidates)
-      if (left > 0 && !isRoot.has(c) && !seen.has(spanKey(functionRef(state, c.file, c.fact).span)) && follow(c))
-        left -= 1;
+      followWithinLimit(c, ({ file, fact }) => !seen.has(spanKey(functionRef(state, file, fact).span)));
   };
   // Functions that only call each other have no entry among them: each is one.
   followRest(new Set(reached));
@@ -181,7 +186,7 @@ export function runEntries(state: InterpreterState, groups: FindingGroups, onPro
   // Callers that pass unknown arguments see only unresolved calls, where the declared types show a publish.
   const hasHiddenPublish = ({ file, fact, summary }: Candidate): boolean =>
     !withEffects.has(spanKey(functionRef(state, file, fact).span)) && publishesUnreached(summary.nodes, reached);
-  for (const c of candidates) if (left > 0 && !isRoot.has(c) && hasHiddenPublish(c) && follow(c)) left -= 1;
+  for (const c of candidates) followWithinLimit(c, hasHiddenPublish);
   addMiddlewares(state, groups, (ref, nodes) =>
     withoutPrivate(walk(nodes, { begun: begun(ref), isShared: false }, around), (publish) => isPrivate(publish, ref)),
   );
@@ -312,7 +317,8 @@ function withToldLater(state: InterpreterState, candidates: readonly Candidate[]
     ({ file, id }) => entryOf(state, file, state.program.functionFact(file, id)) === 'cron',
   );
   if (busState(state).tellers.size === 0) return candidates;
-  for (const [key, summary] of state.summaries) if (leavesToTell(state, summary)) state.summaries.delete(key);
+  for (const summaries of [state.summaries, ...[...state.accounts.values()].map(({ givenUp }) => givenUp)])
+    for (const [key, summary] of summaries) if (leavesToTell(state, summary)) summaries.delete(key);
   return candidates.flatMap((c) => (leavesToTell(state, c.summary) ? (candidateOf(state, c.value) ?? []) : c));
 }
 
@@ -398,7 +404,7 @@ function candidateOf(state: InterpreterState, given: FunctionValue): Candidate |
       }),
     null,
   );
-  if (state.budget <= 0 && !hasKind(kindsIn(summary?.nodes ?? []), 'publish')) noteInVain(state, value.file);
+  if (state.budget <= 0 && !hasKind(kindsIn(summary?.nodes ?? []), 'publish')) state.account.inVain += 1;
   if (summary !== null) handOver(state, [summary.value]);
   return summary === null ? null : { value, file: value.file, fact, summary, isCut: state.cuts > before };
 }

@@ -1,28 +1,43 @@
 import type { FunctionRef } from '../../core/finding.js';
+import { getOrMake } from '../../core/memo.js';
 import { nextEntry } from '../domain/lists.js';
 import { moduleRef } from '../symbols/keys.js';
 import type { AsyncContextState } from './async-context.js';
 import { recordFailure } from './internal-errors.js';
-import type { InterpreterState } from './state.js';
+import type { InterpreterState, Summary } from './state.js';
 
-/** Steps that one entry may take. */
+/** Steps that one entry may take, until its service has spent a lot. */
 export const BUDGET = 40_000;
 const LEAST_BUDGET = 250;
-/** No package gets less than this because of what others have used up. */
+/** The size of a service alone never takes the budget below this. */
 const FAIR_BUDGET = 2_000;
-/** So many entries work in vain before the next ones get half as much. */
+/** The budget halves each time this many entries of a service exhaust it without reaching a publish. */
 const PATIENCE = 2;
-/** So many steps of all entries together, and the next ones get half as much, too: the largest projects take minutes, not hours. */
+/** It also halves over each this many steps of a service, so that the largest take minutes, not hours. */
 const SHARE = 200_000;
 
 const NOTHING_KEPT: AsyncContextState['values'] = new Map();
 
-function budgetFor({ inVain, spent }: InterpreterState, home: string): number {
-  const [own, all] = [inVain.get(home) ?? 0, [...inVain.values()].reduce((sum, each) => sum + each, 0)];
+/** What the entries of one service have spent. It limits only later entries of the same service. */
+export interface Account {
+  spent: number;
+  /** Entries that exhausted their budget without reaching a publish. */
+  inVain: number;
+  /** How often each calling context was cut short. */
+  readonly lost: Map<string, number>;
+  /** Incomplete summaries of the contexts that are not tried again. */
+  readonly givenUp: Map<string, Summary>;
+}
+
+export function emptyAccount(): Account {
+  return { spent: 0, inVain: 0, lost: new Map(), givenUp: new Map() };
+}
+
+function budgetOf({ inVain, spent }: Account): number {
   return Math.max(
     LEAST_BUDGET,
-    FAIR_BUDGET / 2 ** Math.floor(own / PATIENCE),
-    BUDGET / 2 ** Math.floor(all / PATIENCE + spent / SHARE),
+    FAIR_BUDGET / 2 ** Math.floor(inVain / PATIENCE),
+    BUDGET / 2 ** Math.floor(inVain / PATIENCE + spent / SHARE),
   );
 }
 
@@ -40,8 +55,9 @@ export function onItsOwn<T>(state: InterpreterState, steps: number, work: () => 
 /** Does some work on a file or a function; after a stack overflow or an internal error, records it and returns the fallback. */
 export function guarded<T>(state: InterpreterState, subject: string | FunctionRef, work: () => T, fallback: T): T {
   const file = typeof subject === 'string' ? subject : subject.file;
-  state.spent += state.given - state.budget;
-  state.budget = state.given = budgetFor(state, state.packageOf(file));
+  state.account.spent += state.given - state.budget;
+  state.account = getOrMake(state.accounts, state.serviceOf(file), emptyAccount);
+  state.budget = state.given = budgetOf(state.account);
   state.ofClosures.clear();
   state.kept.values = NOTHING_KEPT;
   nextEntry(state.lists);
@@ -56,9 +72,4 @@ export function guarded<T>(state: InterpreterState, subject: string | FunctionRe
     state.depth = 0;
     return fallback;
   }
-}
-
-/** An entry in this file has used up its steps, and met no publish. */
-export function noteInVain({ inVain, packageOf }: InterpreterState, file: string): void {
-  inVain.set(packageOf(file), (inVain.get(packageOf(file)) ?? 0) + 1);
 }

@@ -1,6 +1,6 @@
 import { noLists } from '../domain/lists.js';
 import { keptNothing } from './async-context.js';
-import { BUDGET } from './budget.js';
+import { BUDGET, emptyAccount } from './budget.js';
 import type { InterpreterState, Project } from './state.js';
 
 /** Returns the state of an interpreter that has run nothing yet. */
@@ -13,7 +13,6 @@ export function createState(project: Project): InterpreterState {
     byName: { known: new Map(), isSeeking: false },
     summaries: new Map(),
     ofClosures: new Map(),
-    lost: new Map(),
     running: new Set(),
     caller: null,
     nested: new Map(),
@@ -41,8 +40,8 @@ export function createState(project: Project): InterpreterState {
     cuts: 0,
     budget: BUDGET,
     given: BUDGET,
-    spent: 0,
-    inVain: new Map(),
+    accounts: new Map(),
+    account: emptyAccount(),
     depth: 0,
   };
   project.model.setup(state);

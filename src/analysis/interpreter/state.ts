@@ -9,6 +9,7 @@ import type { Together } from '../symbols/processes.js';
 import type { ClassRef, Program } from '../symbols/program.js';
 import type { Arounds } from './aspects.js';
 import type { AsyncContextState } from './async-context.js';
+import type { Account } from './budget.js';
 import type { Failure } from './internal-errors.js';
 import type { Methods } from './model-methods.js';
 import type { Model } from './model.js';
@@ -42,6 +43,8 @@ export interface Project {
   readonly specialExternal: (module: string, name: string) => SpecialFunction | undefined;
   /** Returns the folder of the package that a file belongs to. */
   readonly packageOf: (file: string) => string;
+  /** Returns the folder of a file's package, or of its application if the package has several. */
+  readonly serviceOf: (file: string) => string;
   /** Whether two files may run in one process, and so share an in-process bus. */
   readonly isTogether: Together;
   /** Specifiers of imports that cannot be resolved, by the module name of their symbols. */
@@ -110,12 +113,10 @@ interface Limits {
   budget: number;
   /** The budget that the current entry started with. */
   given: number;
-  /** Steps taken by all earlier entries. */
-  spent: number;
-  /** For each package, the entries that exhausted their budget without reaching a publish. */
-  readonly inVain: Map<string, number>;
-  /** How often each context was cut short. */
-  readonly lost: Map<string, number>;
+  /** What each service has spent, by its folder. */
+  readonly accounts: Map<string, Account>;
+  /** The account of the current entry's service. */
+  account: Account;
   /** Functions with callees that were not followed, for lack of budget or depth. */
   cut: Map<string, FunctionRef>;
   /** The number of calls that were not followed. */

@@ -133,7 +133,7 @@ const MOST_LOST = 2;
 
 /** What an equal run did before; it does the same to lists. */
 function recall(state: InterpreterState, memory: ReadonlyMap<string, Summary>, key: string): Summary | undefined {
-  const latest = memory.get(key);
+  const latest = memory.get(key) ?? state.account.givenUp.get(key);
   const lists = latest?.lists;
   const known =
     lists === undefined
@@ -151,9 +151,11 @@ function keep(state: InterpreterState, memory: Map<string, Summary>, key: string
     if (summary.lists !== undefined) memory.set(keyAtStart(key, summary.lists), summary);
     return;
   }
-  const lost = (state.lost.get(key) ?? 0) + 1;
-  state.lost.set(key, lost);
-  if (lost >= MOST_LOST) memory.set(key, { ...summary, isCut: true });
+  const { account } = state;
+  const lost = (account.lost.get(key) ?? 0) + 1;
+  account.lost.set(key, lost);
+  // Another service has a budget of its own, and tries again.
+  if (lost >= MOST_LOST) (memory === state.summaries ? account.givenUp : memory).set(key, { ...summary, isCut: true });
 }
 
 /** What the closures among some values see, and those among their fields. */
