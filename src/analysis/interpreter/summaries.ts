@@ -36,8 +36,11 @@ export interface Run {
 /** Returns the function's effect summary, memoized per calling context. A recursive call has no effects. */
 export function summarizeFunction(state: InterpreterState, run: Run): Summary {
   const { value, args } = run;
+  const fact = state.program.functionFact(value.file, value.id);
+  const selfKey = value.self.kind === 'object' ? value.self.id : valueKey(value.self);
+  const argKeys = args.map((arg) => valueKey(arg));
   const key = shortened(
-    `${functionKey(value.file, value.id)}${value.isBare === true ? '-' : ''}(${value.self.kind === 'object' ? value.self.id : valueKey(value.self)};${args.map((arg) => valueKey(arg)).join()})${run.isEntry === true ? '!' : ''}${run.options === undefined ? '' : [...run.options].join()}${keptKey(state)}`,
+    `${numberOf(fact)}${value.isBare === true ? '-' : ''}(${selfKey};${argKeys.join()})${run.isEntry === true ? '!' : ''}${run.options === undefined ? '' : [...run.options].join()}${keptKey(state)}`,
   );
   const scopes = scopesIn([value, ...args]);
   // Closures do the same as long as what they see does not change; the next entry makes others.
@@ -45,13 +48,12 @@ export function summarizeFunction(state: InterpreterState, run: Run): Summary {
   const memory = scopes.length === 0 ? state.summaries : state.ofClosures;
   const known = recall(state, memory, shared);
   if (known !== undefined) return known;
-  const fact = state.program.functionFact(value.file, value.id);
   // `traced('save', () => traced('tell', tell))`: the function that the inner closure calls is another one.
   const seen = value.scope === null ? '' : functionsSeenBy(value.scope);
   // What is given a closure that calls it again ends there; what calls itself with another closure each time would go on for ever.
   const given =
     state.caller !== null && isWithin(state, state.caller, value) ? '' : scopesIn(args).map(functionsSeenBy).join();
-  const [current, nesting] = [`${key}~${seen}~${given}`, `${nestingKey(run)}~${seen}`];
+  const [current, nesting] = [`${key}~${seen}~${given}`, `${nestingKey(run, fact, { selfKey, argKeys })}~${seen}`];
   const nested = state.nested.get(nesting) ?? 0;
   const isAgain = state.running.has(current) || nested >= NESTING_LIMIT;
   const isOver = state.depth >= DEPTH_LIMIT || state.budget <= 0;
@@ -72,7 +74,8 @@ export function summarizeFunction(state: InterpreterState, run: Run): Summary {
   const summary: Summary =
     lists === undefined ? done : { nodes: done.nodes, value: done.value, reads: done.reads, isCut: done.isCut, lists };
   state.depth -= 1;
-  state.nested.set(nesting, nested);
+  if (nested === 0) state.nested.delete(nesting);
+  else state.nested.set(nesting, nested);
   state.running.delete(current);
   state.caller = caller;
   if (state.kept.changes === changes) keep(state, memory, shared, summary);
@@ -121,7 +124,12 @@ function functionsSeenBy(scope: Scope): string {
   if (known?.mark !== mark) {
     known = {
       mark,
-      keys: [...scope.names.values()].flatMap((value) => (value.kind === 'function' ? [valueKey(value)] : [])).join(),
+      keys: shortened(
+        [...scope.names.values()]
+          .filter(({ kind }) => kind === 'function')
+          .map((value) => valueKey(value))
+          .join(),
+      ),
     };
     functionsSeen.set(scope, known);
   }
@@ -174,12 +182,21 @@ function scopesIn(values: readonly Value[], found: Scope[] = []): readonly Scope
 const NESTING_LIMIT = 2;
 
 /** Equal for runs of one function that were given the same things to call. */
-function nestingKey({ value, args }: Run): string {
-  const callables = args.filter(
-    ({ kind }) => kind === 'function' || kind === 'instance' || kind === 'external' || kind === 'method',
-  );
-  return `${functionKey(value.file, value.id)}(${valueKey(value.self)};${callables.map((arg) => valueKey(arg)).join()})`;
+function nestingKey(
+  { value: { self }, args }: Run,
+  fact: FunctionFact,
+  { selfKey, argKeys }: { readonly selfKey: string; readonly argKeys: readonly string[] },
+): string {
+  const callables = argKeys.filter((_, index) => CALLABLE.has((args[index] as Value).kind));
+  return `${numberOf(fact)}(${self.kind === 'object' ? valueKey(self) : selfKey};${callables.join()})`;
 }
+
+const CALLABLE: ReadonlySet<Value['kind']> = new Set(['function', 'instance', 'external', 'method']);
+
+let numbered = 0;
+
+/** Stands for a function in the key of a calling context, which is hashed on every call. */
+const numberOf = oncePerObject<FunctionFact, string>(() => String((numbered += 1)));
 
 function runBody(state: InterpreterState, run: Run, fact: FunctionFact): Summary {
   const { value } = run;

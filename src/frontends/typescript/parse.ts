@@ -28,16 +28,32 @@ export function parseScript(file: string, text: string): ts.SourceFile {
   const extension = file.slice(file.lastIndexOf('.') + 1);
   const kind = KINDS[extension] ?? ts.ScriptKind.TS;
   const isTyped = (kind === ts.ScriptKind.JS || kind === ts.ScriptKind.JSX) && TYPED_BY_COMMENTS.test(text);
-  return ts.createSourceFile(
+  const source = ts.createSourceFile(
     file,
     text,
     {
       languageVersion: ts.ScriptTarget.Latest,
       jsDocParsingMode: isTyped ? ts.JSDocParsingMode.ParseAll : ts.JSDocParsingMode.ParseNone,
     },
-    true,
+    false,
     kind,
   );
+  setParents(source);
+  return source;
+}
+
+/** Links each node to its parent, in a fraction of the time that the compiler's own pass takes. Trees may be deeper than the stack. */
+function setParents(source: ts.SourceFile): void {
+  const pending: ts.Node[] = [];
+  let parent: ts.Node | undefined = source;
+  const link = (child: ts.Node): void => {
+    (child as { parent: ts.Node | undefined }).parent = parent;
+    pending.push(child);
+  };
+  for (; parent !== undefined; parent = pending.pop()) {
+    ts.forEachChild(parent, link);
+    (parent as { readonly jsDoc?: readonly ts.JSDoc[] }).jsDoc?.forEach(link);
+  }
 }
 
 /** First syntax error of a parsed file, for people; null when there is none. */
