@@ -14,11 +14,20 @@ export function getOrMake<K, V>(table: Table<K, V>, key: K, make: (key: K) => V)
 /** A function of an object that never changes, worked out once and kept as long as the object is. */
 export function oncePerObject<K extends object, V>(make: (key: K) => V): (key: K) => V {
   const known = new WeakMap<K, V>();
-  return (key) => getOrMake(known, key, make);
+  return (key) => {
+    // Not through `getOrMake`: V8 calls `get` directly where it only ever sees one kind of table.
+    let value = known.get(key);
+    if (value === undefined) known.set(key, (value = make(key)));
+    return value;
+  };
 }
 
 /** A function of a text, worked out once and kept as long as the function is: for names and paths, of which there are few. */
 export function oncePerText<V>(make: (text: string) => V): (text: string) => V {
   const known = new Map<string, V>();
-  return (text) => getOrMake(known, text, make);
+  return (text) => {
+    let value = known.get(text);
+    if (value === undefined) known.set(text, (value = make(text)));
+    return value;
+  };
 }

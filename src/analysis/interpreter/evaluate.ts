@@ -1,3 +1,4 @@
+import { getOrMake } from '../../core/memo.js';
 import { ANY_FIELD, EXPORTED, type Expression, type Range } from '../../ir/facts.js';
 import { besides, concatenated, either, statementOf } from '../domain/strings.js';
 import {
@@ -200,9 +201,12 @@ function superMember(
   return state.program.functionFact(method.file, method.id).isAccessor ? runAccessor(state, frame, fn, [], at) : fn;
 }
 
+/** A literal's id is the same string each time, so that keys need not hash it again. */
+const objectIds = new WeakMap<Expression, string>();
+
 function objectValue(state: InterpreterState, frame: Frame, e: Extract<Expression, { kind: 'object' }>): Value {
   const fields = new Map<string, Value>();
-  const object: Value = { kind: 'object', fields, id: `${frame.file}:${e.start}` };
+  const object: Value = { kind: 'object', fields, id: getOrMake(objectIds, e, () => `${frame.file}:${e.start}`) };
   let client: ExternalValue | null = null;
   for (const property of e.properties) {
     const key = property.key === undefined ? null : evaluate(state, frame, property.key);

@@ -69,7 +69,7 @@ export function memberValue(state: InterpreterState, frame: Frame, value: Value,
         externalMember(state, frame, value, name)
       );
     case 'symbol': {
-      const symbol = state.program.member({ ...value, kind: 'external' }, name);
+      const symbol = state.program.member({ kind: 'external', module: value.module, name: value.name }, name);
       return symbol === null ? UNKNOWN : valueOfSymbol(state, symbol);
     }
     case 'namespace': {

@@ -15,7 +15,7 @@ import {
 } from '../domain/values.js';
 import { assignersAtTop, fillersOf, isEmptied } from '../symbols/assignments.js';
 import { declarationOf, declarationsOf } from '../symbols/declarations.js';
-import { MODULE, moduleRef } from '../symbols/keys.js';
+import { MODULE, moduleRef, variableKey } from '../symbols/keys.js';
 import type { Symbol } from '../symbols/program.js';
 import { onItsOwn } from './budget.js';
 import { exportedLater } from './commonjs.js';
@@ -40,7 +40,7 @@ export function valueOfSymbol(state: InterpreterState, symbol: Symbol | null): V
   if (symbol?.kind === 'external') return exportedValue(state, symbol);
   if (symbol?.kind !== 'variable' && symbol?.kind !== 'interface' && symbol?.kind !== 'alias')
     return symbolValue(symbol);
-  const key = `${symbol.file}#${symbol.name}`;
+  const key = variableKey(symbol.file, symbol.name);
   const known = state.variables.get(key);
   // What was not known where a cycle ended may have been assigned since.
   if (known !== undefined)

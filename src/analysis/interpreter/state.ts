@@ -199,6 +199,14 @@ function makeRef(state: Pick<InterpreterState, 'program'>, file: string, fact: F
 
 /** The function that a closure is part of: the one around it that somebody calls by itself. */
 export function homeOf(state: InterpreterState, file: string, fact: FunctionFact): FunctionRef {
+  let home = homes.get(fact);
+  if (home === undefined) homes.set(fact, (home = findHome(state, file, fact)));
+  return home;
+}
+
+const homes = new WeakMap<FunctionFact, FunctionRef>();
+
+function findHome(state: InterpreterState, file: string, fact: FunctionFact): FunctionRef {
   let current = fact;
   for (
     let around = parentOf(state, file, current);

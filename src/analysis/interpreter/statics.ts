@@ -18,7 +18,13 @@ export function staticMember(state: InterpreterState, ref: ClassRef, name: strin
   if (name === 'prototype') return instanceOf(ref);
   const method = methodOf(state, ref, name, true);
   if (method !== null) {
-    const fn: FunctionValue = { kind: 'function', ...method, self: { kind: 'class', ref }, scope: null };
+    const fn: FunctionValue = {
+      kind: 'function',
+      file: method.file,
+      id: method.id,
+      self: { kind: 'class', ref },
+      scope: null,
+    };
     return state.program.functionFact(method.file, method.id).isAccessor
       ? runAccessor(state, frame, fn, [], frame.at)
       : fn;

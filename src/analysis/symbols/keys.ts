@@ -1,5 +1,5 @@
 import type { FunctionRef } from '../../core/finding.js';
-import { getOrMake, oncePerText } from '../../core/memo.js';
+import { oncePerText } from '../../core/memo.js';
 import type { Span } from '../../core/place.js';
 import type { ClassRef } from './program.js';
 
@@ -20,14 +20,21 @@ export function spanKey(span: Span): string {
 }
 
 /** The same text is given each time: a new one would be hashed anew by every table that is asked for it. */
-const keysIn = oncePerText(() => new Map<number, string>());
+const keysIn = oncePerText((): string[] => []);
 
 export function functionKey(file: string, id: number): string {
-  return getOrMake(keysIn(file), id, () => `${file}#${id}`);
+  return (keysIn(file)[id] ??= `${file}#${id}`);
 }
 
 export function classKey(ref: ClassRef): string {
   return functionKey(ref.file, ref.id);
+}
+
+const variableKeysOf = oncePerText((file) => oncePerText((name) => `${file}#${name}`));
+
+/** Key of a module-level variable or type. */
+export function variableKey(file: string, name: string): string {
+  return variableKeysOf(file)(name);
 }
 
 const memberKeysOf = oncePerText((owner) => oncePerText((name) => `${owner}.${name}`));

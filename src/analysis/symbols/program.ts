@@ -132,11 +132,11 @@ export class Program {
   }
 
   private local(file: string, name: string): Symbol | null {
-    return getOrMake(
-      getOrMake(this.locals, file, () => new Map()),
-      name,
-      () => this.findLocal(file, name),
-    );
+    let names = this.locals.get(file);
+    if (names === undefined) this.locals.set(file, (names = new Map()));
+    let symbol = names.get(name);
+    if (symbol === undefined) names.set(name, (symbol = this.findLocal(file, name)));
+    return symbol;
   }
 
   private findLocal(file: string, name: string): Symbol | null {
