@@ -3,6 +3,7 @@ import { buildCatalog, generatedExports, pathExports, type Catalog } from '../ad
 import { adapters } from '../adapters/registry.js';
 import type { Config } from '../core/config.js';
 import type { FunctionRef } from '../core/finding.js';
+import { applies } from '../core/heuristic.js';
 import { findOtherLanguages } from '../core/not-read.js';
 import { isWithin, type Place, type Span } from '../core/place.js';
 import { phaseCounter, type OnProgress } from '../core/progress.js';
@@ -41,9 +42,11 @@ export function analyse(project: Workspace, config: Config, options: AnalyseOpti
   const { frontend, models } = typescript;
   const links = frontend.linkModules(workspace);
   const catalog = (sharedCatalog ??= buildCatalog(adapters));
-  const sources = frontend.findSources(files);
+  const disabled = new Set(config.disabledHeuristics);
+  const sources = frontend.findSources(files, disabled);
   // What only documentation or a test holds is no part of the service, unless that imports it.
-  const isOfDocs = (file: string): boolean => DOCS_FOLDER.test(file) && basename(workspace.root) !== 'src';
+  const isOfDocs = (file: string): boolean =>
+    applies(DOCS_FOLDER, file, disabled) && basename(workspace.root) !== 'src';
   const { onProgress } = options;
   const countRead = phaseCounter(onProgress, 'reading', () => sources.length);
   const candidates = candidatesAmong(

@@ -1,3 +1,5 @@
+import type { HeuristicId } from './heuristic.js';
+
 /** `outboxify.json`: data only, written by `init`. Every field may be missing; what is missing is detected. */
 export interface Config {
   readonly schemaVersion: 1;
@@ -7,6 +9,8 @@ export interface Config {
   readonly publishers: readonly WrapperConfig[];
   /** The project's own write wrappers. */
   readonly writers: readonly WrapperConfig[];
+  /** Rules by name that must not hide findings in this project. */
+  readonly disabledHeuristics?: readonly HeuristicId[];
   readonly tables: TablesConfig;
   readonly services: readonly ServiceConfig[];
   /** Answers to the questions of `rewrite`, by question id. */

@@ -1,3 +1,4 @@
+import type { HeuristicId } from './heuristic.js';
 import type { CallSite, Place, Span } from './place.js';
 
 /** Order of commit and publish: see the glossary in docs/migration-guide.md. */
@@ -130,6 +131,8 @@ export interface Finding {
 export interface SafePublish extends Place {
   readonly bus: string;
   readonly reason: SafeReason;
+  /** The rule by name that keeps it from being a finding, if it is one that does. */
+  readonly heuristic?: HeuristicId;
   /** Pattern, exchange, event class or message type; null when the code does not tell. */
   readonly destination: string | null;
   /** The function around it. Internal. */

@@ -1,3 +1,4 @@
+import type { DisabledHeuristics } from '../core/heuristic.js';
 import type { Span } from '../core/place.js';
 import type { SkippedFile } from '../core/report.js';
 import type { Workspace } from '../workspace/workspace.js';
@@ -23,7 +24,7 @@ export interface Frontend {
   /** Whether a file holds code that runs. */
   readonly isSource: (file: string) => boolean;
   /** Returns the sources that belong to the application: no tests and no build output. */
-  readonly findSources: (files: readonly string[]) => readonly string[];
+  readonly findSources: (files: readonly string[], disabled: DisabledHeuristics) => readonly string[];
   /** Whether a source is a test, by its text. */
   readonly isTestSuite: (text: string) => boolean;
   /** Returns the modules that a source may import, without parsing it. Too many only cost time. */

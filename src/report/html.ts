@@ -6,7 +6,7 @@ import { byFile, countFigures, figuresSentence, statsSentence } from './figures.
 import type { ToolName } from './json.js';
 import { placesOf } from './outboxes.js';
 import { remarksOf } from './remarks.js';
-import { findingRules, safeReasons } from './rules.js';
+import { describeSafe, findingRules } from './rules.js';
 
 const styles = `
 body { font: 15px/1.5 system-ui, sans-serif; max-width: 60rem; margin: 2rem auto; padding: 0 1rem; color: #1c1c1e; background: #fff; }
@@ -64,7 +64,11 @@ function listings(result: ScanResult): readonly string[] {
     tableHtml(
       'Safe publishes',
       ['where', 'bus', 'reason'],
-      result.safe.map(({ file, line, bus, reason }) => [`${file}:${line}`, bus, `${reason}: ${safeReasons[reason]}`]),
+      result.safe.map(({ file, line, bus, reason, heuristic }) => [
+        `${file}:${line}`,
+        bus,
+        `${reason}: ${describeSafe({ reason, heuristic })}`,
+      ]),
     ),
     tableHtml(
       'Subscribers',

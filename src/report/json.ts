@@ -112,8 +112,8 @@ export function toJsonFinding(finding: Finding, rewrite: RewriteVerdict): object
   };
 }
 
-export function toJsonSafe({ file, line, bus, destination, reason }: SafePublish): object {
-  return { file, line, bus, destination, reason };
+export function toJsonSafe({ file, line, bus, destination, reason, heuristic }: SafePublish): object {
+  return { file, line, bus, destination, reason, ...(heuristic === undefined ? {} : { heuristic }) };
 }
 
 export function toJsonSubscriber({

@@ -5,7 +5,7 @@ import { findingSentence } from './annotation.js';
 import { byFile, count, countFigures, figuresSentence, statsSentence } from './figures.js';
 import { outboxSentence } from './outboxes.js';
 import { remarksOf } from './remarks.js';
-import { safeReasons } from './rules.js';
+import { describeSafe } from './rules.js';
 
 /** A report for a wiki, an issue or a pull request. */
 export function renderMarkdown(result: ScanResult): string {
@@ -13,10 +13,10 @@ export function renderMarkdown(result: ScanResult): string {
   parts.push(...remarksOf(result).map(escapeText));
   for (const [file, findings] of byFile(result.findings)) parts.push(`## ${code(file)}`, ...findings.map(findingText));
   if (result.safe.length > 0) {
-    const rows = result.safe.map(({ file, line, bus, reason }) => [
+    const rows = result.safe.map(({ file, line, bus, reason, heuristic }) => [
       code(`${file}:${line}`),
       code(bus),
-      `${code(reason)} ${safeReasons[reason]}`,
+      `${code(reason)} ${describeSafe({ reason, heuristic })}`,
     ]);
     parts.push('## Safe publishes', table(['where', 'bus', 'reason'], rows));
   }

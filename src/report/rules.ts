@@ -1,4 +1,5 @@
-import type { FindingKind, SafeReason, Stage } from '../core/finding.js';
+import type { FindingKind, SafePublish, SafeReason, Stage } from '../core/finding.js';
+import { assumptions } from '../core/heuristic.js';
 
 /** What a person has to know about one rule. */
 export interface RuleText {
@@ -60,4 +61,11 @@ export const stageTexts: Readonly<Record<Stage, string>> = {
 /** Markdown for code hosts that show help beside an alert. */
 export function ruleHelp({ title, problem, pain, cure }: RuleText): string {
   return [`# ${title}`, problem, pain, '## What to do', cure].filter((part) => part !== '').join('\n\n');
+}
+
+/** Returns why a publish is safe. Where a rule by name decides, that is its assumption: the reason's own text may not hold. */
+export function describeSafe({ reason, heuristic }: Pick<SafePublish, 'reason' | 'heuristic'>): string {
+  return heuristic === undefined
+    ? safeReasons[reason]
+    : `Assumed by the heuristic '${heuristic}'. ${assumptions[heuristic]}`;
 }

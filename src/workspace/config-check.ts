@@ -9,6 +9,7 @@ import {
   type WrapperConfig,
 } from '../core/config.js';
 import { ConfigError } from '../core/errors.js';
+import { heuristicIds, type HeuristicId } from '../core/heuristic.js';
 import { nearestNames } from '../core/nearest.js';
 import type { ConfigDraft, PartialServiceConfig } from './config.js';
 import { isObject } from './json.js';
@@ -78,6 +79,17 @@ const wrapper = object<WrapperConfig>(
   ['module', 'export'],
 );
 
+const heuristicId: Reader<HeuristicId> = (value, at) => {
+  const name = text(value, at);
+  const id = heuristicIds.find((each) => each === name);
+  if (id !== undefined) return id;
+  const [near] = nearestNames(name, heuristicIds);
+  throw new ConfigError(
+    `'${at.path}' in '${at.file}': ${show(name)} is not a heuristic that can be turned off.${near ? ` Did you mean '${near}'?` : ''}`,
+    { code: 'config-invalid', hint: `Use one of: ${heuristicIds.join(', ')}.`, file: at.file },
+  );
+};
+
 const service = object<PartialServiceConfig>(
   {
     name: text,
@@ -115,6 +127,7 @@ const config = object<Partial<ConfigText>>({
   exclude: list(text),
   publishers: list(wrapper),
   writers: list(wrapper),
+  disabledHeuristics: list(heuristicId),
   tables: (value, at) => ({ outbox: 'outbox', inbox: 'inbox', schema: null, ...tables(value, at) }),
   services: list(service),
   answers: (value, at) =>

@@ -114,6 +114,7 @@ test('a file with the text of another is read for itself', () => {
 test.each<[string, Readonly<Record<string, string>>, Partial<Config>]>([
   ['a manifest has changed', { 'services/orders/package.json': '{ "name": "orders" }' }, {}],
   ['there is a new file', { 'services/orders/src/notes.ts': 'export const note = 1;' }, {}],
+  ['a heuristic is turned off', {}, { disabledHeuristics: ['cache-table'] }],
   [
     'another wrapper is configured',
     {},

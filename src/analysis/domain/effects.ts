@@ -7,6 +7,7 @@ import type {
   TransactionSite,
   Transport,
 } from '../../core/finding.js';
+import type { HeuristicId } from '../../core/heuristic.js';
 import type { Span } from '../../core/place.js';
 import type { FunctionFact } from '../../ir/facts.js';
 
@@ -117,6 +118,8 @@ export interface PublishEffect extends At {
   readonly isRetry?: boolean;
   /** Its body is that of a message that the function was given. */
   readonly isReceived?: boolean;
+  /** The rule by name on which `isRequest` rests, where that is set. */
+  readonly heuristic?: HeuristicId;
   /** A request whose reply nobody looks at. */
   readonly isCommand: boolean;
   /** The function that asks gives the reply to its callers: whether anybody looks at it, they decide. */

@@ -10,6 +10,7 @@ import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import { findManifests, findParts } from '../../workspace/manifests.js';
 import { outboxFolders } from '../../workspace/services.js';
 import type { Workspace } from '../../workspace/workspace.js';
+import { OBSERVING_SUBSCRIBER } from '../heuristics/observers.js';
 import { createState } from '../interpreter/create-state.js';
 import { toSkippedFile } from '../interpreter/internal-errors.js';
 import { combineModels, type Model } from '../interpreter/model.js';
@@ -72,10 +73,13 @@ export function analyseProgram({
   const isDependency = (name: string): boolean => manifests.some(({ dependencies }) => dependencies.has(name));
   const serviceOf = nearest(findParts(workspace));
   const isTogether = togetherIn(program, serviceOf);
+  const isGenerated = (file: string): boolean => outboxes.some((outbox) => file.startsWith(`${outbox}/`));
   const state = createState({
     program,
     catalog,
     model: combineModels(models),
+    disabledHeuristics: new Set(config.disabledHeuristics),
+    isGenerated,
     ...specialFunctions({ program, config, outboxes, isDependency }),
     packageOf,
     serviceOf,
@@ -85,10 +89,9 @@ export function analyseProgram({
   const groups = findingGroups();
   const entries = runEntries(state, groups, onProgress);
   const textOf = ({ file, start, end }: Span): string => shorten((workspace.read(file) ?? '').slice(start, end));
-  const isObserved = observedEvents(state);
+  const isObserved = observedEvents(state, { trustsNames: !state.disabledHeuristics.has(OBSERVING_SUBSCRIBER.id) });
   const findings = groups.findings({ textOf }, isObserved);
   const isRelay = (file: string): boolean => outboxes.some((outbox) => file.startsWith(`${outbox}/relay/`));
-  const isGenerated = (file: string): boolean => outboxes.some((outbox) => file.startsWith(`${outbox}/`));
   const subscribers = subscribersOf(state, { deliver: deliveryOf(state), workspace, frontend });
   const findUnseenCaller = unseenCallers(
     state,
@@ -99,6 +102,8 @@ export function analyseProgram({
     isRelay,
     isGenerated,
     isObserved,
+    isKnownObserved: observedEvents(state, { trustsNames: false }),
+    disabledHeuristics: state.disabledHeuristics,
     findUnseenCaller,
   });
   const staged = applyScopes(

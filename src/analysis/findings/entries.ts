@@ -45,7 +45,7 @@ import { isNearLoss, type EntryWalk, type FindingGroups } from './findings.js';
 import { begunElsewhere } from './open-transactions.js';
 import { privateEmitters } from './private-emitters.js';
 import { markerOf, publishesUnreached } from './reached.js';
-import { findStarts, isStartUp } from './start-up.js';
+import { findStarts, findStartUpRule } from './start-up.js';
 
 interface Candidate {
   readonly value: FunctionValue;
@@ -108,12 +108,17 @@ export function runEntries(state: InterpreterState, groups: FindingGroups, onPro
       ...rest
     } = withoutPrivate(walk(nodes, { begun: begun(ref), isShared }, around), (publish) => isPrivate(publish, ref));
     if (!areHooksReached) recordWrites(seenWrites, writes);
-    const pairs = all.filter((pair) => !isStartUp(starts, { ref, entry }, pair) && (!isShared || isNearLoss(pair)));
+    const hiddenBy = new Map(rest.hiddenBy);
+    const pairs = all.filter((pair) => {
+      const rule = findStartUpRule({ starts, disabled: state.disabledHeuristics }, { ref, entry }, pair);
+      if (rule !== undefined) hiddenBy.set(pair.publish, rule);
+      return rule === undefined && (!isShared || isNearLoss(pair));
+    });
     const paired = pairs.length === all.length ? rest.paired : new Set(pairs.map(({ publish }) => publish));
     const walkedEntry: EntryWalk = {
       ref,
       entry,
-      walk: { ...rest, paired },
+      walk: { ...rest, paired, hiddenBy },
       atStart: new Set([...rest.paired].filter((publish) => !paired.has(publish))),
       isCut: isCut || rest.isCut,
     };

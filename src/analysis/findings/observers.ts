@@ -4,7 +4,14 @@ import type { CallFact, Expression, FileFacts, FunctionFact } from '../../ir/fac
 import { visitFile, visitSteps } from '../../ir/visit.js';
 import { listenerFinder } from '../domain/destinations.js';
 import type { PublishEffect } from '../domain/effects.js';
-import { METER_METHOD, OBSERVER_OBJECT, REDIS_CLIENT } from '../heuristics/observers.js';
+import {
+  CACHE_DELETE_METHOD,
+  CACHE_FLUSH_METHOD,
+  METER_METHOD,
+  OBSERVING_SUBSCRIBER,
+  REDIS_CLIENT,
+  REDIS_SENDING_METHOD,
+} from '../heuristics/observers.js';
 import { CACHE_OR_LOGGER, GLOBAL_OBJECT } from '../heuristics/unknown-calls.js';
 import type { InterpreterState } from '../interpreter/state.js';
 import { mayBeOne } from '../models/bus/emitters.js';
@@ -87,8 +94,6 @@ const PLAIN = new Set([
   'structuredClone',
   'require',
 ]);
-/** By these Redis is a broker or a queue; what else it is told, it keeps as a cache does. */
-const SENDS = /publish|push|^xadd$/i;
 
 /**
  * Tells of an event whether it has subscribers, all of them known, and all that they do is to look on: one of an in-process bus, or of one that brings it only to who is
@@ -97,8 +102,11 @@ const SENDS = /publish|push|^xadd$/i;
  */
 export type IsObserved = (event: PublishEffect, handler?: FunctionRef) => boolean;
 
-/** To be made when every function has been run. */
-export function observedEvents(state: InterpreterState): IsObserved {
+/** To be made when every function has been run. `trustsNames`: a call counts as logging, measuring or caching if its name says so. */
+export function observedEvents(
+  state: InterpreterState,
+  { trustsNames }: { readonly trustsNames: boolean },
+): IsObserved {
   const hearing = [
     ...busState(state).hearing.values(),
     ...listenersOf(state).map((each): Hearing => ({
@@ -117,7 +125,7 @@ export function observedEvents(state: InterpreterState): IsObserved {
         key,
         (result = listener.endsWith(RESOLVER)
           ? mayResolve
-          : listener !== SOMEBODY && isObserver(state, listener, mayResolve)),
+          : listener !== SOMEBODY && isObserver(state, listener, { mayResolve, trustsNames })),
       );
     return result;
   };
@@ -171,8 +179,13 @@ function importing({ program }: InterpreterState, packages: ReadonlySet<string>)
  * Whether all that a function does is to look on: it calls nothing but what logs, measures, keeps a cache or pushes to browsers, and reads. `mayResolve`: it may also settle a promise,
  * by an event without a message that its own file tells. Whoever waits for that is the caller of the same object, and no subscriber.
  */
-function isObserver(state: InterpreterState, listener: string, mayResolve: boolean): boolean {
+function isObserver(
+  state: InterpreterState,
+  listener: string,
+  { mayResolve, trustsNames }: { readonly mayResolve: boolean; readonly trustsNames: boolean },
+): boolean {
   const seen = new Set<FunctionFact>();
+  const isAside = (call: CallFact): boolean => isOfLanguage(call) || (trustsNames && isNamedObserver(call));
   const observes = (file: string, fact: FunctionFact | undefined): boolean => {
     if (fact === undefined || seen.has(fact)) return fact !== undefined;
     if (seen.size >= MOST_FUNCTIONS || !fact.hasBody) return false;
@@ -243,25 +256,25 @@ function isOfObserver(state: InterpreterState, call: CallFact): boolean {
   return call.callee.kind === 'member' && call.callee.object.kind === 'call' && isOfObserver(state, call.callee.object);
 }
 
-/** A call of which only its words tell: one of the language, of data, or of a logger, a meter or a cache. */
-function isAside({ callee, args }: CallFact): boolean {
-  if (callee.kind === 'name') return PLAIN.has(callee.name) || CACHE_OR_LOGGER.test(callee.name);
+/** Whether a call is one of the language or the platform that changes no stored data. */
+function isOfLanguage({ callee }: CallFact): boolean {
+  if (callee.kind === 'name') return PLAIN.has(callee.name);
   if (callee.kind !== 'member') return callee.kind === 'super';
+  const [root = ''] = wordsOf(callee.object);
+  return OF_DATA.has(callee.name) || LEAVES.has(callee.name) || GLOBAL_OBJECT.test(root) || PLAIN.has(root);
+}
+
+/** Whether the names in a call are those of a logger, a meter or a cache. */
+function isNamedObserver({ callee, args }: CallFact): boolean {
+  if (callee.kind === 'name') return CACHE_OR_LOGGER.test(callee.name);
+  if (callee.kind !== 'member') return false;
   const words = wordsOf(callee.object);
   // A cache is told what to drop, `client.del(key)`; a query has said so before, `db('orders').where({ id }).del()`.
   const isOfCache =
-    (callee.name === 'del' && args.length > 0) ||
-    /^flush(?:db|all)$/i.test(callee.name) ||
-    (words.some((word) => REDIS_CLIENT.test(word)) && !SENDS.test(callee.name));
-  return (
-    isOfCache ||
-    OF_DATA.has(callee.name) ||
-    METER_METHOD.test(callee.name) ||
-    LEAVES.has(callee.name) ||
-    GLOBAL_OBJECT.test(words[0] ?? '') ||
-    PLAIN.has(words[0] ?? '') ||
-    words.some((word) => OBSERVER_OBJECT.test(word))
-  );
+    (CACHE_DELETE_METHOD.test(callee.name) && args.length > 0) ||
+    CACHE_FLUSH_METHOD.test(callee.name) ||
+    (words.some((word) => REDIS_CLIENT.test(word)) && !REDIS_SENDING_METHOD.test(callee.name));
+  return isOfCache || METER_METHOD.test(callee.name) || words.some((word) => OBSERVING_SUBSCRIBER.test(word));
 }
 
 /** Names along a chain: `this.logger.child(…)` → this, logger, child. */

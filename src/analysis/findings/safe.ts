@@ -1,7 +1,9 @@
 import { OUTBOX, type Finding, type SafePublish, type SafeReason } from '../../core/finding.js';
+import type { DisabledHeuristics, HeuristicId } from '../../core/heuristic.js';
 import type { CallNode, DoubtEffect, Gap, PublishEffect } from '../domain/effects.js';
 import type { Occurrence } from '../domain/occurrences.js';
-import { isObservedOnly } from '../paths/bookkeeping.js';
+import { OBSERVING_SUBSCRIBER } from '../heuristics/observers.js';
+import { findObservedRule } from '../paths/bookkeeping.js';
 import { spanKey } from '../symbols/keys.js';
 import { handlerAt, type EntryWalk } from './findings.js';
 import type { IsObserved } from './observers.js';
@@ -14,6 +16,9 @@ interface Judgements {
   readonly isGenerated: (file: string) => boolean;
   /** Whether all that the subscribers of an event do is to look on. */
   readonly isObserved: IsObserved;
+  /** The same, without trusting the names of what the subscribers call. */
+  readonly isKnownObserved: IsObserved;
+  readonly disabledHeuristics: DisabledHeuristics;
   readonly findUnseenCaller: FindUnseenCaller;
 }
 
@@ -49,12 +54,16 @@ export function classifyPublishes(
   const doubtful = doubtfulPlaces(entries, joined, asked);
   const safe = new Map<string, SafePublish>();
   const undecided = new Map<string, Undecided>();
+  // By place: one entry may have no write at all, and another only one that a rule dismisses.
+  const rules = new Map<string, HeuristicId>();
   for (const entry of entries) {
     for (const publish of entry.walk.publishes) {
       if (publish.effect.isRequest && publish.effect.transport === 'in-process') continue; // a call, whatever it goes through
       const place = placeOf(publish, joined);
       if (place === null) continue;
       const key = spanKey(place.span);
+      const rule = rules.get(key) ?? findHidingRule(entry, publish, asked);
+      if (rule !== undefined) rules.set(key, rule);
       if ((safe.get(key)?.reason ?? 'no-write') !== 'no-write') continue;
       const reason = reasonOf(entry, publish, asked);
       const open = reason === 'no-write' || reason === 'exclusive-branches' ? doubtful.get(key) : undefined;
@@ -73,6 +82,10 @@ export function classifyPublishes(
       });
     }
     addStores(entry, safe, joined);
+  }
+  for (const [key, heuristic] of rules) {
+    const listed = safe.get(key);
+    if (listed !== undefined) safe.set(key, { ...listed, heuristic });
   }
   return {
     safe: [...safe.values()].sort((a, b) => (a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line)),
@@ -110,14 +123,14 @@ function doubtfulPlaces(
 function reasonOf(
   { walk, atStart }: EntryWalk,
   publish: Occurrence<PublishEffect>,
-  { isRelay, isGenerated, isObserved }: Judgements,
+  { isRelay, isGenerated, isObserved, disabledHeuristics }: Judgements,
 ): SafeReason | null {
   const { effect } = publish;
   if (effect.isUnsent === true) return 'never-sent';
   if (effect.isSchedule === true) return 'fixed-schedule';
   if (effect.isRetry === true) return 'retry';
   if (effect.isRequest) return 'request-reply';
-  if (isObservedOnly(publish)) return 'observed-only';
+  if (findObservedRule(publish, disabledHeuristics) !== undefined) return 'observed-only';
   if (walk.paired.has(publish)) return isObserved(effect) ? 'observed-only' : null;
   if (effect.bus === OUTBOX)
     return walk.stored.has(publish) && !isGenerated(effect.span.file) ? 'same-transaction' : null;
@@ -125,6 +138,21 @@ function reasonOf(
   if (walk.stored.has(publish)) return 'same-transaction';
   if (atStart.has(publish)) return 'start-up';
   return walk.besideWrites.has(publish) ? 'exclusive-branches' : 'no-write';
+}
+
+/** Returns the rule by name that keeps a publish from being reported with a write on its path. */
+function findHidingRule(
+  { walk }: EntryWalk,
+  publish: Occurrence<PublishEffect>,
+  { isRelay, isObserved, isKnownObserved }: Judgements,
+): HeuristicId | undefined {
+  const { effect } = publish;
+  const isPaired = walk.paired.has(publish);
+  if ((!isPaired && !walk.hiddenBy.has(publish)) || isRelay(effect.span.file)) return undefined;
+  if (effect.isRequest) return effect.heuristic;
+  if (!isObserved(effect)) return isPaired ? undefined : walk.hiddenBy.get(publish);
+  if (isKnownObserved(effect)) return undefined;
+  return isPaired ? OBSERVING_SUBSCRIBER.id : walk.hiddenBy.get(publish);
 }
 
 /** The publish itself; where it is also part of a finding, the nearest call that leads to it and not to that. Null: there is none. */

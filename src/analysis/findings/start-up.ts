@@ -1,3 +1,4 @@
+import type { DisabledHeuristics, HeuristicId } from '../../core/heuristic.js';
 import { oncePerText } from '../../core/memo.js';
 import type { Expression, Step } from '../../ir/facts.js';
 import { visitSteps } from '../../ir/visit.js';
@@ -14,6 +15,7 @@ import type { EntryWalk } from './findings.js';
  */
 export function findStarts(state: InterpreterState): ReadonlySet<string> {
   const starts = new Set<string>();
+  if (state.disabledHeuristics.has(SERVER_START.id)) return starts;
   for (const { file, functions, top } of state.program.files.values()) {
     if (
       listensIn(top).length > 0 ||
@@ -70,14 +72,16 @@ function isStopHeard({ callee, args: [event] }: CallExpression): boolean {
 
 const isSeed = oncePerText((file) => SEED_FILE.test(file));
 
-/** Whether a write and a publish are but two steps of a start, or of a script that fills the database: who runs that once more takes both again. */
-export function isStartUp(
-  starts: ReadonlySet<string>,
+/** Returns the rule by which a write and a publish are two steps of a start, or of a script that fills the database: running it again repeats both. */
+export function findStartUpRule(
+  { starts, disabled }: { readonly starts: ReadonlySet<string>; readonly disabled: DisabledHeuristics },
   { ref, entry }: Pick<EntryWalk, 'ref' | 'entry'>,
   pair: Pair,
-): boolean {
-  if (entry === 'unknown' && isSeed(ref.file)) return true;
-  if (starts.size === 0) return false;
+): HeuristicId | undefined {
+  if (entry === 'unknown' && isSeed(ref.file) && !disabled.has(SEED_FILE.id)) return SEED_FILE.id;
+  if (starts.size === 0) return undefined;
   const around = pair.publish.stack[commonStackDepth(pair) - 1]?.callee ?? ref;
-  return starts.has(around.name === MODULE ? around.file : functionKey(around.file, around.span.start));
+  return starts.has(around.name === MODULE ? around.file : functionKey(around.file, around.span.start))
+    ? SERVER_START.id
+    : undefined;
 }

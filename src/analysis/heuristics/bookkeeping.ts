@@ -1,11 +1,32 @@
 // Rules for writes that no event announces: counters, locks, logs, and what a lookup stores on the side.
 import { byPattern } from '../../core/heuristic.js';
 
-/** A cache, rate limit, dead letter, lock, idempotency or migration table holds nothing that an event announces. */
-export const BOOKKEEPING_TABLE = byPattern(
-  'bookkeeping-table',
-  /(?:^|[-_.])caches?[-_.]|caches?$|cached?[-_]?(?:items?|entr(?:y|ies)|tags?|keys?|records?|rows?|values?)$|rate[-_]?limit|(?:event|message)s?[-_]?(?:errors?|failures?|dead[-_]?letters?)$|(?:failed|dead)[-_]?(?:event|message|letter)s?$|throttl|duplicate[-_]?check|(?:cron|jobs?|tasks?|workers?|schedulers?|leaders?|distributed)[-_]?(?:locks?|leases?)$|idempoten|_migrations?$/i,
+/** A table such as `cache_entries` is a cache, and no event announces its changes. */
+export const CACHE_TABLE = byPattern(
+  'cache-table',
+  /(?:^|[-_.])caches?[-_.]|caches?$|cached?[-_]?(?:items?|entr(?:y|ies)|tags?|keys?|records?|rows?|values?)$/i,
 );
+
+/** A table such as `rate_limits` only counts requests. */
+export const RATE_LIMIT_TABLE = byPattern('rate-limit-table', /rate[-_]?limit|throttl/i);
+
+/** A table such as `failed_events` only keeps messages that could not be handled. */
+export const DEAD_LETTER_TABLE = byPattern(
+  'dead-letter-table',
+  /(?:event|message)s?[-_]?(?:errors?|failures?|dead[-_]?letters?)$|(?:failed|dead)[-_]?(?:event|message|letter)s?$/i,
+);
+
+/** A table such as `job_locks` only says which worker runs a job. */
+export const LOCK_TABLE = byPattern(
+  'lock-table',
+  /(?:cron|jobs?|tasks?|workers?|schedulers?|leaders?|distributed)[-_]?(?:locks?|leases?)$/i,
+);
+
+/** A table such as `idempotency_keys` only records earlier requests. */
+export const IDEMPOTENCY_TABLE = byPattern('idempotency-table', /duplicate[-_]?check|idempoten/i);
+
+/** A table such as `schema_migrations` belongs to a migration tool. */
+export const MIGRATION_TABLE = byPattern('migration-table', /_migrations?$/i);
 
 /** A function such as `acquireTaskLock` writes only to claim a job for one worker. */
 export const LOCK_FUNCTION = byPattern(

@@ -43,11 +43,20 @@ export const METER_METHOD = byWords('meter-method', [
   'verbose',
 ]);
 
-/** An object such as `logger`, `metrics` or `cache` changes nothing that matters. */
-export const OBSERVER_OBJECT = byPattern(
-  'observer-object',
+/** A subscriber that only calls objects such as `logger` or `metrics` can miss an event. */
+export const OBSERVING_SUBSCRIBER = byPattern(
+  'observing-subscriber',
   /log|metric|cach|gauge|histogram|counter|tracer|telemetry|prometheus/i,
 );
 
 /** An object with "redis" in its name is a cache, unless it is told to publish or push. */
 export const REDIS_CLIENT = byPattern('redis-client', /redis/i);
+
+/** A method such as `publish` or `lpush` uses Redis as a broker or a queue. */
+export const REDIS_SENDING_METHOD = byPattern('redis-sending-method', /publish|push|^xadd$/i);
+
+/** `del(key)` drops an entry of a cache, whatever it is called on. */
+export const CACHE_DELETE_METHOD = byWords('cache-delete-method', ['del']);
+
+/** `flushdb` and `flushall` empty a cache, whatever they are called on. */
+export const CACHE_FLUSH_METHOD = byPattern('cache-flush-method', /^flush(?:db|all)$/i);

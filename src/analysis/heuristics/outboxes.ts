@@ -4,6 +4,12 @@ import { byPattern } from '../../core/heuristic.js';
 /** A table, queue or class with "outbox" in its name belongs to an outbox. */
 export const OUTBOX_NAME = byPattern('outbox-name', /outbox/i);
 
+/** A publish next to an update or delete in a table with `outbox` in its name is a relay's. */
+export const OUTBOX_RELAY = byPattern('outbox-relay', OUTBOX_NAME.pattern);
+
+/** A message to a queue with `outbox` in its name only wakes the relay for an event that was stored. */
+export const OUTBOX_WAKE_UP = byPattern('outbox-wake-up', OUTBOX_NAME.pattern);
+
 /** A table such as `events` or `job_queue` is an outbox if workers claim its rows. */
 export const EVENT_QUEUE_TABLE = byPattern('event-queue-table', /(?:^|_)(?:events?|queue)$/i);
 

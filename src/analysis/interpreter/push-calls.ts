@@ -1,8 +1,10 @@
+import { applies } from '../../core/heuristic.js';
 import type { CallFact } from '../../ir/facts.js';
 import { childrenOf, hasKind, kindsOfCall, NO_KINDS, type CallNode, type Node } from '../domain/effects.js';
 import { FAILURE_FACTORY, SUCCESS_FACTORY, THROWING_FUNCTION } from '../heuristics/control-flow.js';
 import { spanKey, spanOf } from '../symbols/keys.js';
-import type { Frame } from './state.js';
+import type { Call } from './calls.js';
+import type { Frame, InterpreterState } from './state.js';
 
 const RISK: Node = { kind: 'risk' };
 
@@ -52,9 +54,9 @@ const SETTLING = new Set([
 ]);
 
 /** Adds that a call may fail, where a `try` looks after that; or that it does so always. */
-export function pushRisk(frame: Frame, fact: CallFact, method: string | null): void {
+export function pushRisk(state: InterpreterState, frame: Frame, { fact, method }: Pick<Call, 'fact' | 'method'>): void {
   const name = method ?? (fact.callee.kind === 'name' ? fact.callee.name : '');
-  if (THROWING_FUNCTION.test(name) && (fact.discarded || name.startsWith('re'))) {
+  if (applies(THROWING_FUNCTION, name, state.disabledHeuristics) && (fact.discarded || name.startsWith('re'))) {
     frame.nodes.push({ kind: 'exit', by: 'throw' });
     return;
   }

@@ -1,5 +1,6 @@
 import type { Catalog } from '../../adapters/catalog.js';
 import type { FunctionRef, ResolvedCall } from '../../core/finding.js';
+import type { DisabledHeuristics } from '../../core/heuristic.js';
 import type { CallFact, FunctionFact, Range } from '../../ir/facts.js';
 import type { Batch, Node, Transaction } from '../domain/effects.js';
 import type { Lists, ListUse } from '../domain/lists.js';
@@ -39,6 +40,9 @@ export interface Project {
   readonly program: Program;
   readonly catalog: Catalog;
   readonly model: Required<Model>;
+  readonly disabledHeuristics: DisabledHeuristics;
+  /** Whether a file is part of the generated outbox. */
+  readonly isGenerated: (file: string) => boolean;
   readonly special: (file: string, name: string) => SpecialFunction | undefined;
   readonly specialExternal: (module: string, name: string) => SpecialFunction | undefined;
   /** Returns the folder of the package that a file belongs to. */

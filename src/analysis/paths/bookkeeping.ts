@@ -1,15 +1,22 @@
+import { applies, type DisabledHeuristics, type Heuristic, type HeuristicId } from '../../core/heuristic.js';
 import { oncePerObject, oncePerText } from '../../core/memo.js';
 import type { CallNode, PublishEffect, WriteEffect } from '../domain/effects.js';
-import type { Occurrence } from '../domain/occurrences.js';
+import type { Occurrence, Pair } from '../domain/occurrences.js';
 import {
   AUDIT_TABLE,
-  BOOKKEEPING_TABLE,
+  CACHE_TABLE,
   CHECKPOINT_TABLE,
+  DEAD_LETTER_TABLE,
+  IDEMPOTENCY_TABLE,
+  LAST_SEEN_COLUMN,
   LOCK_FUNCTION,
+  LOCK_TABLE,
   LOGGER_METHOD,
   LOOKUP_FUNCTION,
+  MIGRATION_TABLE,
   MUTATING_LOOKUP,
   PROCESSED_MESSAGES_TABLE,
+  RATE_LIMIT_TABLE,
   RENEWED_ON_READ,
   ROW_LOOKUP,
   UPSERT_OPERATION,
@@ -27,10 +34,17 @@ import { changesRow } from '../models/bus/relays.js';
 import { commonStackDepth, isAnyFrom } from './stack-depth.js';
 
 const lookups = new Map<string, boolean>();
-const isBook = oncePerText((table) => BOOKKEEPING_TABLE.test(table));
-const isNote = oncePerText(
-  (table) => PROCESSED_MESSAGES_TABLE.test(table) || CHECKPOINT_TABLE.test(table) || AUDIT_TABLE.test(table),
-);
+const rulesFor = (rules: readonly Heuristic<HeuristicId>[]): ((table: string) => readonly HeuristicId[]) =>
+  oncePerText((table) => rules.filter((rule) => rule.test(table)).map(({ id }) => id));
+const bookkeepingRulesFor = rulesFor([
+  CACHE_TABLE,
+  RATE_LIMIT_TABLE,
+  DEAD_LETTER_TABLE,
+  LOCK_TABLE,
+  IDEMPOTENCY_TABLE,
+  MIGRATION_TABLE,
+]);
+const progressRulesFor = rulesFor([PROCESSED_MESSAGES_TABLE, CHECKPOINT_TABLE, AUDIT_TABLE]);
 const isCalledLock = oncePerText((name) => LOCK_FUNCTION.test(name));
 const isCalledLogLine = oncePerText((name) => LOGGER_METHOD.test(name));
 
@@ -42,44 +56,57 @@ const lastCallsIn = oncePerObject((stack: readonly CallNode[]) => ({
 }));
 
 /**
- * Whether what is written keeps books beside what the handler does, so that no event of it tells of that: an interceptor or a limiter that counts requests, a check that
- * remembers them, a lookup that makes the default configuration where there is none, a logger that stores its lines. A lookup that publishes tells nothing of the writes
- * around it either, and an interceptor that looks at no result tells nothing of the request.
+ * Returns the rule by which a write and a publish are unrelated: the write counts requests, takes a lock or stores a log line, or one of the two is a side effect of a lookup.
  */
-export function isBookkeeping(write: Occurrence<WriteEffect>, publish: Occurrence<PublishEffect>): boolean {
-  if (write.effect.isSighting === true || (write.effect.target !== null && isBook(write.effect.target))) return true;
+export function findBookkeepingRule(
+  write: Occurrence<WriteEffect>,
+  publish: Occurrence<PublishEffect>,
+  disabled: DisabledHeuristics,
+): HeuristicId | undefined {
+  const { isSighting, target } = write.effect;
+  if (isSighting === true && !disabled.has(LAST_SEEN_COLUMN.id)) return LAST_SEEN_COLUMN.id;
+  if (target !== null) for (const id of bookkeepingRulesFor(target)) if (!disabled.has(id)) return id;
   const { logLine, lock, lookup } = lastCallsIn(write.stack);
-  if (logLine >= 0) return true;
+  if (logLine >= 0 && !disabled.has(LOGGER_METHOD.id)) return LOGGER_METHOD.id;
   const parting = commonStackDepth({ write, publish });
-  if (publish.stack[parting]?.intercepted !== undefined || write.stack[parting]?.intercepted === 'unseen') return true;
-  return (
-    lock >= parting || lastCallsIn(publish.stack).lookup >= parting || (lookup >= parting && isByTheWay(write, parting))
-  );
+  if (lock >= parting && !disabled.has(LOCK_FUNCTION.id)) return LOCK_FUNCTION.id;
+  const isOfLookup = lastCallsIn(publish.stack).lookup >= parting || (lookup >= parting && isByTheWay(write, parting));
+  return isOfLookup && !disabled.has(LOOKUP_FUNCTION.id) ? LOOKUP_FUNCTION.id : undefined;
+}
+
+/** Whether the write or the publish belongs to an interceptor that does not look at the handler's result. */
+export function isOfInterceptor(pair: Pick<Pair, 'write' | 'publish'>): boolean {
+  const parting = commonStackDepth(pair);
+  return pair.publish.stack[parting]?.intercepted !== undefined || pair.write.stack[parting]?.intercepted === 'unseen';
 }
 
 /**
- * Whether a write notes that a message was handled, how far a relay has come, or who did what. Whoever publishes before that note is stored has it right: without it, the
- * message comes again, and what it leads to is published again; and no event tells of the note.
+ * Returns the rule by which a write only records that a message was handled, how far a relay has come, or who did what. Publishing before that record is stored is correct:
+ * without it, the message is delivered and published again, and no event announces the record.
  */
-export function notesHandled({ effect: { target } }: Occurrence<WriteEffect>): boolean {
-  return target !== null && isNote(target);
+export function findProgressRule(
+  { effect: { target } }: Occurrence<WriteEffect>,
+  disabled: DisabledHeuristics,
+): HeuristicId | undefined {
+  if (target !== null) for (const id of progressRulesFor(target)) if (!disabled.has(id)) return id;
+  return undefined;
 }
 
-/** Whether nobody depends on what is published: the report of an error, telemetry, the caches of other instances, the state of a connection, or what goes on to browsers. */
-export function isObservedOnly({
-  effect: { bus, transport, isFleeting, destination, message, span, publisher },
-  stack,
-}: Occurrence<PublishEffect>): boolean {
+/** Returns the rule by which nothing depends on a publish: it reports an error, telemetry or a connection's state, drops cached data, or goes on to browsers. */
+export function findObservedRule(
+  { effect: { bus, transport, isFleeting, destination, message, span, publisher }, stack }: Occurrence<PublishEffect>,
+  disabled: DisabledHeuristics,
+): HeuristicId | undefined {
   const isInProcess = transport === 'in-process';
-  const isOfInstances = (name: string): boolean =>
-    ((isInProcess || isFleeting === true) && CACHE_EVENT.test(name)) ||
-    (isInProcess && message === null && CONNECTION_EVENT.test(name));
-  if (stack.some(({ callee }) => ERROR_CONSTRUCTOR.test(callee.name))) return true;
-  return (
-    (isInProcess && CACHE_CLASS.test(publisher.className ?? '')) ||
-    (destination !== null && (TELEMETRY_TOPIC.test(destination) || isOfInstances(destination))) ||
-    (bus === 'redis' && (WEBSOCKET_FILE.test(span.file) || stack.some(isToldToPush)))
-  );
+  if (stack.some(({ callee }) => applies(ERROR_CONSTRUCTOR, callee.name, disabled))) return ERROR_CONSTRUCTOR.id;
+  if (isInProcess && applies(CACHE_CLASS, publisher.className ?? '', disabled)) return CACHE_CLASS.id;
+  if (destination !== null) {
+    if (applies(TELEMETRY_TOPIC, destination, disabled)) return TELEMETRY_TOPIC.id;
+    if ((isInProcess || isFleeting === true) && applies(CACHE_EVENT, destination, disabled)) return CACHE_EVENT.id;
+    if (isInProcess && message === null && applies(CONNECTION_EVENT, destination, disabled)) return CONNECTION_EVENT.id;
+  }
+  const isToBrowsers = bus === 'redis' && (WEBSOCKET_FILE.test(span.file) || stack.some(isToldToPush));
+  return isToBrowsers && !disabled.has(WEBSOCKET_FILE.id) ? WEBSOCKET_FILE.id : undefined;
 }
 
 /** Whether a call tells a gateway of websockets what to push: what that publishes reaches the browsers that other instances are connected to. */

@@ -1,3 +1,4 @@
+import type { HeuristicId } from '../../core/heuristic.js';
 import type { DoubtEffect, PublishEffect, StoreEffect, WriteEffect } from '../domain/effects.js';
 import type { Occurrence, Pair } from '../domain/occurrences.js';
 
@@ -7,6 +8,8 @@ export interface Walk {
   readonly writes: readonly Occurrence<WriteEffect>[];
   /** The publishes that are in pairs. */
   readonly paired: ReadonlySet<Occurrence<PublishEffect>>;
+  /** For a publish that would be in one more pair without some rule by name, that rule. */
+  readonly hiddenBy: ReadonlyMap<Occurrence<PublishEffect>, HeuristicId>;
   /** Those in no pair, of an entry that writes on other paths. */
   readonly besideWrites: ReadonlySet<Occurrence<PublishEffect>>;
   readonly stores: readonly Occurrence<StoreEffect>[];

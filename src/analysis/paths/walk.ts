@@ -1,4 +1,5 @@
 import { OUTBOX } from '../../core/finding.js';
+import type { HeuristicId } from '../../core/heuristic.js';
 import {
   hasKind,
   kindsIn,
@@ -11,7 +12,8 @@ import {
   type WriteEffect,
 } from '../domain/effects.js';
 import type { Occurrence, Pair } from '../domain/occurrences.js';
-import { eventIn, isMark, wakesRelay } from '../models/bus/relays.js';
+import { OUTBOX_RELAY, OUTBOX_WAKE_UP, STATUS_COLUMN } from '../heuristics/outboxes.js';
+import { eventIn, findMark, isEmptySignal, isSentToRelay, type Mark } from '../models/bus/relays.js';
 import { asAnswered, asHeard } from '../models/bus/replies.js';
 import { asSentAgain } from '../models/bus/retries.js';
 import type { Around } from './around.js';
@@ -67,21 +69,29 @@ export function walk(nodes: readonly Node[], { begun, isShared }: Manner, around
     leaving: null,
   });
   const isStored = walker.stores.length > 0 || walker.publishes.some(({ effect }) => effect.bus === OUTBOX);
-  for (const publish of walker.publishes) if (isStored && wakesRelay(publish)) walker.relayed.add(publish);
+  const { disabledHeuristics } = around;
+  for (const publish of walker.publishes)
+    if (isStored && (isEmptySignal(publish) || isSentToRelay(publish, disabledHeuristics))) walker.relayed.add(publish);
   // An event of which the outbox says that it was sent is in there, should the code not get as far as to publish it.
-  const pairs = relatedPairs(
-    walker.pairs,
-    (publish) => walker.stored.has(publish) || walker.marked.has(publish) || (isStored && wakesRelay(publish)),
-  );
+  const isSafe = (publish: Occurrence<PublishEffect>): boolean =>
+    walker.stored.has(publish) || walker.marked.get(publish) === 'known' || (isStored && isEmptySignal(publish));
+  const findRelayRule = (publish: Occurrence<PublishEffect>): HeuristicId | undefined => {
+    if (walker.marked.has(publish)) return OUTBOX_RELAY.id;
+    return isStored && isSentToRelay(publish, disabledHeuristics) ? OUTBOX_WAKE_UP.id : undefined;
+  };
+  const { pairs, hiddenBy } = relatedPairs(walker.pairs, { isSafe, findRelayRule }, disabledHeuristics);
+  for (const [publish, rule] of walker.assumedRelay) if (!isSafe(publish)) hiddenBy.set(publish, rule);
   const paired = new Set(pairs.map(({ publish }) => publish));
   // Kept for every entry until the scan ends, except for the pairs and the writes.
   const { publishes, writes, stores, relayed, stored, acrossRounds, doubted, unclear, isCut } = walker;
   return {
     pairs,
     paired,
+    hiddenBy,
     besideWrites: besideWrites(
       publishes.filter((publish) => !paired.has(publish)),
       writes,
+      disabledHeuristics,
     ),
     publishes,
     writes,
@@ -102,7 +112,9 @@ class Walker {
   readonly stores: Occurrence<StoreEffect>[] = [];
   readonly relayed = new Set<Occurrence<PublishEffect>>();
   /** Those of which a row of an outbox says afterwards that they were sent. */
-  readonly marked = new Set<Occurrence<PublishEffect>>();
+  readonly marked = new Map<Occurrence<PublishEffect>, Mark>();
+  /** Those that are not paired with some write because a rule by name takes them for a relay's. */
+  readonly assumedRelay = new Map<Occurrence<PublishEffect>, HeuristicId>();
   readonly stored = new Set<Occurrence<PublishEffect>>();
   readonly acrossRounds = new Set<PublishEffect>();
   readonly doubted = new Map<Occurrence<PublishEffect>, Occurrence<DoubtEffect>>();
@@ -315,17 +327,18 @@ class Walker {
     this.writes.push(occurrence);
     for (const publish of state.publishes.keys) {
       // A loop over rows that publishes each, and marks it then or all of them behind the loop, is a relay at work.
-      const isMarked = isMark(this.around, occurrence, publish);
+      const mark = findMark(this.around, occurrence, publish);
       const isOfRelay =
-        isMarked ||
+        mark !== null ||
         (effect.target !== null &&
           effect.marksNothing !== true &&
           ((context.rows.includes(effect.target) && !isBeforeRead(publish, effect.target, context)) ||
-            publish.rows?.includes(effect.target) === true));
+            publish.rows?.includes(effect.target) === true) &&
+          !this.around.disabledHeuristics.has(STATUS_COLUMN.id));
       if (isStoredIn(publish, transaction)) this.stored.add(publish);
-      if (isOfRelay) this.relayed.add(publish);
-      if (isMarked) this.marked.add(publish);
-      if (!isOfRelay) this.join({ write: occurrence, publish, order: 'after', commit: null });
+      if (mark !== null && this.marked.get(publish) !== 'known') this.marked.set(publish, mark);
+      if (isOfRelay) this.noteRelay(publish, mark);
+      else this.join({ write: occurrence, publish, order: 'after', commit: null });
     }
     for (const doubt of state.doubts.keys) if (doubt.effect.may === 'publish') this.unclear.add(doubt);
     const status =
@@ -335,6 +348,12 @@ class Walker {
           ? { kind: 'committed' as const, by: null }
           : { kind: 'started' as const, until: null, by: null };
     return { ...state, writes: state.writes.with(occurrence, status) };
+  }
+
+  /** Without a mark in an outbox, it is a loop that changes the rows that it publishes. */
+  private noteRelay(publish: Occurrence<PublishEffect>, mark: Mark | null): void {
+    this.relayed.add(publish);
+    if (mark !== 'known') this.assumedRelay.set(publish, mark === 'assumed' ? OUTBOX_RELAY.id : STATUS_COLUMN.id);
   }
 
   private doubt(effect: DoubtEffect, state: State, context: Context): State {
@@ -348,7 +367,7 @@ class Walker {
   }
 
   private publish(published: PublishEffect, state: State, context: Context): State | null {
-    const heard = asSentAgain(asHeard(published, context.stack), context.stack);
+    const heard = asSentAgain(asHeard(published, context.stack, this.around.disabledHeuristics), context.stack);
     const effect = context.isTakenBack && heard.awaited && state.open.size === 0 ? asAnswered(heard) : heard;
     if (context.isDelivered && effect.transport === 'in-process') return this.delivered(effect, state, context);
     const occurrence = {
@@ -365,8 +384,9 @@ class Walker {
       // Code that reports its own failure says nothing of what others wrote before; of what it has done about the failure, it does.
       if (context.beforeFailure?.has(write) === true && write.stack !== context.stack && !isOfFailure(write)) continue;
       // A relay that deletes the events before it publishes them loses what it does not get to.
-      if (isMark(this.around, write, occurrence) && !(write.effect.takesOut === true && status.kind === 'committed'))
-        this.relayed.add(occurrence);
+      const mark =
+        write.effect.takesOut === true && status.kind === 'committed' ? null : findMark(this.around, write, occurrence);
+      if (mark !== null) this.noteRelay(occurrence, mark);
       else
         this.join({
           write,

@@ -1,7 +1,7 @@
 import type { Entry, Finding, SafePublish, Subscriber } from '../../core/finding.js';
 import { shellWord } from '../../core/invocation.js';
 import { findingSentence } from '../../report/annotation.js';
-import { findingRules, safeReasons, stageTexts } from '../../report/rules.js';
+import { describeSafe, findingRules, stageTexts } from '../../report/rules.js';
 import { cut, pad, printable, type TextStyle } from '../../report/text.js';
 import { questionLines } from '../rewrite/answers.js';
 import type { Preview } from './preview.js';
@@ -49,11 +49,17 @@ export function ruleText({ id, group, text, pain, cure }: ExplainedRule, style: 
 }
 
 /** Why a publish is no finding. */
-export function safeText({ file, line, bus, destination, reason, handler }: SafePublish, style: TextStyle): string {
+export function safeText(
+  { file, line, bus, destination, reason, heuristic, handler }: SafePublish,
+  style: TextStyle,
+): string {
   return [
     `${style.bold(printable(handler?.name ?? file))}  ${style.green('safe')} · ${printable(bus)} · ${printable(destination ?? 'destination unknown')}`,
     style.dim(`${printable(file)}:${line}`),
-    `${reason}: ${safeReasons[reason]}`,
+    `${reason}: ${describeSafe({ reason, heuristic })}`,
+    ...(heuristic === undefined
+      ? []
+      : [`If that is wrong here, add "${heuristic}" to "disabledHeuristics" in outboxify.json.`]),
   ].join('\n');
 }
 

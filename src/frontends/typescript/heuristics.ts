@@ -1,4 +1,4 @@
-// The rules by name that the frontend needs. They decide which files are read and what their facts are, so no configuration changes them.
+// The rules by name that the frontend needs. A frontend cannot import the analysis, and each language has its own conventions.
 import { byPattern } from '../../core/heuristic.js';
 
 /** A file such as `order.spec.ts` or `test/fixtures/bus.ts` is test code; a folder `test` below `src` need not be. */

@@ -12,6 +12,7 @@ import {
   type Scope,
   type Value,
 } from '../../domain/values.js';
+import { READ_ONLY_REQUEST, RETRY_NAME } from '../../heuristics/buses.js';
 import { argument, expressionAt, isGiven, textOf, textsOf } from '../../interpreter/arguments.js';
 import { isCalledAnywhere } from '../../interpreter/call-sites.js';
 import type { Call } from '../../interpreter/calls.js';
@@ -33,7 +34,7 @@ import { jobTransaction } from './jobs.js';
 import { mayNote, takeNoted } from './recorded-events.js';
 import { noteRelayed } from './relays.js';
 import { isAnswered, onlyAsks, promisesAnswer } from './replies.js';
-import { isReceivedBody, isSentBack } from './retries.js';
+import { isNamedRetry, isReceivedBody, isRenamed } from './retries.js';
 
 export const UNKNOWN_ROUTE: PublishRoute = {
   transport: 'unknown',
@@ -93,14 +94,13 @@ export function pushPublish(
     isSchedule(matcher.repeats, receiver, call) &&
     (matcher.repeats.by.length > 0 || body === null || isFixed(frame.scope, body));
   const route = routeOf(matcher, receiver, call);
-  const isReceived =
-    body !== null &&
-    matcher.received !== undefined &&
-    isReceivedBody(frame.scope, body, matcher.received) &&
-    isSentBack(frame, route, call);
+  const hasReceivedBody =
+    body !== null && matcher.received !== undefined && isReceivedBody(frame.scope, body, matcher.received);
+  const isUnchanged = hasReceivedBody && !isRenamed(route, call);
+  const isReceived = isUnchanged || (hasReceivedBody && isNamedRetry(frame, call, state.disabledHeuristics));
   const isRetry = isReceived && isCaught(frame.scope);
-  const isUnheard =
-    call.fact.discarded && !(matcher.isCall === true && call.fact.awaited) && !onlyAsks(destinations[0] ?? null);
+  const isDropped = call.fact.discarded && !(matcher.isCall === true && call.fact.awaited);
+  const isUnheard = isDropped && !onlyAsks(destinations[0] ?? null, state.disabledHeuristics);
   const asks = isAsking(frame, matcher, call);
   const isCold = matcher.isCold === true && call.fact.taken !== true;
   const isUnsent = isCold && call.fact.discarded;
@@ -136,6 +136,8 @@ export function pushPublish(
     ...(isScheduled ? { isSchedule: true } : {}),
     ...(isRetry ? { isRetry } : {}),
     ...(isReceived ? { isReceived } : {}),
+    ...(isReceived && !isUnchanged ? { heuristic: RETRY_NAME.id } : {}),
+    ...(isReply && isDropped && !isUnheard && !isUnsent ? { heuristic: READ_ONLY_REQUEST.id } : {}),
     message: body === null ? null : messageExpression(frame.file, frame.scope, body),
     messageParameter: body === null ? null : passedParameter(state.program, frame.file, frame.scope, body),
     ...(body !== null && value.kind === 'string' ? { isConstant: true } : {}),

@@ -1,9 +1,16 @@
 import { OUTBOX } from '../../../core/finding.js';
+import { applies, type DisabledHeuristics } from '../../../core/heuristic.js';
 import { oncePerText } from '../../../core/memo.js';
 import type { PublishEffect, WriteEffect } from '../../domain/effects.js';
 import type { Occurrence, Pair } from '../../domain/occurrences.js';
 import { alternatives, type Value } from '../../domain/values.js';
-import { EVENT_QUEUE_TABLE, INSERT_OPERATION, OUTBOX_NAME } from '../../heuristics/outboxes.js';
+import {
+  EVENT_QUEUE_TABLE,
+  INSERT_OPERATION,
+  OUTBOX_NAME,
+  OUTBOX_RELAY,
+  OUTBOX_WAKE_UP,
+} from '../../heuristics/outboxes.js';
 import { areHandedInApart } from '../../interpreter/handle-parameters.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 import { busState } from './state.js';
@@ -26,6 +33,7 @@ export function noteRelayed(state: InterpreterState, message: readonly Value[], 
 
 /** Whether the name of a table says that it is an outbox. */
 export const isCalledOutbox = oncePerText((table) => OUTBOX_NAME.test(table));
+const isNamedForRelay = oncePerText(OUTBOX_RELAY.test);
 
 /** Whether the name of a table says that it holds events or is a queue. Of concerts there are events, too: only one that workers take rows from is meant. */
 export function isEventQueue(table: string): boolean {
@@ -40,25 +48,32 @@ export function noteClaimed(state: InterpreterState, sql: string, table: string 
   if (table !== null && CLAIMS.test(sql)) claimed.add(table);
 }
 
-/** Whether a message goes to a queue that is named for an outbox, or says nothing on a channel of Redis. Behind an event that was stored there, it only says that there is one: a relay that looks by itself finds it, too. */
-export function wakesRelay({
-  effect: { bus, destination, isConstant, isFleeting },
-}: Occurrence<PublishEffect>): boolean {
-  return (
-    bus !== OUTBOX &&
-    ((destination !== null && isCalledOutbox(destination)) || (isConstant === true && isFleeting === true))
-  );
+/** Whether a message says nothing on a channel of Redis. After an event was stored, it only says that there is one: a relay that polls finds it, too. */
+export function isEmptySignal({ effect: { bus, isConstant, isFleeting } }: Occurrence<PublishEffect>): boolean {
+  return bus !== OUTBOX && isConstant === true && isFleeting === true;
 }
 
-/** Which tables are outboxes of the project's own. */
+/** Whether a message goes to a queue that is named for an outbox. After an event was stored, it is such a signal as well. */
+export function isSentToRelay(
+  { effect: { bus, destination } }: Occurrence<PublishEffect>,
+  disabled: DisabledHeuristics,
+): boolean {
+  return bus !== OUTBOX && destination !== null && applies(OUTBOX_WAKE_UP, destination, disabled);
+}
+
+/** Which tables are outboxes of the project's own, and what it takes to recognise their relays. */
 export interface Outboxes {
   readonly isOutbox: (table: string | null) => boolean;
+  readonly isGenerated: InterpreterState['isGenerated'];
+  readonly disabledHeuristics: DisabledHeuristics;
 }
 
 /** The name of an outbox says so, or it is given events, and somebody publishes its rows, or workers take them for the subscribers. */
 export function outboxesOf(state: InterpreterState): Outboxes {
   const { relayed, eventTables, claimed } = busState(state);
   return {
+    isGenerated: state.isGenerated,
+    disabledHeuristics: state.disabledHeuristics,
     isOutbox: (table) =>
       table !== null &&
       (isCalledOutbox(table) ||
@@ -67,19 +82,25 @@ export function outboxesOf(state: InterpreterState): Outboxes {
   };
 }
 
-/** Whether a relay is at work: it claims the rows of an outbox before it publishes them, and marks them after. */
-export function isMark(
-  { isOutbox }: Outboxes,
+/** `known`: the relay is generated, or publishes in a loop over the rows. `assumed`: only the name of what is written shows it. */
+export type Mark = 'known' | 'assumed';
+
+/** Returns whether a write is a relay's, which claims the rows of an outbox before it publishes them and marks them after. */
+export function findMark(
+  { isOutbox, isGenerated, disabledHeuristics }: Outboxes,
   { effect: write, stack }: Pick<Occurrence<WriteEffect>, 'effect' | 'stack'>,
   { effect, rows }: Occurrence<PublishEffect>,
-): boolean {
+): Mark | null {
   const { target } = write;
   // A relay sends what the rows say: an event of the code's own, told in the process, is another one than the row that is saved next.
   if (effect.bus === OUTBOX || !changesRow(write) || (effect.transport === 'in-process' && effect.destination !== null))
-    return false;
+    return null;
+  if (target === null ? rows?.some(isOutbox) === true : rows?.includes(target) === true && isOutbox(target))
+    return 'known';
   // A unit of work does not say what it writes, and a name of a table that is made at run time neither: `OutboxRepository.markSent`.
-  if (target === null) return rows?.some(isOutbox) === true || isCalledOutbox(stack.at(-1)?.callee.name ?? '');
-  return isCalledOutbox(target) || (isOutbox(target) && rows?.includes(target) === true);
+  if (!isNamedForRelay(target ?? stack.at(-1)?.callee.name ?? '')) return null;
+  if (isGenerated(write.span.file)) return 'known';
+  return disabledHeuristics.has(OUTBOX_RELAY.id) ? null : 'assumed';
 }
 
 /** Whether a write changes or deletes rows that were there. */

@@ -1,4 +1,5 @@
 import type { PublishMatcher } from '../../../adapters/adapter.js';
+import { applies, type DisabledHeuristics } from '../../../core/heuristic.js';
 import type { Expression, Range, Step } from '../../../ir/facts.js';
 import { allSteps, visitSteps } from '../../../ir/visit.js';
 import type { CallNode, PublishEffect } from '../../domain/effects.js';
@@ -7,23 +8,31 @@ import type { Call } from '../../interpreter/calls.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 
 /** Whether the name of a request says that it changes nothing: `user.find`, `validate_token`, `checkConnection`. */
-export function onlyAsks(destination: string | null): boolean {
+export function onlyAsks(destination: string | null, disabled: DisabledHeuristics): boolean {
   return (
-    destination !== null && READ_ONLY_REQUEST.test(destination.replace(/([a-z\d])([A-Z])/g, '$1-$2').toLowerCase())
+    destination !== null &&
+    applies(READ_ONLY_REQUEST, destination.replace(/([a-z\d])([A-Z])/g, '$1-$2').toLowerCase(), disabled)
   );
 }
 
+const readOnly = new WeakMap<PublishEffect, PublishEffect>();
 const commands = new WeakMap<PublishEffect, PublishEffect>();
 const unsent = new WeakMap<PublishEffect, PublishEffect>();
 
 /** A request as a run meets it: where a helper gives the reply to callers that drop it, it is a command, or is not even sent. */
-export function asHeard(effect: PublishEffect, stack: readonly CallNode[]): PublishEffect {
+export function asHeard(
+  effect: PublishEffect,
+  stack: readonly CallNode[],
+  disabled: DisabledHeuristics,
+): PublishEffect {
   if (effect.givesReply !== true || !effect.isRequest) return effect;
   const last = stack.findLastIndex(({ result }) => result !== 'returned');
   if (stack[last]?.result !== 'dropped') return effect;
   if (effect.isCold === true && !stack.slice(last).some(({ isTaken }) => isTaken === true))
     return known(unsent, effect, { isUnsent: true });
-  return onlyAsks(effect.destination) ? effect : known(commands, effect, { isRequest: false, isCommand: true });
+  return onlyAsks(effect.destination, disabled)
+    ? known(readOnly, effect, { heuristic: READ_ONLY_REQUEST.id })
+    : known(commands, effect, { isRequest: false, isCommand: true });
 }
 
 const answered = new WeakMap<PublishEffect, PublishEffect>();

@@ -1,4 +1,5 @@
 import type { PublishRoute } from '../../../core/finding.js';
+import { applies, type DisabledHeuristics } from '../../../core/heuristic.js';
 import type { Expression } from '../../../ir/facts.js';
 import type { CallNode, PublishEffect } from '../../domain/effects.js';
 import type { Scope, Value } from '../../domain/values.js';
@@ -24,17 +25,19 @@ function isGiven(scope: Scope, name: string): boolean {
 }
 
 /**
- * Whether a message that was received is tried again or put aside, when it is published once more. To a queue it goes as it is. Under a key or a
- * type that the code gives it, the same body says something new, `channel.publish('orders', 'order.rejected', message.content)`, unless some word tells.
+ * Whether the code gives a message a key or a type. Then the body of a received message says something new, `channel.publish('orders', 'order.rejected', message.content)`.
+ * To a queue it goes as it is.
  */
-export function isSentBack({ home }: Frame, { exchange, routingKey }: PublishRoute, call: Call): boolean {
+export function isRenamed({ exchange, routingKey }: PublishRoute, call: Call): boolean {
   const given =
     (exchange === '' ? null : routingKey) ?? textOf(call, [{ argument: call.args.length - 1, property: 'type' }]);
-  return (
-    given === null ||
-    [home.name, ...call.args.flatMap(wordsOf)].some((word) =>
-      RETRY_NAME.test(word.replace(/([a-z\d])([A-Z])/g, '$1-$2').toLowerCase()),
-    )
+  return given !== null;
+}
+
+/** Whether the function's name or the call's arguments say that a message is tried again or put aside. */
+export function isNamedRetry({ home }: Frame, call: Call, disabled: DisabledHeuristics): boolean {
+  return [home.name, ...call.args.flatMap(wordsOf)].some((word) =>
+    applies(RETRY_NAME, word.replace(/([a-z\d])([A-Z])/g, '$1-$2').toLowerCase(), disabled),
   );
 }
 

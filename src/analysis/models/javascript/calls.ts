@@ -101,7 +101,7 @@ export function callUnknown(state: InterpreterState, frame: Frame, object: Value
     return UNKNOWN;
   }
   frame.nodes.push(...noted);
-  pushRisk(frame, call.fact, call.method);
+  pushRisk(state, frame, call);
   if (isLoop(method) && call.args[0]?.kind === 'symbol') pushUnreadValue(state, frame, { call, value: call.args[0] });
   if (isLoop(method) && call.args.some((arg) => arg.kind === 'function'))
     return runOverItems(state, frame, valuesOf(object), call);

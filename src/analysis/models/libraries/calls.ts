@@ -128,7 +128,7 @@ export function callExternal(state: InterpreterState, frame: Frame, receiver: Ex
       ? UNKNOWN
       : memberResult(state, frame, receiver, call);
   }
-  pushRisk(frame, call.fact, call.method);
+  pushRisk(state, frame, call);
   // A row is no package: what its methods do, only the library tells that gave it, or whoever has added them to its model.
   if (type === 'database:Row' || receiver.isRow === true || state.catalog.type(type)?.isOpen === true)
     noteDoubt(state, frame, call, null);
@@ -329,7 +329,7 @@ export function callSymbol(state: InterpreterState, frame: Frame, module: string
   const isNoted = subscriber !== undefined && noteSubscribers(state, frame, subscriber, heard, call);
   const handler = state.catalog.handler(`${module}:*`, name);
   if (handler !== undefined) callFramework(state, frame.file, externalOf(`${module}:*`), { ...call, method: name });
-  pushRisk(frame, call.fact, call.method);
+  pushRisk(state, frame, call);
   if (!isWrapper && state.catalog.isForeign(module))
     noteDoubt(state, frame, call, module, name.slice(0, Math.max(0, name.lastIndexOf('.'))));
   // `Class.method(…)`: a static of an external class that is itself a described type, as `DataSource` in TypeORM's active record.

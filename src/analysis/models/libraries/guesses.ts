@@ -1,5 +1,6 @@
 import { isBuiltin } from 'node:module';
 import { harmless } from '../../../adapters/harmless.js';
+import { applies } from '../../../core/heuristic.js';
 import type { Expression } from '../../../ir/facts.js';
 import { specifierOf } from '../../../ir/modules.js';
 import { changesRows, isStatement, tableOf } from '../../domain/sql.js';
@@ -50,9 +51,10 @@ export function noteDoubt(
   if (name === null || (call.receiver?.kind === 'name' && GLOBAL_OBJECT.test(call.receiver.name))) return;
   if (module !== null) recordUnreadCall(state, { module, name });
   if (
-    CACHE_OR_LOGGER.test(name) ||
-    CACHE_OR_LOGGER.test(lastName(call.receiver)) ||
-    ((name === 'emit' || name === 'broadcast') && isToBrowsers(call.receiver))
+    isCacheOrLogger(state, call, name) ||
+    ((name === 'emit' || name === 'broadcast') &&
+      isToBrowsers(call.receiver) &&
+      !state.disabledHeuristics.has(SOCKET_OBJECT.id))
   )
     return;
   if (closesAll(call, name)) return;
@@ -120,18 +122,19 @@ function hasCompletion({ program }: InterpreterState, { args }: Call): boolean {
 
 /** Notes a call of a method that an object of the project is not seen to have: `Object.assign(found, changes).save()`. */
 export function noteUnseenMethod(state: InterpreterState, frame: Frame, call: Call): void {
-  const { method, receiver, fact } = call;
-  if (
-    method === null ||
-    !(fact.waited || hasCompletion(state, call)) ||
-    CACHE_OR_LOGGER.test(method) ||
-    CACHE_OR_LOGGER.test(lastName(receiver))
-  )
-    return;
+  const { method, fact } = call;
+  if (method === null || !(fact.waited || hasCompletion(state, call)) || isCacheOrLogger(state, call, method)) return;
   if (method === 'replace' && isOfText(call)) return;
   if (WRITE_METHOD.test(method)) pushDoubt(frame, call, 'write', method);
   else if (PUBLISH_METHOD.test(method)) pushDoubt(frame, call, 'publish', method);
   else pushLeftOut(frame, call, namesakesOf(state, frame.home.span, method));
+}
+
+function isCacheOrLogger({ disabledHeuristics }: InterpreterState, { receiver }: Call, name: string): boolean {
+  return (
+    applies(CACHE_OR_LOGGER, name, disabledHeuristics) ||
+    applies(CACHE_OR_LOGGER, lastName(receiver), disabledHeuristics)
+  );
 }
 
 /** Whether the name of a call, and how it is made, are those of a write. */
