@@ -1,14 +1,35 @@
-import { defineConfig } from 'vitest/config';
+import { existsSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { defineConfig, type Plugin } from 'vitest/config';
 
 const keeper = 'test/services/setup.ts';
+
+const root = import.meta.dirname;
+
+/**
+ * Lets tests run the build in place of `src/` and `codemods/`. Node loads and runs it much faster than Vitest's module
+ * runner does. A test that mocks a module keeps the sources.
+ */
+const fromBuild: Plugin = {
+  name: 'from-build',
+  enforce: 'pre',
+  resolveId(specifier, importer) {
+    if (importer === undefined || !specifier.startsWith('.') || !path.relative(root, importer).startsWith('test')) return null;
+    const built = path.join(root, 'dist', path.relative(root, path.resolve(path.dirname(importer), specifier)));
+    return built.endsWith('.js') && existsSync(built) && !readFileSync(importer, 'utf8').includes('vi.mock(') ? built : null;
+  },
+};
+const server = { deps: { external: [/[\\/]dist[\\/](?:src|codemods)[\\/]/] } };
 
 /** The suites of `npm test`, `npm run test:services` and `npm run test:long`; see docs/development.md. */
 export default defineConfig({
   test: {
     projects: [
       {
+        plugins: [fromBuild],
         test: {
           name: 'core',
+          server,
           // Vitest's default leaves one core free, which on two cores is half of the machine.
           maxWorkers: '100%',
           testTimeout: 60_000,
@@ -20,8 +41,10 @@ export default defineConfig({
         },
       },
       ...['services', 'long'].map((name) => ({
+        plugins: [fromBuild],
         test: {
           name,
+          server,
           // These tests often wait for a server, so three at once suit two cores.
           maxWorkers: 3,
           sequence: { groupOrder: 1 },

@@ -2,26 +2,29 @@ import { vi } from 'vitest';
 import { runCommandLine } from '../../dist/src/cli/main.js';
 import type { RunOptions, RunResult } from './run.js';
 
+/** `main`: the command line of the sources, for a test that mocks one of them. */
+type Options = Pick<RunOptions, 'cwd' | 'env'> & { readonly main?: typeof runCommandLine };
+
 let previous: Promise<unknown> = Promise.resolve();
 
 /**
  * Runs the built command line in the test's own process, which saves loading the compiler for every command.
  * Commands run one after another, because they share the working directory, the environment and the output streams.
  */
-export function outboxify(args: readonly string[], options: Pick<RunOptions, 'cwd' | 'env'> = {}): Promise<RunResult> {
+export function outboxify(args: readonly string[], options: Options = {}): Promise<RunResult> {
   const result = previous.then(() => run(args, options));
   previous = result.catch(() => undefined);
   return result;
 }
 
-async function run(args: readonly string[], { cwd, env }: RunOptions): Promise<RunResult> {
+async function run(args: readonly string[], { cwd, env, main = runCommandLine }: Options): Promise<RunResult> {
   const original = { cwd: process.cwd(), env: process.env };
   const stdout = capture(process.stdout);
   const stderr = capture(process.stderr);
   try {
     process.env = { PATH: original.env['PATH'], ...env };
     process.chdir(cwd ?? original.cwd);
-    const code = await runCommandLine([process.execPath, 'outboxify', ...args]);
+    const code = await main([process.execPath, 'outboxify', ...args]);
     return { code, stdout: stdout.text(), stderr: stderr.text() };
   } finally {
     stdout.restore();

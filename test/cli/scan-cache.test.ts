@@ -2,12 +2,13 @@ import { mkdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } 
 import path from 'node:path';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { expect, test, vi } from 'vitest';
-import { analyse } from '../../dist/src/analysis/analyse.js';
+import { analyse } from '../../src/analysis/analyse.js';
+import { runCommandLine as main } from '../../src/cli/main.js';
 import { temporaryProject } from '../project.js';
 import { outboxify } from './in-process.js';
 import { orderProject, subscriberSource } from './project.js';
 
-vi.mock(import('../../dist/src/analysis/analyse.js'), async (original) => {
+vi.mock(import('../../src/analysis/analyse.js'), async (original) => {
   const actual = await original();
   return { ...actual, analyse: vi.fn(actual.analyse) };
 });
@@ -25,7 +26,7 @@ function cachedProject(files: Readonly<Record<string, string | Buffer>> = {}): s
 /** Returns the report without its duration, and whether the project was analysed for it. */
 async function scan(cwd: string, ...args: string[]): Promise<{ report: string; isAnalysed: boolean }> {
   vi.mocked(analyse).mockClear();
-  const { code, stdout, stderr } = await outboxify(['scan', '--format', 'markdown', ...args], { cwd });
+  const { code, stdout, stderr } = await outboxify(['scan', '--format', 'markdown', ...args], { cwd, main });
   return {
     report: `${code}\n${stderr}\n${stdout.replace(/[\d.]+ m?s\b/g, '')}`,
     isAnalysed: vi.mocked(analyse).mock.calls.length > 0,
