@@ -1,6 +1,6 @@
 import { oncePerText } from '../core/memo.js';
 
-/** How many folders, and perhaps the name, two paths begin with. */
+/** Returns the number of leading segments that two paths share. */
 export function commonFolders(a: string, b: string): number {
   const left = a.split('/');
   const right = b.split('/');
@@ -9,7 +9,7 @@ export function commonFolders(a: string, b: string): number {
   return count;
 }
 
-/** What a path begins with that only a run of the program tells: `require(ROOT + '/bus')` asks for `${ROOT}/bus`. */
+/** Prefix of a specifier that is computed at run time: `require(ROOT + '/bus')` becomes `${ROOT}/bus`. */
 export const AT_RUN_TIME = '${';
 
 /** Where AWS Lambda puts the files of layers, https://docs.aws.amazon.com/lambda/latest/dg/packaging-layers.html. */
@@ -21,16 +21,16 @@ export type ModuleResolver = (specifier: string, from: string) => string | null;
 /** Where module specifiers lead. */
 export interface ModuleLinks {
   readonly resolve: ModuleResolver;
-  /** Whether a specifier that `resolve` knows nothing of means code of the user's that is out of reach: no installed package. */
+  /** Whether an unresolved specifier names the user's own code outside the project, and not a package. */
   readonly leadsOut: (specifier: string, from: string) => boolean;
 }
 
-/** Whether a specifier is that of a file, and of no package. */
+/** Whether a specifier is a path, and not a package name. */
 export function isPath(specifier: string): boolean {
   return specifier.startsWith('.') || specifier.startsWith(AT_RUN_TIME) || LAYER.test(specifier);
 }
 
-/** What stands for a module of the project that is missing or can't be read: nobody knows what it does. Null for data and styles, which do nothing. */
+/** Returns the module name for a project file that is missing or unreadable. Null for data and styles. */
 export function unreadModule(specifier: string): string | null {
   return isCode(specifier) ? `${UNREAD}${specifier}` : null;
 }
@@ -40,7 +40,7 @@ export function isUnread(module: string): boolean {
   return module.startsWith(UNREAD);
 }
 
-/** How the code names a module, also one that can't be read. */
+/** Returns the specifier of a module as the code wrote it. */
 export function specifierOf(module: string): string {
   return isUnread(module) ? module.slice(UNREAD.length) : module;
 }

@@ -2,14 +2,14 @@ import type { WriteOrder } from '../../core/finding.js';
 import type { Span } from '../../core/place.js';
 import type { CallNode, PublishEffect, Transaction, WriteEffect } from './effects.js';
 
-/** An effect as one run of an entry meets it: with the calls that led there. */
+/** An effect with the call stack through which an entry reaches it. */
 export interface Occurrence<E> {
   readonly effect: E;
   /** Calls from the entry down, outermost first. */
   readonly stack: readonly CallNode[];
   /** The transaction it ran in; null: none. */
   readonly transaction: Transaction | null;
-  /** Somebody else has begun that, as far as can be told. */
+  /** Another function appears to have begun that transaction. */
   readonly isElsewhere?: boolean;
   /** Transactions that were open then, whether or not it took part in them. */
   readonly during?: ReadonlySet<Transaction>;
@@ -28,7 +28,7 @@ export interface Commit {
 export interface Pair {
   readonly write: Occurrence<WriteEffect>;
   readonly publish: Occurrence<PublishEffect>;
-  /** What had become of the write when the event was published; `after`: the write came later. */
+  /** The state of the write at the publish. `after`: the write came later. */
   readonly order: WriteOrder;
   readonly commit: Commit | null;
 }

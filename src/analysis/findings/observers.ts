@@ -15,7 +15,7 @@ import {
 import { CACHE_OR_LOGGER, GLOBAL_OBJECT } from '../heuristics/unknown-calls.js';
 import type { InterpreterState } from '../interpreter/state.js';
 import { mayBeOne } from '../models/bus/emitters.js';
-import { RESOLVER, SOMEBODY, type Hearing } from '../models/bus/listeners.js';
+import { RESOLVER, UNKNOWN_LISTENER, type InProcessListener } from '../models/bus/listeners.js';
 import { busState } from '../models/bus/state.js';
 import { functionKey } from '../symbols/keys.js';
 import { listenersOf } from './subscribers.js';
@@ -108,8 +108,8 @@ export function observedEvents(
   { trustsNames }: { readonly trustsNames: boolean },
 ): IsObserved {
   const hearing = [
-    ...busState(state).hearing.values(),
-    ...listenersOf(state).map((each): Hearing => ({
+    ...busState(state).listeners.values(),
+    ...listenersOf(state).map((each): InProcessListener => ({
       ...each,
       listener: functionKey(each.value.file, each.value.id),
     })),
@@ -125,7 +125,7 @@ export function observedEvents(
         key,
         (result = listener.endsWith(RESOLVER)
           ? mayResolve
-          : listener !== SOMEBODY && isObserver(state, listener, { mayResolve, trustsNames })),
+          : listener !== UNKNOWN_LISTENER && isObserver(state, listener, { mayResolve, trustsNames })),
       );
     return result;
   };
@@ -147,8 +147,8 @@ export function observedEvents(
     )
       return false;
     const isNear = (listener: string): boolean =>
-      listener === SOMEBODY || state.isTogether(span.file, listener.slice(0, listener.lastIndexOf('#')));
-    const mayHear = (each: Hearing): boolean =>
+      listener === UNKNOWN_LISTENER || state.isTogether(span.file, listener.slice(0, listener.lastIndexOf('#')));
+    const mayHear = (each: InProcessListener): boolean =>
       each.bus === bus && mayBeOne(each.emitter, emitter) && isNear(each.listener);
     const named = (
       destination === null ? hearing.filter((each) => each.destination !== null) : hearingOf(destination)

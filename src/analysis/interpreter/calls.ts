@@ -32,7 +32,7 @@ import { byItsName } from './named-calls.js';
 import { noteNext } from './next-handlers.js';
 import { resolve } from './promises.js';
 import { asMethod, bound } from './prototypes.js';
-import { isDone, isWrittenQuery } from './queries.js';
+import { runsWithCallback, isWrittenQuery } from './queries.js';
 import { classesAmong } from './receiver-classes.js';
 import { recordCall, type Outcome } from './record-call.js';
 import { registersHandlers } from './registrations.js';
@@ -78,7 +78,9 @@ export function evaluateCall(state: InterpreterState, frame: Frame, written: Cal
           object = evaluate(state, frame, receiver);
         });
   const isChain =
-    (isLink(method, object) || isObserver(fact, method) || (fact.args.length > 0 && isDone(state, object, method))) &&
+    (isLink(method, object) ||
+      isObserver(fact, method) ||
+      (fact.args.length > 0 && runsWithCallback(state, object, method))) &&
     receiver !== null &&
     !alternatives(object).some(
       (each) => hasMethod(state, frame, each, method as string) || isHook(state, each, method as string),

@@ -21,7 +21,7 @@ import { tableGiven } from './table-arguments.js';
 import { holdsHandle } from './transaction-handles.js';
 import { madeToHold } from './type-arguments.js';
 
-/** What `new` makes. */
+/** Evaluates a `new` expression. */
 export function newValue(state: InterpreterState, frame: Frame, e: Extract<Expression, { kind: 'new' }>): Value {
   const callee = evaluate(state, frame, e.callee);
   const args = e.args.map((arg) => evaluate(state, frame, arg));
@@ -48,7 +48,7 @@ export function newValue(state: InterpreterState, frame: Frame, e: Extract<Expre
   );
 }
 
-/** A class with the place where an object of it is made, where that is given functions, and others elsewhere. */
+/** Adds the allocation site to a class that is constructed in several places with functions as arguments. */
 function placed(state: InterpreterState, ref: ClassRef, madeAt: string, args: readonly Value[]): ClassRef {
   const isFunction = ({ kind }: Value): boolean => kind === 'function';
   return args.some((arg) => isFunction(arg) || (arg.kind === 'object' && [...arg.fields.values()].some(isFunction))) &&
@@ -57,7 +57,7 @@ function placed(state: InterpreterState, ref: ClassRef, madeAt: string, args: re
     : ref;
 }
 
-/** What a function makes that is called with `new`: what it puts on `this`, or what it gives. */
+/** Evaluates `new` on a plain function. The result is what it returns, or else `this`. */
 function madeBy(
   state: InterpreterState,
   frame: Frame,
@@ -71,7 +71,7 @@ function madeBy(
   return value.kind === 'unknown' || value.kind === 'undefined' ? made : value;
 }
 
-/** An instance of a class; one that is given the handle of a transaction keeps it. */
+/** Returns a new instance. It keeps a transaction handle that is passed to its constructor. */
 function madeWith(state: InterpreterState, ref: ClassRef, args: readonly Value[]): Value {
   const handle = args
     .flatMap(alternatives)

@@ -8,12 +8,12 @@ export function isQuery(state: InterpreterState, value: Value): value is Externa
   return value.kind === 'external' && state.catalog.type(`${value.module}:${value.type}`)?.isQuery === true;
 }
 
-/** Whether the value is a query with a write in it that is still being built. */
+/** Whether a value is a query builder that holds a write. */
 export function isWrittenQuery(state: InterpreterState, value: Value): value is WrittenQuery {
   return value.kind === 'written' && isQuery(state, value.of);
 }
 
-/** What waiting for a value yields: of a query its rows. */
+/** Returns the result of awaiting a value. For a query, that is its rows. */
 export function awaitedValue(state: InterpreterState, value: Value): Value {
   if (value.kind === 'array' && value.items.some((item) => isWrittenQuery(state, item) || isQuery(state, item)))
     return { kind: 'array', items: value.items.map((item) => awaitedValue(state, item)) };
@@ -30,8 +30,8 @@ export function awaitedValue(state: InterpreterState, value: Value): Value {
     : union(instanceOf(value.entity), { kind: 'array', items: [union(row, instanceOf(value.entity))] });
 }
 
-/** Whether a call runs a query and is given a callback for its end: `query.exec((error, order) => …)`. */
-export function isDone(state: InterpreterState, value: Value, method: string | null): boolean {
+/** Whether a method runs a query and takes a callback: `query.exec((error, order) => …)`. */
+export function runsWithCallback(state: InterpreterState, value: Value, method: string | null): boolean {
   const query = value.kind === 'written' ? value.of : value;
   return (
     method !== null &&

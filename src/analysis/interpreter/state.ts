@@ -16,23 +16,23 @@ import type { Methods } from './model-methods.js';
 import type { Model } from './model.js';
 import { givenBack } from './returned-closures.js';
 
-/** Functions of the project that mean something to the analysis: generated outbox code and wrappers named in the configuration. */
+/** A function with a fixed meaning: generated outbox code, or a wrapper named in the configuration. */
 export type SpecialFunction =
   | { readonly kind: 'store' | 'store-all' | 'guard' | 'event' | ScopeFunction }
   | { readonly kind: 'publish'; readonly transport: 'broker' | 'in-process' | 'same-database'; readonly name: string }
   | { readonly kind: 'write'; readonly name: string };
 
-/** What a run of a function does and yields. */
+/** The effects and the result of a function in one calling context. */
 export interface Summary {
   readonly nodes: readonly Node[];
   readonly value: Value;
   readonly reads: boolean;
-  /** Not all of what it calls was followed. */
+  /** Some callees were not followed. */
   readonly isCut?: boolean;
   readonly lists?: ListUse;
 }
 
-/** What is put somewhere under a name, by the package that does: each service of a monorepo has an application of its own. */
+/** The values of an added property, by the package that assigns them: each service has its own application object. */
 export type Extension = ReadonlyMap<string, Value>;
 
 /** What the interpreter is told about a project. None of it changes. */
@@ -136,7 +136,7 @@ interface Limits {
 /** Mutable state of the abstract interpreter for one project. Each model keeps its own, through `modelState`. */
 export interface InterpreterState extends Project, Heap, Calls, Limits {}
 
-/** One function being run. */
+/** The activation of one function. */
 export interface Frame {
   readonly file: string;
   readonly ref: FunctionRef;
@@ -151,14 +151,14 @@ export interface Frame {
   nodes: Node[];
   reads: boolean;
   tries: number;
-  /** What reads a member just now: it calls the accessor, if the member has one. */
+  /** The member access being evaluated, which is the call site of its getter. */
   at: Range | null;
-  /** Functions that are given away here are handlers, which run later. */
+  /** Functions passed here are being registered as handlers, and run later. */
   registers: boolean;
-  /** What runs when the function is done: `response.on('finish', …)`. */
+  /** Effects that run after the function returns: `response.on('finish', …)`. */
   readonly atEnd: Node[];
   readonly batches: Batch[];
-  /** The bus whose events it picks and turns into commands, which that runs: a saga. */
+  /** In a saga: the bus that runs the commands it returns. */
   commands?: string;
 }
 export const DEPTH_LIMIT = 60;
@@ -176,7 +176,7 @@ export function lineAt(state: InterpreterState, file: string, offset: number): n
   return low + 1;
 }
 
-/** What people call a function: `Class.method`, its own name, or that of the function around it. */
+/** Returns a function's place and display name: `Class.method`, its own name, or that of the enclosing function. */
 export function functionRef(state: Pick<InterpreterState, 'program'>, file: string, fact: FunctionFact): FunctionRef {
   const known = refs.get(fact);
   if (known !== undefined) return known;
@@ -201,7 +201,7 @@ function makeRef(state: Pick<InterpreterState, 'program'>, file: string, fact: F
   };
 }
 
-/** The function that a closure is part of: the one around it that somebody calls by itself. */
+/** Returns the enclosing function that a closure is reported as part of. */
 export function homeOf(state: InterpreterState, file: string, fact: FunctionFact): FunctionRef {
   let home = homes.get(fact);
   if (home === undefined) homes.set(fact, (home = findHome(state, file, fact)));
@@ -225,7 +225,7 @@ function parentOf({ program }: InterpreterState, file: string, { parent }: Funct
   return parent === null ? null : program.functionFact(file, parent);
 }
 
-/** Whether a function is a method, declared at the top, the handler of a request, or what one of these gives back. */
+/** Whether a function is a method, a top-level function, a route handler, or is returned by one of these. */
 function isOnItsOwn(state: InterpreterState, file: string, fact: FunctionFact): boolean {
   const maker = parentOf(state, file, fact);
   return (
@@ -236,12 +236,12 @@ function isOnItsOwn(state: InterpreterState, file: string, fact: FunctionFact): 
   );
 }
 
-/** Whether a function is called by the request that it answers: `POST /orders`. */
+/** Whether a function is named after its route: `POST /orders`. */
 function isRoute({ name }: FunctionFact): boolean {
   return name !== null && /^[A-Z]+ \//.test(name);
 }
 
-/** Something that opens transactions of its own, a router, or an in-process bus, where it is made: what is done through it is told apart from what is done through another. */
+/** Tags a connection, router or in-process bus with its allocation site, so that two of them are kept apart. */
 export function withIdentity(
   state: InterpreterState,
   frame: Frame,
@@ -258,7 +258,7 @@ export function withIdentity(
     : value;
 }
 
-/** A value with transactions of its own, whichever it has open at a moment. */
+/** Tags a connection with the transaction that it may open, identified by its allocation site. */
 export function runnerMadeAt(
   state: InterpreterState,
   frame: Frame,
@@ -269,7 +269,7 @@ export function runnerMadeAt(
   return { ...value, transaction: { kind: 'runner', transaction: transactionAt(state, site, null) } };
 }
 
-/** The transaction that is opened at a place; the same place gives the same one. */
+/** Returns the one abstract transaction of a site and parent. */
 export function transactionAt(
   state: InterpreterState,
   site: Transaction['site'],

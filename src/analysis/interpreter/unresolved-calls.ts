@@ -9,7 +9,7 @@ import { methodOf } from './members.js';
 import type { Frame, InterpreterState } from './state.js';
 import { pushUnreadValue } from './unread-calls.js';
 
-/** Notes a call of a method whose name is put together at run time, on something that stores or publishes. */
+/** Records a possible effect for a computed method name on a store or a bus. */
 export function noteComputed(state: InterpreterState, frame: Frame, object: Value, call: Call): void {
   for (const value of alternatives(object)) {
     pushUnreadValue(state, frame, { call, value });
@@ -23,7 +23,10 @@ export function noteComputed(state: InterpreterState, frame: Frame, object: Valu
   }
 }
 
-/** Notes a call that may run a method of a class which is not followed, though its type allows it. Whoever only asks for something, and does not wait, wants nothing done. */
+/**
+ * Records a possible effect for the receiver's classes that were not followed. A call whose result is used without an
+ * `await` is taken to only read.
+ */
 export function noteLeftOut(
   state: InterpreterState,
   frame: Frame,
@@ -44,7 +47,7 @@ export function noteLeftOut(
   );
 }
 
-/** A call that is in doubt if one of these functions turns out to write or to publish. */
+/** Adds a call that is unresolved if one of these functions turns out to write or publish. */
 export function pushLeftOut(frame: Frame, { method, fact }: Call, leftOut: readonly FunctionFact[]): void {
   const doubt = (may: DoubtEffect['may']): DoubtEffect => ({
     kind: 'doubt',
@@ -59,7 +62,7 @@ export function pushLeftOut(frame: Frame, { method, fact }: Call, leftOut: reado
   if (leftOut.length > 0) frame.nodes.push({ kind: 'choice', arms: [[doubt('write')], [doubt('publish')]] });
 }
 
-/** Notes a statement whose text is not known: it may change rows. */
+/** Records a possible write for a statement whose SQL is unknown. */
 export function noteUnknownSql(frame: Frame, call: Call): void {
   pushDoubt(frame, call, 'write', call.method ?? 'query');
 }

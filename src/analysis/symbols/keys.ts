@@ -19,7 +19,7 @@ export function spanKey(span: Span): string {
   return `${span.file}:${span.start}:${span.end}`;
 }
 
-/** The same text is given each time: a new one would be hashed anew by every table that is asked for it. */
+/** Keys are interned, since every map would hash a new string again. */
 const keysIn = oncePerText((): string[] => []);
 
 export function functionKey(file: string, id: number): string {

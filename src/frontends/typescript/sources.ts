@@ -2,13 +2,13 @@ import { applies, type DisabledHeuristics } from '../../core/heuristic.js';
 import { TEST_FILE } from './heuristics.js';
 import { isScript } from './parse.js';
 
-/** Wherever a test lies, it has this at its top: `describe('orders', () => …`. */
+/** The top level of a test file: `describe('orders', () => …`. */
 const SUITE = /^(?:describe|it)\(['"`].{0,200},\s*(?:async\s*)?(?:function\s*)?\((?:done)?\)/m;
 
-/** `from 'x'`, `import 'x'`, `import('x')`, `require('x')`. In comments and strings, too: what is taken for an import only adds files. */
+/** `from 'x'`, `import 'x'`, `import('x')`, `require('x')`. A match in a comment only adds a file. */
 const IMPORTS = /(?<!['"`])\b(?:from|import|require)\s*\(?\s*['"`]([^'"`\n$]+)['"`]/g;
 
-/** Scripts to read: no tests, and no JavaScript that was built from a TypeScript file beside it. */
+/** Returns the scripts, without tests and without JavaScript that was compiled from a file beside it. */
 export function findSources(files: readonly string[], disabled: DisabledHeuristics): string[] {
   const all = new Set(files);
   const isBuilt = (file: string): boolean =>

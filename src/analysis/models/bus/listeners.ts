@@ -2,22 +2,21 @@ import type { Emitter } from '../../domain/effects.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 import { busState } from './state.js';
 
-/** A function that hears an event of an in-process bus; the name of the event may not be known. */
-export interface Hearing {
+/** A listener on an in-process bus. The name of its event may be unknown. */
+export interface InProcessListener {
   readonly bus: string;
   readonly destination: string | null;
   readonly emitter: Emitter;
   readonly listener: string;
 }
 
-/** Notes who hears an event. */
-export function noteHeard(state: InterpreterState, heard: Hearing): void {
-  const { hearing } = busState(state);
-  hearing.set([heard.bus, heard.destination, heard.emitter[0], heard.listener].join('\0'), heard);
+export function addListener(state: InterpreterState, heard: InProcessListener): void {
+  const { listeners } = busState(state);
+  listeners.set([heard.bus, heard.destination, heard.emitter[0], heard.listener].join('\0'), heard);
 }
 
-/** A subscriber that the code does not tell. */
-export const SOMEBODY = '?';
+/** Stands for a listener that could not be resolved. */
+export const UNKNOWN_LISTENER = '?';
 
-/** Ends the name of a subscriber that is what resolves a promise: `new Promise((resolve) => this.events.once('done', resolve))`. */
+/** Suffix for a listener that resolves a promise: `new Promise((resolve) => this.events.once('done', resolve))`. */
 export const RESOLVER = '#resolve';

@@ -17,7 +17,7 @@ import { nameValue } from '../../interpreter/evaluate.js';
 import { memberValue } from '../../interpreter/members.js';
 import { functionRef, type Frame, type InterpreterState } from '../../interpreter/state.js';
 import { functionKey } from '../../symbols/keys.js';
-import { noteHeard } from './listeners.js';
+import { addListener } from './listeners.js';
 import { eventName } from './publishes.js';
 
 const ROUNDS = new Set(['forEach', 'map', 'filter', 'some', 'every', 'flatMap', 'reduce']);
@@ -113,7 +113,7 @@ export function noteOwnListener(
     names.map((name) => (name === undefined ? UNKNOWN : nameValue(state, frame, name))),
   );
   if (destination !== null)
-    noteHeard(state, {
+    addListener(state, {
       bus: functionRef(state, frame.home.file, owner.fact).name,
       destination,
       emitter: [],

@@ -4,7 +4,7 @@ import type { Emitter } from '../../domain/effects.js';
 import type { FunctionValue } from '../../domain/values.js';
 import { modelState } from '../../interpreter/model-state.js';
 import type { Tellers } from './deferred-publishes.js';
-import type { Hearing } from './listeners.js';
+import type { InProcessListener } from './listeners.js';
 
 /** An action of a service: a function of the project, or what a library stores by itself. */
 export interface ServiceAction {
@@ -12,16 +12,16 @@ export interface ServiceAction {
   readonly does: FunctionValue | { readonly orm: string; readonly target: string };
 }
 
-/** A subscriber found on the way: a callback handed to a bus. */
+/** A callback that was passed to a bus. */
 export interface CallbackSubscriber {
   readonly value: FunctionValue;
   readonly bus: string;
   readonly destination: string | null;
-  /** Under which key `sources` tells it, where another call says where the messages come from. */
+  /** Its key in `sources`, if another call names the queue or topic. */
   readonly source?: string;
   /** It takes the messages in a loop. */
   readonly isLoop?: boolean;
-  /** On which bus of its kind. */
+  /** The instance of the bus. */
   readonly emitter: Emitter;
   readonly span: Span;
   readonly line: number;
@@ -34,7 +34,7 @@ interface BusState {
   /** The source that one call names for a callback that another call passes, by file and receiver. Null: several. */
   readonly sources: Map<string, string | null>;
   /** The listeners of in-process buses. */
-  readonly hearing: Map<string, Hearing>;
+  readonly listeners: Map<string, InProcessListener>;
   /** The listeners that each in-process publish reaches, by its span. */
   readonly deliveries: Map<string, InProcessDelivery[]>;
   /** The actions that services offer by name: `orders.create`. */
@@ -55,7 +55,7 @@ export const busState = modelState<BusState>(() => ({
   subscribers: new Map(),
   subscribed: new Map(),
   sources: new Map(),
-  hearing: new Map(),
+  listeners: new Map(),
   deliveries: new Map(),
   actions: new Map(),
   timed: new Set(),

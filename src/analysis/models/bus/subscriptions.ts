@@ -19,7 +19,7 @@ import { symbolKey, type ClassRef } from '../../symbols/program.js';
 import { emitterOf, mayBeOne } from './emitters.js';
 import { classNamesIn } from './event-classes.js';
 import { forwardedBy } from './forwarded.js';
-import { noteHeard, RESOLVER, SOMEBODY } from './listeners.js';
+import { addListener, RESOLVER, UNKNOWN_LISTENER } from './listeners.js';
 import { busState, type CallbackSubscriber } from './state.js';
 import { setSubscriber } from './subscribed.js';
 
@@ -125,8 +125,8 @@ function noteHearing(
         ? [[named, frame.file + RESOLVER] as const]
         : callback.some(isGiven)
           ? []
-          : [[named, SOMEBODY] as const];
-  for (const [destination, listener] of listeners) noteHeard(state, { bus, destination, emitter, listener });
+          : [[named, UNKNOWN_LISTENER] as const];
+  for (const [destination, listener] of listeners) addListener(state, { bus, destination, emitter, listener });
 }
 
 /** A callback, or those of an object that is given in place of one, under the names that it has them. */

@@ -14,11 +14,11 @@ import { findServiceObjects } from './service-objects.js';
 export interface Provider {
   readonly file: string;
   readonly use: Use;
-  /** What it stands for, as it is written, or by itself. */
+  /** The bound expression or symbol. */
   readonly of: Expression | { readonly symbol: Symbol };
-  /** Function that it stands in; null: none. */
+  /** The enclosing function, if any. */
   readonly home: FunctionFact | null;
-  /** Where a container is told by a call: what that is called on, in which function, and the container that this must be; null: a decorator or an object says so. */
+  /** For a binding made by a call: its receiver, and the container that it must be. Null for a decorator or a literal. */
   readonly container: {
     readonly matcher: ContainerMatcher;
     readonly receiver: { readonly of: Expression; readonly file: string; readonly home: FunctionFact | null } | null;
@@ -28,7 +28,7 @@ export interface Provider {
 /** How a container calls a function. */
 export interface Injected {
   readonly matcher: ContainerMatcher;
-  /** Each parameter is given what it is called, where there is such a thing. */
+  /** Each parameter gets the binding of its own name. */
   readonly isClassic: boolean;
 }
 

@@ -12,7 +12,7 @@ import { noteHooks } from '../orm/hook-registrations.js';
 import { runnersOf } from './runners.js';
 import { streamMethods } from './streams.js';
 
-/** Notes the functions that `super(…)` gives a class of a package to call with messages. False: it gives none. */
+/** Records the subscribers that `super(…)` passes to a library's class. Returns whether there are any. */
 export function subscribesBase(state: InterpreterState, frame: Frame, call: Call): boolean {
   const base = frame.classRef === null ? null : externalBase(state, frame.classRef);
   const name = base === null ? '' : `${base.module}:${base.type}`;
@@ -24,14 +24,14 @@ export function subscribesBase(state: InterpreterState, frame: Frame, call: Call
   );
 }
 
-/** What the arguments of a constructor of a package name: the one queue or topic that is worked with. */
+/** Returns the queue or topic that the arguments of a library's constructor name. */
 export function madeFor(state: InterpreterState, name: string, args: readonly Value[]): string | null {
   const paths = state.catalog.madeFor(name);
   if (paths !== undefined) return textOf({ args }, paths);
   return args[0]?.kind === 'string' && state.catalog.isForOne(name) ? args[0].value : null;
 }
 
-/** An instance of a class of a package: made for what a text names, with what an object says, with callbacks that it will call. */
+/** Returns an instance of a library's class, and records the hooks and subscribers among its arguments. */
 export function externalInstance(
   state: InterpreterState,
   frame: Frame,
