@@ -1,6 +1,5 @@
 import { mkdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { Ajv2020 } from 'ajv/dist/2020.js';
 import { expect, test, vi } from 'vitest';
 import { analyse } from '../../src/analysis/analyse.js';
 import { runCommandLine as main } from '../../src/cli/main.js';
@@ -93,21 +92,9 @@ test('turning off the heuristic that a safe publish names takes effect despite t
   const root = cachedProject({
     'src/seed.ts': (orderProject[service] ?? '').replace('class OrderService', 'class Seeder'),
   });
-  const json = async (): Promise<{ safe: object[]; findings: object[] }> =>
-    JSON.parse((await outboxify(['scan', 'src/seed.ts', '--format', 'json'], { cwd: root })).stdout) as {
-      safe: object[];
-      findings: object[];
-    };
-  const before = await json();
-  expect(before).toMatchObject({
-    findings: [],
-    safe: [{ reason: 'start-up', heuristic: 'seed-file' }, { reason: 'no-write' }],
-  });
-  const validate = new Ajv2020().compile(JSON.parse(readFileSync('schemas/scan.schema.json', 'utf8')));
-  expect(validate(before)).toBe(true);
+  expect((await scan(root, 'src/seed.ts')).report).toContain("heuristic 'seed-file'");
   writeFileSync(path.join(root, 'outboxify.json'), JSON.stringify({ disabledHeuristics: ['seed-file'] }));
-  expect(await json()).toMatchObject({
-    findings: [{ handler: { name: 'Seeder.place' } }],
-    safe: [{ reason: 'no-write' }],
-  });
+  const { report } = await scan(root, 'src/seed.ts');
+  expect(report).toContain('Seeder.place');
+  expect(report).not.toContain('seed-file');
 });

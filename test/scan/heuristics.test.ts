@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
+import { Ajv2020 } from 'ajv/dist/2020.js';
 import { globSync } from 'tinyglobby';
 import ts from 'typescript';
 import { describe, expect, test } from 'vitest';
@@ -8,6 +9,7 @@ import { safeText } from '../../src/cli/explain/text.js';
 import { assumptions, heuristicIds, type Heuristic, type HeuristicId } from '../../src/core/heuristic.js';
 import type { ScanResult } from '../../src/core/report.js';
 import { renderHtml } from '../../src/report/html.js';
+import { renderJson } from '../../src/report/json.js';
 import { renderMarkdown } from '../../src/report/markdown.js';
 import { safeReasons } from '../../src/report/rules.js';
 import { createStyle } from '../../src/report/text.js';
@@ -45,6 +47,7 @@ function handler(statements: readonly string[], file = 'src/orders.ts'): Project
     ].join('\n'),
   };
 }
+const tool = { name: 'outboxify', version: '1' };
 const save = `await pool.query('INSERT INTO orders VALUES (1)');`;
 const publish = `await queue.add('placed', {});`;
 
@@ -123,10 +126,19 @@ describe('a heuristic that can hide a finding', () => {
     const result = scan(handler([`await pool.query('INSERT INTO page_cache VALUES (1)');`, publish]));
     const explained = result.safe.map((each) => safeText(each, createStyle(false))).join('');
     expect(explained).toContain('add "cache-table" to "disabledHeuristics"');
-    for (const text of [explained, renderMarkdown(result), renderHtml(result, { name: 'outboxify', version: '1' })]) {
+    for (const text of [explained, renderMarkdown(result), renderHtml(result, tool)]) {
       expect(text).toContain('cache-table');
       expect(text).not.toContain(safeReasons['no-write']);
     }
+  });
+
+  test('is a field of the JSON report, which fits its schema', () => {
+    const report: unknown = JSON.parse(renderJson(scan('dynamodb/skip-caches'), { tool }));
+    const validate = new Ajv2020().compile(JSON.parse(readFileSync('schemas/scan.schema.json', 'utf8')));
+    expect(validate(report)).toBe(true);
+    expect(report).toMatchObject({
+      safe: expect.arrayContaining([expect.objectContaining({ reason: 'no-write', heuristic: 'cache-table' })]),
+    });
   });
 
   test('gives way to the next one that applies', () => {
