@@ -22,9 +22,9 @@ const { setFlagsFromString } = await import('node:v8');
 const checksTypes = ['rewrite', 'inbox'].includes(process.argv[2]);
 // The syntax trees of a type check all stay alive, so frequent collections would free nothing.
 setFlagsFromString(`--heap-growing-percent=${checksTypes ? 300 : 40}`);
-// The compiler runs for too short a time to repay eager optimization. V8 renames these flags, and prints an error for
+// A command runs for too short a time to repay eager optimization. V8 renames these flags, and prints an error for
 // one that it does not know, so each is set only on the versions that have it.
-if (checksTypes && major <= 22) setFlagsFromString('--no-turbo-inlining --semi-space-growth-factor=16');
+if (major <= 22) setFlagsFromString('--no-turbo-inlining --semi-space-growth-factor=16');
 if (checksTypes && major === 20) setFlagsFromString('--interrupt-budget=400000');
 const { main } = await import('../dist/src/cli/main.js');
 await main(process.argv);
