@@ -1,3 +1,4 @@
+import { groupBy } from '../../core/group.js';
 import { getOrMake } from '../../core/memo.js';
 import type { Span } from '../../core/place.js';
 import {
@@ -38,8 +39,8 @@ export class Program {
   private readonly subclassesOf = new Map<string, ClassRef[]>();
   private readonly classesByName = new Map<string, ClassRef[]>();
   private readonly declaredByName = new Map<string, readonly Symbol[]>();
-  /** Functions of a file, by where they begin and end. */
-  private readonly places = new Map<string, ReadonlyMap<string, FunctionFact>>();
+  /** Functions of a file, by where they begin. */
+  private readonly places = new Map<string, ReadonlyMap<number, readonly FunctionFact[]>>();
   private modules: ReadonlySet<string> | null = null;
   private readonly unnamed: ReturnType<typeof autoImports>;
 
@@ -71,12 +72,8 @@ export class Program {
   /** The function that stands at a place; undefined for the top of a module. */
   functionAt({ file, start, end }: Span): FunctionFact | undefined {
     let places = this.places.get(file);
-    if (places === undefined)
-      this.places.set(
-        file,
-        (places = new Map(this.facts(file).functions.map((fact) => [`${fact.start}:${fact.end}`, fact]))),
-      );
-    return places.get(`${start}:${end}`);
+    if (places === undefined) this.places.set(file, (places = groupBy(this.facts(file).functions, (fact) => fact.start)));
+    return places.get(start)?.findLast((fact) => fact.end === end);
   }
 
   /** The files that a file imports, as far as they were read. */
