@@ -77,6 +77,7 @@ describe('files that can not be read', () => {
       'public/app.js': `!function(e){${'var a=e.b("c");a.save(e),a.publish("d");'.repeat(200)}}(window);`,
       'public/main.js': `/******/ (() => { // webpackBootstrap\n${'/******/ \tvar a = 1;\n'.repeat(300)}})();`,
       'public/lib.cjs': `var __create = Object.create;\nvar __defProp = Object.defineProperty;\n${'var a = 1;\n'.repeat(400)}`,
+      'public/spell.mjs': `// include: shell.js\n// The Module object: its interface.\n${'var a = 1;\n'.repeat(400)}`,
       'public/tiny.min.js': 'a.save(b);',
     };
     const result = scan({

@@ -72,7 +72,8 @@ export class Program {
   /** The function that stands at a place; undefined for the top of a module. */
   functionAt({ file, start, end }: Span): FunctionFact | undefined {
     let places = this.places.get(file);
-    if (places === undefined) this.places.set(file, (places = groupBy(this.facts(file).functions, (fact) => fact.start)));
+    if (places === undefined)
+      this.places.set(file, (places = groupBy(this.facts(file).functions, (fact) => fact.start)));
     return places.get(start)?.findLast((fact) => fact.end === end);
   }
 
