@@ -31,6 +31,12 @@ export const CALLBACK_PARAMETER = byPattern('callback-parameter', /^(?:cb|callba
 /** A function such as `fireHook` or `hooks.fire` runs its listeners as part of the caller's own work. */
 export const HOOK_RUNNER = byPattern('hook-runner', /(?<!web_?)hook/i);
 
+/** A function such as `subscribe` or `onMessage` keeps its callback for later, even an error-first one. */
+export const KEEPS_LISTENER = byPattern(
+  'keeps-listener',
+  /^(?:on(?![a-z])|use$|once$|watch)|[sS]ubscribe|[lL]isten|[cC]onsume|Handler$/,
+);
+
 /** A method such as `off` removes a listener and does not call it. */
 export const UNSUBSCRIBE_METHOD = byPattern('unsubscribe-method', /^(?:off|unsubscribe|remove(?:Event)?Listener)$/);
 

@@ -38,6 +38,7 @@ export function createState(project: Project): InterpreterState {
     unreadCalls: new Map(),
     cut: new Map(),
     cuts: 0,
+    recursions: 0,
     budget: BUDGET,
     given: BUDGET,
     accounts: new Map(),

@@ -1,12 +1,15 @@
 import type { FunctionRef } from '../../core/finding.js';
-import type { CallNode, Node } from '../domain/effects.js';
+import { dotted } from '../../ir/visit.js';
+import { hasKind, kindsOfCall, type CallNode, type Node } from '../domain/effects.js';
 import { mayBeChange } from '../domain/strings.js';
 import { givenTo, orElse, UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
+import { HOOK_RUNNER } from '../heuristics/control-flow.js';
 import { functionKey, spanOf } from '../symbols/keys.js';
 import { alignCallback, callsBack } from './argument-lists.js';
 import { leftOver, runCallbacks } from './callbacks.js';
 import type { Call } from './calls.js';
 import { handOver } from './closures.js';
+import { findCompletion, findLostCompletion, functionsBehind } from './completions.js';
 import { isCaught, passedParameter } from './definitions.js';
 import { askedResult, namedResult } from './generics.js';
 import { callModel } from './model.js';
@@ -15,6 +18,7 @@ import { untilResolved } from './promises.js';
 import { isIdle, pushCall, pushIdleCall } from './push-calls.js';
 import { functionRef, homeOf, lineAt, type Frame, type InterpreterState } from './state.js';
 import { summarizeFunction } from './summaries.js';
+import { pushDoubt, pushLeftOut } from './unresolved-calls.js';
 
 /** What a function does, in the transaction that each call of it runs in. */
 function bodyOf(state: InterpreterState, { within }: FunctionValue, body: readonly Node[]): readonly Node[] {
@@ -49,6 +53,7 @@ export function invoke(
   // Kept by the function, and called by nobody that the code shows: they run on their own.
   if (call.fact.args.some(({ kind }) => kind === 'function')) handOver(state, call.args);
   const isOwnBus = state.model.enter(state, frame, fn, call) === true;
+  const { recursions } = state;
   const summary = summarizeFunction(state, {
     value: fn,
     args: givenTo(fn, call.args),
@@ -56,12 +61,20 @@ export function invoke(
     home,
   });
   frame.reads ||= summary.reads;
-  const callback = leftOver({ fact: call.fact, args: givenTo(fn, call.args) }, fact);
+  const writes = hasKind(kindsOfCall(summary.nodes), 'write');
+  const extra = leftOver({ fact: call.fact, args: givenTo(fn, call.args) }, fact);
+  const lost = extra !== null || isOwnBus ? null : findLostCompletion(state, call);
+  const callback = extra ?? lost;
+  if (!isOwnBus && findCompletion(state, call) !== null) {
+    // A write may precede the callback on a path that was lost, or that ends at a recursive call.
+    if (!writes) pushLeftOut(frame, call, functionsBehind(state, fn, call));
+    else if (state.recursions > recursions) pushDoubt(frame, call, 'write', ref.name);
+  }
   const awaited = call.fact.awaited || fn.isWaited === true || callback !== null;
   const hasCallback = callsBack(fact, call.args);
   // `promisify` passes the callback, and its promise settles when that is called.
   const isPromisified = hasCallback && call.fact.waited && givenTo(fn, call.args).length < fact.parameters.length;
-  const body = bodyOf(state, fn, isPromisified ? untilResolved(summary.nodes) : summary.nodes);
+  const body = bodyOf(state, fn, isPromisified || lost !== null ? untilResolved(summary.nodes) : summary.nodes);
   if (isIdle(body)) pushIdleCall(frame, body, fact.isAsync && awaited);
   else {
     const span = spanOf(frame.file, call.fact);
@@ -99,6 +112,9 @@ export function invoke(
       fact.isAsync,
     );
   }
+  // What the listeners of a bus write is their own matter, but an awaited hook may be part of the caller's work.
+  if (isOwnBus && writes && call.fact.waited && HOOK_RUNNER.test(`${ref.name} ${dotted(call.fact.callee) ?? ''}`))
+    pushDoubt(frame, call, 'write', ref.name);
   if (callback !== null) runCallbacks(state, frame, { ...call, args: [callback] }, [UNKNOWN, summary.value]);
   const value = askedResult(
     state,

@@ -125,6 +125,8 @@ interface Limits {
   cut: Map<string, FunctionRef>;
   /** The number of calls that were not followed. */
   cuts: number;
+  /** The number of recursive calls of closures that were not followed. */
+  recursions: number;
   /** Files whose code overflowed the stack. */
   readonly tooDeep: Set<string>;
   /** Functions in which the analysis itself threw, by their spans. */

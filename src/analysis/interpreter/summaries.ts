@@ -10,6 +10,7 @@ import type { ClassRef } from '../symbols/program.js';
 import { runAround } from './aspects.js';
 import { keptKey } from './async-context.js';
 import { selfOf } from './commonjs.js';
+import { markCalled } from './completions.js';
 import { genericResult } from './generics.js';
 import { tellHandlesApart } from './handle-parameters.js';
 import { recordFailure } from './internal-errors.js';
@@ -37,6 +38,7 @@ export interface Run {
 export function summarizeFunction(state: InterpreterState, run: Run): Summary {
   const { value, args } = run;
   const fact = state.program.functionFact(value.file, value.id);
+  markCalled(value);
   const selfKey = value.self.kind === 'object' ? value.self.id : valueKey(value.self);
   const argKeys = args.map((arg) => valueKey(arg));
   const key = shortened(
@@ -61,6 +63,7 @@ export function summarizeFunction(state: InterpreterState, run: Run): Summary {
     state.cuts += 1;
     state.cut.set(functionKey(run.home.file, run.home.span.start), run.home);
   }
+  if (isAgain && value.scope !== null) state.recursions += 1;
   if (isAgain || isOver) return { ...NOTHING, value: promisedBy(state, value.file, fact) };
   const { caller } = state;
   state.caller = value;

@@ -1,4 +1,5 @@
 import type { FunctionFact } from '../../ir/facts.js';
+import { dotted } from '../../ir/visit.js';
 import type { DoubtEffect } from '../domain/effects.js';
 import { alternatives, type Value } from '../domain/values.js';
 import { spanOf } from '../symbols/keys.js';
@@ -53,7 +54,7 @@ export function pushLeftOut(frame: Frame, { method, fact }: Call, leftOut: reado
     kind: 'doubt',
     may,
     isTold: false,
-    text: `${method}(…)`,
+    text: `${method ?? dotted(fact.callee) ?? ''}(…)`,
     span: spanOf(frame.file, fact),
     line: fact.line,
     awaited: fact.awaited,

@@ -1,5 +1,3 @@
-import { dotted } from '../../../ir/visit.js';
-import { HOOK_RUNNER } from '../../heuristics/control-flow.js';
 import type { Model } from '../../interpreter/model.js';
 import { functionRef } from '../../interpreter/state.js';
 import { eventSource, noteOwnListener, toldBy } from './project-buses.js';
@@ -10,8 +8,7 @@ import { noteLoop } from './subscriptions.js';
 export const busModel: Model = {
   enter(state, frame, fn, call) {
     const fact = state.program.functionFact(fn.file, fn.id);
-    const isHook = HOOK_RUNNER.test(`${fact.name ?? ''} ${dotted(call.fact.callee) ?? ''}`);
-    const event = isHook && call.fact.waited ? null : eventSource(state.program.facts(fn.file), fact);
+    const event = eventSource(state.program.facts(fn.file), fact);
     const bound = fn.preset?.length ?? 0;
     const isOwnBus = event !== null && (event.parameter ?? bound) >= bound;
     if (isOwnBus) {

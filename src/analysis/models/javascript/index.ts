@@ -4,6 +4,7 @@ import { alternatives, mayVary, union, type Value } from '../../domain/values.js
 import { evaluateCall } from '../../interpreter/calls.js';
 import { handOver } from '../../interpreter/closures.js';
 import { itemsOf } from '../../interpreter/collections.js';
+import { definitionOf } from '../../interpreter/definitions.js';
 import { evaluate } from '../../interpreter/evaluate.js';
 import { specifiersLike, withThoseAlike } from '../../interpreter/folders.js';
 import { mapOf } from '../../interpreter/maps.js';
@@ -13,6 +14,7 @@ import { newPromise } from '../../interpreter/promises.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { collect } from '../../interpreter/steps.js';
 import { MAPS, typeValue } from '../../interpreter/typing.js';
+import { declarationOf } from '../../symbols/declarations.js';
 import { callUnknown } from './calls.js';
 import { proxyOf } from './reflection.js';
 import { awaitThenables } from './thenables.js';
@@ -20,7 +22,7 @@ import { awaitThenables } from './thenables.js';
 /** JavaScript's built-ins. It also takes every call that could not be resolved, and runs its callbacks. */
 export const javascriptModel: Model = {
   specialForm(state, frame, fact) {
-    const direct = asMethodCall(fact);
+    const direct = asMethodCall(state, frame, fact);
     if (direct !== null) return evaluateCall(state, frame, direct);
     const modules = loadedModules(state, frame, fact);
     if (modules.length === 0) return null;
@@ -84,11 +86,16 @@ function loadedModules(
 }
 
 /** Returns `list.slice(1)` for `Array.prototype.slice.call(list, 1)` or `[].slice.call(list, 1)`, and otherwise null. */
-function asMethodCall(fact: CallFact): CallFact | null {
+function asMethodCall({ program }: InterpreterState, { file, scope }: Frame, fact: CallFact): CallFact | null {
   const { callee } = fact;
-  if (callee.kind !== 'member' || callee.name !== 'call' || callee.object.kind !== 'member') return null;
   const [object, ...args] = fact.args;
-  const owner = callee.object.object;
-  if (object === undefined || (owner.kind !== 'array' && dotted(owner) !== 'Array.prototype')) return null;
-  return { ...fact, callee: { ...callee.object, object }, args };
+  if (callee.kind !== 'member' || callee.name !== 'call' || object === undefined) return null;
+  // `var slice = Array.prototype.slice`
+  const method =
+    callee.object.kind === 'name'
+      ? (definitionOf(scope, callee.object.name) ?? declarationOf(program.facts(file), callee.object.name)?.value)
+      : callee.object;
+  if (method?.kind !== 'member' || (method.object.kind !== 'array' && dotted(method.object) !== 'Array.prototype'))
+    return null;
+  return { ...fact, callee: { ...callee, object, name: method.name }, args };
 }

@@ -4,7 +4,6 @@ import { applies } from '../../../core/heuristic.js';
 import type { Expression } from '../../../ir/facts.js';
 import { specifierOf } from '../../../ir/modules.js';
 import { changesRows, isStatement, tableOf } from '../../domain/sql.js';
-import { ERROR_PARAMETER } from '../../heuristics/control-flow.js';
 import {
   BUS_OBJECT,
   CACHE_OR_LOGGER,
@@ -26,6 +25,7 @@ import {
 } from '../../heuristics/unknown-calls.js';
 import { allTexts } from '../../interpreter/arguments.js';
 import type { Call } from '../../interpreter/calls.js';
+import { findCompletion } from '../../interpreter/completions.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { isOfBus, isPublishByName, isStoreByName } from '../../interpreter/unknown-packages.js';
 import { pushUnreadCall, recordUnreadCall } from '../../interpreter/unread-calls.js';
@@ -103,7 +103,7 @@ export function noteDoubt(
   )
     pushDoubt(frame, call, 'publish', name, module === null && state.catalog.isPublishName(name));
   else if (about !== 'no-store' && mayWrite(state, call, name, module)) pushDoubt(frame, call, 'write', name);
-  else if (module === null && ((call.method !== null && call.fact.waited) || hasCompletion(state, call)))
+  else if (module === null && ((call.method !== null && call.fact.waited) || findCompletion(state, call) !== null))
     pushLeftOut(frame, call, namesakesOf(state, frame.home.span, name));
 }
 
@@ -113,17 +113,11 @@ function isLostFunction(call: Call): boolean {
   return (callee.kind === 'index' || callee.kind === 'call') && (awaited || isToldByCallback(call));
 }
 
-/** Whether the last argument is an error-first callback. */
-function hasCompletion({ program }: InterpreterState, { args }: Call): boolean {
-  const last = args.at(-1);
-  const first = last?.kind === 'function' ? program.functionFact(last.file, last.id).parameters[0]?.binding : undefined;
-  return first?.kind === 'name' && ERROR_PARAMETER.test(first.name);
-}
-
 /** Notes a call of a method that an object of the project is not seen to have: `Object.assign(found, changes).save()`. */
 export function noteUnseenMethod(state: InterpreterState, frame: Frame, call: Call): void {
   const { method, fact } = call;
-  if (method === null || !(fact.waited || hasCompletion(state, call)) || isCacheOrLogger(state, call, method)) return;
+  if (method === null || !(fact.waited || findCompletion(state, call) !== null) || isCacheOrLogger(state, call, method))
+    return;
   if (method === 'replace' && isOfText(call)) return;
   if (WRITE_METHOD.test(method)) pushDoubt(frame, call, 'write', method);
   else if (PUBLISH_METHOD.test(method)) pushDoubt(frame, call, 'publish', method);
