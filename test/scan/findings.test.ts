@@ -66,3 +66,22 @@ export class Lower extends Shelf {
   expect(lost).toContain(called?.includes('Upper') === true ? 'upper.filled' : 'lower.filled');
   expect(result.findings).toHaveLength(1);
 });
+
+it.each([
+  'const traced = { ...jars };\nfor (const name of Object.keys(jars)) traced[name] = trace(jars[name]);',
+  'const own = {};\nfor (const name of Object.keys(jars)) own[name] = trace(jars[name]);\nconst traced = { ...jars, ...own };',
+])('keeps the id of a finding when each method is replaced by a wrapper: %s', (wrapping) => {
+  const idsWith = (code: string) => {
+    const source = `const pool = new (require('pg').Pool)();
+const redis = new (require('ioredis'))();
+const jars = { save: () => pool.query('DELETE FROM jars'), tell: () => redis.publish('emptied', '') };
+const trace = (fn) => (...args) => fn(...args);
+${code}
+exports.empty = async () => {
+  await traced.save();
+  await traced.tell();
+};`;
+    return analyse(memoryWorkspace({ 'jars.js': source }), defaultConfig).result.findings.map(({ id }) => id);
+  };
+  expect(idsWith(wrapping)).toEqual([idsWith('const traced = jars;')[0] ?? 'none']);
+});

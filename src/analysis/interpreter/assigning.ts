@@ -1,7 +1,7 @@
 import { ANY_FIELD, type Expression } from '../../ir/facts.js';
 import { apart, putInto, replaceList } from '../domain/lists.js';
 import { besides, either, mayBeStatement } from '../domain/strings.js';
-import { alternatives, isTold, plain, union, UNKNOWN, varying, type Value } from '../domain/values.js';
+import { alternatives, isTold, mayVary, plain, union, UNKNOWN, varying, type Value } from '../domain/values.js';
 import { EVENT_TYPE_FIELD } from '../heuristics/buses.js';
 import { classKey } from '../symbols/keys.js';
 import { runSetter } from './accessors.js';
@@ -16,6 +16,7 @@ import { hang } from './function-properties.js';
 import { globalKey, globalName } from './globals.js';
 import { findHandleProperty, setHandleProperty } from './handle-properties.js';
 import { memberValue } from './members.js';
+import { markMethodWrapper, overwrite } from './method-wrappers.js';
 import { noteMethod } from './model-methods.js';
 import { assignHandles } from './own-handles.js';
 import { itemAt } from './parameters.js';
@@ -154,6 +155,7 @@ function assignTo(
     if (index.kind !== 'string') handOver(state, [value]);
     const before = object.kind === 'object' && index.kind === 'string' ? object.fields.get(index.value) : undefined;
     if (before !== undefined && isBegunAnew(before, value)) return before;
+    if (mayVary(index) && e.value.kind !== 'index' && e.value.kind !== 'name') markMethodWrapper(value);
     assignIndex(state, object, index, value);
   } else if (e.target.kind === 'object' || e.target.kind === 'array') assignPattern(state, frame, e.target, value);
   else evaluate(state, frame, e.target);
@@ -214,7 +216,7 @@ function assignIndex(state: InterpreterState, object: Value, index: Value, value
   );
   if (object.kind === 'array' && isThing) putInto(state.lists, object, [value]);
   if (object.kind !== 'object') return;
-  if (index.kind === 'string') object.fields.set(index.value, value);
+  if (index.kind === 'string') object.fields.set(index.value, overwrite(object.fields.get(index.value), value));
   else if (isThing) object.fields.set(ANY_FIELD, union(object.fields.get(ANY_FIELD) ?? UNKNOWN, value));
 }
 

@@ -13,6 +13,7 @@ import {
 import type { Call } from './calls.js';
 import { hang } from './function-properties.js';
 import { callMap, held } from './maps.js';
+import { overwrite } from './method-wrappers.js';
 import type { InterpreterState } from './state.js';
 import { asObject } from './whole-modules.js';
 
@@ -156,7 +157,7 @@ export function merged([given = UNKNOWN, ...sources]: readonly Value[]): Value {
       if (each.kind === 'function' && source.kind === 'object')
         source.fields.forEach((value, name) => hang(each, name, value));
       if (each.kind === 'object' && source.kind === 'object')
-        source.fields.forEach((value, name) => each.fields.set(name, value));
+        source.fields.forEach((value, name) => each.fields.set(name, overwrite(each.fields.get(name), value)));
       // Of what is not known, any member may take the place of one that is.
       if (each.kind === 'object' && source.kind === 'unknown')
         each.fields.forEach((value, name) => each.fields.set(name, varying(value)));

@@ -35,6 +35,7 @@ import { namedByFolder } from './folder-names.js';
 import { globalName, globalValue } from './globals.js';
 import { indexValue } from './indexed.js';
 import { methodOf } from './members.js';
+import { overwrite } from './method-wrappers.js';
 import { isOnlyNamed } from './model-methods.js';
 import { moduleValue } from './modules.js';
 import { newValue } from './new-values.js';
@@ -228,7 +229,8 @@ function objectValue(state: InterpreterState, frame: Frame, e: Extract<Expressio
       );
     else if (property.name !== null) fields.set(property.name, value);
     else if (isOneOfObjects(value))
-      for (const [name, field] of fieldsOfAny(alternatives(value), fields)) fields.set(name, field);
+      for (const [name, field] of fieldsOfAny(alternatives(value), fields))
+        fields.set(name, overwrite(fields.get(name), field));
     else if (value.kind === 'external') client = value;
     else for (const [name, field] of fields) fields.set(name, isHandle(field) ? field : besides(field, UNKNOWN));
   }
