@@ -199,6 +199,21 @@ new Worker('mails', mail);
   expect(seen).toEqual([true, true]);
 });
 
+test('a query that is handed its callback by name is refused', async () => {
+  const { run } = await project(
+    { pg: '8', bullmq: '5' },
+    {
+      'src/worker.js': `const pool = new (require('pg').Pool)();
+const save = require('util').promisify((id, done) => pool.query('DELETE FROM bills WHERE id = $1', [id], done));
+new (require('bullmq').Worker)('bills', async (job) => {
+  await save(job.id);
+});
+`,
+    },
+  );
+  expect((await run('inbox', 'bills')).reasons).toContainEqual(expect.objectContaining({ code: 'write-in-closure' }));
+});
+
 test('a write to another kind of database stays outside the transaction, after a question', async () => {
   const { cwd, run, guarded } = await project(
     { knex: '3', pg: '8', mongoose: '8', bullmq: '5' },

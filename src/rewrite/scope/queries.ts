@@ -1,3 +1,4 @@
+import { CALLBACK_PARAMETER } from '../../analysis/heuristics/control-flow.js';
 import type { ResolvedCall } from '../../core/finding.js';
 import { ts } from '../../core/typescript.js';
 import { findIn, findNode, isFunctionNode, unwrap } from '../source/ast.js';
@@ -105,12 +106,10 @@ export function readQuery(code: Code, chain: Chain, verdict: Verdict): Omit<Quer
       'transaction-shape',
       `${describe(node)} sets options, such as an isolation level, that a savepoint cannot have. Call 'store' inside this transaction by hand.`,
     );
-  if (
-    action !== 'transaction' &&
-    !isLazy &&
-    argumentsOf(links.at(-1)?.node ?? node).some(isFunctionNode) &&
-    useOf(node).kind === 'discarded'
-  )
+  const given = argumentsOf(links.at(-1)?.node ?? node);
+  const passesCallback = given.some((each) => ts.isIdentifier(each) && CALLBACK_PARAMETER.test(each.text));
+  const hasCallback = !isLazy && given.some(isFunctionNode) && useOf(node).kind === 'discarded';
+  if (action !== 'transaction' && (passesCallback || hasCallback))
     verdict.refuse(
       'write-in-closure',
       `${describe(node)} reports its result to a callback. Await its promise instead.`,
