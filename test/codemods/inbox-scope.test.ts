@@ -100,6 +100,17 @@ test('a wrapper that hands on only a part of the message is refused', async () =
   expect((await run('inbox', 'placed')).reasons).toMatchObject([{ code: 'message-part' }]);
 });
 
+test.each([
+  ['for (const line of order.lines) { if (!line) break; await handle(order, line); }', ['subscriber-shape']],
+  ['for (let tries = 0; tries < 3; tries += 1) { try { await handle(order); break; } catch {} }', []],
+])('a wrapper may retry a subscriber, but not call it for each part of a message: %s', async (loop, codes) => {
+  const { cwd, run } = await service({ placed: plain });
+  const file = path.join(cwd, 'src/broker.js');
+  const handOn = `const order = JSON.parse(msg.content.toString());\n${loop}`;
+  writeFileSync(file, readFileSync(file, 'utf8').replace(/await handle.*/, handOn));
+  expect((await run('inbox', 'placed')).reasons.map(({ code }) => code)).toEqual(codes);
+});
+
 test.each(['inbox', 'rewrite inbox'])('a subscriber that publishes ends with both tables: %s', async (commands) => {
   const { run, guarded } = await service({ placed: `(order) {\n  ${save}\n  announce(order);\n}` });
   for (const command of commands.split(' '))
@@ -175,7 +186,7 @@ test('a job that is taken apart keeps its id, and a mail can be recorded through
     {
       'src/db.js': "module.exports = require('knex')({ client: 'pg' });\n",
       'src/main.js': "require('./db');\n",
-      'src/for-the-cli.js': "module.exports = require('knex')({ client: 'pg' });\n",
+      'src/never-imported.js': "module.exports = require('knex')({ client: 'pg' });\n",
       'src/worker.js': `const { Worker } = require('bullmq');
 const axios = require('axios');
 async function mail({ data }) {

@@ -28,7 +28,7 @@ export const ERROR_PARAMETER = byPattern('error-parameter', /^_?(?:e|err|error)$
 /** A function whose last parameter is `done` or `callback` calls it when its work has ended. */
 export const CALLBACK_PARAMETER = byPattern('callback-parameter', /^(?:cb|callback|done)$|(?:Callback|Cb)$/);
 
-/** A function such as `fireHook` or `hooks.fire` runs its listeners as part of the caller's own work. */
+/** A function such as `fireHook` or `hooks.fire` may run its listeners as part of the caller's own work. */
 export const HOOK_RUNNER = byPattern('hook-runner', /(?<!web_?)hook/i);
 
 /** A function such as `subscribe` or `onMessage` keeps its callback for later, even an error-first one. */

@@ -124,8 +124,9 @@ function fromWrapper(tools: Tools, { via, name }: Subscriber, fn: FunctionNode):
 function isRepeatedFor(call: ts.CallExpression, message: ts.Expression): boolean {
   const fn = enclosingFunction(call);
   const loop = ts.findAncestor(call, (each) => (each === fn ? 'quit' : ts.isIterationStatement(each, false)));
-  if (loop === undefined || findIn(loop, (each) => ts.isReturnStatement(each) || ts.isBreakStatement(each)))
-    return false;
+  if (loop === undefined) return false;
+  const canEndEarly = findIn(loop, (each) => ts.isReturnStatement(each) || ts.isBreakStatement(each)) !== undefined;
+  if (canEndEarly && !ts.isForOfStatement(loop) && !ts.isForInStatement(loop)) return false;
   return !identifiersIn(message).some((name) => isInside(findVariable(name, name.text) ?? call.getSourceFile(), loop));
 }
 
