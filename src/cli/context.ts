@@ -2,6 +2,7 @@ import path from 'node:path';
 import type { Config } from '../core/config.js';
 import { ConfigError, UsageError } from '../core/errors.js';
 import { shellWord } from '../core/invocation.js';
+import { loadPhpParser } from '../frontends/php/parse.js';
 import { completeConfig, configFileName, readConfig } from '../workspace/config.js';
 import { findComposerManifests } from '../workspace/composer.js';
 import { openWorkspace } from '../workspace/disk.js';
@@ -29,6 +30,7 @@ export async function openContext(options: CommonOptions): Promise<CommandContex
   const workspace = openWorkspace(cwd, draft, { isCached: options.cache !== false });
   const out = createUi(options);
   if (options.config === undefined) noteOtherConfig(workspace, out);
+  if (workspace.files().some((file) => file.endsWith('.php'))) await loadPhpParser();
   return {
     cwd,
     workspace,

@@ -1,0 +1,109 @@
+import { createRequire } from 'node:module';
+import type { Language, Parser, TreeCursor } from 'web-tree-sitter';
+import type { Range } from '../../ir/facts.js';
+import type { PhpNode, PhpTree } from './syntax.js';
+
+interface Grammar {
+  readonly parser: Parser;
+  readonly language: Language;
+  /** What becomes of a node, by the id of its type. */
+  readonly treatments: readonly Treatment[];
+}
+
+type Treatment = 'branch' | 'leaf' | 'token' | 'comment';
+
+/** Their text says all. Not entering them saves a third of the calls into WebAssembly. */
+const LEAVES: ReadonlySet<string> = new Set([
+  'name',
+  'variable_name',
+  'qualified_name',
+  'relative_name',
+  'namespace_name',
+  'string',
+  'string_content',
+  'integer',
+  'boolean',
+  'null',
+  'primitive_type',
+  'visibility_modifier',
+  'relative_scope',
+]);
+
+let grammar: Grammar | null = null;
+let loading: Promise<void> | null = null;
+
+/** Loads the parser, which is WebAssembly and cannot be loaded synchronously. PHP is read only after this has resolved. */
+export function loadPhpParser(): Promise<void> {
+  return (loading ??= load());
+}
+
+export function isPhpParserLoaded(): boolean {
+  return grammar !== null;
+}
+
+async function load(): Promise<void> {
+  const treeSitter = await import('web-tree-sitter');
+  await treeSitter.Parser.init();
+  const language = await treeSitter.Language.load(
+    createRequire(import.meta.url).resolve('tree-sitter-php/tree-sitter-php.wasm'),
+  );
+  const treatments = Array.from({ length: language.nodeTypeCount }, (_, id): Treatment => {
+    const type = language.types[id] ?? '';
+    if (!language.nodeTypeIsNamed(id)) return 'token';
+    return type === 'comment' ? 'comment' : LEAVES.has(type) ? 'leaf' : 'branch';
+  });
+  grammar = { parser: new treeSitter.Parser().setLanguage(language), language, treatments };
+}
+
+/** Parses a PHP file. A syntax error does not throw: it is listed in `errors`. */
+export function parsePhp(text: string): PhpTree {
+  const tree = grammar?.parser.parse(text);
+  if (grammar === null || tree == null) throw new Error('parsePhp was called before loadPhpParser had resolved');
+  const cursor = tree.walk();
+  try {
+    return { text, ...copyTree(cursor, grammar, tree.rootNode.hasError) };
+  } finally {
+    cursor.delete();
+    tree.delete();
+  }
+}
+
+type OpenNode = PhpNode & { readonly children: PhpNode[]; readonly parent: OpenNode | null };
+
+/** Copies the tree out of WebAssembly's memory, without recursion: a long concatenation nests thousands deep. */
+function copyTree(cursor: TreeCursor, { language, treatments }: Grammar, hasError: boolean): Omit<PhpTree, 'text'> {
+  const comments: Range[] = [];
+  const errors: Range[] = [];
+  const root: OpenNode = { type: 'program', field: null, start: 0, end: cursor.endIndex, children: [], parent: null };
+  let parent: OpenNode | null = cursor.gotoFirstChild() ? root : null;
+  while (parent !== null) {
+    const id = cursor.nodeTypeId;
+    // ERROR has an id outside the grammar's table.
+    const treatment = treatments[id] ?? 'branch';
+    const type = language.types[id] ?? 'ERROR';
+    const isBroken = hasError && (type === 'ERROR' || cursor.nodeIsMissing);
+    if (isBroken || (hasError && treatment === 'leaf' && cursor.currentNode.hasError)) errors.push(rangeAt(cursor));
+    if (treatment === 'comment') comments.push(rangeAt(cursor));
+    else if (treatment !== 'token' || parent.type.endsWith('_expression')) {
+      const field = language.fields[cursor.currentFieldId] ?? null;
+      if (treatment !== 'token' || field !== null) {
+        const node: OpenNode = { type, field, start: cursor.startIndex, end: cursor.endIndex, children: [], parent };
+        parent.children.push(node);
+        if (treatment === 'branch' && cursor.gotoFirstChild()) {
+          parent = node;
+          continue;
+        }
+      }
+    }
+    while (parent !== null && !cursor.gotoNextSibling()) {
+      cursor.gotoParent();
+      parent = parent.parent;
+    }
+  }
+  if (hasError && errors.length === 0) errors.push({ start: root.end, end: root.end });
+  return { root, comments, errors };
+}
+
+function rangeAt(cursor: TreeCursor): Range {
+  return { start: cursor.startIndex, end: cursor.endIndex };
+}

@@ -1,0 +1,77 @@
+import type { SkippedFile } from '../../core/report.js';
+
+/** What a Symfony application's configuration says in production. Class names have no leading backslash. */
+export interface SymfonySettings {
+  /** Folder of its composer.json. */
+  readonly root: string;
+  /** The configuration files that were read, in the order in which Symfony loads them. */
+  readonly files: readonly string[];
+  /** Files that could not be read, with the line. What they configure is unknown. */
+  readonly problems: readonly SkippedFile[];
+  readonly messenger: MessengerSettings;
+  /** By service id. Classes that only a `resource:` registers are not listed. */
+  readonly services: ReadonlyMap<string, ServiceDefinition>;
+  /** Service ids by alias. A key may name an argument: `Symfony\Component\Messenger\MessageBusInterface $eventBus`. */
+  readonly aliases: ReadonlyMap<string, string>;
+  /** `bind` of `_defaults` and of resources, by `$name`, `Type` or `Type $name`. */
+  readonly bindings: ReadonlyMap<string, ServiceArgument>;
+  /** Tags from `_instanceof`, by class or interface. */
+  readonly instanceTags: ReadonlyMap<string, readonly ServiceTag[]>;
+  /** Tags on `resource:` entries, by namespace prefix such as `App\Handler\`. `resource` is a glob from the project root. */
+  readonly resourceTags: readonly {
+    readonly prefix: string;
+    readonly resource: string;
+    readonly tags: readonly ServiceTag[];
+  }[];
+  /** Names of the DBAL connections; the default one is first. */
+  readonly connections: readonly string[];
+  /** Names of the entity managers; the default one is first. */
+  readonly entityManagers: readonly string[];
+}
+
+export interface MessengerSettings {
+  readonly defaultBus: string;
+  /** The middleware that each bus lists, such as `doctrine_transaction` or a class. The default bus is always there. */
+  readonly buses: ReadonlyMap<string, readonly string[]>;
+  readonly transports: ReadonlyMap<string, MessengerTransport>;
+  /** Transport names by class, interface, namespace wildcard (`App\Message\*`) or `*`. */
+  readonly routing: ReadonlyMap<string, readonly string[]>;
+}
+
+export interface MessengerTransport {
+  /** `sync` also covers `in-memory://`. `unknown`: the DSN comes from a variable that no committed file sets. */
+  readonly kind: 'broker' | 'doctrine' | 'sync' | 'unknown';
+  /** Such as `amqp`; null if unknown. Never the whole DSN, which may hold a password. */
+  readonly scheme: string | null;
+  /** Of `doctrine://`: the connection's name. */
+  readonly connection: string | null;
+  /** Symfony 8.2's `outbox:` option: the transport that stores the message first. */
+  readonly outbox: string | null;
+  /** Id of its serializer, or of the default one; null for PHP's own. */
+  readonly serializer: string | null;
+  /** It is named as a `failure_transport`. */
+  readonly isForFailures: boolean;
+}
+
+export interface ServiceDefinition {
+  readonly file: string;
+  /** The id itself if no class is given. */
+  readonly className: string;
+  /** By `$name` or position, with the definition's own `bind`. */
+  readonly arguments: ReadonlyMap<string | number, ServiceArgument>;
+  readonly tags: readonly ServiceTag[];
+  readonly decorates: string | null;
+  readonly isAutowired: boolean;
+}
+
+export type ServiceArgument =
+  | { readonly kind: 'service'; readonly id: string }
+  | { readonly kind: 'tagged'; readonly tag: string }
+  | { readonly kind: 'string'; readonly value: string }
+  | { readonly kind: 'other' };
+
+export interface ServiceTag {
+  readonly name: string;
+  /** Such as `event`, `method`, `bus`, `handles`, `entity`. */
+  readonly attributes: Readonly<Record<string, string>>;
+}
