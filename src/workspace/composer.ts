@@ -73,6 +73,18 @@ export function folderNamespace(workspace: Workspace, root: string, folder: stri
     .join('\\');
 }
 
+/** Returns the folder for generated PHP: `Outbox` in the application's PSR-4 root. */
+export function phpOutboxFolder(workspace: Workspace, root: string): string {
+  const entries = autoloaded(workspace, root).map((entry) => ({ ...entry, folder: entry.folder.replace(/\/$/, '') }));
+  const source = joinPath(root, 'src');
+  const main =
+    entries.find(({ prefix }) => prefix === 'App\\') ??
+    entries.find(({ folder }) => folder === source) ??
+    entries.find(({ folder }) => isInFolder(folder, source)) ??
+    entries[0];
+  return joinPath(main?.folder ?? source, 'Outbox');
+}
+
 function autoloaded(
   workspace: Workspace,
   root: string,

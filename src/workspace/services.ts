@@ -1,5 +1,5 @@
 import type { Config, ServiceConfig } from '../core/config.js';
-import { composerDatabase, findComposerManifests } from './composer.js';
+import { composerDatabase, composerPackages, findComposerManifests, phpOutboxFolder } from './composer.js';
 import type { PartialServiceConfig } from './config.js';
 import { findDatabaseVariable, variablesIn } from './database-variable.js';
 import { findManifests, findManifestsBeside, findNestProjects, type Manifest } from './manifests.js';
@@ -44,14 +44,18 @@ export function completeServices(
 ): readonly ServiceConfig[] {
   if (partial.length === 0) return [];
   const manifests = manifestsOf(workspace);
-  return partial.map((service) => ({
-    ...describe(
-      workspace,
-      { root: service.root, name: service.name, manifest: manifestOf(manifests, service.root) },
-      service.orm,
-    ),
-    ...service,
-  }));
+  return partial.map((service) => {
+    const { root, name } = service;
+    const found = describe(workspace, { root, name, manifest: manifestOf(manifests, root) }, service.orm);
+    const complete = { ...found, ...service };
+    return isUnusedNodeFolder(workspace, complete) ? { ...complete, outbox: found.outbox } : complete;
+  });
+}
+
+/** `init` of 0.1.0 wrote `src/outbox` for PHP too, and generated nothing there. It would make the namespace `App\outbox`. */
+function isUnusedNodeFolder(workspace: Workspace, { orm, root, outbox }: ServiceConfig): boolean {
+  const isDefault = outbox === joinPath(root, 'src/outbox') || outbox === joinPath(root, 'outbox');
+  return orm === 'doctrine' && isDefault && filesIn(workspace, outbox).length === 0;
 }
 
 /**
@@ -74,8 +78,20 @@ export function outboxFolders(workspace: Workspace, { services }: Config): reado
 /** An outbox folder in the root stays there, because earlier versions did not look at the entry point. */
 function outboxOf(workspace: Workspace, root: string): string {
   const source = sourceFolder(workspace, root);
+  if (isDoctrineProject(workspace, root)) return phpOutboxFolder(workspace, root);
   const isSettled = source !== root || filesIn(workspace, joinPath(root, 'outbox')).length > 0;
   return joinPath((isSettled ? null : entryFolder(workspace, root)) ?? source, 'outbox');
+}
+
+/** Doctrine is the service's ORM unless a package.json beside it has one. */
+function isDoctrineProject(workspace: Workspace, root: string): boolean {
+  const packages = composerPackages(workspace, root, ['require']);
+  if (!ormPackages.doctrine.some((name) => packages.has(name))) return false;
+  const { dependencies } = manifestOf(manifestsOf(workspace), root);
+  return (
+    detectOrm(workspace, { root, outbox: joinPath(sourceFolder(workspace, root), 'outbox') }, dependencies) ===
+    'doctrine'
+  );
 }
 
 /** Returns the top folder of the file that `npm start` or `main` names, if that folder holds sources. */

@@ -7,6 +7,8 @@ import { isBefore03 } from '../../migrations/typeorm/version.js';
 import { codeStyleOf } from '../../templates/code-style.js';
 import { findCodeFile } from '../../templates/language.js';
 import { isShared, renderInboxFiles, renderOutboxFiles } from '../../templates/place.js';
+import { findSymfonyObstacle } from '../../templates/symfony/application.js';
+import { renderSymfonyFiles } from '../../templates/symfony/place.js';
 import { hasCodeFor } from '../../templates/variants.js';
 import { readGenerated } from '../../workspace/generated.js';
 import { joinPath } from '../../workspace/paths.js';
@@ -30,14 +32,18 @@ export function codeBeside(
   const why =
     service.orm === null
       ? 'it is not known through what the service reaches its database'
-      : !hasCodeFor(service)
-        ? `it is not written for ${service.orm} yet`
-        : service.orm === 'typeorm' && isBefore03(project)
-          ? 'it is written for TypeORM 0.3 and later'
-          : null;
+      : service.orm === 'doctrine'
+        ? (findSymfonyObstacle(workspace, service) ??
+          (tables.partitions == null ? null : 'it is not written for a partitioned outbox'))
+        : !hasCodeFor(service)
+          ? `it is not written for ${service.orm} yet`
+          : service.orm === 'typeorm' && isBefore03(project)
+            ? 'it is written for TypeORM 0.3 and later'
+            : null;
   if (why !== null) {
     return { code: 'table-only', message: `This is the table without the code that works with the ${role}: ${why}.` };
   }
+  if (service.orm === 'doctrine') return renderSymfonyFiles({ workspace, service, tables }, role);
   const [stack, style] = [{ ...service, database: dialect }, codeStyleOf(workspace, service)];
   return role === 'outbox'
     ? renderOutboxFiles(stack, tables, style, { hasDelivery })

@@ -25,6 +25,7 @@ import { assertForCollections } from './collections.js';
 import { withExistingCode } from './existing-code.js';
 import { differing, flaggedTables, keepAnswers } from './flags.js';
 import { planMigration, type MigrationPlan, type MigrationRequest } from './plan.js';
+import { checkSymfonyCode } from './symfony.js';
 
 /** `outboxify migration outbox|inbox`. The clock is a parameter: the time is part of the migration's name. */
 export async function runMigration(options: MigrationOptions, clock: () => number = Date.now): Promise<ExitCode> {
@@ -62,10 +63,14 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
     await formatNewChanges(context.workspace, plan.changes),
     await recordCode(request, plan),
   );
+  const symfony = checkSymfonyCode(request, plan);
   const refusals = [
     ...plan.refusals,
-    ...(plan.code.length > 0 && plan.changes.length > 0 ? findOldSettings(context.workspace, service) : []),
+    ...(plan.code.length > 0 && plan.changes.length > 0 && service.orm !== 'doctrine'
+      ? findOldSettings(context.workspace, service)
+      : []),
     ...code.refusals,
+    ...symfony.refusals,
     ...wouldRename(context, service, toKeep),
     ...wouldMove(
       flagged,
@@ -98,7 +103,7 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
               ...(await formatNewChanges(context.workspace, [...kept.changes, ...records])),
             ]),
           ),
-          reasons: [...plan.followUps, ...code.reasons, ...ownSchema(flagged), ...kept.followUps],
+          reasons: [...plan.followUps, ...symfony.followUps, ...code.reasons, ...ownSchema(flagged), ...kept.followUps],
         };
   report(context, {
     options,
@@ -112,7 +117,7 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
 
 /** With a test of the code, for the user's own database; one that is there stays. */
 function withTests({ workspace, config, service, role }: MigrationRequest, plan: MigrationPlan): MigrationPlan {
-  if (plan.code.length === 0) return plan;
+  if (plan.code.length === 0 || service.orm === 'doctrine') return plan;
   const tests = renderTests(
     workspace,
     { ...service, database: plan.database },
@@ -248,7 +253,7 @@ function nextSteps(
   if (followUps.some(({ code }) => code === 'table-only')) return `Next: ${command}, then ${check}.`;
   if (table === 'inbox') return `Next: ${command}, ${check}, then 'outboxify inbox <subscriber>'.`;
   // Without withOutbox, the codemods are written for TypeORM.
-  if (orm !== 'typeorm' && !files.some(({ file }) => /\/scope\.[jt]s$/.test(file)))
+  if (orm !== 'typeorm' && orm !== 'doctrine' && !files.some(({ file }) => /\/scope\.[jt]s$/.test(file)))
     return `Next: ${command}, ${check}, then call 'store' of ${outbox}/store.ts in the transaction that saves, and name the type in routes.ts.`;
   return `Next: ${command}, ${check}, then 'outboxify rewrite <handler> --to dual-publish'.`;
 }

@@ -134,7 +134,9 @@ export function planMigration(request: MigrationRequest): MigrationPlan {
   return {
     // Beside a table that is there, the code may have come further.
     refusals: [
-      ...(upgrade === null ? changes : written).flatMap((change) => inTheWay(workspace, change)),
+      ...(upgrade === null ? changes : written)
+        .filter((change) => service.orm !== 'doctrine' || !files.includes(change)) // see checkSymfonyCode
+        .flatMap((change) => inTheWay(workspace, change)),
       ...model.refusals,
     ],
     changes: changes.filter(isNew),

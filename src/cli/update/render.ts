@@ -14,6 +14,7 @@ import { renderInboxFiles, renderOutboxFiles, renderRelayFiles, renderRoutesFile
 import { publishersIn } from '../../templates/publishers.js';
 import { routeTransports } from '../../templates/route-types.js';
 import { renderPresentBuses, renderPresentInboxScope } from '../../templates/support-files.js';
+import { renderSymfonyFiles, type SymfonyTarget } from '../../templates/symfony/place.js';
 import { renderTests, testAmong } from '../../templates/tests.js';
 import { readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
@@ -33,6 +34,7 @@ export function renderAgain(
   const tables = tablesOf(config, generated);
   if (libraryOutboxes(workspace).includes(given.outbox)) return renderPresentLibrary(workspace, given, tables);
   const service = { ...given, ...stack };
+  if (service.orm === 'doctrine') return renderSymfonyAgain({ workspace, service, tables }, generated);
   const style = codeStyleOf(workspace, service);
   const extension = extensionOf(style.language);
   const has = (name: string): boolean => files.has(`${name}${extension}`);
@@ -76,6 +78,14 @@ export function renderAgain(
   return [...new Map(rendered.map((each) => [each.file, each])).values()];
 }
 
+function renderSymfonyAgain(target: SymfonyTarget, { files }: GeneratedCode): readonly NewFile[] {
+  const rendered = [
+    ...(files.has('Outbox.php') ? renderSymfonyFiles(target, 'outbox') : []),
+    ...(files.has('Inbox.php') ? renderSymfonyFiles(target, 'inbox') : []),
+  ];
+  return [...new Map(rendered.map((each) => [each.file, each])).values()];
+}
+
 /** Names of services whose code was written from other templates than those of today. */
 export function olderServices(project: Project): readonly string[] {
   return resolveServices(project.workspace, project.config)
@@ -86,7 +96,12 @@ export function olderServices(project: Project): readonly string[] {
         renderAgain(project, service, generated).some(({ file, content }) => {
           const base = generated.files.get(path.posix.relative(service.outbox, file));
           // Other files than code are told apart from their format by a formatter alone, and that takes its time.
-          return base !== undefined && /\.[jt]s$/.test(file) && !isWhitelist(file) && !isSameCode(file, base, content);
+          return (
+            base !== undefined &&
+            /\.(?:[jt]s|php)$/.test(file) &&
+            !isWhitelist(file) &&
+            !isSameCode(file, base, content)
+          );
         })
       );
     })

@@ -1,0 +1,106 @@
+import { createHash } from 'node:crypto';
+import type { ServiceConfig } from '../../core/config.js';
+import type { Edit } from '../../core/edit.js';
+import type { NewFile } from '../../core/outcome.js';
+import { joinPath } from '../../workspace/paths.js';
+import { filesIn, type Workspace } from '../../workspace/workspace.js';
+import { outboxNamespace } from './application.js';
+
+type Placed = Pick<ServiceConfig, 'root' | 'outbox'>;
+
+/** An entry of the relay's whitelist: a class in `Routes/`. */
+export interface SymfonyRoute {
+  readonly file: string;
+  readonly kind: 'message' | 'port';
+  /** The class or interface that it allows, without a leading backslash. */
+  readonly type: string;
+}
+
+/**
+ * Returns what allows the relay to build these messages and to call these ports: a new file for each that has none.
+ * Names are fully qualified. A parent class or an interface allows its subtypes. A port is autowired by its type.
+ */
+export function symfonyRuntimeChanges(
+  workspace: Workspace,
+  service: Placed,
+  { messages, ports }: { readonly messages: readonly string[]; readonly ports: readonly string[] },
+): { readonly edits: readonly Edit[]; readonly newFiles: readonly NewFile[] } {
+  const namespace = outboxNamespace(workspace, service) ?? 'App\\Outbox';
+  const routes = [...readSymfonyRoutes(workspace, service)];
+  const newFiles: NewFile[] = [];
+  for (const [kind, names] of [['message', messages] as const, ['port', ports] as const]) {
+    for (const type of names.map((name) => name.replace(/^\\/, ''))) {
+      if (routes.some((route) => route.kind === kind && route.type === type)) continue;
+      const taken = [...filesIn(workspace, routeFolder(service)), ...newFiles.map(({ file }) => file)];
+      const name = routeName(service, type, taken);
+      const route = { file: joinPath(routeFolder(service), `${name}.php`), kind, type };
+      routes.push(route);
+      newFiles.push({ file: route.file, content: routeText(namespace, name, route) });
+    }
+  }
+  return { edits: [], newFiles };
+}
+
+/** Reads the whitelist. A file that does not name its type as `X::class` is left out. */
+export function readSymfonyRoutes(workspace: Workspace, service: Placed): readonly SymfonyRoute[] {
+  return filesIn(workspace, routeFolder(service)).flatMap((file): SymfonyRoute[] => {
+    const text = workspace.read(file) ?? '';
+    const [, name] = /function\s+type\s*\(\s*\)[^{]*\{\s*return\s+([^\s;:]+)::class/.exec(text) ?? [];
+    if (name === undefined || !file.endsWith('.php')) return [];
+    const kind = /\bimplements\s[^{]*\bPortRoute\b/.test(text) ? 'port' : 'message';
+    return [{ file, kind, type: resolveName(text, name) }];
+  });
+}
+
+/** A formatter may have turned the qualified name into an import. */
+function resolveName(text: string, name: string): string {
+  if (name.startsWith('\\')) return name.slice(1);
+  const [first = '', ...rest] = name.split('\\');
+  const imported = [...text.matchAll(/^use\s+\\?([^\s;]+)(?:\s+as\s+([^\s;]+))?\s*;/gm)].find(
+    ([, full = '', alias]) => (alias ?? shortName(full)) === first,
+  );
+  return [imported?.[1] ?? `${/^namespace\s+([^\s;]+)/m.exec(text)?.[1] ?? ''}\\${first}`, ...rest].join('\\');
+}
+
+function routeFolder({ outbox }: Placed): string {
+  return joinPath(outbox, 'Routes');
+}
+
+/** `OrderPlacedRoute`, with a hash if another class of that name has a route. Some file systems ignore case. */
+function routeName(service: Placed, type: string, taken: readonly string[]): string {
+  const name = `${shortName(type)}Route`;
+  const file = joinPath(routeFolder(service), `${name}.php`).toLowerCase();
+  if (name.toLowerCase() !== 'portroute' && !taken.some((each) => each.toLowerCase() === file)) return name;
+  return `${shortName(type)}${createHash('sha256').update(type).digest('hex').slice(0, 6)}Route`;
+}
+
+function shortName(type: string): string {
+  return type.slice(type.lastIndexOf('\\') + 1);
+}
+
+function routeText(namespace: string, name: string, { kind, type }: SymfonyRoute): string {
+  const contract = kind === 'port' ? 'PortRoute' : 'Route';
+  const isImported = type.includes('\\') && shortName(type).toLowerCase() !== contract.toLowerCase();
+  const local = isImported ? shortName(type) : `\\${type}`;
+  const imports = [`${namespace}\\Routing\\${contract}`, ...(isImported ? [type] : [])].sort();
+  const method = (signature: string, value: string): string =>
+    `    public ${signature}\n    {\n        return ${value};\n    }`;
+  const members = [
+    ...(kind === 'port' ? [`    public function __construct(private ${local} $port)\n    {\n    }`] : []),
+    method('static function type(): string', `${local}::class`),
+    ...(kind === 'port' ? [method('function port(): object', '$this->port')] : []),
+  ];
+  return `<?php
+
+declare(strict_types=1);
+
+namespace ${namespace}\\Routes;
+
+${imports.map((each) => `use ${each};`).join('\n')}
+
+final class ${name} implements ${contract}
+{
+${members.join('\n\n')}
+}
+`;
+}

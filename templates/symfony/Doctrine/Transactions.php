@@ -1,0 +1,160 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Doctrine;
+
+use Doctrine\DBAL\Connection;
+use Doctrine\ORM\EntityManagerInterface;
+use Doctrine\ORM\Events;
+use Symfony\Component\Messenger\Bridge\Doctrine\Transport\DoctrineTransport;
+
+/** Transactions on the default entity manager's connection. Unlike wrapInTransaction(), they add no flush. */
+final class Transactions
+{
+    private int $depth = 0;
+    private int $flushes = 0;
+
+    public function __construct(private EntityManagerInterface $entityManager)
+    {
+    }
+
+    /** Returns the nesting level; 0 outside a transaction. */
+    public function level(): int
+    {
+        return $this->entityManager->getConnection()->getTransactionNestingLevel();
+    }
+
+    /**
+     * Runs $work in a new transaction, or behind a savepoint of the open one.
+     *
+     * @template T
+     *
+     * @param callable(): T $work
+     *
+     * @return T
+     */
+    public function run(callable $work): mixed
+    {
+        $connection = $this->entityManager->getConnection();
+        $events = $this->entityManager->getEventManager();
+        $flushes = $this->flushes;
+        if (1 === ++$this->depth) {
+            $events->addEventListener([Events::onFlush], $this);
+        }
+        try {
+            return $connection->isTransactionActive() ? $this->inSavepoint($connection, $work) : $this->inTransaction($connection, $work);
+        } catch (\Throwable $error) {
+            // The entity manager believes that its changes are saved, and they were rolled back.
+            if ($this->flushes > $flushes) {
+                $this->entityManager->close();
+            }
+
+            throw $error;
+        } finally {
+            if (0 === --$this->depth) {
+                $events->removeEventListener([Events::onFlush], $this);
+            }
+        }
+    }
+
+    /** Whether a transport is `doctrine://` on this connection, so that what it sends commits with the data. */
+    public function cover(object $transport): bool
+    {
+        // Messenger has no accessor for either connection.
+        $queue = $transport instanceof DoctrineTransport ? get_mangled_object_vars($transport)["\0".DoctrineTransport::class."\0connection"] ?? null : null;
+
+        return \is_object($queue) && \in_array($this->entityManager->getConnection(), get_mangled_object_vars($queue), true);
+    }
+
+    /** @internal counts the flushes that write */
+    public function onFlush(): void
+    {
+        $unit = $this->entityManager->getUnitOfWork();
+        if ($unit->getScheduledEntityInsertions() || $unit->getScheduledEntityUpdates() || $unit->getScheduledEntityDeletions()
+            || $unit->getScheduledCollectionUpdates() || $unit->getScheduledCollectionDeletions()) {
+            ++$this->flushes;
+        }
+    }
+
+    private function inTransaction(Connection $connection, callable $work): mixed
+    {
+        // Before DBAL 4, which dropped getEventManager(), a nested rollback spoils the whole transaction by default.
+        $lacksSavepoints = method_exists($connection, 'getEventManager') && !$connection->getNestTransactionsWithSavepoints();
+        if ($lacksSavepoints) {
+            $connection->setNestTransactionsWithSavepoints(true);
+        }
+        try {
+            $connection->beginTransaction();
+            // COMMIT succeeds even if the database gave up the transaction over an error that $work caught. RELEASE fails.
+            $result = $this->inSavepoint($connection, $work);
+            $connection->commit();
+
+            return $result;
+        } catch (\Throwable $error) {
+            $this->rollBack($connection);
+
+            throw $error;
+        } finally {
+            if ($lacksSavepoints && !$connection->isTransactionActive()) {
+                $connection->setNestTransactionsWithSavepoints(false);
+            }
+        }
+    }
+
+    private function inSavepoint(Connection $connection, callable $work): mixed
+    {
+        $level = $connection->getTransactionNestingLevel();
+        $savepoint = 'outbox_'.$this->depth;
+        $connection->createSavepoint($savepoint);
+        try {
+            $result = $work();
+            if ($connection->getTransactionNestingLevel() !== $level) {
+                throw new \LogicException('The work of an outbox scope or inbox must end each transaction that it begins, and no other.');
+            }
+            $connection->releaseSavepoint($savepoint);
+
+            return $result;
+        } catch (\Throwable $error) {
+            try {
+                while ($connection->getTransactionNestingLevel() > $level) {
+                    $connection->rollBack();
+                }
+                $connection->rollbackSavepoint($savepoint);
+            } catch (\Throwable) {
+                // The whole transaction is gone, as after a deadlock on MySQL. The first error tells why.
+                if ($connection->isTransactionActive()) {
+                    $connection->setRollbackOnly();
+                }
+            }
+
+            throw $error;
+        }
+    }
+
+    private function rollBack(Connection $connection): void
+    {
+        try {
+            while ($connection->isTransactionActive()) {
+                $connection->rollBack();
+            }
+        } catch (\Throwable) {
+            // DBAL and the database disagree on what is open. The next query reconnects.
+            $connection->close();
+            if (!$connection->isTransactionActive()) {
+                $this->clearRollbackOnly($connection);
+            }
+        }
+    }
+
+    /** Only a complete rollback resets this flag of DBAL, which would fail every later commit. */
+    private function clearRollbackOnly(Connection $connection): void
+    {
+        try {
+            $connection->beginTransaction();
+            $connection->rollBack();
+        } catch (\Throwable) {
+            $connection->close();
+        }
+    }
+}

@@ -1,0 +1,27 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Messenger;
+
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
+
+/** @internal stands in for a transport while a scope is open */
+final class CapturingSender implements SenderInterface
+{
+    private function __construct(private \Closure $capture)
+    {
+    }
+
+    /** @param \Closure(Envelope): Envelope $capture */
+    public static function create(\Closure $capture): self
+    {
+        return new self($capture);
+    }
+
+    public function send(Envelope $envelope): Envelope
+    {
+        return ($this->capture)($envelope);
+    }
+}

@@ -1,0 +1,37 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Messenger;
+
+use App\Outbox\Scope\Scopes;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
+use Symfony\Component\Messenger\Transport\Sender\SendersLocatorInterface;
+use Symfony\Component\Messenger\Transport\Sync\SyncTransport;
+
+/** Decorates `messenger.senders_locator`. Inside a scope, envelopes go to the outbox in place of their transports. */
+final class OutboxSendersLocator implements SendersLocatorInterface
+{
+    public function __construct(private SendersLocatorInterface $outboxSenders, private Scopes $scopes)
+    {
+    }
+
+    public function getSenders(Envelope $envelope): iterable
+    {
+        if (!$this->scopes->isOpen()) {
+            return $this->outboxSenders->getSenders($envelope);
+        }
+        $senders = [];
+        foreach ($this->outboxSenders->getSenders($envelope) as $name => $sender) {
+            $senders[$name] = $sender;
+        }
+        $brokers = array_filter($senders, static fn (SenderInterface $sender): bool => !$sender instanceof SyncTransport);
+        $names = array_map('strval', array_keys($brokers));
+        foreach ($brokers as $name => $sender) {
+            $senders[$name] = CapturingSender::create(fn (Envelope $sent): Envelope => $this->scopes->captureSend($sent, $sender, $names));
+        }
+
+        return $senders;
+    }
+}

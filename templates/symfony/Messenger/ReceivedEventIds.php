@@ -1,0 +1,61 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Messenger;
+
+use App\Outbox\EventId;
+use App\Outbox\EventIdStamp;
+use Symfony\Component\EventDispatcher\EventSubscriberInterface;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Event\WorkerMessageReceivedEvent;
+use Symfony\Component\Messenger\Stamp\ReceivedStamp;
+
+/** Remembers the event id of a received envelope, since a handler only gets the message. */
+final class ReceivedEventIds implements EventSubscriberInterface
+{
+    /** @var \WeakMap<object, string|null> */
+    private \WeakMap $ids;
+
+    public function __construct()
+    {
+        $this->ids = new \WeakMap();
+    }
+
+    public static function getSubscribedEvents(): array
+    {
+        return [WorkerMessageReceivedEvent::class => ['onReceived', -1024]];
+    }
+
+    public function find(object $message): ?string
+    {
+        return $this->ids[$message] ?? null;
+    }
+
+    /** Serves buses without the default middleware. */
+    public function onReceived(WorkerMessageReceivedEvent $event): void
+    {
+        $this->ids[$event->getEnvelope()->getMessage()] = self::idOf($event->getEnvelope());
+    }
+
+    /** Serves envelopes that no worker received, such as those of `sync://`. */
+    public function during(Envelope $envelope, \Closure $handle): Envelope
+    {
+        if (null === $envelope->last(ReceivedStamp::class)) {
+            return $handle();
+        }
+        $message = $envelope->getMessage();
+        $before = $this->find($message);
+        $this->ids[$message] = self::idOf($envelope);
+        try {
+            return $handle();
+        } finally {
+            $this->ids[$message] = $before;
+        }
+    }
+
+    private static function idOf(Envelope $envelope): ?string
+    {
+        return EventId::parse($envelope->last(EventIdStamp::class)?->getEventId());
+    }
+}

@@ -1,0 +1,125 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox;
+
+use App\Outbox\Doctrine\Transactions;
+use App\Outbox\Messenger\Transports;
+use App\Outbox\Routing\Whitelist;
+use App\Outbox\Scope\Scope;
+use App\Outbox\Scope\Scopes;
+use App\Outbox\Storage\Destination;
+use App\Outbox\Storage\OutboxMessageFactory;
+use App\Outbox\Storage\OutboxRepository;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Stamp\BusNameStamp;
+use Symfony\Component\Messenger\Stamp\StampInterface;
+
+/** Stores messages in the transaction that saves the data. `app:outbox:dispatch` sends them. */
+class Outbox
+{
+    public function __construct(
+        private OutboxRepository $repository,
+        private OutboxMessageFactory $factory,
+        private Transactions $transactions,
+        private Transports $transports,
+        private Whitelist $whitelist,
+        private Scopes $scopes,
+    ) {
+    }
+
+    /**
+     * Stores a message in the open transaction. Never flushes.
+     *
+     * @param StampInterface[] $stamps
+     * @param string|null      $bus    the id of the bus that handles the message, unless that is the default bus
+     *
+     * @return Envelope the message with its stamps and its event id, for a dispatch after the commit
+     */
+    public function store(object $message, array $stamps = [], ?string $bus = null): Envelope
+    {
+        $envelope = Envelope::wrap($message, $stamps);
+        if (0 === $this->transactions->level()) {
+            throw new \LogicException(sprintf('Cannot store "%s" in the outbox: no transaction is open. Call store() in the transaction that saves the data.', $envelope->getMessage()::class));
+        }
+        if (null !== $bus && null === $envelope->last(BusNameStamp::class)) {
+            $envelope = $envelope->with(new BusNameStamp($bus));
+        }
+
+        return $this->insert($envelope, Destination::transports($this->transports->namesFor($envelope)));
+    }
+
+    /**
+     * Runs $work in a transaction. The listed messages that it dispatches are stored, and also sent after the commit.
+     *
+     * @template T
+     *
+     * @param class-string[] $messageClasses
+     * @param callable(): T  $work
+     * @param bool           $logSendErrors  log an error of the send instead of throwing it
+     *
+     * @return T
+     */
+    public function dualPublish(array $messageClasses, callable $work, bool $logSendErrors = false): mixed
+    {
+        return $this->scopes->run($this->scope($messageClasses, true, $logSendErrors), $work);
+    }
+
+    /**
+     * Runs $work in a transaction. The listed messages that it dispatches are stored, and only the relay sends them.
+     *
+     * @template T
+     *
+     * @param class-string[] $messageClasses
+     * @param callable(): T  $work
+     * @param bool           $logSendErrors  log an error of sending other messages instead of throwing it
+     *
+     * @return T
+     */
+    public function storeOnly(array $messageClasses, callable $work, bool $logSendErrors = false): mixed
+    {
+        return $this->scopes->run($this->scope($messageClasses, false, $logSendErrors), $work);
+    }
+
+    /**
+     * Stands for `$port->$method(...$messages)` inside dualPublish() or storeOnly().
+     *
+     * @param class-string $port     a type that has a PortRoute
+     * @param object[]     $messages
+     */
+    public function publishThrough(string $port, string $method, array $messages): void
+    {
+        $service = $this->whitelist->port($port, $method);
+        $this->scopes->capturePortCall(
+            $messages,
+            fn (object $message): Envelope => $this->insert(new Envelope($message), Destination::port($port, $method)),
+            static fn (array $messages) => $service->$method(...$messages),
+        );
+    }
+
+    /** @param class-string[] $messageClasses */
+    private function scope(array $messageClasses, bool $alsoSends, bool $logSendErrors): Scope
+    {
+        return Scope::create(
+            $messageClasses,
+            $alsoSends,
+            $logSendErrors,
+            $this->transactions,
+            fn (Envelope $envelope, array $transports): Envelope => $this->insert($envelope, Destination::transports($transports)),
+        );
+    }
+
+    private function insert(Envelope $envelope, Destination $destination): Envelope
+    {
+        $id = EventId::parse($envelope->last(EventIdStamp::class)?->getEventId()) ?? EventId::of($envelope->getMessage());
+        $store = fn (EventIdStamp $stamp): bool => $this->repository->store($this->factory->create($stamp->getEventId(), $envelope, $destination));
+        // An id that is taken belongs to an earlier dispatch. This one is another message, and must not be dropped.
+        if (!$store($stamp = new EventIdStamp($id)) && !$store($stamp = new EventIdStamp())) {
+            throw new \RuntimeException(sprintf('The outbox table refuses "%s". Has it a unique key besides its id, or a trigger?', $envelope->getMessage()::class));
+        }
+        $this->scopes->noteStored($stamp, fn (array $ids): array => $this->repository->findExisting($ids));
+
+        return $envelope->withoutAll(EventIdStamp::class)->with($stamp);
+    }
+}

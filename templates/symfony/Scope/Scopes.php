@@ -1,0 +1,226 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Scope;
+
+use App\Outbox\EventIdStamp;
+use Psr\Log\LoggerInterface;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
+
+/** @internal the open scopes: stores the messages that they list, and holds sends back until the commit */
+final class Scopes
+{
+    /** @var list<Scope> innermost first */
+    private array $open = [];
+
+    /** @var list<Scope> ended inside a caller's transaction, with sends that wait for its end */
+    private array $waiting = [];
+
+    /** @var \WeakMap<EventIdStamp, true> */
+    private \WeakMap $stored;
+
+    private \Closure $findExisting;
+
+    public function __construct(private ?LoggerInterface $logger = null)
+    {
+        $this->stored = new \WeakMap();
+    }
+
+    public function isOpen(): bool
+    {
+        return [] !== $this->open;
+    }
+
+    /** Returns the innermost scope that lists the message. */
+    public function findListing(object $message): ?Scope
+    {
+        foreach ($this->open as $scope) {
+            if ($scope->lists($message)) {
+                return $scope;
+            }
+        }
+
+        return null;
+    }
+
+    public function run(Scope $scope, callable $work): mixed
+    {
+        $this->sendCommitted();
+        $result = $scope->transactions->run(function () use ($scope, $work) {
+            $scope->level = $scope->transactions->level();
+            array_unshift($this->open, $scope);
+            try {
+                $result = $work();
+            } finally {
+                array_shift($this->open);
+            }
+
+            return null === $scope->storeError ? $result : throw $scope->storeError;
+        });
+        if ($this->isOpen()) {
+            $this->handOver($scope, $this->open[0]);
+        } elseif ($scope->transactions->level() > 0) {
+            $this->waitForCaller($scope);
+        } else {
+            $this->send($scope->sends, $scope->rows, true);
+        }
+
+        return $result;
+    }
+
+    /** @param \Closure(string[]): string[] $findExisting returns those of the given ids that have a row */
+    public function noteStored(EventIdStamp $stamp, \Closure $findExisting): void
+    {
+        $this->findExisting = $findExisting;
+        $this->stored[$stamp] = true;
+        if ($this->isOpen() && $this->open[0]->transactions->level() === $this->open[0]->level) {
+            $this->open[0]->rows[$stamp->getEventId()] = true;
+        }
+    }
+
+    /**
+     * Takes an envelope in place of one of its transports.
+     *
+     * @param string[] $transports all that get the envelope, so that one row serves them
+     */
+    public function captureSend(Envelope $envelope, SenderInterface $sender, array $transports): Envelope
+    {
+        $listing = $this->findListing($envelope->getMessage());
+        if (null === $listing && $this->open[0]->transactions->cover($sender)) {
+            return $sender->send($envelope);
+        }
+        if (null !== $listing && null === $this->rowOf($envelope)) {
+            $envelope = $this->store(static fn (): Envelope => ($listing->store)($envelope, $transports));
+        }
+        if (null === $listing || $listing->alsoSends) {
+            $stamps = array_merge(...array_values($envelope->all()));
+            $send = static fn (array $messages) => $sender->send(new Envelope($messages[0], $stamps));
+            $this->defer([$envelope->getMessage()], [$this->rowOf($envelope)], $send);
+        }
+
+        return $envelope;
+    }
+
+    /**
+     * @param object[]                   $messages
+     * @param \Closure(object): Envelope $store
+     * @param \Closure(object[]): mixed  $send
+     */
+    public function capturePortCall(array $messages, \Closure $store, \Closure $send): void
+    {
+        if (!$this->isOpen()) {
+            throw new \LogicException('Outbox::publishThrough() must be called inside dualPublish() or storeOnly().');
+        }
+        [$toSend, $rowIds] = [[], []];
+        foreach ($messages as $message) {
+            $rowId = $this->rowOf($this->store(static fn (): Envelope => $store($message)));
+            if (($this->findListing($message) ?? $this->open[0])->alsoSends) {
+                $toSend[] = $message;
+                $rowIds[] = $rowId;
+            }
+        }
+        $this->defer($toSend, $rowIds, $send);
+    }
+
+    /** Sends what waited for a caller's transaction, if that has ended. Errors are logged: the scope has long returned. */
+    public function sendCommitted(): void
+    {
+        while ([] !== $this->waiting && 0 === $this->waiting[0]->transactions->level()) {
+            $this->send(array_shift($this->waiting)->sends, [], false);
+        }
+    }
+
+    /** @param \Closure(): Envelope $store */
+    private function store(\Closure $store): Envelope
+    {
+        try {
+            return $store();
+        } catch (\Throwable $error) {
+            // Code that swallows errors of the bus must not commit its data without the message.
+            $this->open[0]->storeError ??= $error;
+
+            throw $error;
+        }
+    }
+
+    private function rowOf(Envelope $envelope): ?string
+    {
+        $stamp = $envelope->last(EventIdStamp::class);
+
+        return null !== $stamp && isset($this->stored[$stamp]) ? $stamp->getEventId() : null;
+    }
+
+    private function defer(array $messages, array $rowIds, \Closure $send): void
+    {
+        $this->open[0]->sends[] = DeferredSend::create($messages, $rowIds, $send, $this->open[0]->logsSendErrors);
+    }
+
+    private function handOver(Scope $inner, Scope $outer): void
+    {
+        array_push($outer->sends, ...$inner->sends);
+        if ($inner->level === $outer->level) {
+            $outer->rows += $inner->rows;
+        }
+    }
+
+    /** DBAL does not report a commit, so a row of the scope has to tell later whether the caller committed. */
+    private function waitForCaller(Scope $scope): void
+    {
+        $witness = array_key_first($scope->rows);
+        [$now, $later] = [[], []];
+        foreach ($scope->sends as $send) {
+            $send->rowIds = array_map(static fn (?string $id): ?string => $id ?? $witness, $send->rowIds);
+            if (\in_array(null, $send->rowIds, true)) {
+                $now[] = $send;
+            } else {
+                $later[] = $send;
+            }
+        }
+        // Without a row nothing can tell. These go out inside the caller's transaction, as they would without a scope.
+        $this->send($now, [], true);
+        $scope->sends = $later;
+        if ([] !== $later) {
+            $this->waiting[] = $scope;
+        }
+    }
+
+    /**
+     * @param list<DeferredSend>  $sends
+     * @param array<string, true> $committed rows that are known to exist
+     */
+    private function send(array $sends, array $committed, bool $mayThrow): void
+    {
+        $thrown = null;
+        $rolledBack = null;
+        foreach ($sends as $send) {
+            try {
+                $send->send($rolledBack ??= $this->findRolledBack($sends, $committed));
+            } catch (\Throwable $error) {
+                if ($mayThrow && !$send->logsErrors && null === $thrown) {
+                    $thrown = $error;
+                } else {
+                    $this->logger?->error('Could not send {class} after the commit: {error}', ['class' => $send->describe(), 'error' => $error->getMessage(), 'exception' => $error]);
+                }
+            }
+        }
+        if (null !== $thrown) {
+            throw $thrown;
+        }
+    }
+
+    /**
+     * @param list<DeferredSend>  $sends
+     * @param array<string, true> $committed
+     *
+     * @return string[]
+     */
+    private function findRolledBack(array $sends, array $committed): array
+    {
+        $ids = array_merge(...array_map(static fn (DeferredSend $send): array => $send->rowIds, $sends));
+        $unsure = array_diff(array_unique(array_filter($ids)), array_keys($committed));
+
+        return [] === $unsure ? [] : array_diff($unsure, ($this->findExisting)($unsure));
+    }
+}

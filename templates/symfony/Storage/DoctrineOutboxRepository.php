@@ -1,0 +1,151 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Storage;
+
+use App\Outbox\Doctrine\Sql;
+use App\Outbox\EventId;
+use Doctrine\DBAL\Connection;
+use Doctrine\DBAL\Exception\UniqueConstraintViolationException;
+use Doctrine\ORM\EntityManagerInterface;
+
+/** Uses the default entity manager's connection, so that a row commits together with the entities. */
+final class DoctrineOutboxRepository implements OutboxRepository
+{
+    private const TABLE = 'outbox';
+
+    public function __construct(private EntityManagerInterface $entityManager, private Sql $sql)
+    {
+    }
+
+    public function store(OutboxMessage $message): bool
+    {
+        $insert = "INSERT INTO {$this->table()} (id, aggregate_type, aggregate_id, message_type, payload, occurred_at, available_at, status)
+            VALUES ({$this->sql->id($message->id)}, ?, ?, ?, ?, {$this->sql->now()}, {$this->sql->now()}, 'pending')";
+        $values = [$message->aggregateType, $message->aggregateId, $message->type, $this->sql->escape($message->payload)];
+        try {
+            // On PostgreSQL an error would abort the transaction.
+            return $this->connection()->executeStatement($this->sql->isPostgresql() ? "$insert ON CONFLICT DO NOTHING" : $insert, $values) > 0;
+        } catch (UniqueConstraintViolationException) {
+            return false;
+        }
+    }
+
+    public function findExisting(array $ids): array
+    {
+        return $this->selectIds("id IN ({$this->sql->ids($ids)})");
+    }
+
+    public function withLocks(callable $work): mixed
+    {
+        $connection = $this->connection();
+        try {
+            if ($this->sql->isMysql()) {
+                // REPEATABLE READ would lock the gaps between rows, and block the application's inserts.
+                $connection->executeStatement('SET TRANSACTION ISOLATION LEVEL READ COMMITTED');
+            }
+            $connection->beginTransaction();
+            if ($this->sql->isPostgresql()) {
+                // With statistics from an empty outbox, the planner would sort a whole backlog for each batch.
+                $connection->executeQuery("SELECT set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true), set_config('enable_sort', 'off', true), set_config('jit', 'off', true)");
+            }
+            $result = $work();
+            $connection->commit();
+
+            return $result;
+        } catch (\Throwable $error) {
+            // This rolls back, and the next query reconnects.
+            $connection->close();
+
+            throw $error;
+        }
+    }
+
+    public function fetchPending(int $limit, \DateTimeInterface $cutOverAt, array $exceptTypes = []): array
+    {
+        $types = [] === $exceptTypes ? '' : 'AND message_type NOT IN ('.implode(', ', array_fill(0, \count($exceptTypes), '?')).')';
+        // InnoDB's index ends with the id already. To sort by it, MySQL would read and lock the whole backlog.
+        $order = $this->sql->isMysql() ? 'occurred_at' : 'occurred_at, id';
+        $rows = $this->connection()->fetchAllNumeric(
+            "SELECT {$this->sql->hex('id')} AS hex_id, message_type, aggregate_type, aggregate_id, {$this->sql->json('payload')}, attempts, {$this->sql->secondsSince('occurred_at')}
+            FROM {$this->table()}
+            WHERE status = 'pending' AND occurred_at >= {$this->sql->time($cutOverAt)} AND available_at <= {$this->sql->now()} $types
+            ORDER BY $order LIMIT $limit {$this->sql->skipLocked()}",
+            array_values($exceptTypes),
+        );
+
+        return array_map(static fn (array $row) => OutboxMessage::create(EventId::fromHex($row[0]), $row[1], $row[2], $row[3], $row[4], (int) $row[5], (int) $row[6]), $rows);
+    }
+
+    public function markSent(array $ids): void
+    {
+        $this->update($ids, "status = 'sent', sent_at = {$this->sql->now()}, last_error = NULL");
+    }
+
+    public function reschedule(string $id, int $attempts, string $error, int $delayInSeconds): void
+    {
+        $this->update([$id], "attempts = $attempts, last_error = ?, available_at = {$this->sql->now($delayInSeconds)}", [$this->toText($error)]);
+    }
+
+    public function markFailed(string $id, int $attempts, string $error): void
+    {
+        $this->update([$id], "status = 'failed', attempts = $attempts, last_error = ?", [$this->toText($error)]);
+    }
+
+    public function retryFailed(int $limit, array $ids = [], ?string $type = null): int
+    {
+        $filter = ([] === $ids ? '' : " AND id IN ({$this->sql->ids($ids)})").(null === $type ? '' : ' AND message_type = ?');
+        $failed = $this->selectIds("status = 'failed'$filter ORDER BY occurred_at LIMIT $limit", null === $type ? [] : [$type]);
+
+        return $this->update($failed, "status = 'pending', attempts = 0, available_at = {$this->sql->now()}", [], "AND status = 'failed'");
+    }
+
+    public function purgeSent(int $limit, int $days): int
+    {
+        $before = $this->sql->now(-$days * 86400);
+        $ids = $this->selectIds("status = 'sent' AND occurred_at < $before AND sent_at < $before ORDER BY occurred_at LIMIT $limit");
+
+        return [] === $ids ? 0 : (int) $this->connection()->executeStatement("DELETE FROM {$this->table()} WHERE id IN ({$this->sql->ids($ids)}) AND status = 'sent'");
+    }
+
+    public function sample(string $status, int $limit, \DateTimeInterface $since): array
+    {
+        $rows = $this->connection()->fetchAllNumeric(
+            "SELECT message_type, COUNT(*), {$this->sql->secondsSince('MIN(occurred_at)')}
+            FROM (SELECT message_type, occurred_at FROM {$this->table()} WHERE status = ? AND occurred_at >= {$this->sql->time($since)} ORDER BY occurred_at LIMIT $limit) oldest
+            GROUP BY message_type",
+            [$status],
+        );
+
+        return array_combine(array_column($rows, 0), array_map(static fn (array $row): array => ['count' => (int) $row[1], 'oldestInSeconds' => (int) $row[2]], $rows));
+    }
+
+    /** @return string[] */
+    private function selectIds(string $condition, array $values = []): array
+    {
+        return array_map([EventId::class, 'fromHex'], $this->connection()->fetchFirstColumn("SELECT {$this->sql->hex('id')} FROM {$this->table()} WHERE $condition", $values));
+    }
+
+    /** @param string[] $ids */
+    private function update(array $ids, string $changes, array $values = [], string $condition = ''): int
+    {
+        return [] === $ids ? 0 : (int) $this->connection()->executeStatement("UPDATE {$this->table()} SET $changes WHERE id IN ({$this->sql->ids($ids)}) $condition", $values);
+    }
+
+    /** An error may quote bytes that a text column refuses. */
+    private function toText(string $error): string
+    {
+        return $this->sql->escape(json_decode(json_encode(str_replace("\0", ' ', substr($error, 0, 2000)), \JSON_INVALID_UTF8_SUBSTITUTE)));
+    }
+
+    private function table(): string
+    {
+        return $this->sql->table(self::TABLE);
+    }
+
+    private function connection(): Connection
+    {
+        return $this->entityManager->getConnection();
+    }
+}

@@ -1,0 +1,115 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Storage;
+
+use App\Outbox\EventIdStamp;
+use App\Outbox\Payload\Decoder;
+use App\Outbox\Payload\Encoder;
+use App\Outbox\Routing\NestedClasses;
+use App\Outbox\Routing\Route;
+use App\Outbox\Routing\Whitelist;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Stamp\DelayStamp;
+use Symfony\Component\Messenger\Stamp\DispatchAfterCurrentBusStamp;
+use Symfony\Component\Messenger\Stamp\NonSendableStampInterface;
+use Symfony\Component\Messenger\Stamp\ReceivedStamp;
+use Symfony\Component\Messenger\Stamp\SentStamp;
+
+/** Turns envelopes into rows, and rows of whitelisted types back into envelopes. */
+final class OutboxMessageFactory
+{
+    private const NOT_STORED = [EventIdStamp::class, SentStamp::class, ReceivedStamp::class, DispatchAfterCurrentBusStamp::class];
+
+    public function __construct(private Whitelist $whitelist, private NestedClasses $nestedClasses)
+    {
+    }
+
+    public function create(string $id, Envelope $envelope, Destination $destination): OutboxMessage
+    {
+        $message = $envelope->getMessage();
+        try {
+            $data = Encoder::encode($message);
+            $payload = Encoder::toJson(['message' => $data, 'stamps' => self::encodeStamps($envelope)] + $destination->toPayload());
+        } catch (\Exception $error) {
+            throw new \InvalidArgumentException(sprintf('Cannot store "%s" in the outbox: %s', get_debug_type($message), $error->getMessage()), 0, $error);
+        }
+        [$aggregateType, $aggregateId] = self::findAggregate($data['@preview'] ?? $data) ?? ['message', $id];
+
+        return OutboxMessage::create($id, $message::class, $aggregateType, $aggregateId, $payload);
+    }
+
+    /** @return array{Envelope, Destination} */
+    public function restore(OutboxMessage $row): array
+    {
+        $payload = json_decode($row->payload, true, 512, \JSON_THROW_ON_ERROR);
+        if (!isset($payload['message'], $payload['stamps'])) {
+            throw new \UnexpectedValueException('The payload lacks "message" or "stamps".');
+        }
+        $forbidden = $this->whitelist->allows($row->type)
+            ? $this->nestedClasses->findForbidden($row->type, Decoder::classesIn([$payload['message'], $payload['stamps']]))
+            : [$row->type];
+        if ([] !== $forbidden) {
+            throw new \UnexpectedValueException(sprintf('The payload has a "%s", which is not on the whitelist. If it belongs there, add a %s for it.', $forbidden[0], Route::class));
+        }
+        $message = Decoder::decode($payload['message']);
+        if (!$message instanceof $row->type) {
+            throw new \UnexpectedValueException(sprintf('The payload is a "%s", not a "%s".', get_debug_type($message), $row->type));
+        }
+        $envelope = new Envelope($message, [...Decoder::decode($payload['stamps']), new EventIdStamp($row->id)]);
+
+        return [self::withRemainingDelay($envelope, $row->ageInSeconds), Destination::fromPayload($payload)];
+    }
+
+    /** Stamps that are not sendable are kept too, since transports read them: AmqpStamp has the routing key. */
+    private static function encodeStamps(Envelope $envelope): array
+    {
+        $encoded = [];
+        foreach (array_merge(...array_values($envelope->all())) as $stamp) {
+            try {
+                if (!\in_array($stamp::class, self::NOT_STORED, true)) {
+                    $encoded[] = Encoder::encode($stamp);
+                }
+            } catch (\Exception $error) {
+                // One that holds a closure or a connection only has a meaning in this process.
+                if (!$stamp instanceof NonSendableStampInterface) {
+                    throw $error;
+                }
+            }
+        }
+
+        return $encoded;
+    }
+
+    /**
+     * Labels the row for people by the first property such as `orderId`. Delivery does not depend on it.
+     *
+     * @return array{string, string}|null
+     */
+    private static function findAggregate(array $properties): ?array
+    {
+        foreach ($properties as $name => $value) {
+            $id = $value['@uid'] ?? $value;
+            if ('eventId' !== $name && 1 === preg_match('/^(\w{1,200})Id$/D', (string) $name, $match)
+                && (\is_int($id) || \is_string($id)) && 1 === preg_match('/^[ -~]{1,255}$/D', (string) $id)) {
+                return [$match[1], (string) $id];
+            }
+        }
+
+        return null;
+    }
+
+    /** A delay counts from the dispatch, so the time in the outbox is deducted. The age may be up to a second too high. */
+    private static function withRemainingDelay(Envelope $envelope, int $ageInSeconds): Envelope
+    {
+        $delay = $envelope->last(DelayStamp::class)?->getDelay();
+        if (null === $delay || $ageInSeconds <= 1) {
+            return $envelope;
+        }
+        $remaining = $delay - ($ageInSeconds - 1) * 1000;
+        $envelope = $envelope->withoutAll(DelayStamp::class);
+
+        return $remaining > 0 ? $envelope->with(new DelayStamp($remaining)) : $envelope;
+    }
+}

@@ -1,0 +1,40 @@
+<?php
+
+declare(strict_types=1);
+
+use App\Outbox\Messenger\OutboxMiddleware;
+use App\Outbox\Messenger\OutboxSendersLocator;
+use Psr\Container\ContainerInterface;
+use Symfony\Component\DependencyInjection\Loader\Configurator\ContainerConfigurator;
+use Symfony\Component\DependencyInjection\ServiceLocator;
+use Symfony\Component\Messenger\Transport\Sender\SendersLocatorInterface;
+use Symfony\Contracts\Service\ServiceProviderInterface;
+
+use function Symfony\Component\DependencyInjection\Loader\Configurator\service;
+use function Symfony\Component\DependencyInjection\Loader\Configurator\tagged_locator;
+
+// The services of the outbox and the inbox. They keep working if config/services.php registers the same classes again,
+// provided that it autowires and autoconfigures them.
+return static function (ContainerConfigurator $container): void {
+    $services = $container->services()->defaults()->autowire()->autoconfigure();
+
+    $services->load('App\\Outbox\\', '../../src/Outbox/');
+
+    $services->set('outbox.senders_locator', OutboxSendersLocator::class)
+        ->decorate('messenger.senders_locator')
+        ->arg('$outboxSenders', service('outbox.senders_locator.inner'));
+
+    $services->set('outbox.middleware', OutboxMiddleware::class)
+        ->decorate('messenger.middleware.dispatch_after_current_bus')
+        ->arg('$inner', service('outbox.middleware.inner'));
+
+    $services->set('outbox.routes', ServiceLocator::class)
+        ->factory('current')
+        ->autowire(false)
+        ->autoconfigure(false)
+        ->args([[tagged_locator('outbox.route')]]);
+
+    $services->alias(ServiceProviderInterface::class.' $outboxRoutes', 'outbox.routes');
+    $services->alias(SendersLocatorInterface::class.' $outboxSenders', 'messenger.senders_locator');
+    $services->alias(ContainerInterface::class.' $outboxReceivers', 'messenger.receiver_locator');
+};
