@@ -13,6 +13,8 @@ export interface SymfonySettings {
   readonly services: ReadonlyMap<string, ServiceDefinition>;
   /** Service ids by alias. A key may name an argument: `Symfony\Component\Messenger\MessageBusInterface $eventBus`. */
   readonly aliases: ReadonlyMap<string, string>;
+  /** With several kernels: every target of an alias on which they differ. `aliases` has the first. */
+  readonly ambiguousAliases: ReadonlyMap<string, readonly string[]>;
   /** `bind` of `_defaults` and of resources, by `$name`, `Type` or `Type $name`. */
   readonly bindings: ReadonlyMap<string, ServiceArgument>;
   /** Tags from `_instanceof`, by class or interface. */
@@ -33,6 +35,8 @@ export interface MessengerSettings {
   readonly defaultBus: string;
   /** The middleware that each bus lists, such as `doctrine_transaction` or a class. The default bus is always there. */
   readonly buses: ReadonlyMap<string, readonly string[]>;
+  /** By bus: the entity manager that its `doctrine_transaction` names, if it names one. */
+  readonly transactionManagers: ReadonlyMap<string, string>;
   readonly transports: ReadonlyMap<string, MessengerTransport>;
   /** Transport names by class, interface, namespace wildcard (`App\Message\*`) or `*`. */
   readonly routing: ReadonlyMap<string, readonly string[]>;

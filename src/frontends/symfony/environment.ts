@@ -1,0 +1,70 @@
+import { joinPath } from '../../workspace/paths.js';
+import type { Workspace } from '../../workspace/workspace.js';
+import { findFiles } from './glob.js';
+
+/** Stands for the part of a string that no committed file tells: `amqp://` may be known when the password is not. */
+export const UNKNOWN_TEXT = '\0';
+
+/** The environment variables of production, as far as committed files tell. `.env.local` is never read. */
+export interface Environment {
+  /** From `.env` or `.env.dist`, `.env.prod`, and a Compose file for production. */
+  readonly variables: ReadonlyMap<string, string>;
+  /** From example files and other Compose files. They count only if nothing else sets a variable. */
+  readonly examples: ReadonlyMap<string, string>;
+}
+
+const EXAMPLE_FILES = [
+  '.env.example',
+  '.env.prod.example',
+  '.env.prod.dist',
+  '.env.dist',
+  '.env.sample',
+  '.env.example_docker',
+  '.env.example.docker',
+  '.env.template',
+];
+
+/** `folders`: where the files may be, the one that wins last. */
+export function readEnvironment(workspace: Workspace, folders: readonly string[]): Environment {
+  const variables = new Map<string, string>();
+  const examples = new Map<string, string>();
+  for (const folder of folders) {
+    const read = (name: string): string | null => workspace.read(joinPath(folder, name));
+    readDotenv(read('.env') ?? read('.env.dist') ?? '', variables);
+    readDotenv(read('.env.prod') ?? '', variables);
+    const composeFiles = findFiles(workspace, joinPath(folder, '{docker-,}compose*.{yaml,yml}'));
+    for (const file of composeFiles.filter((each) => !/(?:dev|test|ci|override|local)[^/]*$/.test(each))) {
+      // A real variable wins over the `.env` files.
+      readCompose(workspace.read(file) ?? '', variables, /prod[^/]*$/.test(file) ? variables : examples);
+    }
+    for (const name of EXAMPLE_FILES.toReversed()) readDotenv(read(name) ?? '', examples);
+  }
+  return { variables, examples };
+}
+
+const ASSIGNMENT = /^[ \t\uFEFF]*(?:export[ \t]+)?([A-Za-z_]\w*)=(?:"((?:[^"\\]|\\[^])*)"|'([^']*)'|(\S*))/gm;
+
+function readDotenv(text: string, variables: Map<string, string>): void {
+  for (const [, name = '', quoted, literal, plain = ''] of text.matchAll(ASSIGNMENT)) {
+    variables.set(name, literal ?? expand(quoted ?? plain, variables));
+  }
+}
+
+const COMPOSE_VARIABLE = /^[ \t]+(?:-[ \t]+["']?([A-Z_][A-Z\d_]*)=|([A-Z_][A-Z\d_]*):[ \t]+["']?)([^\s"']+)/gm;
+
+function readCompose(text: string, known: ReadonlyMap<string, string>, target: Map<string, string>): void {
+  for (const [, listed, mapped = '', value = ''] of text.matchAll(COMPOSE_VARIABLE)) {
+    const expanded = expand(value, known);
+    if (!expanded.startsWith(UNKNOWN_TEXT)) target.set(listed ?? mapped, expanded);
+  }
+}
+
+/** Replaces `$NAME`, `${NAME}` and `${NAME:-default}`. */
+function expand(text: string, variables: ReadonlyMap<string, string>): string {
+  const reference = /(?<!\\)\$(?:(\w+)|\{(\w+)(?::?[-=]((?:[^{}]|\{[^{}]*\})*)|:?\?[^}]*)?\}|\([^)]*\)?)/g;
+  return text.replace(reference, (_, ...[bare, braced, fallback]: (string | undefined)[]) => {
+    const value = variables.get(bare ?? braced ?? '');
+    if (fallback !== undefined && (value === undefined || value === '')) return expand(fallback, variables);
+    return value ?? UNKNOWN_TEXT;
+  });
+}
