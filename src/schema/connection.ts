@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import knex from 'knex';
 import type { TablesConfig } from '../core/config.js';
 import { ToolError, UsageError } from '../core/errors.js';
-import { mysqlAddress } from './driver-address.js';
+import { mysqlAddress, withUsualScheme } from './driver-address.js';
 import { withSqlite } from './sqlite-file.js';
 import { withOwnColumns, type Dialect } from './tables.js';
 
@@ -39,10 +39,11 @@ export interface ConnectionOptions {
 
 /** Opens a connection for the time of `use`. Failures of the connection or of a statement become a ToolError that shows no password. */
 export async function withConnection<T>(
-  url: string,
+  given: string,
   use: (connection: DatabaseConnection) => Promise<T>,
   options: ConnectionOptions = {},
 ): Promise<T> {
+  const url = withUsualScheme(given);
   const target = parseUrl(url);
   if (target.family === 'sqlite') return withSqlite(target.file, use, options);
   const { address, family } = target;

@@ -30,6 +30,14 @@ export function mysqlAddress(text: string): string {
   return url.href;
 }
 
+/** Doctrine also names a database by its PHP driver: `pdo-pgsql://`, `mysqli://`. */
+export function withUsualScheme(text: string): string {
+  return text
+    .replace(/^(?:pdo[-_])?pgsql:/, 'postgres:')
+    .replace(/^(?:pdo[-_]mysql|mysqli|mysql2):/, 'mysql:')
+    .replace(/^(?:pdo[-_]sqlite|sqlite3):/, 'sqlite:');
+}
+
 /** The schema that the address names, as Prisma writes it: its client looks there, and nowhere else. */
 export function schemaOf(text: string): string | null {
   return /^postgres(?:ql)?:/.test(text) && URL.canParse(text) ? new URL(text).searchParams.get('schema') : null;

@@ -133,15 +133,6 @@ export function composerDatabase(workspace: Workspace, root: string): ComposerDa
   return { database: isMariadb ? 'mariadb' : 'mysql', isExact: isMariadb || version !== undefined };
 }
 
-/** Whether Symfony's Messenger keeps its messages in the database: by the transport's address, in `.env` or in the settings. */
-export function hasDoctrineTransport(workspace: Workspace, root: string): boolean {
-  if (!composerPackages(workspace, root, ['require']).has('symfony/doctrine-messenger')) return false;
-  const lines = ['.env', 'config/packages/messenger.yaml'].flatMap((file) =>
-    (workspace.read(joinPath(root, file)) ?? '').split('\n'),
-  );
-  return lines.some((line) => /^[^#]*\bdoctrine:\/\//.test(line));
-}
-
 function readJson(workspace: Workspace, file: string): Readonly<Record<string, unknown>> {
   return toObject(parseLooseJson(workspace.read(file) ?? ''));
 }

@@ -20,17 +20,20 @@ const settingsFile =
  */
 export function findDatabaseSettings(
   workspace: Workspace,
-  service: Pick<ServiceConfig, 'root' | 'databaseUrlEnv'>,
+  service: Pick<ServiceConfig, 'root' | 'databaseUrlEnv'> & Partial<Pick<ServiceConfig, 'orm'>>,
   env: Variables,
 ): DatabaseSettings | null {
   const folders = [...new Set(['.', service.root])];
-  const files = folders.flatMap((folder) =>
-    ['.env', '.env.development', '.env.local'].map((name) => joinPath(folder, name)),
-  );
+  const names =
+    service.orm === 'doctrine'
+      ? symfonyEnvFiles(workspace, service.root, env)
+      : ['.env', '.env.development', '.env.local'];
+  const files = folders.flatMap((folder) => names.map((name) => joinPath(folder, name)));
   const variables: Record<string, string | undefined> = {};
   let source = service.databaseUrlEnv;
   for (const file of files) {
     const found = parseEnv(workspace.read(file) ?? '');
+    if (service.orm === 'doctrine') expandLikeSymfony(found, { ...variables, ...found, ...env });
     if (found[service.databaseUrlEnv] !== undefined) source = file;
     Object.assign(variables, found);
   }
@@ -43,6 +46,22 @@ export function findDatabaseSettings(
     if (address !== null) return { url: address, file };
   }
   return null;
+}
+
+/** The files that Symfony loads, in its order. */
+function symfonyEnvFiles(workspace: Workspace, root: string, env: Variables): readonly string[] {
+  const inFile = (name: string): string | undefined => parseEnv(workspace.read(joinPath(root, name)) ?? '')['APP_ENV'];
+  const name = env['APP_ENV'] ?? inFile('.env.local') ?? inFile('.env') ?? 'dev';
+  return ['.env', ...(name === 'test' ? [] : ['.env.local']), `.env.${name}`, `.env.${name}.local`];
+}
+
+/** Symfony also has `${KEY:-default}`, and sees the environment and earlier files. */
+function expandLikeSymfony(found: Record<string, string>, known: Variables): void {
+  for (const [name, value] of Object.entries(found))
+    found[name] = value.replace(
+      /\$\{(\w+)(?::[-=]([^}]*))?\}/g,
+      (whole, other: string, fallback: string | undefined) => known[other] || (fallback ?? known[other] ?? whole),
+    );
 }
 
 /** `KEY=value`, in quotes or not; `${KEY}` stands for another one. */

@@ -4,24 +4,20 @@ declare(strict_types=1);
 
 namespace App\Outbox;
 
-use App\Outbox\Doctrine\Sql;
+use App\Outbox\Doctrine\InboxTable;
 use App\Outbox\Doctrine\Transactions;
 use App\Outbox\Messenger\ReceivedEventIds;
 use App\Outbox\Scope\Scope;
 use App\Outbox\Scope\Scopes;
-use Doctrine\ORM\EntityManagerInterface;
 
 /** Lets each consumer handle an event once, however often it is delivered. */
 class Inbox
 {
-    private const TABLE = 'inbox';
-
     public function __construct(
-        private EntityManagerInterface $entityManager,
+        private InboxTable $table,
         private Transactions $transactions,
         private Scopes $scopes,
         private ReceivedEventIds $receivedIds,
-        private Sql $sql,
     ) {
     }
 
@@ -48,29 +44,7 @@ class Inbox
 
         return $this->scopes->run(
             Scope::withoutMessages($this->transactions),
-            fn () => $this->record($eventId, $consumer, $message::class) ? $work() : null,
+            fn () => $this->table->record($eventId, $consumer, get_debug_type($message)) ? $work() : null,
         );
-    }
-
-    /**
-     * Returns whether this is the first delivery. The primary key decides a race: the second of two deliveries waits here
-     * until the first has committed or rolled back.
-     */
-    private function record(string $eventId, string $consumer, string $type): bool
-    {
-        $connection = $this->entityManager->getConnection();
-        [$table, $id, $now] = [$this->sql->table(self::TABLE), $this->sql->id($eventId), $this->sql->now()];
-        $columns = "(event_id, consumer, message_type, processed_at) VALUES ($id, ?, ?, $now)";
-        $values = [$consumer, substr(explode("\0", $type)[0], 0, 255)];
-        if ($this->sql->isMysql()) {
-            // MySQL counts an insert as one row and an update as two.
-            return 1 === (int) $connection->executeStatement("INSERT INTO $table $columns ON DUPLICATE KEY UPDATE duplicates = duplicates + 1, last_duplicate_at = $now", $values);
-        }
-        if (1 === (int) $connection->executeStatement("INSERT INTO $table $columns ON CONFLICT (event_id, consumer) DO NOTHING", $values)) {
-            return true;
-        }
-        $connection->executeStatement("UPDATE $table SET duplicates = duplicates + 1, last_duplicate_at = $now WHERE event_id = $id AND consumer = ?", [$consumer]);
-
-        return false;
     }
 }

@@ -3,10 +3,10 @@ import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { ToolError } from '../../core/errors.js';
 import type { Unresolved } from '../../core/finding.js';
 import { stackSentence, type StacksSeen } from '../../core/stacks.js';
+import { loadPhpParser } from '../../frontends/php/parse.js';
 import { chooseTool, toolProject } from '../../migrations/choose.js';
 import { count } from '../../report/figures.js';
 import { printable } from '../../report/text.js';
-import { hasDoctrineTransport } from '../../workspace/composer.js';
 import { configFileName, defaultConfig, readConfig } from '../../workspace/config.js';
 import { openWorkspace } from '../../workspace/disk.js';
 import { brokenManifests } from '../../workspace/manifests.js';
@@ -17,6 +17,7 @@ import { assertProject, isPhpProject, isProject } from '../context.js';
 import { withExemptions } from '../exemptions.js';
 import type { InitOptions } from '../options.js';
 import { createUi, type Ui } from '../ui.js';
+import { messengerNotes } from './messenger.js';
 
 /** `outboxify init`: detects, and writes `outboxify.json`. With `--force`, services are detected anew and the rest is kept. */
 export async function runInit(options: InitOptions): Promise<ExitCode> {
@@ -35,6 +36,7 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
   const workspace = openWorkspace(root, kept);
   if (!isPhpProject(workspace)) assertProject({ workspace, cwd: root });
   assertManifest(workspace);
+  if (isPhpProject(workspace)) await loadPhpParser();
   const services = detectServices(workspace).map((service) => withMigrations(service, workspace));
   const config: Config = { ...kept, services };
   const changes = await withExemptions({ workspace, config }, [
@@ -53,7 +55,7 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
     return exitCode.ok;
   }
   printServices(services, { out, file, stacks, guesses });
-  for (const service of services) if (hasDoctrineTransport(workspace, service.root)) out.note(messengerNote(service));
+  for (const service of services) for (const note of messengerNotes(workspace, service)) out.note(note);
   suggestWrappers(unresolved, { out, file });
   out.print(isProject(workspace) ? 'Next: outboxify scan' : 'Next: outboxify migration outbox');
   return exitCode.ok;
@@ -66,10 +68,6 @@ function withMigrations(service: ServiceConfig, workspace: Workspace): ServiceCo
   return 'code' in chosen
     ? service
     : { ...service, migrations: { tool: chosen.tool.id, directory: chosen.found.directory } };
-}
-
-function messengerNote({ name }: ServiceConfig): string {
-  return `symfony/messenger keeps the messages of '${name}' in its database (Doctrine transport). One that is dispatched in the transaction of the write, on the same connection, is stored with it or not at all: for these the transport is an outbox, and they need no other.`;
 }
 
 /** Without the root's manifest nothing would be found, and a configuration that says so would be kept. */

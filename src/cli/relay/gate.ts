@@ -29,14 +29,15 @@ export function relayGate(routes: readonly RouteEntry[], subscribers: readonly S
   const unguarded = subscribers.filter(
     (subscriber) => !bearsCopies(subscriber) && routes.some((route) => isSubscribed(subscriber, route)),
   );
-  return [...unresolved, ...unguarded.map((subscriber) => toReason(subscriber, subscribers))];
+  return [...unresolved, ...unguarded.map((subscriber) => withoutInbox(subscriber, subscribers, 'routes.ts'))];
 }
 
-function toReason(subscriber: Subscriber, all: readonly Subscriber[]): Reason {
+/** `whitelist` is what the message calls the list of the relay's events. */
+export function withoutInbox(subscriber: Subscriber, all: readonly Subscriber[], whitelist: string): Reason {
   const what =
     subscriber.destination === null
       ? 'and the code does not tell what it subscribes to'
-      : `and can get an event of routes.ts through '${subscriber.destination}'`;
+      : `and can get an event of ${whitelist} through '${subscriber.destination}'`;
   const [beside] = /^\.\.(?:\/\.\.)*/.exec(subscriber.file) ?? [];
   return {
     code: 'subscriber-without-inbox',

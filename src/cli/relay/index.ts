@@ -4,19 +4,19 @@ import type { ServiceConfig } from '../../core/config.js';
 import { ToolError, UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import type { Subscriber } from '../../core/finding.js';
-import { shellWord } from '../../core/invocation.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import type { ScanResult } from '../../core/report.js';
 import { distinctRoutes, findMissingRoutes } from '../../plan/missing-routes.js';
 import { findUnconfirmedRoutes } from '../../plan/unconfirmed-routes.js';
 import { formatNewChanges } from '../../rewrite/source/format.js';
 import { isSameCode } from '../../rewrite/source/same-code.js';
-import { isWhitelist, readRouteFiles, toRouteEntry } from '../../templates/captured-routes.js';
+import { readRouteFiles, toRouteEntry } from '../../templates/captured-routes.js';
 import { findOldSettings } from '../../templates/compiler-settings.js';
 import { codeFile, findCodeFile } from '../../templates/language.js';
 import { readRoutes, type RouteEntry } from '../../templates/routes.js';
+import { hasSymfonyCode } from '../../templates/symfony/application.js';
 import { hasCodeFor } from '../../templates/variants.js';
-import { readGenerated, writeGenerated } from '../../workspace/generated.js';
+import { writeGenerated } from '../../workspace/generated.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';
 import { diskSink, dryRunSink } from '../../workspace/sink.js';
@@ -24,11 +24,12 @@ import { assertServices, openContext, type CommandContext } from '../context.js'
 import { withExemptions } from '../exemptions.js';
 import type { RelayOptions } from '../options.js';
 import { nameOne, serviceNamed } from '../service.js';
-import { planUpdate } from '../update/plan.js';
 import { runConnector, type Delivery } from './cdc.js';
 import { relayGate } from './gate.js';
 import { generateRelay, type Generated } from './generate.js';
+import { olderCode } from './older-code.js';
 import { report } from './report.js';
+import { runSymfonyRelay } from './symfony.js';
 
 /** `outboxify relay`: the relay, its whitelist as recorded by the rewrites, and its deployment units. */
 export async function runRelay(options: RelayOptions): Promise<ExitCode> {
@@ -36,6 +37,7 @@ export async function runRelay(options: RelayOptions): Promise<ExitCode> {
   assertServices(context);
   const isConnector = options.cdc !== undefined || options.switch !== undefined;
   const service = chooseService(context, options.service, isConnector);
+  if (service.orm === 'doctrine') return runSymfonyRelay(context, options, service);
   if (isConnector) return runConnector(context, options, await deliveryOf(context, service));
   const routes = routesOf(context, service);
   // Who names a transport can have the types of its routes first, and write them down then.
@@ -82,14 +84,16 @@ function chooseService(
   isConnector: boolean,
 ): ServiceConfig {
   const services = resolveServices(workspace, config);
-  const publishing = services.filter((service) => findCodeFile(workspace, service, 'routes') !== null);
+  const publishing = services.filter(
+    (service) => findCodeFile(workspace, service, 'routes') !== null || hasSymfonyCode(workspace, service, 'outbox'),
+  );
   const candidates =
     name !== undefined ? [serviceNamed(workspace, services, name)] : publishing.length > 0 ? publishing : services;
   const [service, second] = candidates;
   if (service === undefined || second !== undefined)
     throw new UsageError('Several services can have a relay.', { code: 'service-needed', hint: nameOne(candidates) });
   if (
-    (!hasCodeFor(service) && !isConnector) ||
+    (!hasCodeFor(service) && service.orm !== 'doctrine' && !isConnector) ||
     service.database === 'sqlite' ||
     (service.database === 'mongodb' && isConnector)
   ) {
@@ -99,7 +103,7 @@ function chooseService(
         code: 'unsupported-stack',
         hint: isConnector
           ? 'It is written for PostgreSQL, MySQL and MariaDB.'
-          : 'The relay is written for TypeORM, MikroORM, Prisma, Sequelize, Drizzle, Kysely, Knex, pg and mysql2, on PostgreSQL, MySQL and MariaDB, and for MongoDB.',
+          : 'The relay is written for TypeORM, MikroORM, Prisma, Sequelize, Drizzle, Kysely, Knex, pg, mysql2 and Doctrine, on PostgreSQL, MySQL and MariaDB, and for MongoDB.',
       },
     );
   }
@@ -148,19 +152,6 @@ async function subscribersBeside({ cwd, workspace: { surroundings } }: CommandCo
   return result.subscribers
     .filter(({ file }) => !isInFolder(file, surroundings.project))
     .map((subscriber) => ({ ...subscriber, file: joinPath(surroundings.root, subscriber.file) }));
-}
-
-/** A relay of today beside the files of an older outbox, or half of it, might not even compile. */
-async function olderCode(context: CommandContext, service: ServiceConfig): Promise<readonly Reason[]> {
-  const known = readGenerated(context.workspace, service);
-  const changes = known === null ? [] : (await planUpdate(context, service, known)).changes;
-  if (changes.every(({ file }) => isWhitelist(file))) return [];
-  return [
-    {
-      code: 'older-code',
-      message: `The generated code of '${service.name}' is older than the templates. Bring it up to date first, your edits stay: outboxify update --service ${shellWord(service.name)} --write`,
-    },
-  ];
 }
 
 async function apply(

@@ -62,7 +62,7 @@ function nextSteps({ outcome, service, steps, hasModule }: Omit<RelayResult, 'pa
           `outboxify ops cut-over --service ${shellWord(service.name)} --write   marks what the legacy publish has delivered, and prints the instant`,
           'set OUTBOX_CUT_OVER_AT to that instant; without it the relay does not start',
         ]),
-    `start it: as a process of its own (units in ${joinPath(service.root, 'deploy')})${hasModule ? ", or with RelayModule in the application's module" : ''}`,
+    `start ${service.orm === 'doctrine' ? "'bin/console app:outbox:dispatch'" : 'it:'} as a process of its own (units in ${joinPath(service.root, 'deploy')})${hasModule ? ", or with RelayModule in the application's module" : ''}`,
   ].map((step, index) => `  ${index + 1}. ${step}`);
   return [...lines, 'Before the relay starts for the first time:', ...numbered].join('\n');
 }

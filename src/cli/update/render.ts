@@ -14,7 +14,7 @@ import { renderInboxFiles, renderOutboxFiles, renderRelayFiles, renderRoutesFile
 import { publishersIn } from '../../templates/publishers.js';
 import { routeTransports } from '../../templates/route-types.js';
 import { renderPresentBuses, renderPresentInboxScope } from '../../templates/support-files.js';
-import { renderSymfonyFiles, type SymfonyTarget } from '../../templates/symfony/place.js';
+import { renderSymfonyFiles, renderSymfonyRelay, type SymfonyTarget } from '../../templates/symfony/place.js';
 import { renderTests, testAmong } from '../../templates/tests.js';
 import { readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
@@ -82,6 +82,7 @@ function renderSymfonyAgain(target: SymfonyTarget, { files }: GeneratedCode): re
   const rendered = [
     ...(files.has('Outbox.php') ? renderSymfonyFiles(target, 'outbox') : []),
     ...(files.has('Inbox.php') ? renderSymfonyFiles(target, 'inbox') : []),
+    ...(files.has('Relay/Relay.php') ? renderSymfonyRelay(target) : []),
   ];
   return [...new Map(rendered.map((each) => [each.file, each])).values()];
 }

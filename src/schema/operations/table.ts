@@ -6,7 +6,7 @@ import { introspect } from '../introspect.js';
 import { isLive, type LiveTable } from '../live.js';
 import { sqlName } from '../rule.js';
 import type { TableRole } from '../tables.js';
-import { wordsOf, type Words } from './words.js';
+import { wordsFor, type Words } from './words.js';
 
 /** One of the two tables, as the operations work on it. */
 export interface OperatedTable {
@@ -26,7 +26,9 @@ export async function findTable(
   role: TableRole,
 ): Promise<OperatedTable | null> {
   const live = await introspect(connection, tables, role);
-  return isLive(live) ? { connection, name: sqlName(live), words: wordsOf(connection.dialect), live } : null;
+  return isLive(live)
+    ? { connection, name: sqlName(live), words: wordsFor(connection.dialect, live.columns), live }
+    : null;
 }
 
 /** The same; a clear error when it is not there. */

@@ -47,6 +47,25 @@ const words: Readonly<Record<Dialect, Words>> = {
   },
 };
 
+/** Doctrine's times have no zone on PostgreSQL either. The generated PHP writes UTC, whatever the session's zone is. */
+const doctrinePostgresql: Words = {
+  ...words.postgresql,
+  milliseconds: (time) => `floor(extract(epoch FROM ${time}) * 1000)::float8`,
+  moment: `(${words.postgresql.moment} AT TIME ZONE 'UTC')`,
+  now: `(${databaseTime.postgresql} AT TIME ZONE 'UTC')`,
+};
+
+/** Returns the words for a table with these columns. */
+export function wordsFor(
+  dialect: Dialect,
+  columns: readonly { readonly name: string; readonly type: string }[],
+): Words {
+  const time = columns.find(({ name }) => name === 'occurred_at' || name === 'processed_at');
+  return dialect === 'postgresql' && time?.type === 'timestamp(0) without time zone'
+    ? doctrinePostgresql
+    : words[dialect];
+}
+
 export function wordsOf(dialect: Dialect): Words {
   return words[dialect];
 }

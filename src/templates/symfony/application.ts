@@ -2,7 +2,7 @@ import type { ServiceConfig } from '../../core/config.js';
 import { composerPackages, composerVersion, folderNamespace } from '../../workspace/composer.js';
 import { parseLooseJson, toObject } from '../../workspace/json.js';
 import { joinPath } from '../../workspace/paths.js';
-import type { Workspace } from '../../workspace/workspace.js';
+import { filesIn, type Workspace } from '../../workspace/workspace.js';
 
 type Placed = Pick<ServiceConfig, 'root' | 'outbox'>;
 
@@ -17,6 +17,19 @@ export function outboxNamespace(workspace: Workspace, { root, outbox }: Placed):
 /** Whether the service has the generated class `Outbox` or `Inbox`. */
 export function hasSymfonyCode(workspace: Pick<Workspace, 'read'>, service: Placed, role: 'outbox' | 'inbox'): boolean {
   return workspace.read(joinPath(service.outbox, role === 'outbox' ? 'Outbox.php' : 'Inbox.php')) !== null;
+}
+
+export function hasSymfonyRelay(workspace: Pick<Workspace, 'read'>, { outbox }: Placed): boolean {
+  return workspace.read(joinPath(outbox, 'Relay/Relay.php')) !== null;
+}
+
+/** Whether Doctrine maps a class called `Event`, so that a message's `eventId` may refer to one. */
+export function hasEventEntity(workspace: Workspace, { root }: Placed): boolean {
+  return filesIn(workspace, root).some(
+    (file) =>
+      /(?:^|[/.])Event\.(?:orm|dcm)\.xml$/.test(file) ||
+      (/(?:^|\/)Event\.php$/.test(file) && /[[,@]\s*(?:ORM\\)?Entity\b/.test(workspace.read(file) ?? '')),
+  );
 }
 
 /** Returns why the generated PHP would not run in this service, as the end of a sentence; null if it would. */

@@ -1,17 +1,20 @@
+import path from 'node:path';
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import type { NewFile } from '../../core/outcome.js';
 import { displayName, tableName } from '../../schema/identifiers.js';
 import { withOwnColumns, type TableRole } from '../../schema/tables.js';
 import { joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
+import { unitName } from '../deployment.js';
 import { readTemplate } from '../files.js';
-import { outboxNamespace } from './application.js';
+import { hasEventEntity, outboxNamespace } from './application.js';
 import { renderWiring } from './wiring.js';
 
 /** What both the outbox and the inbox need. */
 const shared = [
   'EventId.php',
   'EventIdStamp.php',
+  'Command/NumberOption.php',
   'Doctrine/Sql.php',
   'Doctrine/Transactions.php',
   'Messenger/AfterCommitSubscriber.php',
@@ -40,8 +43,30 @@ const own: Readonly<Record<TableRole, readonly string[]>> = {
     'Storage/OutboxMessageFactory.php',
     'Storage/OutboxRepository.php',
   ],
-  inbox: ['Inbox.php'],
+  inbox: ['Inbox.php', 'Command/InboxMetricsCommand.php', 'Command/InboxPurgeCommand.php', 'Doctrine/InboxTable.php'],
 };
+
+const relay = [
+  'Command/DispatchCommand.php',
+  'Command/PurgeCommand.php',
+  'Command/RetryFailedCommand.php',
+  'Relay/Metrics.php',
+  'Relay/MonitoringServer.php',
+  'Relay/Outages.php',
+  'Relay/Publisher.php',
+  'Relay/Relay.php',
+  'Relay/RelayOptions.php',
+  'Relay/RelayWorker.php',
+];
+
+/** The alert rules and the dashboard are those of Node's relay, which has the same metrics. */
+const units = [
+  'symfony/deploy/outbox-relay.service',
+  'symfony/deploy/outbox-relay.supervisord.conf',
+  'symfony/deploy/outbox-relay.yaml',
+  'deploy/outbox-relay.alerts.yaml',
+  'deploy/outbox-relay.dashboard.json',
+];
 
 /** A Symfony service, and the tables that its code is written for. */
 export interface SymfonyTarget {
@@ -55,8 +80,21 @@ export function renderSymfonyFiles(target: SymfonyTarget, role: TableRole): NewF
   return [...placeClasses(target, [...shared, ...own[role]]), renderWiring(target.workspace, target.service)];
 }
 
+/** Returns the relay, its commands and its deployment units. */
+export function renderSymfonyRelay(target: SymfonyTarget): NewFile[] {
+  const { root, name } = target.service;
+  return [
+    ...placeClasses(target, relay),
+    ...units.map((unit) => ({
+      file: joinPath(root, 'deploy', path.posix.basename(unit)),
+      content: readTemplate(unit).replaceAll('example-service', unitName(name)),
+    })),
+  ];
+}
+
 /** Returns templates of `templates/symfony` in the service's namespace, with its table and column names. */
-export function placeClasses({ workspace, service, tables }: SymfonyTarget, names: readonly string[]): NewFile[] {
+function placeClasses(target: SymfonyTarget, names: readonly string[]): NewFile[] {
+  const { workspace, service, tables } = target;
   const namespace = outboxNamespace(workspace, service) ?? 'App\\Outbox';
   return names.map((name) => {
     const text = readTemplate(`symfony/${name}`)
@@ -65,9 +103,14 @@ export function placeClasses({ workspace, service, tables }: SymfonyTarget, name
         tableName(tables, role); // refuses names that would need escaping
         return `${start}${displayName(tables, role)}'`;
       });
-    return {
-      file: joinPath(service.outbox, name),
-      content: name === 'Storage/DoctrineOutboxRepository.php' ? withOwnColumns(text, tables) : text,
-    };
+    return { file: joinPath(service.outbox, name), content: adapt(target, name, text) };
   });
+}
+
+function adapt({ workspace, service, tables }: SymfonyTarget, name: string, text: string): string {
+  if (name === 'Storage/DoctrineOutboxRepository.php') return withOwnColumns(text, tables);
+  // Two tickets for one concert would share an `eventId`, and the inbox would drop the second.
+  if (name === 'EventId.php' && hasEventEntity(workspace, service))
+    return text.replace("PROPERTY = 'eventId'", 'PROPERTY = null');
+  return text;
 }

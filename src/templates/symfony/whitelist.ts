@@ -74,7 +74,7 @@ function routeName(service: Placed, type: string, taken: readonly string[]): str
   return `${shortName(type)}${createHash('sha256').update(type).digest('hex').slice(0, 6)}Route`;
 }
 
-function shortName(type: string): string {
+export function shortName(type: string): string {
   return type.slice(type.lastIndexOf('\\') + 1);
 }
 

@@ -54,11 +54,12 @@ final class Sql
         return $this->isPostgresql() ? "replace($column::text, '-', '')" : "HEX($column)";
     }
 
-    /** Doctrine's columns hold whole seconds. The time is cut off, since rounding could put a new row in the future. */
-    public function now(int $plusSeconds = 0): string
+    /** Returns the time for a column. Doctrine's hold whole seconds, and rounding could put a new row in the future. */
+    public function now(string $table, string $column, int $plusSeconds = 0): string
     {
         return match ($this->dialect()) {
-            'postgresql' => "(date_trunc('second', statement_timestamp() AT TIME ZONE 'UTC') + interval '$plusSeconds seconds')",
+            // COALESCE gives the epoch the column's type, with or without a zone, so the session's zone never matters.
+            'postgresql' => "(COALESCE((NULL::{$this->table($table)}).$column, '1970-01-01 00:00:00+00') + (floor(extract(epoch FROM statement_timestamp())) + $plusSeconds) * interval '1 second')",
             'mysql' => "(UTC_TIMESTAMP() + INTERVAL $plusSeconds SECOND)",
             'sqlite' => "datetime('now', '$plusSeconds seconds')",
         };
@@ -66,13 +67,13 @@ final class Sql
 
     public function time(\DateTimeInterface $time): string
     {
-        return "'".gmdate('Y-m-d H:i:s', $time->getTimestamp())."'";
+        return "'".gmdate('Y-m-d H:i:s', $time->getTimestamp()).($this->isPostgresql() ? "+00'" : "'");
     }
 
     public function secondsSince(string $column): string
     {
         return match ($this->dialect()) {
-            'postgresql' => "extract(epoch FROM {$this->now()} - $column)",
+            'postgresql' => "floor(extract(epoch FROM statement_timestamp()) - extract(epoch FROM $column))",
             'mysql' => "TIMESTAMPDIFF(SECOND, $column, UTC_TIMESTAMP())",
             'sqlite' => "(strftime('%s', 'now') - strftime('%s', $column))",
         };

@@ -92,7 +92,7 @@ final class Transactions
 
             return $result;
         } catch (\Throwable $error) {
-            $this->rollBack($connection);
+            $this->rollBack();
 
             throw $error;
         } finally {
@@ -132,8 +132,10 @@ final class Transactions
         }
     }
 
-    private function rollBack(Connection $connection): void
+    /** Rolls back every open transaction, also on a connection that is lost. */
+    public function rollBack(): void
     {
+        $connection = $this->entityManager->getConnection();
         try {
             while ($connection->isTransactionActive()) {
                 $connection->rollBack();

@@ -6,7 +6,6 @@ namespace App\Outbox\Messenger;
 
 use Psr\Container\ContainerInterface;
 use Symfony\Component\Messenger\Envelope;
-use Symfony\Component\Messenger\Stamp\SentStamp;
 use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
 use Symfony\Component\Messenger\Transport\Sender\SendersLocatorInterface;
 use Symfony\Component\Messenger\Transport\Sync\SyncTransport;
@@ -38,14 +37,12 @@ final class Transports
         return [] !== $senders && self::brokers($senders) === $senders;
     }
 
-    /** Sends past the bus: its middleware ran when the message was stored. */
-    public function send(string $name, Envelope $envelope): void
+    /** Finds a transport by name. The routing may also name a service that only sends. */
+    public function get(string $name, Envelope $envelope): SenderInterface
     {
         $sender = $this->outboxReceivers->has($name) ? $this->outboxReceivers->get($name) : $this->routed($envelope)[$name] ?? null;
-        if (!$sender instanceof SenderInterface) {
-            throw new \RuntimeException(sprintf('Messenger has no transport "%s".', $name));
-        }
-        $sender->send($envelope->with(new SentStamp($sender::class, $name)));
+
+        return $sender instanceof SenderInterface ? $sender : throw new \RuntimeException(sprintf('Messenger has no transport "%s".', $name));
     }
 
     /** @return array<string, SenderInterface> */

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace App\Outbox\Storage;
 
 use App\Outbox\Doctrine\Sql;
+use App\Outbox\Doctrine\Transactions;
 use App\Outbox\EventId;
 use Doctrine\DBAL\Connection;
 use Doctrine\DBAL\Exception\UniqueConstraintViolationException;
@@ -15,14 +16,14 @@ final class DoctrineOutboxRepository implements OutboxRepository
 {
     private const TABLE = 'outbox';
 
-    public function __construct(private EntityManagerInterface $entityManager, private Sql $sql)
+    public function __construct(private EntityManagerInterface $entityManager, private Sql $sql, private Transactions $transactions)
     {
     }
 
     public function store(OutboxMessage $message): bool
     {
         $insert = "INSERT INTO {$this->table()} (id, aggregate_type, aggregate_id, message_type, payload, occurred_at, available_at, status)
-            VALUES ({$this->sql->id($message->id)}, ?, ?, ?, ?, {$this->sql->now()}, {$this->sql->now()}, 'pending')";
+            VALUES ({$this->sql->id($message->id)}, ?, ?, ?, ?, {$this->now()}, {$this->now()}, 'pending')";
         $values = [$message->aggregateType, $message->aggregateId, $message->type, $this->sql->escape($message->payload)];
         try {
             // On PostgreSQL an error would abort the transaction.
@@ -55,7 +56,8 @@ final class DoctrineOutboxRepository implements OutboxRepository
 
             return $result;
         } catch (\Throwable $error) {
-            // This rolls back, and the next query reconnects.
+            $this->transactions->rollBack();
+            // The connection may be lost. The next query opens a new one.
             $connection->close();
 
             throw $error;
@@ -70,7 +72,7 @@ final class DoctrineOutboxRepository implements OutboxRepository
         $rows = $this->connection()->fetchAllNumeric(
             "SELECT {$this->sql->hex('id')} AS hex_id, message_type, aggregate_type, aggregate_id, {$this->sql->json('payload')}, attempts, {$this->sql->secondsSince('occurred_at')}
             FROM {$this->table()}
-            WHERE status = 'pending' AND occurred_at >= {$this->sql->time($cutOverAt)} AND available_at <= {$this->sql->now()} $types
+            WHERE status = 'pending' AND occurred_at >= {$this->sql->time($cutOverAt)} AND available_at <= {$this->now()} $types
             ORDER BY $order LIMIT $limit {$this->sql->skipLocked()}",
             array_values($exceptTypes),
         );
@@ -80,17 +82,17 @@ final class DoctrineOutboxRepository implements OutboxRepository
 
     public function markSent(array $ids): void
     {
-        $this->update($ids, "status = 'sent', sent_at = {$this->sql->now()}, last_error = NULL");
+        $this->update($ids, "status = 'sent', sent_at = {$this->now()}, last_error = NULL");
     }
 
     public function reschedule(string $id, int $attempts, string $error, int $delayInSeconds): void
     {
-        $this->update([$id], "attempts = $attempts, last_error = ?, available_at = {$this->sql->now($delayInSeconds)}", [$this->toText($error)]);
+        $this->update([$id], "attempts = $attempts, last_error = ?, available_at = {$this->now($delayInSeconds)}", [$this->toText($error)], "AND status = 'pending'");
     }
 
     public function markFailed(string $id, int $attempts, string $error): void
     {
-        $this->update([$id], "status = 'failed', attempts = $attempts, last_error = ?", [$this->toText($error)]);
+        $this->update([$id], "status = 'failed', attempts = $attempts, last_error = ?", [$this->toText($error)], "AND status = 'pending'");
     }
 
     public function retryFailed(int $limit, array $ids = [], ?string $type = null): int
@@ -98,12 +100,12 @@ final class DoctrineOutboxRepository implements OutboxRepository
         $filter = ([] === $ids ? '' : " AND id IN ({$this->sql->ids($ids)})").(null === $type ? '' : ' AND message_type = ?');
         $failed = $this->selectIds("status = 'failed'$filter ORDER BY occurred_at LIMIT $limit", null === $type ? [] : [$type]);
 
-        return $this->update($failed, "status = 'pending', attempts = 0, available_at = {$this->sql->now()}", [], "AND status = 'failed'");
+        return $this->update($failed, "status = 'pending', attempts = 0, last_error = NULL, available_at = {$this->now()}", [], "AND status = 'failed'");
     }
 
     public function purgeSent(int $limit, int $days): int
     {
-        $before = $this->sql->now(-$days * 86400);
+        $before = $this->now(-$days * 86400);
         $ids = $this->selectIds("status = 'sent' AND occurred_at < $before AND sent_at < $before ORDER BY occurred_at LIMIT $limit");
 
         return [] === $ids ? 0 : (int) $this->connection()->executeStatement("DELETE FROM {$this->table()} WHERE id IN ({$this->sql->ids($ids)}) AND status = 'sent'");
@@ -137,6 +139,11 @@ final class DoctrineOutboxRepository implements OutboxRepository
     private function toText(string $error): string
     {
         return $this->sql->escape(json_decode(json_encode(str_replace("\0", ' ', substr($error, 0, 2000)), \JSON_INVALID_UTF8_SUBSTITUTE)));
+    }
+
+    private function now(int $plusSeconds = 0): string
+    {
+        return $this->sql->now(self::TABLE, 'occurred_at', $plusSeconds);
     }
 
     private function table(): string

@@ -1,0 +1,125 @@
+import path from 'node:path';
+import { analyse } from '../../analysis/analyse.js';
+import type { ServiceConfig } from '../../core/config.js';
+import { ToolError, UsageError } from '../../core/errors.js';
+import { exitCode, type ExitCode } from '../../core/exit-code.js';
+import { bearsCopies, type Subscriber } from '../../core/finding.js';
+import type { ChangeOutcome, Reason } from '../../core/outcome.js';
+import type { ScanResult } from '../../core/report.js';
+import { readSymfonySettings } from '../../frontends/symfony/read-settings.js';
+import { handlersOf } from '../../plan/handlers.js';
+import { formatNewChanges, formatNewFiles } from '../../rewrite/source/format.js';
+import { isSameCode } from '../../rewrite/source/same-code.js';
+import { hasSymfonyCode, outboxNamespace } from '../../templates/symfony/application.js';
+import { renderSymfonyRelay } from '../../templates/symfony/place.js';
+import { readSymfonyRoutes, shortName } from '../../templates/symfony/whitelist.js';
+import { readGenerated, tablesOf, writeGenerated } from '../../workspace/generated.js';
+import { resolveServices } from '../../workspace/services.js';
+import { diskSink, dryRunSink } from '../../workspace/sink.js';
+import type { CommandContext } from '../context.js';
+import { withExemptions } from '../exemptions.js';
+import type { RelayOptions } from '../options.js';
+import { recordFiles } from '../update/record.js';
+import { withoutInbox } from './gate.js';
+import { olderCode } from './older-code.js';
+import { report } from './report.js';
+
+/** `outboxify relay` for a Symfony service: `app:outbox:dispatch`, the commands beside it, and the deployment units. */
+export async function runSymfonyRelay(
+  context: CommandContext,
+  options: RelayOptions,
+  service: ServiceConfig,
+): Promise<ExitCode> {
+  assertOptions(options, service);
+  if (!hasSymfonyCode(context.workspace, service, 'outbox')) {
+    throw new ToolError(`The service '${service.name}' has no '${service.outbox}/Outbox.php'.`, {
+      code: 'outbox-missing',
+      hint: "Run 'outboxify migration outbox --write', then bring a handler to dual-publish.",
+    });
+  }
+  const reasons = gate(context, service, analyse(context.workspace, context.config).result);
+  const open = [...(options.force === undefined ? reasons : []), ...(await olderCode(context, service))];
+  const outcome = open.length > 0 ? refused(open) : await write(context, options, service);
+  report(context, options, {
+    outcome,
+    service,
+    passed: options.force === undefined ? [] : reasons,
+    warnings: findWarnings(context, service),
+    steps: ["install PHP's pcntl extension, so that SIGTERM lets the relay finish its message"],
+    hasModule: false,
+  });
+  return outcome.outcome === 'refused' ? exitCode.findings : exitCode.ok;
+}
+
+function assertOptions(options: RelayOptions, { name }: ServiceConfig): void {
+  const flag = (['cdc', 'switch', 'module', 'transport', 'leader'] as const).find((key) => options[key] !== undefined);
+  if (flag === undefined) return;
+  throw new UsageError(`'--${flag}' does not apply to '${name}', which is a Symfony service.`, {
+    code: 'unsupported-stack',
+    hint: "Leave it out: the relay is the command 'app:outbox:dispatch', and sends through Messenger's own transports.",
+  });
+}
+
+/** The relay delivers each event a second time, so every subscriber of a stored event needs its inbox first. */
+function gate({ workspace, config }: CommandContext, service: ServiceConfig, result: ScanResult): readonly Reason[] {
+  const routes = readSymfonyRoutes(workspace, service).filter(({ kind }) => kind === 'message');
+  if (routes.length === 0) {
+    const message = `'${service.outbox}/Routes' allows no message: bring a handler to dual-publish first, with 'outboxify rewrite <handler> --to dual-publish --write', or add a class that implements Route for each message that you store.`;
+    return [{ code: 'no-routes', message }];
+  }
+  const names = routes.flatMap(({ type }) => [type, shortName(type)]);
+  const ofHandlers = handlersOf(result, resolveServices(workspace, config))
+    .filter((handler) => handler.service === service.name && handler.stage !== 'legacy')
+    .flatMap(({ subscribers }) => subscribers);
+  const getsEvent = (subscriber: Subscriber): boolean =>
+    subscriber.destination === null || names.includes(subscriber.destination) || ofHandlers.includes(subscriber);
+  return result.subscribers
+    .filter((subscriber) => !bearsCopies(subscriber) && getsEvent(subscriber))
+    .map((subscriber) => withoutInbox(subscriber, result.subscribers, 'the whitelist'));
+}
+
+/** Both paths have to deliver the event id, or the inbox takes the second copy for a new message. */
+function findWarnings({ workspace }: CommandContext, service: ServiceConfig): readonly Reason[] {
+  const stamp = `${outboxNamespace(workspace, service) ?? ''}\\EventIdStamp`;
+  const serializers = [...readSymfonySettings(workspace, service.root).messenger.transports]
+    .filter(([, { serializer }]) => serializer !== null && !/^messenger\.transport\.\w+_serializer$/.test(serializer))
+    .map(([name, { serializer }]) => ({
+      code: 'custom-serializer',
+      message: `The transport '${name}' uses the serializer '${serializer ?? ''}'. Check that it encodes and decodes '${stamp}': without it, the inbox recognises a copy only by the message's own 'eventId'.`,
+    }));
+  const ports = readSymfonyRoutes(workspace, service)
+    .filter(({ kind }) => kind === 'port')
+    .map(({ type }) => ({
+      code: 'unconfirmed-transport',
+      message: `A row counts as sent when '${type}' returns. Make it wait for the broker's confirmation, throw when it fails, and send an id of the message for the inbox.`,
+    }));
+  return [...serializers, ...ports];
+}
+
+async function write(context: CommandContext, options: RelayOptions, service: ServiceConfig): Promise<ChangeOutcome> {
+  const { cwd, workspace, config } = context;
+  const known = readGenerated(workspace, service);
+  const tables = tablesOf(config, known);
+  const files = await formatNewFiles(workspace, renderSymfonyRelay({ workspace, service, tables }));
+  const foreign = files.filter(({ file, content }) => {
+    const present = workspace.read(file);
+    const isRecorded = known?.files.has(path.posix.relative(service.outbox, file)) === true;
+    return present !== null && !isRecorded && !isSameCode(file, present, content);
+  });
+  if (foreign.length > 0) {
+    const message = (file: string): string => `'${file}' exists, and outboxify did not write it. Move it away.`;
+    return refused(foreign.map(({ file }) => ({ code: 'file-exists', message: message(file) })));
+  }
+  const changes = files
+    .filter(({ file }) => workspace.read(file) === null)
+    .map(({ file, content }) => ({ file, before: null, after: content }));
+  const generated = recordFiles(workspace, { ...service, ...known?.stack }, { files, tables });
+  const records = options.write === true ? [writeGenerated(workspace, service, generated)] : [];
+  const sink = options.write === true ? diskSink(cwd) : dryRunSink(cwd);
+  const all = await withExemptions(context, await formatNewChanges(workspace, [...changes, ...records]));
+  return { ...sink.apply(all), reasons: [] };
+}
+
+function refused(reasons: readonly Reason[]): ChangeOutcome {
+  return { outcome: 'refused', reasons, files: [], patch: '' };
+}

@@ -1,0 +1,75 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Relay;
+
+use App\Outbox\Routing\Whitelist;
+use App\Outbox\Storage\OutboxRepository;
+
+/** The relay's metrics in Prometheus' text format. */
+final class Metrics
+{
+    private const SAMPLE_LIMIT = 20000;
+
+    private const HELP = [
+        'outbox_pending_seconds' => 'Age of the oldest message that waits for the relay.',
+        'outbox_pending_count' => 'Messages that wait for the relay, counted up to 20000.',
+        'outbox_failed_count' => 'Messages that are failed now, counted up to 20000.',
+        'outbox_unrouted_seconds' => 'Age of the oldest message whose type is not on the whitelist.',
+        'outbox_failed_total' => 'Messages that this relay gave up on.',
+        'outbox_published_total' => 'Messages that this relay sent.',
+        'outbox_publish_errors_total' => 'Sends that failed, by what was at fault: message or broker.',
+        'outbox_database_errors_total' => 'Batches and samples that the database failed.',
+        'outbox_samples_total' => 'Times that the gauges were read from the database.',
+    ];
+
+    /** @var array<string, array<string, int>> by name and labels */
+    private array $values = [
+        'outbox_published_total' => [],
+        'outbox_publish_errors_total' => ['{fault="message"}' => 0, '{fault="broker"}' => 0],
+    ];
+
+    public function __construct(private OutboxRepository $repository, private Whitelist $whitelist)
+    {
+    }
+
+    /** @param array<string, string> $labels */
+    public function add(string $name, array $labels = []): void
+    {
+        $pairs = array_map(static fn (string $label): string => sprintf('%s="%s"', $label, addcslashes($labels[$label], "\\\"\n")), array_keys($labels));
+        $series = [] === $pairs ? '' : '{'.implode(',', $pairs).'}';
+        $this->values[$name][$series] = ($this->values[$name][$series] ?? 0) + 1;
+    }
+
+    public function total(string $name): int
+    {
+        return array_sum($this->values[$name] ?? []);
+    }
+
+    /** Reads the gauges from the database. */
+    public function sample(\DateTimeInterface $cutOverAt): void
+    {
+        $pending = $this->repository->sample('pending', self::SAMPLE_LIMIT, $cutOverAt);
+        $routed = array_filter($pending, fn (int|string $type): bool => $this->whitelist->allows((string) $type), \ARRAY_FILTER_USE_KEY);
+        $failed = $this->repository->sample('failed', self::SAMPLE_LIMIT, new \DateTimeImmutable('@0'));
+        $this->values['outbox_pending_seconds'][''] = max([0, ...array_column($routed, 'oldestInSeconds')]);
+        $this->values['outbox_pending_count'][''] = array_sum(array_column($routed, 'count'));
+        $this->values['outbox_unrouted_seconds'][''] = max([0, ...array_column(array_diff_key($pending, $routed), 'oldestInSeconds')]);
+        $this->values['outbox_failed_count'][''] = array_sum(array_column($failed, 'count'));
+        $this->add('outbox_samples_total');
+    }
+
+    public function text(): string
+    {
+        $text = '';
+        foreach (self::HELP as $name => $help) {
+            $text .= sprintf("# HELP %s %s\n# TYPE %s %s\n", $name, $help, $name, str_ends_with($name, '_total') ? 'counter' : 'gauge');
+            foreach ($this->values[$name] ?? ['' => 0] as $labels => $value) {
+                $text .= "$name$labels $value\n";
+            }
+        }
+
+        return $text;
+    }
+}
