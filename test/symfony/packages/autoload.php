@@ -1,0 +1,43 @@
+<?php
+
+declare(strict_types=1);
+
+// Stands in for Composer's autoloader. Debian has Symfony and Doctrine but not the bundles between them; this folder has stand-ins.
+return static function (string $project): void {
+    error_reporting(E_ALL & ~E_DEPRECATED & ~E_USER_DEPRECATED);
+    $debian = [
+        'Doctrine/ORM',
+        'Symfony/Bundle/FrameworkBundle',
+        'Symfony/Bridge/Doctrine',
+        'Symfony/Component/Dotenv',
+        'Symfony/Component/Messenger',
+        'Symfony/Component/Messenger/Bridge/Amqp',
+        'Symfony/Component/Messenger/Bridge/Doctrine',
+        'Symfony/Component/PropertyAccess',
+        'Symfony/Component/Uid',
+    ];
+    $given = getenv('OUTBOXIFY_TEST_PHP_AUTOLOAD');
+    foreach ($given ? [$given] : array_map(static fn (string $package): string => "$package/autoload.php", $debian) as $file) {
+        require_once $file;
+    }
+
+    $folders = [
+        'Doctrine\\Bundle\\' => __DIR__,
+        'Doctrine\\Migrations\\' => __DIR__.'/../../services/doctrine',
+        'Outboxify\\Test\\' => __DIR__,
+    ];
+    $manifest = json_decode(file_get_contents("$project/composer.json"), true, 512, JSON_THROW_ON_ERROR);
+    foreach ($manifest['autoload']['psr-4'] as $prefix => $folder) {
+        $folders[$prefix] = "$project/$folder";
+    }
+    spl_autoload_register(static function (string $class) use ($folders): void {
+        foreach ($folders as $prefix => $folder) {
+            $file = $folder.'/'.strtr(substr($class, strlen($prefix)), '\\', '/').'.php';
+            if (str_starts_with($class, $prefix) && is_file($file)) {
+                require $file;
+
+                return;
+            }
+        }
+    });
+};
