@@ -4,7 +4,7 @@ import { parseScript } from '../frontends/typescript/parse.js';
 import { joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
 import type { MigrationFile } from './order.js';
-import { readPhp } from './php/parse.js';
+import { readPhp } from './php/facts.js';
 import type { ProjectFiles } from './script/files.js';
 import type { Script } from './script/read.js';
 

@@ -1,8 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import { loadPhpParser } from '../../src/frontends/php/parse.js';
 import { historyProblems } from '../../src/history/check.js';
 import { defaultTables } from '../../src/schema/tables.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { expectedIn, historyFixtures } from './fixtures.js';
+
+await loadPhpParser();
 
 describe.each(historyFixtures)('calls on the builder of $tool', ({ end, setup, cases }) => {
   it('make tables that are whole', () => {

@@ -1,8 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import { loadPhpParser } from '../../src/frontends/php/parse.js';
 import { historyProblems } from '../../src/history/check.js';
 import { createStatements } from '../../src/schema/create.js';
 import { defaultTables, tableSpecs, type Dialect, type TableRole } from '../../src/schema/tables.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
+
+await loadPhpParser();
 
 const check = (files: Readonly<Record<string, string>>): string[] =>
   (historyProblems(memoryWorkspace(files), defaultTables) ?? ['none']).map((problem) =>

@@ -1,7 +1,10 @@
 import { describe, expect, it } from 'vitest';
+import { loadPhpParser } from '../../src/frontends/php/parse.js';
 import { modelProblems } from '../../src/history/models/check.js';
 import { defaultTables, tableSpecs, type TableRole } from '../../src/schema/tables.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
+
+await loadPhpParser();
 
 const check = (files: Readonly<Record<string, string>>): string[] =>
   modelProblems(memoryWorkspace(files), defaultTables).map(({ rule, file }) => `${file} ${rule}`);
