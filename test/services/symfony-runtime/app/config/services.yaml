@@ -1,0 +1,8 @@
+services:
+    _defaults:
+        autowire: true
+        autoconfigure: true
+
+    Acme\Shop\:
+        resource: '../src/'
+        exclude: ['../src/Entity/', '../src/Message/', '../src/Kernel.php']

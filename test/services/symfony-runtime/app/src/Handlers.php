@@ -1,0 +1,33 @@
+<?php
+
+declare(strict_types=1);
+
+namespace Acme\Shop;
+
+use Acme\Shop\Entity\Purchase;
+use Acme\Shop\Message\Call;
+use Acme\Shop\Message\StockChanged;
+use Acme\Shop\Outbox\Inbox;
+use Doctrine\ORM\EntityManagerInterface;
+use Symfony\Component\Messenger\Attribute\AsMessageHandler;
+
+#[AsMessageHandler]
+final class Handlers
+{
+    public function __construct(private Inbox $inbox, private EntityManagerInterface $entityManager)
+    {
+    }
+
+    public function __invoke(Call|StockChanged $message): void
+    {
+        if ($message instanceof Call) {
+            ($message->work)($message);
+
+            return;
+        }
+        $this->inbox->handleOnce($message, 'stock', function (): void {
+            $this->entityManager->persist(new Purchase(random_int(1, 2 ** 30)));
+            $this->entityManager->flush();
+        });
+    }
+}

@@ -1,0 +1,12 @@
+<?php
+
+declare(strict_types=1);
+
+namespace Acme\Shop\Message;
+
+final class Reminder
+{
+    public function __construct(public int $orderId)
+    {
+    }
+}

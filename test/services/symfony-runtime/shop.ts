@@ -1,0 +1,197 @@
+import { spawn } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { expect, onTestFinished } from 'vitest';
+import { symfonyRuntimeChanges } from '../../../src/templates/symfony/whitelist.js';
+import { openWorkspace } from '../../../src/workspace/disk.js';
+import { outboxify } from '../../cli/in-process.js';
+import { temporaryProject } from '../../project.js';
+import { installVendor } from '../../symfony/vendor.js';
+import { service } from '../service.js';
+import { target, type Dialect, type Target } from '../target.js';
+
+export const php = await service('php');
+
+type Variables = Readonly<Record<string, string>>;
+
+/** What a transport or the port was given. */
+export interface Sent {
+  readonly transport: string;
+  readonly orderId: number | null;
+  readonly eventId: string | null;
+  readonly delay: number | null;
+  readonly bus: string | null;
+  /** The message, serialized. */
+  readonly bytes: string;
+}
+
+export interface Row {
+  readonly id: string;
+  readonly status: string;
+  readonly attempts: number;
+  readonly error: string | null;
+}
+
+export interface Process {
+  output(): string;
+  kill(signal: NodeJS.Signals): void;
+  readonly ended: Promise<{ readonly code: number | null; readonly stdout: string; readonly output: string }>;
+}
+
+export interface ShopOptions {
+  /** Flags of `migration outbox` and `migration inbox`. */
+  readonly flags?: Readonly<Partial<Record<'outbox' | 'inbox', readonly string[]>>>;
+  /** Changes the project before anything is generated. */
+  readonly prepare?: (root: string, database: Target) => void | Promise<void>;
+  /** Changes it before its container is built. */
+  readonly finish?: (root: string) => void;
+}
+
+const imports = [
+  ...['Call', 'Currency', 'Invoice', 'Line', 'Note', 'OrderPlaced', 'OrderShipped', 'Reminder', 'StockChanged'].map(
+    (name) => `Acme\\Shop\\Message\\${name}`,
+  ),
+  'Acme\\Shop\\Bus\\EventBus',
+  'Acme\\Shop\\Entity\\Purchase',
+  'Acme\\Shop\\Outbox\\EventIdStamp',
+  'Symfony\\Component\\Messenger\\Bridge\\Amqp\\Transport\\AmqpStamp',
+  'Symfony\\Component\\Messenger\\Stamp\\DelayStamp',
+  'Symfony\\Component\\Messenger\\Stamp\\DispatchAfterCurrentBusStamp',
+  'Symfony\\Component\\Uid\\Uuid',
+];
+
+/** The application in `app/` with the generated outbox, inbox and relay, on a database of its own. */
+export class Shop {
+  readonly root = temporaryProject({});
+  private scenarios = 0;
+
+  private constructor(readonly database: Target) {}
+
+  static async create(dialect: Dialect, { flags, prepare, finish }: ShopOptions = {}): Promise<Shop> {
+    const shop = new Shop(await target(dialect));
+    cpSync(path.resolve('test/services/symfony-runtime/app'), shop.root, { recursive: true });
+    installVendor(shop.root);
+    await prepare?.(shop.root, shop.database);
+    for (const role of ['outbox', 'inbox'] as const)
+      await shop.outboxify('migration', role, '--database', dialect, ...(flags?.[role] ?? []), '--write');
+    shop.allow();
+    if (dialect !== 'sqlite') await shop.outboxify('relay', '--force', 'no scan needed', '--write');
+    finish?.(shop.root);
+    mkdirSync(shop.file('.'), { recursive: true });
+    await shop.run(
+      `(new Doctrine\\ORM\\Tools\\SchemaTool($this->em))->createSchema($this->em->getMetadataFactory()->getAllMetadata());`,
+    );
+    return shop;
+  }
+
+  /** Empties the tables and forgets what was sent. */
+  async reset(): Promise<void> {
+    rmSync(this.file('.'), { recursive: true });
+    mkdirSync(this.file('.'));
+    await this.database.run('DELETE FROM outbox; DELETE FROM inbox; DELETE FROM purchase');
+  }
+
+  /** Runs a command with the application's own `DATABASE_URL`, and returns what it prints. */
+  async outboxify(...args: string[]): Promise<string> {
+    const result = await outboxify(args, { cwd: this.root, env: { DATABASE_URL: this.databaseUrl() } });
+    expect(result, result.stdout + result.stderr).toMatchObject({ code: 0 });
+    return result.stdout;
+  }
+
+  /** Starts `bin/console`. It is killed when the test ends. */
+  start(args: readonly string[], env: Variables = {}): Process {
+    const started = this.spawn(args, env);
+    onTestFinished(() => started.kill('SIGKILL'));
+    return started;
+  }
+
+  async console(args: readonly string[], env: Variables = {}): Promise<string> {
+    const { code, stdout, output } = await this.spawn(args, env).ended;
+    expect(code, output).toBe(0);
+    return stdout;
+  }
+
+  /** Runs PHP statements inside ScenarioCommand, and returns what they return. */
+  async run(code: string, env: Variables = {}): Promise<unknown> {
+    const file = this.file(`scenario-${(this.scenarios += 1)}.php`);
+    writeFileSync(file, `<?php\n${imports.map((name) => `use ${name};`).join('\n')}\n${code}\nreturn null;\n`);
+    return JSON.parse(await this.console(['scenario', file], env));
+  }
+
+  /** Runs the relay until nothing is due. */
+  relay(env: Variables = {}): Promise<string> {
+    return this.console(['app:outbox:dispatch', '--once'], env);
+  }
+
+  /** A file in the folder that the application's transports watch. */
+  file(name: string): string {
+    return path.join(this.root, 'var/work', name);
+  }
+
+  sent(): readonly Sent[] {
+    const text = existsSync(this.file('sent.jsonl')) ? readFileSync(this.file('sent.jsonl'), 'utf8') : '';
+    return text
+      .split('\n')
+      .slice(0, -1)
+      .map((line) => JSON.parse(line) as Sent);
+  }
+
+  async rows(): Promise<readonly Row[]> {
+    const id = this.database.dialect === 'postgresql' ? "replace(id::text, '-', '')" : 'lower(hex(id))';
+    const rows = await this.database.query(
+      `SELECT ${id} AS id, status, attempts, last_error AS error FROM outbox ORDER BY 1`,
+    );
+    const dashed = (hex: unknown): string => String(hex).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
+    return rows.map((row) => ({ ...row, id: dashed(row['id']) }) as Row);
+  }
+
+  async purchases(): Promise<readonly unknown[]> {
+    return (await this.database.query('SELECT id FROM purchase ORDER BY id')).map(({ id }) => id);
+  }
+
+  /** Moves times of all rows into the past. */
+  async age(table: string, columns: readonly string[], seconds: number): Promise<void> {
+    const changes = columns.map((column) => `${column} = ${column} - INTERVAL '${seconds}' SECOND`);
+    await this.database.run(`UPDATE ${table} SET ${changes.join(', ')}`);
+  }
+
+  private allow(): void {
+    const messages = ['OrderPlaced', 'OrderShipped', 'StockChanged', 'Document'];
+    const { newFiles } = symfonyRuntimeChanges(
+      openWorkspace(this.root, { exclude: [] }),
+      { root: '.', outbox: 'src/Outbox' },
+      { messages: messages.map((name) => `Acme\\Shop\\Message\\${name}`), ports: ['Acme\\Shop\\Bus\\EventBus'] },
+    );
+    mkdirSync(path.join(this.root, 'src/Outbox/Routes'));
+    for (const { file, content } of newFiles) writeFileSync(path.join(this.root, file), content);
+  }
+
+  private databaseUrl(): string {
+    const { dialect, url } = this.database;
+    if (dialect === 'sqlite') return `sqlite:///${url}`;
+    return dialect === 'postgresql'
+      ? `${url.replace(/^\w+:/, 'pgsql:')}?serverVersion=15&charset=utf8`
+      : `${url.replace(/^\w+:/, 'pdo-mysql:')}?charset=utf8mb4`;
+  }
+
+  private spawn(args: readonly string[], variables: Variables): Process {
+    const env = {
+      ...process.env,
+      DATABASE_URL: this.databaseUrl(),
+      AMQP_DSN: 'file://rabbit',
+      WORK_DIR: this.file('.'),
+      OUTBOX_CUT_OVER_AT: '2020-01-01T00:00:00Z',
+      COLUMNS: '500',
+      ...variables,
+    };
+    const child = spawn(php.url, ['bin/console', ...args], { cwd: this.root, env });
+    let [stdout, output] = ['', ''];
+    child.stdout.on('data', (chunk) => (stdout += String(chunk)));
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += String(chunk)));
+    return {
+      output: () => output,
+      kill: (signal) => void child.kill(signal),
+      ended: new Promise((resolve) => child.once('close', (code) => resolve({ code, stdout, output }))),
+    };
+  }
+}
