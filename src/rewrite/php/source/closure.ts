@@ -22,8 +22,11 @@ export function checkMovable({ file, fn, statements, returns }: Region, verdict:
     verdict.refuse('closure-unsafe', `${describe({ file, node })} ${why}`);
   const isFunctionCall = (node: PhpNode, names: RegExp): boolean =>
     node.type === 'function_call_expression' && names.test(nameOf(file, node));
+  const isInterpolatedName = (node: PhpNode): boolean =>
+    /^(?:encapsed_string|heredoc_body)$/.test(node.parent?.type ?? '') && /^\$\{\w+[[}]/.test(sourceOf(file, node));
   const isOpaque = (node: PhpNode): boolean =>
-    /^(?:dynamic_variable_name|(?:include|require)(?:_once)?_expression|goto_statement)$/.test(node.type) ||
+    /^(?:(?:include|require)(?:_once)?_expression|goto_statement)$/.test(node.type) ||
+    (node.type === 'dynamic_variable_name' && !isInterpolatedName(node)) ||
     (isFunctionCall(node, /^(?:compact|extract|get_defined_vars|eval)$/i) && !isCompact(file, node));
   const isOwnScope = ({ type }: PhpNode): boolean => type === 'anonymous_function' || type === 'declaration_list';
   for (const node of findAll(bodyOf(fn), isOpaque, isOwnScope))

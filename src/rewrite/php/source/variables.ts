@@ -66,6 +66,8 @@ function unquoted(file: PhpFile, node: PhpNode): string {
 }
 
 function variableName(file: PhpFile, node: PhpNode): string | null {
+  // `"${name}"` and `"${name[0]}"`, the old ways to interpolate.
+  if (node.type === 'name' && file.text.startsWith('${', node.start - 2)) return `$${sourceOf(file, node)}`;
   const isStaticProperty = node.parent?.type === 'scoped_property_access_expression' && node.field === 'name';
   return node.type === 'variable_name' && !isStaticProperty ? sourceOf(file, node) : null;
 }

@@ -1,0 +1,59 @@
+import type { ResolvedCall } from '../../core/finding.js';
+import { classNameOf } from '../../frontends/php/names.js';
+import { fieldOf, sourceOf } from '../../frontends/php/syntax.js';
+import type { PhpCode } from './code.js';
+import { isAsynchronous } from './routing.js';
+import { isMethodCall, isName, nameOf, ownPropertyName, type Located } from './source/nodes.js';
+import { classOf } from './types.js';
+
+/** PHP's functions that wait, or act outside the process. */
+const EXTERNAL_FUNCTIONS =
+  /^(?:u?sleep|time_nanosleep|time_sleep_until|(?:mb_send_)?mail|curl_(?:multi_)?exec|p?fsockopen|stream_socket_\w+|socket_(?:connect|send\w*|write)|file_put_contents|fwrite|fputs|fputcsv|unlink|rename|copy|rmdir|move_uploaded_file|flock|exec|shell_exec|system|passthru|proc_open|popen|pcntl_(?:fork|exec)|(?:ftp|ssh2|ldap|imap)_\w+|apcu_(?:store|delete|clear_cache)|fastcgi_finish_request)$/i;
+
+/** Packages that compute in the process, only log and measure, or use the connection that the transaction is on. */
+const LOCAL_PACKAGES =
+  /^(?:Doctrine\\(?!ODM)|DoctrineExtensions\\|Gedmo\\|Psr\\(?:Log|Clock|Container|EventDispatcher|Http\\Message)\\|Monolog\\|Sentry\\|Prometheus\\|OpenTelemetry\\|Twig\\|Ramsey\\|Carbon\\|Cake\\Chronos\\|Brick\\|Money\\|Webmozart\\|Assert\\|Faker\\|Pagerfanta\\|Knp\\Component\\Pager\\|League\\(?:CommonMark|HTMLToMarkdown|Uri)\\|JMS\\Serializer\\|Cocur\\|libphonenumber\\|phpseclib\d?\\Crypt\\|Firebase\\JWT\\|Lcobucci\\|Lambdish\\|SymfonyCasts\\|Symfony\\(?:Bridge\\(?:Doctrine|Twig|Monolog)|Bundle\\(?:FrameworkBundle|SecurityBundle)|Contracts\\(?:EventDispatcher|Translation|Service)|Component\\(?:Asset|Clock|Console|DependencyInjection|EventDispatcher|ExpressionLanguage|Form|HtmlSanitizer|HttpFoundation|HttpKernel|Intl|Messenger|Mime|OptionsResolver|PasswordHasher|Property\w+|Routing|Security|Serializer|Stopwatch|String|Translation|Uid|Validator|Workflow|Yaml))\\)/;
+
+/** Clients, of which any method but a few may leave the process. */
+const CLIENTS =
+  /Http_?Client|Http\\Client\\|^GuzzleHttp\\Client|Mailer|Notifier\\\w*(?:Notifier|Texter|Chatter)|Mercure\\Hub|Filesystem(?:Operator|Writer|Interface)?$|Process\\Process$|\\Lock\\|Redis|Memcached|Elastic|Algolia|Meilisearch|^(?:Async)?Aws\\.*Client$|^Stripe\\|^Soap|^PDO|^mysqli|^AMQP(?:Exchange|Queue)$|^Doctrine\\ODM\\/i;
+const CACHES = /\\(?:Simple)?Cache\\/;
+const BUILDERS = /^(?:with|set[A-Z]|create(?:Lock|Request)$|is[A-Z])/;
+
+/** Whether a call outside the project may wait for, or act on, something that no rollback reaches. */
+export function isExternal(code: PhpCode, call: Located, resolved: ResolvedCall | undefined): boolean {
+  const { file, node } = call;
+  const name = nameOf(file, node);
+  if (node.type === 'object_creation_expression') return false;
+  if (node.type === 'function_call_expression')
+    return EXTERNAL_FUNCTIONS.test(name) || (/^(?:file_get_contents|fopen)$/.test(name) && /url|http/i.test(sourceOf(file, node)));
+  const receiver = fieldOf(node, 'object');
+  const type = receiverClass(code, call, resolved);
+  if (name === 'sleep' || (name === 'move' && /File$/.test(type ?? ''))) return true;
+  if (type === null) return isMethodCall(node) && isUnknownClient(sourceOf(file, receiver), name);
+  // The scope holds back a mail that goes through a transport.
+  if (type.startsWith('Symfony\\Component\\Mailer\\Mailer'))
+    return !isAsynchronous(code, 'Symfony\\Component\\Mailer\\Messenger\\SendEmailMessage');
+  if (CACHES.test(type)) return /^(?:delete|invalidate|clear|save|commit|set(?:Multiple)?$)/.test(name) && !/Item(?:Interface)?$/.test(type);
+  if (CLIENTS.test(type)) return !BUILDERS.test(name) || /Redis|Memcached/.test(type);
+  if (LOCAL_PACKAGES.test(type) || !type.includes('\\')) return false;
+  // Any other service: of a package, or behind an interface whose implementation was not found.
+  const isService = ownPropertyName(file, receiver) !== null;
+  const own = code.project.findClass(type);
+  return isService && (own === null || (own.node.type === 'interface_declaration' && !/^(?:get|is|has|find|to)/.test(name)));
+}
+
+function receiverClass(code: PhpCode, { file, node }: Located, resolved: ResolvedCall | undefined): string | null {
+  if (resolved?.callee.kind === 'external') return resolved.callee.module;
+  const [receiver, scope] = [fieldOf(node, 'object'), fieldOf(node, 'scope')];
+  if (scope !== undefined) return isName(scope) ? classNameOf(file, scope) : null;
+  return receiver === undefined ? null : classOf(code.project, { file, node: receiver });
+}
+
+/** Without a type, only the names tell. */
+function isUnknownClient(receiver: string, method: string): boolean {
+  return (
+    /^(?:send\w*|request|post|upload\w*|notify\w*|charge|refund)$/.test(method) ||
+    /(?:client|mailer|gateway|api|redis|filesystem|storage)['"]?\)?$/i.test(receiver) && !/^(?:get[A-Z]|set[A-Z]|is|has)/.test(method)
+  );
+}

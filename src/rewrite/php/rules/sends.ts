@@ -1,0 +1,105 @@
+import { childrenOfType, fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
+import { ask, type ScopePlan } from '../plan-state.js';
+import { ancestorsOf, describe, findAll, isClosure, nameOf, type Located } from '../source/nodes.js';
+import { catchAround, levelsOf, rethrows, surroundingsOf, swallowersOf, type Level, type Step } from '../steps.js';
+
+export const SEND_ERRORS =
+  /^(?:Throwable|Exception|RuntimeException|ExceptionInterface|\w*(?:Transport|Messenger|AMQP|Redis)\w*)$/i;
+
+/** Checks what changes when the sends wait for the commit. Returns whether their errors have to be logged, not thrown. */
+export function checkSends(plan: ScopePlan): boolean {
+  const publishes = plan.steps.filter(({ kind }) => kind === 'publish');
+  for (const step of publishes) {
+    checkFailurePath(plan, step);
+    checkResult(plan, step);
+    checkClosures(plan, step);
+  }
+  const caught = publishes.filter((step) => checkCatch(plan, step));
+  if (caught.length > 0)
+    plan.verdict.notes.add(
+      `A failed send no longer reaches the 'catch' around ${describe(levelsOf(caught[0] as Step)[0] as Level)}. The outbox logs it${caught.length < publishes.length ? ", also for this handler's other messages" : ''}, and the relay sends the stored copy.`,
+    );
+  return caught.length > 0;
+}
+
+/** A message that announces a failure would be dropped with the rollback. */
+function checkFailurePath({ verdict }: ScopePlan, step: Step): void {
+  const clause = catchAround(step);
+  const isThrow = ({ type }: PhpNode): boolean => type === 'throw_expression';
+  const isSwallowed = (level: Level): boolean => swallowersOf(level, /^(?:Throwable|Exception)$/).length > 0;
+  if (clause !== undefined && findAll([clause.node], isThrow).length > 0 && !isSwallowed(clause))
+    verdict.refuse(
+      'publish-in-catch',
+      `${describe(step)} announces a failure, which then rolls the transaction back with the message. Publish it in a caller.`,
+    );
+  if (surroundingsOf(step).some(({ node }) => node.type === 'finally_clause'))
+    verdict.refuse(
+      'publish-in-finally',
+      `${describe(step)} is in a 'finally'. After a failure it would be rolled back, and not sent as today. Publish it in a caller.`,
+    );
+}
+
+/** The envelope that a dispatch returns in a scope has not been to the broker. */
+function checkResult({ verdict }: ScopePlan, step: Step): void {
+  for (const level of levelsOf(step).toReversed()) {
+    const use = useOf(level);
+    if (use === 'returned') continue;
+    if (use === 'read' && /\b(?:TransportMessageIdStamp|RedisReceivedStamp)\b/.test(level.file.text))
+      verdict.refuse(
+        'publish-result-used',
+        `The result of ${describe(level)} is read, and has no id from the broker before the commit. Use its 'EventIdStamp', and add the scope by hand.`,
+      );
+    return;
+  }
+}
+
+export function useOf({ node }: Located): 'discarded' | 'returned' | 'read' {
+  const type = node.parent?.type;
+  if (type === 'expression_statement') return 'discarded';
+  return type === 'return_statement' || type === 'arrow_function' ? 'returned' : 'read';
+}
+
+const RUNS_LATER = /^(?:addListener|register_shutdown_function|setCallback|defer|then|on[A-Z]\w*)$/;
+
+function checkClosures({ verdict }: ScopePlan, step: Step): void {
+  const later = surroundingsOf(step).find(({ file, node }) => {
+    const call = isClosure(node) && node.parent?.type === 'argument' ? node.parent.parent?.parent : null;
+    return call != null && (RUNS_LATER.test(nameOf(file, call)) || /^new \S*Streamed/.test(sourceOf(file, call)));
+  });
+  if (later !== undefined)
+    verdict.refuse(
+      'publish-in-closure',
+      `${describe(step)} is in a callback that runs after the scope has ended. Publish it directly: the scope waits for the commit.`,
+    );
+}
+
+/** Returns whether a `catch` in the region takes a failed send today. */
+function checkCatch(plan: ScopePlan, step: Step): boolean {
+  const [clause] = swallowersOf(step, SEND_ERRORS);
+  const reacting = [...(clause === undefined ? [] : [clause]), ...compensationsOf(step)].find(doesMoreThanLog);
+  if (reacting !== undefined)
+    ask(
+      plan,
+      ['send'],
+      `${describe(reacting)} no longer runs when the send of ${describe(step)} fails. May the code go on as if it had succeeded?`,
+      [{ value: 'go-on', text: 'The message waits in the outbox until the relay sends it.' }],
+    );
+  return clause !== undefined;
+}
+
+/** The catches that name the broker's errors, act and throw again. */
+function compensationsOf(step: Step): readonly Level[] {
+  return surroundingsOf(step).flatMap((level) =>
+    childrenOfType(level.node, 'catch_clause')
+      .filter((node) => /Transport|AMQP/i.test(sourceOf(level.file, fieldOf(node, 'type'))) && rethrows(node))
+      .filter((node) => !ancestorsOf(step.node).includes(node))
+      .map((node) => ({ ...level, node })),
+  );
+}
+
+const LOGGING =
+  /^(?:\$(?:this->)?\w*(?:log\w*|output|io)\??->|\\?error_log\(|(?:\\?Sentry\\)?capture\w+\(|continue;|\+\+\$\w+;|\$\w+\+\+;)/i;
+
+export function doesMoreThanLog({ file, node }: Located): boolean {
+  return (fieldOf(node, 'body')?.children ?? []).some((statement) => !LOGGING.test(sourceOf(file, statement)));
+}

@@ -1,0 +1,193 @@
+import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
+import { ask, type Plan, type ScopePlan } from '../plan-state.js';
+import { describe, isCall, isLoop, nameOf, unwrap, type Located } from '../source/nodes.js';
+import { createdClass } from '../source/project.js';
+import {
+  catchAround,
+  isInside,
+  isWrite,
+  levelsOf,
+  mayPrecede,
+  surroundingsOf,
+  swallowersOf,
+  type Level,
+  type Step,
+} from '../steps.js';
+import { parameterOf } from '../types.js';
+
+/** Checks what one transaction around a region would change. */
+export function checkTransaction(plan: ScopePlan): void {
+  checkBalance(plan);
+  checkExits(plan);
+  if (plan.isJoined) return;
+  checkStatements(plan);
+  checkExternalCalls(plan);
+  checkThrows(plan);
+  checkBatches(plan);
+}
+
+function checkBalance({ steps, verdict, isJoined }: ScopePlan): void {
+  const first = (...kinds: readonly string[]): Step | undefined => steps.find(({ kind }) => kinds.includes(kind));
+  const [opening, control] = [first('begin'), first('begin', 'commit', 'rollback')];
+  const isOpenAtEnd =
+    opening !== undefined && steps.findLast(({ kind }) => kind === 'begin' || kind === 'commit' || kind === 'rollback')?.kind === 'begin';
+  const unbalanced = control !== opening ? control : isOpenAtEnd || first('commit') === undefined ? opening : undefined;
+  if (unbalanced !== undefined)
+    verdict.refuse(
+      'transaction-shape',
+      `${describe(unbalanced)} belongs to a transaction that begins or ends somewhere else, so no scope fits around it. Begin and commit in one function, or use 'wrapInTransaction'.`,
+    );
+  const connection = isJoined ? undefined : first('connection');
+  if (connection !== undefined)
+    verdict.refuse(
+      'transaction-shape',
+      `${describe(connection)} would act on the outbox's transaction instead of the code's own. Use 'wrapInTransaction', which needs no such call.`,
+    );
+}
+
+function checkExits({ steps, verdict }: ScopePlan): void {
+  const exit = steps.find(
+    (step) =>
+      step.kind === 'exit' &&
+      catchAround(step) === undefined &&
+      steps.some((other) => (isWrite(other) || other.kind === 'publish') && mayPrecede(steps, other, step)),
+  );
+  if (exit !== undefined)
+    verdict.refuse('exit-in-span', `${describe(exit)} would end the process before the commit. Return or throw instead.`);
+}
+
+const DATABASE_ERRORS =
+  /^(?:Throwable|Exception|DBAL\w*|\w*(?:Violation|Driver|Server|Deadlock|LockWaitTimeout|Retryable|PDO|Table\w+|Doctrine\w*|Database)Exception)$/i;
+const NOT_IN_TRANSACTION =
+  /['"\n]\s*(?:TRUNCATE\s|(?:CREATE|ALTER|DROP)\s+(?:UNIQUE\s+|TEMPORARY\s+)?(?:TABLE|INDEX|VIEW|SCHEMA|DATABASE)\b|LOCK\s+TABLES?\b|VACUUM\b|(?:START\s+TRANSACTION|BEGIN|COMMIT)\s*;?['"])/;
+
+function checkStatements({ code, steps, verdict }: ScopePlan): void {
+  const isMysql = code.context.service.database === 'mysql' || code.context.service.database === 'mariadb';
+  for (const step of steps.filter(({ kind }) => kind === 'statement')) {
+    if (NOT_IN_TRANSACTION.test(sourceOf(step.file, step.frame.caller === null ? step.node : step.frame.fn)))
+      verdict.refuse(
+        'query-unsupported',
+        `${describe(step)} changes the schema, locks tables or ends a transaction, which does not work inside another one. Move it before the write.`,
+      );
+    // MySQL undoes only the statement that failed. A transaction of the code's own becomes a savepoint.
+    const [swallower] = isMysql ? [] : swallowersOf(step, DATABASE_ERRORS);
+    const guarded = swallower && { ...swallower, node: swallower.node.parent ?? swallower.node };
+    const isUndone = (opening: Level): boolean =>
+      guarded !== undefined &&
+      (isInside(opening, guarded) || steps.some((each) => each.kind === 'rollback' && isInside(each, guarded)));
+    if (swallower !== undefined && !step.transactions.some(isUndone))
+      verdict.refuse(
+        'catch-in-span',
+        `${describe(swallower)} goes on after ${describe(step)} has failed, but PostgreSQL accepts nothing more in that transaction. Run the statement in 'transactional()', which becomes a savepoint.`,
+      );
+  }
+}
+
+/** Returns the writes that are committed today when a step runs. */
+function committedBefore(steps: readonly Step[], step: Step): readonly Step[] {
+  const isPending = ({ transactions: [outermost] }: Step): boolean =>
+    outermost !== undefined && step.transactions[0]?.node === outermost.node && step.transactions[0].frame === outermost.frame;
+  return steps.filter((write) => isWrite(write) && !isPending(write) && mayPrecede(steps, write, step));
+}
+
+function checkExternalCalls(plan: ScopePlan): void {
+  const { steps, verdict } = plan;
+  for (const step of steps.filter((each) => each.kind === 'external' && catchAround(each) === undefined)) {
+    if (committedBefore(steps, step).length > 0)
+      ask(
+        plan,
+        ['external', ...callName(plan, step)],
+        `${describe(step)}${viaText(step)} runs after a write and may reach outside the process. May it run inside the transaction? If not, move it after the last publish.`,
+        [
+          {
+            value: 'inside',
+            text: 'It runs before the commit and holds the transaction open. It cannot see the write, and its failure rolls the write back and closes the entity manager.',
+          },
+        ],
+      );
+    else if (step.transactions.length === 0)
+      verdict.notes.add(`The transaction is already open, with nothing written, during ${describe(step)}.`);
+  }
+}
+
+function callName({ subject }: Plan, { file, node }: Located): readonly string[] {
+  const callee = sourceOf(file, node).replace(/^\$(?:this->)?|\([^]*/g, '').replaceAll('->', '.');
+  return [...(file.path === subject.file ? [] : file.path.split('/').slice(-1)), callee];
+}
+
+function viaText(step: Step): string {
+  const [root] = levelsOf(step);
+  return root === undefined || step.frame.caller === null ? '' : `, reached through ${describe(root)},`;
+}
+
+/** Errors that show a fault of the program. Nobody relies on the write before one of them. */
+const FAULTS = /^(?:Logic|InvalidArgument|UnexpectedValue|BadMethodCall|OutOfRange|Length)Exception$|^\w*Error$/;
+/** Functions that only read or convert a value. */
+const CONVERSIONS = /^(?:__construct$|(?:to|from|map|get|is|has|serialize|normalize|transform|format|build|make)(?:[A-Z]|$))/;
+
+function checkThrows(plan: ScopePlan): void {
+  const { steps } = plan;
+  const throwing = steps.find((step) => step.kind === 'throw' && undoesWork(steps, step));
+  if (throwing !== undefined)
+    ask(
+      plan,
+      ['throw'],
+      `${describe(throwing)}${viaText(throwing)} can run after a write or a publish, which stands today. May it roll that back?`,
+      [
+        {
+          value: 'roll-back',
+          text: 'A throw after the write undoes the write and closes the entity manager, and no message is sent.',
+        },
+      ],
+    );
+}
+
+function undoesWork(steps: readonly Step[], step: Step): boolean {
+  const [thrown] = step.node.children;
+  const type = thrown === undefined ? null : createdClass({ file: step.file, node: unwrap(thrown) });
+  const short = (type ?? '').replace(/^.*\\|\W/g, '');
+  if (swallowersOf(step, new RegExp(`^(?:Throwable|Exception|${short})$`)).length > 0) return false;
+  const published = steps.filter((each) => each.kind === 'publish' && mayPrecede(steps, each, step));
+  const done = [...committedBefore(steps, step), ...(step.frame.caller === null ? published : [])];
+  // A `catch` passes on a failure that would roll back anyway. Only what it has recorded itself is at stake.
+  const handler = catchAround(step);
+  if (handler !== undefined) return done.some((each) => isInside(each, handler));
+  const below = levelsOf(step).slice(1);
+  const isHelper = ({ frame }: Level): boolean => {
+    const inner = steps.filter((each) => levelsOf(each).some((level) => level.frame === frame));
+    const isConversion = CONVERSIONS.test(nameOf(frame.file, frame.fn));
+    return !inner.some(isWrite) && (isConversion || FAULTS.test(type ?? ''));
+  };
+  return done.length > 0 && !below.some(isHelper);
+}
+
+function checkBatches(plan: ScopePlan): void {
+  const { steps } = plan;
+  const loop = steps
+    .filter(isWrite)
+    .flatMap((write) =>
+      surroundingsOf(write).filter(
+        (each) => isLoop(each.node) && write.transactions.every((opening) => isInside(opening, each)),
+      ),
+    )
+    .find((each) => !isOverParts(each) || steps.some((step) => step.kind === 'clear' && isInside(step, each)));
+  if (loop !== undefined)
+    ask(plan, ['batch'], `${describe(loop)} commits round by round today. May all rounds become one transaction?`, [
+      {
+        value: 'one-transaction',
+        text: 'Nothing is committed or sent before the last round, locks are held until then, and a failure undoes all rounds.',
+      },
+    ]);
+}
+
+/** Whether a loop goes over what belongs to one object or one call, such as the lines of an order, and not over a query. */
+function isOverParts({ file, node }: Located): boolean {
+  let subject: PhpNode | undefined = node.type === 'foreach_statement' ? node.children[0] : undefined;
+  if (subject?.type === 'array_creation_expression') return true;
+  if (subject?.type === 'variable_name') return parameterOf({ file, node: subject })?.type === 'variadic_parameter';
+  for (; subject !== undefined && subject.type !== 'variable_name'; subject = fieldOf(subject, 'object'))
+    if (isCall(subject) && /^(?:find|fetch|iterate|execute|toIterable|get(?:\w*Result|Iterator|Records))/.test(nameOf(file, subject)))
+      return false;
+  return subject !== undefined && sourceOf(file, subject) !== '$this';
+}
+

@@ -1,0 +1,238 @@
+import type { FunctionRef, ResolvedCall } from '../../core/finding.js';
+import { oncePerObject } from '../../core/memo.js';
+import { shortName } from '../../frontends/php/names.js';
+import { fieldOf, sourceOf, type PhpNode } from '../../frontends/php/syntax.js';
+import type { Verdict } from '../scope/verdict.js';
+import type { PhpCode } from './code.js';
+import { isExternal } from './external-calls.js';
+import {
+  argumentValues,
+  bodyOf,
+  contains,
+  describe,
+  findAll,
+  isCall,
+  isClosure,
+  nameOf,
+  parametersOf,
+  type Located,
+} from './source/nodes.js';
+import { findMethod } from './source/project.js';
+import type { Region } from './source/region.js';
+import { isWrite, levelsOf, type Frame, type Level, type Step, type StepKind } from './steps.js';
+import { assignedValues, classOf, parameterOf, withoutEnvelope } from './types.js';
+
+/** More runs of functions than this are not followed. */
+const MAXIMUM_FRAMES = 20_000;
+
+const CONTROL: readonly (readonly [RegExp, StepKind])[] = [
+  [/^beginTransaction$/i, 'begin'],
+  [/^commit$/i, 'commit'],
+  [/^rollBack$/i, 'rollback'],
+  [/^clear$/, 'clear'],
+  [/^(?:close|resetManager|isTransactionActive|getTransactionNestingLevel|set(?:TransactionIsolation|AutoCommit|RollbackOnly|NestTransactionsWithSavepoints))$/, 'connection'],
+];
+const RUNS_TRANSACTION = /^(?:wrapInTransaction|transactional|dualPublish|storeOnly|handleOnce)$/;
+
+/** Returns what happens while a region runs, in order, also in the functions and listeners below it. */
+export function traceRegion(code: PhpCode, region: Region, verdict: Verdict): readonly Step[] {
+  const tracer = new Tracer(code, verdict);
+  tracer.run({ file: region.file, fn: region.fn, statements: region.statements, caller: null });
+  return tracer.steps;
+}
+
+class Tracer {
+  readonly steps: Step[] = [];
+  private transactions: readonly Level[] = [];
+  private frames = 0;
+  /** Functions that add no step, whoever calls them. */
+  private readonly silent = new Set<PhpNode>();
+  /** Counts the calls whose callees depended on the caller. */
+  private narrowings = 0;
+
+  constructor(
+    private readonly code: PhpCode,
+    private readonly verdict: Verdict,
+  ) {}
+
+  run(frame: Frame): void {
+    for (const node of eventsIn(frame.statements)) {
+      const level = { frame, file: frame.file, node };
+      if (isCall(node)) this.call(level);
+      else if (node.type === 'throw_expression') this.add('throw', level);
+      else this.add(node.type === 'shell_command_expression' ? 'external' : 'exit', level);
+    }
+  }
+
+  private add(kind: StepKind, level: Level): void {
+    this.steps.push({ ...level, kind, transactions: [...this.transactions, ...this.callbacksAround(level)] });
+  }
+
+  /** The calls in this frame that run the closure around a node in a transaction. */
+  private callbacksAround({ frame, file, node }: Level): readonly Level[] {
+    const calls: Level[] = [];
+    for (let each = node.parent; each !== null && each !== frame.fn; each = each.parent) {
+      const call = isClosure(each) ? each.parent?.parent?.parent : null;
+      if (call == null || !isCall(call) || !frame.statements.some((statement) => contains(statement, call))) continue;
+      if (RUNS_TRANSACTION.test(nameOf(file, call)) || this.code.resolved({ file, node: call })?.effects.transaction)
+        calls.unshift({ frame, file, node: call });
+    }
+    return calls;
+  }
+
+  private call(level: Level): void {
+    const { code } = this;
+    const resolved = code.resolved(level);
+    const name = nameOf(level.file, level.node);
+    const functions = resolved?.callee.kind === 'project' ? resolved.callee.functions : [];
+    if (level.node.type === 'function_call_expression' && /^(?:exit|die|dd)$/i.test(name)) return this.add('exit', level);
+    if (RUNS_TRANSACTION.test(name) && functions.every(({ file }) => code.isGenerated(file)))
+      return this.flush(level);
+    if (functions.length > 0) return this.enterAll(functions, level, []);
+    if (resolved?.deliveries !== undefined || code.isPublish(level)) return this.dispatch(level, resolved);
+    if (name === 'flush' && isOfDoctrine(level, resolved)) return this.flush(level);
+    if (resolved?.effects.write === true && !/^(?:persist|remove)$/.test(name) && !isOfOtherStore(resolved))
+      return this.add(/^(?:dispatch|handle|doHandle)$/.test(name) ? 'flush' : 'statement', level);
+    const control = isOfDoctrine(level, resolved) ? CONTROL.find(([names]) => names.test(name))?.[1] : undefined;
+    if (control !== undefined) return this.control(control, level);
+    if (isExternal(code, level, resolved)) this.add('external', level);
+  }
+
+  private control(kind: StepKind, level: Level): void {
+    this.add(kind, level);
+    if (kind === 'begin') this.transactions = [...this.transactions, level];
+    if (kind === 'commit') this.transactions = this.transactions.slice(0, -1);
+  }
+
+  /** `postFlush` listeners run after a plain flush has committed, and before a scope does. */
+  private flush(level: Level): void {
+    this.add('flush', level);
+    const isInListener = levelsOf(level).some(({ frame }) => nameOf(frame.file, frame.fn) === 'postFlush');
+    if (!isInListener) for (const listener of flushListeners(this.code, 'postFlush')) this.enter(listener, level, []);
+  }
+
+  private dispatch(level: Level, resolved: ResolvedCall | undefined): void {
+    const listeners = this.listenersOf(level, resolved);
+    const isMessenger = resolved?.callee.kind === 'external' && resolved.callee.module.includes('\\Messenger\\');
+    const opens = isMessenger && resolved.effects.transaction && listeners.length > 0;
+    const count = this.steps.length;
+    this.enterAll(listeners, level, opens ? [level] : []);
+    if (opens && (resolved.effects.write || this.steps.slice(count).some(isWrite))) this.flush(level);
+    if (this.code.isPublish(level)) this.add('publish', level);
+  }
+
+  /** The analysis lists what a bus of the project delivers for any caller. This caller's message narrows that. */
+  private listenersOf(level: Level, resolved: ResolvedCall | undefined): readonly FunctionRef[] {
+    const deliveries = resolved?.deliveries ?? [];
+    if (new Set(deliveries.map(({ destination }) => destination)).size <= 1 && !this.code.isPublish(level))
+      return deliveries.flatMap(({ listeners }) => listeners);
+    this.narrowings += 1;
+    const { project } = this.code;
+    const type = messageClass(this.code, level, 0);
+    const isKnown = type !== null && project.findClass(type) !== null && argumentValues(level.node).length === 1;
+    if (!isKnown) return deliveries.flatMap(({ listeners }) => listeners);
+    const names = [...project.lineage(type), ...project.descendants(type).map(({ name }) => name)].map(shortName);
+    return deliveries
+      .filter(({ destination }) => destination === null || names.includes(shortName(destination)))
+      .flatMap(({ listeners }) => listeners);
+  }
+
+  private enterAll(functions: readonly FunctionRef[], caller: Level, opened: readonly Level[]): void {
+    const { code } = this;
+    const callees = functions.flatMap(({ span }) => (code.isGenerated(span.file) ? [] : (code.project.functionAt(span) ?? [])));
+    for (const callee of new Map(callees.map((each) => [each.node, each])).values())
+      // A closure is traced where it is written.
+      if (!isClosure(callee.node) || !isHandedDown(callee, caller)) this.enter(callee, caller, opened);
+  }
+
+  private enter({ file, node: fn }: Located, caller: Level, opened: readonly Level[]): void {
+    if (this.silent.has(fn)) return;
+    if (levelsOf(caller).some(({ frame }) => frame.fn === fn)) return void (this.narrowings += 1);
+    if ((this.frames += 1) > MAXIMUM_FRAMES)
+      return this.verdict.refuse(
+        'span-too-large',
+        `Too much code runs below ${describe(levelsOf(caller)[0] ?? caller)} to check all of it. Move what is not part of the write out of the way.`,
+      );
+    const [count, narrowings, before] = [this.steps.length, this.narrowings, this.transactions];
+    const around = [...this.callbacksAround(caller), ...opened];
+    this.transactions = [...before, ...around];
+    this.run({ file, fn, statements: bodyOf(fn), caller });
+    this.transactions = this.transactions.filter((each) => !around.includes(each));
+    if (this.steps.length === count && this.narrowings === narrowings) this.silent.add(fn);
+  }
+}
+
+/** The calls, throws and exits of some statements, in the order in which they complete. */
+function eventsIn(statements: readonly PhpNode[]): readonly PhpNode[] {
+  const isEvent = (node: PhpNode): boolean =>
+    isCall(node) ||
+    /^(?:throw_expression|exit_statement|shell_command_expression)$/.test(node.type) ||
+    (node.type === 'name' && node.parent?.type === 'expression_statement');
+  return findAll(statements, isEvent, ({ type }) => type === 'declaration_list').toSorted(
+    (a, b) => a.end - b.end || b.start - a.start,
+  );
+}
+
+function isHandedDown(closure: Located, caller: Level): boolean {
+  const callee = fieldOf(caller.node, 'function');
+  const isParameter = callee !== undefined && parameterOf({ file: caller.file, node: callee }) !== undefined;
+  return (
+    (isParameter && caller.frame.caller !== null) ||
+    levelsOf(caller).some(
+      ({ frame }) => frame.file === closure.file && frame.statements.some((each) => contains(each, closure.node)),
+    )
+  );
+}
+
+function isOfDoctrine({ file, node }: Located, resolved: ResolvedCall | undefined): boolean {
+  if (resolved?.callee.kind === 'external' && resolved.callee.module.includes('\\'))
+    return /^(?:Doctrine\\(?:ORM\\(?!Persistent)|DBAL\\(?!Result)|Persistence\\)|Symfony\\Bridge\\Doctrine\\)/.test(resolved.callee.module);
+  return /(?:\b_?em|manager|conn(?:ection)?|\bdb)(?:\(\))?$/i.test(sourceOf(file, fieldOf(node, 'object')));
+}
+
+function isOfOtherStore({ callee }: ResolvedCall): boolean {
+  return callee.kind === 'external' && /^(?:Doctrine\\ODM\\|PDO|mysqli)/.test(callee.module);
+}
+
+/** Returns the class of a call's argument, following a parameter up to the callers in this trace. */
+export function messageClass(code: PhpCode, { frame, file, node: call }: Level, index: number): string | null {
+  const argument = argumentValues(call)[index];
+  if (argument === undefined) return null;
+  const classes = new Set(
+    sourcesOf({ file, node: argument }, 0).map((node) => {
+      const position = parametersOf(frame.fn).findIndex((each) => nameOf(file, each) === sourceOf(file, node));
+      const isHandedOn = position !== -1 && frame.caller !== null && assignedValues({ file, node }).length === 0;
+      return (isHandedOn ? messageClass(code, frame.caller, position) : null) ?? classOf(code.project, { file, node });
+    }),
+  );
+  return classes.size === 1 ? ([...classes][0] ?? null) : null;
+}
+
+/** The expressions that a value may come from, through local variables, conditions and envelopes. */
+function sourcesOf({ file, node: written }: Located, depth: number): readonly PhpNode[] {
+  const node = withoutEnvelope({ file, node: written });
+  const isLocal = node.type === 'variable_name' && parameterOf({ file, node }) === undefined;
+  const arms = node.type === 'conditional_expression' ? node.children.slice(-2) : [];
+  const inner = isLocal ? assignedValues({ file, node }) : arms;
+  return inner.length === 0 || depth > 3 ? [node] : inner.flatMap((each) => sourcesOf({ file, node: each }, depth + 1));
+}
+
+const listenersByEvent = oncePerObject((_: PhpCode) => new Map<string, readonly Located[]>());
+
+/** Returns the project's listeners of a Doctrine event that every flush fires. */
+export function flushListeners(code: PhpCode, event: 'preFlush' | 'onFlush' | 'postFlush'): readonly Located[] {
+  const known = listenersByEvent(code);
+  const listeners =
+    known.get(event) ??
+    code.project
+      .sourcesMentioning(`function ${event}(`)
+      .filter(({ path }) => !code.isGenerated(path))
+      .flatMap((file) =>
+        findAll([file.root], ({ type }) => type === 'class_declaration').flatMap((owner) => {
+          const node = findMethod({ file, node: owner }, event);
+          return node === undefined ? [] : { file, node };
+        }),
+      );
+  known.set(event, listeners);
+  return listeners;
+}
