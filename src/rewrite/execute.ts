@@ -11,6 +11,8 @@ import { dualPublishScope } from './codemods/dual-publish-scope.js';
 import { encodingProblems } from './source/encoding.js';
 import { formatChanges, formatNewChanges } from './source/format.js';
 import { findingsOfHandler, planInbox, planRewrite, type Planned, type RewriteStage } from './planner.js';
+import { provePhp } from './php/verify.js';
+import { isPhp } from './supported.js';
 import { changed, prove, toChanges, type Promised } from './verify.js';
 
 /** What all rewrites work on. */
@@ -136,9 +138,10 @@ async function prepare(input: RewriteInput, step: Step): Promise<Prepared> {
     return { changes: [], reasons: [result.reason], codemod, followUps: [], typesChecked: false };
   const plain = toChanges(input.workspace, result.edits, result.newFiles);
   const misread = encodingProblems(input.workspace, input.analysis.facts.keys(), plain);
+  const isOfPhp = plain.some(({ file }) => isPhp(file));
   if (misread.length > 0) return { changes: [], reasons: misread, codemod, followUps: [], typesChecked: false };
-  const changes = await formatNewChanges(input.workspace, await formatChanges(input.workspace, plain));
-  const proof = prove({
+  const changes = isOfPhp ? plain : await formatNewChanges(input.workspace, await formatChanges(input.workspace, plain));
+  const proof = (isOfPhp ? provePhp : prove)({
     workspace: input.workspace,
     config: input.config,
     before: input.analysis,

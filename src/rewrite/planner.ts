@@ -25,12 +25,13 @@ import { ts } from '../core/typescript.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings, SubscriberCodemod } from './codemod.js';
 import { guardSubscriber } from './inbox/subscriber.js';
 import { onlyPublishes } from './message/other-work.js';
+import { planPhpInbox, planPhpRewrite } from './php/planner.js';
 import { guarded, refuse } from './refusal.js';
 import { Code } from './scope/code.js';
 import { findIn } from './source/ast.js';
 import { findStages } from './scope/outbox-only.js';
 import { renderSnippet } from './scope/snippet.js';
-import { hasExplicitCodemod, hasInboxCodemod, inboxCodemods, isJavaScript, isUnroutable } from './supported.js';
+import { hasExplicitCodemod, hasInboxCodemod, inboxCodemods, isJavaScript, isPhp, isUnroutable } from './supported.js';
 
 export type RewriteStage = 'dual-publish' | 'outbox-only';
 
@@ -55,11 +56,13 @@ const FINAL: ReadonlySet<string> = new Set(['no-outbox', 'already-there', 'nothi
 
 /** Plans a handler's rewrite. The explicit form reads best, so it comes first; the captured form takes the rest. */
 export function planRewrite(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
+  const isOfPhp = isPhp(findings[0].handler.file);
   const refusal = guarded(() => {
-    findings.forEach(guardBus);
+    if (!isOfPhp) findings.forEach(guardBus);
     guardStage(findings, to);
     return { kind: 'edits', edits: [], followUps: [] };
   });
+  if (isOfPhp) return refusal.kind === 'skip' ? { codemod: null, result: refusal } : planPhpRewrite(findings, to, context);
   if (refusal.kind === 'skip' && context.form === 'explicit') return { codemod: null, result: refusal };
   if (refusal.kind === 'skip') return { codemod: null, result: withSnippet(refusal.reason, findings, context) };
   if (to === 'outbox-only') return planExplicit(findings, () => outboxOnly, context);
@@ -230,6 +233,7 @@ function places(writes: readonly Write[]): string {
 /** Plans a subscriber's inbox: in the explicit form where that applies, else in a `withInbox` scope. */
 export function planInbox(subscriber: Subscriber, context: CodemodContext): Planned {
   const { name, file, line, bus, via } = subscriber;
+  if (isPhp(file)) return planPhpInbox(subscriber, context);
   const isForExplicit =
     context.form === 'explicit' ||
     (context.form === null &&

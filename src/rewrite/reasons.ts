@@ -110,6 +110,8 @@ export const refusalReasons = {
   'subscriber-shape': 'The subscriber has a shape that the codemod does not know.',
   'subscriber-result-used': 'What the subscriber returns has a meaning for the bus.',
   'acknowledge-in-span': 'The acknowledgement is not where it can stay behind the commit.',
+  'closure-unsafe':
+    'The PHP between the write and the publish would mean something else inside a closure: it has variable variables, `extract`, `goto`, a static variable or `__METHOD__`.',
   'name-taken': 'A name that the rewrite needs means something else in the file.',
   'syntax-error': 'The result would not parse.',
   'call-lost': 'The result would lack a call that the code makes today.',

@@ -22,7 +22,8 @@ export function isOfPackage({ bus, transport }: Publish): boolean {
 }
 
 /** Whether codemods exist for the language and the libraries of a finding. Whether one can prove its rewrite, only a preview tells. */
-export function hasCodemod({ publish, writes }: Finding): boolean {
+export function hasCodemod({ handler, publish, writes }: Finding): boolean {
+  if (isPhp(handler.file)) return publish.bus !== OUTBOX && publish.transport !== 'same-database';
   const isCapturable = capturedBuses.has(publish.bus) || isOfPackage(publish) || publish.route.transport !== 'unknown';
   const isEnlistable = ({ orm }: Write): boolean =>
     ormRewriters.some(({ id, modules }) => [id, ...modules].some((name) => name.replace(/2$/, '') === orm));
@@ -37,6 +38,10 @@ export function hasExplicitCodemod({ handler, publish, writes, confidence }: Fin
 /** The outbox's code and the codemods are TypeScript. */
 export function isJavaScript(file: string): boolean {
   return /\.[cm]?jsx?$/.test(file);
+}
+
+export function isPhp(file: string): boolean {
+  return file.endsWith('.php');
 }
 
 export function isRewritable({ orm }: Write): boolean {
@@ -57,5 +62,5 @@ export const inboxCodemods: Readonly<Record<string, string>> = {
 
 /** Whether a codemod exists that may give a subscriber its inbox. */
 export function hasInboxCodemod({ bus }: Subscriber): boolean {
-  return capturedBuses.has(bus);
+  return bus === 'messenger' || capturedBuses.has(bus);
 }

@@ -3,6 +3,7 @@ import { ToolError, UsageError } from '../../core/errors.js';
 import { shellWord } from '../../core/invocation.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import type { Prepared } from '../../rewrite/execute.js';
+import { isPhp } from '../../rewrite/supported.js';
 import { prepareUndo, proveUndo } from '../../rewrite/undo/verify-undo.js';
 import { recordUndo, type UndoSubject } from '../../rewrite/undo/undo.js';
 import {
@@ -38,6 +39,9 @@ const uncheckedTypes =
 
 const untyped = 'The changed files are JavaScript, so there was no type check. Run your tests before you commit.';
 
+const unlinted =
+  "The result was parsed, but not checked by 'php -l': no PHP that accepts these files is on the PATH. Run 'bin/console lint:container' before you commit.";
+
 const otherBytes =
   'The relay sends the same JSON values, not the same bytes: the database changes key order, spacing and number notation, and replaces NUL and half of a surrogate pair with U+FFFD. Check subscribers that hash or sign the body.';
 
@@ -69,7 +73,7 @@ export async function finishChange(
   if (wantsCommit(options)) await prepareCommit(context, options, changes);
   const outcome = (writes ? diskSink(context.cwd) : dryRunSink(context.cwd)).apply(changes);
   const notes = [...prepared.followUps, ...typeNotes(prepared.typesChecked, prepared.changes)];
-  if (about.stage === 'dual-publish' && changes.length > 0) notes.push(otherBytes);
+  if (about.stage === 'dual-publish' && changes.length > 0 && !isPhp(about.file)) notes.push(otherBytes);
   if (wantsCommit(options)) notes.push(...(await commitChange(context, options, changes, { ...about, answers })));
   return report(context, options, { outcome, notes });
 }
@@ -115,6 +119,7 @@ function previewSummary({ files }: ChangeOutcome): string | null {
 
 function typeNotes(isChecked: boolean, changes: readonly Change[]): string[] {
   if (isChecked) return [];
+  if (changes.some(({ file }) => isPhp(file))) return [unlinted];
   return [changes.some(({ file }) => /\.[cm]?tsx?$/.test(file)) ? uncheckedTypes : untyped];
 }
 

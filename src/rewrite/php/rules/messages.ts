@@ -23,7 +23,7 @@ export function checkMessage(plan: Plan, message: string): void {
 }
 
 export function isEntity({ file, node }: PhpClass): boolean {
-  return /(?:#\[|@|,)\s*(?:[\w\\]*\\)?(?:Entity|MappedSuperclass|Embeddable)\b/.test(
+  return /(?:#\[|@|,)\s*(?:[\w\\]*\\)?(?:Entity|MappedSuperclass)\b/.test(
     file.text.slice(0, fieldOf(node, 'name')?.start ?? node.start),
   );
 }

@@ -4,16 +4,13 @@ import { classNameOf, nameScopeAt, shortName } from '../../../frontends/php/name
 import { parsePhp } from '../../../frontends/php/parse.js';
 import { childrenOfType, fieldOf, nodeAt, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { filesIn, type Workspace } from '../../../workspace/workspace.js';
+import { isPhp } from '../../supported.js';
 import { closest, findAll, isClass, isFunction, isName, nameOf, type Located, type PhpFile } from './nodes.js';
 
 /** A class, interface, trait or enum of the project. */
 export interface PhpClass extends Located {
   /** Fully qualified. */
   readonly name: string;
-}
-
-export function isPhp(file: string): boolean {
-  return file.endsWith('.php');
 }
 
 export function isTestFile(file: string): boolean {

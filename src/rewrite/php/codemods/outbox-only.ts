@@ -1,0 +1,138 @@
+import type { Edit } from '../../../core/edit.js';
+import type { Finding } from '../../../core/finding.js';
+import type { CodemodResult } from '../../../core/outcome.js';
+import { shortName } from '../../../frontends/php/names.js';
+import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
+import type { HandlerFindings } from '../../codemod.js';
+import { refuse } from '../../refusal.js';
+import { describeSubject, type Plan } from '../plan-state.js';
+import { anchorOf, findOutboxCalls } from '../regions.js';
+import { hasOwnMiddleware, isAlsoSynchronous } from '../routing.js';
+import { blocked, readFunction } from '../scope.js';
+import { isBlock } from '../source/flow.js';
+import { dropImport } from '../source/imports.js';
+import { deleteStatement, lineStart, replace, startsLine } from '../source/layout.js';
+import {
+  argumentValues,
+  contains,
+  describe,
+  enclosingFunction,
+  findAll,
+  findOwn,
+  nameOf,
+  ownPropertyName,
+  type Located,
+} from '../source/nodes.js';
+import { classAround, isTestFile } from '../source/project.js';
+import { assignedValues, ENVELOPE } from '../types.js';
+
+const ONLY_THE_RELAY =
+  "Only the relay sends these messages now. In development and in tests they wait in the outbox until 'app:outbox:dispatch' runs.";
+
+/** Ends the legacy send: a scope becomes `storeOnly`, and the dispatch of a stored envelope goes. */
+export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodResult {
+  const { context } = plan.code;
+  const [closed] = context.force === null ? context.gate : [];
+  if (closed !== undefined) return { kind: 'skip', reason: closed };
+  const handler = readFunction(plan, findings[0].handler.span);
+  if (handler === null) return blocked(plan, "// Change 'dualPublish' to 'storeOnly', or remove the dispatch of the stored envelope.");
+  const { file } = handler;
+  const scopes = findOutboxCalls(handler, /^dualPublish$/);
+  const dispatches = new Map<PhpNode, readonly Edit[]>();
+  for (const finding of findings) {
+    const anchor = anchorOf(plan.code, handler, finding.publish);
+    const removal = anchor === undefined ? null : removeDispatch(plan, { file, node: anchor }, finding);
+    if (anchor !== undefined && removal !== null) dispatches.set(anchor, removal);
+    else if (anchor === undefined || !scopes.some((scope) => contains(scope, anchor)))
+      refuse(
+        'transaction-shape',
+        `${describeSubject(plan)} has no scope of its own for the publish at ${finding.publish.file}:${finding.publish.line}. Take the caller whose scope stores it to outbox-only.`,
+      );
+  }
+  const removed = [...dispatches.values()].flat();
+  const edits = [
+    ...scopes.map((scope) => replace(file, fieldOf(scope, 'name') ?? scope, 'storeOnly')),
+    ...removed,
+    ...(removed.length === 0 ? [] : [dropImport(file, ENVELOPE, removed) ?? []].flat()),
+  ];
+  const followUps = [
+    ONLY_THE_RELAY,
+    ...[...dispatches.keys()].flatMap((node) => unusedBusNote({ file, node })).slice(0, 1),
+    ...testsNote(plan, handler, findings),
+  ];
+  return { kind: 'edits', edits, followUps };
+}
+
+/** Returns the edits that remove `dispatch($envelope)`, or null if the call does not send a stored envelope. */
+function removeDispatch(plan: Plan, dispatch: Located, finding: Finding): readonly Edit[] | null {
+  const { file, node } = dispatch;
+  const [argument, stamps] = argumentValues(node);
+  if (nameOf(file, node) !== 'dispatch' || argument === undefined || finding.publish.path.length > 0) return null;
+  const isStore = (each: PhpNode): boolean => each.type === 'member_call_expression' && nameOf(file, each) === 'store';
+  const [value, second] = argument.type === 'variable_name' ? assignedValues({ file, node: argument }) : [argument];
+  if (value === undefined || second !== undefined || findAll([value], isStore).length === 0) return null;
+  const statement = node.parent;
+  if (statement?.type !== 'expression_statement' || statement.parent === null || !isBlock(statement.parent))
+    refuse('publish-result-used', `The result of ${describe(dispatch)} is used. Remove the dispatch by hand.`);
+  if (stamps !== undefined && !/^\[\s*new [\w\\]*DispatchAfterCurrentBusStamp(?:\(\))?,?\s*\]$/.test(sourceOf(file, stamps)))
+    refuse('publish-options', `${describe(dispatch)} adds stamps that the stored message lacks. Give them to 'store'.`);
+  guardBus(plan, dispatch, finding);
+  if (value === argument)
+    return [replace(file, { start: node.start, end: value.start }, ''), replace(file, { start: value.end, end: node.end }, '')];
+  return [deleteStatement(file, statement), ...dropEnvelope({ file, node: value }, argument, isStore)];
+}
+
+function guardBus({ code }: Plan, dispatch: Located, { publish }: Finding): void {
+  const synchronous = publish.messageClasses?.find((name) => isAlsoSynchronous(code, name));
+  if (synchronous !== undefined)
+    refuse(
+      'publisher-does-more',
+      `${describe(dispatch)} also handles '${shortName(synchronous)}' at once, which would end. Use a 'storeOnly' scope instead of 'store'.`,
+    );
+  if (hasOwnMiddleware(code, publish.route.client ?? code.settings.messenger.defaultBus))
+    refuse(
+      'publisher-does-more',
+      `The bus of ${describe(dispatch)} has middleware that the stored message does not pass. Use a 'storeOnly' scope instead of 'store'.`,
+    );
+}
+
+/** Removes `$envelope =` and the closure's `return`, if only the dispatch used them. */
+function dropEnvelope({ file, node: value }: Located, variable: PhpNode, isStore: (node: PhpNode) => boolean): readonly Edit[] {
+  const assignment = value.parent;
+  const fn = enclosingFunction(variable);
+  const mentions = findAll(fn === undefined ? [] : [fn], (each) => each.type === 'variable_name' && sourceOf(file, each) === sourceOf(file, variable));
+  if (assignment?.parent?.type !== 'expression_statement' || mentions.length !== 2) return [];
+  const unassigned = replace(file, { start: assignment.start, end: value.start }, '');
+  const [closure] = argumentValues(value);
+  const body = closure?.type === 'anonymous_function' ? fieldOf(closure, 'body') : undefined;
+  const [only, more] = findOwn(body === undefined ? [] : [body], ({ type }) => type === 'return_statement');
+  const [store] = only?.children ?? [];
+  if (closure === undefined || only === undefined || store === undefined || more !== undefined) return [unassigned];
+  if (!isStore(store) || body?.children.at(-1) !== only) return [unassigned];
+  const type = fieldOf(closure, 'return_type');
+  const line = lineStart(file.text, only.start);
+  const blank = startsLine(file.text, only.start) ? (/\n(\r?\n)$/.exec(file.text.slice(0, line))?.[1] ?? '') : '';
+  return [
+    unassigned,
+    ...(type === undefined ? [] : [replace(file, type, 'void')]),
+    replace(file, { start: line - blank.length, end: line }, ''),
+    replace(file, { start: only.start, end: store.start }, ''),
+  ];
+}
+
+/** Callers and service definitions may pass the bus, so it stays. */
+function unusedBusNote({ file, node }: Located): readonly string[] {
+  const property = ownPropertyName(file, fieldOf(node, 'object'));
+  const uses = file.text.match(new RegExp(`\\$this->${property ?? ''}\\b(?!\\s*=[^=])`, 'g')) ?? [];
+  return property !== null && uses.length === 1 ? [`'$this->${property}' is now unused in ${file.path}. You can remove it.`] : [];
+}
+
+function testsNote({ code: { project } }: Plan, handler: Located, findings: HandlerFindings): readonly string[] {
+  const owner = shortName(classAround(handler)?.name ?? '');
+  const messages = findings.flatMap(({ publish }) => publish.messageClasses ?? []).map(shortName);
+  const files = [...new Set(messages.flatMap(project.filesMentioning))].filter((path) => {
+    const text = project.file(path)?.text ?? '';
+    return isTestFile(path) && (text.includes(owner) || /\b(?:getSent|InMemoryTransport|InteractsWithMessenger)\b/.test(text));
+  });
+  return files.length === 0 ? [] : [`These tests may expect the message to be sent at once: ${files.join(', ')}.`];
+}

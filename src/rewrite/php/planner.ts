@@ -1,0 +1,70 @@
+import { OUTBOX, type Finding, type Subscriber } from '../../core/finding.js';
+import type { CodemodResult } from '../../core/outcome.js';
+import type { CodemodContext, HandlerFindings } from '../codemod.js';
+import type { Planned, RewriteStage } from '../planner.js';
+import { guarded, refuse } from '../refusal.js';
+import { Verdict } from '../scope/verdict.js';
+import { PhpCode } from './code.js';
+import { planExplicit } from './codemods/dual-publish-explicit.js';
+import { planScoped } from './codemods/dual-publish-scoped.js';
+import { planInboxScope } from './codemods/inbox.js';
+import { planOutboxOnly } from './codemods/outbox-only.js';
+import type { Plan } from './plan-state.js';
+
+function planFor(subject: Plan['subject'], context: CodemodContext): Plan {
+  return { code: new PhpCode(context), subject, verdict: new Verdict(context.answers) };
+}
+
+/** Plans the rewrite of a PHP handler whose stage has been checked. The explicit form comes first; a scope takes the rest. */
+export function planPhpRewrite(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
+  const attempt = (codemod: string, plan: (state: Plan, all: HandlerFindings) => CodemodResult): Planned => ({
+    codemod,
+    result: guarded(() => {
+      if (to === 'dual-publish') findings.forEach(guardFinding);
+      return plan(planFor(findings[0].handler, context), findings);
+    }),
+  });
+  if (to === 'outbox-only') return attempt('symfony-outbox-only', planOutboxOnly);
+  const explicit = context.form === 'captured' ? null : attempt('symfony-explicit', planExplicit);
+  if (explicit !== null && (explicit.result.kind === 'edits' || context.form === 'explicit')) return explicit;
+  // Answers decide whether a rewrite happens, not its form.
+  return attempt('symfony-scoped', planScoped);
+}
+
+/** Doctrine fires these inside the transaction of a flush. */
+const IN_FLUSH = /^(?:postPersist|preUpdate|postUpdate|postRemove)$/;
+
+function guardFinding({ handler, publish, writes, confidence }: Finding): void {
+  const at = `${publish.file}:${publish.line}`;
+  if (publish.transport === 'in-process')
+    refuse('in-process', `The message at ${at} is handled in this process, so a relay has nobody to send it to.`);
+  if (publish.bus === OUTBOX || publish.transport === 'same-database')
+    refuse(
+      'own-outbox',
+      `The message at ${at} goes into a table of the same database, outside the transaction of the write. It needs no outbox: put both into one 'wrapInTransaction'.`,
+    );
+  if (confidence === 'low')
+    refuse('by-name', `Only names say that '${publish.bus}' (${at}) publishes, or that '${handler.name}' writes.`);
+  const hook = writes.find(({ receiver, operation }) => receiver === null && /^(?:pre|post|on)[A-Z]/.test(operation));
+  if (hook !== undefined && !IN_FLUSH.test(hook.operation))
+    refuse(
+      'hook',
+      `Doctrine calls '${handler.name}' (${handler.file}:${handler.line}) at '${hook.operation}', outside the transaction of the flush. Dispatch in 'postPersist', 'postUpdate' or 'postRemove' instead and run this again: the scope then sends after the commit.`,
+    );
+}
+
+/** Plans the inbox of a PHP message handler. */
+export function planPhpInbox(subscriber: Subscriber, context: CodemodContext): Planned {
+  const { name, file, line, idempotent, inbox, unguardedWrites: [unguarded] = [] } = subscriber;
+  const result = guarded(() => {
+    if (idempotent !== undefined) refuse('already-there', `'${name}' (${file}:${line}) is marked as idempotent.`);
+    if (inbox) refuse('already-there', `'${name}' (${file}:${line}) goes through the inbox already.`);
+    if (unguarded !== undefined && context.idempotent === null)
+      refuse(
+        'write-outside-inbox',
+        `'${name}' (${file}:${line}) calls 'handleOnce', but its write at ${unguarded.file}:${unguarded.line} is outside the closure. Move it there.`,
+      );
+    return planInboxScope(planFor(subscriber, context), subscriber);
+  });
+  return { codemod: 'symfony-inbox', result };
+}

@@ -1,0 +1,115 @@
+import { transactionsOf, type Finding, type Publish, type TransactionSite, type Write } from '../../core/finding.js';
+import { isSameSpan, isWithin, type Span } from '../../core/place.js';
+import { sourceOf, type PhpNode } from '../../frontends/php/syntax.js';
+import { Verdict } from '../scope/verdict.js';
+import type { PhpCode } from './code.js';
+import { isExclusive } from './source/flow.js';
+import { ancestorsOf, bodyOf, contains, findAll, isCall, nameOf, spanOf, type Located } from './source/nodes.js';
+import { findRegion, mergeRegions, type Region } from './source/region.js';
+import { levelsOf, type Step } from './steps.js';
+import { traceRegion } from './tracer.js';
+
+/** Returns the call in the handler that leads to a write or a publish. */
+export function anchorOf(code: PhpCode, handler: Located, { path, span }: Publish | Write): PhpNode | undefined {
+  const site = [...path.map((each) => each.span), span].find((each) => isWithin(each, spanOf(handler)));
+  const node = site === undefined ? undefined : code.project.locate(site)?.node;
+  return node !== undefined && bodyOf(handler.node).some((each) => contains(each, node)) ? node : undefined;
+}
+
+/** Whether a write's transaction is always open before the handler starts: that of the middleware or of a caller. */
+export function isInOuterTransaction(handler: Located, write: Write): boolean {
+  const isOuter = (site: TransactionSite | null): boolean => {
+    if (site === null) return false;
+    const isOwn = bodyOf(handler.node).some((node) => isWithin(site.span, spanOf({ file: handler.file, node })));
+    return !isOwn && !write.path.some((hop) => hop.function === site.function && !isWithin(hop.span, spanOf(handler)));
+  };
+  return write.order !== 'committed' && transactionsOf(write).every(isOuter) && !write.path.some(isOwnDispatch(write));
+}
+
+/** A write that comes after the publish, through a bus, has the transaction of that bus and not the handler's. */
+function isOwnDispatch({ order }: Write): (hop: Write['path'][number]) => boolean {
+  return ({ bus }) => order === 'after' && bus === 'messenger';
+}
+
+/** Returns one region for each group of writes and publishes that belong together; null if there is none for some. */
+export function findRegions(code: PhpCode, handler: Located, findings: readonly Finding[]): readonly Region[] | null {
+  const survey = surveyOf(code, handler);
+  const regions = findings.flatMap((finding) => {
+    const writes = finding.writes.filter((write) => !isUnderMiddleware(handler, write));
+    const anchors = writes.flatMap((write) => anchorOf(code, handler, write) ?? []);
+    return publishAnchors(code, handler, finding, survey).map((publish) => {
+      const related = anchors.filter((write) => !isExclusive(...inOrder(write, publish)));
+      return findRegion(handler.file, withOwnTransactions(handler, [publish, ...related], survey), publish);
+    });
+  });
+  const isComplete = findings.every(({ publish }) => anchorOf(code, handler, publish) !== undefined);
+  return isComplete && regions.every((region) => region !== null) ? mergeRegions(regions) : null;
+}
+
+function inOrder(a: PhpNode, b: PhpNode): readonly [PhpNode, PhpNode] {
+  return a.start <= b.start ? [a, b] : [b, a];
+}
+
+/** `doctrine_transaction` holds the whole handler, so only the dispatch needs a scope. */
+function isUnderMiddleware(handler: Located, write: Write): boolean {
+  return isInOuterTransaction(handler, write) && transactionsOf(write).every((site) => site?.style === 'ambient');
+}
+
+/** What the whole handler does. */
+function surveyOf(code: PhpCode, { file, node: fn }: Located): readonly Step[] {
+  const whole = { file, fn, start: fn.start, end: fn.end, statements: bodyOf(fn), continues: [], returns: true };
+  return traceRegion(code, whole, new Verdict({}));
+}
+
+/** A finding shows one way to its publish. The handler may call the same helper in other places too. */
+function publishAnchors(code: PhpCode, handler: Located, { publish }: Finding, survey: readonly Step[]): readonly PhpNode[] {
+  const shown = anchorOf(code, handler, publish);
+  if (shown === undefined) return [];
+  const rest: readonly Span[] = [...publish.path.slice(1).map(({ span }) => span), publish.span];
+  const twins = survey.flatMap((step) => {
+    const [root, ...below] = levelsOf(step);
+    if (step.kind !== 'publish' || root === undefined) return [];
+    const isSameWay = below.length === rest.length && below.every((each, at) => isSameSpan(spanOf(each), rest[at] as Span));
+    // Through a port alone, another call is another message unless it names the same class.
+    const text = sourceOf(root.file, root.node);
+    const isSameMessage = publish.destination !== null && new RegExp(`\\b${publish.destination.replace(/\W/g, '.')}\\b`).test(text);
+    return isSameWay && (isSameMessage || (rest.length > 1 && !/\bnew\s/.test(text))) ? root.node : [];
+  });
+  return [...new Set([shown, ...twins])];
+}
+
+/** A scope goes around the handler's own transaction, so that its messages are sent right after the commit. */
+function withOwnTransactions(handler: Located, anchors: readonly PhpNode[], survey: readonly Step[]): readonly PhpNode[] {
+  const { file, node: fn } = handler;
+  const runners = anchors
+    .flatMap((anchor) => ancestorsOf(anchor, fn))
+    .filter((node) => isCall(node) && /^(?:wrapInTransaction|transactional)$/.test(nameOf(file, node)));
+  const openings = survey
+    .filter((step) => anchors.some((anchor) => contains(anchor, (levelsOf(step)[0] ?? step).node)))
+    .flatMap(({ transactions }) => transactions.slice(0, 1))
+    .map((opening) => (levelsOf(opening)[0] ?? opening).node)
+    .filter((node) => !isInboxCall(handler, node));
+  const controls = survey
+    .filter(({ kind }) => kind === 'begin' || kind === 'commit' || kind === 'rollback')
+    .map((step) => ({ kind: step.kind, node: (levelsOf(step)[0] ?? step).node }));
+  const ends = openings.flatMap((opening) => {
+    const later = controls.slice(controls.findIndex(({ node, kind }) => node === opening && kind === 'begin') + 1);
+    const next = later.findIndex(({ kind }) => kind === 'begin');
+    return controls.some(({ node }) => node === opening) ? later.slice(0, next === -1 ? undefined : next) : [];
+  });
+  return [...anchors, ...runners, ...openings, ...ends.map(({ node }) => node)];
+}
+
+function isInboxCall({ file }: Located, node: PhpNode): boolean {
+  return nameOf(file, node) === 'handleOnce';
+}
+
+/** Whether the inbox's transaction is open around a region. */
+export function isInInbox({ file, statements: [first] }: Region): boolean {
+  return first !== undefined && ancestorsOf(first).some((node) => isInboxCall({ file, node }, node) && isCall(node));
+}
+
+/** Returns the calls of these methods of the outbox in a function. */
+export function findOutboxCalls({ file, node }: Located, names: RegExp): readonly PhpNode[] {
+  return findAll([node], (each) => each.type === 'member_call_expression' && names.test(nameOf(file, each)));
+}
