@@ -59,6 +59,8 @@ export interface Publish extends Place {
   readonly message: MessageExpression | null;
   /** Internal. */
   readonly route: PublishRoute;
+  /** In PHP: the fully qualified classes that the message may have. Absent if the code does not tell. Internal. */
+  readonly messageClasses?: readonly string[];
   /** A request whose reply nobody looks at: it acts as an event, and can't be relayed as one. Internal. */
   readonly isCommand: boolean;
 }

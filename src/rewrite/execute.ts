@@ -140,7 +140,9 @@ async function prepare(input: RewriteInput, step: Step): Promise<Prepared> {
   const misread = encodingProblems(input.workspace, input.analysis.facts.keys(), plain);
   const isOfPhp = plain.some(({ file }) => isPhp(file));
   if (misread.length > 0) return { changes: [], reasons: misread, codemod, followUps: [], typesChecked: false };
-  const changes = isOfPhp ? plain : await formatNewChanges(input.workspace, await formatChanges(input.workspace, plain));
+  const changes = isOfPhp
+    ? plain
+    : await formatNewChanges(input.workspace, await formatChanges(input.workspace, plain));
   const proof = (isOfPhp ? provePhp : prove)({
     workspace: input.workspace,
     config: input.config,

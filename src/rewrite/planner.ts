@@ -62,7 +62,8 @@ export function planRewrite(findings: HandlerFindings, to: RewriteStage, context
     guardStage(findings, to);
     return { kind: 'edits', edits: [], followUps: [] };
   });
-  if (isOfPhp) return refusal.kind === 'skip' ? { codemod: null, result: refusal } : planPhpRewrite(findings, to, context);
+  if (isOfPhp)
+    return refusal.kind === 'skip' ? { codemod: null, result: refusal } : planPhpRewrite(findings, to, context);
   if (refusal.kind === 'skip' && context.form === 'explicit') return { codemod: null, result: refusal };
   if (refusal.kind === 'skip') return { codemod: null, result: withSnippet(refusal.reason, findings, context) };
   if (to === 'outbox-only') return planExplicit(findings, () => outboxOnly, context);

@@ -4,6 +4,7 @@ import type { Finding, Subscriber } from '../../core/finding.js';
 import { shellWord } from '../../core/invocation.js';
 import type { RewriteVerdict } from '../../report/json.js';
 import { codeFile, findCodeFile } from '../../templates/language.js';
+import { findSymfonyObstacle, hasSymfonyCode } from '../../templates/symfony/application.js';
 import { hasCodeFor } from '../../templates/variants.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import { overlay, type Workspace } from '../../workspace/workspace.js';
@@ -26,6 +27,7 @@ export async function createPreview(
   { workspace, config }: Pick<CommandContext, 'workspace' | 'config'>,
 ): Promise<PreviewOf> {
   const { previewRewrite } = await import('../../rewrite/execute.js');
+  const { isPhp } = await import('../../rewrite/supported.js');
   const services = resolveServices(workspace, config);
   const complete: Config = { ...config, services };
   const withOutbox = await addCode(workspace, complete, 'store');
@@ -42,12 +44,23 @@ export async function createPreview(
   const previewOf = (finding: Finding): Preview => {
     const planned = previewRewrite({ analysis, workspace: withOutbox, config: complete }, finding);
     const service = serviceOf(services, finding.handler.file);
-    if (!planned.possible || !service || findCodeFile(workspace, service, 'store') !== null) return planned;
+    if (!service) return planned;
+    const isOfPhp = isPhp(finding.handler.file);
+    const hasCode = isOfPhp
+      ? hasSymfonyCode(workspace, service, 'outbox')
+      : findCodeFile(workspace, service, 'store') !== null;
+    const obstacle = isOfPhp && !hasCode ? findSymfonyObstacle(workspace, service) : null;
+    if (obstacle !== null) {
+      const message = `The outbox of '${service.name}' cannot be generated: ${obstacle}.`;
+      return { possible: false, reasons: [{ code: 'no-outbox', message }], patch: '' };
+    }
+    if (!planned.possible || hasCode) return planned;
     if (service.database === null) {
       const message = `The database of '${service.name}' is not known, so its outbox cannot be generated. Set 'database' of the service in outboxify.json.`;
       return { possible: false, reasons: [{ code: 'database-unsupported', message }], patch: '' };
     }
-    const message = `'${codeFile(workspace, service, 'store')}' is missing. Run 'outboxify migration outbox --service ${shellWord(service.name)}${flagsOf(service)} --write' first.`;
+    const missing = isOfPhp ? `${service.outbox}/Outbox.php` : codeFile(workspace, service, 'store');
+    const message = `'${missing}' is missing. Run 'outboxify migration outbox --service ${shellWord(service.name)}${flagsOf(service)} --write' first.`;
     return { ...planned, reasons: [{ code: 'no-outbox', message }] };
   };
   return (finding) => {
@@ -74,7 +87,28 @@ export async function withGeneratedCode(workspace: Workspace, config: Config): P
   return addCode(await addCode(workspace, config, 'store'), config, 'inbox');
 }
 
-async function addCode(
+async function addCode(workspace: Workspace, config: Config, file: 'store' | 'inbox'): Promise<Workspace> {
+  return addSymfonyCode(await addNodeCode(workspace, config, file), config, file === 'store' ? 'outbox' : 'inbox');
+}
+
+async function addSymfonyCode(
+  workspace: Workspace,
+  { services, tables }: Config,
+  role: 'outbox' | 'inbox',
+): Promise<Workspace> {
+  const missing = services.filter(
+    (service) =>
+      service.orm === 'doctrine' &&
+      !hasSymfonyCode(workspace, service, role) &&
+      findSymfonyObstacle(workspace, service) === null,
+  );
+  if (missing.length === 0) return workspace;
+  const { renderSymfonyFiles } = await import('../../templates/symfony/place.js');
+  const files = missing.flatMap((service) => renderSymfonyFiles({ workspace, service, tables }, role));
+  return overlay(workspace, new Map(files.map(({ file, content }) => [file, content])));
+}
+
+async function addNodeCode(
   workspace: Workspace,
   { services, tables }: Config,
   file: 'store' | 'inbox',

@@ -26,7 +26,10 @@ export function isExternal(code: PhpCode, call: Located, resolved: ResolvedCall 
   const name = nameOf(file, node);
   if (node.type === 'object_creation_expression') return false;
   if (node.type === 'function_call_expression')
-    return EXTERNAL_FUNCTIONS.test(name) || (/^(?:file_get_contents|fopen)$/.test(name) && /url|http/i.test(sourceOf(file, node)));
+    return (
+      EXTERNAL_FUNCTIONS.test(name) ||
+      (/^(?:file_get_contents|fopen)$/.test(name) && /url|http/i.test(sourceOf(file, node)))
+    );
   const receiver = fieldOf(node, 'object');
   const type = receiverClass(code, call, resolved);
   if (name === 'sleep' || (name === 'move' && /File$/.test(type ?? ''))) return true;
@@ -34,13 +37,16 @@ export function isExternal(code: PhpCode, call: Located, resolved: ResolvedCall 
   // The scope holds back a mail that goes through a transport.
   if (type.startsWith('Symfony\\Component\\Mailer\\Mailer'))
     return !isAsynchronous(code, 'Symfony\\Component\\Mailer\\Messenger\\SendEmailMessage');
-  if (CACHES.test(type)) return /^(?:delete|invalidate|clear|save|commit|set(?:Multiple)?$)/.test(name) && !/Item(?:Interface)?$/.test(type);
+  if (CACHES.test(type))
+    return /^(?:delete|invalidate|clear|save|commit|set(?:Multiple)?$)/.test(name) && !/Item(?:Interface)?$/.test(type);
   if (CLIENTS.test(type)) return !BUILDERS.test(name) || /Redis|Memcached/.test(type);
   if (LOCAL_PACKAGES.test(type) || !type.includes('\\')) return false;
   // Any other service: of a package, or behind an interface whose implementation was not found.
   const isService = ownPropertyName(file, receiver) !== null;
   const own = code.project.findClass(type);
-  return isService && (own === null || (own.node.type === 'interface_declaration' && !/^(?:get|is|has|find|to)/.test(name)));
+  return (
+    isService && (own === null || (own.node.type === 'interface_declaration' && !/^(?:get|is|has|find|to)/.test(name)))
+  );
 }
 
 function receiverClass(code: PhpCode, { file, node }: Located, resolved: ResolvedCall | undefined): string | null {
@@ -54,6 +60,7 @@ function receiverClass(code: PhpCode, { file, node }: Located, resolved: Resolve
 function isUnknownClient(receiver: string, method: string): boolean {
   return (
     /^(?:send\w*|request|post|upload\w*|notify\w*|charge|refund)$/.test(method) ||
-    /(?:client|mailer|gateway|api|redis|filesystem|storage)['"]?\)?$/i.test(receiver) && !/^(?:get[A-Z]|set[A-Z]|is|has)/.test(method)
+    (/(?:client|mailer|gateway|api|redis|filesystem|storage)['"]?\)?$/i.test(receiver) &&
+      !/^(?:get[A-Z]|set[A-Z]|is|has)/.test(method))
   );
 }

@@ -64,7 +64,13 @@ export class Injector {
     const dependencies = [...this.added].map(([name, type]) => ({ name, type: imports.nameFor(type) }));
     const constructor = findMethod(owner, '__construct');
     const isBySetter = needsSetter(plan.code, family, constructor);
-    noteTests(plan, family, [...this.added].map(([name, type]) => (isBySetter ? `a call of '${setterName(name)}'` : `an '${shortName(type)}' argument`)));
+    noteTests(
+      plan,
+      family,
+      [...this.added].map(([name, type]) =>
+        isBySetter ? `a call of '${setterName(name)}'` : `an '${shortName(type)}' argument`,
+      ),
+    );
     if (isBySetter) return addSetters(owner, dependencies, imports.nameFor(REQUIRED));
     return constructor === undefined
       ? addConstructor(owner, dependencies)
@@ -81,7 +87,10 @@ export class Injector {
     ].flatMap((each) => [each, ...traitsOf(each).flatMap((trait) => project.findClass(trait) ?? [])]);
     const isFree = (candidate: string): boolean => {
       const mention = new RegExp(`(?:\\$|->)${candidate}\\b|\\b${setterName(candidate)}\\b`, 'i');
-      return !settings.bindings.has(`$${candidate}`) && !relatives.some(({ file, node }) => mention.test(sourceOf(file, node)));
+      return (
+        !settings.bindings.has(`$${candidate}`) &&
+        !relatives.some(({ file, node }) => mention.test(sourceOf(file, node)))
+      );
     };
     for (let count = 0; ; count += 1) {
       const candidate = count === 0 ? service.toLowerCase() : `message${service}${count === 1 ? '' : count}`;
@@ -97,7 +106,10 @@ function creationsOf({ project }: PhpCode, family: readonly PhpClass[], inTests:
     .filter((path) => isTestFile(path) === inTests)
     .flatMap((path) => project.file(path) ?? [])
     .flatMap((file) =>
-      findAll([file.root], (node) => names.includes(createdClass({ file, node }) ?? '')).map((node) => ({ file, node })),
+      findAll([file.root], (node) => names.includes(createdClass({ file, node }) ?? '')).map((node) => ({
+        file,
+        node,
+      })),
     );
 }
 
@@ -113,7 +125,9 @@ function checkAutowired({ code, verdict }: Plan, family: readonly PhpClass[]): v
     family.some(({ name }) => name === className),
   );
   const manual = definitions.find(({ isAutowired }) => !isAutowired);
-  const hasDefault = settings.files.some((file) => /\bautowire['"]?(?::\s*true|\(\s*(?:true)?\s*\)|="true")/.test(context.workspace.read(file) ?? ''));
+  const hasDefault = settings.files.some((file) =>
+    /\bautowire['"]?(?::\s*true|\(\s*(?:true)?\s*\)|="true")/.test(context.workspace.read(file) ?? ''),
+  );
   if (manual !== undefined || (definitions.length === 0 && !hasDefault))
     verdict.refuse(
       'not-injectable',
@@ -126,7 +140,10 @@ function needsSetter(code: PhpCode, family: readonly PhpClass[], constructor: Ph
   const [owner, ...children] = family;
   if (owner === undefined || owner.node.type === 'trait_declaration') return true;
   if (children.some((child) => declaresConstructor(code, child))) return true;
-  const parents = code.project.lineage(owner.name).slice(1).flatMap((name) => code.project.findClass(name) ?? []);
+  const parents = code.project
+    .lineage(owner.name)
+    .slice(1)
+    .flatMap((name) => code.project.findClass(name) ?? []);
   // An interface or an abstract constructor fixes the signature.
   const isFixed = (each: PhpClass): boolean => {
     const method = findMethod(each, '__construct');

@@ -62,7 +62,8 @@ function toPortCall(plan: ScopePlan, call: Level): PortCall | null {
       return found === undefined ? [] : { file: owner.file, node: found };
     })[0];
   const [parameter] = method === undefined ? [] : parametersOf(method.node);
-  const message = method === undefined || parameter === undefined ? null : declaredClass({ file: method.file, node: parameter });
+  const message =
+    method === undefined || parameter === undefined ? null : declaredClass({ file: method.file, node: parameter });
   const given = argumentsOf(node);
   const fits = parameter?.type === 'variadic_parameter' || (given.length === 1 && !isSpread(given[0]));
   const isPlain = node.type === 'member_call_expression' && given.every((each) => fieldOf(each, 'name') === undefined);
@@ -106,7 +107,10 @@ function checkPort(plan: ScopePlan, call: PortCall): void {
   const { code, steps, verdict } = plan;
   const inner = stepsIn(steps, call);
   if (useOf(call) !== 'discarded')
-    verdict.refuse('publish-result-used', `The result of ${describe(call)} is used, and a stored message has none yet.`);
+    verdict.refuse(
+      'publish-result-used',
+      `The result of ${describe(call)} is used, and a stored message has none yet.`,
+    );
   const write = inner.find((step) => isWrite(step) && catchAround(step) === undefined);
   if (write !== undefined)
     verdict.refuse(
@@ -134,7 +138,9 @@ function checkSwallower({ verdict }: ScopePlan, clause: Level): void {
     argumentsOf(node).some((each) => isMessage(clause, each, messages)),
   );
   if (handsOn && doesMoreThanLog(clause))
-    verdict.notes.add(`While the broker is down, the relay's messages go to the fallback in ${describe(clause)} and count as sent.`);
+    verdict.notes.add(
+      `While the broker is down, the relay's messages go to the fallback in ${describe(clause)} and count as sent.`,
+    );
   else
     verdict.refuse(
       'publisher-does-more',

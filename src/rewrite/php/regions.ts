@@ -62,24 +62,35 @@ function surveyOf(code: PhpCode, { file, node: fn }: Located): readonly Step[] {
 }
 
 /** A finding shows one way to its publish. The handler may call the same helper in other places too. */
-function publishAnchors(code: PhpCode, handler: Located, { publish }: Finding, survey: readonly Step[]): readonly PhpNode[] {
+function publishAnchors(
+  code: PhpCode,
+  handler: Located,
+  { publish }: Finding,
+  survey: readonly Step[],
+): readonly PhpNode[] {
   const shown = anchorOf(code, handler, publish);
   if (shown === undefined) return [];
   const rest: readonly Span[] = [...publish.path.slice(1).map(({ span }) => span), publish.span];
   const twins = survey.flatMap((step) => {
     const [root, ...below] = levelsOf(step);
     if (step.kind !== 'publish' || root === undefined) return [];
-    const isSameWay = below.length === rest.length && below.every((each, at) => isSameSpan(spanOf(each), rest[at] as Span));
+    const isSameWay =
+      below.length === rest.length && below.every((each, at) => isSameSpan(spanOf(each), rest[at] as Span));
     // Through a port alone, another call is another message unless it names the same class.
     const text = sourceOf(root.file, root.node);
-    const isSameMessage = publish.destination !== null && new RegExp(`\\b${publish.destination.replace(/\W/g, '.')}\\b`).test(text);
+    const isSameMessage =
+      publish.destination !== null && new RegExp(`\\b${publish.destination.replace(/\W/g, '.')}\\b`).test(text);
     return isSameWay && (isSameMessage || (rest.length > 1 && !/\bnew\s/.test(text))) ? root.node : [];
   });
   return [...new Set([shown, ...twins])];
 }
 
 /** A scope goes around the handler's own transaction, so that its messages are sent right after the commit. */
-function withOwnTransactions(handler: Located, anchors: readonly PhpNode[], survey: readonly Step[]): readonly PhpNode[] {
+function withOwnTransactions(
+  handler: Located,
+  anchors: readonly PhpNode[],
+  survey: readonly Step[],
+): readonly PhpNode[] {
   const { file, node: fn } = handler;
   const runners = anchors
     .flatMap((anchor) => ancestorsOf(anchor, fn))

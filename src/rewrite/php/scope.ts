@@ -30,7 +30,9 @@ export function checkScope(plan: ScopePlan, otherMessages: readonly string[] = [
     return call === undefined ? step : step.kind === 'publish' ? { ...step, ...call } : [];
   });
   const outer = { ...plan, steps };
-  const dispatched = [...new Set([...plan.findings.flatMap((each) => dispatchedClasses(plan, each)), ...otherMessages])];
+  const dispatched = [
+    ...new Set([...plan.findings.flatMap((each) => dispatchedClasses(plan, each)), ...otherMessages]),
+  ];
   for (const message of dispatched) {
     checkMessage(plan, message);
     checkConsumer(plan, message);
@@ -71,7 +73,10 @@ export function renderScope(
 export function readFunction(plan: Plan, span: Finding['handler']['span']): Located | null {
   const found = plan.code.project.functionAt(span);
   if (found === null) {
-    plan.verdict.refuse('publish-not-found', `${describeSubject(plan)} is not a function. Move the code into a method of a service.`);
+    plan.verdict.refuse(
+      'publish-not-found',
+      `${describeSubject(plan)} is not a function. Move the code into a method of a service.`,
+    );
     return null;
   }
   // Imports and the constructor are edited too, so only an error inside another method's body is harmless.

@@ -95,7 +95,9 @@ export function caughtTypes({ file, node }: Located): readonly string[] {
 export function rethrows(clause: PhpNode): boolean {
   const body = fieldOf(clause, 'body');
   return (
-    body !== undefined && leavesFunction(body) && findOwn([body], ({ type }) => type === 'return_statement').length === 0
+    body !== undefined &&
+    leavesFunction(body) &&
+    findOwn([body], ({ type }) => type === 'return_statement').length === 0
   );
 }
 

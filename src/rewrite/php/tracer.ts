@@ -30,7 +30,10 @@ const CONTROL: readonly (readonly [RegExp, StepKind])[] = [
   [/^commit$/i, 'commit'],
   [/^rollBack$/i, 'rollback'],
   [/^clear$/, 'clear'],
-  [/^(?:close|resetManager|isTransactionActive|getTransactionNestingLevel|set(?:TransactionIsolation|AutoCommit|RollbackOnly|NestTransactionsWithSavepoints))$/, 'connection'],
+  [
+    /^(?:close|resetManager|isTransactionActive|getTransactionNestingLevel|set(?:TransactionIsolation|AutoCommit|RollbackOnly|NestTransactionsWithSavepoints))$/,
+    'connection',
+  ],
 ];
 const RUNS_TRANSACTION = /^(?:wrapInTransaction|transactional|dualPublish|storeOnly|handleOnce)$/;
 
@@ -85,9 +88,9 @@ class Tracer {
     const resolved = code.resolved(level);
     const name = nameOf(level.file, level.node);
     const functions = resolved?.callee.kind === 'project' ? resolved.callee.functions : [];
-    if (level.node.type === 'function_call_expression' && /^(?:exit|die|dd)$/i.test(name)) return this.add('exit', level);
-    if (RUNS_TRANSACTION.test(name) && functions.every(({ file }) => code.isGenerated(file)))
-      return this.flush(level);
+    if (level.node.type === 'function_call_expression' && /^(?:exit|die|dd)$/i.test(name))
+      return this.add('exit', level);
+    if (RUNS_TRANSACTION.test(name) && functions.every(({ file }) => code.isGenerated(file))) return this.flush(level);
     if (functions.length > 0) return this.enterAll(functions, level, []);
     if (resolved?.deliveries !== undefined || code.isPublish(level)) return this.dispatch(level, resolved);
     if (name === 'flush' && isOfDoctrine(level, resolved)) return this.flush(level);
@@ -139,7 +142,9 @@ class Tracer {
 
   private enterAll(functions: readonly FunctionRef[], caller: Level, opened: readonly Level[]): void {
     const { code } = this;
-    const callees = functions.flatMap(({ span }) => (code.isGenerated(span.file) ? [] : (code.project.functionAt(span) ?? [])));
+    const callees = functions.flatMap(({ span }) =>
+      code.isGenerated(span.file) ? [] : (code.project.functionAt(span) ?? []),
+    );
     for (const callee of new Map(callees.map((each) => [each.node, each])).values())
       // A closure is traced where it is written.
       if (!isClosure(callee.node) || !isHandedDown(callee, caller)) this.enter(callee, caller, opened);
@@ -186,7 +191,9 @@ function isHandedDown(closure: Located, caller: Level): boolean {
 
 function isOfDoctrine({ file, node }: Located, resolved: ResolvedCall | undefined): boolean {
   if (resolved?.callee.kind === 'external' && resolved.callee.module.includes('\\'))
-    return /^(?:Doctrine\\(?:ORM\\(?!Persistent)|DBAL\\(?!Result)|Persistence\\)|Symfony\\Bridge\\Doctrine\\)/.test(resolved.callee.module);
+    return /^(?:Doctrine\\(?:ORM\\(?!Persistent)|DBAL\\(?!Result)|Persistence\\)|Symfony\\Bridge\\Doctrine\\)/.test(
+      resolved.callee.module,
+    );
   return /(?:\b_?em|manager|conn(?:ection)?|\bdb)(?:\(\))?$/i.test(sourceOf(file, fieldOf(node, 'object')));
 }
 

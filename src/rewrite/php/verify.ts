@@ -29,14 +29,20 @@ function reason(code: RefusalCode, message: string): Reason {
 }
 
 /** Looks for a syntax error that the changes bring. `isLinted`: PHP itself has accepted each file. */
-export function checkSyntax(changes: readonly Change[]): { readonly problem: Reason | null; readonly isLinted: boolean } {
+export function checkSyntax(changes: readonly Change[]): {
+  readonly problem: Reason | null;
+  readonly isLinted: boolean;
+} {
   let isLinted = true;
   for (const { file, before, after } of changes) {
     if (after === null || !isPhp(file)) continue;
     const tree = parseFile(file, after);
     const [error] = tree.errors.slice(before === null ? 0 : parseFile(file, before).errors.length);
     if (error !== undefined)
-      return { problem: reason('syntax-error', `'${file}' would not parse at line ${lineOf(tree, error.start)}.`), isLinted: false };
+      return {
+        problem: reason('syntax-error', `'${file}' would not parse at line ${lineOf(tree, error.start)}.`),
+        isLinted: false,
+      };
     const lint = lintPhp(after);
     // The PHP on the PATH may be older than the project's.
     if (lint?.error != null && lintPhp(before ?? '')?.error === null)
@@ -54,20 +60,31 @@ function findLostCall(changes: readonly Change[], promised: Promised): Reason | 
       const tree = parseFile(file, text);
       // `publishThrough` names the method that it calls.
       const named = [...text.matchAll(/->publishThrough\([^,]+, '(\w+)'/g)].map(([, name = '']) => name);
-      return [...findAll([tree.root], isCall).map((call) => nameOf(tree, call)), ...named].filter((name) => /^\w*$/.test(name));
+      return [...findAll([tree.root], isCall).map((call) => nameOf(tree, call)), ...named].filter((name) =>
+        /^\w*$/.test(name),
+      );
     });
     const count = (names: readonly string[], name: string): number => names.filter((each) => each === name).length;
     const lost = old.find((name) => count(kept, name) < count(old, name));
     if (lost !== undefined)
-      return reason('call-lost', `A call of '${lost}' would be gone, which is a fault of outboxify. Rewrite this by hand, and report it.`);
+      return reason(
+        'call-lost',
+        `A call of '${lost}' would be gone, which is a fault of outboxify. Rewrite this by hand, and report it.`,
+      );
   }
   return null;
 }
 
-function handlerDifference(before: Analysis, after: Analysis, findings: readonly Finding[], stage: Stage): string | null {
+function handlerDifference(
+  before: Analysis,
+  after: Analysis,
+  findings: readonly Finding[],
+  stage: Stage,
+): string | null {
   const handler = findings[0]?.handler;
   if (handler === undefined) return null;
-  const isOwn = (finding: Finding): boolean => finding.handler.file === handler.file && finding.handler.name === handler.name;
+  const isOwn = (finding: Finding): boolean =>
+    finding.handler.file === handler.file && finding.handler.name === handler.name;
   const own = after.result.findings.filter((finding) => isOwn(finding) && isForOutbox(finding));
   const wrong = own.find((finding) => finding.stage !== stage);
   if (wrong !== undefined)
@@ -77,7 +94,8 @@ function handlerDifference(before: Analysis, after: Analysis, findings: readonly
 }
 
 function subscriberDifference(before: Analysis, after: Analysis, { file, name }: Subscriber): string | null {
-  const isOwn = (other: { readonly file: string; readonly name: string }): boolean => other.file === file && other.name === name;
+  const isOwn = (other: { readonly file: string; readonly name: string }): boolean =>
+    other.file === file && other.name === name;
   const own = after.result.subscribers.filter(isOwn);
   if (own.length === 0 || !own.every(bearsCopies)) return `'${name}' would not be found behind its inbox.`;
   const others = difference(...subscriberKeys(before, after, isOwn));
@@ -90,7 +108,8 @@ export function subscriberKeys(
   after: Analysis,
   isOwn: (subscriber: Subscriber) => boolean,
 ): readonly [readonly string[], readonly string[]] {
-  const keys = ({ result }: Analysis): readonly string[] => result.subscribers.filter((each) => !isOwn(each)).map(subscriberKey);
+  const keys = ({ result }: Analysis): readonly string[] =>
+    result.subscribers.filter((each) => !isOwn(each)).map(subscriberKey);
   return [keys(before), keys(after)];
 }
 
@@ -101,12 +120,14 @@ const STAGES: readonly Stage[] = ['legacy', 'dual-publish', 'outbox-only'];
  * advance with it; none may appear as a new legacy dual write or fall back.
  */
 function othersDifference(before: Analysis, after: Analysis, isOwn: (finding: Finding) => boolean): string | null {
-  const keyOf = ({ handler, publish }: Finding): string => `${handler.file} ${handler.name} ${publish.destination ?? ''}`;
+  const keyOf = ({ handler, publish }: Finding): string =>
+    `${handler.file} ${handler.name} ${publish.destination ?? ''}`;
   const earliest = new Map<string, number>();
   for (const finding of before.result.findings)
     earliest.set(keyOf(finding), Math.min(earliest.get(keyOf(finding)) ?? Infinity, STAGES.indexOf(finding.stage)));
   const worse = after.result.findings.find(
-    (finding) => !isOwn(finding) && isForOutbox(finding) && STAGES.indexOf(finding.stage) < (earliest.get(keyOf(finding)) ?? 1),
+    (finding) =>
+      !isOwn(finding) && isForOutbox(finding) && STAGES.indexOf(finding.stage) < (earliest.get(keyOf(finding)) ?? 1),
   );
   return worse === undefined
     ? null

@@ -5,6 +5,7 @@ import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import type { Change } from '../../workspace/sink.js';
 import { overlay, type Workspace } from '../../workspace/workspace.js';
 import { projectOf } from '../source/project.js';
+import { isPhp } from '../supported.js';
 import { changedSince, isWhole, locate, revert, textAfter, toFileUndo, type FileUndo, type Part } from './file-undo.js';
 import { applyHunks, type Hunk } from './hunks.js';
 import { placesInScopes } from './other-scopes.js';
@@ -44,7 +45,7 @@ export function planUndo(workspace: Workspace, config: Config, record: UndoRecor
     for (const [file, text] of outcome.texts) texts.set(file, text);
     return outcome.rest;
   };
-  const others = undoRecords(workspace).filter(({ path }) => path !== record.path);
+  const others = undoRecords(workspace).filter(({ path, file }) => path !== record.path && !isPhp(file));
   const remains = others.filter(({ stage }) => stage === keptStage);
   const undos = editedFiles(record);
   const own = new Set(

@@ -9,6 +9,9 @@ import type { Reason } from '../../core/outcome.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
+import { planPhpUndo } from '../php/undo/plan-undo.js';
+import { provePhpUndo } from '../php/undo/verify-undo.js';
+import { isPhp } from '../supported.js';
 import { parse } from '../source/edits.js';
 import { isSource, projectOf } from '../source/project.js';
 import type { RefusalCode } from '../reasons.js';
@@ -30,6 +33,7 @@ const maximumImporters = 60;
 
 /** Proves an undo in memory: nothing that stays uses what goes, and scanning the result says that one handler or subscriber changed. */
 export function proveUndo(workspace: Workspace, config: Config, plan: UndoPlan): UndoProof {
+  if (isPhp(plan.record.file)) return provePhpUndo(workspace, config, plan);
   const { changes } = plan;
   const after = changed(workspace, changes);
   for (const { file, after: text } of changes) {
@@ -68,7 +72,7 @@ export function prepareUndo(
 ): UndoPlan {
   const record = findRecord(workspace, subject, stages);
   try {
-    return planUndo(workspace, config, record);
+    return (isPhp(record.file) ? planPhpUndo : planUndo)(workspace, config, record);
   } catch (error) {
     if (!(error instanceof ToolError) || error.code !== 'changed-since' || error.file === undefined) throw error;
     const now = hash(workspace.read(error.file) ?? '');

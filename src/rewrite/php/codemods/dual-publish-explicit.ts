@@ -42,7 +42,10 @@ export function planExplicit(plan: Plan, findings: HandlerFindings): CodemodResu
   const scopePlan = toScopePlan(plan, handler, region, findings);
   const scope = checkScope(scopePlan);
   if (scopePlan.steps.filter(({ kind }) => kind === 'publish').length > 1 || scope.logsSendErrors)
-    refuse('several-publishes', `${describeSubject(plan)} publishes more than one message between its write and its dispatch.`);
+    refuse(
+      'several-publishes',
+      `${describeSubject(plan)} publishes more than one message between its write and its dispatch.`,
+    );
   const injector = new Injector(plan, handler);
   const imports = new Imports(handler.file, handler.node.start);
   const edits = [...wrap(scopePlan, shape, injector.use('Outbox'), imports), ...injector.edits(imports)];
@@ -61,11 +64,14 @@ function guardFinding(plan: Plan, [finding, ...more]: HandlerFindings): void {
   const { publish, writes } = finding;
   const who = describeSubject(plan);
   if (more.length > 0) refuse('several-publishes', `${who} publishes more than one message.`);
-  if (publish.bus !== 'messenger' || publish.path.length > 0) refuse('bridge', `${who} does not call Messenger itself.`);
+  if (publish.bus !== 'messenger' || publish.path.length > 0)
+    refuse('bridge', `${who} does not call Messenger itself.`);
   if (writes.flatMap(transactionsOf).some((site) => site !== null))
     refuse('transaction-handed-in', `${who} can run in a transaction, whose commit the dispatch has to wait for.`);
   const bus = busOf(plan, finding);
-  const hasListener = code.project.sourcesMentioning('SendMessageToTransportsEvent').some(({ path }) => !code.isGenerated(path));
+  const hasListener = code.project
+    .sourcesMentioning('SendMessageToTransportsEvent')
+    .some(({ path }) => !code.isGenerated(path));
   if (bus === null || hasOwnMiddleware(code, bus) || hasListener || code.settings.problems.length > 0)
     refuse('publisher-does-more', `The bus of ${who} has middleware or listeners that 'store' would go past.`);
   if (publish.messageClasses?.some((name) => isAlsoSynchronous(code, name)) === true)
@@ -88,22 +94,35 @@ function readShape(plan: Plan, { file, statements, returns, continues }: Region,
   const dispatch = calls.at(-1);
   const at = calls.findLastIndex((call) => call !== undefined && nameOf(file, call) === 'flush');
   const manager = fieldOf(calls[at] ?? file.root, 'object');
-  if (dispatch?.start !== finding.publish.span.start || manager === undefined || returns || continues.length > 0) return null;
-  const isManager = /^Doctrine\\ORM\\EntityManager(?:Interface)?$/.test(classOf(plan.code.project, { file, node: manager }) ?? '');
+  if (dispatch?.start !== finding.publish.span.start || manager === undefined || returns || continues.length > 0)
+    return null;
+  const isManager = /^Doctrine\\ORM\\EntityManager(?:Interface)?$/.test(
+    classOf(plan.code.project, { file, node: manager }) ?? '',
+  );
   const isPlain =
     [...statements.slice(at + 1, -1)].every((statement) => isLocalAssignment(statement)) &&
     [...statements.slice(at + 1, -1), ...argumentsOf(dispatch)].every((node) => onlyReads({ file, node })) &&
-    argumentsOf(dispatch).every((each) => fieldOf(each, 'name') === undefined && !/^\.\.\./.test(sourceOf(file, each))) &&
-    /^\$(?:this->)?\w+->dispatch\($/.test(file.text.slice(dispatch.start, (fieldOf(dispatch, 'arguments')?.start ?? 0) + 1)) &&
+    argumentsOf(dispatch).every(
+      (each) => fieldOf(each, 'name') === undefined && !/^\.\.\./.test(sourceOf(file, each)),
+    ) &&
+    /^\$(?:this->)?\w+->dispatch\($/.test(
+      file.text.slice(dispatch.start, (fieldOf(dispatch, 'arguments')?.start ?? 0) + 1),
+    ) &&
     statements.every(({ start }) => startsLine(file.text, start));
   const [message] = argumentsOf(dispatch).flatMap(({ children }) => children);
   const type = message && classOf(plan.code.project, { file, node: withoutEnvelope({ file, node: message }) });
   // An envelope from elsewhere may have any stamp.
   const hasKnownStamps = type != null && type !== ENVELOPE && !/DispatchAfterCurrentBus|TransportNames/.test(file.text);
-  const hasLiteralStamps = argumentsOf(dispatch).slice(1).every((each) => each.children[0]?.type === 'array_creation_expression');
+  const hasLiteralStamps = argumentsOf(dispatch)
+    .slice(1)
+    .every((each) => each.children[0]?.type === 'array_creation_expression');
   const bus = busOf(plan, finding);
   if (!isManager || !isPlain || !hasKnownStamps || !hasLiteralStamps) return null;
-  return { manager: sourceOf(file, manager), dispatch, bus: bus === plan.code.settings.messenger.defaultBus ? null : bus };
+  return {
+    manager: sourceOf(file, manager),
+    dispatch,
+    bus: bus === plan.code.settings.messenger.defaultBus ? null : bus,
+  };
 }
 
 function callIn({ type, children: [inner] }: PhpNode): PhpNode | undefined {
@@ -123,7 +142,8 @@ function onlyReads({ file, node }: Located): boolean {
   return findAll([node], (each) => isCall(each) && fieldOf(each, 'object') !== undefined).every(
     (call) =>
       /^(?:get|is|has|to|with|format)(?:[A-Z0-9]|$)/.test(nameOf(file, call)) ||
-      (argumentsOf(call).length === 0 && /^(?:\w*Id|id|uuid|value|name|email|total|amount|now|count)$/.test(nameOf(file, call))),
+      (argumentsOf(call).length === 0 &&
+        /^(?:\w*Id|id|uuid|value|name|email|total|amount|now|count)$/.test(nameOf(file, call))),
   );
 }
 
@@ -133,13 +153,19 @@ function withPersists(region: Region, manager: string): Region {
   const block = statements[0]?.parent;
   if (block == null || !isBlock(block)) return region;
   const isPersist = (statement: PhpNode): boolean =>
-    /^->(?:persist|remove)\(\$\w+\);$/.test(sourceOf(file, statement).replace(manager, '')) && startsLine(file.text, statement.start);
+    /^->(?:persist|remove)\(\$\w+\);$/.test(sourceOf(file, statement).replace(manager, '')) &&
+    startsLine(file.text, statement.start);
   const earlier = block.children.slice(0, block.children.indexOf(statements[0] as PhpNode));
   const persists = earlier.slice(earlier.findLastIndex((each) => !isPersist(each)) + 1);
   return toRegion(file, fn, [...persists, ...statements]) ?? region;
 }
 
-function wrap({ code, region, verdict }: ScopePlan, { manager, dispatch, bus }: Shape, outbox: string, imports: Imports): readonly Edit[] {
+function wrap(
+  { code, region, verdict }: ScopePlan,
+  { manager, dispatch, bus }: Shape,
+  outbox: string,
+  imports: Imports,
+): readonly Edit[] {
   const { file, fn } = region;
   const list = fieldOf(dispatch, 'arguments') ?? dispatch;
   const call = file.text.slice(dispatch.start, list.start);

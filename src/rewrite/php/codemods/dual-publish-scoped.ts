@@ -37,7 +37,11 @@ export function planScoped(plan: Plan, findings: HandlerFindings): CodemodResult
   const plans = regions.map((region) => toScopePlan(plan, handler, region, findings));
   const planned = plans.map((each) => {
     const scope = checkScope(each);
-    const captures = planCaptures(each.region, { takesReference: referenceTakers(code.project), mayReturn: true }, verdict);
+    const captures = planCaptures(
+      each.region,
+      { takesReference: referenceTakers(code.project), mayReturn: true },
+      verdict,
+    );
     const { wrapper, edits } = renderScope(scope, injector, imports);
     return { scope, edits: [...wrapRegion(each.region, captures, [wrapper]), ...edits] };
   });
@@ -73,7 +77,7 @@ export function renderSnippet(findings: HandlerFindings): string {
   const places = (all: readonly { readonly file: string; readonly line: number }[]): string =>
     [...new Set(all.map(({ file, line }) => `${file}:${line}`))].slice(0, 4).join(', ');
   return [
-    "// Inject the generated Outbox, and add a class to its Routes folder for each message.",
+    '// Inject the generated Outbox, and add a class to its Routes folder for each message.',
     `$this->outbox->dualPublish([${[...(classes.size > 0 ? classes : ['Message'])].map((name) => `${name}::class`).join(', ')}], function (): void {`,
     `    // The writes, with their flush: ${places(findings.flatMap(({ writes }) => writes))}`,
     `    // The dispatch: ${places(findings.map(({ publish }) => publish))}`,

@@ -53,7 +53,10 @@ export function planInboxScope(plan: Plan, subscriber: Subscriber): CodemodResul
   const scope = checkScope(scopePlan, unpairedMessages(scopePlan, findings));
   const injector = new Injector(plan, handler);
   const imports = new Imports(handler.file, handler.node.start);
-  const inbox = { open: `${injector.use('Inbox')}->handleOnce(${message}, ${quote(consumerName(plan, subscriber))}, `, close: ')' };
+  const inbox = {
+    open: `${injector.use('Inbox')}->handleOnce(${message}, ${quote(consumerName(plan, subscriber))}, `,
+    close: ')',
+  };
   const outbox = scope.messages.length === 0 ? null : renderScope(scope, injector, imports);
   const captures = planCaptures(region, { takesReference: referenceTakers(code.project), mayReturn: false }, verdict);
   const edits = [
@@ -64,7 +67,12 @@ export function planInboxScope(plan: Plan, subscriber: Subscriber): CodemodResul
   if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'inbox');
   if (verdict.reasons.length === 0 && outbox !== null) checkGeneratedCode(plan, 'outbox');
   if (isBlocked(plan)) return blocked(plan, SNIPPET);
-  return toResult(plan, [...imports.edits(), ...edits], [scope], outbox === null ? [ONCE] : [ONCE, ALSO_STORED, DEPLOY_FIRST]);
+  return toResult(
+    plan,
+    [...imports.edits(), ...edits],
+    [scope],
+    outbox === null ? [ONCE] : [ONCE, ALSO_STORED, DEPLOY_FIRST],
+  );
 }
 
 function askAboutEffect(plan: Plan, canRecord: boolean): string {
@@ -95,12 +103,21 @@ function checkSignature(plan: Plan, handler: Located, subscriber: Subscriber): s
     more.some((each) => declaredClass({ file, node: each })?.endsWith('\\Acknowledger')) ||
     (owner !== null && traitsOf(owner).some((name) => name.endsWith('\\BatchHandlerTrait')));
   if (isBatch)
-    verdict.refuse('acknowledge-in-span', `${who} handles messages in batches. Call 'handleOnce' for each job in 'process', by hand.`);
+    verdict.refuse(
+      'acknowledge-in-span',
+      `${who} handles messages in batches. Call 'handleOnce' for each job in 'process', by hand.`,
+    );
   if (subscriber.bus !== 'messenger')
-    verdict.refuse('no-codemod', `${who} gets its messages from '${subscriber.bus}'. Call 'handleOnce' by hand with the decoded event, and acknowledge after it.`);
+    verdict.refuse(
+      'no-codemod',
+      `${who} gets its messages from '${subscriber.bus}'. Call 'handleOnce' by hand with the decoded event, and acknowledge after it.`,
+    );
   const type = sourceOf(file, fieldOf(node, 'return_type'));
   if (type !== '' && !/^(?:void|mixed|\?.*)$|\bnull\b/i.test(type))
-    verdict.refuse('subscriber-result-used', `${who} has to return '${type}', and a duplicate has no result. Make the type nullable.`);
+    verdict.refuse(
+      'subscriber-result-used',
+      `${who} has to return '${type}', and a duplicate has no result. Make the type nullable.`,
+    );
   if (parameter?.type !== 'simple_parameter' || bodyOf(node).length === 0) {
     verdict.refuse('subscriber-shape', `${who} has no body, or no parameter for its message.`);
     return null;
@@ -134,7 +151,9 @@ function consumerName(plan: Plan, subscriber: Subscriber): string {
 /** Whether each bus that may bring the handler a message runs it in `doctrine_transaction`. */
 function isUnderMiddleware({ code }: Plan, handler: Located): boolean {
   const { buses } = code.settings.messenger;
-  const named = [...handler.file.text.matchAll(/AsMessageHandler\s*\([^)]*\bbus:\s*['"]([^'"]+)/g)].map(([, name = '']) => name);
+  const named = [...handler.file.text.matchAll(/AsMessageHandler\s*\([^)]*\bbus:\s*['"]([^'"]+)/g)].map(
+    ([, name = '']) => name,
+  );
   const senders = code.context.analysis.result.findings.flatMap(({ publish }) => {
     const type = declaredClass({ file: handler.file, node: parametersOf(handler.node)[0] ?? handler.node });
     return publish.messageClasses?.includes(type ?? '') === true ? (publish.route.client ?? [...buses.keys()]) : [];
@@ -158,9 +177,17 @@ function findingsIn({ code }: Plan, handler: Located, steps: readonly Step[]): r
 function unpairedMessages(plan: ScopePlan, findings: readonly Finding[]): readonly string[] {
   const isKnown = (step: Step): boolean =>
     levelsOf(step).some(({ file, node, frame }) => {
-      const isStored = step.transactions.some((each) => /^(?:dualPublish|storeOnly)$/.test(nameOf(each.file, each.node)));
+      const isStored = step.transactions.some((each) =>
+        /^(?:dualPublish|storeOnly)$/.test(nameOf(each.file, each.node)),
+      );
       const span = spanOf({ file, node });
-      return isStored || findings.some(({ publish, handler }) => frame.fn.end === handler.span.end && isSameSpan(publish.path[0]?.span ?? publish.span, span));
+      return (
+        isStored ||
+        findings.some(
+          ({ publish, handler }) =>
+            frame.fn.end === handler.span.end && isSameSpan(publish.path[0]?.span ?? publish.span, span),
+        )
+      );
     });
   return plan.steps
     .filter((step) => step.kind === 'publish' && !isKnown(step))
@@ -181,7 +208,9 @@ function unpairedMessages(plan: ScopePlan, findings: readonly Finding[]): readon
 function mayLeave({ code }: Plan, type: string): boolean {
   const { project } = code;
   const family = [type, ...project.descendants(type).map(({ name }) => name)];
-  return family.some((name) => isAsynchronous(code, name) || /AsMessage\s*\(/.test(project.findClass(name)?.file.text ?? ''));
+  return family.some(
+    (name) => isAsynchronous(code, name) || /AsMessage\s*\(/.test(project.findClass(name)?.file.text ?? ''),
+  );
 }
 
 /** Adds the comment by which the gates accept a handler without an inbox. */

@@ -33,9 +33,11 @@ const ONLY_THE_RELAY =
 export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodResult {
   const { context } = plan.code;
   const [closed] = context.force === null ? context.gate : [];
-  if (closed !== undefined) return { kind: 'skip', reason: closed };
+  if (closed !== undefined)
+    refuse('gate-not-met', `${closed.message} Pass it with '--force <why>'; the commit will say why.`);
   const handler = readFunction(plan, findings[0].handler.span);
-  if (handler === null) return blocked(plan, "// Change 'dualPublish' to 'storeOnly', or remove the dispatch of the stored envelope.");
+  if (handler === null)
+    return blocked(plan, "// Change 'dualPublish' to 'storeOnly', or remove the dispatch of the stored envelope.");
   const { file } = handler;
   const scopes = findOutboxCalls(handler, /^dualPublish$/);
   const dispatches = new Map<PhpNode, readonly Edit[]>();
@@ -74,11 +76,17 @@ function removeDispatch(plan: Plan, dispatch: Located, finding: Finding): readon
   const statement = node.parent;
   if (statement?.type !== 'expression_statement' || statement.parent === null || !isBlock(statement.parent))
     refuse('publish-result-used', `The result of ${describe(dispatch)} is used. Remove the dispatch by hand.`);
-  if (stamps !== undefined && !/^\[\s*new [\w\\]*DispatchAfterCurrentBusStamp(?:\(\))?,?\s*\]$/.test(sourceOf(file, stamps)))
+  if (
+    stamps !== undefined &&
+    !/^\[\s*new [\w\\]*DispatchAfterCurrentBusStamp(?:\(\))?,?\s*\]$/.test(sourceOf(file, stamps))
+  )
     refuse('publish-options', `${describe(dispatch)} adds stamps that the stored message lacks. Give them to 'store'.`);
   guardBus(plan, dispatch, finding);
   if (value === argument)
-    return [replace(file, { start: node.start, end: value.start }, ''), replace(file, { start: value.end, end: node.end }, '')];
+    return [
+      replace(file, { start: node.start, end: value.start }, ''),
+      replace(file, { start: value.end, end: node.end }, ''),
+    ];
   return [deleteStatement(file, statement), ...dropEnvelope({ file, node: value }, argument, isStore)];
 }
 
@@ -97,10 +105,17 @@ function guardBus({ code }: Plan, dispatch: Located, { publish }: Finding): void
 }
 
 /** Removes `$envelope =` and the closure's `return`, if only the dispatch used them. */
-function dropEnvelope({ file, node: value }: Located, variable: PhpNode, isStore: (node: PhpNode) => boolean): readonly Edit[] {
+function dropEnvelope(
+  { file, node: value }: Located,
+  variable: PhpNode,
+  isStore: (node: PhpNode) => boolean,
+): readonly Edit[] {
   const assignment = value.parent;
   const fn = enclosingFunction(variable);
-  const mentions = findAll(fn === undefined ? [] : [fn], (each) => each.type === 'variable_name' && sourceOf(file, each) === sourceOf(file, variable));
+  const mentions = findAll(
+    fn === undefined ? [] : [fn],
+    (each) => each.type === 'variable_name' && sourceOf(file, each) === sourceOf(file, variable),
+  );
   if (assignment?.parent?.type !== 'expression_statement' || mentions.length !== 2) return [];
   const unassigned = replace(file, { start: assignment.start, end: value.start }, '');
   const [closure] = argumentValues(value);
@@ -124,7 +139,9 @@ function dropEnvelope({ file, node: value }: Located, variable: PhpNode, isStore
 function unusedBusNote({ file, node }: Located): readonly string[] {
   const property = ownPropertyName(file, fieldOf(node, 'object'));
   const uses = file.text.match(new RegExp(`\\$this->${property ?? ''}\\b(?!\\s*=[^=])`, 'g')) ?? [];
-  return property !== null && uses.length === 1 ? [`'$this->${property}' is now unused in ${file.path}. You can remove it.`] : [];
+  return property !== null && uses.length === 1
+    ? [`'$this->${property}' is now unused in ${file.path}. You can remove it.`]
+    : [];
 }
 
 function testsNote({ code: { project } }: Plan, handler: Located, findings: HandlerFindings): readonly string[] {
@@ -132,7 +149,10 @@ function testsNote({ code: { project } }: Plan, handler: Located, findings: Hand
   const messages = findings.flatMap(({ publish }) => publish.messageClasses ?? []).map(shortName);
   const files = [...new Set(messages.flatMap(project.filesMentioning))].filter((path) => {
     const text = project.file(path)?.text ?? '';
-    return isTestFile(path) && (text.includes(owner) || /\b(?:getSent|InMemoryTransport|InteractsWithMessenger)\b/.test(text));
+    return (
+      isTestFile(path) &&
+      (text.includes(owner) || /\b(?:getSent|InMemoryTransport|InteractsWithMessenger)\b/.test(text))
+    );
   });
   return files.length === 0 ? [] : [`These tests may expect the message to be sent at once: ${files.join(', ')}.`];
 }

@@ -47,7 +47,9 @@ export function findEventIdOwner(code: PhpCode, message: string): PhpClass | und
 export function checkEventId({ code, verdict }: Plan, message: string): void {
   const owner = findEventIdOwner(code, message);
   if (owner === undefined) return;
-  const isGenerated = /eventId\b[^;{]*(?:=|\?\?|\?:)[^;]*(?:U[ul]id\w*::|new \S*U[ul]id|uuid_create)/i.test(owner.file.text);
+  const isGenerated = /eventId\b[^;{]*(?:=|\?\?|\?:)[^;]*(?:U[ul]id\w*::|new \S*U[ul]id|uuid_create)/i.test(
+    owner.file.text,
+  );
   if (isGenerated || /\boccurred(?:On|At)\b/.test(owner.file.text)) return;
   verdict.ask(
     questionId('event-id', owner.name),

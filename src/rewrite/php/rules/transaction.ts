@@ -30,7 +30,8 @@ function checkBalance({ steps, verdict, isJoined }: ScopePlan): void {
   const first = (...kinds: readonly string[]): Step | undefined => steps.find(({ kind }) => kinds.includes(kind));
   const [opening, control] = [first('begin'), first('begin', 'commit', 'rollback')];
   const isOpenAtEnd =
-    opening !== undefined && steps.findLast(({ kind }) => kind === 'begin' || kind === 'commit' || kind === 'rollback')?.kind === 'begin';
+    opening !== undefined &&
+    steps.findLast(({ kind }) => kind === 'begin' || kind === 'commit' || kind === 'rollback')?.kind === 'begin';
   const unbalanced = control !== opening ? control : isOpenAtEnd || first('commit') === undefined ? opening : undefined;
   if (unbalanced !== undefined)
     verdict.refuse(
@@ -53,7 +54,10 @@ function checkExits({ steps, verdict }: ScopePlan): void {
       steps.some((other) => (isWrite(other) || other.kind === 'publish') && mayPrecede(steps, other, step)),
   );
   if (exit !== undefined)
-    verdict.refuse('exit-in-span', `${describe(exit)} would end the process before the commit. Return or throw instead.`);
+    verdict.refuse(
+      'exit-in-span',
+      `${describe(exit)} would end the process before the commit. Return or throw instead.`,
+    );
 }
 
 const DATABASE_ERRORS =
@@ -86,7 +90,9 @@ function checkStatements({ code, steps, verdict }: ScopePlan): void {
 /** Returns the writes that are committed today when a step runs. */
 function committedBefore(steps: readonly Step[], step: Step): readonly Step[] {
   const isPending = ({ transactions: [outermost] }: Step): boolean =>
-    outermost !== undefined && step.transactions[0]?.node === outermost.node && step.transactions[0].frame === outermost.frame;
+    outermost !== undefined &&
+    step.transactions[0]?.node === outermost.node &&
+    step.transactions[0].frame === outermost.frame;
   return steps.filter((write) => isWrite(write) && !isPending(write) && mayPrecede(steps, write, step));
 }
 
@@ -111,7 +117,9 @@ function checkExternalCalls(plan: ScopePlan): void {
 }
 
 function callName({ subject }: Plan, { file, node }: Located): readonly string[] {
-  const callee = sourceOf(file, node).replace(/^\$(?:this->)?|\([^]*/g, '').replaceAll('->', '.');
+  const callee = sourceOf(file, node)
+    .replace(/^\$(?:this->)?|\([^]*/g, '')
+    .replaceAll('->', '.');
   return [...(file.path === subject.file ? [] : file.path.split('/').slice(-1)), callee];
 }
 
@@ -123,7 +131,8 @@ function viaText(step: Step): string {
 /** Errors that show a fault of the program. Nobody relies on the write before one of them. */
 const FAULTS = /^(?:Logic|InvalidArgument|UnexpectedValue|BadMethodCall|OutOfRange|Length)Exception$|^\w*Error$/;
 /** Functions that only read or convert a value. */
-const CONVERSIONS = /^(?:__construct$|(?:to|from|map|get|is|has|serialize|normalize|transform|format|build|make)(?:[A-Z]|$))/;
+const CONVERSIONS =
+  /^(?:__construct$|(?:to|from|map|get|is|has|serialize|normalize|transform|format|build|make)(?:[A-Z]|$))/;
 
 function checkThrows(plan: ScopePlan): void {
   const { steps } = plan;
@@ -186,8 +195,10 @@ function isOverParts({ file, node }: Located): boolean {
   if (subject?.type === 'array_creation_expression') return true;
   if (subject?.type === 'variable_name') return parameterOf({ file, node: subject })?.type === 'variadic_parameter';
   for (; subject !== undefined && subject.type !== 'variable_name'; subject = fieldOf(subject, 'object'))
-    if (isCall(subject) && /^(?:find|fetch|iterate|execute|toIterable|get(?:\w*Result|Iterator|Records))/.test(nameOf(file, subject)))
+    if (
+      isCall(subject) &&
+      /^(?:find|fetch|iterate|execute|toIterable|get(?:\w*Result|Iterator|Records))/.test(nameOf(file, subject))
+    )
       return false;
   return subject !== undefined && sourceOf(file, subject) !== '$this';
 }
-

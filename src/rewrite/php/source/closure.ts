@@ -137,7 +137,8 @@ export function wrapRegion(region: Region, { uses, result }: Captures, wrappers:
   const isValued = hasValue.length > 0 || result !== null;
   const declared = sourceOf(file, fieldOf(fn, 'return_type'));
   const head = closureHead(uses, !isValued ? 'void' : result === null ? declared : '');
-  const lead = (depth: number): string => (!isValued ? '' : depth === 0 && result !== null ? `${result} = ` : 'return ');
+  const lead = (depth: number): string =>
+    !isValued ? '' : depth === 0 && result !== null ? `${result} = ` : 'return ';
   const mustReturn = region.returns && !isValued && !isTail(statements.at(-1) ?? fn, fn);
   return [
     ...surround(

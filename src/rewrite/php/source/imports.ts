@@ -29,6 +29,12 @@ export class Imports {
     return short;
   }
 
+  /** Imports a class that the file's code already names. */
+  restore(name: string): void {
+    const key = shortName(name).toLowerCase();
+    if (!nameScopeAt(this.file, this.offset).imports.has(key)) this.added.set(key, name);
+  }
+
   edits(): readonly Edit[] {
     const { file } = this;
     const scope = nameScopeAt(file, this.offset);

@@ -22,7 +22,11 @@ export function requiredCount(constructor: PhpNode): number {
 }
 
 /** Adds dependencies to a constructor: promoted, unless the class assigns its properties in the body. */
-export function extendConstructor(owner: PhpClass, constructor: PhpNode, added: readonly Dependency[]): readonly Edit[] {
+export function extendConstructor(
+  owner: PhpClass,
+  constructor: PhpNode,
+  added: readonly Dependency[],
+): readonly Edit[] {
   const { file } = owner;
   const isPromoting = parametersOf(constructor).some(({ type }) => type === 'property_promotion_parameter');
   const assignment = bodyOf(constructor).findLast((each) => /^\$this->\w+\s*=\s*\$\w+;$/.test(sourceOf(file, each)));
@@ -48,11 +52,18 @@ function addParameters({ file }: PhpClass, constructor: PhpNode, added: readonly
   const count = requiredCount(constructor);
   const [previous, next] = [parameters[count - 1], parameters[count]];
   const model = next ?? previous;
-  if (model === undefined) return [insert(file, (fieldOf(constructor, 'parameters')?.start ?? 0) + 1, added.join(', '))];
+  if (model === undefined)
+    return [insert(file, (fieldOf(constructor, 'parameters')?.start ?? 0) + 1, added.join(', '))];
   const isTall = startsLine(text, model.start);
   const gap = isTall ? `\n${indentAt(text, model.start)}` : ' ';
   if (next !== undefined)
-    return [insert(file, isTall ? withComments(file, next).start : next.start, added.map((each) => `${each},${gap}`).join(''))];
+    return [
+      insert(
+        file,
+        isTall ? withComments(file, next).start : next.start,
+        added.map((each) => `${each},${gap}`).join(''),
+      ),
+    ];
   const comma = /^\s*,/.exec(text.slice(model.end))?.[0];
   const end = model.end + (comma?.length ?? 0);
   const list = `${gap}${added.join(`,${gap}`)}${comma === undefined ? '' : ','}`;

@@ -157,7 +157,10 @@ export function propertiesOf(owner: Located): readonly Property[] {
 /** Returns the class that a parameter or property is declared with, or null. */
 export function declaredClass({ file, node }: Located): string | null {
   const written = sourceOf(file, fieldOf(node, 'type')).replace(/^\?/, '');
-  const [name] = findAll(node.children.filter(({ field }) => field === 'type'), isName);
+  const [name] = findAll(
+    node.children.filter(({ field }) => field === 'type'),
+    isName,
+  );
   return name !== undefined && sourceOf(file, name) === written ? classNameOf(file, name) : null;
 }
 
@@ -166,5 +169,7 @@ export function createdClass(located: Located): string | null {
   const { file, node } = located;
   const [name] = node.children;
   if (node.type !== 'object_creation_expression' || name === undefined || !isName(name)) return null;
-  return /^(?:self|static)$/i.test(sourceOf(file, name)) ? (classAround(located)?.name ?? null) : classNameOf(file, name);
+  return /^(?:self|static)$/i.test(sourceOf(file, name))
+    ? (classAround(located)?.name ?? null)
+    : classNameOf(file, name);
 }

@@ -1,0 +1,98 @@
+import { applyEdits } from '../../../core/edit.js';
+import { withLineEndsOf } from '../../../core/line-ends.js';
+import { lineOf } from '../../../frontends/php/syntax.js';
+import type { Range } from '../../../ir/facts.js';
+import { changedSince } from '../../undo/file-undo.js';
+import { applyHunks, findHunks, locator, toBody, type Body, type Hunk } from '../../undo/hunks.js';
+import { dropImport, Imports, plainImports } from '../source/imports.js';
+import { nameOf, type PhpFile } from '../source/nodes.js';
+import { classesIn, membersOf, parseFile, propertiesOf } from '../source/project.js';
+
+/** A file before and after a rewrite. */
+export interface Versions {
+  readonly file: string;
+  readonly before: string;
+  readonly after: string;
+}
+
+export interface Reverted {
+  readonly text: string;
+  /** `before` with the part of the rewrite that stays; null if all of it is gone. */
+  readonly remainder: string | null;
+}
+
+/** Takes a rewrite out of the present text of its file. The injection and the imports stay while other code uses them. */
+export function revertFile({ file, before, after }: Versions, now: string): Reverted {
+  if (now === after) return { text: before, remainder: null };
+  const [old, rewritten] = [parseFile(file, before), parseFile(file, after)];
+  const body = bodyOf(rewritten);
+  const hunks = findHunks(body, bodyOf(old));
+  const methods = new Set(methodsOf(old).map(({ name }) => name));
+  const own = hunks.filter((hunk) => isInMethod(body, hunk, methods));
+  const locate = locator(body, bodyOf(parseFile(file, now)));
+  const apply = (chosen: readonly Hunk[]): string | null => {
+    const located = chosen.flatMap((hunk) => locate(hunk) ?? []);
+    return located.length < chosen.length ? null : applyHunks(bodyOf(parseFile(file, now)), located);
+  };
+  const partly = apply(own);
+  if (partly === null) throw changedSince(file, 'the lines of the rewrite have been edited');
+  const wholly = apply(hunks);
+  const isWhole = wholly !== null && !isInjectionUsed(file, partly, wholly);
+  const text = revertImports(old, rewritten, isWhole ? wholly : partly);
+  const kept = addedImports(old, rewritten).filter((name) => plainImports(parseFile(file, text)).has(name));
+  if (isWhole && kept.length === 0) return { text, remainder: null };
+  return { text, remainder: revertImports(old, rewritten, applyHunks(body, isWhole ? hunks : own), kept) };
+}
+
+/** Whether a property that only `withIt` declares is used in `without`. */
+function isInjectionUsed(file: string, withIt: string, without: string): boolean {
+  const [had = [], has = []] = [withIt, without].map((text) =>
+    classesIn(parseFile(file, text)).flatMap((owner) => propertiesOf(owner).map(({ name }) => name)),
+  );
+  return had.some((name) => !has.includes(name) && new RegExp(`\\$this\\s*->\\s*${name}\\b`).test(without));
+}
+
+function methodsOf(file: PhpFile): readonly (Range & { readonly name: string })[] {
+  return classesIn(file)
+    .flatMap((owner) => membersOf(owner, 'method_declaration'))
+    .flatMap((node) => {
+      const body = node.children.find(({ field }) => field === 'body');
+      return body === undefined ? [] : { start: body.start, end: body.end, name: nameOf(file, node) };
+    });
+}
+
+/** The lines of a file without its imports, each with the method whose body it is in. */
+function bodyOf(file: PhpFile): Body {
+  const indexOf = (offset: number): number => lineOf(file, offset) - 1;
+  const owners: string[] = [];
+  for (const { start, end, name } of methodsOf(file))
+    for (let index = indexOf(start), last = indexOf(end); index <= last; index += 1) owners[index] = name;
+  const lines = file.text.split('\n');
+  const imports = [...plainImports(file).values()].map(({ start }) => indexOf(start));
+  // The blank line after the imports comes and goes with them.
+  const blank = imports.map((index) => index + 1).filter((index) => lines[index]?.trim() === '');
+  return toBody(file.text, new Set([...imports, ...blank]), owners);
+}
+
+function isInMethod({ keys }: Body, { start }: Hunk, methods: ReadonlySet<string>): boolean {
+  const [owner = ''] = (keys[start] ?? '').split('\n');
+  return owner !== '__construct' && methods.has(owner);
+}
+
+function addedImports(old: PhpFile, rewritten: PhpFile): readonly string[] {
+  const known = plainImports(old);
+  return [...plainImports(rewritten).keys()].filter((name) => !known.has(name));
+}
+
+/** Removes the imports that the rewrite added and nothing uses, and restores those that it removed. */
+function revertImports(old: PhpFile, rewritten: PhpFile, text: string, kept: readonly string[] = []): string {
+  const { path } = old;
+  const dropped = addedImports(old, rewritten)
+    .filter((name) => !kept.includes(name))
+    .reduce((current, name) => applyEdits(current, [dropImport(parseFile(path, current), name) ?? []].flat()), text);
+  const file = parseFile(path, dropped);
+  const imports = new Imports(file, classesIn(file)[0]?.node.start ?? 0);
+  for (const name of addedImports(rewritten, old)) imports.restore(name);
+  const edits = imports.edits();
+  return edits.length === 0 ? dropped : withLineEndsOf(dropped, applyEdits(dropped, edits));
+}

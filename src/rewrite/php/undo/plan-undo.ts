@@ -1,0 +1,121 @@
+import { analyse } from '../../../analysis/analyse.js';
+import type { Config, ServiceConfig } from '../../../core/config.js';
+import { ToolError } from '../../../core/errors.js';
+import { shortName } from '../../../frontends/php/names.js';
+import { readSymfonyRoutes } from '../../../templates/symfony/whitelist.js';
+import { isInFolder } from '../../../workspace/paths.js';
+import { resolveServices, serviceOf } from '../../../workspace/services.js';
+import { overlay, type Workspace } from '../../../workspace/workspace.js';
+import { changedSince, textAfter } from '../../undo/file-undo.js';
+import type { UndoPlan } from '../../undo/plan-undo.js';
+import {
+  hash,
+  keptStage,
+  recordText,
+  toUndoFile,
+  undoRecords,
+  type UndoFile,
+  type UndoRecord,
+} from '../../undo/undo.js';
+import { isPhp } from '../../supported.js';
+import { PhpProject } from '../source/project.js';
+import { revertFile } from './file-undo.js';
+
+/**
+ * Returns the changes that take a PHP rewrite back. The injection, the imports and the routes that other rewrites use stay,
+ * in a record of their own, and go with the undo that frees them.
+ */
+export function planPhpUndo(workspace: Workspace, config: Config, record: UndoRecord): UndoPlan {
+  const texts = new Map<string, string | null>([[record.path, null]]);
+  const current = (): Workspace => overlay(workspace, new Map(texts));
+  const records = undoRecords(workspace).filter(({ path, file }) => path !== record.path && isPhp(file));
+  const open = new Map([[record, takeEdits(current(), record.files, texts)]]);
+  for (const other of records.filter(({ stage }) => stage === keptStage)) open.set(other, other.files);
+  // One remainder can be the last user of another.
+  for (let before = ''; before !== JSON.stringify([...texts]);) {
+    before = JSON.stringify([...texts]);
+    for (const [each, files] of open) open.set(each, takeRemainder(current(), files, texts));
+  }
+  const service = serviceOf(resolveServices(workspace, config), record.file);
+  const unused = service == null ? new Set<string>() : unusedRoutes(current(), config, service);
+  for (const [each, files] of open) {
+    const rest = files.filter(({ file, before, afterHash }) => {
+      const text = before === null ? workspace.read(file) : '';
+      if (before !== null) return true;
+      // A route that has been edited is the user's.
+      if (text === null || hash(text.replaceAll('\r\n', '\n')) !== afterHash) return false;
+      if (unused.has(file)) texts.set(file, null);
+      return !unused.has(file);
+    });
+    const name = `${keptStage}-${hash(JSON.stringify(rest)).slice(0, 8)}.json`;
+    const path = each === record ? record.path.replace(/[^.]+\.json$/, name) : each.path;
+    texts.set(path, rest.length === 0 ? null : recordText({ ...each, stage: keptStage }, rest));
+    open.set(each, rest);
+  }
+  const changes = [...texts]
+    .map(([file, after]) => ({ file, before: workspace.read(file), after }))
+    .filter(({ before, after }) => before !== after);
+  return { record, changes, kept: (open.get(record) ?? []).map(({ file }) => file) };
+}
+
+/** Takes back the edits of a record into `texts`, and returns what is left of it. */
+function takeEdits(
+  workspace: Workspace,
+  files: readonly UndoFile[],
+  texts: Map<string, string | null>,
+): readonly UndoFile[] {
+  return files.flatMap((each) => {
+    const { file, before, patch } = each;
+    if (before === null) return each;
+    const [now, after] = [workspace.read(file), textAfter(before, patch)];
+    if (now === null || after === null)
+      throw changedSince(file, now === null ? 'it is gone' : 'its undo record does not fit it');
+    const { text, remainder } = revertFile({ file, before, after }, now);
+    texts.set(file, text);
+    return remainder === null ? [] : toUndoFile({ file, before, after: remainder });
+  });
+}
+
+/** If the lines of a remainder were edited, it stays. */
+function takeRemainder(
+  workspace: Workspace,
+  files: readonly UndoFile[],
+  texts: Map<string, string | null>,
+): readonly UndoFile[] {
+  try {
+    return takeEdits(workspace, files, texts);
+  } catch (error) {
+    if (error instanceof ToolError && error.code === 'changed-since') return files;
+    throw error;
+  }
+}
+
+/** Returns the files of the routes whose type no code stores any more. In doubt a route is in use. */
+function unusedRoutes(workspace: Workspace, config: Config, service: ServiceConfig): ReadonlySet<string> {
+  const routes = readSymfonyRoutes(workspace, service);
+  if (routes.length === 0) return new Set();
+  const project = new PhpProject(workspace, service.root);
+  const { findings, stored = [] } = analyse(workspace, config).result;
+  const texts = ['->dualPublish(', '->storeOnly(', '->publishThrough(']
+    .flatMap((call) => project.sourcesMentioning(call))
+    .filter(({ path }) => !isInFolder(path, service.outbox))
+    .map(({ text }) => text);
+  const listed = texts.flatMap((text) =>
+    [...text.matchAll(/->(?:dualPublish|storeOnly|publishThrough)\(\s*(\[[^\]]*\]|[^,]*)/g)].flatMap(([, list = '']) =>
+      [...list.matchAll(/(\w+)::class/g)].map(
+        ([, alias = '']) => new RegExp(`(\\w+)\\s+as\\s+${alias}\\b`).exec(text)?.[1] ?? alias,
+      ),
+    ),
+  );
+  const names = [
+    ...listed,
+    ...stored.flatMap(({ type }) => type ?? []),
+    ...findings.flatMap(({ stage, publish }) => (stage === 'legacy' ? [] : (publish.messageClasses ?? []))),
+  ].map(shortName);
+  const used = new Set(
+    names
+      .flatMap((name) => [name, ...project.classesNamed(name).flatMap((each) => project.lineage(each.name))])
+      .map(shortName),
+  );
+  return new Set(routes.filter(({ type }) => !used.has(shortName(type))).map(({ file }) => file));
+}
