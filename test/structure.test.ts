@@ -93,6 +93,8 @@ const analysisLayers = [
   'models/injection',
   'models/libraries',
   'models/javascript',
+  'models/php',
+  'models/symfony',
   'paths',
   'findings',
 ].map((folder) => `src/analysis/${folder}`);

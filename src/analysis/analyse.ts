@@ -2,7 +2,8 @@ import { basename } from 'node:path';
 import { buildCatalog, generatedExports, pathExports, type Catalog } from '../adapters/catalog.js';
 import { adapters } from '../adapters/registry.js';
 import type { Config } from '../core/config.js';
-import type { FunctionRef } from '../core/finding.js';
+import type { FunctionRef, ResolvedCall } from '../core/finding.js';
+import { groupBy } from '../core/group.js';
 import { applies } from '../core/heuristic.js';
 import { findOtherLanguages } from '../core/not-read.js';
 import { isWithin, type Place, type Span } from '../core/place.js';
@@ -11,6 +12,7 @@ import { parseScript } from '../frontends/typescript/parse.js';
 import { brokenManifests } from '../workspace/manifests.js';
 import { findStacks } from '../workspace/stacks.js';
 import { isBeside, readingOnce, type Workspace } from '../workspace/workspace.js';
+import { analysePhp, isPhpWrapper, type PhpAnalysis } from './analyse-php.js';
 import type { Analysis } from './analysis.js';
 import { withAnalysisCache } from './cache.js';
 import { analyseProgram } from './findings/analyse-program.js';
@@ -20,6 +22,7 @@ import { typescript } from './languages.js';
 import { candidatesAmong } from './symbols/candidates.js';
 import { declaredTypes } from './symbols/declared-types.js';
 import { spanKey } from './symbols/keys.js';
+import { findMissingModules } from './symbols/missing-modules.js';
 import { Program } from './symbols/program.js';
 import { importedPackages, readReached, unreadImports } from './symbols/reach.js';
 import { fileReader } from './symbols/read-files.js';
@@ -36,6 +39,73 @@ let sharedCatalog: Catalog | undefined;
 
 /** Analyses a project: facts of every file, linked and interpreted from every entry. Runs none of the project's code. */
 export function analyse(project: Workspace, config: Config, options: AnalyseOptions = {}): Analysis {
+  const started = performance.now();
+  const php = analysePhp(readingOnce(project), config, options.onProgress);
+  const ofScripts = (wrappers: Config['writers']): Config['writers'] => wrappers.filter((each) => !isPhpWrapper(each));
+  const scripts = analyseScripts(
+    project,
+    { ...config, publishers: ofScripts(config.publishers), writers: ofScripts(config.writers) },
+    options,
+  );
+  const { result, ...rest } = php === null ? scripts : withPhp(scripts, php, selector(options.paths ?? []));
+  return {
+    ...rest,
+    result: { ...result, stats: { ...result.stats, milliseconds: Math.round(performance.now() - started) } },
+  };
+}
+
+/** Adds the analysis of a project's PHP to that of its scripts. */
+function withPhp(scripts: Analysis, php: PhpAnalysis, isWanted: (file: string) => boolean): Analysis {
+  const { result } = scripts;
+  const { program, calls } = php;
+  const merged = <T>(a: readonly T[], b: readonly T[], fileOf: (item: T) => string): readonly T[] =>
+    [...a, ...b].sort((x, y) => Number(fileOf(x) > fileOf(y)) - Number(fileOf(x) < fileOf(y)));
+  const places = <T extends Place>(a: readonly T[], b: readonly T[]): readonly T[] =>
+    merged(
+      a,
+      b.filter(({ file }) => isWanted(file)),
+      ({ file }) => file,
+    );
+  const findings = php.findings.filter(({ handler, publish }) => isWanted(handler.file) || isWanted(publish.file));
+  const callsByFile = groupBy(calls, ({ span }) => span.file);
+  const hasDoctrine = [...program.importedModules()].some((name) => name.startsWith('Doctrine\\'));
+  return {
+    ...scripts,
+    result: {
+      ...result,
+      stats: { ...result.stats, parsed: result.stats.parsed + program.files.size },
+      findings: merged(result.findings, findings, ({ handler }) => handler.file),
+      safe: places(result.safe, php.safe),
+      subscribers: places(result.subscribers, php.subscribers),
+      unresolved: places(result.unresolved, php.unresolved),
+      stored: [...(result.stored ?? []), ...(php.stored ?? [])],
+      skipped: [...result.skipped, ...php.skipped, ...php.notAnalysed],
+      otherLanguages: result.otherLanguages?.filter(({ language }) => language !== 'PHP'),
+      stacks: { ...result.stacks, hasOrm: result.stacks.hasOrm || hasDoctrine },
+    },
+    facts: new Map([...scripts.facts, ...program.files]),
+    calls: () => [...scripts.calls(), ...calls],
+    functionAt: (span) => (program.files.has(span.file) ? functionAt(program, span) : scripts.functionAt(span)),
+    callsIn: (span) =>
+      program.files.has(span.file) ? callsWithin(callsByFile.get(span.file) ?? [], span) : scripts.callsIn(span),
+    implementations: (file, typeName) =>
+      program.files.has(file) ? implementationsOf(program, file, typeName) : scripts.implementations(file, typeName),
+  };
+}
+
+function callsWithin(calls: readonly ResolvedCall[], span: Span): readonly ResolvedCall[] {
+  return calls
+    .filter((call) => isWithin(call.span, span))
+    .sort((a, b) => a.span.start - b.span.start || b.span.end - a.span.end);
+}
+
+function implementationsOf(program: Program, file: string, typeName: string): readonly FunctionRef['className'][] {
+  const symbol = program.lookup(file, typeName);
+  return symbol === null ? [] : program.concreteClasses(symbol).map((ref) => program.classFact(ref).name);
+}
+
+/** Analyses TypeScript and JavaScript. */
+function analyseScripts(project: Workspace, config: Config, options: AnalyseOptions): Analysis {
   const started = performance.now();
   const workspace = readingOnce(project);
   const files = workspace.files();
@@ -56,7 +126,7 @@ export function analyse(project: Workspace, config: Config, options: AnalyseOpti
     }),
     { workspace, resolve: links.resolve, frontend, catalog, config },
   );
-  const reader = fileReader(workspace, frontend);
+  const reader = fileReader(workspace.read, workspace.caches?.facts, frontend);
   const facts = readReached(candidates.files, sources, { ...links, ...frontend, onProgress }, reader.read);
   const declared = declaredTypes(workspace, catalog, reader.read);
   for (const each of declared) facts.set(each.file, each);
@@ -72,7 +142,7 @@ export function analyse(project: Workspace, config: Config, options: AnalyseOpti
         config,
         program,
         catalog,
-        links,
+        missingModules: findMissingModules(program, { workspace: read, links, catalog }),
         frontend,
         models,
         onProgress,
@@ -118,18 +188,12 @@ export function analyse(project: Workspace, config: Config, options: AnalyseOpti
     facts,
     calls: () => calls,
     functionAt: (span) => functionAt(program, span),
-    callsIn: (span) =>
-      calls
-        .filter((call) => isWithin(call.span, span))
-        .sort((a, b) => a.span.start - b.span.start || b.span.end - a.span.end),
+    callsIn: (span) => callsWithin(calls, span),
     sourceFile: (file) => {
       const text = facts.has(file) ? project.read(file) : null;
       return text === null ? null : parseScript(file, text);
     },
-    implementations: (file, typeName) => {
-      const symbol = program.lookup(file, typeName);
-      return symbol === null ? [] : program.concreteClasses(symbol).map((ref) => program.classFact(ref).name);
-    },
+    implementations: (file, typeName) => implementationsOf(program, file, typeName),
   };
 }
 

@@ -50,14 +50,14 @@ function noteOtherConfig(workspace: Workspace, out: Ui): void {
   );
 }
 
-const sourceFile = /\.[cm]?[jt]sx?$/;
+const sourceFile = /\.(?:[cm]?[jt]sx?|php)$/;
 
 /** Whether there is code to look at. */
 export function isProject(workspace: Workspace): boolean {
   return workspace.files().some((file) => sourceFile.test(file));
 }
 
-/** Whether it is a project in PHP: its migrations are written and checked, its code is not read. */
+/** Whether it has a composer.json. */
 export function isPhpProject(workspace: Workspace): boolean {
   return findComposerManifests(workspace).length > 0;
 }
@@ -71,16 +71,7 @@ export function hasTables(workspace: Workspace): boolean {
 export function assertProject({ workspace, cwd }: Pick<CommandContext, 'workspace' | 'cwd'>): void {
   const files = workspace.files();
   if (isProject(workspace)) return;
-  if (isPhpProject(workspace)) {
-    throw new UsageError(
-      `'${path.basename(cwd)}' is a project in PHP, and outboxify reads handlers in TypeScript and JavaScript.`,
-      {
-        code: 'not-a-project',
-        hint: "Its tables are looked after all the same: 'outboxify migration outbox' and 'outboxify check'.",
-      },
-    );
-  }
-  const why = files.length === 0 ? 'is empty' : 'holds no TypeScript or JavaScript file';
+  const why = files.length === 0 ? 'is empty' : 'holds no TypeScript, JavaScript or PHP file';
   throw new UsageError(`'${path.basename(cwd)}' ${why}; it is not a project that outboxify can read.`, {
     code: 'not-a-project',
     hint: "Run outboxify in the project's folder, or name it with '--cwd <dir>'.",

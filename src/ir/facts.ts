@@ -83,6 +83,8 @@ export interface CallFact extends Range {
   readonly kept: Range | null;
   /** A tagged template: `args` are its template and holes. */
   readonly tagged: boolean;
+  /** The parameter that each argument names, or null for a positional one. Absent if all are positional. */
+  readonly argumentNames?: readonly (string | null)[];
 }
 
 export interface PropertyFact {
@@ -213,11 +215,15 @@ export interface FieldFact {
 export interface ClassFact extends Range {
   readonly id: number;
   readonly name: string | null;
+  /** With its namespace, in a language that has them. */
+  readonly qualifiedName?: string;
   readonly line: number;
   readonly isAbstract: boolean;
   readonly typeParameters: readonly string[];
   readonly base: Expression | null;
   readonly baseArgs: readonly TypeFact[];
+  /** Classes whose members it has before those of its base. */
+  readonly traits?: readonly Expression[];
   readonly interfaces: readonly TypeFact[];
   readonly decorators: readonly DecoratorFact[];
   readonly fields: readonly FieldFact[];
@@ -239,6 +245,8 @@ export interface InterfaceFact {
   readonly line: number;
   readonly bases: readonly TypeFact[];
   readonly members: readonly MemberFact[];
+  readonly constants?: readonly FieldFact[];
+  readonly decorators?: readonly DecoratorFact[];
 }
 
 export interface ImportFact {

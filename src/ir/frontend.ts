@@ -16,8 +16,8 @@ export interface AnswerUse {
   readonly passes: Signal | null;
 }
 
-/** What a file says, or why it is passed over. */
-export type Reading = { readonly facts: FileFacts } | { readonly skipped: SkippedFile };
+/** What a file says, or why it is passed over. `problem`: a syntax error, despite which most of the file was read. */
+export type Reading = { readonly facts: FileFacts; readonly problem?: SkippedFile } | { readonly skipped: SkippedFile };
 
 /** Reads one language into facts. The analysis knows a language only through this and the model of its built-ins. */
 export interface Frontend {

@@ -42,6 +42,7 @@ export function openWorkspace(root: string, config: Pick<Config, 'exclude'>, { i
       ? {
           caches: {
             facts: openCache(realRoot, 'facts'),
+            phpFacts: openCache(realRoot, 'php-facts'),
             analysis: openCache(realRoot, 'analysis'),
             result: openCache(realRoot, 'result'),
           },

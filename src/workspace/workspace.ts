@@ -29,7 +29,12 @@ export interface Workspace {
   /** Files that were asked for and could not be read as text. */
   skipped(): readonly SkippedFile[];
   /** The facts of each file, the interpreter's results, and the last scan's report. Undefined: nothing is cached. */
-  readonly caches?: { readonly facts: Cache; readonly analysis: Cache; readonly result?: Cache };
+  readonly caches?: {
+    readonly facts: Cache;
+    readonly phpFacts?: Cache;
+    readonly analysis: Cache;
+    readonly result?: Cache;
+  };
 }
 
 /** A workspace that reads each file once. */
@@ -64,6 +69,7 @@ export function overlay(workspace: Workspace, changes: ReadonlyMap<string, strin
     // What is tried out is not what the next run will find.
     caches: workspace.caches && {
       facts: readOnly(workspace.caches.facts),
+      phpFacts: workspace.caches.phpFacts && readOnly(workspace.caches.phpFacts),
       analysis: readOnly(workspace.caches.analysis),
     },
   };

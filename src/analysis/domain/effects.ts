@@ -19,6 +19,8 @@ export interface Transaction {
   readonly parent: Transaction | null;
   /** The name of the parameter that brings it, where an entry is given several. */
   readonly parameter?: string;
+  /** It holds no writes: it only marks a dispatch, for whose end a deferred message waits. */
+  readonly isDispatch?: boolean;
 }
 
 /** How a write or a store finds its transaction. */
@@ -29,7 +31,9 @@ export type TransactionRef =
   /** Whatever this query runner has open at that moment, or else, where it takes part in that, the ambient one. */
   | { readonly kind: 'runner'; readonly transaction: Transaction; readonly orAmbient?: boolean }
   /** The ambient transaction, through the library's own handle. */
-  | { readonly kind: 'ambient' };
+  | { readonly kind: 'ambient' }
+  /** The process has one connection, whose transactions nest: the outermost one that is open. */
+  | { readonly kind: 'connection' };
 
 interface At {
   readonly span: Span;
@@ -95,6 +99,8 @@ export interface PublishEffect extends At {
   /** Where one call publishes to several destinations, which of the others it is. */
   readonly part?: number;
   readonly route: PublishRoute;
+  /** On a bus that routes by class: the classes that the message may have, each with its ancestors. Empty if unknown. */
+  readonly messageClasses?: readonly { readonly name: string; readonly ancestors: readonly string[] }[];
   /** The expression that becomes the message, in the function that publishes. */
   readonly message: MessageExpression | null;
   /** The parameter of that function that the message is made from. */
@@ -135,6 +141,16 @@ export interface StoreEffect extends At {
   readonly event: string | null;
   readonly type: string | null;
   readonly transaction: TransactionRef;
+  /** A scope stores it and also lets the publish go on. */
+  readonly isAlsoSent?: boolean;
+}
+
+/** What a scope of the generated PHP code stores of the messages that are sent inside it. All others wait for its commit. */
+export interface Capture {
+  /** Null: the scope around it decides. */
+  readonly stage: 'dual-publish' | 'outbox-only' | null;
+  /** `all`: whatever is published inside, on any client. */
+  readonly classes: readonly string[] | 'all';
 }
 
 /** Code that the analysis could not look into, as the two parts of a hint. */
@@ -161,6 +177,8 @@ export interface DoubtEffect extends At {
 export interface StagedEffect extends At {
   readonly kind: 'staged';
   readonly orm: string;
+  /** What it counts as inside a transaction that ends with a flush. */
+  readonly write?: WriteEffect;
 }
 
 /** A call of the generated `isFirstDelivery`. */
@@ -179,6 +197,8 @@ export type Node =
       readonly transaction: Transaction;
       readonly span: Span;
       readonly line: number;
+      /** It ends whichever transaction was last begun on the connection. */
+      readonly endsInnermost?: boolean;
     }
   /** An ambient one joins one that is there, unless it is its own. `span`: the call that commits it, where another one made it. `holdsOthers`: whatever is opened inside is part of it. */
   | {
@@ -190,6 +210,11 @@ export type Node =
       readonly isOwn?: boolean;
       readonly span?: Span;
       readonly holdsOthers?: boolean;
+      /** It joins any transaction that is open on the connection. */
+      readonly isOfConnection?: boolean;
+      /** It flushes the unit of work before it commits. */
+      readonly flushes?: boolean;
+      readonly capture?: Capture;
     }
   /** Runs in no ambient transaction. */
   | { readonly kind: 'outside'; readonly body: readonly Node[] }

@@ -59,7 +59,7 @@ function keyWithin(value: Value, depth: number, left: Left): string {
     case 'class':
       return `c:${numberOf(value.ref.file)}:${value.ref.id}`;
     case 'instance':
-      return `i:${numberOf(value.ref.file)}:${value.ref.id}:${value.ref.madeAt ?? ''}:${transactionKey(value.transaction)}:${value.isGuess ? 1 : 0}${value.hasOwnLists === true ? '+' : ''}${value.isNew === true ? '*' : ''}${value.connections === undefined ? '' : `&${[...value.connections.keys()].join()}${allKeys([...value.connections.values()], depth, left)}`}${value.functions?.join() ?? ''}${value.table === undefined ? '' : `#${value.table.name}`}${value.holds === undefined ? '' : `<${allKeys(value.holds, depth, left)}>`}`;
+      return `i:${numberOf(value.ref.file)}:${value.ref.id}:${value.ref.madeAt ?? ''}:${transactionKey(value.transaction)}:${value.isGuess ? 1 : 0}${value.hasOwnLists === true ? '+' : ''}${value.isExact === true ? '=' : ''}${value.isNew === true ? '*' : ''}${value.connections === undefined ? '' : `&${[...value.connections.keys()].join()}${allKeys([...value.connections.values()], depth, left)}`}${value.functions?.join() ?? ''}${value.table === undefined ? '' : `#${value.table.name}`}${value.holds === undefined ? '' : `<${allKeys(value.holds, depth, left)}>`}`;
     case 'function':
       return `f:${numberOf(value.file)}:${value.id}${value.within === undefined ? '' : `@${value.within.id}`}${value.isBare === true ? '-' : ''}${value.isNext === true ? '>' : ''}${allKeys(value.preset, depth, left)}`;
     case 'method':

@@ -15,6 +15,8 @@ export interface Occurrence<E> {
   readonly during?: ReadonlySet<Transaction>;
   /** Entities whose rows the loops around it go over. */
   readonly rows?: readonly string[];
+  /** Of a publish that a scope holds back until this transaction is committed. `isStored`: the scope also stores it there. */
+  readonly waitsFor?: { readonly transaction: Transaction; readonly commit: Commit; readonly isStored: boolean };
 }
 
 /** What committed a write: a call, or the end of the callback that a call was given. Null: autocommit. */
@@ -31,4 +33,6 @@ export interface Pair {
   /** The state of the write at the publish. `after`: the write came later. */
   readonly order: WriteOrder;
   readonly commit: Commit | null;
+  /** A scope stores the message in the transaction of the write. */
+  readonly isStored?: boolean;
 }

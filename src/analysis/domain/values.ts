@@ -112,6 +112,8 @@ export interface InstanceValue {
   readonly token: string | null;
   /** One of several implementations that the container may choose. */
   readonly isGuess: boolean;
+  /** Its `new` was seen, so it is not null and not of a subclass. */
+  readonly isExact?: boolean;
   /** The code that is followed has made it: what its lists hold is known. */
   readonly hasOwnLists?: boolean;
   /** It was made with the handle of a transaction, or was given one since, `new OrderPlacing({ order, session })`: what it has in its fields of that and of other connections. */

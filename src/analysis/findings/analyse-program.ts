@@ -1,11 +1,10 @@
 import type { Catalog } from '../../adapters/catalog.js';
 import type { Config } from '../../core/config.js';
-import type { ResolvedCall, Unresolved } from '../../core/finding.js';
+import type { Finding, ResolvedCall, Unresolved } from '../../core/finding.js';
 import type { Span } from '../../core/place.js';
 import type { OnProgress } from '../../core/progress.js';
 import type { ScanResult, SkippedFile } from '../../core/report.js';
 import type { Frontend } from '../../ir/frontend.js';
-import type { ModuleLinks } from '../../ir/modules.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import { findManifests, findParts } from '../../workspace/manifests.js';
 import { outboxFolders } from '../../workspace/services.js';
@@ -14,12 +13,11 @@ import { OBSERVING_SUBSCRIBER } from '../heuristics/observers.js';
 import { createState } from '../interpreter/create-state.js';
 import { toSkippedFile } from '../interpreter/internal-errors.js';
 import { combineModels, type Model } from '../interpreter/model.js';
-import type { InterpreterState } from '../interpreter/state.js';
+import type { InterpreterState, Project } from '../interpreter/state.js';
 import { busState } from '../models/bus/state.js';
 import { scopeCallsOf } from '../models/libraries/scope-calls.js';
 import { nearest } from '../symbols/candidates.js';
 import { spanKey } from '../symbols/keys.js';
-import { findMissingModules } from '../symbols/missing-modules.js';
 import { togetherIn } from '../symbols/processes.js';
 import type { Program } from '../symbols/program.js';
 import { deliveryOf } from './delivery.js';
@@ -50,20 +48,20 @@ export function analyseProgram({
   config,
   program,
   catalog,
-  links,
+  missingModules,
   skipped,
   frontend,
   models,
   onProgress,
 }: {
   readonly onProgress?: OnProgress;
-  readonly frontend: Frontend;
+  readonly frontend: Pick<Frontend, 'isSource' | 'findAnswerUse'>;
   readonly models: readonly Model[];
   readonly workspace: Workspace;
   readonly config: Config;
   readonly program: Program;
   readonly catalog: Catalog;
-  readonly links: ModuleLinks;
+  readonly missingModules: Project['missingModules'];
   /** Files that were not read. */
   readonly skipped: readonly SkippedFile[];
 }): ProgramAnalysis {
@@ -84,7 +82,7 @@ export function analyseProgram({
     packageOf,
     serviceOf,
     isTogether,
-    missingModules: findMissingModules(program, { workspace, links, catalog }),
+    missingModules,
   });
   const groups = findingGroups();
   const entries = runEntries(state, groups, onProgress);
@@ -112,7 +110,7 @@ export function analyseProgram({
     scopeCallsOf(state),
   );
   return {
-    findings: staged.findings,
+    findings: staged.findings.map((finding) => withPassedClasses(state, finding)),
     safe: [...safe, ...staged.safe],
     subscribers,
     stored: [...findStoredEvents(entries), ...staged.stored],
@@ -120,11 +118,22 @@ export function analyseProgram({
       (a, b) => (a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line),
     ),
     calls: [...state.calls.values()].map((call) => {
-      const deliveries = call.effects.publish ? busState(state).deliveries.get(spanKey(call.span)) : undefined;
+      const deliveries =
+        call.callee.kind === 'project' && !call.effects.publish
+          ? undefined
+          : busState(state).deliveries.get(spanKey(call.span));
       return deliveries === undefined ? call : { ...call, deliveries };
     }),
     notAnalysed: [...[...state.tooDeep].map(tooDeep), ...[...state.failures.values()].map(toSkippedFile)],
   };
+}
+
+/** Where the publish does not tell the message's class, the handler's call of the port may. */
+function withPassedClasses(state: InterpreterState, finding: Finding): Finding {
+  const { publish } = finding;
+  const call = publish.messageClasses === undefined && publish.route.client === null ? publish.path[0] : undefined;
+  const messageClasses = call === undefined ? [] : (state.model.passedClasses(state, call.span) ?? []);
+  return messageClasses.length === 0 ? finding : { ...finding, publish: { ...publish, messageClasses } };
 }
 
 /** Where the analysis stopped short of what the code can do. */

@@ -66,8 +66,13 @@ interface ModuleRun {
 /** Runs every function by itself, then follows the paths of those that nothing in the project calls. */
 export function runEntries(state: InterpreterState, groups: FindingGroups, onProgress?: OnProgress): EntryWalk[] {
   const { modules, candidates, idle } = runFunctions(state, onProgress);
+  state.model.conclude(state);
+  const framed = oncePerObject(({ value, summary }: Candidate) => state.model.entry(state, value, summary.nodes));
   const roots = candidates.filter(
-    (c) => !state.called.has(functionKey(c.file, c.fact.id)) || ormHooks(state).has(functionKey(c.file, c.fact.id)),
+    (c) =>
+      !state.called.has(functionKey(c.file, c.fact.id)) ||
+      ormHooks(state).has(functionKey(c.file, c.fact.id)) ||
+      framed(c)?.isAlways === true,
   );
   const around = aroundOf(state, candidates);
   const [starts, isPrivate] = [findStarts(state), privateEmitters(state)];
@@ -139,12 +144,13 @@ export function runEntries(state: InterpreterState, groups: FindingGroups, onPro
       () =>
         walkEntry(
           functionRef(state, file, fact),
-          entryOf(state, file, fact),
-          inDispatch(
-            file,
-            fact,
-            flushedBehind(state, withHookedWrite(state, { file, fact, nodes: summary.nodes }, seenWrites)),
-          ),
+          framed(candidate)?.entry ?? entryOf(state, file, fact),
+          framed(candidate)?.nodes ??
+            inDispatch(
+              file,
+              fact,
+              flushedBehind(state, withHookedWrite(state, { file, fact, nodes: summary.nodes }, seenWrites)),
+            ),
           { isCut: candidate.isCut },
         ),
       null,

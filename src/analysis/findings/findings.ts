@@ -232,7 +232,10 @@ function toFinding(
   const decisive = pairs.filter((pair) => (pair.order === 'committed') === isLost);
   const writes = uniqueWrites(pairs, depth);
   const out = { ...toPublish(publish, [...effects], depth), transport: transportOf(publish.effect, decisive) };
-  const stage = isLost && isStored(entry.walk, publish, decisive) ? ('dual-publish' as const) : ('legacy' as const);
+  const stage =
+    isLost && (isStored(entry.walk, publish, decisive) || pairs.every((pair) => pair.isStored === true))
+      ? ('dual-publish' as const)
+      : ('legacy' as const);
   const calls = publish.stack.slice(depth);
   const isGuess =
     [...calls, ...decisive.flatMap((pair) => pair.write.stack.slice(depth))].some((call) => call.isGuess) ||
@@ -394,7 +397,13 @@ function toPublish(
     message: messageInHandler(effect, calls),
     route: commonRoute(effects),
     isCommand: effect.isCommand,
+    ...messageClassesOf(effects),
   };
+}
+
+function messageClassesOf(effects: readonly PublishEffect[]): Pick<Publish, 'messageClasses'> {
+  const names = effects.flatMap(({ messageClasses = [] }) => messageClasses.map(({ name }) => name));
+  return names.length === 0 ? {} : { messageClasses: [...new Set(names)].sort() };
 }
 
 /** What all runs agree on; null where they differ. */

@@ -81,6 +81,10 @@ export function findUnguardedWrites(
         if (node.isGuess !== true && !(hasAsked(resolve(node.transaction), state) && isProtected(node.span, scope)))
           unguarded.add(node);
         return state;
+      case 'staged':
+        // Whichever flush writes it, a duplicate makes the change again.
+        if (node.write !== undefined && !isProtected(node.span, scope)) unguarded.add(node.write);
+        return state;
       case 'publish':
         // A command runs its handler. What a listener of an event writes is its own matter.
         return node.isRequest && node.isSignal !== true ? visitAll(deliver(node), state, scope) : state;

@@ -181,6 +181,7 @@ function addStores(entry: EntryWalk, safe: Map<string, SafePublish>, joined: Rea
   const published = new Set(entry.walk.publishes.map((publish) => publish.effect.event));
   for (const store of entry.walk.stores) {
     const { effect } = store;
+    if (effect.isAlsoSent === true) continue;
     if (joined.has(spanKey(effect.span)) || (effect.event !== null && published.has(effect.event))) continue;
     const handler = handlerAt(entry, store.stack, store.stack.length);
     safe.set(spanKey(effect.span), {

@@ -64,7 +64,7 @@ function namedFunction(state: InterpreterState, value: FunctionValue): Pick<List
 
 interface Surroundings {
   readonly deliver: Deliver;
-  readonly frontend: Frontend;
+  readonly frontend: Pick<Frontend, 'findAnswerUse'>;
   readonly workspace: Pick<Workspace, 'read'>;
 }
 
@@ -163,6 +163,8 @@ function toSubscriber(
   const span = spanOf(value.file, fact);
   const scoped = findScopedWrites(span, summary?.nodes ?? [], scopeCallsOf(state), deliver);
   const hasGuard = summary !== null && hasKind(kinds, 'guard');
+  const isFlushed =
+    state.model.entry(state, value, [])?.nodes.some((node) => node.kind === 'scope' && node.flushes === true) === true;
   const asksInbox = hasGuard || scoped.hasInbox;
   const text = workspace.read(span.file)?.slice(span.start, span.end) ?? '';
   const idempotent = /(?:\/\/|\/\*)\s*outboxify-idempotent:[ \t]*(\S.*?)\s*(?:\*\/|$)/m.exec(text)?.[1];
@@ -181,7 +183,7 @@ function toSubscriber(
     ...(unguardedWrites.length === 0 ? {} : { unguardedWrites }),
     ...(idempotent === undefined ? {} : { idempotent }),
     ...(listener.isLoop === true ? { isLoop: true } : {}),
-    writes: hasKind(kinds, 'write') || scoped.writes,
+    writes: hasKind(kinds, 'write') || scoped.writes || (isFlushed && hasKind(kinds, 'staged')),
     span,
   };
 }

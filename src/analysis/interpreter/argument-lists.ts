@@ -1,5 +1,5 @@
 import type { Expression, FunctionFact } from '../../ir/facts.js';
-import { alternatives, UNKNOWN, type Value } from '../domain/values.js';
+import { UNDEFINED, alternatives, UNKNOWN, type Value } from '../domain/values.js';
 import { CALLBACK_PARAMETER } from '../heuristics/control-flow.js';
 import type { Call } from './calls.js';
 import type { Frame } from './state.js';
@@ -60,4 +60,17 @@ export function callsBack({ isAsync, parameters }: FunctionFact, args: readonly 
     !isAsync &&
     ((given !== undefined && isCallback(given)) || (last?.kind === 'name' && CALLBACK_PARAMETER.test(last.name)))
   );
+}
+
+/** Returns named arguments in the order of the parameters. Null if the call has none. */
+export function alignNames(
+  { args, fact: { argumentNames } }: Call,
+  { parameters }: FunctionFact,
+): readonly Value[] | null {
+  if (argumentNames?.length !== args.length) return null;
+  return parameters.map(({ binding }, position) => {
+    const index =
+      argumentNames[position] === null ? position : argumentNames.indexOf(binding.kind === 'name' ? binding.name : '');
+    return args[index] ?? UNDEFINED;
+  });
 }

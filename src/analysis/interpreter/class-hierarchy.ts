@@ -37,15 +37,27 @@ function heritageOf({ program }: InterpreterState, ref: ClassRef): Heritage {
   return heritage;
 }
 
+const LONGEST_CHAIN = 20;
+
+/** A class, then the project's traits that it uses, and theirs. */
+function withTraits(program: Program, ref: ClassRef, outer: readonly ClassFact[] = []): ClassRef[] {
+  const fact = program.classFact(ref);
+  const traits = outer.includes(fact) ? [] : (fact.traits ?? []).map((trait) => program.classBehind(ref.file, trait));
+  return [
+    ref,
+    ...traits.flatMap((trait) => (trait?.kind === 'class' ? withTraits(program, trait, [...outer, fact]) : [])),
+  ];
+}
+
 function findHeritage(program: Program, ref: ClassRef): Heritage {
-  const chain: ClassRef[] = [ref];
+  const chain: ClassRef[] = withTraits(program, ref);
   // The class in whose `extends` clause the base is written; after a mixin, that is not the last of the chain.
   let heir = ref;
   let base = program.classFact(ref).base;
-  while (base !== null && chain.length < 20) {
+  for (let depth = 1; base !== null && depth < LONGEST_CHAIN; depth += 1) {
     const symbol = program.classBehind(heir.file, base);
     if (symbol?.kind !== 'class') return { chain, above: symbol, made: symbol === null ? { heir, base } : null };
-    chain.push(symbol);
+    chain.push(...withTraits(program, symbol));
     const given = program.givenToMixin(heir.file, base);
     base = given ?? program.classFact(symbol).base;
     if (given === null) heir = symbol;

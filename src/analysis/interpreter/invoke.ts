@@ -5,7 +5,7 @@ import { mayBeChange } from '../domain/strings.js';
 import { givenTo, orElse, UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
 import { HOOK_RUNNER } from '../heuristics/control-flow.js';
 import { functionKey, spanOf } from '../symbols/keys.js';
-import { alignCallback, callsBack } from './argument-lists.js';
+import { alignCallback, alignNames, callsBack } from './argument-lists.js';
 import { leftOver, runCallbacks } from './callbacks.js';
 import type { Call } from './calls.js';
 import { handOver } from './closures.js';
@@ -43,7 +43,7 @@ export function invoke(
 ): { value: Value; ref: FunctionRef } {
   const fact = state.program.functionFact(fn.file, fn.id);
   const ref = functionRef(state, fn.file, fact);
-  const args = alignCallback(written, fact);
+  const args = alignNames(written, fact) ?? alignCallback(written, fact);
   const call = args === written.args ? written : { ...written, args };
   if (fn.isNext === true && call.args.length > 0) return { value: UNKNOWN, ref };
   if (fn.isBare !== true && fn.isNext !== true) state.called.add(functionKey(fn.file, fn.id));

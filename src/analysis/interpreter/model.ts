@@ -1,4 +1,7 @@
+import type { Entry } from '../../core/finding.js';
+import type { Span } from '../../core/place.js';
 import type { CallFact, DecoratorFact, Expression, FunctionFact, Range, TypeFact } from '../../ir/facts.js';
+import type { Node } from '../domain/effects.js';
 import { UNKNOWN, type ExternalValue, type FunctionValue, type InstanceValue, type Value } from '../domain/values.js';
 import type { ClassRef } from '../symbols/program.js';
 import type { Call } from './calls.js';
@@ -48,6 +51,20 @@ export interface Model {
   readonly inject?: (state: InterpreterState, file: string, request: InjectionRequest) => Value | null;
   /** Returns the arguments with which a container calls a function or constructor. */
   readonly injectArguments?: (state: InterpreterState, file: string, fact: FunctionFact) => readonly Value[] | null;
+  /** Returns how a framework calls a function whose effects are `nodes`. */
+  readonly entry?: (state: InterpreterState, fn: FunctionValue, nodes: readonly Node[]) => FrameworkEntry | null;
+  /** Runs once, after every function was interpreted. */
+  readonly conclude?: (state: InterpreterState) => void;
+  /** Returns the classes of the objects that a call passes, where a bus's own client only sees bytes. */
+  readonly passedClasses?: (state: InterpreterState, call: Span) => readonly string[] | null;
+}
+
+export interface FrameworkEntry {
+  readonly entry: Entry;
+  /** The function's effects, with what the framework does around them. */
+  readonly nodes: readonly Node[];
+  /** It is an entry even if the project calls it too. */
+  readonly isAlways: boolean;
 }
 
 type Arguments = Pick<Call, 'fact' | 'args'>;
@@ -127,6 +144,9 @@ export function combineModels(models: readonly Model[]): Required<Model> {
     await: ask((model) => model.await),
     inject: ask(({ inject }) => inject),
     injectArguments: ask(({ injectArguments }) => injectArguments),
+    entry: ask(({ entry }) => entry),
+    conclude: ask(({ conclude }) => conclude),
+    passedClasses: ask(({ passedClasses }) => passedClasses),
   };
 }
 

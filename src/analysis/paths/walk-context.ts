@@ -1,6 +1,7 @@
 import { isWithin } from '../../core/place.js';
 import type { CallNode, PublishEffect, Transaction, TransactionRef } from '../domain/effects.js';
 import type { Occurrence } from '../domain/occurrences.js';
+import { outermostTransaction, type OpenCapture } from './connection.js';
 import type { State } from './path-state.js';
 
 /** What is around the nodes that a walk is at. */
@@ -13,6 +14,10 @@ export interface Context {
     readonly joins: 'all' | 'handle';
     readonly holdsOthers: boolean;
   } | null;
+  /** A transaction around ends with a flush. */
+  readonly flushes: boolean;
+  /** The generated scopes around, outermost first. */
+  readonly captures: readonly OpenCapture[];
   /** Transactions that others have begun. */
   readonly begun: ReadonlySet<Transaction>;
   /** Entities whose rows the loops around go over. */
@@ -69,6 +74,7 @@ export function transactionOf(
   state: Pick<State, 'open' | 'ended'>,
   context: Pick<Context, 'ambient' | 'begun' | 'stack'>,
 ): Transaction | null {
+  if (ref.kind === 'connection') return outermostTransaction(state);
   if (context.ambient?.holdsOthers === true) return context.ambient.transaction;
   if (ref.kind === 'handle') return ref.transaction;
   if (ref.kind === 'runner' && (state.open.has(ref.transaction) || isBegunElsewhere(ref.transaction, state, context)))

@@ -17,6 +17,7 @@ import { eventIn, findMark, isEmptySignal, isSentToRelay, type Mark } from '../m
 import { asAnswered, asHeard } from '../models/bus/replies.js';
 import { asSentAgain } from '../models/bus/retries.js';
 import type { Around } from './around.js';
+import { capturedBy, endedBy, insideScope, outermostTransaction } from './connection.js';
 import { Ends } from './ends.js';
 import { caughtOf, failedIn, isOfFailure, isTakenBack, noteDealtWith, publishMayFail } from './failures.js';
 import {
@@ -55,6 +56,8 @@ export function walk(nodes: readonly Node[], { begun, isShared }: Manner, around
     stack: [],
     steps: LARGEST_WALK,
     ambient: null,
+    flushes: false,
+    captures: [],
     begun,
     beforeFailure: null,
     isTakenBack: false,
@@ -184,18 +187,18 @@ class Walker {
       case 'risk':
         return mayThrow(state, context);
       case 'guard':
-      case 'staged':
         return state;
+      case 'staged':
+        return context.flushes && node.write !== undefined ? this.write(node.write, state, context) : state;
       case 'open':
         return begin(state, node.transaction, isWithinItself(node.transaction, context));
-      case 'commit':
-        return this.runDeferred(
-          node.transaction,
-          settle(mayThrow(state, context), node.transaction, { span: node.span, line: node.line, isEnd: false }),
-          context,
-        );
+      case 'commit': {
+        const transaction = endedBy(node, state);
+        const commit = { span: node.span, line: node.line, isEnd: false };
+        return this.runDeferred(transaction, settle(mayThrow(state, context), transaction, commit), context);
+      }
       case 'rollback':
-        return settle(state, node.transaction, null);
+        return settle(state, endedBy(node, state), null);
       case 'scope':
         return this.scope(node, state, context);
       case 'outside':
@@ -338,6 +341,14 @@ class Walker {
       if (isStoredIn(publish, transaction)) this.stored.add(publish);
       if (mark !== null && this.marked.get(publish) !== 'known') this.marked.set(publish, mark);
       if (isOfRelay) this.noteRelay(publish, mark);
+      else if (publish.waitsFor?.transaction === transaction)
+        this.join({
+          write: occurrence,
+          publish,
+          order: 'committed',
+          commit: publish.waitsFor.commit,
+          isStored: publish.waitsFor.isStored,
+        });
       else this.join({ write: occurrence, publish, order: 'after', commit: null });
     }
     for (const doubt of state.doubts.keys) if (doubt.effect.may === 'publish') this.unclear.add(doubt);
@@ -370,8 +381,17 @@ class Walker {
     const heard = asSentAgain(asHeard(published, context.stack, this.around.disabledHeuristics), context.stack);
     const effect = context.isTakenBack && heard.awaited && state.open.size === 0 ? asAnswered(heard) : heard;
     if (context.isDelivered && effect.transport === 'in-process') return this.delivered(effect, state, context);
+    const captured = capturedBy(effect, context);
+    const transaction = captured === null ? null : outermostTransaction(state);
+    if (captured?.store != null) this.stores.push({ ...captured.store, transaction });
+    if (captured?.isSent === false) return state;
+    const waitsFor =
+      captured === null || transaction === null
+        ? undefined
+        : { transaction, commit: captured.end, isStored: captured.store !== null };
     const occurrence = {
       effect,
+      waitsFor,
       stack: context.stack,
       transaction: effect.joins === undefined ? null : transactionOf(effect.joins, state, context),
       rows: context.rows.length === 0 ? undefined : context.rows,
@@ -387,6 +407,14 @@ class Walker {
       const mark =
         write.effect.takesOut === true && status.kind === 'committed' ? null : findMark(this.around, write, occurrence);
       if (mark !== null) this.noteRelay(occurrence, mark);
+      else if (status.kind === 'pending' && status.transaction === waitsFor?.transaction)
+        this.join({
+          write,
+          publish: occurrence,
+          order: 'committed',
+          commit: waitsFor.commit,
+          isStored: waitsFor.isStored,
+        });
       else
         this.join({
           write,
@@ -450,7 +478,10 @@ class Walker {
     return end === null || effect.awaited ? end : notWaitedFor(end, state, null);
   }
 
-  private scope(node: Extract<Node, { kind: 'scope' }>, state: State, context: Context): State | null {
+  private scope(node: Extract<Node, { kind: 'scope' }>, state: State, outer: Context): State | null {
+    const context = insideScope(node, outer);
+    if (node.isOfConnection === true && outermostTransaction(state) !== null)
+      return this.run(node.body, state, context);
     const ambient =
       node.ambient === 'no'
         ? context.ambient
@@ -468,7 +499,7 @@ class Walker {
     return this.runDeferred(
       node.transaction,
       settle(done, node.transaction, { span: node.span ?? node.transaction.site.span, line: node.line, isEnd: true }),
-      context,
+      outer,
     );
   }
 

@@ -311,6 +311,7 @@ export class Program {
     const above = [
       ...cls.interfaces.map((type) => this.lookup(file, type.name)),
       cls.base === null ? null : this.classBehind(file, cls.base),
+      ...(cls.traits ?? []).map((trait) => this.classBehind(file, trait)),
     ];
     for (const symbol of above) {
       if (symbol === null) continue;

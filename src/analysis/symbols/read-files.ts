@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import type { SkippedFile } from '../../core/report.js';
 import type { FileFacts } from '../../ir/facts.js';
 import type { Frontend, Reading } from '../../ir/frontend.js';
-import { FEWEST_FILES } from '../../workspace/cache.js';
+import { FEWEST_FILES, type Cache } from '../../workspace/cache.js';
 import type { Workspace } from '../../workspace/workspace.js';
 
 export interface FileReader {
@@ -14,9 +14,10 @@ export interface FileReader {
   done(): void;
 }
 
+type FileFrontend = Pick<Frontend, 'read' | 'version'>;
+
 /** Reads the files of a workspace: one that an earlier run has read is not parsed again. */
-export function fileReader({ caches, read }: Workspace, frontend: Frontend): FileReader {
-  const cache = caches?.facts;
+export function fileReader(read: Workspace['read'], cache: Cache | undefined, frontend: FileFrontend): FileReader {
   const skipped: SkippedFile[] = [];
   const entries = new Map<string, Buffer>();
   let isNew = false;
@@ -36,9 +37,9 @@ export function fileReader({ caches, read }: Workspace, frontend: Frontend): Fil
       const text = read(file);
       if (text === null) return null;
       const reading = readingOf(file, text);
-      if ('facts' in reading) return reading.facts;
-      skipped.push(reading.skipped);
-      return null;
+      const problem = 'facts' in reading ? reading.problem : reading.skipped;
+      if (problem !== undefined) skipped.push(problem);
+      return 'facts' in reading ? reading.facts : null;
     },
     done() {
       if (isNew && entries.size >= FEWEST_FILES) cache?.replace(entries);
@@ -48,7 +49,7 @@ export function fileReader({ caches, read }: Workspace, frontend: Frontend): Fil
 }
 
 /** Equal for equal texts under one name that are read by the same code. */
-function keyOf(frontend: Frontend, file: string, text: string): string {
+function keyOf(frontend: FileFrontend, file: string, text: string): string {
   return createHash('sha1').update(`${frontend.version()}\0${file}\0${text}`).digest('base64');
 }
 
@@ -69,6 +70,7 @@ function restored(file: string, bytes: Buffer): Reading | null {
     const reading = JSON.parse(bytes.toString()) as Reading;
     if ('skipped' in reading) return reading;
     return {
+      ...reading,
       facts: {
         ...reading.facts,
         file,

@@ -56,9 +56,10 @@ export function nodeAt({ root }: PhpTree, { start, end }: Range): PhpNode {
 
 /** Returns the doc comment directly before a declaration or statement, or an empty string. */
 export function docCommentOf(tree: PhpTree, node: PhpNode): string {
-  const comment = tree.comments.findLast(({ end }) => end <= node.start);
-  if (comment === undefined || !tree.text.startsWith('/**', comment.start)) return '';
-  return tree.text.slice(comment.end, node.start).trim() === '' ? sourceOf(tree, comment) : '';
+  let end = node.start;
+  while (end > 0 && tree.text.charCodeAt(end - 1) <= 32) end -= 1;
+  const comment = tree.text.endsWith('*/', end) ? tree.comments.find((each) => each.end === end) : undefined;
+  return comment !== undefined && tree.text.startsWith('/**', comment.start) ? sourceOf(tree, comment) : '';
 }
 
 /** Returns the line of an offset, from 1. */

@@ -1,0 +1,67 @@
+import { buildCatalog } from '../adapters/catalog.js';
+import type { Config, WrapperConfig } from '../core/config.js';
+import { applies } from '../core/heuristic.js';
+import { phaseCounter, type OnProgress } from '../core/progress.js';
+import type { SkippedFile } from '../core/report.js';
+import { linkDeclarations, phpFrontend } from '../frontends/php/index.js';
+import { isPhpParserLoaded } from '../frontends/php/parse.js';
+import type { FileFacts } from '../ir/facts.js';
+import { isInFolder } from '../workspace/paths.js';
+import type { Workspace } from '../workspace/workspace.js';
+import { analyseProgram, type ProgramAnalysis } from './findings/analyse-program.js';
+import { DOCS_FOLDER } from './heuristics/control-flow.js';
+import { phpModel } from './models/php/index.js';
+import { symfonyModel } from './models/symfony/index.js';
+import { describeProject, findGeneratedClasses, readApplications } from './php-project.js';
+import { Program } from './symbols/program.js';
+import { fileReader } from './symbols/read-files.js';
+
+export interface PhpAnalysis extends ProgramAnalysis {
+  readonly program: Program;
+  /** Sources and configuration files that could not be read. */
+  readonly skipped: readonly SkippedFile[];
+}
+
+/** A wrapper in outboxify.json is PHP's if its `module` is a class with a namespace. */
+export function isPhpWrapper({ module }: WrapperConfig): boolean {
+  return module.includes('\\');
+}
+
+/** Analyses a project's PHP. Null if it has none, or the parser was not loaded. */
+export function analysePhp(workspace: Workspace, config: Config, onProgress?: OnProgress): PhpAnalysis | null {
+  const disabled = new Set(config.disabledHeuristics);
+  const all = isPhpParserLoaded() ? phpFrontend.findSources(workspace.files(), disabled) : [];
+  if (all.length === 0) return null;
+  const generated = findGeneratedClasses(workspace);
+  const sources = all.filter(
+    (file) => !applies(DOCS_FOLDER, file, disabled) && !generated.some(({ folder }) => isInFolder(file, folder)),
+  );
+  const reader = fileReader(workspace.read, workspace.caches?.phpFacts, phpFrontend);
+  const count = phaseCounter(onProgress, 'parsing', () => sources.length);
+  const facts = new Map<string, FileFacts>();
+  for (const file of sources.toSorted()) {
+    count(file);
+    const read = reader.read(file);
+    if (read !== null) facts.set(file, read);
+  }
+  reader.done();
+  const links = linkDeclarations(facts.values());
+  const program = new Program(facts, links.resolve);
+  const applications = readApplications(workspace);
+  const unread = [...workspace.skipped().filter(({ file }) => phpFrontend.isSource(file)), ...reader.skipped];
+  const project = describeProject(workspace, { applications, generated, sources, skipped: unread });
+  const own = (wrappers: readonly WrapperConfig[]): readonly WrapperConfig[] =>
+    wrappers.filter(isPhpWrapper).map((wrapper) => ({ ...wrapper, export: wrapper.module }));
+  const found = analyseProgram({
+    workspace,
+    config: { ...config, publishers: own(config.publishers), writers: own(config.writers) },
+    program,
+    catalog: buildCatalog([]),
+    missingModules: new Map(),
+    frontend: phpFrontend,
+    models: [symfonyModel(project), phpModel],
+    onProgress,
+    skipped: unread,
+  });
+  return { ...found, program, skipped: [...applications.flatMap(({ problems }) => problems), ...reader.skipped] };
+}

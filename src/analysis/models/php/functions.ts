@@ -1,0 +1,76 @@
+import { putInto } from '../../domain/lists.js';
+import { alternatives, union, UNKNOWN, type Value } from '../../domain/values.js';
+import { runInPlace } from '../../interpreter/callbacks.js';
+import { callMember, type Call } from '../../interpreter/calls.js';
+import { pushRisk } from '../../interpreter/push-calls.js';
+import type { Frame, InterpreterState } from '../../interpreter/state.js';
+import { collect } from '../../interpreter/steps.js';
+
+const SAME_ITEMS =
+  /^(?:array_(?:values|filter|unique|reverse|slice|splice|merge|replace|diff\w*|intersect\w*)|iterator_to_array)\(\)$/;
+const ONE_ITEM = /^(?:array_(?:shift|pop|first|last|find)|reset|end|current|next)\(\)$/;
+const SAME_TEXT = /^(?:trim|ltrim|rtrim|strtr)\(\)$/;
+
+/** Returns what the lists among some values hold. */
+export function itemsAmong(values: readonly Value[]): Value[] {
+  return values.flatMap(alternatives).flatMap((each) => {
+    if (each.kind === 'object') return [...each.fields.values()];
+    return each.kind === 'array' ? each.items : [];
+  });
+}
+
+/** Evaluates a function of PHP or of a library. Its name ends with `()`. */
+export function callFunction(state: InterpreterState, frame: Frame, name: string, call: Call): Value {
+  const [first = UNKNOWN, ...rest] = call.args;
+  if (name === 'call_user_func()') return runCallable(state, frame, first, { ...call, args: rest });
+  if (name === 'call_user_func_array()') return runCallable(state, frame, first, { ...call, args: itemsAmong(rest) });
+  if (name === 'array_push()' || name === 'array_unshift()') append(state, first, rest);
+  if (name === 'sprintf()' || name === 'vsprintf()') return formatted(first, rest);
+  if (SAME_TEXT.test(name)) return first.kind === 'string' ? { kind: 'template', text: first.value } : first;
+  if (ONE_ITEM.test(name)) return union(...itemsAmong([first]));
+  const result = callLibrary(state, frame, call);
+  if (name === 'array_map()') return { kind: 'array', items: [result] };
+  if (name === 'array_chunk()') return { kind: 'array', items: [first] };
+  return SAME_ITEMS.test(name) ? { kind: 'array', items: itemsAmong(call.args) } : UNKNOWN;
+}
+
+/** A call that no model knows: it may throw, and may run the closures that it is given, with the items of a list beside them. */
+export function callLibrary(state: InterpreterState, frame: Frame, call: Call, list: Value = UNKNOWN): Value {
+  pushRisk(state, frame, call);
+  const closures = call.args.flatMap(alternatives).filter((each) => each.kind === 'function');
+  if (closures.length === 0) return UNKNOWN;
+  const items = itemsAmong([list, ...call.args]);
+  const results: Value[] = [];
+  const body = collect(frame, () => {
+    for (const closure of closures) results.push(runInPlace(state, frame, closure, call, [union(...items)]));
+  });
+  if (body.length > 0) frame.nodes.push({ kind: 'loop', body, rows: null, hasItems: true });
+  return union(...results);
+}
+
+/** Runs a closure or an object with `__invoke`. */
+export function runCallable(state: InterpreterState, frame: Frame, callable: Value, call: Call): Value {
+  return union(
+    ...alternatives(callable).map((each) => {
+      if (each.kind === 'function') return runInPlace(state, frame, each, call, call.args);
+      return each.kind === 'instance' ? callMember(state, frame, each, { ...call, method: '__invoke' }).value : UNKNOWN;
+    }),
+  );
+}
+
+export function append(state: InterpreterState, list: Value, values: readonly Value[]): void {
+  for (const each of alternatives(list)) if (each.kind === 'array') putInto(state.lists, each, values);
+}
+
+function formatted(format: Value, args: readonly Value[]): Value {
+  const text = format.kind === 'string' ? format.value : format.kind === 'template' ? format.text : null;
+  if (text === null) return UNKNOWN;
+  let next = 0;
+  return {
+    kind: 'template',
+    text: text.replace(/%[sd]/g, () => {
+      const arg = args[next++];
+      return arg?.kind === 'string' ? arg.value : '${}';
+    }),
+  };
+}

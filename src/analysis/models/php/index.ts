@@ -1,0 +1,87 @@
+import { SYNTAX } from '../../../frontends/php/built-ins.js';
+import type { CallFact } from '../../../ir/facts.js';
+import { alternatives, external, NOTHING, THERE, union, UNKNOWN, type Value } from '../../domain/values.js';
+import type { Call } from '../../interpreter/calls.js';
+import { evaluate } from '../../interpreter/evaluate.js';
+import { methodOf } from '../../interpreter/members.js';
+import type { Model } from '../../interpreter/model.js';
+import type { Frame, InterpreterState } from '../../interpreter/state.js';
+import { ancestorsOf } from './classes.js';
+import { append, callFunction, callLibrary, itemsAmong, runCallable } from './functions.js';
+
+/** PHP's own syntax and functions, and the fallback for every call that no other model knows. */
+export const phpModel: Model = {
+  specialForm,
+  instance: (_state, instance) => ({ ...instance, isExact: true }),
+  construction: (_state, _frame, { kind, callee, args }) => {
+    if (kind !== 'library' || callee.kind !== 'symbol') return null;
+    if (/^(?:ArrayIterator|ArrayObject)$|\\ArrayCollection$/.test(callee.module))
+      return { kind: 'array', items: itemsAmong(args) };
+    return external(callee.module, callee.name, { isMade: true });
+  },
+  call(state, frame, target, call) {
+    if (target.kind === 'export' && target.name.endsWith('()')) return callFunction(state, frame, target.name, call);
+    const object = target.kind === 'unknown' ? target.object : UNKNOWN;
+    if (object.kind === 'instance' && call.method === null && methodOf(state, object.ref, '__invoke') !== null)
+      return runCallable(state, frame, object, call);
+    if (object.kind === 'array') return callCollection(state, frame, object, call);
+    callLibrary(state, frame, call);
+    return UNKNOWN;
+  },
+};
+
+/** A list with methods is one of Doctrine's collections. */
+function callCollection(
+  state: InterpreterState,
+  frame: Frame,
+  list: Extract<Value, { kind: 'array' }>,
+  call: Call,
+): Value {
+  const method = call.method ?? '';
+  if (method === 'add') append(state, list, call.args);
+  const result = callLibrary(state, frame, call, list);
+  if (method === 'map') return { kind: 'array', items: [result] };
+  if (/^(?:first|last|get|current|findFirst)$/.test(method)) return union(...list.items);
+  return /^(?:toArray|getValues|filter|slice|matching|getIterator)$/.test(method) ? list : UNKNOWN;
+}
+
+function specialForm(state: InterpreterState, frame: Frame, fact: CallFact): Value | null {
+  if (fact.callee.kind !== 'name' || !fact.callee.name.startsWith('(')) return null;
+  const [first = UNKNOWN, second = UNKNOWN, key] = fact.args.map((arg) => evaluate(state, frame, arg));
+  switch (fact.callee.name) {
+    case SYNTAX.append:
+      append(state, first, [second]);
+      if (first.kind === 'object' && key?.kind === 'string') first.fields.set(key.value, second);
+      return second;
+    case SYNTAX.instanceOf: {
+      const [asked] = fact.args;
+      const isParameter = asked?.kind === 'name' && frame.scope.parameters.has(asked.name);
+      return isParameter && second.kind === 'string' ? isInstanceOf(state, first, second.value) : UNKNOWN;
+    }
+    case SYNTAX.isTestEnvironment:
+      return NOTHING;
+    case SYNTAX.throw:
+      frame.nodes.push({ kind: 'exit', by: 'throw' });
+      return UNKNOWN;
+    default:
+      return UNKNOWN;
+  }
+}
+
+/** Only an object whose `new` was seen decides the test: a declared type also allows null and subclasses. */
+function isInstanceOf(state: InterpreterState, value: Value, name: string): Value {
+  const answers = new Set(
+    alternatives(value).map((each) => {
+      if (each.kind !== 'instance' || each.isExact !== true) return UNKNOWN;
+      const ancestors = ancestorsOf(state, each.ref);
+      if (ancestors.has(name)) return THERE;
+      // A library's class may extend anything but a class of the project.
+      return isInProject(state, each.ref.file, name) ? NOTHING : UNKNOWN;
+    }),
+  );
+  return answers.size === 1 ? ([...answers][0] as Value) : UNKNOWN;
+}
+
+function isInProject({ program }: InterpreterState, file: string, name: string): boolean {
+  return program.exportOfModule(file, name, name)?.kind !== 'external';
+}

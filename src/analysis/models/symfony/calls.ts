@@ -1,0 +1,134 @@
+import { dotted } from '../../../ir/visit.js';
+import { UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
+import { STORE_OBJECT, STORE_METHOD } from '../../heuristics/php.js';
+import type { Call } from '../../interpreter/calls.js';
+import { instanceOf } from '../../interpreter/instances.js';
+import { memberValue } from '../../interpreter/members.js';
+import type { Frame, InterpreterState, SpecialFunction } from '../../interpreter/state.js';
+import { pushWrapperPublish } from '../bus/publishes.js';
+import { ancestorsOf } from '../php/classes.js';
+import { projectOf, settingsOf } from './application.js';
+import { callBroker } from './brokers.js';
+import { argumentValue, namedService } from './container.js';
+import { callConnection, callEntityManager, callQuery, callRegistry, callRepository } from './doctrine.js';
+import { siteOf, toDoubt, toWrite } from './effects.js';
+import { toStaged } from './entities.js';
+import { callEnvelope } from './envelopes.js';
+import { dispatchEvent } from './event-dispatcher.js';
+import { callGenerated } from './generated-code.js';
+import { libraryTypeOf, libraryValue } from './library-types.js';
+import { dispatchMessage, sendToTransport } from './messenger.js';
+import { messageClassesOf, transportsOf } from './routing.js';
+
+export const HANDLE_TRAIT = 'Symfony\\Component\\Messenger\\HandleTrait';
+
+/** Evaluates a method call on an object of a library. Null: the model does not know it. */
+export function callMethod(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): Value | null {
+  const { generated, gapOfClass } = projectOf(state);
+  if (generated.has(receiver.module)) return callGenerated(state, frame, call);
+  const special = state.specialExternal(receiver.module, `${receiver.module}.${call.method ?? ''}`);
+  if (special !== undefined) return callWrapper(state, frame, special, call);
+  const gap = gapOfClass(receiver.module);
+  if (gap !== undefined) frame.nodes.push(toDoubt(frame, call, 'write', gap), toDoubt(frame, call, 'publish', gap));
+  const self = receiver.heir === undefined ? UNKNOWN : instanceOf(receiver.heir);
+  return (
+    callKnownType(state, frame, receiver, call) ??
+    callUntyped(state, frame, { object: self, className: receiver.module }, call)
+  );
+}
+
+function callKnownType(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): Value | null {
+  const type = libraryTypeOf(receiver.module);
+  const [first] = call.args;
+  switch (type) {
+    case null:
+      return null;
+    case 'entity-manager':
+      return callEntityManager(state, frame, receiver, call);
+    case 'registry':
+      return callRegistry(state, frame, receiver, call);
+    case 'connection':
+      return callConnection(state, frame, receiver, call);
+    case 'repository':
+      return callRepository(state, frame, receiver, call);
+    case 'query':
+      return callQuery(state, frame, receiver, call);
+    case 'bus':
+      return call.method === 'dispatch'
+        ? dispatchMessage(state, frame, receiver.token ?? busOfAction(state, frame, call), call)
+        : null;
+    case 'transport':
+      return call.method === 'send' ? sendToTransport(state, frame, receiver.token, call) : null;
+    case 'envelope':
+      return callEnvelope(receiver, call.method, call.args);
+    case 'event-dispatcher':
+      return call.method === 'dispatch' ? dispatchEvent(state, frame, call) : null;
+    case 'controller':
+    case 'container':
+      if (call.method === 'getDoctrine') return libraryValue('registry');
+      if (call.method === 'dispatchMessage') return dispatchMessage(state, frame, null, call);
+      return call.method === 'get' && first?.kind === 'string' ? namedService(state, frame, first.value) : null;
+    default:
+      return callBroker(frame, type, call);
+  }
+}
+
+/** A controller's action is autowired like a constructor. */
+function busOfAction(state: InterpreterState, frame: Frame, { receiver }: Call): string | null {
+  const parameter = state.program
+    .functionAt(frame.home.span)
+    ?.parameters.find(
+      ({ binding }) => binding.kind === 'name' && receiver?.kind === 'name' && binding.name === receiver.name,
+    );
+  const value = parameter === undefined ? UNKNOWN : argumentValue(state, frame, parameter);
+  return value.kind === 'external' ? value.token : null;
+}
+
+/** `HandleTrait::handle` dispatches on the `$messageBus` of the class that uses the trait. */
+export function handleThroughTrait(state: InterpreterState, frame: Frame, object: Value, call: Call): Value {
+  const bus = memberValue(state, frame, object, 'messageBus');
+  dispatchMessage(state, frame, bus.kind === 'external' ? bus.token : null, call);
+  return UNKNOWN;
+}
+
+/** Evaluates a call by its method's name, where the receiver's type is unknown or is a library's that is not modelled. */
+export function callUntyped(
+  state: InterpreterState,
+  frame: Frame,
+  { object, className }: { readonly object: Value; readonly className: string | null },
+  call: Call,
+): Value | null {
+  const method = call.method ?? '';
+  if (object.kind === 'instance' && method === 'handle' && ancestorsOf(state, object.ref).has(HANDLE_TRAIT))
+    return handleThroughTrait(state, frame, object, call);
+  if (/^get(?:Entity|Object)Manager$/.test(method)) return libraryValue('entity-manager');
+  if (className === null && object.kind !== 'unknown') return null;
+  if (className === null && method === 'dispatch') return dispatchUntyped(state, frame, call);
+  if (className === null && method === 'flush' && call.args.length === 0) {
+    frame.nodes.push({ ...toWrite(siteOf(frame, call), method, null), isPerhaps: true });
+    return UNKNOWN;
+  }
+  if (className === null && call.fact.discarded && /^set[A-Z]/.test(method))
+    frame.nodes.push(toStaged(state, frame, call.fact, { operation: 'update', entity: null }));
+  const name =
+    className ?? (call.receiver?.kind === 'member' ? call.receiver.name : dotted(call.receiver ?? { kind: '' }));
+  if (STORE_METHOD.test(method) && STORE_OBJECT.test(name ?? '')) frame.nodes.push(toDoubt(frame, call, 'write'));
+  return null;
+}
+
+/** Only a bus takes a message that is routed to a transport. Anything else is an event. */
+function dispatchUntyped(state: InterpreterState, frame: Frame, call: Call): Value {
+  const { messenger } = settingsOf(state, frame.file);
+  const isRouted = messageClassesOf(state, frame.file, call.args[0] ?? UNKNOWN).some(
+    (each) => libraryTypeOf(each.name) === 'envelope' || transportsOf(state, messenger, each).length > 0,
+  );
+  return isRouted ? dispatchMessage(state, frame, null, call) : dispatchEvent(state, frame, call);
+}
+
+/** Evaluates a method that outboxify.json names under `publishers` or `writers`. */
+export function callWrapper(state: InterpreterState, frame: Frame, special: SpecialFunction, call: Call): Value {
+  if (special.kind === 'publish') pushWrapperPublish(state, frame, special.transport, special.name, call);
+  if (special.kind === 'write')
+    frame.nodes.push({ ...toWrite(siteOf(frame, call), special.name, null), orm: 'configured' });
+  return UNKNOWN;
+}

@@ -1,0 +1,160 @@
+import { getOrMake, oncePerObject } from '../../../core/memo.js';
+import type { ServiceArgument, ServiceDefinition, SymfonySettings } from '../../../frontends/symfony/settings.js';
+import type { FunctionFact, ParameterFact } from '../../../ir/facts.js';
+import { external, UNKNOWN, type Value } from '../../domain/values.js';
+import { instanceOf } from '../../interpreter/instances.js';
+import { modelState } from '../../interpreter/model-state.js';
+import type { InterpreterState } from '../../interpreter/state.js';
+import { attributeArgument, concreteClassesOf, constantText, findInstance, nameOf } from '../php/classes.js';
+import { projectOf, settingsOf } from './application.js';
+import { libraryTypeOf, libraryValue, type LibraryType } from './library-types.js';
+import { tagsOf } from './tags.js';
+
+const ATTRIBUTE = 'Symfony\\Component\\DependencyInjection\\Attribute\\';
+
+/** Services of the framework and its bundles. */
+const WELL_KNOWN: readonly (readonly [RegExp, LibraryType])[] = [
+  [/^doctrine\.orm\.\w*entity_manager$/, 'entity-manager'],
+  [/^doctrine$/, 'registry'],
+  [/^(?:database_connection|doctrine\.dbal\.\w+_connection)$/, 'connection'],
+  [/^(?:message_bus|messenger\.default_bus)$/, 'bus'],
+  [/^event_dispatcher$/, 'event-dispatcher'],
+  [/^old_sound_rabbit_mq\.\w+_producer$/, 'amqplib-producer'],
+];
+
+/** Who asks for a service. A decorator gets the service inside it. */
+interface Asker {
+  readonly file: string;
+  readonly className?: string;
+}
+
+/** Returns what the container gives for an id. Unknown if the configuration says nothing that the type does not. */
+export function serviceValue(state: InterpreterState, asker: Asker, id: string, seen: readonly string[] = []): Value {
+  const settings = settingsOf(state, asker.file);
+  if (seen.includes(id)) return UNKNOWN;
+  const decorators = decoratorsOf(state).filter(
+    (each) => each.decorates === id && projectOf(state).isVisibleFrom(each.file, asker.file),
+  );
+  const own = decorators.findIndex(({ className }) => className === asker.className);
+  const decorator = own < 0 ? decorators.at(-1) : decorators[own - 1];
+  if (decorator !== undefined) return findInstance(state, asker.file, decorator.className) ?? UNKNOWN;
+  const alias = settings.aliases.get(id);
+  if (alias !== undefined) return serviceValue(state, asker, alias, [...seen, id]);
+  if (settings.messenger.buses.has(id)) return libraryValue('bus', { token: id });
+  if (id.startsWith('messenger.transport.'))
+    return libraryValue('transport', { token: id.slice('messenger.transport.'.length) });
+  const className = settings.services.get(id)?.className ?? id;
+  const type = WELL_KNOWN.find(([pattern]) => pattern.test(id))?.[1];
+  if (type !== undefined) return libraryValue(type);
+  if (libraryTypeOf(className) !== null) return external(className, className);
+  const instance = findInstance(state, asker.file, className);
+  // A type that is asked for as itself is left to the interpreter, which also knows its subclasses.
+  const isConfigured = seen.length > 0 || className !== id || own >= 0;
+  return instance !== null && isConfigured && !state.program.classFact(instance.ref).isAbstract ? instance : UNKNOWN;
+}
+
+/** Returns the service of an id that the code or the configuration names. */
+export function namedService(state: InterpreterState, asker: Asker, id: string): Value {
+  const value = serviceValue(state, asker, id);
+  return value.kind === 'unknown' ? (findInstance(state, asker.file, id) ?? value) : value;
+}
+
+const decoratorsOf = oncePerObject((state: InterpreterState) => {
+  const classes = concreteClassesOf(state.program);
+  const definitions = [...new Set(classes.map(({ file }) => settingsOf(state, file)))].flatMap(({ services }) => [
+    ...services.values(),
+  ]);
+  const byAttribute = classes.flatMap((ref) =>
+    state.program
+      .classFact(ref)
+      .decorators.filter(({ name }) => name === `${ATTRIBUTE}AsDecorator`)
+      .map((attribute) => ({
+        file: ref.file,
+        className: nameOf(state, ref),
+        decorates: constantText(state, ref.file, attributeArgument(attribute, 'decorates', 0)),
+      })),
+  );
+  return [...definitions, ...byAttribute].filter(({ decorates }) => decorates !== null);
+});
+
+/** Returns the bus that autowiring gives to an argument of this name: `$eventBus` for `event.bus`. */
+export function busNamed({ messenger }: SymfonySettings, name: string): string | null {
+  const simple = (text: string): string => text.replace(/[^a-z\d]/gi, '').toLowerCase();
+  return [...messenger.buses.keys()].find((bus) => simple(bus) === simple(name)) ?? null;
+}
+
+const injected = modelState(() => new Map<FunctionFact, readonly Value[]>());
+
+/** Returns what the container passes to a constructor. */
+export function injectArguments(state: InterpreterState, file: string, fact: FunctionFact): readonly Value[] | null {
+  const { classId } = fact;
+  if (classId === null) return null;
+  return getOrMake(injected(state), fact, () => {
+    const className = nameOf(state, { file, id: classId });
+    const { services } = settingsOf(state, file);
+    const definition = services.get(className) ?? [...services.values()].find((each) => each.className === className);
+    return fact.parameters.map((parameter, position) =>
+      argumentValue(state, { file, className }, parameter, { definition, position }),
+    );
+  });
+}
+
+/** Returns what the container passes for a parameter: by the definition, an attribute, a binding, or autowiring. */
+export function argumentValue(
+  state: InterpreterState,
+  asker: Asker,
+  parameter: ParameterFact,
+  { definition, position = -1 }: { readonly definition?: ServiceDefinition; readonly position?: number } = {},
+): Value {
+  const settings = settingsOf(state, asker.file);
+  const type = parameter.type?.kind === 'reference' ? parameter.type.name : '';
+  const name = targetOf(state, asker.file, parameter);
+  const keys = [`${type} ${name}`, name, type];
+  const given =
+    [position, ...keys].map((key) => definition?.arguments.get(key)).find((each) => each !== undefined) ??
+    attributeValue(state, asker.file, parameter) ??
+    keys.map((key) => settings.bindings.get(key)).find((each) => each !== undefined);
+  if (given?.kind === 'tagged') return taggedServices(state, asker.file, given.tag);
+  if (given?.kind === 'string') return { kind: 'string', value: given.value };
+  if (given?.kind === 'service') {
+    const decorated = decoratorsOf(state).find(({ className }) => className === asker.className)?.decorates;
+    return namedService(state, asker, given.id.endsWith('.inner') ? (decorated ?? given.id) : given.id);
+  }
+  if (given !== undefined || type === '') return UNKNOWN;
+  if (settings.aliases.has(`${type} ${name}`)) return serviceValue(state, asker, `${type} ${name}`);
+  const bus = libraryTypeOf(type) === 'bus' ? busNamed(settings, name) : null;
+  return serviceValue(state, asker, bus ?? type);
+}
+
+/** The name by which a parameter is autowired: its own, or that of `#[Target]`. */
+function targetOf(state: InterpreterState, file: string, { binding, decorators }: ParameterFact): string {
+  const attribute = decorators.find(({ name }) => name === `${ATTRIBUTE}Target`);
+  const target = attribute === undefined ? null : constantText(state, file, attributeArgument(attribute, 'name', 0));
+  if (target !== null) return `$${target.replace(/[^a-z\d]+(.)/gi, (_, letter: string) => letter.toUpperCase())}`;
+  return binding.kind === 'name' ? binding.name : '';
+}
+
+function attributeValue(
+  state: InterpreterState,
+  file: string,
+  { decorators }: ParameterFact,
+): ServiceArgument | undefined {
+  for (const attribute of decorators) {
+    const text = (name: string, position: number): string | null =>
+      constantText(state, file, attributeArgument(attribute, name, position));
+    const kind = attribute.name.startsWith(ATTRIBUTE) ? attribute.name.slice(ATTRIBUTE.length) : '';
+    if (kind === 'TaggedIterator' || kind === 'AutowireIterator') return { kind: 'tagged', tag: text('tag', 0) ?? '' };
+    if (kind === 'AutowireDecorated' || kind === 'MapDecorated') return { kind: 'service', id: '.inner' };
+    if (kind !== 'Autowire') continue;
+    const id = text('service', 1) ?? /^@(.+)/.exec(text('value', 0) ?? '')?.[1];
+    return id === undefined ? { kind: 'other' } : { kind: 'service', id };
+  }
+  return undefined;
+}
+
+function taggedServices(state: InterpreterState, file: string, tag: string): Value {
+  const classes = concreteClassesOf(state.program).filter(
+    (ref) => projectOf(state).isVisibleFrom(ref.file, file) && tagsOf(state, ref).some(({ name }) => name === tag),
+  );
+  return classes.length === 0 ? UNKNOWN : { kind: 'array', items: classes.map((ref) => instanceOf(ref)) };
+}

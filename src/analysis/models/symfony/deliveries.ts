@@ -1,0 +1,48 @@
+import { getOrMake } from '../../../core/memo.js';
+import type { Node } from '../../domain/effects.js';
+import type { Value } from '../../domain/values.js';
+import type { Call } from '../../interpreter/calls.js';
+import { invoke } from '../../interpreter/invoke.js';
+import type { Frame, InterpreterState } from '../../interpreter/state.js';
+import { collect } from '../../interpreter/steps.js';
+import { shortName } from '../../../frontends/php/names.js';
+import { spanKey, spanOf } from '../../symbols/keys.js';
+import { busState } from '../bus/state.js';
+import type { Listener } from './listeners.js';
+
+export interface Delivery {
+  readonly bus: string;
+  /** The message's class, or the event's name. */
+  readonly subject: string;
+  readonly message: Value;
+  readonly listeners: readonly Listener[];
+  readonly isGuess: boolean;
+}
+
+/** Calls listeners one after another, as a synchronous bus does, and returns their effects. */
+export function deliver(
+  state: InterpreterState,
+  frame: Frame,
+  { bus, subject, message, listeners, isGuess }: Delivery,
+  call: Call,
+): readonly Node[] {
+  const given: Call = {
+    ...call,
+    args: [message],
+    fact: { ...call.fact, args: call.fact.args.slice(0, 1), argumentNames: undefined },
+  };
+  const refs: ReturnType<typeof invoke>['ref'][] = [];
+  const nodes = collect(frame, () => {
+    for (const { value } of listeners) refs.push(invoke(state, frame, value, given, isGuess).ref);
+  });
+  const known = getOrMake(busState(state).deliveries, spanKey(spanOf(frame.file, call.fact)), () => []);
+  const destination = shortName(subject);
+  if (!known.some((each) => each.destination === destination)) known.push({ destination, listeners: refs });
+  return nodes.map((node) => (node.kind === 'call' ? { ...node, bus } : node));
+}
+
+/** Adds one of several lists of effects. */
+export function pushOneOf(frame: Frame, arms: readonly (readonly Node[])[]): void {
+  const distinct = [...arms.filter((arm) => arm.length > 0), ...(arms.some((arm) => arm.length === 0) ? [[]] : [])];
+  frame.nodes.push(...(distinct.length > 1 ? [{ kind: 'choice', arms: distinct } as const] : (distinct[0] ?? [])));
+}

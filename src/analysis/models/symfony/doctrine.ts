@@ -1,0 +1,221 @@
+import { changesRows, isUntold, tableOf, transactionControl } from '../../domain/sql.js';
+import { alternatives, UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
+import type { Call } from '../../interpreter/calls.js';
+import { chainOf } from '../../interpreter/class-hierarchy.js';
+import { nameValue } from '../../interpreter/evaluate.js';
+import { pushRisk } from '../../interpreter/push-calls.js';
+import { transactionAt, type Frame, type InterpreterState } from '../../interpreter/state.js';
+import { collect } from '../../interpreter/steps.js';
+import { visitSteps } from '../../../ir/visit.js';
+import { shortName } from '../../../frontends/php/names.js';
+import { attributeArgument, constantText, findClass, findInstance } from '../php/classes.js';
+import { runCallable } from '../php/functions.js';
+import { siteOf, toDoubt, toTransaction, toWrite } from './effects.js';
+import { entityNameOf, toStaged, touchesEntities } from './entities.js';
+import { libraryValue } from './library-types.js';
+
+function firstText({ args: [first] }: Call): string | null {
+  return first?.kind === 'string' ? first.value : null;
+}
+
+export function callRegistry(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): Value | null {
+  if (/^(?:getManager|getManagerForClass|resetManager|getEntityManager)$/.test(call.method ?? ''))
+    return libraryValue('entity-manager');
+  if (call.method === 'getConnection') return libraryValue('connection');
+  return call.method === 'getRepository' ? repositoryOf(state, frame.file, firstText(call)) : null;
+}
+
+export function callEntityManager(
+  state: InterpreterState,
+  frame: Frame,
+  receiver: ExternalValue,
+  call: Call,
+): Value | null {
+  switch (call.method) {
+    case 'flush':
+      frame.nodes.push(toWrite(siteOf(frame, call), 'flush', lastStagedEntity(frame)));
+      return UNKNOWN;
+    case 'persist':
+    case 'remove':
+      frame.nodes.push(
+        toStaged(state, frame, call.fact, {
+          operation: call.method,
+          entity: entityNameOf(state, call.args[0] ?? UNKNOWN),
+        }),
+      );
+      return UNKNOWN;
+    case 'find':
+    case 'getReference':
+      return findInstance(state, frame.file, firstText(call) ?? '') ?? UNKNOWN;
+    case 'wrapInTransaction':
+    case 'transactional':
+      return runInTransaction(state, frame, { receiver, flushes: true }, call);
+    case 'createQuery':
+    case 'createNativeQuery':
+      return queryOf(call.args[0] ?? UNKNOWN);
+    case 'createQueryBuilder':
+      return libraryValue('query', { sql: [] });
+    default:
+      return controlTransaction(state, frame, call.method, call) ?? callRegistry(state, frame, receiver, call);
+  }
+}
+
+/** A flush writes whatever has changed. What the function changed last says best what that is. */
+function lastStagedEntity({ nodes }: Frame): string | null {
+  const last = nodes.findLast(({ kind }) => kind === 'staged' || kind === 'call' || kind === 'write');
+  const staged = last?.kind === 'call' ? last.body[0] : last;
+  return staged?.kind === 'staged' ? (staged.write?.target ?? null) : null;
+}
+
+export function callConnection(
+  state: InterpreterState,
+  frame: Frame,
+  receiver: ExternalValue,
+  call: Call,
+): Value | null {
+  const method = call.method ?? '';
+  if (/^(?:insert|update|delete)$/.test(method)) {
+    frame.nodes.push(toWrite(siteOf(frame, call), method, firstText(call)));
+    return UNKNOWN;
+  }
+  if (method === 'transactional') return runInTransaction(state, frame, { receiver, flushes: false }, call);
+  if (method === 'prepare') return queryOf(call.args[0] ?? UNKNOWN);
+  if (method === 'createQueryBuilder') return libraryValue('query', { sql: [] });
+  if (!/^(?:execute(?:Statement|Update|Query)|exec|query|fetch\w+)$/.test(method))
+    return controlTransaction(state, frame, method, call);
+  const control = transactionControl(firstText(call));
+  if (control !== null)
+    return controlTransaction(state, frame, control === 'open' ? 'beginTransaction' : control, call);
+  runStatement(state, frame, queryOf(call.args[0] ?? UNKNOWN), call);
+  return UNKNOWN;
+}
+
+function queryOf(statement: Value): ExternalValue {
+  const texts = alternatives(statement).map((each) =>
+    each.kind === 'string' ? each.value : each.kind === 'template' ? each.text : '${}',
+  );
+  return libraryValue('query', { sql: texts });
+}
+
+/** `executeStatement` is meant for changes, so it counts as a write if its SQL is unknown. */
+function runStatement(state: InterpreterState, frame: Frame, { sql }: ExternalValue, call: Call): void {
+  const method = call.method ?? '';
+  const change = sql?.find(changesRows);
+  const isUnknown = sql === undefined || sql.some(isUntold);
+  if (change !== undefined || (isUnknown && /^(?:executeStatement|executeUpdate|exec)$/.test(method)))
+    frame.nodes.push(toWrite(siteOf(frame, call), method, change === undefined ? null : targetOf(change)));
+  else if (isUnknown && method === 'execute') frame.nodes.push(toDoubt(frame, call, 'write'));
+  else pushRisk(state, frame, call);
+}
+
+/** DQL names a class where SQL names a table. */
+function targetOf(statement: string): string | null {
+  const entity = /^\s*(?:update|delete(?:\s+from)?)\s+(\w*\\[\w\\]+)/i.exec(statement)?.[1];
+  return entity === undefined ? tableOf(statement) : shortName(entity);
+}
+
+export function callQuery(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): Value | null {
+  const method = call.method ?? '';
+  if (/^(?:update|delete|insert)$/.test(method)) {
+    const table = firstText(call) ?? receiver.target ?? '${}';
+    const changed = {
+      ...receiver,
+      sql: [
+        `${{ update: 'UPDATE', delete: 'DELETE FROM' }[method] ?? 'INSERT INTO'} ${table}${method === 'update' ? ' SET ${}' : ''}`,
+      ],
+    };
+    // A builder changes itself: `$builder->update(…);` and later `$builder->getQuery()`.
+    const variable = rootVariable(call);
+    if (variable !== null && nameValue(state, frame, variable).kind === 'external')
+      frame.scope.names.set(variable, changed);
+    return changed;
+  }
+  if (!/^(?:execute\w*|fetch\w+|get\w*Result|toIterable|iterate)$/.test(method) || method === 'getFirstResult')
+    return /^(?:expr|get(?!Query$)\w+)$/.test(method) ? UNKNOWN : receiver;
+  runStatement(state, frame, receiver, call);
+  const entity = receiver.target === null ? null : findInstance(state, frame.file, receiver.target);
+  if (entity === null) return UNKNOWN;
+  return /^get(?:OneOrNull|Single)Result$/.test(method)
+    ? entity
+    : /^(?:getResult|toIterable)$/.test(method)
+      ? { kind: 'array', items: [entity] }
+      : UNKNOWN;
+}
+
+function rootVariable({ receiver }: Call): string | null {
+  let root = receiver;
+  while (root?.kind === 'call' && root.callee.kind === 'member' && root.callee.name !== 'createQueryBuilder')
+    root = root.callee.object;
+  return root?.kind === 'name' ? root.name : null;
+}
+
+export function callRepository(
+  state: InterpreterState,
+  frame: Frame,
+  receiver: ExternalValue,
+  call: Call,
+): Value | null {
+  const method = call.method ?? '';
+  const name = receiver.target ?? entityOfRepository(state, receiver);
+  if (method === 'getEntityManager') return libraryValue('entity-manager');
+  if (method === 'createQueryBuilder') return libraryValue('query', { sql: [], target: name });
+  if (!method.startsWith('find')) return null;
+  pushRisk(state, frame, call);
+  const entity = (name === null ? null : findInstance(state, frame.file, name)) ?? UNKNOWN;
+  return /^find(?:$|One)/.test(method) ? entity : { kind: 'array', items: [entity] };
+}
+
+/** The entity that a repository's constructor names: `parent::__construct($registry, Order::class)`. */
+function entityOfRepository(state: InterpreterState, { heir }: ExternalValue): string | null {
+  const names: string[] = [];
+  for (const cls of heir === undefined ? [] : chainOf(state, heir)) {
+    const { constructorId } = state.program.classFact(cls);
+    visitSteps(constructorId === null ? [] : state.program.functionFact(cls.file, constructorId).body, (e) => {
+      if (e.kind === 'call' && e.callee.kind === 'super' && e.args[1]?.kind === 'string') names.push(e.args[1].value);
+    });
+  }
+  return names[0] ?? null;
+}
+
+/** Returns an entity's own repository class, or Doctrine's. */
+function repositoryOf(state: InterpreterState, file: string, entity: string | null): Value {
+  const ref = entity === null ? null : findClass(state, file, entity);
+  const mapping =
+    ref === null ? undefined : state.program.classFact(ref).decorators.find(({ name }) => name.endsWith('\\Entity'));
+  const named =
+    mapping === undefined ? null : constantText(state, file, attributeArgument(mapping, 'repositoryClass', 0));
+  const byConstructor = state.program
+    .classesNamed(`${shortName(entity ?? '')}Repository`)
+    .find((heir) => entityOfRepository(state, libraryValue('repository', { heir })) === entity);
+  const own = named ?? (byConstructor === undefined ? null : state.program.classFact(byConstructor).qualifiedName);
+  return findInstance(state, file, own ?? '') ?? libraryValue('repository', { target: entity });
+}
+
+/** DBAL counts nested transactions, and commits when the outermost one ends. */
+function controlTransaction(state: InterpreterState, frame: Frame, method: string | null, call: Call): Value | null {
+  const kind = method === 'beginTransaction' ? 'open' : method?.toLowerCase();
+  if (kind !== 'open' && kind !== 'commit' && kind !== 'rollback') return null;
+  const { span, line } = siteOf(frame, call);
+  const transaction = transactionAt(state, { style: 'query-runner', span, function: frame.home.name }, null);
+  frame.nodes.push({ kind, transaction, span, line, endsInnermost: kind !== 'open' });
+  return UNKNOWN;
+}
+
+function runInTransaction(
+  state: InterpreterState,
+  frame: Frame,
+  { receiver, flushes }: { readonly receiver: ExternalValue; readonly flushes: boolean },
+  call: Call,
+): Value {
+  const site = siteOf(frame, call);
+  let result: Value = UNKNOWN;
+  const body = collect(frame, () => {
+    result = runCallable(state, frame, call.args[0] ?? UNKNOWN, { ...call, args: [receiver] });
+  });
+  // The flush at its end also writes what was changed before it began.
+  if (flushes && !touchesEntities(body)) body.push(toWrite(site, 'flush', null));
+  frame.nodes.push(
+    toTransaction(state, { style: 'callback', span: site.span, function: frame.home.name }, { body, flushes }),
+  );
+  return result;
+}

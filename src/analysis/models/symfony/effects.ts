@@ -1,0 +1,81 @@
+import { shortName } from '../../../frontends/php/names.js';
+import type { DoubtEffect, Gap, Node, PublishEffect, WriteEffect } from '../../domain/effects.js';
+import type { Call } from '../../interpreter/calls.js';
+import { lineAt, transactionAt, type Frame, type InterpreterState } from '../../interpreter/state.js';
+import { spanOf } from '../../symbols/keys.js';
+import type { Span } from '../../../core/place.js';
+
+export type ScopeNode = Extract<Node, { kind: 'scope' }>;
+
+export interface Site {
+  readonly span: Span;
+  readonly line: number;
+  readonly awaited: true;
+}
+
+export function siteOf(frame: Frame, { fact }: Pick<Call, 'fact'>): Site {
+  return { span: spanOf(frame.file, fact), line: fact.line, awaited: true };
+}
+
+/** Returns a write on Doctrine's connection. `entity` may be a fully qualified class. */
+export function toWrite(site: Site, operation: string, entity: string | null): WriteEffect {
+  return {
+    kind: 'write',
+    ...site,
+    orm: 'doctrine',
+    operation,
+    target: entity === null ? null : shortName(entity),
+    receiver: { span: site.span, module: 'doctrine', type: 'Connection' },
+    transaction: { kind: 'connection' },
+    isHandedIn: false,
+  };
+}
+
+export function toPublish(
+  frame: Frame,
+  call: Call,
+  parts: Pick<PublishEffect, 'bus' | 'transport' | 'destination'> & Partial<PublishEffect>,
+): PublishEffect {
+  return {
+    kind: 'publish',
+    ...siteOf(frame, call),
+    publisher: frame.home,
+    route: NO_ROUTE,
+    message: null,
+    messageParameter: null,
+    event: null,
+    isRequest: false,
+    isCommand: false,
+    ...parts,
+  };
+}
+
+export const NO_ROUTE = {
+  transport: 'unknown',
+  client: null,
+  pattern: null,
+  exchange: null,
+  routingKey: null,
+  queue: null,
+} as const;
+
+/** Returns a call that may write or publish, for all that is known. */
+export function toDoubt(frame: Frame, call: Call, may: DoubtEffect['may'], gap?: Gap): DoubtEffect {
+  return { kind: 'doubt', ...siteOf(frame, call), may, isTold: false, text: `${call.method ?? 'call'}(…)`, gap };
+}
+
+/** Returns a transaction on Doctrine's connection around some effects. `ambient`: middleware opens it, not a call. */
+export function toTransaction(
+  state: InterpreterState,
+  site: { readonly style: 'callback' | 'ambient'; readonly span: Span; readonly function: string },
+  parts: Pick<ScopeNode, 'body' | 'flushes' | 'capture'>,
+): ScopeNode {
+  return {
+    kind: 'scope',
+    transaction: transactionAt(state, site, null),
+    ambient: 'no',
+    isOfConnection: true,
+    line: lineAt(state, site.span.file, site.span.start),
+    ...parts,
+  };
+}

@@ -1,0 +1,79 @@
+import { oncePerObject } from '../../../core/memo.js';
+import { SYNTAX } from '../../../frontends/php/built-ins.js';
+import type { CallFact, Expression, FunctionFact, Range } from '../../../ir/facts.js';
+import { visitSteps } from '../../../ir/visit.js';
+import { hasKind, kindsIn, type Node, type StagedEffect } from '../../domain/effects.js';
+import { alternatives, type Value } from '../../domain/values.js';
+import { nameValue } from '../../interpreter/evaluate.js';
+import { lineAt, type Frame, type InterpreterState } from '../../interpreter/state.js';
+import { spanOf } from '../../symbols/keys.js';
+import { ancestorsOf, nameOf } from '../php/classes.js';
+import { projectOf } from './application.js';
+import { toWrite } from './effects.js';
+
+const MAPPING = /^Doctrine\\ORM\\Mapping\\(?:Entity|MappedSuperclass)$/;
+
+/** Returns the class of a value if Doctrine stores it. */
+export function entityNameOf(state: InterpreterState, value: Value): string | null {
+  for (const each of alternatives(value)) {
+    if (each.kind !== 'instance') continue;
+    for (const { name, declaration } of ancestorsOf(state, each.ref).values())
+      if (
+        projectOf(state).mappedClasses.has(name) ||
+        declaration?.attributes.some((attribute) => MAPPING.test(attribute.name)) === true
+      )
+        return nameOf(state, each.ref);
+  }
+  return null;
+}
+
+/** Returns a change that the next flush writes. Inside a transaction that ends with a flush, it counts as the write. */
+export function toStaged(
+  state: InterpreterState,
+  frame: Frame,
+  at: Range,
+  change: { operation: string; entity: string | null },
+): StagedEffect {
+  const site = { span: spanOf(frame.file, at), line: lineAt(state, frame.file, at.start), awaited: true } as const;
+  return { kind: 'staged', ...site, orm: 'doctrine', write: toWrite(site, change.operation, change.entity) };
+}
+
+/** `$order->status = …` */
+export function notePropertyChange(state: InterpreterState, frame: Frame, fact: CallFact): void {
+  const [object] = fact.args;
+  const entity = object?.kind === 'name' ? entityNameOf(state, nameValue(state, frame, object.name)) : null;
+  if (entity !== null) frame.nodes.push(toStaged(state, frame, fact, { operation: 'update', entity }));
+}
+
+/** Adds the change that a method of an entity makes to its own properties. */
+export function noteOwnChange(state: InterpreterState, frame: Frame, fact: FunctionFact): void {
+  const change = fact.classId === null || fact.name === '__construct' ? null : firstChangeIn(fact);
+  const entity = change === null ? null : entityNameOf(state, frame.self);
+  if (change !== null && entity !== null)
+    frame.nodes.unshift(toStaged(state, frame, change, { operation: 'update', entity }));
+}
+
+const firstChangeIn = oncePerObject(({ body }: FunctionFact): Range | null => {
+  const isOwn = (e: Expression | undefined): boolean => e?.kind === 'member' && e.object.kind === 'this';
+  const changes: Range[] = [];
+  visitSteps(body, (e) => {
+    // Emptying a list is how an aggregate releases its events.
+    const isSet = e.kind === 'assign' && isOwn(e.target) && !(e.value.kind === 'array' && e.value.items.length === 0);
+    const isAppended =
+      e.kind === 'call' && e.callee.kind === 'name' && e.callee.name === SYNTAX.append && isOwn(e.args[0]);
+    const isOfCollection =
+      e.kind === 'call' &&
+      e.callee.kind === 'member' &&
+      isOwn(e.callee.object) &&
+      /^(?:add|removeElement|remove|clear|set)$/.test(e.callee.name);
+    const isCounted = e.kind === 'other' && (e.operator === '++' || e.operator === '--') && isOwn(e.parts[0]);
+    if (isSet || isAppended || isOfCollection || isCounted) changes.push(e);
+  });
+  return changes.toSorted((a, b) => a.start - b.start)[0] ?? null;
+});
+
+/** Whether some effects change anything that a flush at their end would write, or have written it. */
+export function touchesEntities(nodes: readonly Node[]): boolean {
+  const kinds = kindsIn(nodes);
+  return hasKind(kinds, 'staged') || hasKind(kinds, 'write');
+}

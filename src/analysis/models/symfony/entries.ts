@@ -1,0 +1,112 @@
+import type { Entry } from '../../../core/finding.js';
+import { groupBy } from '../../../core/group.js';
+import { oncePerObject } from '../../../core/memo.js';
+import type { FunctionFact } from '../../../ir/facts.js';
+import type { Node } from '../../domain/effects.js';
+import type { FunctionValue } from '../../domain/values.js';
+import type { FrameworkEntry } from '../../interpreter/model.js';
+import { functionRef, type InterpreterState } from '../../interpreter/state.js';
+import { functionKey } from '../../symbols/keys.js';
+import type { ClassRef } from '../../symbols/program.js';
+import { ancestorsOf, nameOf } from '../php/classes.js';
+import { settingsOf } from './application.js';
+import { toTransaction, toWrite } from './effects.js';
+import { eventListenersOf, listedSubjects, messageHandlersOf, type Listener } from './listeners.js';
+import { isTransactional, messengerState } from './messenger.js';
+import { isQueued } from './subscribers.js';
+import { DOCTRINE_LISTENER, DOCTRINE_SUBSCRIBER, ENTITY_LISTENER, tagsOf } from './tags.js';
+
+/** When each of Doctrine's events fires, relative to the transaction of a plain flush. */
+const LIFECYCLE: ReadonlyMap<string, 'before' | 'inside' | 'after'> = new Map([
+  ['prePersist', 'before'],
+  ['preRemove', 'before'],
+  ['preFlush', 'before'],
+  ['onFlush', 'before'],
+  ['preUpdate', 'inside'],
+  ['postPersist', 'inside'],
+  ['postUpdate', 'inside'],
+  ['postRemove', 'inside'],
+  ['postFlush', 'after'],
+]);
+
+const byFunction = (listeners: ReadonlyMap<string, readonly Listener[]>): ReadonlyMap<string, readonly Listener[]> =>
+  groupBy([...listeners.values()].flat(), ({ value }) => functionKey(value.file, value.id));
+const handlersByFunction = oncePerObject((state: InterpreterState) => byFunction(messageHandlersOf(state)));
+const listenersByFunction = oncePerObject((state: InterpreterState) => byFunction(eventListenersOf(state)));
+
+/** Returns how the framework calls a method, and what it does around the call. */
+export function entryOf(state: InterpreterState, value: FunctionValue, nodes: readonly Node[]): FrameworkEntry | null {
+  if (value.self.kind !== 'instance' || value.scope !== null) return null;
+  const { ref } = value.self;
+  const fact = state.program.functionFact(value.file, value.id);
+  const key = functionKey(value.file, value.id);
+  const span = { file: value.file, start: fact.start, end: fact.nameEnd };
+  const site = { style: 'ambient', span, function: functionRef(state, value.file, fact).name } as const;
+  const body: Node = { kind: 'inline', body: nodes };
+  const handlers = handlersByFunction(state).get(key);
+  if (handlers !== undefined) {
+    const isWrapped = handlers.some((handler) =>
+      busesOf(state, handler).some((bus) => isTransactional(settingsOf(state, handler.file), bus)),
+    );
+    const wrapped = isWrapped ? [toTransaction(state, site, { body: [body], flushes: true })] : nodes;
+    return { entry: 'subscriber', nodes: wrapped, isAlways: handlers.some((handler) => isQueued(state, handler)) };
+  }
+  const event = lifecycleEventOf(state, ref, fact);
+  if (event === null)
+    return {
+      entry: listenersByFunction(state).has(key) ? 'subscriber' : kindOfClass(state, ref, fact),
+      nodes,
+      isAlways: false,
+    };
+  // Any flush may fire it, so the listener stands for them all.
+  const write = { ...toWrite({ span, line: fact.line, awaited: true }, event, null), receiver: null, isHooked: true };
+  const around = {
+    before: [body, write],
+    inside: [toTransaction(state, site, { body: [write, body] })],
+    after: [write, body],
+  };
+  return { entry: 'subscriber', nodes: around[LIFECYCLE.get(event) ?? 'after'], isAlways: true };
+}
+
+/** A worker hands a message to the bus on which it was dispatched. */
+function busesOf(state: InterpreterState, handler: Listener): readonly string[] {
+  const { bus } = handler.attributes;
+  if (bus !== undefined) return [bus];
+  return [...(messengerState(state).queued.get(handler) ?? [settingsOf(state, handler.file).messenger.defaultBus])];
+}
+
+/** Returns the Doctrine event for which a method is called. */
+function lifecycleEventOf(state: InterpreterState, ref: ClassRef, fact: FunctionFact): string | null {
+  const eventName = (text: string): string => text.replace(/^.*(?:::|\\)/, '').replace(/^P/, 'p');
+  const byAttribute = fact.decorators
+    .filter(({ name }) => name.startsWith('Doctrine\\ORM\\Mapping\\'))
+    .map(({ name }) => eventName(name));
+  const byTag = tagsOf(state, ref).flatMap(({ name, attributes }) => {
+    if (name === DOCTRINE_SUBSCRIBER)
+      return listedSubjects(state, ref, 'getSubscribedEvents')
+        .map(([event]) => eventName(event))
+        .filter((event) => event === fact.name);
+    if (name !== DOCTRINE_LISTENER && name !== ENTITY_LISTENER) return [];
+    const event = eventName(attributes['event'] ?? fact.name ?? '');
+    return [attributes['method'] ?? event, '__invoke'].includes(fact.name ?? '') ? [event] : [];
+  });
+  // `#[ORM\EntityListeners]` and mapping files register a class whose methods are named after the events.
+  const takesEvent = fact.parameters.some(({ type }) =>
+    /^Doctrine\\(?:ORM|Persistence)\\Event\\/.test(type?.name ?? ''),
+  );
+  return (
+    [...byAttribute, ...byTag, ...(takesEvent ? [fact.name ?? ''] : [])].find((event) => LIFECYCLE.has(event)) ?? null
+  );
+}
+
+function kindOfClass(state: InterpreterState, ref: ClassRef, fact: FunctionFact): Entry {
+  const attributes = [...fact.decorators, ...state.program.classFact(ref).decorators].map(({ name }) => name);
+  const names = [...attributes, ...ancestorsOf(state, ref).keys()];
+  const has = (pattern: RegExp): boolean => names.some((name) => pattern.test(name));
+  if (has(/^Symfony\\Component\\Scheduler\\Attribute\\As(?:Cron|Periodic)Task$/)) return 'cron';
+  if (has(/^Symfony\\Component\\Console\\(?:Command\\Command|Attribute\\AsCommand)$/)) return 'command';
+  const isController = has(
+    /^Symfony\\.*\\(?:Route|AsController|AbstractController)$|^ApiPlatform\\State\\ProcessorInterface$/,
+  );
+  return isController || nameOf(state, ref).endsWith('Controller') ? 'http' : 'unknown';
+}

@@ -1,0 +1,72 @@
+import { shortName } from '../../../frontends/php/names.js';
+import {
+  alternatives,
+  external,
+  mapAlternatives,
+  UNKNOWN,
+  type ExternalValue,
+  type Value,
+} from '../../domain/values.js';
+import { itemsAmong } from '../php/functions.js';
+import { libraryTypeOf, libraryValue } from './library-types.js';
+
+/** A message with what its stamps say. */
+export interface Envelope {
+  readonly message: Value;
+  /** `TransportNamesStamp`: these transports instead of the routing. Null stands for a name that is not known. */
+  readonly transports: readonly (string | null)[] | null;
+  /** `DispatchAfterCurrentBusStamp` */
+  readonly isDeferred: boolean;
+  /** Identifies the call of the outbox that has stored it. */
+  readonly event: string | null;
+}
+
+const STAMP = /^Symfony\\Component\\Messenger\\Stamp\\(?:TransportNames|DispatchAfterCurrentBus)Stamp$/;
+
+/** Evaluates `new` for an envelope or a stamp that decides where or when a message goes. */
+export function construct(className: string, args: readonly Value[]): Value | null {
+  if (libraryTypeOf(className) === 'envelope') return wrap(args[0] ?? UNKNOWN, args.slice(1));
+  return STAMP.test(className)
+    ? external(className, className, { extra: new Map([['argument', args[0] ?? UNKNOWN]]) })
+    : null;
+}
+
+function isEnvelope(value: Value): value is ExternalValue {
+  return value.kind === 'external' && libraryTypeOf(value.module) === 'envelope';
+}
+
+/** Returns an envelope of a message or of another envelope, with more stamps. These may be in lists. */
+export function wrap(message: Value, stamps: readonly Value[], event?: string): Value {
+  const added = [...stamps.flatMap(alternatives), ...itemsAmong(stamps).flatMap(alternatives)].flatMap((stamp) =>
+    stamp.kind === 'external' && STAMP.test(stamp.module)
+      ? [[shortName(stamp.module), stamp.extra?.get('argument') ?? UNKNOWN] as const]
+      : [],
+  );
+  const toEnvelope = (inner: Value): Value => {
+    const extra = new Map([...(isEnvelope(inner) ? (inner.extra ?? []) : [['message', inner] as const]), ...added]);
+    if (event !== undefined) extra.set('event', { kind: 'string', value: event });
+    return libraryValue('envelope', { extra });
+  };
+  return alternatives(message).some(isEnvelope) ? mapAlternatives(message, toEnvelope) : toEnvelope(message);
+}
+
+export function callEnvelope(receiver: ExternalValue, method: string | null, args: readonly Value[]): Value {
+  if (method === 'getMessage') return receiver.extra?.get('message') ?? UNKNOWN;
+  return method === 'with' ? wrap(receiver, args) : method?.startsWith('without') === true ? receiver : UNKNOWN;
+}
+
+/** Returns the envelopes that a value may be. */
+export function openEnvelopes(value: Value): readonly Envelope[] {
+  return alternatives(value)
+    .filter(isEnvelope)
+    .map(({ extra }) => {
+      const [names, event] = [extra?.get('TransportNamesStamp'), extra?.get('event')];
+      const listed = names?.kind === 'array' ? names.items : names === undefined ? null : [names];
+      return {
+        message: extra?.get('message') ?? UNKNOWN,
+        transports: listed?.flatMap(alternatives).map((name) => (name.kind === 'string' ? name.value : null)) ?? null,
+        isDeferred: extra?.has('DispatchAfterCurrentBusStamp') === true,
+        event: event?.kind === 'string' ? event.value : null,
+      };
+    });
+}

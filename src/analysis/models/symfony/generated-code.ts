@@ -1,0 +1,81 @@
+import { shortName } from '../../../frontends/php/names.js';
+import type { Capture, Node } from '../../domain/effects.js';
+import { alternatives, union, UNKNOWN, type Value } from '../../domain/values.js';
+import { callMember, type Call } from '../../interpreter/calls.js';
+import type { Frame, InterpreterState } from '../../interpreter/state.js';
+import { collect } from '../../interpreter/steps.js';
+import { typeValue } from '../../interpreter/typing.js';
+import { spanKey } from '../../symbols/keys.js';
+import { itemsAmong, runCallable } from '../php/functions.js';
+import { serviceValue } from './container.js';
+import { pushOneOf } from './deliveries.js';
+import { siteOf, toTransaction } from './effects.js';
+import { openEnvelopes, wrap } from './envelopes.js';
+import { messageClassesOf } from './routing.js';
+
+/** Evaluates a call on the generated `Outbox` or `Inbox`. */
+export function callGenerated(state: InterpreterState, frame: Frame, call: Call): Value | null {
+  const [first = UNKNOWN, second = UNKNOWN, third = UNKNOWN] = call.args;
+  switch (call.method) {
+    case 'store':
+      return store(state, frame, call);
+    case 'dualPublish':
+    case 'storeOnly': {
+      const classes = itemsAmong([first]).flatMap((each) => (each.kind === 'string' ? each.value : []));
+      const capture: Capture = { stage: call.method === 'storeOnly' ? 'outbox-only' : 'dual-publish', classes };
+      return runScope(state, frame, { work: second, capture, before: [] }, call);
+    }
+    case 'handleOnce': {
+      const guard: Node = { kind: 'guard', ...siteOf(frame, call), transaction: { kind: 'connection' } };
+      return runScope(state, frame, { work: third, capture: { stage: null, classes: [] }, before: [guard] }, call);
+    }
+    case 'publishThrough':
+      return publishThrough(state, frame, call);
+    default:
+      return null;
+  }
+}
+
+function store(state: InterpreterState, frame: Frame, call: Call): Value {
+  const site = siteOf(frame, call);
+  const event = spanKey(site.span);
+  const envelope = wrap(call.args[0] ?? UNKNOWN, call.args.slice(1, 2), event);
+  const classes = openEnvelopes(envelope).flatMap(({ message }) => messageClassesOf(state, frame.file, message));
+  for (const type of classes.length === 0 ? [null] : classes.map(({ name }) => shortName(name)))
+    frame.nodes.push({ kind: 'store', ...site, event, type, transaction: { kind: 'connection' } });
+  return envelope;
+}
+
+function runScope(
+  state: InterpreterState,
+  frame: Frame,
+  { work, capture, before }: { readonly work: Value; readonly capture: Capture; readonly before: readonly Node[] },
+  call: Call,
+): Value {
+  let result: Value = UNKNOWN;
+  const body = collect(frame, () => {
+    result = runCallable(state, frame, work, { ...call, args: [] });
+  });
+  const site = { style: 'callback', span: siteOf(frame, call).span, function: frame.home.name } as const;
+  frame.nodes.push(toTransaction(state, site, { body: [...before, ...body], capture }));
+  return result;
+}
+
+/** `publishThrough(EventBus::class, 'publish', $events)` is a call of that method, whose publishes the scope around it stores. */
+function publishThrough(state: InterpreterState, frame: Frame, call: Call): Value {
+  const [port, method, messages = UNKNOWN] = call.args;
+  if (port?.kind !== 'string' || method?.kind !== 'string') return UNKNOWN;
+  const configured = serviceValue(state, { file: frame.file }, port.value);
+  const type = { kind: 'reference', name: port.value, module: port.value, args: [] } as const;
+  const service = configured.kind === 'unknown' ? typeValue(state, frame.file, type) : configured;
+  const inner: Call = { ...call, method: method.value, args: [union(...itemsAmong([messages]))] };
+  const body = collect(frame, () =>
+    pushOneOf(
+      frame,
+      alternatives(service).map((each) => collect(frame, () => callMember(state, frame, each, inner))),
+    ),
+  );
+  const site = { style: 'callback', span: siteOf(frame, call).span, function: frame.home.name } as const;
+  frame.nodes.push(toTransaction(state, site, { body, capture: { stage: null, classes: 'all' } }));
+  return UNKNOWN;
+}

@@ -1,0 +1,61 @@
+import { SYNTAX } from '../../../frontends/php/built-ins.js';
+import { UNKNOWN } from '../../domain/values.js';
+import type { Model } from '../../interpreter/model.js';
+import { projectOf, setProject, type SymfonyProject } from './application.js';
+import { callMethod, callUntyped, callWrapper, HANDLE_TRAIT, handleThroughTrait } from './calls.js';
+import { injectArguments, serviceValue } from './container.js';
+import { toDoubt } from './effects.js';
+import { noteOwnChange, notePropertyChange } from './entities.js';
+import { entryOf } from './entries.js';
+import { construct, wrap } from './envelopes.js';
+import { libraryTypeOf, libraryValue } from './library-types.js';
+import { classesPassedAt, notePassedClasses, watchPorts } from './port-messages.js';
+import { registerSubscribers } from './subscribers.js';
+
+/** Symfony's container, Messenger and event dispatcher, Doctrine, and the brokers' own clients. */
+export function symfonyModel(project: SymfonyProject): Model {
+  return {
+    setup(state) {
+      setProject(state, project);
+      watchPorts(state);
+    },
+    specialForm(state, frame, fact) {
+      if (fact.callee.kind !== 'name' || fact.callee.name !== SYNTAX.setProperty) return null;
+      notePropertyChange(state, frame, fact);
+      return UNKNOWN;
+    },
+    call(state, frame, target, call) {
+      if (target.kind === 'method') return callMethod(state, frame, target.receiver, call);
+      if (target.kind === 'unknown') return callUntyped(state, frame, { object: target.object, className: null }, call);
+      if (target.kind === 'special') return callWrapper(state, frame, target.special, call);
+      if (target.kind !== 'export') return null;
+      if (target.module === HANDLE_TRAIT) return handleThroughTrait(state, frame, frame.self, call);
+      if (target.module === 'PhpAmqpLib\\Connection\\AMQPConnectionFactory') return libraryValue('amqplib-connection');
+      return libraryTypeOf(target.module) === 'envelope' ? wrap(call.args[0] ?? UNKNOWN, call.args.slice(1)) : null;
+    },
+    enter(state, frame, fn, call) {
+      const gap = fn.file === frame.file ? undefined : projectOf(state).gapOfFile(fn.file);
+      if (gap !== undefined) frame.nodes.push(toDoubt(frame, call, 'write', gap));
+      notePassedClasses(state, frame, call);
+      return null;
+    },
+    finish: noteOwnChange,
+    member(_state, _frame, { module }, name) {
+      const type = libraryTypeOf(module);
+      if ((type === 'repository' && name === '_em') || (type === 'entity-manager' && name === 'wrapped'))
+        return libraryValue('entity-manager');
+      return type === 'controller' && name === 'container' ? libraryValue('container') : null;
+    },
+    construction: (_state, _frame, { kind, callee, args }) =>
+      kind === 'library' && callee.kind === 'symbol' ? construct(callee.module, args) : null,
+    inject(state, file, request) {
+      if (request.kind !== 'declaration' || request.type?.kind !== 'reference') return null;
+      const value = serviceValue(state, { file }, request.type.name);
+      return value.kind === 'unknown' ? null : value;
+    },
+    injectArguments,
+    entry: entryOf,
+    conclude: registerSubscribers,
+    passedClasses: classesPassedAt,
+  };
+}

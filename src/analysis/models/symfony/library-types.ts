@@ -1,0 +1,88 @@
+import { oncePerText } from '../../../core/memo.js';
+import { external, type ExternalValue } from '../../domain/values.js';
+
+/** The library types that the model knows. The first class of each is the one that stands for a result of that type. */
+const TYPES = {
+  'entity-manager': [
+    'Doctrine\\ORM\\EntityManagerInterface',
+    'Doctrine\\ORM\\EntityManager',
+    'Doctrine\\ORM\\Decorator\\EntityManagerDecorator',
+    'Doctrine\\Persistence\\ObjectManager',
+    'Doctrine\\Common\\Persistence\\ObjectManager',
+  ],
+  registry: [
+    'Doctrine\\Persistence\\ManagerRegistry',
+    'Doctrine\\Common\\Persistence\\ManagerRegistry',
+    'Doctrine\\Bundle\\DoctrineBundle\\Registry',
+    'Symfony\\Bridge\\Doctrine\\ManagerRegistry',
+    'Symfony\\Bridge\\Doctrine\\RegistryInterface',
+  ],
+  repository: [
+    'Doctrine\\ORM\\EntityRepository',
+    'Doctrine\\Persistence\\ObjectRepository',
+    'Doctrine\\Bundle\\DoctrineBundle\\Repository\\ServiceEntityRepository',
+  ],
+  connection: ['Doctrine\\DBAL\\Connection', 'Doctrine\\DBAL\\Driver\\Connection'],
+  query: [
+    'Doctrine\\ORM\\Query',
+    'Doctrine\\ORM\\AbstractQuery',
+    'Doctrine\\ORM\\NativeQuery',
+    'Doctrine\\ORM\\QueryBuilder',
+    'Doctrine\\DBAL\\Query\\QueryBuilder',
+    'Doctrine\\DBAL\\Statement',
+  ],
+  bus: [
+    'Symfony\\Component\\Messenger\\MessageBusInterface',
+    'Symfony\\Component\\Messenger\\MessageBus',
+    'Symfony\\Component\\Messenger\\RoutableMessageBus',
+  ],
+  envelope: ['Symfony\\Component\\Messenger\\Envelope'],
+  transport: [
+    'Symfony\\Component\\Messenger\\Transport\\TransportInterface',
+    'Symfony\\Component\\Messenger\\Transport\\Sender\\SenderInterface',
+  ],
+  'event-dispatcher': [
+    'Symfony\\Contracts\\EventDispatcher\\EventDispatcherInterface',
+    'Symfony\\Component\\EventDispatcher\\EventDispatcherInterface',
+    'Symfony\\Component\\EventDispatcher\\EventDispatcher',
+    'Psr\\EventDispatcher\\EventDispatcherInterface',
+  ],
+  container: [
+    'Psr\\Container\\ContainerInterface',
+    'Symfony\\Component\\DependencyInjection\\ContainerInterface',
+    'Symfony\\Component\\DependencyInjection\\ServiceLocator',
+  ],
+  controller: ['Symfony\\Bundle\\FrameworkBundle\\Controller\\AbstractController'],
+  'amqplib-connection': [
+    'PhpAmqpLib\\Connection\\AbstractConnection',
+    'PhpAmqpLib\\Connection\\AMQPStreamConnection',
+    'PhpAmqpLib\\Connection\\AMQPSSLConnection',
+    'PhpAmqpLib\\Connection\\AMQPSocketConnection',
+    'PhpAmqpLib\\Connection\\AMQPLazyConnection',
+  ],
+  'amqplib-channel': ['PhpAmqpLib\\Channel\\AMQPChannel', 'PhpAmqpLib\\Channel\\AbstractChannel'],
+  'amqplib-producer': [
+    'OldSound\\RabbitMqBundle\\RabbitMq\\ProducerInterface',
+    'OldSound\\RabbitMqBundle\\RabbitMq\\Producer',
+  ],
+  'amqp-exchange': ['AMQPExchange'],
+  'enqueue-client': [
+    'Enqueue\\Client\\ProducerInterface',
+    'Enqueue\\Client\\Producer',
+    'Enqueue\\Client\\SpoolProducer',
+  ],
+  'enqueue-context': ['Interop\\Queue\\Context', 'Interop\\Amqp\\AmqpContext'],
+  'enqueue-producer': ['Interop\\Queue\\Producer', 'Interop\\Amqp\\AmqpProducer'],
+} as const;
+
+export type LibraryType = keyof typeof TYPES;
+
+/** Returns what a class of a library is to the model. */
+export const libraryTypeOf = oncePerText(
+  (name): LibraryType | null =>
+    (Object.keys(TYPES) as LibraryType[]).find((type) => (TYPES[type] as readonly string[]).includes(name)) ?? null,
+);
+
+export function libraryValue(type: LibraryType, more: Parameters<typeof external>[2] = {}): ExternalValue {
+  return external(TYPES[type][0], TYPES[type][0], more);
+}

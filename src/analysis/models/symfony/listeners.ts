@@ -1,0 +1,127 @@
+import { groupBy } from '../../../core/group.js';
+import { oncePerObject } from '../../../core/memo.js';
+import type { ServiceTag } from '../../../frontends/symfony/settings.js';
+import type { Expression, FunctionFact, TypeFact } from '../../../ir/facts.js';
+import { visitSteps } from '../../../ir/visit.js';
+import type { FunctionValue } from '../../domain/values.js';
+import { instanceOf } from '../../interpreter/instances.js';
+import { methodOf } from '../../interpreter/members.js';
+import type { InterpreterState } from '../../interpreter/state.js';
+import type { ClassRef } from '../../symbols/program.js';
+import { concreteClassesOf, constantText } from '../php/classes.js';
+import { EVENT_LISTENER, EVENT_SUBSCRIBER, MESSAGE_HANDLER, tagsOf } from './tags.js';
+
+/** A method that Messenger or the event dispatcher calls. */
+export interface Listener {
+  readonly value: FunctionValue;
+  /** File of its class, which may have inherited the method. */
+  readonly file: string;
+  /** A message's class or interface, `*`, or an event's name. */
+  readonly subject: string;
+  readonly attributes: ServiceTag['attributes'];
+}
+
+export function methodValue(state: InterpreterState, ref: ClassRef, name: string): FunctionValue | null {
+  const method = methodOf(state, ref, name);
+  return method === null ? null : { kind: 'function', ...method, self: instanceOf(ref), scope: null };
+}
+
+function findListeners(
+  state: InterpreterState,
+  read: (ref: ClassRef, tag: ServiceTag) => readonly Listener[],
+): ReadonlyMap<string, readonly Listener[]> {
+  const all = concreteClassesOf(state.program).flatMap((ref) => {
+    const own = tagsOf(state, ref).flatMap((tag) => read(ref, tag));
+    // An interface and an attribute may both register one method.
+    const isSame = (a: Listener, b: Listener): boolean =>
+      a.value.id === b.value.id &&
+      a.subject === b.subject &&
+      (a.attributes['bus'] === b.attributes['bus'] || a.attributes['bus'] === undefined);
+    return own.filter((each, index) => !own.some((other, at) => at > index && isSame(each, other)));
+  });
+  return groupBy(all, ({ subject }) => subject);
+}
+
+/** Message handlers, by the type that they handle. */
+export const messageHandlersOf = oncePerObject((state: InterpreterState) =>
+  findListeners(state, (ref, { name, attributes }) => {
+    if (name !== MESSAGE_HANDLER) return [];
+    const listed = listedSubjects(state, ref, 'getHandledMessages');
+    const pairs = listed.length > 0 ? listed : [[attributes['handles'], attributes['method']] as const];
+    return pairs.flatMap(([subject, method]) =>
+      toListeners(state, ref, { subject, method: method ?? '__invoke', attributes }),
+    );
+  }),
+);
+
+/** Listeners of the event dispatcher, by event name. */
+export const eventListenersOf = oncePerObject((state: InterpreterState) =>
+  findListeners(state, (ref, { name, attributes }) => {
+    if (name === EVENT_SUBSCRIBER)
+      return listedSubjects(state, ref, 'getSubscribedEvents').flatMap(([subject, method = '']) =>
+        toListeners(state, ref, { subject, method, attributes }),
+      );
+    if (name !== EVENT_LISTENER) return [];
+    const subject = attributes['event'];
+    const byEvent = `on${(subject ?? '').replace(/(?<=\b|_)[a-z]/g, (letter) => letter.toUpperCase()).replace(/[^a-z\d]/gi, '')}`;
+    const method = attributes['method'] ?? (methodOf(state, ref, byEvent) === null ? '__invoke' : byEvent);
+    return toListeners(state, ref, { subject, method, attributes });
+  }),
+);
+
+/** Without a subject, a listener takes the types of its first parameter. */
+function toListeners(
+  state: InterpreterState,
+  ref: ClassRef,
+  { subject, method, attributes }: { subject: string | undefined; method: string; attributes: Listener['attributes'] },
+): readonly Listener[] {
+  const value = methodValue(state, ref, method);
+  if (value === null) return [];
+  const subjects =
+    subject === undefined
+      ? classesIn(state.program.functionFact(value.file, value.id).parameters[0]?.type ?? null)
+      : [subject];
+  return subjects.map((each) => ({ value, file: ref.file, subject: each, attributes }));
+}
+
+function classesIn(type: TypeFact | null): readonly string[] {
+  return type?.kind === 'union' ? type.args.flatMap(classesIn) : type?.kind === 'reference' ? [type.name] : [];
+}
+
+type Listed = readonly [subject: string, method: string | undefined];
+
+/** Reads what a method such as `getSubscribedEvents` returns or yields: names, each perhaps with its methods. */
+export function listedSubjects(state: InterpreterState, ref: ClassRef, name: string): readonly Listed[] {
+  const method = methodOf(state, ref, name, true);
+  if (method === null) return [];
+  const fact: FunctionFact = state.program.functionFact(method.file, method.id);
+  const text = (e: Expression | undefined): string | null => constantText(state, method.file, e);
+  const listed: Listed[] = [];
+  const add = (subject: string | null, value?: Expression): void => {
+    const methods = value === undefined ? [] : methodsIn(value);
+    if (subject !== null)
+      listed.push(...(methods.length === 0 ? [undefined] : methods).map((each): Listed => [subject, each]));
+  };
+  const addAll = (e: Expression | null): void => {
+    if (e?.kind === 'object')
+      for (const { name: key, key: computed, value } of e.properties) add(key ?? text(computed), value);
+    if (e?.kind === 'array') for (const item of e.items) add(text(item));
+  };
+  for (const step of fact.body) if (step.kind === 'return' || step.kind === 'declare') addAll(step.value);
+  visitSteps(fact.body, (e) => {
+    if (e.kind === 'await')
+      add(text(e.of.kind === 'other' ? e.of.parts[0] : e.of), e.of.kind === 'other' ? e.of.parts[1] : undefined);
+    // `$events[OrderPlaced::class] = 'onOrderPlaced';`
+    if (e.kind === 'call' && e.args.length === 3 && e.callee.kind === 'name' && e.callee.name.startsWith('('))
+      add(text(e.args[2]), e.args[1]);
+  });
+  return listed;
+}
+
+/** `'onPlaced'`, `['onPlaced', 10]`, `[['first', 10], ['second']]` or `['method' => 'onPlaced']`. */
+function methodsIn(e: Expression): readonly string[] {
+  if (e.kind === 'array') return e.items.flatMap(methodsIn);
+  if (e.kind === 'object')
+    return e.properties.flatMap(({ name, value }) => (name === 'method' ? methodsIn(value) : []));
+  return e.kind === 'string' ? [e.value] : [];
+}

@@ -1,0 +1,173 @@
+import { groupBy } from '../../../core/group.js';
+import { getOrMake } from '../../../core/memo.js';
+import { shortName } from '../../../frontends/php/names.js';
+import type { SymfonySettings } from '../../../frontends/symfony/settings.js';
+import type { Node, PublishEffect } from '../../domain/effects.js';
+import { UNKNOWN, type Value } from '../../domain/values.js';
+import type { Call } from '../../interpreter/calls.js';
+import { modelState } from '../../interpreter/model-state.js';
+import { pushRisk } from '../../interpreter/push-calls.js';
+import { transactionAt, type Frame, type InterpreterState } from '../../interpreter/state.js';
+import { projectOf, settingsGap, settingsOf } from './application.js';
+import { deliver, pushOneOf } from './deliveries.js';
+import { NO_ROUTE, siteOf, toDoubt, toPublish, toTransaction } from './effects.js';
+import { openEnvelopes, wrap, type Envelope } from './envelopes.js';
+import { messageHandlersOf, type Listener } from './listeners.js';
+import { destinationOf, messageClassesOf, transportsOf, type Destination, type MessageClass } from './routing.js';
+
+export const MESSENGER = 'messenger';
+
+export const messengerState = modelState(() => ({
+  /** A number for each message class, by which the findings of one call are kept apart. */
+  parts: new Map<string, number>(),
+  /** The buses on which each handler was seen to get a message through a transport. */
+  queued: new Map<Listener, Set<string>>(),
+}));
+
+export function isTransactional({ messenger }: SymfonySettings, bus: string): boolean {
+  return (messenger.buses.get(bus) ?? []).some((name) =>
+    /(?:^|\.)doctrine_transaction$|\\DoctrineTransactionMiddleware$/.test(name),
+  );
+}
+
+interface Dispatch {
+  readonly state: InterpreterState;
+  readonly frame: Frame;
+  readonly call: Call;
+  readonly settings: SymfonySettings;
+  readonly bus: string;
+  readonly envelope: Envelope;
+}
+
+/** Evaluates `dispatch($message, $stamps)` on a bus; null is the default one. */
+export function dispatchMessage(state: InterpreterState, frame: Frame, bus: string | null, call: Call): Value {
+  const settings = settingsOf(state, frame.file);
+  const value = wrap(call.args[0] ?? UNKNOWN, call.args.slice(1));
+  const gap = settingsGap(state, frame.file);
+  // Routing and middleware decide everything, so neither a write nor a publish can be ruled out.
+  if (gap !== undefined)
+    frame.nodes.push(toDoubt(frame, call, 'write', gap), { ...toDoubt(frame, call, 'publish', gap), isTold: true });
+  pushRisk(state, frame, call);
+  const shared = { state, frame, call, settings, bus: bus ?? settings.messenger.defaultBus };
+  pushOneOf(
+    frame,
+    openEnvelopes(value).map((envelope) => dispatchEnvelope({ ...shared, envelope })),
+  );
+  return value;
+}
+
+function dispatchEnvelope(dispatch: Dispatch): readonly Node[] {
+  const { state, frame, call, settings, bus, envelope } = dispatch;
+  const arms = routedArms(dispatch);
+  if (arms.every((arm) => arm.length === 0)) return [];
+  const { span, line } = siteOf(frame, call);
+  const site = { style: 'ambient', span, function: frame.home.name } as const;
+  const routed: readonly Node[] = arms.length === 1 ? (arms[0] ?? []) : [{ kind: 'choice', arms }];
+  const isHandled = arms.flat().some(({ kind }) => kind !== 'publish');
+  const body =
+    isTransactional(settings, bus) && isHandled
+      ? [toTransaction(state, site, { body: routed, flushes: true })]
+      : routed;
+  // A deferred message waits for the end of the outermost dispatch, which is modelled as a transaction that holds no writes.
+  const transaction = { ...transactionAt(state, site, null), isDispatch: true };
+  const nodes: readonly Node[] = isHandled ? [{ kind: 'scope', transaction, ambient: 'handle', body, line }] : body;
+  return envelope.isDeferred ? [{ kind: 'deferred', body: nodes, transaction: { kind: 'ambient' } }] : nodes;
+}
+
+/** Returns what happens for each class that the message may have. */
+function routedArms(dispatch: Dispatch): readonly (readonly Node[])[] {
+  const { state, frame, settings, envelope } = dispatch;
+  const classes = messageClassesOf(state, frame.file, envelope.message);
+  if (classes.length === 0) return [unknownMessage(dispatch)];
+  // The classes that a declared type merely allows make one publish together.
+  const groups = groupBy(classes, (each) => {
+    const destinations = destinationsOf(settings, envelope.transports ?? transportsOf(state, settings.messenger, each));
+    return each.isGuess && !destinations.includes('sync') ? destinations.join() : each.name;
+  });
+  return [...groups.values()].map((group) => {
+    const first = group[0] as MessageClass;
+    const destinations = destinationsOf(
+      settings,
+      envelope.transports ?? transportsOf(state, settings.messenger, first),
+    );
+    return destinations.flatMap((destination) =>
+      destination === 'sync' ? handle(dispatch, first) : send(dispatch, group, destination),
+    );
+  });
+}
+
+/** A message without a transport is handled at once. */
+function destinationsOf(
+  { messenger, connections }: SymfonySettings,
+  transports: readonly (string | null)[],
+): readonly Destination[] {
+  const all = new Set(transports.map((name) => destinationOf(messenger, name, connections[0])));
+  if (all.has('broker')) all.delete('same-database');
+  return all.size === 0 ? ['sync'] : [...all];
+}
+
+function unknownMessage(dispatch: Dispatch): readonly Node[] {
+  const { settings, envelope, frame, call } = dispatch;
+  const { routing, transports } = settings.messenger;
+  const certain = envelope.transports ?? (routing.size === 1 ? routing.get('*') : undefined);
+  const possible = [...transports].filter(([, { isForFailures }]) => !isForFailures).map(([name]) => name);
+  const destination = destinationsOf(settings, certain ?? possible).find((each) => each !== 'sync');
+  const handled = toDoubt(frame, call, 'write');
+  if (destination === undefined) return [handled];
+  const sent = send(dispatch, [], destination);
+  return certain !== undefined || destination === 'same-database' ? [sent] : [{ ...sent, transport: 'unknown' }];
+}
+
+function handlersFor({ state, frame, bus }: Dispatch, { ancestors }: MessageClass): readonly Listener[] {
+  const byType = messageHandlersOf(state);
+  return [...ancestors.keys(), '*']
+    .flatMap((type) => byType.get(type) ?? [])
+    .filter(
+      ({ file, attributes }) => (attributes['bus'] ?? bus) === bus && projectOf(state).isVisibleFrom(file, frame.file),
+    );
+}
+
+function handle(dispatch: Dispatch, message: MessageClass): readonly Node[] {
+  const { name: subject, value, isGuess } = message;
+  const delivery = { bus: MESSENGER, subject, message: value, listeners: handlersFor(dispatch, message), isGuess };
+  return deliver(dispatch.state, dispatch.frame, delivery, dispatch.call);
+}
+
+function send(
+  dispatch: Dispatch,
+  classes: readonly MessageClass[],
+  transport: Exclude<Destination, 'sync'>,
+): PublishEffect {
+  const { state, frame, call, bus, envelope } = dispatch;
+  const { parts, queued } = messengerState(state);
+  for (const handler of classes.flatMap((each) => handlersFor(dispatch, each)))
+    getOrMake(queued, handler, () => new Set<string>()).add(bus);
+  const only = classes.length === 1 ? classes[0]?.name : undefined;
+  return toPublish(frame, call, {
+    bus: MESSENGER,
+    transport,
+    destination: only === undefined ? null : shortName(only),
+    part: only === undefined ? 0 : getOrMake(parts, only, () => parts.size + 1),
+    messageClasses: classes.map(({ name, ancestors }) => ({ name, ancestors: [...ancestors.keys()] })),
+    route: { ...NO_ROUTE, client: bus },
+    event: envelope.event,
+    joins: transport === 'same-database' ? { kind: 'connection' } : undefined,
+  });
+}
+
+/** Evaluates `send($envelope)` on a transport that was injected. */
+export function sendToTransport(state: InterpreterState, frame: Frame, name: string | null, call: Call): Value {
+  const settings = settingsOf(state, frame.file);
+  for (const envelope of openEnvelopes(wrap(call.args[0] ?? UNKNOWN, [])))
+    frame.nodes.push(
+      ...dispatchEnvelope({
+        state,
+        frame,
+        call,
+        settings,
+        bus: settings.messenger.defaultBus,
+        envelope: { ...envelope, transports: [name] },
+      }),
+    );
+  return UNKNOWN;
+}

@@ -1,0 +1,31 @@
+import { getOrMake } from '../../../core/memo.js';
+import type { Span } from '../../../core/place.js';
+import { union } from '../../domain/values.js';
+import type { Call } from '../../interpreter/calls.js';
+import { modelState } from '../../interpreter/model-state.js';
+import type { Frame, InterpreterState } from '../../interpreter/state.js';
+import { spanKey, spanOf } from '../../symbols/keys.js';
+import { itemsAmong } from '../php/functions.js';
+import { libraryTypeOf } from './library-types.js';
+import { messageClassesOf } from './routing.js';
+
+const passed = modelState(() => ({ isNeeded: false, classes: new Map<string, Set<string>>() }));
+
+/** A broker's own client is given bytes, so the message's class shows only where the project's port is called. */
+export function watchPorts(state: InterpreterState): void {
+  passed(state).isNeeded = [...state.program.importedModules()].some((name) =>
+    /^(?:amqp|enqueue)/.test(libraryTypeOf(name) ?? ''),
+  );
+}
+
+export function notePassedClasses(state: InterpreterState, frame: Frame, call: Call): void {
+  if (!passed(state).isNeeded || call.args.length === 0) return;
+  const known = getOrMake(passed(state).classes, spanKey(spanOf(frame.file, call.fact)), () => new Set<string>());
+  for (const { name } of messageClassesOf(state, frame.file, union(...call.args, ...itemsAmong(call.args))))
+    known.add(name);
+}
+
+/** Returns the classes of the objects that a call was given. */
+export function classesPassedAt(state: InterpreterState, span: Span): readonly string[] {
+  return [...(passed(state).classes.get(spanKey(span)) ?? [])].sort();
+}

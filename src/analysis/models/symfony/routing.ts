@@ -1,0 +1,75 @@
+import type { MessengerSettings } from '../../../frontends/symfony/settings.js';
+import { alternatives, type Value } from '../../domain/values.js';
+import { classesLeftOut, instanceOf } from '../../interpreter/instances.js';
+import type { InterpreterState } from '../../interpreter/state.js';
+import {
+  ancestorsByName,
+  ancestorsOf,
+  attributeArgument,
+  constantText,
+  nameOf,
+  type Ancestor,
+} from '../php/classes.js';
+
+/** A class that a message or event may have. */
+export interface MessageClass {
+  readonly name: string;
+  readonly value: Value;
+  readonly ancestors: ReadonlyMap<string, Ancestor>;
+  /** It is only one of the classes that a declared type allows. */
+  readonly isGuess: boolean;
+}
+
+/** Returns the classes that a value may have; none if it is unknown. */
+export function messageClassesOf(state: InterpreterState, file: string, message: Value): readonly MessageClass[] {
+  const seen = alternatives(message);
+  const others = seen.some((each) => each.kind === 'instance' && each.isGuess) ? classesLeftOut(seen) : [];
+  const classes = [...seen, ...others.map((ref) => instanceOf(ref, true))].flatMap((value): readonly MessageClass[] => {
+    if (value.kind === 'instance')
+      return [
+        { name: nameOf(state, value.ref), value, ancestors: ancestorsOf(state, value.ref), isGuess: value.isGuess },
+      ];
+    return value.kind === 'external'
+      ? [{ name: value.module, value, ancestors: ancestorsByName(state, file, value.module), isGuess: false }]
+      : [];
+  });
+  return classes.filter(({ name }, index) => classes.findIndex((other) => other.name === name) === index);
+}
+
+export type Destination = 'sync' | 'broker' | 'same-database';
+
+/** Returns the transports of a class as Messenger's SendersLocator does: a wildcard and then `#[AsMessage]` are fallbacks. */
+export function transportsOf(
+  state: InterpreterState,
+  { routing }: MessengerSettings,
+  { name, ancestors }: Pick<MessageClass, 'name' | 'ancestors'>,
+): readonly string[] {
+  const routed = [...ancestors.keys()].flatMap((type) => routing.get(type) ?? []);
+  if (routed.length > 0) return routed;
+  const namespaces = name.split('\\').slice(0, -1);
+  const wildcards = namespaces.map((_, index) => `${namespaces.slice(0, namespaces.length - index).join('\\')}\\*`);
+  const byWildcard = [...wildcards, '*'].map((key) => routing.get(key)).find((names) => names !== undefined);
+  return byWildcard ?? [...ancestors.values()].flatMap((ancestor) => attributeTransports(state, ancestor));
+}
+
+function attributeTransports(state: InterpreterState, { declaration }: Ancestor): readonly string[] {
+  const attribute = declaration?.attributes.find(
+    ({ name }) => name === 'Symfony\\Component\\Messenger\\Attribute\\AsMessage',
+  );
+  const given = attribute === undefined ? undefined : attributeArgument(attribute, 'transport', 0);
+  return (given?.kind === 'array' ? given.items : [given]).flatMap(
+    (each) => constantText(state, declaration?.file ?? '', each) ?? [],
+  );
+}
+
+/** Returns where a transport takes a message. One whose DSN is not known is taken for a broker. */
+export function destinationOf(
+  { transports }: MessengerSettings,
+  name: string | null,
+  defaultConnection = 'default',
+): Destination {
+  const own = name === null ? undefined : transports.get(name);
+  const transport = own?.outbox == null ? own : transports.get(own.outbox);
+  if (transport?.kind === 'sync') return 'sync';
+  return transport?.kind === 'doctrine' && transport.connection === defaultConnection ? 'same-database' : 'broker';
+}

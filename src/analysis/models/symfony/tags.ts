@@ -1,0 +1,127 @@
+import { getOrMake, oncePerText } from '../../../core/memo.js';
+import type { ServiceTag } from '../../../frontends/symfony/settings.js';
+import type { DecoratorFact, Expression } from '../../../ir/facts.js';
+import { modelState } from '../../interpreter/model-state.js';
+import type { InterpreterState } from '../../interpreter/state.js';
+import { classKey } from '../../symbols/keys.js';
+import type { ClassRef } from '../../symbols/program.js';
+import { chainOf } from '../../interpreter/class-hierarchy.js';
+import { ancestorsOf, attributeArgument, constantText, nameOf } from '../php/classes.js';
+import { settingsOf } from './application.js';
+
+export const MESSAGE_HANDLER = 'messenger.message_handler';
+export const EVENT_LISTENER = 'kernel.event_listener';
+export const EVENT_SUBSCRIBER = 'kernel.event_subscriber';
+export const DOCTRINE_LISTENER = 'doctrine.event_listener';
+export const DOCTRINE_SUBSCRIBER = 'doctrine.event_subscriber';
+export const ENTITY_LISTENER = 'doctrine.orm.entity_listener';
+
+/** The tag that autoconfiguration gives for each attribute, and the attribute's parameters in order. */
+const ATTRIBUTES: Readonly<Record<string, readonly [tag: string, parameters: readonly string[]]>> = {
+  'Symfony\\Component\\Messenger\\Attribute\\AsMessageHandler': [
+    MESSAGE_HANDLER,
+    ['bus', 'fromTransport', 'handles', 'method'],
+  ],
+  'Symfony\\Component\\EventDispatcher\\Attribute\\AsEventListener': [EVENT_LISTENER, ['event', 'method']],
+  'Doctrine\\Bundle\\DoctrineBundle\\Attribute\\AsDoctrineListener': [DOCTRINE_LISTENER, ['event']],
+  'Doctrine\\Bundle\\DoctrineBundle\\Attribute\\AsEntityListener': [ENTITY_LISTENER, ['event', 'method']],
+};
+
+const INTERFACES: Readonly<Record<string, string>> = {
+  'Symfony\\Component\\Messenger\\Handler\\MessageHandlerInterface': MESSAGE_HANDLER,
+  'Symfony\\Component\\Messenger\\Handler\\MessageSubscriberInterface': MESSAGE_HANDLER,
+  'Symfony\\Component\\EventDispatcher\\EventSubscriberInterface': EVENT_SUBSCRIBER,
+  'Doctrine\\Common\\EventSubscriber': DOCTRINE_SUBSCRIBER,
+  'Doctrine\\Bundle\\DoctrineBundle\\EventSubscriber\\EventSubscriberInterface': DOCTRINE_SUBSCRIBER,
+};
+
+const AUTOCONFIGURE_TAG = 'Symfony\\Component\\DependencyInjection\\Attribute\\AutoconfigureTag';
+
+const known = modelState(() => new Map<string, readonly ServiceTag[]>());
+
+/** Returns the tags that a class has as a service: from the configuration, its attributes and its interfaces. */
+export function tagsOf(state: InterpreterState, ref: ClassRef): readonly ServiceTag[] {
+  return getOrMake(known(state), classKey(ref), () => [...configuredTags(state, ref), ...attributeTags(state, ref)]);
+}
+
+function configuredTags(state: InterpreterState, ref: ClassRef): readonly ServiceTag[] {
+  const { services, instanceTags, resourceTags } = settingsOf(state, ref.file);
+  const name = nameOf(state, ref);
+  const tags = [
+    ...[...services.values()].flatMap((service) => (service.className === name ? service.tags : [])),
+    ...resourceTags.flatMap((each) =>
+      name.startsWith(each.prefix) && globPattern(each.resource).test(ref.file) ? each.tags : [],
+    ),
+  ];
+  for (const { name: ancestor, declaration } of ancestorsOf(state, ref).values()) {
+    tags.push(...(instanceTags.get(ancestor) ?? []));
+    for (const attribute of declaration?.attributes ?? [])
+      if (attribute.name === AUTOCONFIGURE_TAG) tags.push(autoconfiguredTag(state, ref.file, attribute, ancestor));
+    const tag = Object.hasOwn(INTERFACES, ancestor) ? INTERFACES[ancestor] : undefined;
+    if (tag !== undefined && !tags.some((each) => each.name === tag)) tags.push({ name: tag, attributes: {} });
+  }
+  return tags;
+}
+
+function autoconfiguredTag(state: InterpreterState, file: string, attribute: DecoratorFact, owner: string): ServiceTag {
+  const given = attribute.args[1];
+  const list = attributeArgument(attribute, 'attributes', 1) ?? given;
+  const entries = list?.kind === 'object' ? list.properties.map(({ name, value }) => [name ?? '', value] as const) : [];
+  return {
+    name: constantText(state, file, attributeArgument(attribute, 'name', 0)) ?? owner,
+    attributes: toAttributes(state, file, entries),
+  };
+}
+
+function attributeTags(state: InterpreterState, ref: ClassRef): readonly ServiceTag[] {
+  const toTags = (file: string, attributes: readonly DecoratorFact[], method: string | null): readonly ServiceTag[] =>
+    attributes.flatMap((attribute) => {
+      const [name, parameters = []] =
+        (Object.hasOwn(ATTRIBUTES, attribute.name) ? ATTRIBUTES[attribute.name] : undefined) ?? [];
+      const entries = parameters.map((each, position) => [each, attributeArgument(attribute, each, position)] as const);
+      return name === undefined
+        ? []
+        : { name, attributes: { ...toAttributes(state, file, entries), ...(method === null ? {} : { method }) } };
+    });
+  const onMethods = chainOf(state, ref).flatMap((cls) =>
+    state.program
+      .classFact(cls)
+      .methods.flatMap(({ name, id }) => toTags(cls.file, state.program.functionFact(cls.file, id).decorators, name)),
+  );
+  return [...toTags(ref.file, state.program.classFact(ref).decorators, null), ...onMethods];
+}
+
+function toAttributes(
+  state: InterpreterState,
+  file: string,
+  entries: readonly (readonly [string, Expression | undefined])[],
+): ServiceTag['attributes'] {
+  return Object.fromEntries(
+    entries.flatMap(([name, value]) => {
+      const text = constantText(state, file, value);
+      return text === null ? [] : [[name, text]];
+    }),
+  );
+}
+
+const GLOB_TOKENS: Readonly<Record<string, string>> = {
+  '**/': '(?:.*/)?',
+  '**': '.*',
+  '*': '[^/]*',
+  '?': '[^/]',
+  '{': '(?:',
+  '}': ')',
+  ',': '|',
+};
+
+/** Symfony's `resource:` takes the files that match, and all that is in the folders that match. */
+const globPattern = oncePerText((glob) => {
+  const hasBraces = /^[^{}]*(?:\{[^{}]*\}[^{}]*)+$/.test(glob);
+  const source = glob
+    .replace(/\/$/, '')
+    .replace(
+      /\*\*\/|\*\*|[^\w/-]/g,
+      (token) => (/[{},]/.test(token) && !hasBraces ? undefined : GLOB_TOKENS[token]) ?? `\\${token}`,
+    );
+  return new RegExp(`^${source}(?:/|$)`);
+});

@@ -1,0 +1,68 @@
+// One connection with nested transactions, as Doctrine DBAL has it, and the generated scopes that capture what is sent in them.
+import type { Capture, Node, PublishEffect, StoreEffect, Transaction } from '../domain/effects.js';
+import type { Commit, Occurrence } from '../domain/occurrences.js';
+import type { State } from './path-state.js';
+import type { Context } from './walk-context.js';
+
+/** A scope of the generated code that a walk is in. */
+export interface OpenCapture extends Capture {
+  /** Length of the call stack at the scope. */
+  readonly depth: number;
+  readonly end: Commit;
+}
+
+/** Returns the transaction that decides whether a write on the connection is committed: the outermost one. */
+export function outermostTransaction({ open }: Pick<State, 'open'>): Transaction | null {
+  for (const transaction of open) if (transaction.isDispatch !== true) return transaction;
+  return null;
+}
+
+/** Returns the transaction that a commit or rollback ends. */
+export function endedBy(node: Extract<Node, { kind: 'open' | 'commit' | 'rollback' }>, { open }: State): Transaction {
+  const begun =
+    node.endsInnermost === true ? [...open].findLast(({ site }) => site.style === 'query-runner') : undefined;
+  return begun ?? node.transaction;
+}
+
+/** Returns the context inside a scope. */
+export function insideScope(node: Extract<Node, { kind: 'scope' }>, context: Context): Context {
+  if (node.flushes !== true && node.capture === undefined) return context;
+  const end = { span: node.transaction.site.span, line: node.line, isEnd: true };
+  const opened = node.capture === undefined ? [] : [{ ...node.capture, depth: context.stack.length, end }];
+  return { ...context, flushes: context.flushes || node.flushes === true, captures: [...context.captures, ...opened] };
+}
+
+/** What the scopes around a publish do with it. */
+export interface Captured {
+  /** It is sent only after this commit. */
+  readonly end: Commit;
+  readonly store: Omit<Occurrence<StoreEffect>, 'transaction'> | null;
+  readonly isSent: boolean;
+}
+
+/** Returns null for a publish that the scopes do not see: one on a broker's own client, unless it goes through a port. */
+export function capturedBy(effect: PublishEffect, { captures, stack }: Context): Captured | null {
+  const [outermost] = captures;
+  const isOfPort = captures.some(({ classes }) => classes === 'all');
+  if (outermost === undefined || (effect.messageClasses === undefined && !isOfPort)) return null;
+  const scope = captures.findLast(({ stage, classes }) => stage !== null && (isOfPort || listsAll(classes, effect)));
+  if (scope === undefined) return effect.joins === undefined ? { end: outermost.end, store: null, isSent: true } : null;
+  const { span, line } = stack[scope.depth] ?? effect;
+  const isSent = scope.stage === 'dual-publish';
+  const store: StoreEffect = {
+    kind: 'store',
+    span,
+    line,
+    awaited: true,
+    event: null,
+    type: effect.destination,
+    transaction: { kind: 'connection' },
+    isAlsoSent: isSent,
+  };
+  return { end: outermost.end, store: { effect: store, stack: stack.slice(0, scope.depth) }, isSent };
+}
+
+/** A message of unknown class is taken to be listed if anything is: whoever wrote the list has said what it is. */
+function listsAll(listed: Capture['classes'], { messageClasses = [] }: PublishEffect): boolean {
+  return listed.length > 0 && messageClasses.every(({ ancestors }) => ancestors.some((name) => listed.includes(name)));
+}

@@ -1,0 +1,18 @@
+/** Names of calls that stand for PHP's own syntax in the facts. No PHP function can have them. */
+export const SYNTAX = {
+  /** `$list[] = $item` and `$list[$key] = $item`: the list, the item, and the key if there is one. */
+  append: '(append)',
+  /** The whole condition of an `if` or `?:`: a variable and a class name. */
+  instanceOf: '(instanceof)',
+  /** The whole condition: the kernel's environment is `test`. */
+  isTestEnvironment: '(is test environment)',
+  /** `throw` as an expression, and `exit`. */
+  throw: '(throw)',
+  /** An assignment to a property of the argument. */
+  setProperty: '(set property)',
+} as const;
+
+/** Returns the name under which a function is declared and imported. PHP ignores its case, and we its namespace. */
+export function functionName(written: string): string {
+  return `${written.slice(written.lastIndexOf('\\') + 1).toLowerCase()}()`;
+}

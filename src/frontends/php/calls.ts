@@ -1,0 +1,114 @@
+import type { CallFact, Expression, Range } from '../../ir/facts.js';
+import { functionName } from './built-ins.js';
+import { classAt, lineAt, rangeOf, reference, type Context } from './context.js';
+import { readClass } from './declarations.js';
+import { opaque, readExpression } from './expressions.js';
+import { childOfType, fieldOf, sourceOf, type PhpNode } from './syntax.js';
+
+const NAMES: ReadonlySet<string> = new Set(['name', 'qualified_name', 'relative_name', 'relative_scope']);
+
+export function isClassName(node: PhpNode): boolean {
+  return NAMES.has(node.type);
+}
+
+/** Returns the class that a name stands for, or the value of an expression in its place. */
+export function readClassReference(context: Context, node: PhpNode): Expression {
+  return isClassName(node) ? reference(context.file, classAt(context, node), node) : readExpression(context, node);
+}
+
+/** Returns `$object->name`, or `$object->$name` as an index. */
+export function readMember(context: Context, node: PhpNode, object: Expression): Expression {
+  const name = fieldOf(node, 'name');
+  const range = { start: node.start, end: name?.end ?? node.end };
+  return name?.type === 'name'
+    ? { kind: 'member', object, name: sourceOf(context.file.tree, name), ...range }
+    : { kind: 'index', object, index: readExpression(context, name ?? null), ...range };
+}
+
+export function readCall(context: Context, node: PhpNode): Expression {
+  const callee = readCallee(context, node);
+  const list = fieldOf(node, 'arguments')?.children ?? [];
+  // `$this->publish(...)` makes a closure and calls nothing.
+  if (list[0]?.type === 'variadic_placeholder') return callee;
+  const call = toCall(context, { callee, args: readArguments(context, list) }, node);
+  const names = list.map((argument) => fieldOf(argument, 'name'));
+  return names.every((name) => name === undefined)
+    ? call
+    : {
+        ...call,
+        argumentNames: names.map((name) => (name === undefined ? null : `$${sourceOf(context.file.tree, name)}`)),
+      };
+}
+
+function readCallee(context: Context, node: PhpNode): Expression {
+  const { file, cls } = context;
+  const first = node.children[0] as PhpNode;
+  if (node.type === 'function_call_expression')
+    return isClassName(first)
+      ? reference(file, functionName(sourceOf(file.tree, first)), first)
+      : readExpression(context, first);
+  const written = sourceOf(file.tree, first);
+  const method = sourceOf(file.tree, fieldOf(node, 'name'));
+  const alias = written === '$this' ? cls?.aliases.get(method) : undefined;
+  if (alias !== undefined)
+    return { kind: 'member', object: reference(file, alias.trait, first), name: alias.method, ...rangeOf(node) };
+  if (first.type !== 'relative_scope')
+    return readMember(
+      context,
+      node,
+      (node.type === 'scoped_call_expression' ? readClassReference : readExpression)(context, first),
+    );
+  if (written.toLowerCase() !== 'parent') return readMember(context, node, { kind: 'this', ...rangeOf(first) });
+  const parent: Expression = { kind: 'super', ...rangeOf(first) };
+  return method === '__construct' ? parent : readMember(context, node, parent);
+}
+
+function readArguments(context: Context, list: readonly PhpNode[]): readonly Expression[] {
+  return list.map((argument) => readExpression(context, argument.children.at(-1) ?? null));
+}
+
+/** PHP waits for every call. */
+export function toCall(
+  { file }: Context,
+  { callee, args }: Pick<CallFact, 'callee' | 'args'>,
+  node: Range & Pick<PhpNode, 'parent'>,
+): CallFact {
+  return {
+    kind: 'call',
+    start: node.start,
+    end: node.end,
+    callee,
+    args,
+    typeArgs: NONE,
+    line: lineAt(file, node.start),
+    awaited: true,
+    waited: false,
+    discarded: node.parent?.type === 'expression_statement',
+    returned: node.parent?.type === 'return_statement',
+    kept: null,
+    tagged: false,
+  };
+}
+
+const NONE: readonly never[] = [];
+
+/** Returns a call that stands for a piece of syntax: see `SYNTAX`. */
+export function syntaxCall(context: Context, name: string, args: readonly Expression[], node: PhpNode): Expression {
+  return toCall(context, { callee: { kind: 'name', name, ...rangeOf(node) }, args }, node);
+}
+
+export function readNew(context: Context, node: PhpNode): Expression {
+  const [first] = node.children;
+  if (first === undefined) return opaque(node);
+  const isAnonymous = first.type === 'anonymous_class';
+  return {
+    kind: 'new',
+    ...rangeOf(node),
+    callee: isAnonymous
+      ? { kind: 'class', id: readClass(context.file, first), ...rangeOf(first) }
+      : readClassReference(context, first),
+    args: readArguments(context, childOfType(isAnonymous ? first : node, 'arguments')?.children ?? []),
+    typeArgs: NONE,
+    line: lineAt(context.file, node.start),
+  };
+}

@@ -1,0 +1,11 @@
+// The rules by name that the PHP front end needs. A front end cannot import the analysis.
+import { byPattern } from '../../core/heuristic.js';
+
+/** A file such as `tests/OrderTest.php` is test code. */
+export const TEST_FILE = byPattern(
+  'test-file',
+  /(?:^|\/)(?:Tests|(?<!(?:^|\/)src\/(?:.*\/)?)(?:tests?|spec|features))\/|(?:^|\/)DataFixtures\//,
+);
+
+/** An expression such as `$kernel->getEnvironment()` or `$this->appEnv` that is compared with `'test'` is the kernel's environment. */
+export const ENVIRONMENT_NAME = byPattern('environment-name', /env(?:ironment)?\W*$/i);

@@ -1,0 +1,73 @@
+import { applies, type DisabledHeuristics } from '../../core/heuristic.js';
+import type { SkippedFile } from '../../core/report.js';
+import type { FileFacts } from '../../ir/facts.js';
+import type { Frontend, Reading } from '../../ir/frontend.js';
+import { commonFolders, type ModuleLinks } from '../../ir/modules.js';
+import { groupBy } from '../../core/group.js';
+import { buildOf } from '../../workspace/package.js';
+import { readFacts } from './facts.js';
+import { TEST_FILE } from './heuristics.js';
+import { parsePhp } from './parse.js';
+import { lineOf } from './syntax.js';
+
+/** In characters. A larger file is data or generated code. */
+const LARGEST_SOURCE = 1_000_000;
+
+/** Dependencies, the compiled container, configuration, migrations and tools' settings are not the application's code. */
+const NOT_APPLICATION =
+  /(?:^|\/)(?:vendor|var\/cache|DoctrineMigrations)\/|(?:^|\/)(?<!(?:^|\/)src\/(?:.*\/)?)(?:config|migrations|translations)\//;
+
+let version: string | undefined;
+
+/** PHP, read by tree-sitter. A class does not say where its dependencies are, so all files are read and then linked. */
+export const phpFrontend = {
+  isSource: (file: string): boolean => file.endsWith('.php'),
+  findSources: (files: readonly string[], disabled: DisabledHeuristics): readonly string[] =>
+    files.filter((file) => file.endsWith('.php') && !NOT_APPLICATION.test(file) && !applies(TEST_FILE, file, disabled)),
+  read: readSource,
+  version: () => (version ??= [buildOf('frontends'), buildOf('ir'), 'php'].join('\0')),
+  // The inbox takes the work as a closure, so what depends on its answer is the call itself.
+  findAnswerUse: (_text, span) => ({ ranges: [span], passes: null }),
+} satisfies Partial<Frontend>;
+
+function readSource(file: string, text: string): Reading {
+  if (text.length > LARGEST_SOURCE)
+    return {
+      skipped: {
+        file,
+        reason: 'too-large',
+        message: `'${file}' has ${text.length} characters: passed over as generated code.`,
+      },
+    };
+  const tree = parsePhp(text);
+  try {
+    const facts = readFacts(file, tree);
+    // The innermost error is nearest to the mistake.
+    const error = tree.errors.toSorted((a, b) => a.end - b.end || b.start - a.start)[0];
+    return error === undefined ? { facts } : { facts, problem: syntaxError(file, lineOf(tree, error.start)) };
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+    return { skipped: { file, reason: 'unparsable', message: `'${file}' can't be parsed: it nests code too deeply.` } };
+  }
+}
+
+function syntaxError(file: string, line: number): SkippedFile {
+  return { file, reason: 'unparsable', line, message: `'${file}' can't be parsed: syntax error in line ${line}.` };
+}
+
+/** Resolves a class or function to the file that declares it. Of several, the nearest wins: each application has its own `App\Kernel`. */
+export function linkDeclarations(files: Iterable<FileFacts>): ModuleLinks {
+  const declared = groupBy(
+    [...files].flatMap(({ file, exports }) => exports.map(({ name }) => ({ name, file }))),
+    ({ name }) => name,
+  );
+  return {
+    resolve: (name, from) => {
+      const all = declared.get(name) ?? [];
+      const nearest =
+        all.length < 2 ? all : all.toSorted((a, b) => commonFolders(b.file, from) - commonFolders(a.file, from));
+      return nearest[0]?.file ?? null;
+    },
+    leadsOut: () => false,
+  };
+}
