@@ -89,12 +89,14 @@ function crossingOf(region: Region, variable: Variable, verdict: Verdict): Cross
     variable.declaration !== undefined ||
     mentions.some(({ node }) => node.start < region.start || (loop !== undefined && contains(loop, node)));
   const isSetEachRound = loop !== undefined && variable.isSetAt(first, around.find(isLoop));
+  // Through a reference, even a later assignment reaches what the closure has left behind.
+  const isTied = inside.some(({ access }) => access === 'alias' || access === 'rebind');
   const isSeenLater =
     isAliased ||
     (loop !== undefined && needsOldValue && !isSetEachRound) ||
     outside.some(
       ({ node, access }) =>
-        access !== 'assign' && (node.start >= region.end || (loop !== undefined && contains(loop, node))),
+        (isTied || access !== 'assign') && (node.start >= region.end || (loop !== undefined && contains(loop, node))),
     );
   const isOutput = isSeenLater && inside.some(({ access }) => access !== 'read');
   const rebound = inside.find(({ access }) => access === 'rebind');
