@@ -6,6 +6,7 @@ import { createsCollection } from '../migrations/mongodb.js';
 import type { MigrationSource } from '../migrations/tool.js';
 import type { TableRole } from '../schema/tables.js';
 import { extensionOf, findCodeFile, outboxLanguage } from '../templates/language.js';
+import { hasSymfonyCode, hasSymfonyRelay } from '../templates/symfony/application.js';
 import type { EvidenceRecord } from '../workspace/evidence.js';
 import { isInFolder, joinPath } from '../workspace/paths.js';
 import { resolveServices, serviceOf } from '../workspace/services.js';
@@ -85,7 +86,9 @@ export function factsOf({
       inbox: tableFacts(workspace, config, { service, role: 'inbox', file: 'inbox' }),
       extension: extensionOf(outboxLanguage(workspace, service)),
       migrationFlags: migrationFlags?.(service) ?? '',
-      hasRelay: workspace.files().some((file) => isInFolder(file, joinPath(service.outbox, 'relay'))),
+      hasRelay:
+        hasSymfonyRelay(workspace, service) ||
+        workspace.files().some((file) => isInFolder(file, joinPath(service.outbox, 'relay'))),
       connectorTypes: findConnectorTypes(workspace, service),
       unconfirmedRoutes: findUnconfirmedRoutes(workspace, service),
       missingRoutes: findMissingRoutes(workspace, service, { stored: result.stored ?? [], services }),
@@ -111,7 +114,8 @@ function consumerIn(workspace: Workspace, { file, span }: Subscriber): string | 
   const code = workspace.read(file)?.slice(span.start, span.end) ?? '';
   const found =
     /\bisFirstDelivery\([^'"`;]*,\s*(['"`])([^'"`$]+)\1\s*[,)]/.exec(code) ??
-    /\bwithInbox\(\s*\{[^]*?\bconsumer:\s*(['"`])([^'"`]+)\1/.exec(code);
+    /\bwithInbox\(\s*\{[^]*?\bconsumer:\s*(['"`])([^'"`]+)\1/.exec(code) ??
+    /->handleOnce\([^'";]*,\s*(['"])([^'"$\\]+)\1\s*,/.exec(code);
   return found?.[2] ?? null;
 }
 
@@ -126,7 +130,11 @@ function tableFacts(
     service.database === 'mongodb'
       ? findCollectionScript(workspace, service, tables[role])
       : sources.find((source) => createsTable(source, tables[role]));
-  return { migration: migration?.file ?? null, hasCode: findCodeFile(workspace, service, file) !== null };
+  const hasCode =
+    service.orm === 'doctrine'
+      ? hasSymfonyCode(workspace, service, role)
+      : findCodeFile(workspace, service, file) !== null;
+  return { migration: migration?.file ?? null, hasCode };
 }
 
 /** A collection is made by a migration of migrate-mongo, or by a function that the service calls when it starts. */

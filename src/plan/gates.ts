@@ -97,7 +97,7 @@ function outboxTableReasons(service: string, facts: ProjectFacts): readonly Reas
     return [
       gateReason(
         'no-outbox',
-        `'${known.config.outbox}/store${known.extension ?? '.ts'}' is missing: run '${command}'.`,
+        `'${known.config.outbox}/${known.config.orm === 'doctrine' ? 'Outbox.php' : `store${known.extension ?? '.ts'}`}' is missing: run '${command}'.`,
       ),
     ];
   if (outboxFigures(facts, service) === null)
@@ -133,10 +133,14 @@ export function inboxes({ subscribers }: Pick<HandlerState, 'subscribers'>, fact
 /** How a subscriber gets its inbox: by a command, or by hand where no codemod is for its bus. `beside`: the folder of its service, where that is another. */
 export function inboxRemedy(subscriber: Subscriber, all: readonly Subscriber[], beside?: string): string {
   const writes = (subscriber.unguardedWrites ?? []).map(({ file, line }) => `${file}:${line}`);
+  const isPhp = subscriber.file.endsWith('.php');
+  if (writes.length > 0 && isPhp)
+    return `move what it writes at ${writes.join(', ')} into the callback of 'handleOnce'`;
   if (writes.length > 0)
     return `move what it writes at ${writes.join(', ')} behind 'isFirstDelivery', into that transaction`;
   if (hasInboxCodemod(subscriber))
     return `run '${invocation} inbox ${shellWord(subscriberSubject(subscriber, all))} --write${beside === undefined ? '' : ` --cwd ${shellWord(beside)}`}'`;
+  if (isPhp) return "wrap its work in 'Inbox::handleOnce', by hand";
   return "await 'isFirstDelivery' of the inbox at the beginning of the transaction that does its work, by hand";
 }
 
@@ -195,7 +199,7 @@ function relayReasons(service: string, facts: ProjectFacts): readonly Reason[] {
     return [
       gateReason(
         'no-relay',
-        `'${known.config.outbox}/relay' is missing: run '${invocation} relay --service ${shellWord(service)} --write'.`,
+        `'${known.config.outbox}/${known.config.orm === 'doctrine' ? 'Relay' : 'relay'}' is missing: run '${invocation} relay --service ${shellWord(service)} --write'.`,
       ),
     ];
   const figures = outboxFigures(facts, service);
@@ -213,7 +217,7 @@ function relayReasons(service: string, facts: ProjectFacts): readonly Reason[] {
       ? [
           gateReason(
             'failed-rows',
-            `${failed} rows of '${service}' have failed: '${invocation} ops failed --service ${shellWord(service)}' says why. An event that no queue takes, which the legacy publish dropped, needs 'options: { mandatory: false }' in its route.`,
+            `${failed} rows of '${service}' have failed: '${invocation} ops failed --service ${shellWord(service)}' says why.${known?.config.orm === 'doctrine' ? '' : " An event that no queue takes, which the legacy publish dropped, needs 'options: { mandatory: false }' in its route."}`,
           ),
         ]
       : []),

@@ -45,6 +45,8 @@ class Inbox
         return $this->scopes->run(
             Scope::withoutMessages($this->transactions),
             fn () => $this->table->record($eventId, $consumer, get_debug_type($message)) ? $work() : null,
+            // Closing the entity manager would fail the message's other handlers, and its retry in this worker.
+            ownsEntities: $this->receivedIds->isFromWorker($message),
         );
     }
 }

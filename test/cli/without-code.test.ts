@@ -27,7 +27,6 @@ test('a project with nothing but a composer.json has its tables written and chec
       /^shop .*\n +ORM +doctrine\n[^]*database +postgresql\n +migrations +migrations\n[^]*Next: outboxify migration outbox\n$/,
     ),
   });
-  expect(init.stderr).toContain("symfony/messenger keeps the messages of 'shop' in its database");
   expect(`${init.stdout}${init.stderr}`).not.toContain('sesame-open');
   expect(await outboxify(['migration', 'outbox', '--write'], { cwd: root })).toMatchObject({
     code: 0,

@@ -102,7 +102,7 @@ describe.skipIf(!php.available || !postgres.available || !rabbitmq.available)('t
   });
 
   it.each(['native_php', 'symfony'])(
-    'a worker handles the two copies once, with the %s serializer',
+    'a worker handles two copies and a retry once, with the %s serializer',
     async (serializer) => {
       const own = await Shop.create('postgresql', {
         prepare(root) {
@@ -114,7 +114,8 @@ describe.skipIf(!php.available || !postgres.available || !rabbitmq.available)('t
       const { env } = newQueue();
       await own.run(dispatch('dualPublish'), env);
       await own.relay(env);
-      await own.console(['messenger:consume', 'rabbit', '--limit=2', '--time-limit=20', '--sleep=0.05'], env);
+      writeFileSync(own.file('fail-once'), '');
+      await own.console(['messenger:consume', 'rabbit', '--limit=3', '--time-limit=20', '--sleep=0.05'], env);
       expect(await own.purchases()).toHaveLength(1);
       expect(await own.database.query('SELECT event_id AS id, duplicates FROM inbox')).toEqual([
         { id: (await own.rows())[0]?.id, duplicates: 1 },

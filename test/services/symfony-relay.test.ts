@@ -139,6 +139,13 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
       ]);
     });
 
+    it('a doctrine:// transport that fails does not undo the rest of the batch', async () => {
+      await shop.run('$this->store(new OrderPlaced(1), new Reminder(2), new OrderPlaced(3));');
+      await shop.database.run('DROP TABLE IF EXISTS messenger_messages');
+      await shop.start(['app:outbox:dispatch', '--once']).ended;
+      expect((await shop.rows()).map(({ status }) => status)).toEqual(['sent', 'pending', 'sent']);
+    });
+
     it('ends when a port stays down, so that a new process reconnects it', async () => {
       writeFileSync(shop.file('port.down'), '');
       await shop.run(
@@ -218,9 +225,8 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
     it('works with status, check --db and the cut-over, and does not start without that', async () => {
       await storeOrders(2);
       await shop.age('outbox', ['occurred_at'], 120);
-      const lag = await shop.outboxify('ops', 'lag', '--format', 'json');
-      expect(lag).toMatch(/"oldestPendingSeconds": 1[2-4]\d\b/);
-      expect(await shop.database.problems()).toEqual([]);
+      expect(await shop.outboxify('check', '--db', shop.database.url)).not.toMatch(/^\W*error/m);
+      expect(await shop.outboxify('status', '--format', 'json')).toMatch(/"oldestPendingSeconds": 1[2-4]\d\b/);
       const refused = await shop.start(['app:outbox:dispatch'], { OUTBOX_CUT_OVER_AT: '' }).ended;
       expect(refused).toMatchObject({ code: 1, output: expect.stringContaining('OUTBOX_CUT_OVER_AT is not set') });
       const [, instant = ''] =

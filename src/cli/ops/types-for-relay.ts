@@ -1,15 +1,24 @@
 import { typesForRelay } from '../../plan/facts.js';
+import { readSymfonyRoutes, shortName } from '../../templates/symfony/whitelist.js';
 import { projectFacts } from '../facts.js';
 import type { OpsRun } from './index.js';
 
 /** Types of events that the code of the service, or of all services, only stores: no copy of them comes by a legacy publish. None where the service is not known. */
 export async function readTypesForRelay(
-  { context, service }: OpsRun,
+  { context, service, database }: OpsRun,
   { ofAllServices = false } = {},
 ): Promise<readonly string[]> {
   if (service === '') return [];
   const { analyse } = await import('../../analysis/analyse.js');
   const facts = projectFacts(context, analyse(context.workspace, context.config));
   const names = ofAllServices ? facts.services.map(({ config }) => config.name) : [service];
-  return [...new Set(names.flatMap((name) => typesForRelay(facts, name)))];
+  const types = new Set(names.flatMap((name) => typesForRelay(facts, name)));
+  const symfony = facts.services.filter(({ config }) => config.orm === 'doctrine' && names.includes(config.name));
+  if (symfony.length === 0 || types.size === 0) return [...types];
+  // The scan calls a PHP message by its short name, and a row by its full one.
+  const classes = [
+    ...symfony.flatMap(({ config }) => readSymfonyRoutes(context.workspace, config)),
+    ...((await database.readFigures()).outbox?.types ?? []),
+  ].map(({ type }) => type);
+  return [...new Set([...types, ...classes.filter((type) => types.has(shortName(type)))])];
 }

@@ -31,10 +31,11 @@ final class Transactions
      * @template T
      *
      * @param callable(): T $work
+     * @param bool          $ownsEntities no caller holds an entity, so a rollback may clear the entity manager and need not close it
      *
      * @return T
      */
-    public function run(callable $work): mixed
+    public function run(callable $work, bool $ownsEntities = false): mixed
     {
         $connection = $this->entityManager->getConnection();
         $events = $this->entityManager->getEventManager();
@@ -47,7 +48,7 @@ final class Transactions
         } catch (\Throwable $error) {
             // The entity manager believes that its changes are saved, and they were rolled back.
             if ($this->flushes > $flushes) {
-                $this->entityManager->close();
+                $ownsEntities ? $this->entityManager->clear() : $this->entityManager->close();
             }
 
             throw $error;

@@ -17,6 +17,8 @@ final class ReceivedEventIds implements EventSubscriberInterface
     /** @var \WeakMap<object, string|null> */
     private \WeakMap $ids;
 
+    private ?\WeakReference $fromWorker = null;
+
     public function __construct()
     {
         $this->ids = new \WeakMap();
@@ -32,10 +34,17 @@ final class ReceivedEventIds implements EventSubscriberInterface
         return $this->ids[$message] ?? null;
     }
 
+    public function isFromWorker(object $message): bool
+    {
+        return $message === $this->fromWorker?->get();
+    }
+
     /** Serves buses without the default middleware. */
     public function onReceived(WorkerMessageReceivedEvent $event): void
     {
-        $this->ids[$event->getEnvelope()->getMessage()] = self::idOf($event->getEnvelope());
+        $message = $event->getEnvelope()->getMessage();
+        $this->fromWorker = \WeakReference::create($message);
+        $this->ids[$message] = self::idOf($event->getEnvelope());
     }
 
     /** Serves envelopes that no worker received, such as those of `sync://`. */

@@ -92,6 +92,7 @@ final class Encoder
             $object instanceof \UnitEnum => $class + ['@case' => $object->name],
             $object instanceof \DateTimeInterface => $class + ['@date' => $object->format('Y-m-d\TH:i:s.uP'), '@zone' => $object->getTimezone()->getName()],
             $object instanceof AbstractUid => $class + ['@uid' => (string) $object],
+            $object instanceof \Ramsey\Uuid\UuidInterface => ['@serialized' => base64_encode(serialize($object)), '@preview' => $object->toString()],
             isset($seen[$object]) => '(the same '.$object::class.')',
             self::isPlain($object) => $class + self::properties($object, $seen, $depth),
             default => ['@serialized' => base64_encode(serialize($object)), '@preview' => $class + self::properties($object, $seen, $depth)],

@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace App\Outbox\Relay;
 
+use App\Outbox\Doctrine\Transactions;
 use App\Outbox\Messenger\Transports;
 use App\Outbox\Routing\Whitelist;
 use App\Outbox\Storage\Destination;
@@ -37,8 +38,12 @@ final class Publisher
     /** @var array<string, true> */
     private array $prepared = [];
 
-    public function __construct(private Transports $transports, private Whitelist $whitelist, private ?LoggerInterface $logger = null)
-    {
+    public function __construct(
+        private Transports $transports,
+        private Whitelist $whitelist,
+        private Transactions $transactions,
+        private ?LoggerInterface $logger = null,
+    ) {
     }
 
     /** @return list<string> the names of the transports, or the type of the port */
@@ -52,16 +57,20 @@ final class Publisher
     public function publish(Envelope $envelope, Destination $destination, string $target): void
     {
         if (null !== $destination->port) {
-            $this->whitelist->port($destination->port, (string) $destination->method)->{$destination->method}($envelope->getMessage());
+            $port = $this->whitelist->port($destination->port, (string) $destination->method);
+            $this->transactions->run(static fn () => $port->{$destination->method}($envelope->getMessage()));
 
             return;
         }
         $sender = $this->transports->get($target, $envelope);
-        if ($sender instanceof AmqpTransport && !isset($this->prepared[$target])) {
-            $this->prepared[$target] = true;
+        $send = static fn () => $sender->send($envelope->with(new SentStamp($sender::class, $target)));
+        if ($sender instanceof AmqpTransport) {
             $this->turnOnConfirms($sender, $target);
+            $send();
+        } else {
+            // It may use the database. The savepoint keeps its failure from aborting the relay's transaction.
+            $this->transactions->run($send);
         }
-        $sender->send($envelope->with(new SentStamp($sender::class, $target)));
     }
 
     public static function isOutage(\Throwable $error): bool
@@ -81,6 +90,10 @@ final class Publisher
      */
     private function turnOnConfirms(AmqpTransport $transport, string $name): void
     {
+        if (isset($this->prepared[$name])) {
+            return;
+        }
+        $this->prepared[$name] = true;
         $timeout = self::CONFIRM_TIMEOUT_IN_SECONDS;
         try {
             $connection = (fn (): object => $this->connection)->call($transport);

@@ -57,7 +57,9 @@ final class Relay
                 return \count($rows);
             });
         } catch (\Throwable $error) {
-            // A port or transport that uses the database can spoil the transaction. Its row must not block the others for ever.
+            // What went to a `doctrine://` transport was rolled back.
+            $this->delivered = [];
+            // A row whose failure spoilt the transaction must not block the others for ever.
             $this->recordFailures($options);
 
             throw $error;

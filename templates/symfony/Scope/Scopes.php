@@ -45,7 +45,7 @@ final class Scopes
         return null;
     }
 
-    public function run(Scope $scope, callable $work): mixed
+    public function run(Scope $scope, callable $work, bool $ownsEntities = false): mixed
     {
         $this->sendCommitted();
         $result = $scope->transactions->run(function () use ($scope, $work) {
@@ -58,7 +58,7 @@ final class Scopes
             }
 
             return null === $scope->storeError ? $result : throw $scope->storeError;
-        });
+        }, $ownsEntities);
         if ($this->isOpen()) {
             $this->handOver($scope, $this->open[0]);
         } elseif ($scope->transactions->level() > 0) {

@@ -156,7 +156,7 @@ export class Shop {
   }
 
   private allow(): void {
-    const messages = ['OrderPlaced', 'OrderShipped', 'StockChanged', 'Document'];
+    const messages = ['OrderPlaced', 'OrderShipped', 'StockChanged', 'Reminder', 'Document'];
     const { newFiles } = symfonyRuntimeChanges(
       openWorkspace(this.root, { exclude: [] }),
       { root: '.', outbox: 'src/Outbox' },

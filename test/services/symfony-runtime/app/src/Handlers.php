@@ -28,6 +28,9 @@ final class Handlers
         $this->inbox->handleOnce($message, 'stock', function (): void {
             $this->entityManager->persist(new Purchase(random_int(1, 2 ** 30)));
             $this->entityManager->flush();
+            if (@unlink(getenv('WORK_DIR').'/fail-once')) {
+                throw new \RuntimeException('The handler fails after its flush.');
+            }
         });
     }
 }

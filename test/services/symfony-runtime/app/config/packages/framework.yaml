@@ -9,7 +9,9 @@ framework:
         transports:
             async: 'file://async'
             audit: 'file://audit'
-            rabbit: '%env(AMQP_DSN)%'
+            rabbit:
+                dsn: '%env(AMQP_DSN)%'
+                retry_strategy: { delay: 10 }
             database: 'doctrine://default'
             sync: 'sync://'
         routing:

@@ -1,0 +1,243 @@
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { findWiringProblems } from '../../src/templates/symfony/wiring-problems.js';
+import { readSymfonyRoutes, symfonyRuntimeChanges } from '../../src/templates/symfony/whitelist.js';
+import { findDatabaseSettings } from '../../src/workspace/database-settings.js';
+import { readGenerated, writeGenerated } from '../../src/workspace/generated.js';
+import { openWorkspace } from '../../src/workspace/disk.js';
+import { detectServices } from '../../src/workspace/services.js';
+import { memoryWorkspace } from '../../src/workspace/workspace.js';
+import { temporaryProject } from '../project.js';
+import { outboxify } from './in-process.js';
+
+type Files = Readonly<Record<string, string>>;
+
+const packages = {
+  'doctrine/orm': '^3',
+  'doctrine/doctrine-migrations-bundle': '^3',
+  'symfony/messenger': '7.2.*',
+  'symfony/uid': '7.2.*',
+};
+const composer = (require: object = {}, psr4: object = { 'App\\': 'src/' }): Files => ({
+  'composer.json': JSON.stringify({
+    name: 'acme/shop',
+    require: { ...packages, ...require },
+    autoload: { 'psr-4': psr4 },
+  }),
+});
+const messenger = (transports: string): Files => ({
+  'config/packages/messenger.yaml': `framework:\n  messenger:\n    failure_transport: failed\n    transports:\n      failed: 'doctrine://default?queue_name=failed'\n      ${transports}\n`,
+});
+const base: Files = {
+  ...composer(),
+  ...messenger("async: 'amqp://localhost'"),
+  '.env': 'DATABASE_URL="postgresql://app@127.0.0.1:9/app?serverVersion=16"\n',
+  'src/Kernel.php': '<?php\n\nnamespace App;\n\nclass Kernel\n{\n}\n',
+};
+const placed = { root: '.', outbox: 'src/Outbox' };
+
+function project(files: Files = {}) {
+  const root = temporaryProject({ ...base, ...files });
+  const at = (file: string): string => path.join(root, file);
+  return {
+    root,
+    run: (...args: string[]) => outboxify(args, { cwd: root }),
+    has: (file: string) => existsSync(at(file)),
+    read: (file: string) => readFileSync(at(file), 'utf8'),
+    remove: (file: string) => rmSync(at(file), { recursive: true }),
+    write(file: string, text: string) {
+      mkdirSync(path.dirname(at(file)), { recursive: true });
+      writeFileSync(at(file), text);
+    },
+  };
+}
+
+describe('migration', () => {
+  test("writes the code in the project's PSR-4 root and namespace", async () => {
+    const shop = project(composer({}, { 'Legacy\\': 'old/', 'Acme\\Shop\\': 'src/Shop/' }));
+    expect(await shop.run('migration', 'outbox', '--write')).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining("'Acme\\Shop\\Outbox\\EventIdStamp'"),
+    });
+    expect(shop.read('src/Shop/Outbox/Outbox.php')).toContain('namespace Acme\\Shop\\Outbox;');
+    expect(shop.read('config/packages/outbox.yaml')).toContain("resource: '../../src/Shop/Outbox/'");
+  });
+
+  test('adds only the code to a project that has the table, also one without the column delivery', async () => {
+    const shop = project({
+      'outboxify.json': JSON.stringify({ services: [{ name: 'shop', root: '.', outbox: 'src/outbox' }] }),
+    });
+    const [, migration = ''] =
+      /migrations\/(\w+\.php)/.exec((await shop.run('migration', 'outbox', '--write')).stdout) ?? [];
+    shop.write(`migrations/${migration}`, shop.read(`migrations/${migration}`).replace(/^.*\bdelivery\b.*\n/gm, ''));
+    for (const file of ['src/Outbox', 'config/packages/outbox.yaml']) shop.remove(file);
+    const again = await shop.run('migration', 'outbox', '--write');
+    expect(again.code).toBe(0);
+    expect(again.stdout).not.toMatch(/migrations\/|Entity/);
+    expect([shop.has('src/Outbox/Outbox.php'), shop.has('config/packages/outbox.yaml')]).toEqual([true, true]);
+    expect((await shop.run('migration', 'outbox', '--write')).stdout).toContain('nothing to do');
+  });
+
+  test.each([
+    ['composer require symfony/messenger', composer({ 'symfony/messenger': undefined })],
+    ['symfony/messenger 5.4 or later', composer({ 'symfony/messenger': '4.4.*' })],
+    ['PHP 8.0 or later', composer({ php: '^7.4' })],
+    ["no 'autoload.psr-4' entry", composer({}, {})],
+  ])('writes only the table where the code needs: %s', async (reason, files) => {
+    const shop = project(files);
+    expect(await shop.run('migration', 'outbox', '--write')).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining(reason),
+    });
+    expect([shop.has('src/Entity/OutboxMessage.php'), shop.has('src/Outbox')]).toEqual([true, false]);
+  });
+
+  test("refuses to build on a class of the project's own, and keeps edits of a generated one", async () => {
+    const shop = project({ 'src/Outbox/Outbox.php': '<?php // ours\n' });
+    expect(await shop.run('migration', 'outbox', '--write')).toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining('file-exists'),
+    });
+    expect(shop.has('migrations')).toBe(false);
+    shop.remove('src/Outbox/Outbox.php');
+    await shop.run('migration', 'outbox', '--write');
+    const edited = `${shop.read('src/Outbox/EventId.php')}// edited\n`;
+    shop.write('src/Outbox/EventId.php', edited);
+    expect((await shop.run('migration', 'inbox', '--write')).code).toBe(0);
+    expect([shop.has('src/Outbox/Inbox.php'), shop.read('src/Outbox/EventId.php')]).toEqual([true, edited]);
+  });
+
+  test("does not take 'eventId' for a message's identity where an entity is called Event", async () => {
+    const shop = project({ 'src/Entity/Event.php': '<?php\nnamespace App\\Entity;\n#[ORM\\Entity]\nclass Event {}\n' });
+    await shop.run('migration', 'inbox', '--write');
+    expect(shop.read('src/Outbox/EventId.php')).toContain('PROPERTY = null;');
+  });
+});
+
+describe('wiring by hand', () => {
+  const yaml = (defaults: string, entry: string): Files => ({
+    'config/services.yaml': `services:\n  _defaults: { ${defaults} }\n  App\\: { ${entry} }\n`,
+  });
+  const both = 'autowire: true, autoconfigure: true';
+  test.each([
+    ['the usual resource', yaml(both, "resource: '../src/'"), 0],
+    ['a resource without autoconfiguration', yaml('autowire: true', "resource: '../src/*'"), 1],
+    ['one that excludes the folder', yaml('', "resource: '../src/', exclude: ['../src/{Entity,Outbox}']"), 0],
+    ['one for other folders', yaml('', "resource: '../src/{Controller,Service}'"), 0],
+    ['services.php without autowiring', { 'config/services.php': "<?php $services->load('App\\\\', '../src/');" }, 1],
+  ])('%s', (_, files, count) => {
+    const workspace = memoryWorkspace({ ...base, ...files });
+    expect(detectServices(workspace).flatMap((service) => findWiringProblems(workspace, service))).toHaveLength(count);
+  });
+
+  test('is asked for where the project has no config/packages', async () => {
+    const shop = project();
+    shop.remove('config');
+    expect((await shop.run('migration', 'outbox')).stderr).toMatch(/wire-by-hand .*Import that file/);
+  });
+});
+
+test('the whitelist gets one new file for each type that it lacks, whatever the short names are', () => {
+  const wanted = {
+    messages: ['App\\A\\Placed', '\\App\\B\\Placed', 'App\\Route', 'Port', 'App\\Größe'],
+    ports: ['App\\EventBus'],
+  };
+  const { newFiles } = symfonyRuntimeChanges(memoryWorkspace(base), placed, wanted);
+  const after = memoryWorkspace({
+    ...base,
+    ...Object.fromEntries(newFiles.map(({ file, content }) => [file, content])),
+  });
+  expect(
+    readSymfonyRoutes(after, placed)
+      .map(({ kind, type }) => `${kind} ${type}`)
+      .sort(),
+  ).toEqual([
+    ...['App\\A\\Placed', 'App\\B\\Placed', 'App\\Größe', 'App\\Route', 'Port'].map((type) => `message ${type}`),
+    'port App\\EventBus',
+  ]);
+  expect(symfonyRuntimeChanges(after, placed, wanted).newFiles).toEqual([]);
+});
+
+describe('relay', () => {
+  test('needs the outbox and a route, and takes no flag of Node', async () => {
+    const shop = project();
+    expect(await shop.run('relay')).toMatchObject({ code: 2, stderr: expect.stringContaining('migration outbox') });
+    await shop.run('migration', 'outbox', '--write');
+    expect(await shop.run('relay', '--write')).toMatchObject({ code: 1, stdout: expect.stringContaining('no-routes') });
+    expect(await shop.run('relay', '--cdc', 'debezium')).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining("'--cdc' does not apply"),
+    });
+    expect(shop.has('src/Outbox/Relay')).toBe(false);
+  });
+
+  test('warns of a serializer that may drop the event id, and is written once', async () => {
+    const shop = project(messenger("async: { dsn: 'amqp://localhost', serializer: App\\JsonSerializer }"));
+    await shop.run('migration', 'outbox', '--write');
+    for (const { file, content } of symfonyRuntimeChanges(memoryWorkspace(base), placed, {
+      messages: ['App\\Placed'],
+      ports: [],
+    }).newFiles)
+      shop.write(file, content);
+    expect(await shop.run('relay', '--write')).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(
+        /DispatchCommand\.php[^]*deploy\/outbox-relay\.yaml[^]*Warning: The transport 'async'/,
+      ),
+      stderr: expect.stringContaining('app:outbox:dispatch'),
+    });
+    expect((await shop.run('relay', '--write')).stdout).toContain('nothing to do');
+    expect((await shop.run('update')).stdout).toContain('up to date');
+  });
+});
+
+test("update merges a newer template with the user's edits", async () => {
+  const shop = project();
+  await shop.run('migration', 'outbox', '--write');
+  const today = shop.read('src/Outbox/Outbox.php');
+  const older = today.replace('Never flushes.', 'An older comment.');
+  const workspace = openWorkspace(shop.root, { exclude: [] });
+  const record = readGenerated(workspace, placed) ?? expect.unreachable();
+  const { file, after } = writeGenerated(workspace, placed, {
+    ...record,
+    files: new Map([...record.files, ['Outbox.php', older]]),
+  });
+  shop.write(file, after ?? '');
+  shop.write('src/Outbox/Outbox.php', `${older}// edited\n`);
+  expect((await shop.run('update', '--write')).code).toBe(0);
+  expect(shop.read('src/Outbox/Outbox.php')).toBe(`${today}// edited\n`);
+});
+
+describe('init', () => {
+  const notes = async (files: Files): Promise<string> => (await project(files).run('init')).stderr;
+
+  test('offers the alternatives with their costs, and does not count a failure transport as an outbox', async () => {
+    const text = await notes({});
+    expect(text).toMatch(
+      /for 'async' may leave[^]*doctrine:\/\/default[^]*After an upgrade to Symfony 8\.2[^]*no history of sent/,
+    );
+    expect(text).not.toContain('needs no other outbox');
+  });
+
+  test("offers 'outbox:' where Symfony has it", async () => {
+    const lock = JSON.stringify({ packages: [{ name: 'symfony/messenger', version: 'v8.2.0' }] });
+    expect(await notes({ 'composer.lock': lock })).toContain("Set the transport's option 'outbox:'");
+  });
+
+  test('says when a transport in the database is enough, but not of another connection', async () => {
+    const text = await notes(messenger("async: 'doctrine://default'\n      archive: 'doctrine://other'"));
+    expect(text).toMatch(/for 'async' in its database[^]*after flush\(\) can still be lost[^]*for 'archive' may leave/);
+  });
+});
+
+test("the database is found in Symfony's .env files", () => {
+  const workspace = memoryWorkspace({
+    '.env': 'APP_ENV=prod\nDB_HOST=db\nDATABASE_URL=postgresql://db/wrong\n',
+    '.env.prod.local': 'DATABASE_URL="pdo-pgsql://app@${DB_HOST}/${DB_NAME:-right}"\n',
+  });
+  expect(findDatabaseSettings(workspace, { root: '.', orm: 'doctrine', databaseUrlEnv: 'DATABASE_URL' }, {})).toEqual({
+    url: 'pdo-pgsql://app@db/right',
+    file: '.env.prod.local',
+  });
+});
