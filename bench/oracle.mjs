@@ -1,7 +1,7 @@
 // Generates handlers or subscribers, rewrites them, and compares old and new on real databases. See "The oracle" in docs/development.md.
 //   npm run build && node bench/oracle.mjs [--orms typeorm,knex] [--count 420] [--seed 1] [--workers 2] [--by tool|hand] [--subscribers] [--out <folder>]
 // `--count` is per ORM. Each difference is written to a file in `--out`. Exits with 1 if there is one.
-import { fork, spawn } from 'node:child_process';
+import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { register } from 'node:module';
@@ -10,6 +10,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { installTestTools } from '../scripts/test-tools.mjs';
+import { refuse, startKeeper, tally } from './oracle-kit.mjs';
 
 const here = (file) => fileURLToPath(new URL(file, import.meta.url));
 register('./test-hooks.mjs', import.meta.url);
@@ -61,11 +62,6 @@ async function main() {
   process.exit(reports.some(({ failures }) => failures.length > 0) ? 1 : 0);
 }
 
-function refuse(message) {
-  console.error(message);
-  process.exit(2);
-}
-
 /** Every third batch is JavaScript, and every fourth runs on the ORM's second database, where it has them. */
 function batchesOf(orm, { engines, hasJavaScript = false }, first, count) {
   const size = Math.min(batchSize, Math.ceil(count / 2));
@@ -76,16 +72,6 @@ function batchesOf(orm, { engines, hasJavaScript = false }, first, count) {
     first: first + at * size,
     count: Math.min(size, count - at * size),
   }));
-}
-
-/** The keeper stops its servers when this process ends. */
-async function startKeeper() {
-  const keeper = spawn(process.execPath, [here('../scripts/services.mjs'), 'keep'], { detached: true, stdio: ['pipe', 'pipe', 'inherit'] });
-  const address = String(await once(keeper.stdout, 'data')).trim();
-  return async (name) => {
-    const { url, error } = await (await fetch(`${address}/${name}`, { method: 'POST' })).json();
-    return url ?? refuse(error);
-  };
 }
 
 function save(folder, { orm, engine }, { rule, program, difference, before, after }) {
@@ -99,7 +85,6 @@ function save(folder, { orm, engine }, { rule, program, difference, before, afte
 
 function print(title, reports) {
   const [codemods, refusals, failures] = ['codemods', 'refusals', 'failures'].map((name) => reports.flatMap((each) => each[name]));
-  const tally = (names) => [...new Set(names)].map((name) => [name, names.filter((each) => each === name).length]).sort((a, b) => b[1] - a[1]).map((each) => each.join(' ')).join(', ');
   console.log(`${title}: ${codemods.length + refusals.length} generated, ${codemods.length} rewritten, ${failures.length} differences`);
   for (const [label, names] of [['by codemod', codemods], ['refused', refusals], ['differences', failures.map(({ rule }) => rule)]])
     if (names.length > 0) console.log(`  ${label}: ${tally(names)}`);

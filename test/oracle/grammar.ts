@@ -142,7 +142,7 @@ export function simplifications(block: Block): Block[] {
 }
 
 /** Hashes a counter, so that neighbouring seeds give unrelated programs. */
-function createRandom(seed: number): () => number {
+export function createRandom(seed: number): () => number {
   let count = 0;
   return () =>
     createHash('sha256')

@@ -1,0 +1,54 @@
+// Generates PHP handlers, rewrites them, and compares old and new on Doctrine, Messenger and PostgreSQL. See "The oracle" in docs/development.md.
+//   npm run build && node bench/oracle-php.mjs [--count 700] [--seed 1] [--by tool|hand] [--shrink 1] [--out <folder>]
+// `--shrink` is per batch of 100. Each difference is written to a file in `--out`. Exits with 1 if there is one.
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { register } from 'node:module';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { parseArgs } from 'node:util';
+import { refuse, startKeeper, tally } from './oracle-kit.mjs';
+
+register('./test-hooks.mjs', import.meta.url);
+const { programsFrom, runBatch } = await import('../test/oracle/php/campaign.ts');
+const batchSize = 100;
+
+const defaults = { count: '700', seed: '1', by: 'tool', shrink: '1', out: path.join(tmpdir(), 'outboxify-oracle') };
+const { values } = parseArgs({ options: Object.fromEntries(Object.entries(defaults).map(([name, value]) => [name, { type: 'string', default: value }])) });
+if (!['tool', 'hand'].includes(values.by)) refuse(`--by is '${values.by}'. Give 'tool' or 'hand'.`);
+for (const name of ['count', 'seed', 'shrink']) if (!/^\d+$/.test(values[name])) refuse(`--${name} is '${values[name]}'. Give a whole number.`);
+
+const ask = await startKeeper();
+const setting = { php: await ask('php'), serverUrl: await ask('postgres'), by: values.by, shrink: Number(values.shrink) };
+const programs = programsFrom(Number(values.seed), Number(values.count));
+const reports = [];
+for (let first = 0; first < programs.length; first += batchSize) {
+  const report = await runBatch({ ...setting, programs: programs.slice(first, first + batchSize) });
+  report.failures.forEach(save);
+  reports.push(report);
+}
+print();
+process.exit(reports.some(({ failures }) => failures.length > 0) ? 1 : 0);
+
+function save({ rule, runs, rewrite, before, after }) {
+  const file = path.join(values.out, `php-${runs.program.seed}-${rule}.txt`);
+  const facts = Object.entries({ ...runs, ...rewrite }).map(([name, value]) => `${name}: ${JSON.stringify(value)}`);
+  const listing = (title, files) => Object.entries(files).map(([name, text]) => `--- ${title}: ${name}\n${text}`);
+  mkdirSync(values.out, { recursive: true });
+  writeFileSync(file, [...facts, ...listing('before', before), ...listing('after', after)].join('\n'));
+  console.log(`difference: ${file}`);
+}
+
+function print() {
+  const [rewrites, failures] = ['rewrites', 'failures'].map((name) => reports.flatMap((each) => each[name]));
+  const done = rewrites.filter(({ refusal }) => refusal === null);
+  const asked = done.filter(({ questions }) => questions.length > 0);
+  const comparisons = reports.reduce((sum, each) => sum + each.comparisons, 0);
+  console.log(`${rewrites.length} generated, ${done.length} rewritten (${asked.length} after a question), ${comparisons} runs compared, ${failures.length} differences`);
+  const lists = {
+    'by codemod': done.flatMap(({ codemods }) => codemods),
+    questions: asked.flatMap(({ questions }) => questions.map((id) => id.split(':')[0])),
+    refused: rewrites.flatMap(({ refusal }) => refusal ?? []),
+    differences: failures.map(({ rule }) => rule),
+  };
+  for (const [label, names] of Object.entries(lists)) if (names.length > 0) console.log(`  ${label}: ${tally(names)}`);
+}

@@ -1,0 +1,108 @@
+import { loadPhpParser } from '../../../src/frontends/php/parse.js';
+import type { RewriteStage } from '../../../src/rewrite/planner.js';
+import { faultsOf, findBrokenRule, type Rule, type Runs } from './compare.js';
+import { generate, simplifications, type Program } from './grammar.js';
+import { createHost, type Case, type Host, type Outcome } from './host.js';
+import { baseFiles, byHand, byTool, withOutbox, withPrograms, type Rewrite } from './project.js';
+import { folderOf, render, type Files } from './render.js';
+
+/** Programs that share one project, its analyses, and one PHP process per stage. */
+export interface Batch {
+  readonly php: string;
+  /** Of PostgreSQL. */
+  readonly serverUrl: string;
+  readonly programs: readonly Program[];
+  /** Who rewrites: the tool, or the renderer, which puts the whole handler in a scope. */
+  readonly by: 'tool' | 'hand';
+  /** How many failing programs are shrunk. */
+  readonly shrink?: number;
+  /** Changes each file of the rewritten project, to show that the oracle notices. */
+  readonly sabotage?: (text: string) => string;
+}
+
+export interface Failure {
+  readonly rule: Rule;
+  readonly runs: Runs;
+  readonly rewrite: Rewrite;
+  readonly before: Files;
+  readonly after: Files;
+}
+
+export interface Report {
+  /** One for each program, in order. */
+  readonly rewrites: readonly Rewrite[];
+  /** How many runs of rewritten handlers were compared. */
+  readonly comparisons: number;
+  /** The first of each program. */
+  readonly failures: readonly Failure[];
+}
+
+export function programsFrom(first: number, count: number): Program[] {
+  return Array.from({ length: count }, (_, at) => generate(first + at));
+}
+
+export async function runBatch(batch: Batch): Promise<Report> {
+  await loadPhpParser();
+  const host = await createHost(batch.php, batch.serverUrl);
+  try {
+    const report = await check(host, batch);
+    const failures: Failure[] = [];
+    for (const failure of report.failures)
+      failures.push(failures.length < (batch.shrink ?? 0) ? await shrink(host, batch, failure) : failure);
+    return { ...report, failures };
+  } finally {
+    await host.close();
+  }
+}
+
+async function shrink(host: Host, batch: Batch, failure: Failure): Promise<Failure> {
+  const { program } = failure.runs;
+  const programs = simplifications(program).map((each, seed) => ({ ...each, seed }));
+  const size = ({ runs }: Failure): number => JSON.stringify(runs.program.body).length;
+  const { failures } = await check(host, { ...batch, programs });
+  const [smaller] = failures.filter(({ rule }) => rule === failure.rule).sort((a, b) => size(a) - size(b));
+  if (smaller === undefined) return failure;
+  return shrink(host, batch, {
+    ...smaller,
+    runs: { ...smaller.runs, program: { ...smaller.runs.program, seed: program.seed } },
+  });
+}
+
+async function check(host: Host, { programs, by, sabotage = (text) => text }: Batch): Promise<Report> {
+  const base = baseFiles();
+  const { files, rewrites } = (by === 'tool' ? byTool : byHand)(withOutbox(base), programs);
+  const accepted = programs.filter((program) => rewrites.get(program)?.refusal === null);
+  const baseline = await runOld(host.load(withPrograms(base, accepted)), accepted);
+  const failures = new Map<Program, Failure>();
+  for (const stage of ['dual-publish', 'outbox-only'] satisfies RewriteStage[]) {
+    const project = Object.entries(files[stage]).map(([file, text]) => [file, sabotage(text)] as const);
+    const outcomes = await host.load(Object.fromEntries(project))(baseline);
+    baseline.forEach((expected, at) => {
+      const { program } = expected;
+      const rewrite = rewrites.get(program) as Rewrite;
+      const runs = { ...expected, stage, wasAsked: rewrite.questions.length > 0, rewritten: outcomes[at] as Outcome };
+      const rule = failures.has(program) ? undefined : findBrokenRule(runs);
+      if (rule === undefined) return;
+      const before = render(program);
+      const after = project.filter(([file, text]) => file.startsWith(`${folderOf(program)}/`) && text !== before[file]);
+      failures.set(program, { rule, runs, rewrite, before, after: Object.fromEntries(after) });
+    });
+  }
+  return { rewrites: [...rewrites.values()], comparisons: 2 * baseline.length, failures: [...failures.values()] };
+}
+
+type Baseline = Case & Pick<Runs, 'old' | 'undisturbed'>;
+
+/** Runs the old handlers undisturbed, and then with a fault at each thing that they did. */
+async function runOld(run: ReturnType<Host['load']>, programs: readonly Program[]): Promise<Baseline[]> {
+  const calm = programs.flatMap((program) => program.callers.map((caller): Case => ({ program, caller, fault: null })));
+  const undisturbed = (await run(calm)).map((old, at) => ({ ...(calm[at] as Case), old, undisturbed: old }));
+  const broken = undisturbed.find(
+    ({ old }) => old.error !== null && !/^(?:DomainException|Doctrine\\)/.test(old.error),
+  );
+  if (broken !== undefined)
+    throw new Error(`The program of seed ${broken.program.seed} fails before any rewrite: ${broken.old.error}`);
+  const faulty = undisturbed.flatMap((each) => faultsOf(each.old).map((fault) => ({ ...each, fault })));
+  const outcomes = await run(faulty);
+  return [...undisturbed, ...faulty.map((each, at) => ({ ...each, old: outcomes[at] as Outcome }))];
+}

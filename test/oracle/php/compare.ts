@@ -1,0 +1,110 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { RewriteStage } from '../../../src/rewrite/planner.js';
+import { all } from './grammar.js';
+import type { Case, Fault, Message, Outcome } from './host.js';
+
+export interface Runs extends Case {
+  readonly stage: RewriteStage;
+  /** The tool asked before it rewrote. */
+  readonly wasAsked: boolean;
+  /** The old handler without a fault. */
+  readonly undisturbed: Outcome;
+  readonly old: Outcome;
+  readonly rewritten: Outcome;
+}
+
+export type Rule = keyof typeof rules;
+
+/** Returns a fault for each thing that the undisturbed handler does. */
+export function faultsOf({ items, sent, external }: Outcome): Fault[] {
+  return [
+    ...items.flatMap((label) => [`write ${label}`, `commit ${label}`] as const),
+    ...sent.flatMap(({ step }) => [`send ${step}`, `outbox ${step}`] as const),
+    ...external.map((step) => `external ${step}` as const),
+  ];
+}
+
+export function findBrokenRule(runs: Runs): Rule | undefined {
+  return (Object.keys(rules) as Rule[]).find((name) => rules[name](runs));
+}
+
+const isAmong = ({ step }: Message, others: readonly Message[]): boolean => others.some((each) => each.step === step);
+const isCommitted = ({ about }: Message, { items }: Outcome): boolean => about !== null && items.includes(about);
+const isValid = (message: Message, outcome: Outcome): boolean =>
+  !message.isRolledBack && (message.about === null || isCommitted(message, outcome));
+const isFault = ({ fault }: Runs, kinds: RegExp): boolean => kinds.test(fault?.split(' ')[0] ?? '');
+const deliveredBy = ({ sent, relayed }: Outcome): Message[] => [
+  ...sent.filter(({ isRefused }) => !isRefused),
+  ...relayed,
+];
+
+/** Nothing may differ without a fault, except that a user may agree to a rollback where the handler throws. */
+function isCalm({ fault, wasAsked, program }: Runs): boolean {
+  return fault === null && !(wasAsked && all(program.body).some((each) => each.kind === 'throw' && each.isTaken));
+}
+
+/** Each rule returns true if it is broken. */
+const rules = {
+  'leaked-transaction': ({ old, rewritten }: Runs) => rewritten.openTransactions > old.openTransactions,
+  'stuck-row': ({ rewritten }: Runs) => rewritten.stuck.length > 0,
+  'other-result': (runs: Runs) =>
+    isCalm(runs) && (runs.old.error !== runs.rewritten.error || runs.old.result !== runs.rewritten.result),
+  'other-rows': (runs: Runs) => isCalm(runs) && !isDeepStrictEqual(runs.old.items, runs.rewritten.items),
+  'other-external-calls': (runs: Runs) =>
+    isCalm(runs) && !isDeepStrictEqual(runs.old.external, runs.rewritten.external),
+  'other-messages': (runs: Runs) => {
+    const { old, rewritten, stage } = runs;
+    const delivered = stage === 'dual-publish' ? rewritten.sent : deliveredBy(rewritten);
+    const isMissing = (each: Message): boolean => isValid(each, old) && !isAmong(each, delivered);
+    const isTwice = (each: Message, at: number): boolean => isAmong(each, delivered.slice(0, at));
+    return (
+      isCalm(runs) &&
+      (old.sent.some(isMissing) || delivered.some((each, at) => isTwice(each, at) || !isAmong(each, old.sent)))
+    );
+  },
+  'other-order': (runs: Runs) => {
+    // DispatchAfterCurrentBusStamp asks for no more than a send after the commit.
+    const isPostponed = all(runs.program.body).some((each) => 'stamp' in each && each.stamp === 'after-current-bus');
+    const steps = (of: Outcome): string[] =>
+      of.sent
+        .filter((each) => isAmong(each, runs.rewritten.sent) && isAmong(each, runs.rewritten.relayed))
+        .map(({ step }) => step);
+    return isCalm(runs) && !isPostponed && !isDeepStrictEqual(steps(runs.old), steps(runs.rewritten));
+  },
+  'other-content': (runs: Runs) =>
+    isCalm(runs) &&
+    deliveredBy(runs.rewritten).some((each) =>
+      runs.old.sent.some(({ step, content }) => step === each.step && !isDeepStrictEqual(content, each.content)),
+    ),
+  'row-differs-from-message': ({ rewritten: { sent, relayed } }: Runs) =>
+    sent.some((each) =>
+      relayed.some(
+        (row) => row.step === each.step && (row.id !== each.id || !isDeepStrictEqual(row.content, each.content)),
+      ),
+    ),
+  'stored-twice': ({ rewritten: { relayed } }: Runs) => relayed.some((each, at) => isAmong(each, relayed.slice(0, at))),
+  'sent-before-commit': ({ rewritten }: Runs) =>
+    rewritten.sent.some(({ isInTransaction, about }) => isInTransaction && about !== null),
+  'sent-at-outbox-only': ({ stage, rewritten }: Runs) =>
+    stage === 'outbox-only' && rewritten.sent.some((each) => isAmong(each, rewritten.relayed)),
+  'message-without-write': ({ rewritten, undisturbed }: Runs) =>
+    // A handler that never flushes a row reports it all the same, before and after.
+    deliveredBy(rewritten).some((each) => isCommitted(each, undisturbed) && !isCommitted(each, rewritten)),
+  'write-without-row': (runs: Runs) => {
+    const { old, rewritten, undisturbed } = runs;
+    const failed = rewritten.error !== null && runs.fault !== null;
+    const due = [...old.sent, ...rewritten.sent, ...(failed ? undisturbed.sent : [])].filter(
+      (each) => !each.isRolledBack,
+    );
+    return due.some((each) => isCommitted(each, rewritten) && !isAmong(each, rewritten.relayed));
+  },
+  'error-lost': (runs: Runs) => {
+    // A send that waits for a caller's commit can only log its error, and the relay's sends are not the handler's.
+    const isSendKept =
+      runs.stage === 'dual-publish' && !runs.wasAsked && !runs.old.sent.some((each) => each.isInTransaction);
+    const mayBeLost = isFault(runs, /send/) && !(isSendKept && runs.caller === 'plain');
+    return !mayBeLost && runs.old.error !== null && runs.rewritten.error === null && runs.undisturbed.error === null;
+  },
+  'new-error': (runs: Runs) =>
+    !runs.wasAsked && isFault(runs, /write|send|external/) && runs.old.error === null && runs.rewritten.error !== null,
+};

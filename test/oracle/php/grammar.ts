@@ -1,0 +1,165 @@
+import { createRandom } from '../grammar.js';
+
+export type Block = readonly Statement[];
+
+/** `pending` only persists; `command` dispatches a synchronous message whose handler saves. */
+export type WritePath = 'direct' | 'repository' | 'pending' | 'dbal' | 'update' | 'command';
+export type PublishPath = 'direct' | 'port' | 'swallowing-port' | 'helper' | 'listener';
+export type Stamp = 'none' | 'delay' | 'after-current-bus';
+/** How a direct dispatch is written: what else happens to the message, or to the dispatch's result. */
+export type Style = 'inline' | 'variable' | 'changed-before' | 'changed-after' | 'envelope' | 'result-used';
+
+/** One statement of a handler. A condition is data of the request, so the tool cannot know it. */
+export type Statement =
+  | { readonly kind: 'write'; readonly id: string; readonly path: WritePath }
+  | {
+      readonly kind: 'publish';
+      readonly id: string;
+      readonly path: PublishPath;
+      readonly stamp: Stamp;
+      readonly style: Style;
+    }
+  /** Saves an entity that has recorded two events, and publishes them. */
+  | { readonly kind: 'aggregate'; readonly id: string; readonly path: 'direct' | 'port' }
+  | { readonly kind: 'flush' | 'read' | 'count' | 'assign' | 'external'; readonly id: string }
+  | { readonly kind: 'return' | 'throw' | 'continue'; readonly id: string; readonly isTaken: boolean }
+  | { readonly kind: 'if'; readonly id: string; readonly isTaken: boolean; readonly body: Block }
+  | { readonly kind: 'loop' | 'call'; readonly id: string; readonly body: Block }
+  | {
+      readonly kind: 'try';
+      readonly id: string;
+      readonly ending: 'swallow' | 'rethrow' | 'finally';
+      readonly body: Block;
+    }
+  | {
+      readonly kind: 'transaction';
+      readonly id: string;
+      readonly form: 'wrap' | 'dbal' | 'manual';
+      readonly body: Block;
+    };
+
+/** Who calls the handler: a controller, a bus with `doctrine_transaction`, or a controller that has a transaction. */
+export type Caller = 'plain' | 'middleware' | 'wrapped';
+
+export interface Program {
+  readonly seed: number;
+  readonly callers: readonly Caller[];
+  readonly body: Block;
+}
+
+interface Position {
+  readonly depth: number;
+  readonly mayReturn: boolean;
+  readonly isInLoop: boolean;
+}
+
+/** The same seed always gives the same program. It has at least one write and one publish. */
+export function generate(seed: number): Program {
+  const random = createRandom(seed);
+  const chance = (share: number): boolean => random() < share;
+  const pick = <T>(...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)] as T;
+  let count = 0;
+  const id = (): string => `s${(count += 1)}`;
+  const noiseShare = pick(0, 0.25, 0.4, 0.55);
+
+  const write = (
+    path = pick<WritePath>('direct', 'direct', 'repository', 'repository', 'dbal', 'update', 'command'),
+  ): Statement => ({ kind: 'write', id: id(), path });
+  const publish = (): Statement => ({
+    kind: 'publish',
+    id: id(),
+    path: pick('direct', 'direct', 'direct', 'direct', 'direct', 'port', 'helper', 'listener', 'swallowing-port'),
+    stamp: pick('none', 'none', 'none', 'delay', 'after-current-bus'),
+    style: pick(
+      'inline',
+      'inline',
+      'inline',
+      'inline',
+      'variable',
+      'changed-before',
+      'changed-after',
+      'envelope',
+      'result-used',
+    ),
+  });
+
+  const nest = (at: Position, fill: (inner: Position) => Block): Statement => {
+    const depth = at.depth + 1;
+    const kind = pick('if', 'if', 'loop', 'try', 'transaction', 'call');
+    if (kind === 'if') return { kind, id: id(), isTaken: chance(0.7), body: fill({ ...at, depth }) };
+    if (kind === 'loop') return { kind, id: id(), body: fill({ ...at, depth, isInLoop: true }) };
+    if (kind === 'try')
+      return { kind, id: id(), ending: pick('swallow', 'rethrow', 'finally'), body: fill({ ...at, depth }) };
+    const body = fill({ depth, mayReturn: false, isInLoop: false });
+    return kind === 'call'
+      ? { kind, id: id(), body }
+      : { kind, id: id(), form: pick('wrap', 'wrap', 'dbal', 'manual'), body };
+  };
+  const mayNest = (at: Position, share: number, fill: (inner: Position) => Block): Block =>
+    at.depth < 2 && chance(share) ? [nest(at, fill)] : fill(at);
+
+  const other = (at: Position): Statement => {
+    const kind = pick('read', 'count', 'count', 'assign', 'assign', 'external', 'return', 'throw', 'write', 'publish');
+    if (kind === 'write') return write();
+    if (kind === 'publish') return publish();
+    if (kind === 'throw') return { kind, id: id(), isTaken: chance(0.3) };
+    if (kind !== 'return') return { kind, id: id() };
+    if (!at.mayReturn) return { kind: 'count', id: id() };
+    return { kind: at.isInLoop && chance(0.5) ? 'continue' : 'return', id: id(), isTaken: chance(0.3) };
+  };
+  const noise = (at: Position): Block =>
+    chance(noiseShare) ? [...mayNest(at, 0.2, (inner) => [other(inner)]), ...noise(at)] : [];
+
+  const dualWrite = (at: Position): Block => {
+    const part = (make: () => Statement): Block => mayNest(at, noiseShare / 2, () => [make()]);
+    const shape = pick('after', 'after', 'after', 'before', 'aggregate');
+    if (shape === 'aggregate') return [{ kind: 'aggregate', id: id(), path: pick('direct', 'port') }, ...noise(at)];
+    if (shape === 'after') return [...part(write), ...noise(at), ...part(publish), ...noise(at)];
+    const unflushed = mayNest(at, 0.3, (inner) => [write('pending'), ...noise(inner), publish()]);
+    return [...unflushed, ...noise(at), { kind: 'flush', id: id() }];
+  };
+
+  const top = { depth: 0, mayReturn: true, isInLoop: false };
+  const callers = pick<readonly Caller[]>(
+    ['plain'],
+    ['plain'],
+    ['plain'],
+    ['middleware'],
+    ['wrapped'],
+    ['plain', 'middleware'],
+  );
+  const body = [
+    ...noise(top),
+    ...mayNest(top, 0.35, dualWrite),
+    ...(chance(0.15) ? mayNest(top, 0.35, dualWrite) : []),
+    ...noise(top),
+  ];
+  // The middleware flushes by itself.
+  const isFlushLeft = callers.join() === 'middleware' && body.at(-1)?.kind === 'flush' && chance(0.6);
+  return { seed, callers, body: isFlushLeft ? body.slice(0, -1) : body };
+}
+
+export function all(block: Block): Statement[] {
+  return block.flatMap((each) => [each, ...('body' in each ? all(each.body) : [])]);
+}
+
+/** Returns the programs that are one step simpler. */
+export function simplifications(program: Program): Program[] {
+  const callers =
+    program.callers.length > 1 ? program.callers : program.callers[0] === 'plain' ? [] : (['plain'] as const);
+  return [
+    ...simplerBlocks(program.body).map((body) => ({ ...program, body })),
+    ...callers.map((caller) => ({ ...program, callers: [caller] })),
+  ];
+}
+
+function simplerBlocks(block: Block): Block[] {
+  return block.flatMap((each, at) => {
+    const replacements: Block[] = [[]];
+    if ('body' in each) replacements.push(each.body, ...simplerBlocks(each.body).map((body) => [{ ...each, body }]));
+    if ('path' in each && each.path !== 'direct') replacements.push([{ ...each, path: 'direct' }]);
+    if ('stamp' in each && each.stamp !== 'none') replacements.push([{ ...each, stamp: 'none' }]);
+    if ('style' in each && each.style !== 'inline') replacements.push([{ ...each, style: 'inline' }]);
+    return replacements.map((middle) => [...block.slice(0, at), ...middle, ...block.slice(at + 1)]);
+  });
+}

@@ -1,0 +1,119 @@
+<?php
+
+declare(strict_types=1);
+
+namespace Oracle;
+
+use App\Outbox\EventIdStamp;
+use Doctrine\DBAL\Connection;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Exception\TransportException;
+use Symfony\Component\Messenger\Stamp\BusNameStamp;
+use Symfony\Component\Messenger\Stamp\DelayStamp;
+use Symfony\Component\Messenger\Transport\Serialization\SerializerInterface;
+use Symfony\Component\Messenger\Transport\TransportFactoryInterface;
+use Symfony\Component\Messenger\Transport\TransportInterface;
+use Symfony\Contracts\HttpClient\HttpClientInterface;
+
+/** Stands for the broker and for an HTTP service. It records what reaches them, and fails where it is told to. */
+final class Recorder implements TransportFactoryInterface, TransportInterface
+{
+    /** Such as `send s3`. */
+    public ?string $fault = null;
+    public array $sent = [];
+    public array $external = [];
+
+    /** For each open transaction or savepoint, how many messages had been sent when it began. */
+    private array $marks = [];
+
+    public function __construct(private Connection $connection)
+    {
+        $GLOBALS['statementObserver'] = function (string $moment, string $sql): void {
+            if ('before' === $moment) {
+                $this->follow($sql);
+            }
+        };
+    }
+
+    public function start(?string $fault): void
+    {
+        [$this->fault, $this->sent, $this->external, $this->marks] = [$fault, [], [], []];
+    }
+
+    public function send(Envelope $envelope): Envelope
+    {
+        $message = $envelope->getMessage();
+        $isRefused = $this->fault === "send $message->step";
+        $this->sent[] = [
+            'step' => $message->step,
+            'about' => $message->about,
+            'content' => [
+                'class' => $message::class,
+                'itemId' => $message->itemId,
+                'note' => $message->note,
+                'bus' => $envelope->last(BusNameStamp::class)?->getBusName() ?? 'event.bus',
+                // The relay deducts the time that a message has waited.
+                'delayMinutes' => (int) round(($envelope->last(DelayStamp::class)?->getDelay() ?? 0) / 60000),
+            ],
+            'id' => $envelope->last(EventIdStamp::class)?->getEventId(),
+            'isInTransaction' => $this->connection->isTransactionActive(),
+            'isRolledBack' => false,
+            'isRefused' => $isRefused,
+        ];
+
+        return $isRefused ? throw new TransportException('The broker is down.') : $envelope;
+    }
+
+    public function httpClient(): HttpClientInterface
+    {
+        return new class($this) implements HttpClientInterface {
+            public function __construct(private Recorder $recorder)
+            {
+            }
+
+            public function request(string $method, string $url, array $options = []): mixed
+            {
+                $step = basename($url);
+                $this->recorder->external[] = $step;
+
+                return $this->recorder->fault === "external $step" ? throw new \RuntimeException('The service is down.') : null;
+            }
+        };
+    }
+
+    /** Marks the messages that were sent in work that is rolled back. */
+    private function follow(string $sql): void
+    {
+        if ('BEGIN' === $sql || str_starts_with($sql, 'SAVEPOINT')) {
+            $this->marks[strtr($sql, ['SAVEPOINT ' => ''])] = count($this->sent);
+        } elseif (str_starts_with($sql, 'ROLLBACK')) {
+            $from = $this->marks['ROLLBACK' === $sql ? 'BEGIN' : strtr($sql, ['ROLLBACK TO SAVEPOINT ' => ''])] ?? 0;
+            for ($at = $from; $at < count($this->sent); ++$at) {
+                $this->sent[$at]['isRolledBack'] = true;
+            }
+        }
+    }
+
+    public function createTransport(string $dsn, array $options, SerializerInterface $serializer): TransportInterface
+    {
+        return $this;
+    }
+
+    public function supports(string $dsn, array $options): bool
+    {
+        return 'recording://' === $dsn;
+    }
+
+    public function get(): iterable
+    {
+        return [];
+    }
+
+    public function ack(Envelope $envelope): void
+    {
+    }
+
+    public function reject(Envelope $envelope): void
+    {
+    }
+}

@@ -1,0 +1,74 @@
+<?php
+
+declare(strict_types=1);
+
+namespace Oracle;
+
+use App\Outbox\Relay\Relay;
+use App\Outbox\Relay\RelayOptions;
+use Doctrine\DBAL\Connection;
+use Doctrine\Persistence\ManagerRegistry;
+use Symfony\Component\HttpFoundation\Request;
+use Symfony\Component\HttpFoundation\Response;
+use Symfony\Component\HttpKernel\Kernel;
+use Symfony\Component\Messenger\Exception\HandlerFailedException;
+
+/** Runs one request on an empty database, then the relay. All requests share a container, as a worker's messages do. */
+final class Runner
+{
+    public function __construct(private Connection $connection, private ManagerRegistry $doctrine, private Recorder $recorder, private ?Relay $relay = null)
+    {
+    }
+
+    /** @param array{controller: string, action: string, flags: array<string, bool>, fault: ?string} $case */
+    public function run(Kernel $kernel, array $case): array
+    {
+        $this->prepare($case['fault']);
+        [$result, $error] = [null, null];
+        try {
+            $result = $kernel->getContainer()->get($case['controller'])->{$case['action']}($case['flags']);
+        } catch (\Throwable $error) {
+            while ($error instanceof HandlerFailedException) {
+                $error = $error->getPrevious();
+            }
+        }
+        $kernel->terminate(new Request(), new Response());
+        $openTransactions = $this->connection->getTransactionNestingLevel();
+        $this->endTransactions();
+        $outcome = [
+            'result' => json_encode($result),
+            'error' => null === $error ? null : $error::class.': '.strtok($error->getMessage(), "\n"),
+            'openTransactions' => $openTransactions,
+            'items' => $this->connection->fetchFirstColumn("SELECT label FROM item WHERE label <> 'seed' ORDER BY label"),
+            'sent' => $this->recorder->sent,
+            'external' => $this->recorder->external,
+        ];
+
+        $this->recorder->start(null);
+        $this->relay?->relayBatch(RelayOptions::fromEnvironment([]), static fn (): bool => false);
+
+        return $outcome + [
+            'relayed' => $this->recorder->sent,
+            'stuck' => $this->connection->fetchFirstColumn("SELECT last_error FROM outbox WHERE status <> 'sent'"),
+        ];
+    }
+
+    private function prepare(?string $fault): void
+    {
+        $this->doctrine->resetManager();
+        $this->connection->executeQuery('SELECT start_case(?)', [$fault ?? '']);
+        $this->recorder->start($fault);
+    }
+
+    /** Does what the end of a process would. After a failed COMMIT, DBAL and the database disagree on what is open. */
+    private function endTransactions(): void
+    {
+        $native = $this->connection->getNativeConnection();
+        if ($native->inTransaction()) {
+            $native->rollBack();
+        }
+        (function (): void {
+            [$this->transactionNestingLevel, $this->isRollbackOnly] = [0, false];
+        })->bindTo($this->connection, Connection::class)();
+    }
+}

@@ -1,0 +1,41 @@
+<?php
+
+declare(strict_types=1);
+
+// Runs the cases of a JSON file in a project, and prints their outcomes as JSON: php main.php <project> <cases>
+
+use App\Kernel;
+use Oracle\Runner;
+use Symfony\Component\DependencyInjection\ContainerBuilder;
+use Symfony\Component\DependencyInjection\Reference;
+use Symfony\Contracts\HttpClient\HttpClientInterface;
+
+require $argv[1].'/vendor/autoload.php';
+if (!interface_exists(HttpClientInterface::class)) {
+    require __DIR__.'/HttpClientInterface.php';
+}
+require __DIR__.'/Recorder.php';
+require __DIR__.'/Runner.php';
+
+final class OracleKernel extends Kernel
+{
+    public function getProjectDir(): string
+    {
+        return $GLOBALS['argv'][1];
+    }
+
+    protected function build(ContainerBuilder $container): void
+    {
+        $container->register(Oracle\Recorder::class)->setAutowired(true)->addTag('messenger.transport_factory');
+        $container->register(HttpClientInterface::class, HttpClientInterface::class)->setFactory([new Reference(Oracle\Recorder::class), 'httpClient']);
+        $container->register(Runner::class)->setAutowired(true)->setPublic(true);
+        $container->register('logger', Psr\Log\NullLogger::class);
+        $container->setAlias(Psr\Log\LoggerInterface::class, 'logger');
+    }
+}
+
+$kernel = new OracleKernel('prod', false);
+$kernel->boot();
+$runner = $kernel->getContainer()->get(Runner::class);
+$cases = json_decode(file_get_contents($argv[2]), true, 512, JSON_THROW_ON_ERROR);
+echo json_encode(array_map(static fn (array $case): array => $runner->run($kernel, $case), $cases), JSON_THROW_ON_ERROR);

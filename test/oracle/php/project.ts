@@ -1,0 +1,169 @@
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+import { globSync } from 'tinyglobby';
+import { analyse } from '../../../src/analysis/analyse.js';
+import { planMigration } from '../../../src/cli/migration/plan.js';
+import { isForOutbox, type Finding } from '../../../src/core/finding.js';
+import { parsePhp } from '../../../src/frontends/php/parse.js';
+import { contextFor, type RewriteInput } from '../../../src/rewrite/execute.js';
+import { findingsOfHandler, planRewrite, type RewriteStage } from '../../../src/rewrite/planner.js';
+import { toChanges } from '../../../src/rewrite/verify.js';
+import { renderSymfonyRelay } from '../../../src/templates/symfony/place.js';
+import { symfonyRuntimeChanges } from '../../../src/templates/symfony/whitelist.js';
+import { defaultConfig } from '../../../src/workspace/config.js';
+import { resolveServices } from '../../../src/workspace/services.js';
+import { memoryWorkspace } from '../../../src/workspace/workspace.js';
+import { repository } from '../../drivers/runtime.js';
+import { all, type Program } from './grammar.js';
+import { folderOf, render, type Files } from './render.js';
+
+/** What became of one program. */
+export interface Rewrite {
+  readonly codemods: string[];
+  /** The ids of the questions. Each was answered with its first choice. */
+  readonly questions: string[];
+  refusal: string | null;
+}
+
+/** A project with many programs, at each stage. */
+export interface Rewritten {
+  readonly files: Readonly<Record<RewriteStage, Files>>;
+  readonly rewrites: ReadonlyMap<Program, Rewrite>;
+}
+
+/** The files that all programs share. */
+export function baseFiles(): Files {
+  const cwd = path.join(repository, 'test/oracle/php/project');
+  return Object.fromEntries(
+    globSync('**', { cwd, dot: true }).map((file) => [file, readFileSync(path.join(cwd, file), 'utf8')]),
+  );
+}
+
+function serviceOf(files: Files): ReturnType<typeof resolveServices>[number] {
+  const [service] = resolveServices(memoryWorkspace(files), defaultConfig);
+  if (service === undefined) throw new Error('The generated project has no service.');
+  return service;
+}
+
+/** Adds what `migration outbox` and `relay` write. */
+export function withOutbox(files: Files): Files {
+  const wishes = {
+    role: 'outbox',
+    name: null,
+    now: 0,
+    tool: null,
+    database: 'postgresql',
+    live: null,
+    isConcurrent: false,
+  } as const;
+  const target = { workspace: memoryWorkspace(files), service: serviceOf(files), tables: defaultConfig.tables };
+  const { changes } = planMigration({ ...target, config: defaultConfig, ...wishes });
+  return {
+    ...files,
+    ...Object.fromEntries(changes.map(({ file, after }) => [file, after ?? ''])),
+    ...Object.fromEntries(renderSymfonyRelay(target).map(({ file, content }) => [file, content])),
+  };
+}
+
+export function withPrograms(base: Files, programs: readonly Program[], scope?: Parameters<typeof render>[1]): Files {
+  return { ...base, ...Object.fromEntries(programs.flatMap((program) => Object.entries(render(program, scope)))) };
+}
+
+/** Puts each whole handler in a scope, without the tool. This tests the run time on programs that the tool refuses. */
+export function byHand(base: Files, programs: readonly Program[]): Rewritten {
+  const { newFiles } = symfonyRuntimeChanges(memoryWorkspace(base), serviceOf(base), {
+    messages: ['App\\Message\\Event'],
+    ports: [],
+  });
+  const routed = { ...base, ...Object.fromEntries(newFiles.map(({ file, content }) => [file, content])) };
+  const rewriteOf = (program: Program): Rewrite => ({
+    codemods: ['by-hand'],
+    questions: ['by-hand'],
+    refusal: changesPostponedMessage(program) ? 'changes-message' : null,
+  });
+  return {
+    files: {
+      'dual-publish': withPrograms(routed, programs, 'dualPublish'),
+      'outbox-only': withPrograms(routed, programs, 'storeOnly'),
+    },
+    rewrites: new Map(programs.map((program) => [program, rewriteOf(program)])),
+  };
+}
+
+/** A scope stores a message at its dispatch, where Messenger would have sent it later, with the change. */
+function changesPostponedMessage({ body }: Program): boolean {
+  return all(body).some(
+    (each) => each.kind === 'publish' && each.stamp === 'after-current-bus' && each.style === 'changed-after',
+  );
+}
+
+/** Plans with the tool. Each analysis serves all programs, and shows whether the previous rewrite has taken effect. */
+export function byTool(base: Files, programs: readonly Program[]): Rewritten {
+  const rewrites = new Map(
+    programs.map((program): [Program, Rewrite] => [program, { codemods: [], questions: [], refusal: null }]),
+  );
+  const dual = rewriteAll(withPrograms(base, programs), 'dual-publish', rewrites);
+  for (const rewrite of rewrites.values()) if (rewrite.codemods.length === 0) rewrite.refusal ??= 'no-finding';
+  return { files: { 'dual-publish': dual, 'outbox-only': rewriteAll(dual, 'outbox-only', rewrites) }, rewrites };
+}
+
+/** A program may have several handlers. Each round rewrites one of them. */
+const MAX_ROUNDS = 4;
+
+function rewriteAll(start: Files, to: RewriteStage, rewrites: Rewritten['rewrites']): Files {
+  const from = to === 'dual-publish' ? 'legacy' : 'dual-publish';
+  const files = { ...start };
+  for (let round = 0; ; round += 1) {
+    const workspace = memoryWorkspace({ ...files });
+    const input = { workspace, config: defaultConfig, analysis: analyse(workspace, defaultConfig) };
+    const open = input.analysis.result.findings.filter((finding) => isForOutbox(finding) && finding.stage === from);
+    let hasChanged = false;
+    for (const [program, rewrite] of rewrites) {
+      const finding = open.find(({ handler }) => handler.file.startsWith(`${folderOf(program)}/`));
+      if (finding === undefined || rewrite.refusal !== null) continue;
+      const changes = round < MAX_ROUNDS ? plan({ input, finding, to, rewrite }, {}) : 'still-reported';
+      if (typeof changes === 'string') rewrite.refusal = to === 'dual-publish' ? changes : `${changes} (${to})`;
+      else Object.assign(files, changes);
+      hasChanged ||= typeof changes !== 'string';
+    }
+    if (!hasChanged) return files;
+  }
+}
+
+interface Step {
+  readonly input: RewriteInput;
+  readonly finding: Finding;
+  readonly to: RewriteStage;
+  readonly rewrite: Rewrite;
+}
+
+/** What a result may hold besides edits. */
+interface Obstacles {
+  readonly reason?: { readonly code: string };
+  readonly reasons?: readonly { readonly code: string }[];
+  readonly questions?: readonly { readonly id: string; readonly choices: readonly { readonly value: string }[] }[];
+}
+
+/** Returns the changed files, or the reason for a refusal. */
+function plan(step: Step, answers: Readonly<Record<string, string>>): Files | string {
+  const { input, finding, to, rewrite } = step;
+  const findings = findingsOfHandler(input.analysis, finding) ?? [finding];
+  const { codemod, result } = planRewrite(findings, to, contextFor(input, finding.handler.file, { answers, gate: [] }));
+  if (result.kind === 'edits') {
+    const changes = toChanges(input.workspace, result.edits, result.newFiles).map(
+      ({ file, after }) => [file, after ?? ''] as const,
+    );
+    if (changes.some(([file, text]) => file.endsWith('.php') && parsePhp(text).errors.length > 0))
+      return 'does-not-parse';
+    if (to === 'dual-publish') rewrite.codemods.push(codemod ?? '');
+    rewrite.questions.push(...Object.keys(answers));
+    return Object.fromEntries(changes);
+  }
+  const { reason, reasons = [], questions = [] } = result as Obstacles;
+  const unanswered = questions.filter(({ id }) => !(id in answers));
+  if (unanswered.length === 0 || reasons.length > 0) return (reasons[0] ?? reason)?.code ?? 'unanswered';
+  return plan(step, {
+    ...answers,
+    ...Object.fromEntries(unanswered.map(({ id, choices }) => [id, choices[0]?.value ?? ''])),
+  });
+}

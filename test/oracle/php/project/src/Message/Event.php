@@ -1,0 +1,15 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Message;
+
+abstract class Event
+{
+    public string $note = '';
+
+    /** @param string|null $about the label of the row that it reports */
+    public function __construct(public readonly string $step, public readonly ?string $about, public readonly ?int $itemId = null)
+    {
+    }
+}

@@ -1,0 +1,236 @@
+import { all, type Block, type Statement } from './grammar.js';
+
+/** What a statement can refer to. */
+interface Scope {
+  /** Variables of the loops around it. They make its labels unique. */
+  readonly loops: readonly string[];
+  /** The last write that has run on every way here: its label as PHP, and its entity if that is in scope. */
+  readonly last: { readonly label: string; readonly entity: string | null } | null;
+  /** Collects the private methods. */
+  readonly methods: string[];
+}
+
+type Of<Kind extends Statement['kind']> = Statement & { readonly kind: Kind };
+type Lines = readonly string[];
+
+export const indent = (lines: Lines): Lines => lines.map((line) => (line === '' ? '' : `    ${line}`));
+
+export function method(signature: string, body: Lines): string {
+  return indent([signature, '{', ...indent(body), '}']).join('\n');
+}
+
+/** Returns the lines of a function's body. It returns what its variables hold at the end. */
+export function renderBody(block: Block, methods: string[], scope: Scope = { loops: [], last: null, methods }): Lines {
+  const { lines } = renderBlock(block, scope);
+  const results = block.flatMap((each) => (hasEntity(each) ? [`$${each.id}->getId()`] : []));
+  const assigned = all(block).flatMap(({ kind, id }) => (kind === 'assign' ? [`$${id} ?? 'unset'`] : []));
+  const start = usesTotal(block) ? ['$total = 0;'] : [];
+  return [...start, ...lines, '', `return [${[...start.map(() => '$total'), ...results, ...assigned].join(', ')}];`];
+}
+
+function hasEntity(statement: Statement): boolean {
+  return statement.kind === 'aggregate' || (statement.kind === 'write' && !/dbal|command/.test(statement.path));
+}
+
+function usesTotal(block: Block): boolean {
+  return all(block).some(
+    (each) =>
+      /^(?:read|count)$/.test(each.kind) ||
+      (each.kind === 'try' && each.ending !== 'rethrow') ||
+      ('style' in each && each.style === 'result-used'),
+  );
+}
+
+function renderBlock(block: Block, start: Scope): { readonly lines: Lines; readonly scope: Scope } {
+  const lines: string[] = [];
+  let scope = start;
+  for (const statement of block) {
+    lines.push(...render(statement, scope));
+    scope = { ...scope, last: lastAfter(statement, scope) };
+  }
+  return { lines, scope };
+}
+
+function lastAfter(statement: Statement, scope: Scope): Scope['last'] {
+  if (statement.kind === 'write' || statement.kind === 'aggregate')
+    return { label: labelOf(statement, scope), entity: hasEntity(statement) ? `$${statement.id}` : null };
+  const alwaysCompletes =
+    statement.kind === 'transaction' ||
+    statement.kind === 'call' ||
+    (statement.kind === 'try' && statement.ending !== 'swallow');
+  if (!alwaysCompletes) return scope.last;
+  const { last } = renderBlock(statement.body, { ...scope, methods: [] }).scope;
+  return last === scope.last || last === null ? last : { label: last.label, entity: null };
+}
+
+function labelOf({ id }: Statement, { loops }: Scope): string {
+  return loops.length === 0 ? `'${id}'` : `"${[id, ...loops].join('-')}"`;
+}
+
+function render(statement: Statement, scope: Scope): Lines {
+  const { id } = statement;
+  const guarded = (body: Lines): Lines => [`if ($flags['${id}']) {`, ...indent(body), '}'];
+  switch (statement.kind) {
+    case 'write':
+      return renderWrite(statement, scope);
+    case 'publish':
+      return renderPublish(statement, scope);
+    case 'aggregate':
+      return [
+        `$${id} = new Item(${labelOf(statement, scope)});`,
+        `$${id}->place();`,
+        `$this->items->save($${id});`,
+        ...(statement.path === 'port'
+          ? [`$this->publisher->publish(...$${id}->releaseEvents());`]
+          : [`foreach ($${id}->releaseEvents() as $event) {`, '    $this->bus->dispatch($event);', '}']),
+      ];
+    case 'flush':
+      return ['$this->entityManager->flush();'];
+    case 'read':
+      return ['$total += 100 * $this->items->count([]);'];
+    case 'count':
+      return ['++$total;'];
+    case 'assign':
+      return [`$${id} = ${scope.last?.entity == null ? labelOf(statement, scope) : `${scope.last.entity}->getId()`};`];
+    case 'external':
+      return [`$this->http->request('POST', 'https://example.com/'.${labelOf(statement, scope)});`];
+    case 'return':
+      return guarded([`return ['${id}'];`]);
+    case 'continue':
+      return scope.loops.length === 0 ? [] : guarded(['continue;']);
+    case 'throw':
+      return guarded([`throw new \\DomainException('${id}');`]);
+    case 'if':
+      return guarded(renderBlock(statement.body, scope).lines);
+    case 'loop': {
+      const { lines } = renderBlock(statement.body, { ...scope, loops: [...scope.loops, `$${id}`] });
+      return [`foreach ([1, 2] as $${id}) {`, ...indent(lines), '}'];
+    }
+    case 'try':
+      return ['try {', ...indent(renderBlock(statement.body, scope).lines), ...ENDINGS[statement.ending], '}'];
+    case 'transaction':
+      return renderTransaction(statement, scope);
+    case 'call':
+      return renderCall(statement, scope);
+  }
+}
+
+const ENDINGS = {
+  swallow: [
+    '} catch (\\Exception $exception) {',
+    '    $this->logger->error($exception->getMessage());',
+    '    $total -= 1000;',
+  ],
+  rethrow: [
+    '} catch (\\Exception $exception) {',
+    '    $this->logger->error($exception->getMessage());',
+    '    throw $exception;',
+  ],
+  finally: ['} finally {', '    ++$total;'],
+};
+
+function renderWrite(statement: Of<'write'>, scope: Scope): Lines {
+  const label = labelOf(statement, scope);
+  const item = `$${statement.id}`;
+  const create = `${item} = new Item(${label});`;
+  switch (statement.path) {
+    case 'direct':
+      return [create, `$this->entityManager->persist(${item});`, '$this->entityManager->flush();'];
+    case 'pending':
+      return [create, `$this->entityManager->persist(${item});`];
+    case 'repository':
+      return [create, `$this->items->save(${item});`];
+    case 'update':
+      return [
+        `${item} = $this->items->findOneBy(['label' => 'seed'], ['id' => 'ASC']);`,
+        `${item}->rename(${label});`,
+        '$this->entityManager->flush();',
+      ];
+    case 'dbal':
+      return [`$this->connection->insert('item', ['label' => ${label}]);`];
+    case 'command':
+      return [`$this->bus->dispatch(new AddItem(${label}));`];
+  }
+}
+
+const STAMPS = {
+  none: '',
+  delay: ', [new DelayStamp(600000)]',
+  'after-current-bus': ', [new DispatchAfterCurrentBusStamp()]',
+};
+
+function renderPublish(statement: Of<'publish'>, scope: Scope): Lines {
+  const { id, path, style } = statement;
+  const { last } = scope;
+  const args = [
+    labelOf(statement, scope),
+    last?.label ?? 'null',
+    ...(last?.entity == null ? [] : [`${last.entity}->getId()`]),
+  ];
+  const className = Number(id.slice(1)) % 3 === 0 ? 'Changed' : 'Placed';
+  const message = `new ${className}(${args.join(', ')})`;
+  const stamps = STAMPS[statement.stamp];
+  if (path === 'port') return [`$this->publisher->publish(${message});`];
+  if (path === 'swallowing-port') return [`$this->publisher->tryToPublish(${message});`];
+  if (path === 'listener') return [`$this->dispatcher->dispatch(new Saved(${args.join(', ')}));`];
+  if (path === 'helper') {
+    scope.methods.push(
+      method(`private function announce${id}(${className} $event): void`, [`$this->bus->dispatch($event${stamps});`]),
+    );
+    return [`$this->announce${id}(${message});`];
+  }
+  if (style === 'inline') return [`$this->bus->dispatch(${message}${stamps});`];
+  if (style === 'envelope') return [`$this->bus->dispatch(new Envelope(${message}${stamps}));`];
+  if (style === 'result-used')
+    return [
+      `$envelope = $this->bus->dispatch(${message}${stamps});`,
+      '$total += strlen($envelope->getMessage()->step);',
+    ];
+  const change = `$${id}->note = 'changed';`;
+  const dispatch = `$this->bus->dispatch($${id}${stamps});`;
+  return [
+    `$${id} = ${message};`,
+    ...{ variable: [dispatch], 'changed-before': [change, dispatch], 'changed-after': [dispatch, change] }[style],
+  ];
+}
+
+function renderTransaction({ form, body }: Of<'transaction'>, scope: Scope): Lines {
+  const { lines } = renderBlock(body, scope);
+  if (form === 'manual') {
+    const rollBack = [
+      '} catch (\\Throwable $exception) {',
+      '    $this->connection->rollBack();',
+      '    throw $exception;',
+      '}',
+    ];
+    return [
+      '$this->connection->beginTransaction();',
+      'try {',
+      ...indent([...lines, '$this->connection->commit();']),
+      ...rollBack,
+    ];
+  }
+  const text = lines.join('\n');
+  const captured = ['$flags', ...scope.loops, scope.last?.entity ?? '$none', '&$total'].filter((name) =>
+    new RegExp(`\\${name.replace('&', '')}\\b`).test(text),
+  );
+  const runner = form === 'wrap' ? 'entityManager->wrapInTransaction' : 'connection->transactional';
+  return [
+    `$this->${runner}(function ()${captured.length === 0 ? '' : ` use (${captured.join(', ')})`}: void {`,
+    ...indent(lines),
+    '});',
+  ];
+}
+
+function renderCall({ id, body }: { readonly id: string; readonly body: Block }, scope: Scope): Lines {
+  const entity = scope.last?.entity == null ? [] : [scope.last.entity];
+  const parameters = [
+    'array $flags',
+    ...scope.loops.map((name) => `int ${name}`),
+    ...entity.map((name) => `Item ${name}`),
+  ];
+  scope.methods.push(
+    method(`private function run${id}(${parameters.join(', ')}): array`, renderBody(body, scope.methods, scope)),
+  );
+  return [`$this->run${id}(${['$flags', ...scope.loops, ...entity].join(', ')});`];
+}
