@@ -46,7 +46,7 @@ function print() {
   console.log(`${rewrites.length} generated, ${done.length} rewritten (${asked.length} after a question), ${comparisons} runs compared, ${failures.length} differences`);
   const lists = {
     'by codemod': done.flatMap(({ codemods }) => codemods),
-    questions: asked.flatMap(({ questions }) => questions.map((id) => id.split(':')[0])),
+    questions: asked.flatMap(({ questions }) => questions),
     refused: rewrites.flatMap(({ refusal }) => refusal ?? []),
     differences: failures.map(({ rule }) => rule),
   };

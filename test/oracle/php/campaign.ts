@@ -80,7 +80,7 @@ async function check(host: Host, { programs, by, sabotage = (text) => text }: Ba
     baseline.forEach((expected, at) => {
       const { program } = expected;
       const rewrite = rewrites.get(program) as Rewrite;
-      const runs = { ...expected, stage, wasAsked: rewrite.questions.length > 0, rewritten: outcomes[at] as Outcome };
+      const runs = { ...expected, stage, questions: rewrite.questions, rewritten: outcomes[at] as Outcome };
       const rule = failures.has(program) ? undefined : findBrokenRule(runs);
       if (rule === undefined) return;
       const before = render(program);

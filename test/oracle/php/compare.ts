@@ -5,8 +5,8 @@ import type { Case, Fault, Message, Outcome } from './host.js';
 
 export interface Runs extends Case {
   readonly stage: RewriteStage;
-  /** The tool asked before it rewrote. */
-  readonly wasAsked: boolean;
+  /** The kinds of question that the tool asked. The answer to each allows some differences. */
+  readonly questions: readonly string[];
   /** The old handler without a fault. */
   readonly undisturbed: Outcome;
   readonly old: Outcome;
@@ -39,8 +39,8 @@ const deliveredBy = ({ sent, relayed }: Outcome): Message[] => [
 ];
 
 /** Nothing may differ without a fault, except that a user may agree to a rollback where the handler throws. */
-function isCalm({ fault, wasAsked, program }: Runs): boolean {
-  return fault === null && !(wasAsked && all(program.body).some((each) => each.kind === 'throw' && each.isTaken));
+function isCalm({ fault, questions, program }: Runs): boolean {
+  return fault === null && !(questions.includes('throw') && all(program.body).some((each) => each.kind === 'throw' && each.isTaken));
 }
 
 /** Each rule returns true if it is broken. */
@@ -101,10 +101,10 @@ const rules = {
   'error-lost': (runs: Runs) => {
     // A send that waits for a caller's commit can only log its error, and the relay's sends are not the handler's.
     const isSendKept =
-      runs.stage === 'dual-publish' && !runs.wasAsked && !runs.old.sent.some((each) => each.isInTransaction);
+      runs.stage === 'dual-publish' && !runs.questions.includes('send') && !runs.old.sent.some((each) => each.isInTransaction);
     const mayBeLost = isFault(runs, /send/) && !(isSendKept && runs.caller === 'plain');
     return !mayBeLost && runs.old.error !== null && runs.rewritten.error === null && runs.undisturbed.error === null;
   },
   'new-error': (runs: Runs) =>
-    !runs.wasAsked && isFault(runs, /write|send|external/) && runs.old.error === null && runs.rewritten.error !== null,
+     isFault(runs, /write|send|external/) && runs.old.error === null && runs.rewritten.error !== null,
 };

@@ -20,7 +20,7 @@ import { folderOf, render, type Files } from './render.js';
 /** What became of one program. */
 export interface Rewrite {
   readonly codemods: string[];
-  /** The ids of the questions. Each was answered with its first choice. */
+  /** The kinds of the questions. Each was answered with its first choice. */
   readonly questions: string[];
   refusal: string | null;
 }
@@ -78,7 +78,7 @@ export function byHand(base: Files, programs: readonly Program[]): Rewritten {
   const routed = { ...base, ...Object.fromEntries(newFiles.map(({ file, content }) => [file, content])) };
   const rewriteOf = (program: Program): Rewrite => ({
     codemods: ['by-hand'],
-    questions: ['by-hand'],
+    questions: ['throw', 'send'],
     refusal: changesPostponedMessage(program) ? 'changes-message' : null,
   });
   return {
@@ -156,7 +156,7 @@ function plan(step: Step, answers: Readonly<Record<string, string>>): Files | st
     if (changes.some(([file, text]) => file.endsWith('.php') && parsePhp(text).errors.length > 0))
       return 'does-not-parse';
     if (to === 'dual-publish') rewrite.codemods.push(codemod ?? '');
-    rewrite.questions.push(...Object.keys(answers));
+    rewrite.questions.push(...Object.keys(answers).map((id) => id.replace(/:.*/, '')));
     return Object.fromEntries(changes);
   }
   const { reason, reasons = [], questions = [] } = result as Obstacles;
