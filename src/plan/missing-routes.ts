@@ -6,6 +6,7 @@ import { codeFile, findCodeFile } from '../templates/language.js';
 import { readRoutedTypes, readRoutes } from '../templates/routes.js';
 import { serviceOf } from '../workspace/services.js';
 import type { Workspace } from '../workspace/workspace.js';
+import { findMissingSymfonyRoutes } from './symfony-routes.js';
 
 /** A stored event that the relay may be unable to publish. */
 export interface MissingRoute extends StoredEvent {
@@ -24,6 +25,7 @@ export function findMissingRoutes(
 ): readonly MissingRoute[] {
   const own = stored.filter(({ callers: [entry] }) => serviceOf(services, entry?.file ?? '')?.name === service.name);
   if (own.length === 0) return [];
+  if (service.orm === 'doctrine') return findMissingSymfonyRoutes(workspace, service, own);
   const file = codeFile(workspace, service, 'routes');
   const routeFiles = readRouteFiles(workspace, service);
   const hasRelay = findCodeFile(workspace, service, 'relay/relay') !== null;

@@ -4,6 +4,20 @@ import type { Manifest } from './manifests.js';
 import { isInFolder, joinPath } from './paths.js';
 import type { Workspace } from './workspace.js';
 
+/** The Composer packages of each bus. */
+export const phpBusPackages: Readonly<Record<string, readonly string[]>> = {
+  'symfony-messenger': [
+    'symfony/messenger',
+    'symfony/amqp-messenger',
+    'symfony/doctrine-messenger',
+    'symfony/redis-messenger',
+    'symfony/amazon-sqs-messenger',
+    'symfony/beanstalkd-messenger',
+  ],
+  'php-amqplib': ['php-amqplib/php-amqplib', 'php-amqplib/rabbitmq-bundle'],
+  enqueue: ['enqueue/enqueue', 'enqueue/enqueue-bundle'],
+};
+
 /** Every readable composer.json, the root's first: PHP's counterpart of package.json. */
 export function findComposerManifests(workspace: Workspace): readonly Manifest[] {
   return workspace
@@ -112,6 +126,7 @@ export function composerDatabase(workspace: Workspace, root: string): ComposerDa
   const lines = [
     '.env',
     '.env.dist',
+    '.env.example',
     'config/packages/doctrine.yaml',
     'config/packages/doctrine.php',
     'app/config/config.yml',

@@ -1,5 +1,11 @@
 import type { Config, ServiceConfig } from '../core/config.js';
-import { composerDatabase, composerPackages, findComposerManifests, phpOutboxFolder } from './composer.js';
+import {
+  composerDatabase,
+  composerPackages,
+  findComposerManifests,
+  phpBusPackages,
+  phpOutboxFolder,
+} from './composer.js';
 import type { PartialServiceConfig } from './config.js';
 import { findDatabaseVariable, variablesIn } from './database-variable.js';
 import { findManifests, findManifestsBeside, findNestProjects, type Manifest } from './manifests.js';
@@ -218,7 +224,7 @@ function describe(
     name,
     root,
     orm,
-    buses: Object.entries(busPackages)
+    buses: Object.entries({ ...busPackages, ...phpBusPackages })
       .filter(([, packages]) => packages.some((dependency) => dependencies.has(dependency)))
       .map(([bus]) => bus),
     database: detectDatabase(workspace, { root, orm }, dependencies).value,

@@ -32,7 +32,7 @@ const messenger = (transports: string): Files => ({
 const base: Files = {
   ...composer(),
   ...messenger("async: 'amqp://localhost'"),
-  '.env': 'DATABASE_URL="postgresql://app@127.0.0.1:9/app?serverVersion=16"\n',
+  'config/packages/doctrine.yaml': 'doctrine:\n  dbal:\n    driver: pdo_pgsql\n',
   'src/Kernel.php': '<?php\n\nnamespace App;\n\nclass Kernel\n{\n}\n',
 };
 const placed = { root: '.', outbox: 'src/Outbox' };
@@ -134,7 +134,9 @@ describe('wiring by hand', () => {
   test('is asked for where the project has no config/packages', async () => {
     const shop = project();
     shop.remove('config');
-    expect((await shop.run('migration', 'outbox')).stderr).toMatch(/wire-by-hand .*Import that file/);
+    expect((await shop.run('migration', 'outbox', '--database', 'postgresql')).stderr).toMatch(
+      /wire-by-hand .*Import that file/,
+    );
   });
 });
 
@@ -192,6 +194,68 @@ describe('relay', () => {
   });
 });
 
+describe('a project that stores OrderPlaced', () => {
+  const php = (code: string): string => `<?php\n\nnamespace App;\n\n${code}\n`;
+  const handler = (body: string): string =>
+    php(`use Doctrine\\ORM\\EntityManagerInterface;
+use Symfony\\Component\\Messenger\\Attribute\\AsMessageHandler;
+
+#[AsMessageHandler]
+final class Bill
+{
+    public function __construct(private EntityManagerInterface $em, private Outbox\\Inbox $inbox) {}
+
+    public function __invoke(OrderPlaced $message): void
+    {
+        ${body}
+    }
+}`);
+  const save = '$this->em->persist(new Order()); $this->em->flush();';
+
+  async function storing(allowed: string) {
+    const shop = project({
+      'config/packages/routing.yaml': 'framework:\n  messenger:\n    routing:\n      App\\OrderPlaced: async\n',
+      'src/Order.php': php('class Order {}'),
+      'src/DomainEvent.php': php('interface DomainEvent {}'),
+      'src/OrderEvent.php': php('abstract class OrderEvent implements \\Stringable, DomainEvent {}'),
+      'src/OrderPlaced.php': php('final class OrderPlaced extends OrderEvent {}'),
+      'src/Bill.php': handler(save),
+      'src/PlaceOrder.php': php(`final class PlaceOrder
+{
+    public function __construct(private \\Doctrine\\ORM\\EntityManagerInterface $em, private Outbox\\Outbox $outbox) {}
+
+    public function __invoke(): void
+    {
+        $this->em->wrapInTransaction(function (): void { ${save} $this->outbox->store(new OrderPlaced()); });
+    }
+}`),
+    });
+    for (const role of ['outbox', 'inbox']) await shop.run('migration', role, '--write');
+    const { newFiles } = symfonyRuntimeChanges(memoryWorkspace(base), placed, { messages: [allowed], ports: [] });
+    for (const { file, content } of newFiles) shop.write(file, content);
+    return shop;
+  }
+
+  test('fails the check unless a route names the message or one of its supertypes', async () => {
+    expect(await (await storing('App\\Other')).run('check')).toMatchObject({
+      code: 1,
+      stdout: expect.stringMatching(/missing-route\n +'OrderPlaced' is stored at src\/PlaceOrder\.php/),
+    });
+    expect(await (await storing('App\\DomainEvent')).run('check')).toMatchObject({ code: 0 });
+  });
+
+  test('gets its relay only when the subscriber has an inbox', async () => {
+    const shop = await storing('App\\DomainEvent');
+    expect(await shop.run('relay', '--write')).toMatchObject({
+      code: 1,
+      stdout: expect.stringMatching(/subscriber-without-inbox +'Bill\.__invoke'/),
+    });
+    shop.write('src/Bill.php', handler(`$this->inbox->handleOnce($message, 'bill', function (): void { ${save} });`));
+    expect((await shop.run('relay', '--write')).code).toBe(0);
+    expect((await shop.run('status', '--format', 'json')).stdout).toContain('"relay": true');
+  });
+});
+
 test("update merges a newer template with the user's edits", async () => {
   const shop = project();
   await shop.run('migration', 'outbox', '--write');
@@ -218,6 +282,10 @@ describe('init', () => {
       /for 'async' may leave[^]*doctrine:\/\/default[^]*After an upgrade to Symfony 8\.2[^]*no history of sent/,
     );
     expect(text).not.toContain('needs no other outbox');
+  });
+
+  test('names the bus', async () => {
+    expect((await project().run('init')).stdout).toMatch(/bus +symfony-messenger\n/);
   });
 
   test("offers 'outbox:' where Symfony has it", async () => {

@@ -72,6 +72,15 @@ const projects: readonly (readonly [string, Dialect, ShopOptions])[] = [
 ];
 
 describe.skipIf(!php.available)('the generated PHP is wired into a project', () => {
+  it('that only consumes, and has the inbox alone', async () => {
+    const shop = await Shop.create('sqlite');
+    for (const file of ['src/Outbox', 'src/ScenarioCommand.php', 'var/cache'])
+      rmSync(path.join(shop.root, file), { recursive: true });
+    await shop.outboxify('migration', 'inbox', '--database', 'sqlite', '--write');
+    expect(await shop.console(['lint:container'])).toContain('[OK]');
+    expect(await shop.console(['app:inbox:purge', '--days=1'])).toContain('Deleted 0');
+  });
+
   for (const [name, dialect, options] of projects) {
     it.skipIf(!isHere[dialect])(`with ${name}`, async () => {
       const shop = await Shop.create(dialect, options);

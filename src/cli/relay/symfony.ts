@@ -8,6 +8,7 @@ import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import type { ScanResult } from '../../core/report.js';
 import { readSymfonySettings } from '../../frontends/symfony/read-settings.js';
 import { handlersOf } from '../../plan/handlers.js';
+import { distinctRoutes, findMissingRoutes } from '../../plan/missing-routes.js';
 import { formatNewChanges, formatNewFiles } from '../../rewrite/source/format.js';
 import { isSameCode } from '../../rewrite/source/same-code.js';
 import { hasSymfonyCode, outboxNamespace } from '../../templates/symfony/application.js';
@@ -37,14 +38,15 @@ export async function runSymfonyRelay(
       hint: "Run 'outboxify migration outbox --write', then bring a handler to dual-publish.",
     });
   }
-  const reasons = gate(context, service, analyse(context.workspace, context.config).result);
+  const { result } = analyse(context.workspace, context.config);
+  const reasons = gate(context, service, result);
   const open = [...(options.force === undefined ? reasons : []), ...(await olderCode(context, service))];
   const outcome = open.length > 0 ? refused(open) : await write(context, options, service);
   report(context, options, {
     outcome,
     service,
     passed: options.force === undefined ? [] : reasons,
-    warnings: findWarnings(context, service),
+    warnings: findWarnings(context, service, result),
     steps: ["install PHP's pcntl extension, so that SIGTERM lets the relay finish its message"],
     hasModule: false,
   });
@@ -78,8 +80,14 @@ function gate({ workspace, config }: CommandContext, service: ServiceConfig, res
     .map((subscriber) => withoutInbox(subscriber, result.subscribers, 'the whitelist'));
 }
 
-/** Both paths have to deliver the event id, or the inbox takes the second copy for a new message. */
-function findWarnings({ workspace }: CommandContext, service: ServiceConfig): readonly Reason[] {
+function findWarnings(
+  { workspace, config }: CommandContext,
+  service: ServiceConfig,
+  { stored = [] }: ScanResult,
+): readonly Reason[] {
+  const missing = findMissingRoutes(workspace, service, { stored, services: resolveServices(workspace, config) });
+  const routes = distinctRoutes(missing).map(({ message }) => ({ code: 'missing-route', message }));
+  // Both paths have to deliver the event id, or the inbox takes the second copy for a new message.
   const stamp = `${outboxNamespace(workspace, service) ?? ''}\\EventIdStamp`;
   const serializers = [...readSymfonySettings(workspace, service.root).messenger.transports]
     .filter(([, { serializer }]) => serializer !== null && !/^messenger\.transport\.\w+_serializer$/.test(serializer))
@@ -93,7 +101,7 @@ function findWarnings({ workspace }: CommandContext, service: ServiceConfig): re
       code: 'unconfirmed-transport',
       message: `A row counts as sent when '${type}' returns. Make it wait for the broker's confirmation, throw when it fails, and send an id of the message for the inbox.`,
     }));
-  return [...serializers, ...ports];
+  return [...routes, ...serializers, ...ports];
 }
 
 async function write(context: CommandContext, options: RelayOptions, service: ServiceConfig): Promise<ChangeOutcome> {

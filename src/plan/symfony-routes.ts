@@ -1,0 +1,46 @@
+import path from 'node:path';
+import type { ServiceConfig } from '../core/config.js';
+import type { StoredEvent } from '../core/finding.js';
+import { readSymfonyRoutes, shortName } from '../templates/symfony/whitelist.js';
+import { filesIn, type Workspace } from '../workspace/workspace.js';
+import type { MissingRoute } from './missing-routes.js';
+
+/** Returns the messages that a Symfony service stores and its whitelist lacks. Types are compared by their short names. */
+export function findMissingSymfonyRoutes(
+  workspace: Workspace,
+  service: ServiceConfig,
+  stored: readonly StoredEvent[],
+): readonly MissingRoute[] {
+  const allowed = readSymfonyRoutes(workspace, service)
+    .filter(({ kind }) => kind === 'message')
+    .map(({ type }) => shortName(type));
+  return stored.flatMap((event): MissingRoute[] => {
+    const place = `${event.file}:${event.line}`;
+    if (event.type === null) {
+      const message = `The class of the message stored at ${place} is not known, so it may have no route in '${service.outbox}/Routes'. Declare its type.`;
+      return [{ ...event, isCertain: false, message }];
+    }
+    if (
+      allowed.includes(event.type) ||
+      supertypes(workspace, service, event.type).some((type) => allowed.includes(type))
+    )
+      return [];
+    const message = `'${event.type}' is stored at ${place} and has no route, so the relay never sends it. Add a class to '${service.outbox}/Routes' that implements Route and returns '${event.type}::class' from type().`;
+    return [{ ...event, isCertain: true, message }];
+  });
+}
+
+/** Follows `extends` and `implements` through the files that PSR-4 names after their classes. */
+function supertypes(workspace: Workspace, { root }: ServiceConfig, type: string): readonly string[] {
+  // The loop also visits the names that it adds.
+  const types = new Set([type]);
+  for (const name of types) {
+    for (const file of filesIn(workspace, root).filter((each) => path.posix.basename(each) === `${name}.php`)) {
+      const [, heritage = ''] =
+        /\b(?:class|interface|enum)\s+\S+\s+((?:extends|implements)\s[^{;]*)\{/.exec(workspace.read(file) ?? '') ?? [];
+      for (const parent of heritage.split(/[\s,]+/))
+        if (!/^(?:extends|implements|)$/.test(parent)) types.add(shortName(parent));
+    }
+  }
+  return [...types];
+}
