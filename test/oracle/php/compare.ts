@@ -40,7 +40,10 @@ const deliveredBy = ({ sent, relayed }: Outcome): Message[] => [
 
 /** Nothing may differ without a fault, except that a user may agree to a rollback where the handler throws. */
 function isCalm({ fault, questions, program }: Runs): boolean {
-  return fault === null && !(questions.includes('throw') && all(program.body).some((each) => each.kind === 'throw' && each.isTaken));
+  return (
+    fault === null &&
+    !(questions.includes('throw') && all(program.body).some((each) => each.kind === 'throw' && each.isTaken))
+  );
 }
 
 /** Each rule returns true if it is broken. */
@@ -101,10 +104,12 @@ const rules = {
   'error-lost': (runs: Runs) => {
     // A send that waits for a caller's commit can only log its error, and the relay's sends are not the handler's.
     const isSendKept =
-      runs.stage === 'dual-publish' && !runs.questions.includes('send') && !runs.old.sent.some((each) => each.isInTransaction);
+      runs.stage === 'dual-publish' &&
+      !runs.questions.includes('send') &&
+      !runs.old.sent.some((each) => each.isInTransaction);
     const mayBeLost = isFault(runs, /send/) && !(isSendKept && runs.caller === 'plain');
     return !mayBeLost && runs.old.error !== null && runs.rewritten.error === null && runs.undisturbed.error === null;
   },
   'new-error': (runs: Runs) =>
-     isFault(runs, /write|send|external/) && runs.old.error === null && runs.rewritten.error !== null,
+    isFault(runs, /write|send|external/) && runs.old.error === null && runs.rewritten.error !== null,
 };

@@ -9,6 +9,18 @@ export type Stamp = 'none' | 'delay' | 'after-current-bus';
 /** How a direct dispatch is written: what else happens to the message, or to the dispatch's result. */
 export type Style = 'inline' | 'variable' | 'changed-before' | 'changed-after' | 'envelope' | 'result-used';
 
+export const variableUses = [
+  'append',
+  'replace',
+  'interpolate',
+  'destructure',
+  'compact',
+  'reference',
+  'closure',
+  'unset',
+  'foreach',
+] as const;
+
 /** One statement of a handler. A condition is data of the request, so the tool cannot know it. */
 export type Statement =
   | { readonly kind: 'write'; readonly id: string; readonly path: WritePath }
@@ -21,9 +33,10 @@ export type Statement =
     }
   /** Saves an entity that has recorded two events, and publishes them. */
   | { readonly kind: 'aggregate'; readonly id: string; readonly path: 'direct' | 'port' }
-  | { readonly kind: 'flush' | 'read' | 'count' | 'assign' | 'external'; readonly id: string }
-  | { readonly kind: 'return' | 'throw' | 'continue'; readonly id: string; readonly isTaken: boolean }
-  | { readonly kind: 'if'; readonly id: string; readonly isTaken: boolean; readonly body: Block }
+  | { readonly kind: 'variable'; readonly id: string; readonly use: (typeof variableUses)[number] }
+  | { readonly kind: 'flush' | 'clear' | 'read' | 'count' | 'assign' | 'external'; readonly id: string }
+  | { readonly kind: 'return' | 'throw' | 'continue' | 'break'; readonly id: string; readonly isTaken: boolean }
+  | { readonly kind: 'if' | 'else' | 'switch'; readonly id: string; readonly isTaken: boolean; readonly body: Block }
   | { readonly kind: 'loop' | 'call'; readonly id: string; readonly body: Block }
   | {
       readonly kind: 'try';
@@ -61,14 +74,18 @@ export function generate(seed: number): Program {
   let count = 0;
   const id = (): string => `s${(count += 1)}`;
   const noiseShare = pick(0, 0.25, 0.4, 0.55);
+  // Such a handler calls Doctrine and Messenger itself, as the explicit form needs it.
+  const isDirect = chance(0.35);
 
   const write = (
-    path = pick<WritePath>('direct', 'direct', 'repository', 'repository', 'dbal', 'update', 'command'),
+    path = isDirect
+      ? 'direct'
+      : pick<WritePath>('direct', 'direct', 'repository', 'repository', 'dbal', 'update', 'command'),
   ): Statement => ({ kind: 'write', id: id(), path });
   const publish = (): Statement => ({
     kind: 'publish',
     id: id(),
-    path: pick('direct', 'direct', 'direct', 'direct', 'direct', 'port', 'helper', 'listener', 'swallowing-port'),
+    path: isDirect ? 'direct' : pick('direct', 'direct', 'direct', 'port', 'helper', 'listener', 'swallowing-port'),
     stamp: pick('none', 'none', 'none', 'delay', 'after-current-bus'),
     style: pick(
       'inline',
@@ -85,8 +102,10 @@ export function generate(seed: number): Program {
 
   const nest = (at: Position, fill: (inner: Position) => Block): Statement => {
     const depth = at.depth + 1;
-    const kind = pick('if', 'if', 'loop', 'try', 'transaction', 'call');
-    if (kind === 'if') return { kind, id: id(), isTaken: chance(0.7), body: fill({ ...at, depth }) };
+    const kind = pick('if', 'if', 'else', 'switch', 'loop', 'loop', 'try', 'try', 'transaction', 'transaction', 'call');
+    if (kind === 'switch')
+      return { kind, id: id(), isTaken: chance(0.7), body: fill({ ...at, depth, isInLoop: false }) };
+    if (kind === 'if' || kind === 'else') return { kind, id: id(), isTaken: chance(0.7), body: fill({ ...at, depth }) };
     if (kind === 'loop') return { kind, id: id(), body: fill({ ...at, depth, isInLoop: true }) };
     if (kind === 'try')
       return { kind, id: id(), ending: pick('swallow', 'rethrow', 'finally'), body: fill({ ...at, depth }) };
@@ -99,13 +118,15 @@ export function generate(seed: number): Program {
     at.depth < 2 && chance(share) ? [nest(at, fill)] : fill(at);
 
   const other = (at: Position): Statement => {
-    const kind = pick('read', 'count', 'count', 'assign', 'assign', 'external', 'return', 'throw', 'write', 'publish');
+    if (chance(0.3)) return { kind: 'variable', id: id(), use: pick(...variableUses) };
+    if (chance(0.04)) return { kind: 'clear', id: id() };
+    const kind = pick('read', 'count', 'assign', 'assign', 'external', 'return', 'throw', 'write', 'publish');
     if (kind === 'write') return write();
     if (kind === 'publish') return publish();
     if (kind === 'throw') return { kind, id: id(), isTaken: chance(0.3) };
     if (kind !== 'return') return { kind, id: id() };
     if (!at.mayReturn) return { kind: 'count', id: id() };
-    return { kind: at.isInLoop && chance(0.5) ? 'continue' : 'return', id: id(), isTaken: chance(0.3) };
+    return { kind: at.isInLoop && chance(0.6) ? pick('continue', 'break') : 'return', id: id(), isTaken: chance(0.3) };
   };
   const noise = (at: Position): Block =>
     chance(noiseShare) ? [...mayNest(at, 0.2, (inner) => [other(inner)]), ...noise(at)] : [];
@@ -120,14 +141,10 @@ export function generate(seed: number): Program {
   };
 
   const top = { depth: 0, mayReturn: true, isInLoop: false };
-  const callers = pick<readonly Caller[]>(
-    ['plain'],
-    ['plain'],
-    ['plain'],
-    ['middleware'],
-    ['wrapped'],
-    ['plain', 'middleware'],
-  );
+  const callers =
+    isDirect && chance(0.7)
+      ? (['plain'] as const)
+      : pick<readonly Caller[]>(['plain'], ['plain'], ['plain'], ['middleware'], ['wrapped'], ['plain', 'middleware']);
   const body = [
     ...noise(top),
     ...mayNest(top, 0.35, dualWrite),

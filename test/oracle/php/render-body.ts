@@ -19,26 +19,45 @@ export function method(signature: string, body: Lines): string {
   return indent([signature, '{', ...indent(body), '}']).join('\n');
 }
 
+/** The variables that statements share, with their first values. */
+const LOCALS = { $total: '0', $log: '[]', $name: "'start'" };
+
+const VARIABLE_USES: Readonly<Record<Of<'variable'>['use'], (label: string) => Lines>> = {
+  append: (label) => [`$log[] = ${label};`],
+  replace: (label) => [`$name = ${label};`],
+  interpolate: () => ['$log[] = isset($name) ? "<{$name}>" : null;'],
+  destructure: (label) => [`[$name, $log[]] = [${label}, $name ?? null];`],
+  compact: () => ["$log[] = isset($name) ? compact('name') : null;"],
+  reference: (label) => [`$alias = ${label};`, '$log[] = $name ?? null;'],
+  closure: (label) => [
+    '$note = function (string $text) use (&$log): void {',
+    '    $log[] = $text;',
+    '};',
+    `$note(${label});`,
+  ],
+  unset: () => ['unset($name);'],
+  foreach: (label) => [`foreach ([${label}] as $name) {`, '    array_push($log, $name);', '}'],
+};
+
 /** Returns the lines of a function's body. It returns what its variables hold at the end. */
 export function renderBody(block: Block, methods: string[], scope: Scope = { loops: [], last: null, methods }): Lines {
   const { lines } = renderBlock(block, scope);
   const results = block.flatMap((each) => (hasEntity(each) ? [`$${each.id}->getId()`] : []));
   const assigned = all(block).flatMap(({ kind, id }) => (kind === 'assign' ? [`$${id} ?? 'unset'`] : []));
-  const start = usesTotal(block) ? ['$total = 0;'] : [];
-  return [...start, ...lines, '', `return [${[...start.map(() => '$total'), ...results, ...assigned].join(', ')}];`];
+  const text = lines.join('\n');
+  const locals = Object.entries(LOCALS).filter(([name]) => text.includes(name));
+  const start = locals.map(([name, value]) => `${name} = ${value};`);
+  if (text.includes('$alias')) start.push('$alias = &$name;');
+  return [
+    ...start,
+    ...lines,
+    '',
+    `return [${[...locals.map(([name]) => `${name} ?? 'unset'`), ...results, ...assigned].join(', ')}];`,
+  ];
 }
 
 function hasEntity(statement: Statement): boolean {
   return statement.kind === 'aggregate' || (statement.kind === 'write' && !/dbal|command/.test(statement.path));
-}
-
-function usesTotal(block: Block): boolean {
-  return all(block).some(
-    (each) =>
-      /^(?:read|count)$/.test(each.kind) ||
-      (each.kind === 'try' && each.ending !== 'rethrow') ||
-      ('style' in each && each.style === 'result-used'),
-  );
 }
 
 function renderBlock(block: Block, start: Scope): { readonly lines: Lines; readonly scope: Scope } {
@@ -86,6 +105,10 @@ function render(statement: Statement, scope: Scope): Lines {
       ];
     case 'flush':
       return ['$this->entityManager->flush();'];
+    case 'clear':
+      return ['$this->entityManager->clear();'];
+    case 'variable':
+      return VARIABLE_USES[statement.use](labelOf(statement, scope));
     case 'read':
       return ['$total += 100 * $this->items->count([]);'];
     case 'count':
@@ -97,11 +120,24 @@ function render(statement: Statement, scope: Scope): Lines {
     case 'return':
       return guarded([`return ['${id}'];`]);
     case 'continue':
-      return scope.loops.length === 0 ? [] : guarded(['continue;']);
+    case 'break':
+      return scope.loops.length === 0 ? [] : guarded([`${statement.kind};`]);
     case 'throw':
       return guarded([`throw new \\DomainException('${id}');`]);
     case 'if':
       return guarded(renderBlock(statement.body, scope).lines);
+    case 'else':
+      return [
+        `if (!$flags['${id}']) {`,
+        '    ++$total;',
+        '} else {',
+        ...indent(renderBlock(statement.body, scope).lines),
+        '}',
+      ];
+    case 'switch': {
+      const taken = indent([...renderBlock(statement.body, scope).lines, 'break;']);
+      return [`switch ($flags['${id}']) {`, ...indent(['case true:', ...taken, 'default:', '    ++$total;']), '}'];
+    }
     case 'loop': {
       const { lines } = renderBlock(statement.body, { ...scope, loops: [...scope.loops, `$${id}`] });
       return [`foreach ([1, 2] as $${id}) {`, ...indent(lines), '}'];
@@ -211,9 +247,15 @@ function renderTransaction({ form, body }: Of<'transaction'>, scope: Scope): Lin
     ];
   }
   const text = lines.join('\n');
-  const captured = ['$flags', ...scope.loops, scope.last?.entity ?? '$none', '&$total'].filter((name) =>
-    new RegExp(`\\${name.replace('&', '')}\\b`).test(text),
-  );
+  const captured = [
+    '$flags',
+    ...scope.loops,
+    scope.last?.entity ?? '$none',
+    '&$total',
+    '&$log',
+    '&$name',
+    '&$alias',
+  ].filter((name) => new RegExp(`\\${name.replace('&', '')}\\b`).test(text));
   const runner = form === 'wrap' ? 'entityManager->wrapInTransaction' : 'connection->transactional';
   return [
     `$this->${runner}(function ()${captured.length === 0 ? '' : ` use (${captured.join(', ')})`}: void {`,
