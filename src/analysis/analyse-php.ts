@@ -12,9 +12,11 @@ import { analyseProgram, type ProgramAnalysis } from './findings/analyse-program
 import { DOCS_FOLDER } from './heuristics/control-flow.js';
 import { phpModel } from './models/php/index.js';
 import { symfonyModel } from './models/symfony/index.js';
+import { publishingMethods } from './models/symfony/publishing-methods.js';
 import { describeProject, findGeneratedClasses, readApplications } from './php-project.js';
 import { Program } from './symbols/program.js';
 import { fileReader } from './symbols/read-files.js';
+import { functionsReaching } from './symbols/slice.js';
 
 export interface PhpAnalysis extends ProgramAnalysis {
   readonly program: Program;
@@ -58,6 +60,9 @@ export function analysePhp(workspace: Workspace, config: Config, onProgress?: On
     program,
     catalog: buildCatalog([]),
     missingModules: new Map(),
+    isJavaScript: false,
+    // Any call into a file that was not read may publish.
+    slice: unread.length > 0 ? undefined : functionsReaching(program, [...publishingMethods(program.importedModules()), ...config.publishers.flatMap(({ method }) => method ?? [])]),
     frontend: phpFrontend,
     models: [symfonyModel(project), phpModel],
     onProgress,

@@ -143,6 +143,7 @@ function analyseScripts(project: Workspace, config: Config, options: AnalyseOpti
         program,
         catalog,
         missingModules: findMissingModules(program, { workspace: read, links, catalog }),
+        isJavaScript: true,
         frontend,
         models,
         onProgress,

@@ -12,6 +12,8 @@ export interface TypeFact {
   readonly args: readonly TypeFact[];
   /** Of a reference: where it says itself what it is imported from, `import('./bus').Bus`. */
   readonly module?: string;
+  /** In PHP: null or another scalar is allowed as well. */
+  readonly isNullable?: boolean;
   /** Members of an object type literal. */
   readonly members?: readonly MemberFact[];
 }

@@ -332,6 +332,7 @@ export type Kinds = number;
 
 export const NO_KINDS: Kinds = 0;
 export const DOUBTS_ONLY: Kinds = BIT.doubt;
+export const STAGED_ONLY: Kinds = BIT.staged;
 
 export function hasKind(kinds: Kinds, kind: keyof typeof BIT): boolean {
   return (kinds & BIT[kind]) !== 0;

@@ -49,6 +49,8 @@ export function analyseProgram({
   program,
   catalog,
   missingModules,
+  isJavaScript,
+  slice,
   skipped,
   frontend,
   models,
@@ -61,6 +63,8 @@ export function analyseProgram({
   readonly config: Config;
   readonly program: Program;
   readonly catalog: Catalog;
+  readonly isJavaScript: boolean;
+  readonly slice?: Project['slice'];
   readonly missingModules: Project['missingModules'];
   /** Files that were not read. */
   readonly skipped: readonly SkippedFile[];
@@ -83,6 +87,8 @@ export function analyseProgram({
     serviceOf,
     isTogether,
     missingModules,
+    isJavaScript,
+    slice,
   });
   const groups = findingGroups();
   const entries = runEntries(state, groups, onProgress);

@@ -4,11 +4,13 @@ import type { Pair } from '../domain/occurrences.js';
 import { BACKFILLING_LOOKUP } from '../heuristics/bookkeeping.js';
 import { commonStackDepth } from '../paths/stack-depth.js';
 import { mayGoWithout, mayReturnBefore } from './one-of-several.js';
+import { isIncidental, isOfUnitOfWork } from './units-of-work.js';
 
 /** Where the handlers of a publish are: the innermost that also writes; where that loses nothing, or doesn't always write, the innermost of those that do, too. */
 export function depthsOf(pairs: readonly Pair[]): { readonly depths: readonly number[]; readonly isSettled: boolean } {
   if (pairs.length === 0) return { depths: [], isSettled: false };
   const innermost = Math.max(...pairs.map(meetingDepth));
+  if (pairs.every(isOfUnitOfWork)) return unitOfWorkDepths(pairs, innermost);
   const deepest = (loses: (pair: Pair, depth: number) => boolean, order: Pair['order'] = 'committed'): number =>
     Math.max(
       ...pairs.map((pair) => (pair.order === order && loses(pair, meetingDepth(pair)) ? meetingDepth(pair) : -1)),
@@ -27,6 +29,16 @@ export function depthsOf(pairs: readonly Pair[]): { readonly depths: readonly nu
     depths: [...new Set([innermost, losing, early, certain])].filter((depth) => depth >= 0),
     isSettled: isSure && losing === innermost,
   };
+}
+
+/** The innermost function that writes, and, unless that write is its own, the innermost whose write is. */
+function unitOfWorkDepths(pairs: readonly Pair[], innermost: number): ReturnType<typeof depthsOf> {
+  const isOwn = (pair: Pair, depth: number): boolean => !isIncidental(pair, depth) && !isPassedBy(pair, depth);
+  const own = pairs.reduce((deepest, pair) => {
+    const depth = meetingDepth(pair);
+    return depth > deepest && isOwn(pair, depth) ? depth : deepest;
+  }, -1);
+  return { depths: [...new Set([innermost, own])].filter((depth) => depth >= 0), isSettled: own === innermost };
 }
 
 /** Pairs whose handler lies so deep. */

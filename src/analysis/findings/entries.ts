@@ -32,7 +32,8 @@ import { noteDecoratorHooks } from '../models/orm/hook-registrations.js';
 import { findHook, ormHooks, withHookedWrite } from '../models/orm/hooks.js';
 import { flushedBehind } from '../models/orm/unit-of-work.js';
 import type { Around } from '../paths/around.js';
-import { condenser } from '../paths/condense.js';
+import { condenser, mayPublish } from '../paths/condense.js';
+import { followingLookupsOnce } from '../paths/lookups.js';
 import { passingOn } from '../paths/passing-on.js';
 import type { Walk } from '../paths/walk-result.js';
 import { walk } from '../paths/walk.js';
@@ -138,6 +139,11 @@ export function runEntries(state: InterpreterState, groups: FindingGroups, onPro
   }
   const follow = (candidate: Candidate): boolean => {
     const { file, fact, summary } = candidate;
+    // The hooks of JavaScript's ORMs learn their transactions from the writes that are walked. Elsewhere only a publish needs a walk.
+    if (!state.isJavaScript && !mayPublish(summary.nodes, around.isInDoubt)) {
+      note(file, summary.nodes, candidate.isCut);
+      return candidate.isCut;
+    }
     const isShort = guarded(
       state,
       functionRef(state, file, fact),
@@ -227,7 +233,7 @@ function runFunctions(
   });
   runPlugIns(state);
   // What the handlers of requests are given is known before they are run.
-  for (const facts of state.program.files.values())
+  for (const facts of state.isJavaScript ? state.program.files.values() : [])
     for (const value of valuesIn(state, facts))
       if (registersRoutes(state.program.functionFact(value.file, value.id))) candidateOf(state, value);
   for (const facts of state.program.files.values()) {
@@ -271,6 +277,7 @@ function aroundOf(state: InterpreterState, candidates: readonly Candidate[]): Ar
   return {
     deliver,
     isInDoubt,
+    bodyToFollow: state.isJavaScript ? ({ body }) => body : followingLookupsOnce(),
     condensed: condenser(isInDoubt),
     passesOn: passingOn(deliver),
     storedBy: storedBy(state),
@@ -423,7 +430,7 @@ function candidateOf(state: InterpreterState, given: FunctionValue): Candidate |
 /** The functions of a file, as each class has them. */
 function valuesIn(state: InterpreterState, { file, functions }: FileFacts): readonly FunctionValue[] {
   return functions
-    .filter((fact) => fact.hasBody && (fact.parent === null || fact.classId !== null))
+    .filter((fact) => fact.hasBody && (fact.parent === null || fact.classId !== null) && state.slice?.has(fact) !== false)
     .flatMap((fact) =>
       selvesOf(state, file, fact).map((self) => ({
         kind: 'function' as const,

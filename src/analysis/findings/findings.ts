@@ -21,6 +21,7 @@ import { atDepths, depthsOf, meetingDepth } from './depths.js';
 import { whereWritten } from './kept-callbacks.js';
 import type { IsObserved } from './observers.js';
 import { oneOfEach, type Way } from './one-of-several.js';
+import { isBehindLookup, isIncidental, isOfUnitOfWork } from './units-of-work.js';
 import { witnessOf, type Source } from './witness.js';
 
 /** An entry of the project and what a run of it does. Its pairs are left to the findings: there may be very many. */
@@ -183,6 +184,7 @@ function compare(a: string, b: string): number {
 const LATER_STEP = 4;
 
 function isOneOperation(pair: Pair): boolean {
+  if (isOfUnitOfWork(pair) && isBehindLookup(pair, meetingDepth(pair))) return false;
   return pair.order !== 'after' || pair.write.stack.length - meetingDepth(pair) <= LATER_STEP;
 }
 
@@ -226,10 +228,12 @@ function toFinding(
 ): Finding {
   const handler = handlerAt(entry, publish.stack, depth);
   const pairs = all.filter((pair) => !isOpenAfterAll(pair, all));
-  const isLost = pairs.some(
+  const own = pairs.filter((pair) => !(isOfUnitOfWork(pair) && isIncidental(pair, depth)));
+  const deciding = own.length > 0 ? own : pairs;
+  const isLost = deciding.some(
     (pair) => pair.order === 'committed' && !isBeside(pair, pairs) && !isOfRunBefore(pair, pairs),
   );
-  const decisive = pairs.filter((pair) => (pair.order === 'committed') === isLost);
+  const decisive = deciding.filter((pair) => (pair.order === 'committed') === isLost);
   const writes = uniqueWrites(pairs, depth);
   const out = { ...toPublish(publish, [...effects], depth), transport: transportOf(publish.effect, decisive) };
   const stage =

@@ -78,6 +78,7 @@ export function evaluateCall(state: InterpreterState, frame: Frame, written: Cal
           object = evaluate(state, frame, receiver);
         });
   const isChain =
+    state.isJavaScript &&
     (isLink(method, object) ||
       isObserver(fact, method) ||
       (fact.args.length > 0 && runsWithCallback(state, object, method))) &&
@@ -88,7 +89,7 @@ export function evaluateCall(state: InterpreterState, frame: Frame, written: Cal
   if (!isChain) frame.nodes.push(...first);
   const target = receiver === null || isSuper ? evaluate(state, frame, fact.callee) : UNKNOWN;
   const registered = frame.registers;
-  const isRegistration = registersHandlers(state, frame.file, fact, receiver === null ? target : object);
+  const isRegistration = state.isJavaScript && registersHandlers(state, frame.file, fact, receiver === null ? target : object);
   frame.registers ||= isRegistration;
   let args: readonly Value[] = [];
   const batch = collect(frame, () => {
@@ -311,7 +312,7 @@ export function callMember(state: InterpreterState, frame: Frame, object: Value,
     };
   }
   const gathered =
-    object.kind === 'object' || (object.kind === 'unknown' && object.foreign === undefined)
+    state.isJavaScript && (object.kind === 'object' || (object.kind === 'unknown' && object.foreign === undefined))
       ? callInGroup(state, frame, { groups: groupsOf(state), call })
       : null;
   const value = gathered ?? callModel(state, frame, { kind: 'unknown', object }, call);

@@ -13,6 +13,7 @@ const BUDGET = 1_000;
 
 /** A member of a value, or, where that may have been given more than is known here, what is put under this name: `ctx.bus`, `const { bus } = ctx`. */
 export function memberOrHung(state: InterpreterState, frame: Frame, value: Value, name: string): Value {
+  if (!state.isJavaScript) return memberValue(state, frame, value, name);
   const isOpen =
     value.kind === 'unknown'
       ? value.foreign === undefined

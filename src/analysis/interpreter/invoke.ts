@@ -15,7 +15,7 @@ import { askedResult, namedResult } from './generics.js';
 import { callModel } from './model.js';
 import { optionsOf } from './options.js';
 import { untilResolved } from './promises.js';
-import { isIdle, pushCall, pushIdleCall } from './push-calls.js';
+import { isIdle, pushCall, pushChange, pushIdleCall, soleChangeIn } from './push-calls.js';
 import { functionRef, homeOf, lineAt, type Frame, type InterpreterState } from './state.js';
 import { summarizeFunction } from './summaries.js';
 import { pushDoubt, pushLeftOut } from './unresolved-calls.js';
@@ -56,7 +56,7 @@ export function invoke(
   const { recursions } = state;
   const summary = summarizeFunction(state, {
     value: fn,
-    args: givenTo(fn, call.args),
+    args: givenTo(fn, state.model.widen(state, call.args) ?? call.args),
     options: optionsOf(state, frame, { fn, call }),
     home,
   });
@@ -75,7 +75,9 @@ export function invoke(
   // `promisify` passes the callback, and its promise settles when that is called.
   const isPromisified = hasCallback && call.fact.waited && givenTo(fn, call.args).length < fact.parameters.length;
   const body = bodyOf(state, fn, isPromisified || lost !== null ? untilResolved(summary.nodes) : summary.nodes);
+  const change = soleChangeIn(body);
   if (isIdle(body)) pushIdleCall(frame, body, fact.isAsync && awaited);
+  else if (change !== null) pushChange(frame, call.fact, { body, change });
   else {
     const span = spanOf(frame.file, call.fact);
     const { discarded, returned, taken, line } = call.fact;

@@ -24,6 +24,8 @@ export interface Model {
   readonly call?: (state: InterpreterState, frame: Frame, target: CallTarget, call: Call) => Value | null;
   /** Runs before a function of the project is entered. Returns true if calling it counts as a publish. */
   readonly enter?: (state: InterpreterState, frame: Frame, fn: FunctionValue, call: Call) => true | null;
+  /** Replaces the arguments of a function of the project with less precise ones, so that more calls share a summary. */
+  readonly widen?: (state: InterpreterState, args: readonly Value[]) => readonly Value[] | null;
   /** Runs after the body of a function, and may replace the frame's effects. */
   readonly finish?: (state: InterpreterState, frame: Frame, fact: FunctionFact) => void;
   /** Reads a member of a library's object, before its adapter is consulted. */
@@ -133,6 +135,7 @@ export function combineModels(models: readonly Model[]): Required<Model> {
     arguments: ask((model) => model.arguments),
     call: ask(({ call }) => call),
     enter: ask(({ enter }) => enter),
+    widen: ask(({ widen }) => widen),
     finish: ask(({ finish }) => finish),
     member: ask(({ member }) => member),
     unknownMember: ask(({ unknownMember }) => unknownMember),

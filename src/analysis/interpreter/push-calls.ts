@@ -1,6 +1,7 @@
 import { applies } from '../../core/heuristic.js';
+import { oncePerObject } from '../../core/memo.js';
 import type { CallFact } from '../../ir/facts.js';
-import { childrenOf, hasKind, kindsOfCall, NO_KINDS, type CallNode, type Node } from '../domain/effects.js';
+import { childrenOf, hasKind, kindsOfCall, NO_KINDS, STAGED_ONLY, type CallNode, type Node, type StagedEffect } from '../domain/effects.js';
 import { FAILURE_FACTORY, SUCCESS_FACTORY, THROWING_FUNCTION } from '../heuristics/control-flow.js';
 import { spanKey, spanOf } from '../symbols/keys.js';
 import type { Call } from './calls.js';
@@ -24,6 +25,29 @@ export function isIdle(body: readonly Node[]): boolean {
 /** A call without effects is at most something that may throw: by its own words, or because its promise is waited for. */
 export function pushIdleCall(frame: Frame, body: readonly Node[], isWaited: boolean): void {
   if (frame.nodes.at(-1) !== RISK && ((isWaited && frame.tries > 0) || mayThrow(body))) frame.nodes.push(RISK);
+}
+
+/** Returns the first change of a body that only changes entities in memory, as a setter does. Null if it does more. */
+export function soleChangeIn(body: readonly Node[]): StagedEffect | null {
+  const last = body.at(-1);
+  if (kindsOfCall(body) !== STAGED_ONLY || (last?.kind === 'exit' && last.by === 'throw')) return null;
+  const first = firstStaged(body);
+  return first?.write === undefined ? null : first;
+}
+
+const firstStaged = oncePerObject((nodes: readonly Node[]): StagedEffect | null => {
+  for (const node of nodes) {
+    const found = node.kind === 'staged' ? node : childrenOf(node).reduce<StagedEffect | null>((known, inner) => known ?? firstStaged(inner), null);
+    if (found !== null) return found;
+  }
+  return null;
+});
+
+/** Adds such a call as the change itself. Setters are most of all calls, and a walk need not enter them. */
+export function pushChange(frame: Frame, fact: CallFact, { body, change }: { readonly body: readonly Node[]; readonly change: StagedEffect }): void {
+  const at = { span: spanOf(frame.file, fact), line: fact.line };
+  pushIdleCall(frame, body, false);
+  frame.nodes.push({ ...change, ...at, write: change.write && { ...change.write, ...at } });
 }
 
 const MAY_THROW: readonly Node[] = [RISK];

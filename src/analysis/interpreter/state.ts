@@ -39,6 +39,10 @@ export type Extension = ReadonlyMap<string, Value>;
 export interface Project {
   readonly program: Program;
   readonly catalog: Catalog;
+  /** JavaScript's conventions apply: routers that take callbacks, promise chains, decorators that wrap, and properties that anyone adds. */
+  readonly isJavaScript: boolean;
+  /** The functions that may reach a publish. Others are interpreted only when they are called. Absent: all may. */
+  readonly slice?: ReadonlySet<FunctionFact>;
   readonly model: Required<Model>;
   readonly disabledHeuristics: DisabledHeuristics;
   /** Whether a file is part of the generated outbox. */

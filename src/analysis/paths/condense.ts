@@ -1,14 +1,32 @@
-import { oncePerObject } from '../../core/memo.js';
+import { getOrMake, oncePerObject } from '../../core/memo.js';
 import { childrenOf, DOUBTS_ONLY, kindsIn, type DoubtEffect, type Node } from '../domain/effects.js';
 import type { Around } from './around.js';
+import { nearestWrites, onlyWrites } from './nearest-writes.js';
 
 const RISK: Node = { kind: 'risk' };
 const throwing = new WeakMap<readonly Node[], boolean>();
 
 /** Gives the body of a call, or where nothing is in it but doubts, just these: walks meet such bodies over and over. */
 export function condenser(isInDoubt: Around['isInDoubt']): Around['condensed'] {
-  return oncePerObject((body: readonly Node[]) =>
-    kindsIn(body) === DOUBTS_ONLY && !mayNotReturn(body) ? shortOf(body, isInDoubt) : body,
+  return oncePerObject((body: readonly Node[]) => {
+    if (kindsIn(body) === DOUBTS_ONLY) return mayNotReturn(body) ? body : shortOf(body, isInDoubt);
+    const writes = onlyWrites(body) && !mayNotReturn(body) ? nearestWrites(body) : [];
+    if (writes.length === 0) return body;
+    const doubts = shortOf(body, isInDoubt).filter((node) => node.kind === 'doubt' && node.may === 'publish');
+    return [RISK, ...writes, ...doubts];
+  });
+}
+
+const publishing = new WeakMap<readonly Node[], boolean>();
+
+/** Whether some path publishes or stores, or makes a call that may publish. */
+export function mayPublish(nodes: readonly Node[], isInDoubt: Around['isInDoubt']): boolean {
+  return getOrMake(publishing, nodes, () =>
+    nodes.some((node) =>
+      node.kind === 'doubt'
+        ? node.may === 'publish' && isInDoubt(node)
+        : node.kind === 'publish' || node.kind === 'store' || childrenOf(node).some((inner) => mayPublish(inner, isInDoubt)),
+    ),
   );
 }
 

@@ -62,6 +62,13 @@ export function capturedBy(effect: PublishEffect, { captures, stack }: Context):
   return { end: outermost.end, store: { effect: store, stack: stack.slice(0, scope.depth) }, isSent };
 }
 
+/** Whether a scope lists the messages of a deferred dispatch: it stores them without waiting for the current bus. */
+export function isStoredAtOnce(nodes: readonly Node[], context: Context): boolean {
+  const isStored = (node: Node): boolean =>
+    node.kind === 'choice' ? node.arms.flat().every(isStored) : node.kind === 'publish' && capturedBy(node, context)?.store != null;
+  return context.captures.length > 0 && nodes.every(isStored);
+}
+
 /** A message of unknown class is taken to be listed if anything is: whoever wrote the list has said what it is. */
 function listsAll(listed: Capture['classes'], { messageClasses = [] }: PublishEffect): boolean {
   return listed.length > 0 && messageClasses.every(({ ancestors }) => ancestors.some((name) => listed.includes(name)));

@@ -17,7 +17,7 @@ import { eventIn, findMark, isEmptySignal, isSentToRelay, type Mark } from '../m
 import { asAnswered, asHeard } from '../models/bus/replies.js';
 import { asSentAgain } from '../models/bus/retries.js';
 import type { Around } from './around.js';
-import { capturedBy, endedBy, insideScope, outermostTransaction } from './connection.js';
+import { capturedBy, endedBy, insideScope, isStoredAtOnce, outermostTransaction } from './connection.js';
 import { Ends } from './ends.js';
 import { caughtOf, failedIn, isOfFailure, isTakenBack, noteDealtWith, publishMayFail } from './failures.js';
 import {
@@ -204,7 +204,7 @@ class Walker {
       case 'outside':
         return this.run(node.body, state, { ...context, ambient: null });
       case 'deferred':
-        return this.deferred(node, state, context);
+        return isStoredAtOnce(node.body, context) ? this.run(node.body, state, context) : this.deferred(node, state, context);
       case 'call':
         return node.isOwnBus === true ? this.heard([node], state, context) : this.call(node, state, context);
       case 'inline': {
@@ -550,7 +550,7 @@ class Walker {
       continues: null,
       leaving: null,
     };
-    const end = this.run(this.around.condensed(node.body), state, inner);
+    const end = this.run(this.around.condensed(this.around.bodyToFollow(node, state, context)), state, inner);
     if (thrown !== null && thrown.length > 0) context.thrown?.push(...failedIn(thrown, state));
     this.ends.keep(node, returned, end);
     return merge([...returned, end]);

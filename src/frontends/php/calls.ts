@@ -16,12 +16,13 @@ export function readClassReference(context: Context, node: PhpNode): Expression 
   return isClassName(node) ? reference(context.file, classAt(context, node), node) : readExpression(context, node);
 }
 
-/** Returns `$object->name`, or `$object->$name` as an index. */
+/** Returns `$object->name`, or `$object->$name` as an index. A property's name gets a `$`, since a method may have the same one. */
 export function readMember(context: Context, node: PhpNode, object: Expression): Expression {
   const name = fieldOf(node, 'name');
+  const sigil = node.type.endsWith('access_expression') ? '$' : '';
   const range = { start: node.start, end: name?.end ?? node.end };
   return name?.type === 'name'
-    ? { kind: 'member', object, name: sourceOf(context.file.tree, name), ...range }
+    ? { kind: 'member', object, name: sigil + sourceOf(context.file.tree, name), ...range }
     : { kind: 'index', object, index: readExpression(context, name ?? null), ...range };
 }
 

@@ -105,7 +105,7 @@ function readProperties(context: Context, declaration: PhpNode): readonly FieldF
   return childrenOfType(declaration, 'property_element').map((element) => {
     const value = fieldOf(element, 'default_value');
     return {
-      name: sourceOf(tree, fieldOf(element, 'name')).slice(1),
+      name: sourceOf(tree, fieldOf(element, 'name')),
       // A list that starts empty holds what the code puts there, which says more than its type.
       type: value?.type === 'array_creation_expression' && isAppendedTo(context, element) ? null : type,
       value: value === undefined || value.type === 'null' ? null : readExpression(context, value),

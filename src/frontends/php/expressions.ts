@@ -99,7 +99,7 @@ export function readExpression(context: Context, node: PhpNode | null): Expressi
 function readStaticMember(context: Context, node: PhpNode): Expression {
   const [scope, member] = node.children;
   if (scope === undefined) return opaque(node);
-  const name = sourceOf(context.file.tree, member).replace(/^\$/, '');
+  const name = sourceOf(context.file.tree, member);
   if (name.toLowerCase() !== 'class')
     return { kind: 'member', object: readClassReference(context, scope), name, ...rangeOf(node) };
   return isClassName(scope) ? { kind: 'string', value: classAt(context, scope), ...rangeOf(node) } : opaque(node);

@@ -35,7 +35,7 @@ export function readFunction(outer: Context, node: PhpNode): number {
     parent: name === undefined ? outer.functionId : null,
     line: lineAt(file, start),
     parameters,
-    body: withHoisted(context, [...parameters.flatMap((each) => promotion(each, start)), ...readBody(context, node)]),
+    body: withHoisted(context, readBody(context, node)),
     isAsync: false,
     isStatic: node.type === 'method_declaration' && childOfType(node, 'static_modifier') !== undefined,
     isAccessor: false,
@@ -47,19 +47,6 @@ export function readFunction(outer: Context, node: PhpNode): number {
   };
   file.functions[id] = fact;
   return id;
-}
-
-/** A promoted parameter is short for `$this->name = $name`. */
-function promotion({ isField, binding }: ParameterFact, start: number): readonly Step[] {
-  if (!isField || binding.kind !== 'name') return [];
-  const range = { start, end: start };
-  const target = { kind: 'member', object: { kind: 'this', ...range }, name: binding.name.slice(1), ...range } as const;
-  return [
-    {
-      kind: 'expression',
-      expression: { kind: 'assign', target, value: { kind: 'name', name: binding.name, ...range }, ...range },
-    },
-  ];
 }
 
 function startOf({ tree }: FileContext, node: PhpNode): number {

@@ -57,6 +57,19 @@ async function load(): Promise<void> {
 
 /** Parses a PHP file. A syntax error does not throw: it is listed in `errors`. */
 export function parsePhp(text: string): PhpTree {
+  const tree = parseOnce(text);
+  const masked = tree.errors.length === 0 ? text : maskGrammarGaps(text);
+  return masked === text ? tree : { ...parseOnce(masked), text };
+}
+
+/** Hides valid PHP that the grammar rejects, without moving anything: a constant named like a keyword, and a cast of `match`. */
+function maskGrammarGaps(text: string): string {
+  return text
+    .replace(/(\bconst\s+(?:\??\w+\s+)?)[a-z](?=\w*\s*=)/gi, '$1_')
+    .replace(/\((?:int|float|string|bool|array|object)\)(?=\s*match\b)/gi, (cast) => ' '.repeat(cast.length));
+}
+
+function parseOnce(text: string): PhpTree {
   const tree = grammar?.parser.parse(text);
   if (grammar === null || tree == null) throw new Error('parsePhp was called before loadPhpParser had resolved');
   const cursor = tree.walk();

@@ -21,8 +21,12 @@ export function readType(context: TypeContext, node: PhpNode | undefined): TypeF
     case 'optional_type':
     case 'union_type':
     case 'intersection_type':
-    case 'disjunctive_normal_form_type':
-      return unionOf(node.children.map((child) => readType(context, child)));
+    case 'disjunctive_normal_form_type': {
+      const parts = node.children.map((child) => readType(context, child));
+      const type = unionOf(parts);
+      const isNullable = node.type === 'optional_type' || parts.includes(null);
+      return type !== null && type !== LIST && isNullable ? { ...type, isNullable } : type;
+    }
     default:
       return null;
   }

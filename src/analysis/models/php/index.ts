@@ -1,5 +1,6 @@
 import { SYNTAX } from '../../../frontends/php/built-ins.js';
 import type { CallFact } from '../../../ir/facts.js';
+import { mayBeStatement } from '../../domain/strings.js';
 import { alternatives, external, NOTHING, THERE, union, UNKNOWN, type Value } from '../../domain/values.js';
 import type { Call } from '../../interpreter/calls.js';
 import { evaluate } from '../../interpreter/evaluate.js';
@@ -12,6 +13,7 @@ import { append, callFunction, callLibrary, itemsAmong, runCallable } from './fu
 /** PHP's own syntax and functions, and the fallback for every call that no other model knows. */
 export const phpModel: Model = {
   specialForm,
+  widen: (_state, args) => args.map((arg) => (isTelling(arg) ? arg : UNKNOWN)),
   instance: (_state, instance) => ({ ...instance, isExact: true }),
   construction: (_state, _frame, { kind, callee, args }) => {
     if (kind !== 'library' || callee.kind !== 'symbol') return null;
@@ -29,6 +31,25 @@ export const phpModel: Model = {
     return UNKNOWN;
   },
 };
+
+/** Whether an argument can decide what a function does. Sentences, and arrays of plain data, only multiply the contexts. */
+function isTelling(value: Value, depth = 0): boolean {
+  switch (value.kind) {
+    case 'string':
+      return mayBeStatement(value) || (depth === 0 && /^[\w.:\\-]+$/.test(value.value));
+    case 'template':
+      return mayBeStatement(value);
+    case 'union':
+      return value.of.some((each) => isTelling(each, depth));
+    case 'array':
+    case 'object':
+      return depth < 2 && itemsAmong([value]).some((each) => isTelling(each, depth + 1));
+    case 'symbol':
+      return depth === 0;
+    default:
+      return value.kind !== 'unknown';
+  }
+}
 
 /** A list with methods is one of Doctrine's collections. */
 function callCollection(
@@ -55,8 +76,10 @@ function specialForm(state: InterpreterState, frame: Frame, fact: CallFact): Val
       return second;
     case SYNTAX.instanceOf: {
       const [asked] = fact.args;
-      const isParameter = asked?.kind === 'name' && frame.scope.parameters.has(asked.name);
-      return isParameter && second.kind === 'string' ? isInstanceOf(state, first, second.value) : UNKNOWN;
+      const position = asked?.kind === 'name' ? frame.scope.parameters.get(asked.name) : undefined;
+      if (position === undefined || second.kind !== 'string') return UNKNOWN;
+      const type = state.program.functionAt(frame.ref.span)?.parameters[position]?.type;
+      return isInstanceOf(state, first, { name: second.value, isNullable: type == null || type.isNullable === true });
     }
     case SYNTAX.isTestEnvironment:
       return NOTHING;
@@ -68,15 +91,14 @@ function specialForm(state: InterpreterState, frame: Frame, fact: CallFact): Val
   }
 }
 
-/** Only an object whose `new` was seen decides the test: a declared type also allows null and subclasses. */
-function isInstanceOf(state: InterpreterState, value: Value, name: string): Value {
+/** A declared type may also allow null and subclasses. An object whose `new` was seen is neither. */
+function isInstanceOf(state: InterpreterState, value: Value, { name, isNullable }: { name: string; isNullable: boolean }): Value {
   const answers = new Set(
     alternatives(value).map((each) => {
-      if (each.kind !== 'instance' || each.isExact !== true) return UNKNOWN;
-      const ancestors = ancestorsOf(state, each.ref);
-      if (ancestors.has(name)) return THERE;
+      if (each.kind !== 'instance' || each.isGuess) return UNKNOWN;
+      if (ancestorsOf(state, each.ref).has(name)) return each.isExact === true || !isNullable ? THERE : UNKNOWN;
       // A library's class may extend anything but a class of the project.
-      return isInProject(state, each.ref.file, name) ? NOTHING : UNKNOWN;
+      return each.isExact === true && isInProject(state, each.ref.file, name) ? NOTHING : UNKNOWN;
     }),
   );
   return answers.size === 1 ? ([...answers][0] as Value) : UNKNOWN;

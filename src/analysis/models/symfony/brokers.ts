@@ -19,6 +19,8 @@ const PUBLISHERS: Partial<Record<LibraryType, Publisher>> = {
   'enqueue-producer': { bus: 'enqueue', methods: ['send'], destination: [] },
 };
 
+export const BROKER_METHODS: readonly string[] = Object.values(PUBLISHERS).flatMap(({ methods }) => methods);
+
 /** The interfaces by which these libraries call a consumer, and the method. */
 export const CONSUMERS: readonly { readonly type: string; readonly method: string; readonly bus: string }[] = [
   { type: 'OldSound\\RabbitMqBundle\\RabbitMq\\ConsumerInterface', method: 'execute', bus: 'php-amqplib' },

@@ -53,6 +53,8 @@ function callKnownType(state: InterpreterState, frame: Frame, receiver: External
       return callRepository(state, frame, receiver, call);
     case 'query':
       return callQuery(state, frame, receiver, call);
+    case 'result':
+      return /^(?:fetchAll|iterate)/.test(call.method ?? '') ? (receiver.row ?? null) : null;
     case 'bus':
       return call.method === 'dispatch'
         ? dispatchMessage(state, frame, receiver.token ?? busOfAction(state, frame, call), call)
@@ -86,7 +88,7 @@ function busOfAction(state: InterpreterState, frame: Frame, { receiver }: Call):
 
 /** `HandleTrait::handle` dispatches on the `$messageBus` of the class that uses the trait. */
 export function handleThroughTrait(state: InterpreterState, frame: Frame, object: Value, call: Call): Value {
-  const bus = memberValue(state, frame, object, 'messageBus');
+  const bus = memberValue(state, frame, object, '$messageBus');
   dispatchMessage(state, frame, bus.kind === 'external' ? bus.token : null, call);
   return UNKNOWN;
 }

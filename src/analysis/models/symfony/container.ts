@@ -1,7 +1,7 @@
 import { getOrMake, oncePerObject } from '../../../core/memo.js';
 import type { ServiceArgument, ServiceDefinition, SymfonySettings } from '../../../frontends/symfony/settings.js';
 import type { FunctionFact, ParameterFact } from '../../../ir/facts.js';
-import { external, UNKNOWN, type Value } from '../../domain/values.js';
+import { external, union, UNKNOWN, type Value } from '../../domain/values.js';
 import { instanceOf } from '../../interpreter/instances.js';
 import { modelState } from '../../interpreter/model-state.js';
 import type { InterpreterState } from '../../interpreter/state.js';
@@ -39,7 +39,8 @@ export function serviceValue(state: InterpreterState, asker: Asker, id: string, 
   const decorator = own < 0 ? decorators.at(-1) : decorators[own - 1];
   if (decorator !== undefined) return findInstance(state, asker.file, decorator.className) ?? UNKNOWN;
   const alias = settings.aliases.get(id);
-  if (alias !== undefined) return serviceValue(state, asker, alias, [...seen, id]);
+  const targets = settings.ambiguousAliases.get(id) ?? (alias === undefined ? [] : [alias]);
+  if (targets.length > 0) return union(...targets.map((target) => serviceValue(state, asker, target, [...seen, id])));
   if (settings.messenger.buses.has(id)) return libraryValue('bus', { token: id });
   if (id.startsWith('messenger.transport.'))
     return libraryValue('transport', { token: id.slice('messenger.transport.'.length) });

@@ -1,5 +1,6 @@
+import { childrenOf, type Node } from '../../domain/effects.js';
 import { changesRows, isUntold, tableOf, transactionControl } from '../../domain/sql.js';
-import { alternatives, UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
+import { alternatives, external, UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
 import type { Call } from '../../interpreter/calls.js';
 import { chainOf } from '../../interpreter/class-hierarchy.js';
 import { nameValue } from '../../interpreter/evaluate.js';
@@ -33,7 +34,7 @@ export function callEntityManager(
 ): Value | null {
   switch (call.method) {
     case 'flush':
-      frame.nodes.push(toWrite(siteOf(frame, call), 'flush', lastStagedEntity(frame)));
+      frame.nodes.push(toWrite(siteOf(frame, call), 'flush', lastStagedEntity(frame.nodes)));
       return UNKNOWN;
     case 'persist':
     case 'remove':
@@ -61,10 +62,10 @@ export function callEntityManager(
 }
 
 /** A flush writes whatever has changed. What the function changed last says best what that is. */
-function lastStagedEntity({ nodes }: Frame): string | null {
-  const last = nodes.findLast(({ kind }) => kind === 'staged' || kind === 'call' || kind === 'write');
-  const staged = last?.kind === 'call' ? last.body[0] : last;
-  return staged?.kind === 'staged' ? (staged.write?.target ?? null) : null;
+function lastStagedEntity(nodes: readonly Node[]): string | null {
+  const last = nodes.findLast((node) => touchesEntities([node]));
+  if (last?.kind === 'staged') return last.write?.target ?? null;
+  return last === undefined || last.kind === 'call' ? null : lastStagedEntity(childrenOf(last).flat());
 }
 
 export function callConnection(
@@ -86,8 +87,13 @@ export function callConnection(
   const control = transactionControl(firstText(call));
   if (control !== null)
     return controlTransaction(state, frame, control === 'open' ? 'beginTransaction' : control, call);
-  runStatement(state, frame, queryOf(call.args[0] ?? UNKNOWN), call);
-  return UNKNOWN;
+  const query = queryOf(call.args[0] ?? UNKNOWN);
+  runStatement(state, frame, query, call);
+  const table = query.sql?.length === 1 ? tableOf(query.sql[0] ?? '') : null;
+  if (table === null) return UNKNOWN;
+  // A loop over the rows of a table that then marks or deletes them is a relay.
+  const rows: Value = { kind: 'array', items: [external('database', 'Row', { target: table })] };
+  return method.startsWith('fetchAll') ? rows : libraryValue('result', { row: rows });
 }
 
 function queryOf(statement: Value): ExternalValue {

@@ -42,9 +42,9 @@ export function symfonyModel(project: SymfonyProject): Model {
     finish: noteOwnChange,
     member(_state, _frame, { module }, name) {
       const type = libraryTypeOf(module);
-      if ((type === 'repository' && name === '_em') || (type === 'entity-manager' && name === 'wrapped'))
+      if ((type === 'repository' && name === '$_em') || (type === 'entity-manager' && name === '$wrapped'))
         return libraryValue('entity-manager');
-      return type === 'controller' && name === 'container' ? libraryValue('container') : null;
+      return type === 'controller' && name === '$container' ? libraryValue('container') : null;
     },
     construction: (_state, _frame, { kind, callee, args }) =>
       kind === 'library' && callee.kind === 'symbol' ? construct(callee.module, args) : null,

@@ -31,6 +31,7 @@ const TYPES = {
     'Doctrine\\DBAL\\Query\\QueryBuilder',
     'Doctrine\\DBAL\\Statement',
   ],
+  result: ['Doctrine\\DBAL\\Result'],
   bus: [
     'Symfony\\Component\\Messenger\\MessageBusInterface',
     'Symfony\\Component\\Messenger\\MessageBus',
