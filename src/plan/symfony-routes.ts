@@ -35,12 +35,16 @@ function supertypes(workspace: Workspace, { root }: ServiceConfig, type: string)
   // The loop also visits the names that it adds.
   const types = new Set([type]);
   for (const name of types) {
-    for (const file of filesIn(workspace, root).filter((each) => path.posix.basename(each) === `${name}.php`)) {
-      const [, heritage = ''] =
-        /\b(?:class|interface|enum)\s+\S+\s+((?:extends|implements)\s[^{;]*)\{/.exec(workspace.read(file) ?? '') ?? [];
-      for (const parent of heritage.split(/[\s,]+/))
-        if (!/^(?:extends|implements|)$/.test(parent)) types.add(shortName(parent));
-    }
+    const files = filesIn(workspace, root).filter((file) => path.posix.basename(file) === `${name}.php`);
+    for (const parent of files.flatMap((file) => parentsIn(workspace.read(file) ?? ''))) types.add(parent);
   }
   return [...types];
+}
+
+function parentsIn(source: string): readonly string[] {
+  const [, heritage = ''] = /\b(?:class|interface|enum)\s+\S+\s+((?:extends|implements)\s[^{;]*)\{/.exec(source) ?? [];
+  return heritage
+    .split(/[\s,]+/)
+    .filter((word) => !/^(?:extends|implements|)$/.test(word))
+    .map(shortName);
 }

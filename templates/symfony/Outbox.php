@@ -112,14 +112,21 @@ class Outbox
 
     private function insert(Envelope $envelope, Destination $destination): Envelope
     {
+        $stamp = $this->transactions->storeMessage(fn (): EventIdStamp => $this->insertWithFreeId($envelope, $destination));
+        $this->scopes->noteStored($stamp, fn (array $ids): array => $this->repository->findExisting($ids));
+
+        return $envelope->withoutAll(EventIdStamp::class)->with($stamp);
+    }
+
+    private function insertWithFreeId(Envelope $envelope, Destination $destination): EventIdStamp
+    {
         $id = EventId::parse($envelope->last(EventIdStamp::class)?->getEventId()) ?? EventId::of($envelope->getMessage());
         $store = fn (EventIdStamp $stamp): bool => $this->repository->store($this->factory->create($stamp->getEventId(), $envelope, $destination));
         // An id that is taken belongs to an earlier dispatch. This one is another message, and must not be dropped.
         if (!$store($stamp = new EventIdStamp($id)) && !$store($stamp = new EventIdStamp())) {
             throw new \RuntimeException(sprintf('The outbox table refuses "%s". Has it a unique key besides its id, or a trigger?', $envelope->getMessage()::class));
         }
-        $this->scopes->noteStored($stamp, fn (array $ids): array => $this->repository->findExisting($ids));
 
-        return $envelope->withoutAll(EventIdStamp::class)->with($stamp);
+        return $stamp;
     }
 }

@@ -70,11 +70,11 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
       expect(shop.sent().slice(4)).toEqual(legacy.filter(({ eventId }) => eventId !== null));
     });
 
-    it('work that throws leaves nothing, and closes the entity manager only after a flush', async () => {
+    it('work that throws leaves nothing, and closes the entity manager only after a write', async () => {
       const result = await shop.run(`
         $fail = fn (bool $flushes) => [$this->attempt(fn () => $this->outbox->dualPublish([OrderPlaced::class], function () use ($flushes) {
           $flushes ? $this->save(1) : $this->em->flush();
-          $this->send(new OrderPlaced(1));
+          $flushes && $this->send(new OrderPlaced(1));
           $this->send(new Note(2));
           throw new RuntimeException('no stock');
         })), $this->em->isOpen()];
@@ -93,6 +93,27 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
           $this->attempt(fn () => $this->send(new Note(1, fn () => 1)));
         }));`);
       expect(error).toContain('Cannot store "Acme\\Shop\\Message\\Note"');
+      expect(await shop.purchases()).toEqual([]);
+    });
+
+    it("a failed store also fails a caller's transaction that catches it", async () => {
+      const errors = await shop.run(`
+        $store = fn () => $this->attempt(fn () => $this->outbox->dualPublish([Note::class], fn () => $this->send(new Note(1, fn () => 1))));
+        $db = $this->em->getConnection();
+        $work = fn () => [$db->insert('purchase', ['id' => 1]), $store()];
+        return [$this->attempt(fn () => $db->transactional($work)), $this->attempt(fn () => $this->outbox->dualPublish([], $work))];`);
+      expect(errors).toEqual([expect.stringContaining('rollback'), expect.stringContaining('Cannot store')]);
+      expect(await shop.purchases()).toEqual([]);
+    });
+
+    it('no later flush saves an entity whose message was rolled back', async () => {
+      await shop.run(`
+        $this->attempt(fn () => $this->outbox->dualPublish([OrderPlaced::class], function () {
+          $this->em->persist(new Purchase(1));
+          $this->send(new OrderPlaced(1));
+          throw new RuntimeException();
+        }));
+        $this->attempt(fn () => $this->em->flush());`);
       expect(await shop.purchases()).toEqual([]);
     });
 

@@ -13,7 +13,7 @@ use Symfony\Component\Messenger\Bridge\Doctrine\Transport\DoctrineTransport;
 final class Transactions
 {
     private int $depth = 0;
-    private int $flushes = 0;
+    private int $writes = 0;
 
     public function __construct(private EntityManagerInterface $entityManager)
     {
@@ -39,15 +39,15 @@ final class Transactions
     {
         $connection = $this->entityManager->getConnection();
         $events = $this->entityManager->getEventManager();
-        $flushes = $this->flushes;
+        $writes = $this->writes;
         if (1 === ++$this->depth) {
             $events->addEventListener([Events::onFlush], $this);
         }
         try {
             return $connection->isTransactionActive() ? $this->inSavepoint($connection, $work) : $this->inTransaction($connection, $work);
         } catch (\Throwable $error) {
-            // The entity manager believes that its changes are saved, and they were rolled back.
-            if ($this->flushes > $flushes) {
+            // The entity manager takes rolled-back changes for saved, or would later save changes whose message is gone.
+            if ($this->writes > $writes) {
                 $ownsEntities ? $this->entityManager->clear() : $this->entityManager->close();
             }
 
@@ -56,6 +56,29 @@ final class Transactions
             if (0 === --$this->depth) {
                 $events->removeEventListener([Events::onFlush], $this);
             }
+        }
+    }
+
+    /**
+     * Runs the insert of a message. If it fails, the transaction cannot commit, even if a caller swallows the error.
+     *
+     * @template T
+     *
+     * @param callable(): T $insert
+     *
+     * @return T
+     */
+    public function storeMessage(callable $insert): mixed
+    {
+        ++$this->writes;
+        try {
+            return $insert();
+        } catch (\Throwable $error) {
+            if ($this->level() > 0) {
+                $this->entityManager->getConnection()->setRollbackOnly();
+            }
+
+            throw $error;
         }
     }
 
@@ -74,7 +97,7 @@ final class Transactions
         $unit = $this->entityManager->getUnitOfWork();
         if ($unit->getScheduledEntityInsertions() || $unit->getScheduledEntityUpdates() || $unit->getScheduledEntityDeletions()
             || $unit->getScheduledCollectionUpdates() || $unit->getScheduledCollectionDeletions()) {
-            ++$this->flushes;
+            ++$this->writes;
         }
     }
 

@@ -139,7 +139,9 @@ final class Scopes
             return $store();
         } catch (\Throwable $error) {
             // Code that swallows errors of the bus must not commit its data without the message.
-            $this->open[0]->storeError ??= $error;
+            foreach ($this->open as $scope) {
+                $scope->storeError ??= $error;
+            }
 
             throw $error;
         }
