@@ -232,6 +232,17 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
       expect(await shop.database.query('SELECT duplicates FROM inbox')).toEqual([{ duplicates: 1 }]);
     });
 
+    it("a worker's handler that swallows the failure of a scope cannot flush what is left of it", async () => {
+      const error = await shop.run(String.raw`
+        $message = new OrderPlaced(1, '${ownId}');
+        $this->receivedIds->onReceived(new Symfony\Component\Messenger\Event\WorkerMessageReceivedEvent(new Symfony\Component\Messenger\Envelope($message), 'async'));
+        return $this->attempt(fn () => $this->inbox->handleOnce($message, 'billing', function () {
+          $this->attempt(fn () => $this->outbox->storeOnly([], function () { $this->save(1); throw new RuntimeException(); }));
+          $this->save(2);
+        }));`);
+      expect([error, await shop.purchases()]).toEqual([expect.stringContaining('Cannot flush'), []]);
+    });
+
     it('of two deliveries at once, one does the work', async () => {
       const deliver = (id: number): Promise<unknown> =>
         shop.run(`

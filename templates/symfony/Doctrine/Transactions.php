@@ -15,6 +15,12 @@ final class Transactions
     private int $depth = 0;
     private int $writes = 0;
 
+    /** The depth of the call of run() that owns the entities; 0 if none does. */
+    private int $ownerDepth = 0;
+
+    /** Whether the entity manager takes rolled-back changes for saved, or would save changes whose message is gone. */
+    private bool $isStale = false;
+
     public function __construct(private EntityManagerInterface $entityManager)
     {
     }
@@ -43,16 +49,24 @@ final class Transactions
         if (1 === ++$this->depth) {
             $events->addEventListener([Events::onFlush], $this);
         }
+        $this->ownerDepth = $this->ownerDepth ?: ($ownsEntities ? $this->depth : 0);
         try {
             return $connection->isTransactionActive() ? $this->inSavepoint($connection, $work) : $this->inTransaction($connection, $work);
         } catch (\Throwable $error) {
-            // The entity manager takes rolled-back changes for saved, or would later save changes whose message is gone.
-            if ($this->writes > $writes) {
-                $ownsEntities ? $this->entityManager->clear() : $this->entityManager->close();
+            $this->isStale = $this->writes > $writes || $this->isStale;
+            if ($this->isStale && $this->ownerDepth === $this->depth) {
+                $this->isStale = false;
+                $this->entityManager->clear();
             }
 
             throw $error;
         } finally {
+            $this->ownerDepth = $this->ownerDepth === $this->depth ? 0 : $this->ownerDepth;
+            // While there is an owner, the error may still reach it. Until then onFlush() keeps the changes out.
+            if ($this->isStale && 0 === $this->ownerDepth) {
+                $this->isStale = false;
+                $this->entityManager->close();
+            }
             if (0 === --$this->depth) {
                 $events->removeEventListener([Events::onFlush], $this);
             }
@@ -94,6 +108,9 @@ final class Transactions
     /** @internal counts the flushes that write */
     public function onFlush(): void
     {
+        if ($this->isStale) {
+            throw new \LogicException('Cannot flush: an outbox scope was rolled back, and the entity manager still has its changes.');
+        }
         $unit = $this->entityManager->getUnitOfWork();
         if ($unit->getScheduledEntityInsertions() || $unit->getScheduledEntityUpdates() || $unit->getScheduledEntityDeletions()
             || $unit->getScheduledCollectionUpdates() || $unit->getScheduledCollectionDeletions()) {

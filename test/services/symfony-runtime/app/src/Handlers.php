@@ -8,13 +8,14 @@ use Acme\Shop\Entity\Purchase;
 use Acme\Shop\Message\Call;
 use Acme\Shop\Message\StockChanged;
 use Acme\Shop\Outbox\Inbox;
+use Acme\Shop\Outbox\Outbox;
 use Doctrine\ORM\EntityManagerInterface;
 use Symfony\Component\Messenger\Attribute\AsMessageHandler;
 
 #[AsMessageHandler]
 final class Handlers
 {
-    public function __construct(private Inbox $inbox, private EntityManagerInterface $entityManager)
+    public function __construct(private Inbox $inbox, private EntityManagerInterface $entityManager, private Outbox $outbox)
     {
     }
 
@@ -25,12 +26,12 @@ final class Handlers
 
             return;
         }
-        $this->inbox->handleOnce($message, 'stock', function (): void {
+        $this->inbox->handleOnce($message, 'stock', fn () => $this->outbox->dualPublish([], function (): void {
             $this->entityManager->persist(new Purchase(random_int(1, 2 ** 30)));
             $this->entityManager->flush();
             if (@unlink(getenv('WORK_DIR').'/fail-once')) {
                 throw new \RuntimeException('The handler fails after its flush.');
             }
-        });
+        }));
     }
 }

@@ -6,6 +6,7 @@ namespace Acme\Shop;
 
 use Acme\Shop\Entity\Purchase;
 use Acme\Shop\Outbox\Inbox;
+use Acme\Shop\Outbox\Messenger\ReceivedEventIds;
 use Acme\Shop\Outbox\Outbox;
 use Doctrine\ORM\EntityManagerInterface;
 use Symfony\Component\Console\Attribute\AsCommand;
@@ -21,6 +22,7 @@ final class ScenarioCommand extends Command
     public function __construct(
         private Outbox $outbox,
         private Inbox $inbox,
+        private ReceivedEventIds $receivedIds,
         private EntityManagerInterface $em,
         private MessageBusInterface $eventBus,
         private MessageBusInterface $commandBus,
