@@ -46,6 +46,12 @@ function isCalm({ fault, questions, program }: Runs): boolean {
   );
 }
 
+/** PostgreSQL rolls back a transaction in which an error was caught, and its COMMIT says nothing. A rewrite may report it. */
+function swallowsInTransaction({ caller, program }: Runs): boolean {
+  const own = all(program.body).flatMap((each) => (each.kind === 'transaction' ? each.body : []));
+  return all(caller === 'plain' ? own : program.body).some((each) => each.kind === 'try' && each.ending === 'swallow');
+}
+
 /** Each rule returns true if it is broken. */
 const rules = {
   'leaked-transaction': ({ old, rewritten }: Runs) => rewritten.openTransactions > old.openTransactions,
@@ -110,6 +116,10 @@ const rules = {
     const mayBeLost = isFault(runs, /send/) && !(isSendKept && runs.caller === 'plain');
     return !mayBeLost && runs.old.error !== null && runs.rewritten.error === null && runs.undisturbed.error === null;
   },
-  'new-error': (runs: Runs) =>
-    isFault(runs, /write|send|external/) && runs.old.error === null && runs.rewritten.error !== null,
+  'new-error': (runs: Runs) => {
+    // A scope that is put in by hand throws the send errors that the handler caught.
+    const kinds = runs.questions.includes('by-hand') ? /write|external/ : /write|send|external/;
+    if (isFault(runs, /write/) && swallowsInTransaction(runs)) return false;
+    return isFault(runs, kinds) && runs.old.error === null && runs.rewritten.error !== null;
+  },
 };

@@ -78,7 +78,7 @@ export function byHand(base: Files, programs: readonly Program[]): Rewritten {
   const routed = { ...base, ...Object.fromEntries(newFiles.map(({ file, content }) => [file, content])) };
   const rewriteOf = (program: Program): Rewrite => ({
     codemods: ['by-hand'],
-    questions: ['throw', 'send'],
+    questions: ['throw', 'send', 'by-hand'],
     refusal: changesPostponedMessage(program) ? 'changes-message' : null,
   });
   return {
