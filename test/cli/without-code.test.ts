@@ -24,7 +24,7 @@ test('a project with nothing but a composer.json has its tables written and chec
   expect(init).toMatchObject({
     code: 0,
     stdout: expect.stringMatching(
-      /^shop .*\n +ORM +doctrine\n[^]*database +postgresql\n +migrations +migrations\n[^]*Next: outboxify migration outbox\n$/,
+      /^shop .*\n +ORM +doctrine\n[^]*database +postgresql\n +migrations +migrations\n[^]*Next: outboxify scan\n$/,
     ),
   });
   expect(`${init.stdout}${init.stderr}`).not.toContain('sesame-open');
@@ -39,13 +39,6 @@ test('a project with nothing but a composer.json has its tables written and chec
     stdout: expect.stringContaining('nothing to do'),
   });
   expect(await outboxify(['check'], { cwd: root })).toMatchObject({ code: 0 });
-});
-
-test('what reads handlers says that it reads none in PHP', async () => {
-  expect(await outboxify(['scan'], { cwd: temporaryProject(symfony) })).toMatchObject({
-    code: 2,
-    stderr: expect.stringContaining('is a project in PHP'),
-  });
 });
 
 test('Messenger is no alternative where its messages go to a broker', async () => {

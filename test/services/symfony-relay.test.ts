@@ -141,7 +141,7 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
 
     it('a doctrine:// transport that fails does not undo the rest of the batch', async () => {
       await shop.run('$this->store(new OrderPlaced(1), new Reminder(2), new OrderPlaced(3));');
-      await shop.database.run('DROP TABLE IF EXISTS messenger_messages');
+      await shop.database.run('DROP TABLE IF EXISTS messenger_messages; CREATE TABLE messenger_messages (id int)');
       await shop.start(['app:outbox:dispatch', '--once']).ended;
       expect((await shop.rows()).map(({ status }) => status)).toEqual(['sent', 'pending', 'sent']);
     });
