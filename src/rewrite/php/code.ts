@@ -1,5 +1,5 @@
 import type { Analysis } from '../../analysis/analysis.js';
-import type { ResolvedCall } from '../../core/finding.js';
+import { isForOutbox, type ResolvedCall } from '../../core/finding.js';
 import { getOrMake, oncePerObject } from '../../core/memo.js';
 import type { Span } from '../../core/place.js';
 import { readSymfonySettings } from '../../frontends/symfony/read-settings.js';
@@ -15,11 +15,12 @@ export const spanKey = ({ file, start, end }: Span): string => `${file}:${start}
 /** What all previews of one scan share. */
 const sharedBy = oncePerObject((analysis: Analysis) => {
   const { findings, safe } = analysis.result;
-  const publishes = findings.map(({ publish }) => publish).filter(({ transport }) => transport !== 'in-process');
+  const publishes = findings.filter(isForOutbox).map(({ publish }) => publish);
   const unpaired = safe.filter(({ reason }) => reason === 'no-write' || reason === 'exclusive-branches');
   return {
     calls: new Map([...analysis.calls()].map((call) => [spanKey(call.span), call])),
     publishes: new Set([...publishes, ...unpaired].map(({ span }) => spanKey(span))),
+    messages: new Set(publishes.flatMap(({ messageClasses = [] }) => messageClasses)),
     services: new Map<string, { readonly project: PhpProject; readonly settings: SymfonySettings }>(),
   };
 });
@@ -46,6 +47,11 @@ export class PhpCode {
   /** Whether a call may hand a message to a broker. */
   isPublish(call: Located): boolean {
     return sharedBy(this.context.analysis).publishes.has(spanKey(spanOf(call)));
+  }
+
+  /** Whether some finding publishes messages of this class. */
+  isPublished(name: string): boolean {
+    return sharedBy(this.context.analysis).messages.has(name);
   }
 
   isGenerated(file: string): boolean {

@@ -23,6 +23,7 @@ import {
 import { classAround, declaredClass, findMethod, propertiesOf } from './source/project.js';
 import { catchAround, isInside, isWrite, levelsOf, swallowersOf, type Level, type Step } from './steps.js';
 import { classOf } from './types.js';
+import { isWiredByName } from './wiring.js';
 
 /** A call of a project's publisher that does not end in Messenger. The relay repeats it for each message. */
 export interface PortCall extends Level {
@@ -80,23 +81,13 @@ function isSpread(argument: PhpNode | undefined): boolean {
 }
 
 /** The relay gets the port by its type alone. */
-function checkWiring({ code: { settings }, verdict }: ScopePlan, call: PortCall, property: string): void {
+function checkWiring({ code, verdict }: ScopePlan, call: PortCall, property: string): void {
   const owner = classAround(call);
   const constructor = owner === null ? undefined : findMethod(owner, '__construct');
   const parameters = constructor === undefined ? [] : parametersOf(constructor);
   const candidates = parameters.filter((node) => declaredClass({ file: call.file, node }) === call.port);
-  const definitions = [...settings.services.values()].filter(({ className }) => className === owner?.name);
-  const isSpecial = (parameter: PhpNode): boolean => {
-    const name = nameOf(call.file, parameter);
-    const keys = [name, `${call.port} ${name}`, call.port, parameters.indexOf(parameter)];
-    return (
-      fieldOf(parameter, 'attributes') !== undefined ||
-      settings.aliases.has(`${call.port} ${name}`) ||
-      keys.some((key) => settings.bindings.has(String(key)) || definitions.some((each) => each.arguments.has(key)))
-    );
-  };
   const isOwn = owner !== null && propertiesOf(owner).some(({ name }) => name === property);
-  if (!isOwn || candidates.length === 0 || candidates.some(isSpecial))
+  if (!isOwn || candidates.length === 0 || candidates.some((node) => isWiredByName(code, { file: call.file, node })))
     verdict.refuse(
       'client-unknown',
       `${describe(call)} may use another '${shortName(call.port)}' than the one that is autowired by type, which the relay would use. Give this one an interface of its own, and take it in the constructor.`,

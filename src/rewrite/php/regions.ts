@@ -1,4 +1,5 @@
 import { transactionsOf, type Finding, type Publish, type TransactionSite, type Write } from '../../core/finding.js';
+import { getOrMake, oncePerObject } from '../../core/memo.js';
 import { isSameSpan, isWithin, type Span } from '../../core/place.js';
 import { sourceOf, type PhpNode } from '../../frontends/php/syntax.js';
 import { Verdict } from '../scope/verdict.js';
@@ -16,26 +17,27 @@ export function anchorOf(code: PhpCode, handler: Located, { path, span }: Publis
   return node !== undefined && bodyOf(handler.node).some((each) => contains(each, node)) ? node : undefined;
 }
 
-/** Whether a write's transaction is always open before the handler starts: that of the middleware or of a caller. */
-export function isInOuterTransaction(handler: Located, write: Write): boolean {
-  const isOuter = (site: TransactionSite | null): boolean => {
-    if (site === null) return false;
-    const isOwn = bodyOf(handler.node).some((node) => isWithin(site.span, spanOf({ file: handler.file, node })));
-    return !isOwn && !write.path.some((hop) => hop.function === site.function && !isWithin(hop.span, spanOf(handler)));
-  };
-  return write.order !== 'committed' && transactionsOf(write).every(isOuter) && !write.path.some(isOwnDispatch(write));
-}
-
-/** A write that comes after the publish, through a bus, has the transaction of that bus and not the handler's. */
-function isOwnDispatch({ order }: Write): (hop: Write['path'][number]) => boolean {
-  return ({ bus }) => order === 'after' && bus === 'messenger';
+/** Whether a transaction is always open before a handler starts: that of the middleware, or of each caller. */
+export function hasOuterTransaction(handler: Located, findings: readonly Finding[], steps: readonly Step[]): boolean {
+  const isOwn = ({ span, style }: TransactionSite): boolean =>
+    bodyOf(handler.node).some((node) => isWithin(span, spanOf({ file: handler.file, node }))) ||
+    (style !== 'ambient' && steps.some((step) => isSameSpan(spanOf(step), span)));
+  const writes = findings.flatMap((finding) => finding.writes);
+  const isOuter = (write: Write): boolean => transactionsOf(write).every((site) => site !== null && !isOwn(site));
+  // A write behind a bus may have the transaction of that bus. One that is pending at the publish has not.
+  const isOfHandler = ({ order, path }: Write): boolean => order === 'pending' || path.every(({ bus }) => bus !== 'messenger');
+  return writes.every(isOuter) && writes.some(isOfHandler);
 }
 
 /** Returns one region for each group of writes and publishes that belong together; null if there is none for some. */
 export function findRegions(code: PhpCode, handler: Located, findings: readonly Finding[]): readonly Region[] | null {
   const survey = surveyOf(code, handler);
+  // `doctrine_transaction` holds the whole handler, so only the dispatch needs a scope.
+  const isUnderMiddleware =
+    hasOuterTransaction(handler, findings, survey) &&
+    findings.every(({ writes }) => writes.flatMap(transactionsOf).every((site) => site?.style === 'ambient'));
   const regions = findings.flatMap((finding) => {
-    const writes = finding.writes.filter((write) => !isUnderMiddleware(handler, write));
+    const writes = isUnderMiddleware ? [] : finding.writes;
     const anchors = writes.flatMap((write) => anchorOf(code, handler, write) ?? []);
     return publishAnchors(code, handler, finding, survey).map((publish) => {
       const related = anchors.filter((write) => !isExclusive(...inOrder(write, publish)));
@@ -50,16 +52,13 @@ function inOrder(a: PhpNode, b: PhpNode): readonly [PhpNode, PhpNode] {
   return a.start <= b.start ? [a, b] : [b, a];
 }
 
-/** `doctrine_transaction` holds the whole handler, so only the dispatch needs a scope. */
-function isUnderMiddleware(handler: Located, write: Write): boolean {
-  return isInOuterTransaction(handler, write) && transactionsOf(write).every((site) => site?.style === 'ambient');
+/** What the whole handler does. */
+export function surveyOf(code: PhpCode, { file, node: fn }: Located): readonly Step[] {
+  const whole = { file, fn, start: fn.start, end: fn.end, statements: bodyOf(fn), continues: [], returns: true };
+  return getOrMake(surveys(code), fn, () => traceRegion(code, whole, new Verdict({})));
 }
 
-/** What the whole handler does. */
-function surveyOf(code: PhpCode, { file, node: fn }: Located): readonly Step[] {
-  const whole = { file, fn, start: fn.start, end: fn.end, statements: bodyOf(fn), continues: [], returns: true };
-  return traceRegion(code, whole, new Verdict({}));
-}
+const surveys = oncePerObject((_: PhpCode) => new Map<PhpNode, readonly Step[]>());
 
 /** A finding shows one way to its publish. The handler may call the same helper in other places too. */
 function publishAnchors(

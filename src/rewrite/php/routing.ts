@@ -31,3 +31,18 @@ export function hasTransactionMiddleware({ settings }: PhpCode, bus: string): bo
 export function hasOwnMiddleware({ settings }: PhpCode, bus: string): boolean {
   return settings.messenger.buses.get(bus)?.some((name) => !/(?:^|\.)doctrine_\w+$/.test(name)) ?? true;
 }
+
+/** Whether a message of this class, or of a subclass, may go to a transport. */
+export function mayLeave(code: PhpCode, type: string): boolean {
+  const { project, settings } = code;
+  if (project.findClass(type) === null || settings.problems.length > 0) return true;
+  return [type, ...project.descendants(type).map(({ name }) => name)].some(
+    (name) =>
+      transportsOf(code, name).some(({ kind }) => kind !== 'sync') ||
+      project.lineage(name).some((each) => code.isPublished(each) || hasRouteAttribute(code, each)),
+  );
+}
+
+function hasRouteAttribute({ project }: PhpCode, name: string): boolean {
+  return /\bAsMessage\s*\(/.test(project.findClass(name)?.file.text ?? '');
+}

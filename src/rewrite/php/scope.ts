@@ -7,15 +7,18 @@ import { describeSubject, type Plan, type ScopePlan } from './plan-state.js';
 import { findPortCalls, isThroughPort, rewritePortCall, stepsIn, type PortCall } from './ports.js';
 import { checkConsumer, checkMessage } from './rules/messages.js';
 import { checkSends } from './rules/sends.js';
-import { checkConnection } from './rules/service.js';
+import { checkConnection } from './rules/connection.js';
 import { checkTransaction } from './rules/transaction.js';
 import { checkMovable, type Wrapper } from './source/closure.js';
 import type { Imports } from './source/imports.js';
 import { lineOf } from '../../frontends/php/syntax.js';
 import type { Located } from './source/nodes.js';
 
+export type ScopeMethod = 'dualPublish' | 'storeOnly';
+
 /** What a scope stores. */
 export interface Scope {
+  readonly method: ScopeMethod;
   readonly messages: readonly string[];
   readonly portCalls: readonly PortCall[];
   readonly logsSendErrors: boolean;
@@ -41,7 +44,7 @@ export function checkScope(plan: ScopePlan, otherMessages: readonly string[] = [
   checkTransaction(outer);
   checkConnection(outer);
   const messages = [...new Set([...dispatched, ...portCalls.map(({ message }) => message)])];
-  return { messages, portCalls, logsSendErrors: checkSends(outer) };
+  return { method: 'dualPublish', messages, portCalls, logsSendErrors: checkSends(outer) };
 }
 
 export function dispatchedClasses({ verdict }: Plan, finding: Finding): readonly string[] {
@@ -57,14 +60,14 @@ export function dispatchedClasses({ verdict }: Plan, finding: Finding): readonly
 
 /** Returns the call of `dualPublish`, and the edits that it needs inside its region. */
 export function renderScope(
-  { messages, portCalls, logsSendErrors }: Scope,
+  { method, messages, portCalls, logsSendErrors }: Scope,
   injector: Injector,
   imports: Imports,
 ): { readonly wrapper: Wrapper; readonly edits: readonly Edit[] } {
   const outbox = injector.use('Outbox');
   const classes = messages.map((name) => `${imports.nameFor(name)}::class`).join(', ');
   return {
-    wrapper: { open: `${outbox}->dualPublish([${classes}], `, close: logsSendErrors ? ', logSendErrors: true)' : ')' },
+    wrapper: { open: `${outbox}->${method}([${classes}], `, close: logsSendErrors ? ', logSendErrors: true)' : ')' },
     edits: portCalls.flatMap((call) => rewritePortCall(call, outbox, imports)),
   };
 }

@@ -1,3 +1,4 @@
+import { oncePerObject } from '../../core/memo.js';
 import { childrenOfType, fieldOf, sourceOf, type PhpNode } from '../../frontends/php/syntax.js';
 import { isExclusive, leavesFunction } from './source/flow.js';
 import { ancestorsOf, contains, findOwn, isLoop, type Located, type PhpFile } from './source/nodes.js';
@@ -37,6 +38,8 @@ export type StepKind =
 /** Something in a region, or below it, that a transaction around the region can change. */
 export interface Step extends Level {
   readonly kind: StepKind;
+  /** Its place in the order of the steps. */
+  readonly index: number;
   /** The calls that opened the code's own transactions around it, outermost first. */
   readonly transactions: readonly Level[];
 }
@@ -46,30 +49,30 @@ export function isWrite({ kind }: Step): boolean {
 }
 
 /** Returns the calls from the region down to a step, and the step itself. */
-export function levelsOf(step: Level): readonly Level[] {
-  return step.frame.caller === null ? [step] : [...levelsOf(step.frame.caller), step];
-}
+export const levelsOf: (step: Level) => readonly Level[] = oncePerObject((step) =>
+  step.frame.caller === null ? [step] : [...levelsOf(step.frame.caller), step],
+);
 
 /** Returns the nodes around a step that are in the region or below it, innermost first. */
-export function surroundingsOf(step: Level): readonly Level[] {
-  return levelsOf(step)
-    .toReversed()
-    .flatMap(({ frame, file, node }) =>
-      ancestorsOf(node, frame.fn)
-        .filter((each) => frame.statements.some((statement) => contains(statement, each)))
-        .map((each) => ({ frame, file, node: each })),
-    );
-}
+export const surroundingsOf: (step: Level) => readonly Level[] = oncePerObject(({ frame, file, node }) => [
+  ...ancestorsOf(node, frame.fn)
+    .filter((each) => frame.statements.some((statement) => contains(statement, each)))
+    .map((each) => ({ frame, file, node: each })),
+  ...(frame.caller === null ? [] : surroundingsOf(frame.caller)),
+]);
+
+const outermostLoop = oncePerObject((step: Level) => surroundingsOf(step).findLast(({ node }) => isLoop(node)) ?? null);
 
 export function isInside(step: Level, { frame, node }: Level): boolean {
   return levelsOf(step).some((level) => level.frame === frame && contains(node, level.node));
 }
 
 /** Whether `first` may have run when `second` does. */
-export function mayPrecede(steps: readonly Step[], first: Step, second: Step): boolean {
+export function mayPrecede(first: Step, second: Step): boolean {
   if (first === second) return false;
-  if (surroundingsOf(first).some((each) => isLoop(each.node) && isInside(second, each))) return true;
-  if (steps.indexOf(first) > steps.indexOf(second)) return false;
+  const loop = outermostLoop(first);
+  if (loop !== null && isInside(second, loop)) return true;
+  if (first.index > second.index) return false;
   const [own, other] = [levelsOf(first), levelsOf(second)];
   const depth = own.findLastIndex(({ frame }, index) => other[index]?.frame === frame);
   return !isExclusive((own[depth] ?? first).node, (other[depth] ?? second).node);

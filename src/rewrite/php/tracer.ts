@@ -1,10 +1,11 @@
 import type { FunctionRef, ResolvedCall } from '../../core/finding.js';
-import { oncePerObject } from '../../core/memo.js';
+import { getOrMake, oncePerObject } from '../../core/memo.js';
 import { shortName } from '../../frontends/php/names.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../frontends/php/syntax.js';
 import type { Verdict } from '../scope/verdict.js';
-import type { PhpCode } from './code.js';
+import { spanKey, type PhpCode } from './code.js';
 import { isExternal } from './external-calls.js';
+import { mayLeave } from './routing.js';
 import {
   argumentValues,
   bodyOf,
@@ -12,14 +13,14 @@ import {
   describe,
   findAll,
   isCall,
-  isClosure,
+  isClosure, isLoop, spanOf,
   nameOf,
   parametersOf,
   type Located,
 } from './source/nodes.js';
-import { findMethod } from './source/project.js';
+import { findMethod, type PhpProject } from './source/project.js';
 import type { Region } from './source/region.js';
-import { isWrite, levelsOf, type Frame, type Level, type Step, type StepKind } from './steps.js';
+import { levelsOf, surroundingsOf, type Frame, type Level, type Step, type StepKind } from './steps.js';
 import { assignedValues, classOf, parameterOf, withoutEnvelope } from './types.js';
 
 /** More runs of functions than this are not followed. */
@@ -35,6 +36,8 @@ const CONTROL: readonly (readonly [RegExp, StepKind])[] = [
     'connection',
   ],
 ];
+/** The calls that reach the database at once. `persist` and an entity's setters wait for a flush. */
+const WRITES = /^(?:execute\w*|exec|query|insert|update|delete|fetch\w+|get\w*Result|dispatch|handle|doHandle)$/;
 const RUNS_TRANSACTION = /^(?:wrapInTransaction|transactional|dualPublish|storeOnly|handleOnce)$/;
 
 /** Returns what happens while a region runs, in order, also in the functions and listeners below it. */
@@ -48,10 +51,9 @@ class Tracer {
   readonly steps: Step[] = [];
   private transactions: readonly Level[] = [];
   private frames = 0;
-  /** Functions that add no step, whoever calls them. */
-  private readonly silent = new Set<PhpNode>();
-  /** Counts the calls whose callees depended on the caller. */
-  private narrowings = 0;
+  /** By function: the situations in which it has been traced, and whether it wrote in them. */
+  private readonly traced = new Map<PhpNode, Map<string, boolean>>();
+  private writes = 0;
 
   constructor(
     private readonly code: PhpCode,
@@ -68,7 +70,9 @@ class Tracer {
   }
 
   private add(kind: StepKind, level: Level): void {
-    this.steps.push({ ...level, kind, transactions: [...this.transactions, ...this.callbacksAround(level)] });
+    const transactions = [...this.transactions, ...this.callbacksAround(level)];
+    this.steps.push({ ...level, kind, index: this.steps.length, transactions });
+    if (kind === 'flush' || kind === 'statement') this.writes += 1;
   }
 
   /** The calls in this frame that run the closure around a node in a transaction. */
@@ -94,7 +98,7 @@ class Tracer {
     if (functions.length > 0) return this.enterAll(functions, level, []);
     if (resolved?.deliveries !== undefined || code.isPublish(level)) return this.dispatch(level, resolved);
     if (name === 'flush' && isOfDoctrine(level, resolved)) return this.flush(level);
-    if (resolved?.effects.write === true && !/^(?:persist|remove)$/.test(name) && !isOfOtherStore(resolved))
+    if (resolved?.effects.write === true && WRITES.test(name) && !isOfOtherStore(resolved))
       return this.add(/^(?:dispatch|handle|doHandle)$/.test(name) ? 'flush' : 'statement', level);
     const control = isOfDoctrine(level, resolved) ? CONTROL.find(([names]) => names.test(name))?.[1] : undefined;
     if (control !== undefined) return this.control(control, level);
@@ -118,10 +122,13 @@ class Tracer {
     const listeners = this.listenersOf(level, resolved);
     const isMessenger = resolved?.callee.kind === 'external' && resolved.callee.module.includes('\\Messenger\\');
     const opens = isMessenger && resolved.effects.transaction && listeners.length > 0;
-    const count = this.steps.length;
+    const { writes } = this;
     this.enterAll(listeners, level, opens ? [level] : []);
-    if (opens && (resolved.effects.write || this.steps.slice(count).some(isWrite))) this.flush(level);
-    if (this.code.isPublish(level)) this.add('publish', level);
+    if (opens && (resolved.effects.write || this.writes > writes)) this.flush(level);
+    if (!this.code.isPublish(level)) return;
+    // A bus of the project also carries messages that are handled at once.
+    const type = isMessenger ? messageClass(this.code, level, 0) : null;
+    if (type === null || mayLeave(this.code, type)) this.add('publish', level);
   }
 
   /** The analysis lists what a bus of the project delivers for any caller. This caller's message narrows that. */
@@ -129,7 +136,6 @@ class Tracer {
     const deliveries = resolved?.deliveries ?? [];
     if (new Set(deliveries.map(({ destination }) => destination)).size <= 1 && !this.code.isPublish(level))
       return deliveries.flatMap(({ listeners }) => listeners);
-    this.narrowings += 1;
     const { project } = this.code;
     const type = messageClass(this.code, level, 0);
     const isKnown = type !== null && project.findClass(type) !== null && argumentValues(level.node).length === 1;
@@ -151,19 +157,38 @@ class Tracer {
   }
 
   private enter({ file, node: fn }: Located, caller: Level, opened: readonly Level[]): void {
-    if (this.silent.has(fn)) return;
-    if (levelsOf(caller).some(({ frame }) => frame.fn === fn)) return void (this.narrowings += 1);
+    if (levelsOf(caller).some(({ frame }) => frame.fn === fn)) return;
+    const around = [...this.callbacksAround(caller), ...opened];
+    const situations = getOrMake(this.traced, fn, () => new Map<string, boolean>());
+    const situation = this.situationOf(caller, [...this.transactions, ...around]);
+    const wrote = situations.get(situation);
+    // Another run shows the rules nothing new, but the steps after it still follow a write.
+    if (wrote !== undefined) return wrote ? this.add('flush', caller) : undefined;
     if ((this.frames += 1) > MAXIMUM_FRAMES)
       return this.verdict.refuse(
         'span-too-large',
         `Too much code runs below ${describe(levelsOf(caller)[0] ?? caller)} to check all of it. Move what is not part of the write out of the way.`,
       );
-    const [count, narrowings, before] = [this.steps.length, this.narrowings, this.transactions];
-    const around = [...this.callbacksAround(caller), ...opened];
-    this.transactions = [...before, ...around];
+    const { writes } = this;
+    this.transactions = [...this.transactions, ...around];
     this.run({ file, fn, statements: bodyOf(fn), caller });
     this.transactions = this.transactions.filter((each) => !around.includes(each));
-    if (this.steps.length === count && this.narrowings === narrowings) this.silent.add(fn);
+    situations.set(situation, this.writes > writes);
+  }
+
+  /** What the rules can tell apart about a call. Listeners that fire each other are reached in too many ways to follow each. */
+  private situationOf(caller: Level, [transaction]: readonly Level[]): string {
+    const around = surroundingsOf(caller);
+    const guard = around.find(({ node }) => /^(?:try_statement|catch_clause|finally_clause)$/.test(node.type));
+    const [root] = levelsOf(caller);
+    return [
+      root?.node.start,
+      root?.node.end,
+      this.writes > 0,
+      around.some(({ node }) => isLoop(node)),
+      ...[guard, transaction].map((level) => (level === undefined ? '' : spanKey(spanOf(level)))),
+      messageClass(this.code, caller, 0),
+    ].join(' ');
   }
 }
 
@@ -224,11 +249,11 @@ function sourcesOf({ file, node: written }: Located, depth: number): readonly Ph
   return inner.length === 0 || depth > 3 ? [node] : inner.flatMap((each) => sourcesOf({ file, node: each }, depth + 1));
 }
 
-const listenersByEvent = oncePerObject((_: PhpCode) => new Map<string, readonly Located[]>());
+const listenersByEvent = oncePerObject((_: PhpProject) => new Map<string, readonly Located[]>());
 
 /** Returns the project's listeners of a Doctrine event that every flush fires. */
 export function flushListeners(code: PhpCode, event: 'preFlush' | 'onFlush' | 'postFlush'): readonly Located[] {
-  const known = listenersByEvent(code);
+  const known = listenersByEvent(code.project);
   const listeners =
     known.get(event) ??
     code.project

@@ -4,9 +4,9 @@ import { shortName } from '../../../frontends/php/names.js';
 import type { HandlerFindings } from '../../codemod.js';
 import { Injector } from '../injection.js';
 import { describeSubject, type Plan, type ScopePlan } from '../plan-state.js';
-import { anchorOf, findRegions, isInInbox, isInOuterTransaction } from '../regions.js';
+import { anchorOf, findRegions, isInInbox, hasOuterTransaction, surveyOf } from '../regions.js';
 import { checkGeneratedCode } from '../rules/service.js';
-import { blocked, checkScope, isBlocked, readFunction, renderScope, toResult } from '../scope.js';
+import { blocked, checkScope, isBlocked, readFunction, renderScope, toResult, type ScopeMethod } from '../scope.js';
 import { planCaptures, wrapRegion } from '../source/closure.js';
 import { Imports } from '../source/imports.js';
 import { contains, type Located } from '../source/nodes.js';
@@ -21,8 +21,8 @@ const JOINED =
 export const DEPLOY_FIRST =
   "Before this goes live, run the outbox's migration and restart the workers and the relay with the generated code: messages now carry its EventIdStamp.";
 
-/** Puts a `dualPublish` scope around the writes and publishes of a handler. */
-export function planScoped(plan: Plan, findings: HandlerFindings): CodemodResult {
+/** Puts a scope around the writes and publishes of a handler. */
+export function planScoped(plan: Plan, findings: HandlerFindings, method: ScopeMethod = 'dualPublish'): CodemodResult {
   const { code, verdict } = plan;
   const handler = readFunction(plan, findings[0].handler.span);
   const regions = handler === null ? null : findRegions(code, handler, findings);
@@ -42,7 +42,7 @@ export function planScoped(plan: Plan, findings: HandlerFindings): CodemodResult
       { takesReference: referenceTakers(code.project), mayReturn: true },
       verdict,
     );
-    const { wrapper, edits } = renderScope(scope, injector, imports);
+    const { wrapper, edits } = renderScope({ ...scope, method }, injector, imports);
     return { scope, edits: [...wrapRegion(each.region, captures, [wrapper]), ...edits] };
   });
   const injected = injector.edits(imports);
@@ -66,8 +66,7 @@ export function toScopePlan(plan: Plan, handler: Located, region: Region, all: r
   const isRepeated = ({ publish: { span } }: Finding): boolean =>
     steps.some(({ kind, file, node }) => kind === 'publish' && file.path === span.file && node.start === span.start);
   const findings = all.some(isReached) ? all.filter(isReached) : all.filter(isRepeated);
-  const writes = findings.flatMap((each) => each.writes);
-  const isJoined = isInInbox(region) || writes.every((write) => isInOuterTransaction(handler, write));
+  const isJoined = isInInbox(region) || hasOuterTransaction(handler, findings, surveyOf(plan.code, handler));
   return { ...plan, region, findings, steps, isJoined };
 }
 

@@ -5,7 +5,7 @@ import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
 import { consumerOf } from '../../scope/inbox/consumer.js';
 import { Injector } from '../injection.js';
 import { ask, describeSubject, type Plan, type ScopePlan } from '../plan-state.js';
-import { hasTransactionMiddleware, isAsynchronous } from '../routing.js';
+import { hasTransactionMiddleware } from '../routing.js';
 import { checkEventId } from '../rules/messages.js';
 import { checkGeneratedCode } from '../rules/service.js';
 import { blocked, checkScope, isBlocked, readFunction, renderScope, toResult } from '../scope.js';
@@ -195,22 +195,13 @@ function unpairedMessages(plan: ScopePlan, findings: readonly Finding[]): readon
       const callee = plan.code.resolved(step)?.callee;
       const isMessenger = callee?.kind === 'external' && callee.module.includes('\\Messenger\\');
       const type = isMessenger ? messageClass(plan.code, step, 0) : null;
-      if (type !== null && plan.code.project.findClass(type) !== null) return mayLeave(plan, type) ? type : [];
+      if (type !== null && plan.code.project.findClass(type) !== null) return type;
       plan.verdict.refuse(
         'publish-on',
         `${describe(step)} would be lost by a crash after the commit, since the redelivery is skipped. Store it in a 'dualPublish' scope first, by hand.`,
       );
       return [];
     });
-}
-
-/** A bus of the project also carries messages that are handled at once. */
-function mayLeave({ code }: Plan, type: string): boolean {
-  const { project } = code;
-  const family = [type, ...project.descendants(type).map(({ name }) => name)];
-  return family.some(
-    (name) => isAsynchronous(code, name) || /AsMessage\s*\(/.test(project.findClass(name)?.file.text ?? ''),
-  );
 }
 
 /** Adds the comment by which the gates accept a handler without an inbox. */

@@ -1,7 +1,7 @@
 import type { Edit } from '../../../core/edit.js';
 import type { Finding } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
-import { shortName } from '../../../frontends/php/names.js';
+import { classNameOf, shortName } from '../../../frontends/php/names.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import type { HandlerFindings } from '../../codemod.js';
 import { refuse } from '../../refusal.js';
@@ -25,6 +25,7 @@ import {
 } from '../source/nodes.js';
 import { classAround, isTestFile } from '../source/project.js';
 import { assignedValues, ENVELOPE } from '../types.js';
+import { planScoped } from './dual-publish-scoped.js';
 
 const ONLY_THE_RELAY =
   "Only the relay sends these messages now. In development and in tests they wait in the outbox until 'app:outbox:dispatch' runs.";
@@ -39,30 +40,43 @@ export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodRe
   if (handler === null)
     return blocked(plan, "// Change 'dualPublish' to 'storeOnly', or remove the dispatch of the stored envelope.");
   const { file } = handler;
-  const scopes = findOutboxCalls(handler, /^dualPublish$/);
+  const scopes = findOutboxCalls(handler, /^dualPublish$/).filter((node) => storesOnly(plan, { file, node }, findings));
   const dispatches = new Map<PhpNode, readonly Edit[]>();
-  for (const finding of findings) {
+  const others = findings.filter((finding) => {
     const anchor = anchorOf(plan.code, handler, finding.publish);
     const removal = anchor === undefined ? null : removeDispatch(plan, { file, node: anchor }, finding);
     if (anchor !== undefined && removal !== null) dispatches.set(anchor, removal);
-    else if (anchor === undefined || !scopes.some((scope) => contains(scope, anchor)))
-      refuse(
-        'transaction-shape',
-        `${describeSubject(plan)} has no scope of its own for the publish at ${finding.publish.file}:${finding.publish.line}. Take the caller whose scope stores it to outbox-only.`,
-      );
+    return anchor === undefined || (removal === null && !scopes.some((scope) => contains(scope, anchor)));
+  });
+  const followUps = [ONLY_THE_RELAY, ...testsNote(plan, handler, findings)];
+  // The scope of a caller, or of an inbox, stores other messages too. The innermost scope decides the stage.
+  if (others.length === findings.length) {
+    const result = planScoped(plan, findings, 'storeOnly');
+    return result.kind === 'edits' ? { ...result, followUps: [...followUps, ...plan.verdict.notes] } : result;
   }
+  if (others[0] !== undefined)
+    refuse(
+      'several-publishes',
+      `${describeSubject(plan)} stores some messages itself, but not the one at ${others[0].publish.file}:${others[0].publish.line}. Add its class to the handler's scope first.`,
+    );
   const removed = [...dispatches.values()].flat();
   const edits = [
     ...scopes.map((scope) => replace(file, fieldOf(scope, 'name') ?? scope, 'storeOnly')),
     ...removed,
     ...(removed.length === 0 ? [] : [dropImport(file, ENVELOPE, removed) ?? []].flat()),
   ];
-  const followUps = [
-    ONLY_THE_RELAY,
-    ...[...dispatches.keys()].flatMap((node) => unusedBusNote({ file, node })).slice(0, 1),
-    ...testsNote(plan, handler, findings),
-  ];
-  return { kind: 'edits', edits, followUps };
+  const unused = [...dispatches.keys()].flatMap((node) => unusedBusNote({ file, node })).slice(0, 1);
+  return { kind: 'edits', edits, followUps: [...followUps, ...unused] };
+}
+
+/** Whether a scope lists only messages of these findings, whose subscribers the gate has checked. */
+function storesOnly({ code: { project } }: Plan, scope: Located, findings: HandlerFindings): boolean {
+  const { file, node } = scope;
+  if (findOutboxCalls(scope, /^publishThrough$/).length > 0) return true;
+  const own = findings.flatMap(({ publish }) => publish.messageClasses ?? []).flatMap((name) => project.lineage(name));
+  return findAll(argumentValues(node).slice(0, 1), ({ type }) => type === 'class_constant_access_expression').every(
+    ({ children: [name] }) => name !== undefined && own.includes(classNameOf(file, name)),
+  );
 }
 
 /** Returns the edits that remove `dispatch($envelope)`, or null if the call does not send a stored envelope. */

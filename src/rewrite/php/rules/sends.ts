@@ -1,10 +1,13 @@
 import { childrenOfType, fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { ask, type ScopePlan } from '../plan-state.js';
-import { ancestorsOf, describe, findAll, isClosure, nameOf, type Located } from '../source/nodes.js';
+import { ancestorsOf, argumentValues, describe, findAll, isCall, isClosure, nameOf, type Located } from '../source/nodes.js';
 import { catchAround, levelsOf, rethrows, surroundingsOf, swallowersOf, type Level, type Step } from '../steps.js';
+import { withoutEnvelope } from '../types.js';
 
 export const SEND_ERRORS =
   /^(?:Throwable|Exception|RuntimeException|ExceptionInterface|\w*(?:Transport|Messenger|AMQP|Redis)\w*)$/i;
+
+const GO_ON = { value: 'go-on', text: 'A failed send is logged, and a stored message waits in the outbox until the relay sends it.' };
 
 /** Checks what changes when the sends wait for the commit. Returns whether their errors have to be logged, not thrown. */
 export function checkSends(plan: ScopePlan): boolean {
@@ -13,13 +16,42 @@ export function checkSends(plan: ScopePlan): boolean {
     checkFailurePath(plan, step);
     checkResult(plan, step);
     checkClosures(plan, step);
+    checkLaterChange(plan, step);
   }
   const caught = publishes.filter((step) => checkCatch(plan, step));
-  if (caught.length > 0)
-    plan.verdict.notes.add(
-      `A failed send no longer reaches the 'catch' around ${describe(levelsOf(caught[0] as Step)[0] as Level)}. The outbox logs it${caught.length < publishes.length ? ", also for this handler's other messages" : ''}, and the relay sends the stored copy.`,
+  const [first] = caught;
+  const uncaught = publishes.find((step) => !caught.includes(step));
+  if (first === undefined) return false;
+  if (uncaught !== undefined)
+    ask(
+      plan,
+      ['send'],
+      `A failed send is caught for ${describe(first)} and thrown for ${describe(uncaught)}. A scope treats all alike. May the code go on after either?`,
+      [GO_ON],
     );
-  return caught.length > 0;
+  plan.verdict.notes.add(
+    `A failed send no longer reaches the 'catch' around ${describe(first)}. The outbox logs it, and the relay sends the stored copy.`,
+  );
+  return true;
+}
+
+/** Messenger serializes such a message when the handler has ended. A scope does so at the dispatch. */
+function checkLaterChange({ verdict }: ScopePlan, step: Step): void {
+  if (!sourceOf(step.file, step.frame.fn).includes('DispatchAfterCurrentBusStamp')) return;
+  for (const { file, node, frame } of levelsOf(step)) {
+    const [argument] = argumentValues(node);
+    const message = argument === undefined ? '' : sourceOf(file, withoutEnvelope({ file, node: argument }));
+    const changes = (each: PhpNode): boolean =>
+      each.start >= node.end &&
+      sourceOf(file, fieldOf(each, 'object')) === message &&
+      (each.field === 'left' || each.parent?.field === 'left' || (isCall(each) && useOf({ file, node: each }) === 'discarded'));
+    const [change] = message.startsWith('$') ? findAll([frame.fn], changes) : [];
+    if (change !== undefined)
+      verdict.refuse(
+        'message-changed-behind',
+        `${describe({ file, node: change })} changes a message that Messenger has not sent yet, and the stored one would lack the change. Move it before the dispatch.`,
+      );
+  }
 }
 
 /** A message that announces a failure would be dropped with the rollback. */
@@ -82,7 +114,7 @@ function checkCatch(plan: ScopePlan, step: Step): boolean {
       plan,
       ['send'],
       `${describe(reacting)} no longer runs when the send of ${describe(step)} fails. May the code go on as if it had succeeded?`,
-      [{ value: 'go-on', text: 'The message waits in the outbox until the relay sends it.' }],
+      [GO_ON],
     );
   return clause !== undefined;
 }

@@ -51,7 +51,7 @@ function checkExits({ steps, verdict }: ScopePlan): void {
     (step) =>
       step.kind === 'exit' &&
       catchAround(step) === undefined &&
-      steps.some((other) => (isWrite(other) || other.kind === 'publish') && mayPrecede(steps, other, step)),
+      steps.some((other) => (isWrite(other) || other.kind === 'publish') && mayPrecede(other, step)),
   );
   if (exit !== undefined)
     verdict.refuse(
@@ -87,19 +87,19 @@ function checkStatements({ code, steps, verdict }: ScopePlan): void {
   }
 }
 
-/** Returns the writes that are committed today when a step runs. */
-function committedBefore(steps: readonly Step[], step: Step): readonly Step[] {
+/** Whether one of these steps is a write that is committed today when another step runs. */
+function followsCommit(steps: readonly Step[], step: Step): boolean {
+  const [own] = step.transactions;
   const isPending = ({ transactions: [outermost] }: Step): boolean =>
-    outermost !== undefined &&
-    step.transactions[0]?.node === outermost.node &&
-    step.transactions[0].frame === outermost.frame;
-  return steps.filter((write) => isWrite(write) && !isPending(write) && mayPrecede(steps, write, step));
+    outermost !== undefined && own?.node === outermost.node && own.frame === outermost.frame;
+  return steps.some((write) => isWrite(write) && !isPending(write) && mayPrecede(write, step));
 }
 
 function checkExternalCalls(plan: ScopePlan): void {
   const { steps, verdict } = plan;
+  const idle = new Set<string>();
   for (const step of steps.filter((each) => each.kind === 'external' && catchAround(each) === undefined)) {
-    if (committedBefore(steps, step).length > 0)
+    if (followsCommit(steps, step))
       ask(
         plan,
         ['external', ...callName(plan, step)],
@@ -111,9 +111,10 @@ function checkExternalCalls(plan: ScopePlan): void {
           },
         ],
       );
-    else if (step.transactions.length === 0)
-      verdict.notes.add(`The transaction is already open, with nothing written, during ${describe(step)}.`);
+    else if (step.transactions.length === 0) idle.add(describe(step));
   }
+  if (idle.size > 0)
+    verdict.notes.add(`The transaction is already open, with nothing written, during ${[...idle].slice(0, 3).join(', ')}${idle.size > 3 ? ' and more' : ''}.`);
 }
 
 function callName({ subject }: Plan, { file, node }: Located): readonly string[] {
@@ -156,18 +157,15 @@ function undoesWork(steps: readonly Step[], step: Step): boolean {
   const type = thrown === undefined ? null : createdClass({ file: step.file, node: unwrap(thrown) });
   const short = (type ?? '').replace(/^.*\\|\W/g, '');
   if (swallowersOf(step, new RegExp(`^(?:Throwable|Exception|${short})$`)).length > 0) return false;
-  const published = steps.filter((each) => each.kind === 'publish' && mayPrecede(steps, each, step));
-  const done = [...committedBefore(steps, step), ...(step.frame.caller === null ? published : [])];
   // A `catch` passes on a failure that would roll back anyway. Only what it has recorded itself is at stake.
   const handler = catchAround(step);
-  if (handler !== undefined) return done.some((each) => isInside(each, handler));
-  const below = levelsOf(step).slice(1);
-  const isHelper = ({ frame }: Level): boolean => {
-    const inner = steps.filter((each) => levelsOf(each).some((level) => level.frame === frame));
-    const isConversion = CONVERSIONS.test(nameOf(frame.file, frame.fn));
-    return !inner.some(isWrite) && (isConversion || FAULTS.test(type ?? ''));
-  };
-  return done.length > 0 && !below.some(isHelper);
+  const earlier = handler === undefined ? steps : steps.filter((each) => isInside(each, handler));
+  const isHelper = ({ frame }: Level): boolean =>
+    (CONVERSIONS.test(nameOf(frame.file, frame.fn)) || FAULTS.test(type ?? '')) &&
+    !steps.some((each) => isWrite(each) && levelsOf(each).some((level) => level.frame === frame));
+  const followsPublish =
+    step.frame.caller === null && earlier.some((each) => each.kind === 'publish' && mayPrecede(each, step));
+  return (followsPublish || followsCommit(earlier, step)) && !levelsOf(step).slice(1).some(isHelper);
 }
 
 function checkBatches(plan: ScopePlan): void {

@@ -1,4 +1,5 @@
-import { oncePerText } from '../../../core/memo.js';
+import { groupBy } from '../../../core/group.js';
+import { oncePerObject, oncePerText } from '../../../core/memo.js';
 import type { Span } from '../../../core/place.js';
 import { classNameOf, nameScopeAt, shortName } from '../../../frontends/php/names.js';
 import { parsePhp } from '../../../frontends/php/parse.js';
@@ -28,6 +29,9 @@ export class PhpProject {
   readonly filesMentioning: (word: string) => readonly string[];
   readonly findClass: (name: string) => PhpClass | null;
 
+  /** By short name: the files that appear to declare such a class. */
+  private readonly declarations: () => ReadonlyMap<string, readonly { readonly path: string }[]>;
+
   constructor(workspace: Workspace, root: string) {
     const read = oncePerText((path) => workspace.read(path));
     const paths = filesIn(workspace, root).filter((path) => isPhp(path) && !/(?:^|\/)vendor\//.test(path));
@@ -36,6 +40,12 @@ export class PhpProject {
       return text === null ? null : parseFile(path, text);
     });
     this.filesMentioning = oncePerText((word) => paths.filter((path) => read(path)?.includes(word)));
+    let declarations: ReturnType<typeof this.declarations> | undefined;
+    this.declarations = () =>
+      (declarations ??= groupBy(
+        paths.filter((path) => !isTestFile(path)).flatMap((path) => declaredNames(read(path) ?? '').map((name) => ({ path, name }))),
+        ({ name }) => name,
+      ));
     this.findClass = oncePerText(
       (name) => this.classesNamed(shortName(name)).find((each) => each.name === name) ?? null,
     );
@@ -55,8 +65,8 @@ export class PhpProject {
 
   /** Returns the classes outside tests that have this short name. */
   classesNamed(short: string): readonly PhpClass[] {
-    return ['class', 'interface', 'trait', 'enum']
-      .flatMap((keyword) => this.sourcesMentioning(`${keyword} ${short}`))
+    return (this.declarations().get(short) ?? [])
+      .flatMap(({ path }) => this.file(path) ?? [])
       .flatMap(classesIn)
       .filter(({ name }) => shortName(name) === short);
   }
@@ -67,7 +77,7 @@ export class PhpProject {
   }
 
   /** Returns a name with those of all its parents and interfaces, as far as the project declares them. */
-  lineage(name: string): readonly string[] {
+  readonly lineage = oncePerText((name): readonly string[] => {
     const names = new Set([name]);
     for (const each of names) {
       const found = this.findClass(each);
@@ -76,10 +86,10 @@ export class PhpProject {
         names.add(parent);
     }
     return [...names];
-  }
+  });
 
   /** Returns the classes that extend, implement or use this one, directly or not. */
-  descendants(name: string): readonly PhpClass[] {
+  readonly descendants = oncePerText((name): readonly PhpClass[] => {
     const found = new Map<string, PhpClass>();
     const names = new Set([name]);
     for (const each of names)
@@ -90,12 +100,16 @@ export class PhpProject {
         names.add(other.name);
       }
     return [...found.values()];
-  }
+  });
 }
 
-export function classesIn(file: PhpFile): readonly PhpClass[] {
-  return findAll([file.root], isClass, isClass).map((node) => toClass({ file, node }));
+function declaredNames(text: string): readonly string[] {
+  return [...new Set([...text.matchAll(/\b(?:class|interface|trait|enum)\s+(?=([\p{L}\p{N}_]+))/gu)].map(([, name = '']) => name))];
 }
+
+export const classesIn = oncePerObject((file: PhpFile): readonly PhpClass[] =>
+  findAll([file.root], isClass, isClass).map((node) => toClass({ file, node })),
+);
 
 /** Returns the class that a node is in. */
 export function classAround({ file, node }: Located): PhpClass | null {
