@@ -2,6 +2,9 @@ import { expect } from 'vitest';
 import { query } from '../release/fixture.js';
 import type { Server, SymfonyApp } from './symfony-app.js';
 
+/** How many events `useEveryHandler` causes. */
+export const EVENTS_PER_ROUND = 15;
+
 /** Returns what the four subscribers of `fixtures/apps/hotel` have done, one string per row, sorted. */
 export async function effectsIn(databaseUrl: string): Promise<string[]> {
   const rows = await query(

@@ -47,9 +47,9 @@ export class SymfonyApp {
     await this.console('doctrine:migrations:migrate', '--no-interaction');
   }
 
-  /** Returns the JSON that a command prints. */
+  /** Returns the JSON that a command prints. The test's database takes the place of the one in `.env`. */
   outboxify(...args: string[]): Promise<unknown> {
-    return runOk(this.root, args);
+    return runOk(this.root, args, this.env['DATABASE_URL']);
   }
 
   /** Starts PHP with these arguments. It is killed when the test ends. */
