@@ -3,6 +3,7 @@
 //   npm run build && node bench/scan.mjs <folder> [rounds] [--against <build>] [--cold]
 //   --against <build>  a built checkout of another version; times are then ratios to its cold scan in the same run
 //   --cold             only the cold scan
+// For a project with a composer.json, it also times a process that only parses the PHP files.
 // ripgrep (`rg`) and ast-grep (`ast-grep`, from @ast-grep/cli) are taken from the PATH, if they are there.
 import { appendFileSync, cpSync, existsSync } from 'node:fs';
 import path from 'node:path';
@@ -51,7 +52,9 @@ const scans = [
   cold,
   ...(isColdOnly ? [] : cachedScans()),
 ];
+const parsing = { name: 'parsing the PHP', command: [process.execPath, path.join(import.meta.dirname, 'scan/parse-php.mjs')] };
 const searches = [
+  ...(existsSync(path.join(folder, 'composer.json')) ? [parsing] : []),
   { name: 'rg', command: ['rg', '-c', String.raw`\.(emit|publish|send|add)\(`, '-g', '*.{ts,tsx,js,jsx}', '.'] },
   { name: 'ast-grep', command: ['ast-grep', 'run', '-p', '$A.emit($$$)', '.'] },
 ];

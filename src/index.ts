@@ -1,4 +1,5 @@
 /** The programmatic interface: what `outboxify scan` and `outboxify check --db` are made of. */
+export { loadPhpParser } from './frontends/php/parse.js';
 export { analyse, type AnalyseOptions } from './analysis/analyse.js';
 export type { Analysis } from './analysis/analysis.js';
 export type { Config } from './core/config.js';

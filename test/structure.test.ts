@@ -62,7 +62,7 @@ const layers: Readonly<Record<string, readonly string[]>> = {
     'src/workspace',
     'src/core',
   ],
-  'src/index.ts': ['src/analysis', 'src/schema', 'src/workspace', 'src/core'],
+  'src/index.ts': ['src/analysis', 'src/frontends', 'src/schema', 'src/workspace', 'src/core'],
   'src/cli': [
     'src/frontends',
     'src/wizard',

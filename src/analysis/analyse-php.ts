@@ -62,7 +62,13 @@ export function analysePhp(workspace: Workspace, config: Config, onProgress?: On
     missingModules: new Map(),
     isJavaScript: false,
     // Any call into a file that was not read may publish.
-    slice: unread.length > 0 ? undefined : functionsReaching(program, [...publishingMethods(program.importedModules()), ...config.publishers.flatMap(({ method }) => method ?? [])]),
+    slice:
+      unread.length > 0
+        ? undefined
+        : functionsReaching(program, [
+            ...publishingMethods(program.importedModules()),
+            ...config.publishers.flatMap(({ method }) => method ?? []),
+          ]),
     frontend: phpFrontend,
     models: [symfonyModel(project), phpModel],
     onProgress,

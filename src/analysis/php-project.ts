@@ -22,17 +22,15 @@ export interface GeneratedClass {
 }
 
 export function findGeneratedClasses(workspace: Workspace): readonly GeneratedClass[] {
-  return workspace
-    .files()
-    .flatMap((file) =>
-      GENERATED.filter(
-        (each) => file.endsWith(`/${each.file}`) && workspace.read(file)?.includes(each.method) === true,
-      ).map(({ kind }) => ({
-        folder: posix.dirname(file),
-        name: declaredClass(file, workspace.read(file) ?? ''),
-        kind,
-      })),
-    );
+  return workspace.files().flatMap((file) =>
+    GENERATED.filter(
+      (each) => file.endsWith(`/${each.file}`) && workspace.read(file)?.includes(each.method) === true,
+    ).map(({ kind }) => ({
+      folder: posix.dirname(file),
+      name: declaredClass(file, workspace.read(file) ?? ''),
+      kind,
+    })),
+  );
 }
 
 function declaredClass(file: string, text: string): string {

@@ -5,12 +5,15 @@ import { analyse } from '../../src/analysis/analyse.js';
 
 import type { Finding } from '../../src/core/finding.js';
 import type { ScanResult } from '../../src/core/report.js';
+import { loadPhpParser } from '../../src/frontends/php/parse.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { memoryWorkspace, type Workspace } from '../../src/workspace/workspace.js';
 import { adapters } from '../../src/adapters/registry.js';
 import { differences, placeOf } from './expectations.js';
 import { unfollowable } from './witness.js';
+
+await loadPhpParser();
 
 const root = path.resolve(import.meta.dirname, '../../fixtures/scan');
 const foldersIn = (folder: string): string[] =>
@@ -35,7 +38,7 @@ function scan(files: Files, change: Partial<Workspace> = {}): ScanResult {
 
 function mapSources(files: Files, change: (text: string) => string): Files {
   return Object.fromEntries(
-    Object.entries(files).map(([file, text]) => [file, /\.[cm]?[jt]sx?$/.test(file) ? change(text) : text]),
+    Object.entries(files).map(([file, text]) => [file, /\.(?:[cm]?[jt]sx?|php)$/.test(file) ? change(text) : text]),
   );
 }
 

@@ -8,6 +8,7 @@ import { hasKind, kindsIn, NO_KINDS, type DoubtEffect, type Node, type PublishEf
 import { isStale, nextEntry } from '../domain/lists.js';
 import type { Occurrence } from '../domain/occurrences.js';
 import { UNKNOWN, type FunctionValue, type Value } from '../domain/values.js';
+import { LOOKUP_FUNCTION } from '../heuristics/bookkeeping.js';
 import { guarded } from '../interpreter/budget.js';
 import { closureOf, handOver } from '../interpreter/closures.js';
 import { instanceOf } from '../interpreter/instances.js';
@@ -277,7 +278,10 @@ function aroundOf(state: InterpreterState, candidates: readonly Candidate[]): Ar
   return {
     deliver,
     isInDoubt,
-    bodyToFollow: state.isJavaScript ? ({ body }) => body : followingLookupsOnce(),
+    bodyToFollow:
+      state.isJavaScript || state.disabledHeuristics.has(LOOKUP_FUNCTION.id)
+        ? ({ body }) => body
+        : followingLookupsOnce(),
     condensed: condenser(isInDoubt),
     passesOn: passingOn(deliver),
     storedBy: storedBy(state),
@@ -430,7 +434,9 @@ function candidateOf(state: InterpreterState, given: FunctionValue): Candidate |
 /** The functions of a file, as each class has them. */
 function valuesIn(state: InterpreterState, { file, functions }: FileFacts): readonly FunctionValue[] {
   return functions
-    .filter((fact) => fact.hasBody && (fact.parent === null || fact.classId !== null) && state.slice?.has(fact) !== false)
+    .filter(
+      (fact) => fact.hasBody && (fact.parent === null || fact.classId !== null) && state.slice?.has(fact) !== false,
+    )
     .flatMap((fact) =>
       selvesOf(state, file, fact).map((self) => ({
         kind: 'function' as const,

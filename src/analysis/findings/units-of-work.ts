@@ -21,11 +21,8 @@ export function isIncidental({ write }: Pair, depth: number): boolean {
 /** A lookup that the handler calls itself may create what the message is about. Deeper ones serve something else. */
 const NEAREST_CALLS = 2;
 
-/** Whether the write or the publish only happens on the way, inside a lookup such as `findActorOrCreate`. */
+/** Whether the write only happens on the way, deep inside a lookup such as `findActorOrCreate`. */
 export function isBehindLookup(pair: Pair, depth: number): boolean {
   const calls = pair.write.stack.slice(depth);
-  return (
-    pair.publish.stack.slice(depth).some(isLookupCall) ||
-    (calls.length > NEAREST_CALLS && calls.some(isLookupCall) && isIncidental(pair, depth))
-  );
+  return calls.length > NEAREST_CALLS && calls.some(isLookupCall) && isIncidental(pair, depth);
 }

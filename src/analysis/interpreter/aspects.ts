@@ -49,7 +49,8 @@ interface Method {
 
 /** What a method does that the project has put code around. Null: it has not, or what that does is nothing to us. */
 export function runAround(state: InterpreterState, run: Run, fact: FunctionFact): Summary | null {
-  if (!state.isJavaScript || fact.decorators.length === 0 || fact.classId === null || run.value.isBare === true) return null;
+  if (!state.isJavaScript || fact.decorators.length === 0 || fact.classId === null || run.value.isBare === true)
+    return null;
   const key = `${functionKey(run.value.file, run.value.id)}(${valueKey(run.value.self)})`;
   let around = state.arounds.get(key);
   if (around === undefined) {

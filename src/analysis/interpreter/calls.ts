@@ -89,7 +89,8 @@ export function evaluateCall(state: InterpreterState, frame: Frame, written: Cal
   if (!isChain) frame.nodes.push(...first);
   const target = receiver === null || isSuper ? evaluate(state, frame, fact.callee) : UNKNOWN;
   const registered = frame.registers;
-  const isRegistration = state.isJavaScript && registersHandlers(state, frame.file, fact, receiver === null ? target : object);
+  const isRegistration =
+    state.isJavaScript && registersHandlers(state, frame.file, fact, receiver === null ? target : object);
   frame.registers ||= isRegistration;
   let args: readonly Value[] = [];
   const batch = collect(frame, () => {

@@ -1,7 +1,16 @@
 import { applies } from '../../core/heuristic.js';
 import { oncePerObject } from '../../core/memo.js';
 import type { CallFact } from '../../ir/facts.js';
-import { childrenOf, hasKind, kindsOfCall, NO_KINDS, STAGED_ONLY, type CallNode, type Node, type StagedEffect } from '../domain/effects.js';
+import {
+  childrenOf,
+  hasKind,
+  kindsOfCall,
+  NO_KINDS,
+  STAGED_ONLY,
+  type CallNode,
+  type Node,
+  type StagedEffect,
+} from '../domain/effects.js';
 import { FAILURE_FACTORY, SUCCESS_FACTORY, THROWING_FUNCTION } from '../heuristics/control-flow.js';
 import { spanKey, spanOf } from '../symbols/keys.js';
 import type { Call } from './calls.js';
@@ -37,14 +46,21 @@ export function soleChangeIn(body: readonly Node[]): StagedEffect | null {
 
 const firstStaged = oncePerObject((nodes: readonly Node[]): StagedEffect | null => {
   for (const node of nodes) {
-    const found = node.kind === 'staged' ? node : childrenOf(node).reduce<StagedEffect | null>((known, inner) => known ?? firstStaged(inner), null);
+    const found =
+      node.kind === 'staged'
+        ? node
+        : childrenOf(node).reduce<StagedEffect | null>((known, inner) => known ?? firstStaged(inner), null);
     if (found !== null) return found;
   }
   return null;
 });
 
 /** Adds such a call as the change itself. Setters are most of all calls, and a walk need not enter them. */
-export function pushChange(frame: Frame, fact: CallFact, { body, change }: { readonly body: readonly Node[]; readonly change: StagedEffect }): void {
+export function pushChange(
+  frame: Frame,
+  fact: CallFact,
+  { body, change }: { readonly body: readonly Node[]; readonly change: StagedEffect },
+): void {
   const at = { span: spanOf(frame.file, fact), line: fact.line };
   pushIdleCall(frame, body, false);
   frame.nodes.push({ ...change, ...at, write: change.write && { ...change.write, ...at } });

@@ -31,6 +31,7 @@ import {
   WEBSOCKET_FILE,
 } from '../heuristics/observers.js';
 import { changesRow } from '../models/bus/relays.js';
+import { isLookupCall } from './lookups.js';
 import { commonStackDepth, isAnyFrom } from './stack-depth.js';
 
 const lookups = new Map<string, boolean>();
@@ -53,6 +54,7 @@ const lastCallsIn = oncePerObject((stack: readonly CallNode[]) => ({
   logLine: stack.findLastIndex(({ callee }) => isCalledLogLine(callee.name)),
   lock: stack.findLastIndex(({ callee }) => isCalledLock(callee.name)),
   lookup: stack.findLastIndex(isLookup),
+  backfill: stack.findLastIndex(isLookupCall),
 }));
 
 /**
@@ -70,7 +72,10 @@ export function findBookkeepingRule(
   if (logLine >= 0 && !disabled.has(LOGGER_METHOD.id)) return LOGGER_METHOD.id;
   const parting = commonStackDepth({ write, publish });
   if (lock >= parting && !disabled.has(LOCK_FUNCTION.id)) return LOCK_FUNCTION.id;
-  const isOfLookup = lastCallsIn(publish.stack).lookup >= parting || (lookup >= parting && isByTheWay(write, parting));
+  const { lookup: plain, backfill } = lastCallsIn(publish.stack);
+  const isOfUnitOfWork = write.effect.transaction.kind === 'connection';
+  const isOfLookup =
+    plain >= parting || (isOfUnitOfWork && backfill >= parting) || (lookup >= parting && isByTheWay(write, parting));
   return isOfLookup && !disabled.has(LOOKUP_FUNCTION.id) ? LOOKUP_FUNCTION.id : undefined;
 }
 

@@ -25,7 +25,9 @@ export function mayPublish(nodes: readonly Node[], isInDoubt: Around['isInDoubt'
     nodes.some((node) =>
       node.kind === 'doubt'
         ? node.may === 'publish' && isInDoubt(node)
-        : node.kind === 'publish' || node.kind === 'store' || childrenOf(node).some((inner) => mayPublish(inner, isInDoubt)),
+        : node.kind === 'publish' ||
+          node.kind === 'store' ||
+          childrenOf(node).some((inner) => mayPublish(inner, isInDoubt)),
     ),
   );
 }

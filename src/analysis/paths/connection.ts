@@ -65,7 +65,9 @@ export function capturedBy(effect: PublishEffect, { captures, stack }: Context):
 /** Whether a scope lists the messages of a deferred dispatch: it stores them without waiting for the current bus. */
 export function isStoredAtOnce(nodes: readonly Node[], context: Context): boolean {
   const isStored = (node: Node): boolean =>
-    node.kind === 'choice' ? node.arms.flat().every(isStored) : node.kind === 'publish' && capturedBy(node, context)?.store != null;
+    node.kind === 'choice'
+      ? node.arms.flat().every(isStored)
+      : node.kind === 'publish' && capturedBy(node, context)?.store != null;
   return context.captures.length > 0 && nodes.every(isStored);
 }
 

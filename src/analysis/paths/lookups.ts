@@ -25,7 +25,12 @@ export function followingLookupsOnce(): BodyToFollow {
   return (call, state, { flushes, captures }) => {
     const { body } = call;
     if (!isLookupCall(call) || !hasKind(kindsOfCall(body), 'publish')) return body;
-    const situation = [outermostTransaction(state) !== null, state.writes.keys.length > 0, flushes, captures.at(-1)?.end.span.start].join();
+    const situation = [
+      outermostTransaction(state) !== null,
+      state.writes.keys.length > 0,
+      flushes,
+      captures.at(-1)?.end.span.start,
+    ].join();
     const known = getOrMake(seen, body, () => new Set<string>());
     if (known.has(situation)) return withoutPublishes(body);
     known.add(situation);

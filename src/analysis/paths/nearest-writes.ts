@@ -19,7 +19,9 @@ export const onlyWrites = oncePerObject((body: readonly Node[]): boolean => {
   return body.every((node) => {
     if (node.kind === 'write') return node.transaction.kind === 'connection';
     if (node.kind === 'staged') return node.write !== undefined;
-    return node.kind !== 'open' && node.kind !== 'commit' && node.kind !== 'rollback' && childrenOf(node).every(onlyWrites);
+    return (
+      node.kind !== 'open' && node.kind !== 'commit' && node.kind !== 'rollback' && childrenOf(node).every(onlyWrites)
+    );
   });
 });
 
@@ -29,7 +31,9 @@ export function nearestWrites(body: readonly Node[]): readonly Node[] {
   const nearest = leads.toSorted((a, b) => a.distance - b.distance || 0).slice(0, MOST_WRITES);
   const [first] = nearest;
   // Further down, a second one only doubles the paths.
-  return leads.filter((lead) => lead === first || (nearest.includes(lead) && lead.distance <= 1)).map(({ node }) => node);
+  return leads
+    .filter((lead) => lead === first || (nearest.includes(lead) && lead.distance <= 1))
+    .map(({ node }) => node);
 }
 
 const leadsOf = oncePerObject((body: readonly Node[]): readonly Lead[] =>

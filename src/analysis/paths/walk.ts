@@ -204,7 +204,9 @@ class Walker {
       case 'outside':
         return this.run(node.body, state, { ...context, ambient: null });
       case 'deferred':
-        return isStoredAtOnce(node.body, context) ? this.run(node.body, state, context) : this.deferred(node, state, context);
+        return isStoredAtOnce(node.body, context)
+          ? this.run(node.body, state, context)
+          : this.deferred(node, state, context);
       case 'call':
         return node.isOwnBus === true ? this.heard([node], state, context) : this.call(node, state, context);
       case 'inline': {

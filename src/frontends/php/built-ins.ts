@@ -4,6 +4,8 @@ export const SYNTAX = {
   append: '(append)',
   /** The whole condition of an `if` or `?:`: a variable and a class name. */
   instanceOf: '(instanceof)',
+  /** The last `$x` of `$x instanceof A ? … : $x`: the variable and the class that it is not. */
+  except: '(except)',
   /** The whole condition: the kernel's environment is `test`. */
   isTestEnvironment: '(is test environment)',
   /** `throw` as an expression, and `exit`. */

@@ -1,4 +1,4 @@
-import type { Expression, PropertyFact, Range } from '../../ir/facts.js';
+import type { CallFact, Expression, PropertyFact, Range } from '../../ir/facts.js';
 import { SYNTAX } from './built-ins.js';
 import { isClassName, readCall, readClassReference, readMember, readNew, syntaxCall } from './calls.js';
 import { classAt, rangeOf, type Context } from './context.js';
@@ -210,15 +210,19 @@ function oneOf(node: Range, tests: readonly Expression[], arms: readonly Express
 function readConditional(context: Context, node: PhpNode): Expression {
   const test = readCondition(context, fieldOf(node, 'condition') ?? null);
   const body = fieldOf(node, 'body');
-  const arms = [
-    body === undefined ? test : readExpression(context, body),
-    readExpression(context, fieldOf(node, 'alternative') ?? null),
-  ];
+  const then = body === undefined ? test : readExpression(context, body);
+  const otherwise = readExpression(context, fieldOf(node, 'alternative') ?? null);
+  const arms = [then, isTestOf(test, otherwise) ? syntaxCall(context, SYNTAX.except, test.args, node) : otherwise];
   if (body === undefined) return oneOf(node, [], arms);
   const isSyntax = test.kind === 'call' && test.callee.kind === 'name' && test.callee.name.startsWith('(');
   return isSyntax || test.kind === 'other'
     ? { kind: 'choice', first: test, arms, yieldsFirst: false, ...rangeOf(node) }
     : oneOf(node, [test], arms);
+}
+
+function isTestOf(test: Expression, variable: Expression): test is CallFact {
+  if (test.kind !== 'call' || test.callee.kind !== 'name' || test.callee.name !== SYNTAX.instanceOf) return false;
+  return variable.kind === 'name' && test.args[0]?.kind === 'name' && test.args[0].name === variable.name;
 }
 
 /** Reads the whole condition of an `if` or a `?:`. Only there can a model decide `instanceof` and a test for the environment. */

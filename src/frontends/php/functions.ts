@@ -51,9 +51,9 @@ export function readFunction(outer: Context, node: PhpNode): number {
 
 function startOf({ tree }: FileContext, node: PhpNode): number {
   const attributes = fieldOf(node, 'attributes');
-  return attributes === undefined
-    ? node.start
-    : attributes.end + tree.text.slice(attributes.end, node.end).search(/\S/);
+  if (attributes === undefined) return node.start;
+  const [gap = ''] = /^(?:\s|\/\*[^]*?\*\/|(?:\/\/|#).*)*/.exec(tree.text.slice(attributes.end, node.end)) ?? [];
+  return attributes.end + gap.length;
 }
 
 function readBody(context: Context, node: PhpNode): readonly Step[] {

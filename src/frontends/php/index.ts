@@ -11,7 +11,7 @@ import { parsePhp } from './parse.js';
 import { lineOf } from './syntax.js';
 
 /** In characters. A larger file is data or generated code. */
-const LARGEST_SOURCE = 1_000_000;
+const LARGEST_SOURCE = 1_500_000;
 
 /** Dependencies, the compiled container, configuration, migrations and tools' settings are not the application's code. */
 const NOT_APPLICATION =

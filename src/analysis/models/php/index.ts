@@ -81,6 +81,12 @@ function specialForm(state: InterpreterState, frame: Frame, fact: CallFact): Val
       const type = state.program.functionAt(frame.ref.span)?.parameters[position]?.type;
       return isInstanceOf(state, first, { name: second.value, isNullable: type == null || type.isNullable === true });
     }
+    case SYNTAX.except: {
+      const isExcluded = (each: Value): boolean =>
+        each.kind === 'instance' && second.kind === 'string' && ancestorsOf(state, each.ref).has(second.value);
+      // Copies, which no longer stand for the classes of their declared type that were left out.
+      return union(...alternatives(first).flatMap((each) => (isExcluded(each) ? [] : { ...each })));
+    }
     case SYNTAX.isTestEnvironment:
       return NOTHING;
     case SYNTAX.throw:
@@ -92,7 +98,11 @@ function specialForm(state: InterpreterState, frame: Frame, fact: CallFact): Val
 }
 
 /** A declared type may also allow null and subclasses. An object whose `new` was seen is neither. */
-function isInstanceOf(state: InterpreterState, value: Value, { name, isNullable }: { name: string; isNullable: boolean }): Value {
+function isInstanceOf(
+  state: InterpreterState,
+  value: Value,
+  { name, isNullable }: { name: string; isNullable: boolean },
+): Value {
   const answers = new Set(
     alternatives(value).map((each) => {
       if (each.kind !== 'instance' || each.isGuess) return UNKNOWN;

@@ -8,9 +8,11 @@ import type { Call } from '../../interpreter/calls.js';
 import { modelState } from '../../interpreter/model-state.js';
 import { pushRisk } from '../../interpreter/push-calls.js';
 import { transactionAt, type Frame, type InterpreterState } from '../../interpreter/state.js';
+import { collect } from '../../interpreter/steps.js';
+import { pushLeftOut } from '../../interpreter/unresolved-calls.js';
 import { projectOf, settingsGap, settingsOf } from './application.js';
 import { deliver, pushOneOf } from './deliveries.js';
-import { NO_ROUTE, siteOf, toDoubt, toPublish, toTransaction } from './effects.js';
+import { NO_ROUTE, siteOf, toDoubt, toPublish, toTransaction, toWrite } from './effects.js';
 import { openEnvelopes, wrap, type Envelope } from './envelopes.js';
 import { messageHandlersOf, type Listener } from './listeners.js';
 import { destinationOf, messageClassesOf, transportsOf, type Destination, type MessageClass } from './routing.js';
@@ -79,19 +81,35 @@ function routedArms(dispatch: Dispatch): readonly (readonly Node[])[] {
   const { state, frame, settings, envelope } = dispatch;
   const classes = messageClassesOf(state, frame.file, envelope.message);
   if (classes.length === 0) return [unknownMessage(dispatch)];
+  const destinationsFor = (each: MessageClass): readonly Destination[] =>
+    destinationsOf(settings, envelope.transports ?? transportsOf(state, settings.messenger, each));
   // The classes that a declared type merely allows make one publish together.
-  const groups = groupBy(classes, (each) => {
-    const destinations = destinationsOf(settings, envelope.transports ?? transportsOf(state, settings.messenger, each));
-    return each.isGuess && !destinations.includes('sync') ? destinations.join() : each.name;
-  });
-  return [...groups.values()].map((group) => {
-    const first = group[0] as MessageClass;
-    const destinations = destinationsOf(
-      settings,
-      envelope.transports ?? transportsOf(state, settings.messenger, first),
-    );
-    return destinations.flatMap((destination) =>
-      destination === 'sync' ? handle(dispatch, first) : send(dispatch, group, destination),
+  const groups = groupBy(classes, (each) => (each.isGuess ? destinationsFor(each).join() : each.name));
+  return [...groups.values()].map((group) =>
+    destinationsFor(group[0] as MessageClass).flatMap((destination) =>
+      destination === 'sync' ? handleOneOf(dispatch, group) : send(dispatch, group, destination),
+    ),
+  );
+}
+
+/** Beyond so many, a declared type such as `Command` says nothing about which handler runs. */
+const MOST_GUESSES = 4;
+
+function handleOneOf(dispatch: Dispatch, classes: readonly MessageClass[]): readonly Node[] {
+  const { state, frame, call, settings, bus } = dispatch;
+  return collect(frame, () => {
+    if (classes.length <= MOST_GUESSES)
+      return pushOneOf(
+        frame,
+        classes.map((each) => handle(dispatch, each)),
+      );
+    if (isTransactional(settings, bus))
+      frame.nodes.push({ ...toWrite(siteOf(frame, call), 'flush', null), isPerhaps: true });
+    const handlers = classes.flatMap((each) => handlersFor(dispatch, each));
+    pushLeftOut(
+      frame,
+      call,
+      handlers.map(({ value }) => state.program.functionFact(value.file, value.id)),
     );
   });
 }

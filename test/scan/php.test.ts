@@ -1,0 +1,127 @@
+import { describe, expect, it } from 'vitest';
+import { analyse } from '../../src/analysis/analyse.js';
+import { loadPhpParser } from '../../src/frontends/php/parse.js';
+import { defaultConfig } from '../../src/workspace/config.js';
+import { memoryWorkspace } from '../../src/workspace/workspace.js';
+
+await loadPhpParser();
+
+const routing = `framework:
+    messenger:
+        transports:
+            crossings: 'amqp://localhost'
+        routing:
+            Ferry\\Booked: crossings
+`;
+
+const desk = (body: string): string => `<?php
+namespace Ferry;
+final class Booked {}
+final class Desk {
+    public function __construct(
+        private \\Doctrine\\ORM\\EntityManagerInterface $em,
+        private \\Symfony\\Component\\Messenger\\MessageBusInterface $bus,
+        private Tickets $tickets,
+        private \\Harbour\\Radio $radio,
+    ) {}
+    public function book(): void {
+        ${body}
+    }
+}`;
+
+const DISPATCH = '$this->bus->dispatch(new Booked());';
+
+function scan(files: Record<string, string>, config = {}) {
+  const project = {
+    'composer.json': JSON.stringify({ autoload: { 'psr-4': { 'Ferry\\': 'src/' } } }),
+    'config/packages/messenger.yaml': routing,
+    ...files,
+  };
+  return analyse(memoryWorkspace(project), { ...defaultConfig, ...config }).result;
+}
+
+describe('what cannot be read', () => {
+  it.each([
+    ['inside a method', '<?php\nnamespace Ferry;\nclass Tickets {\n  function keep() { $a = = 1; }\n}', 4],
+    ['that hides the class', '<?php\nnamespace Ferry;\nclas Tickets {\n  function keep() {}\n}', 3],
+  ])('names a syntax error %s, and calls no publish after a call into that file safe', (_, broken, line) => {
+    const result = scan({ 'src/Desk.php': desk(`$this->tickets->keep(); ${DISPATCH}`), 'src/Tickets.php': broken });
+    expect(result.skipped).toMatchObject([{ file: 'src/Tickets.php', reason: 'unparsable', line }]);
+    expect(result.safe).toEqual([]);
+    expect(result.unresolved).toContainEqual(expect.objectContaining({ file: 'src/Desk.php', isGap: true }));
+  });
+
+  it('calls no publish safe whose caller may be in a broken file', () => {
+    const result = scan({ 'src/Desk.php': desk(DISPATCH), 'src/Shop.php': '<?php\nclas Shop { $desk->book(); ' });
+    expect(result.safe).toEqual([]);
+    expect(result.unresolved).toMatchObject([{ file: 'src/Desk.php', isGap: true }]);
+  });
+
+  it('names broken YAML with its line, and leaves the dispatch open', () => {
+    const result = scan({
+      'src/Desk.php': desk(`$this->em->flush(); ${DISPATCH}`),
+      'config/packages/messenger.yaml': routing.replace("'amqp://localhost'", '[amqp'),
+    });
+    expect(result.skipped).toMatchObject([{ file: 'config/packages/messenger.yaml', line: expect.any(Number) }]);
+    expect(result.safe).toEqual([]);
+    expect(result.unresolved).toMatchObject([{ file: 'src/Desk.php', line: 12, isGap: true }]);
+  });
+
+  it.each([
+    "const TRUE = 'yes';",
+    "const string NAMESPACE = 'a';",
+    'function a() { return (int) match (1) { 1 => 2 }; }',
+  ])('reads valid PHP that the grammar lacks: %s', (member) => {
+    expect(scan({ 'src/Tickets.php': `<?php class Tickets { ${member} }` }).skipped).toEqual([]);
+  });
+
+  it('survives classes, traits and constants that refer to themselves', () => {
+    const cycles = `<?php namespace Ferry;
+      trait A { use B; } trait B { use A; } interface I extends I {}
+      class Tickets extends Tickets implements I { use A; const X = self::X; function keep() { $this->keep(); } }`;
+    const result = scan({
+      'src/Desk.php': desk(`$this->tickets->keep(Tickets::X); $this->em->flush(); ${DISPATCH}`),
+      'src/Tickets.php': cycles,
+    });
+    expect(result.skipped).toEqual([]);
+    expect(result.findings).toHaveLength(1);
+  });
+});
+
+it('reads a file with a byte order mark and text that is not ASCII', () => {
+  const text = `\uFEFF${desk(`$greeting = 'Grüße 👋'; $this->em->flush(); ${DISPATCH}`)}`;
+  const [finding] = scan({ 'src/Desk.php': text }).findings;
+  expect(finding?.witness.at(-1)?.text).toBe(`published: ${DISPATCH.slice(0, -1)}`);
+});
+
+it('reads PHP and JavaScript in one repository', () => {
+  const script = `const { Pool } = require('pg'); const Redis = require('ioredis');
+    exports.place = async () => { await new Pool().query('DELETE FROM seats'); await new Redis().publish('freed', '1'); };`;
+  const result = scan({ 'src/Desk.php': desk(`$this->em->flush(); ${DISPATCH}`), 'worker/place.js': script });
+  expect(result.findings.map(({ handler }) => handler.file)).toEqual(['src/Desk.php', 'worker/place.js']);
+  expect(result.otherLanguages).toEqual([]);
+});
+
+it('keeps the configuration of two applications apart', () => {
+  const code = desk(`$this->em->flush(); ${DISPATCH}`);
+  const result = scan({
+    'src/Desk.php': code,
+    'kiosk/composer.json': '{}',
+    'kiosk/config/packages/messenger.yaml': routing.replace('amqp://localhost', 'sync://'),
+    'kiosk/src/Desk.php': code,
+  });
+  expect(result.findings.map(({ handler }) => handler.file)).toEqual(['src/Desk.php']);
+});
+
+it('takes publishers and writers from the configuration, by class', () => {
+  const files = {
+    'src/Desk.php': desk("$this->tickets->keep(); $this->radio->call('booked');"),
+    'src/Tickets.php': '<?php namespace Ferry; class Tickets { function keep() {} }',
+  };
+  const wrappers = {
+    writers: [{ module: 'Ferry\\Tickets', export: 'Tickets', method: 'keep' }],
+    publishers: [{ module: 'Harbour\\Radio', export: 'Radio', method: 'call' }],
+  };
+  expect(scan(files).findings).toEqual([]);
+  expect(scan(files, wrappers).findings).toMatchObject([{ kind: 'lost-event', handler: { name: 'Desk.book' } }]);
+});
