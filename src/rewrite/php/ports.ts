@@ -21,7 +21,7 @@ import {
   type Located,
 } from './source/nodes.js';
 import { classAround, declaredClass, findMethod, propertiesOf } from './source/project.js';
-import { catchAround, isInside, isWrite, levelsOf, swallowersOf, type Level, type Step } from './steps.js';
+import { catchAround, isInside, isWrite, rootOf, swallowersOf, type Level, type Step } from './steps.js';
 import { classOf } from './types.js';
 import { isWiredByName } from './wiring.js';
 
@@ -36,7 +36,7 @@ export function findPortCalls(plan: ScopePlan): readonly PortCall[] {
   const publishes = plan.findings.map(({ publish }) => publish).filter(({ bus }) => bus !== 'messenger');
   const roots = plan.steps
     .filter((step) => step.kind === 'publish' && publishes.some(({ span }) => isSameSpan(span, spanOf(step))))
-    .map((step) => levelsOf(step)[0] ?? step);
+    .map((step) => rootOf(step));
   if (publishes.length > 0 && roots.length === 0) refuseClient(plan, `'${publishes[0]?.bus ?? ''}'`);
   return [...new Map(roots.map((root) => [root.node, root])).values()].flatMap((root) => toPortCall(plan, root) ?? []);
 }
@@ -146,7 +146,7 @@ function isMessage({ file, node: clause }: Located, argument: PhpNode, parameter
 
 /** The steps that the port's own code takes. */
 export function stepsIn(steps: readonly Step[], call: Level): readonly Step[] {
-  return steps.filter((step) => step.frame !== call.frame && levelsOf(step)[0]?.node === call.node);
+  return steps.filter((step) => step.frame !== call.frame && rootOf(step).node === call.node);
 }
 
 /** Turns `$this->bus->publish(…)` into `$this->outbox->publishThrough(Bus::class, 'publish', […])`. */

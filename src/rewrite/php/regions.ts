@@ -7,7 +7,7 @@ import type { PhpCode } from './code.js';
 import { isExclusive } from './source/flow.js';
 import { ancestorsOf, bodyOf, contains, findAll, isCall, nameOf, spanOf, type Located } from './source/nodes.js';
 import { findRegion, mergeRegions, type Region } from './source/region.js';
-import { levelsOf, type Step } from './steps.js';
+import { levelsOf, rootOf, type Step } from './steps.js';
 import { traceRegion } from './tracer.js';
 
 /** Returns the call in the handler that leads to a write or a publish. */
@@ -25,7 +25,8 @@ export function hasOuterTransaction(handler: Located, findings: readonly Finding
   const writes = findings.flatMap((finding) => finding.writes);
   const isOuter = (write: Write): boolean => transactionsOf(write).every((site) => site !== null && !isOwn(site));
   // A write behind a bus may have the transaction of that bus. One that is pending at the publish has not.
-  const isOfHandler = ({ order, path }: Write): boolean => order === 'pending' || path.every(({ bus }) => bus !== 'messenger');
+  const isOfHandler = ({ order, path }: Write): boolean =>
+    order === 'pending' || path.every(({ bus }) => bus !== 'messenger');
   return writes.every(isOuter) && writes.some(isOfHandler);
 }
 
@@ -95,13 +96,13 @@ function withOwnTransactions(
     .flatMap((anchor) => ancestorsOf(anchor, fn))
     .filter((node) => isCall(node) && /^(?:wrapInTransaction|transactional)$/.test(nameOf(file, node)));
   const openings = survey
-    .filter((step) => anchors.some((anchor) => contains(anchor, (levelsOf(step)[0] ?? step).node)))
+    .filter((step) => anchors.some((anchor) => contains(anchor, rootOf(step).node)))
     .flatMap(({ transactions }) => transactions.slice(0, 1))
-    .map((opening) => (levelsOf(opening)[0] ?? opening).node)
+    .map((opening) => rootOf(opening).node)
     .filter((node) => !isInboxCall(handler, node));
   const controls = survey
     .filter(({ kind }) => kind === 'begin' || kind === 'commit' || kind === 'rollback')
-    .map((step) => ({ kind: step.kind, node: (levelsOf(step)[0] ?? step).node }));
+    .map((step) => ({ kind: step.kind, node: rootOf(step).node }));
   const ends = openings.flatMap((opening) => {
     const later = controls.slice(controls.findIndex(({ node, kind }) => node === opening && kind === 'begin') + 1);
     const next = later.findIndex(({ kind }) => kind === 'begin');

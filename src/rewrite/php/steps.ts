@@ -9,6 +9,10 @@ export interface Frame {
   readonly fn: PhpNode;
   /** The statements that run: of the root, only those of the region. */
   readonly statements: readonly PhpNode[];
+  /** The class of `$this`, or a parent of it; null if that is not known. */
+  readonly self: string | null;
+  /** The parameters that its call has fixed to true or false, with the `$`. */
+  readonly flags: ReadonlyMap<string, boolean>;
   /** The call that leads here; null for the region itself. */
   readonly caller: Level | null;
 }
@@ -52,6 +56,11 @@ export function isWrite({ kind }: Step): boolean {
 export const levelsOf: (step: Level) => readonly Level[] = oncePerObject((step) =>
   step.frame.caller === null ? [step] : [...levelsOf(step.frame.caller), step],
 );
+
+/** Returns the node of the region itself that leads to a step. */
+export function rootOf(step: Level): Level {
+  return levelsOf(step)[0] ?? step;
+}
 
 /** Returns the nodes around a step that are in the region or below it, innermost first. */
 export const surroundingsOf: (step: Level) => readonly Level[] = oncePerObject(({ frame, file, node }) => [

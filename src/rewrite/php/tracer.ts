@@ -5,6 +5,7 @@ import { fieldOf, sourceOf, type PhpNode } from '../../frontends/php/syntax.js';
 import type { Verdict } from '../scope/verdict.js';
 import { spanKey, type PhpCode } from './code.js';
 import { isExternal } from './external-calls.js';
+import { flagsOf, isSwitchedOff } from './flags.js';
 import { mayLeave } from './routing.js';
 import {
   argumentValues,
@@ -13,12 +14,14 @@ import {
   describe,
   findAll,
   isCall,
-  isClosure, isLoop, spanOf,
+  isClosure,
+  isLoop,
+  spanOf,
   nameOf,
   parametersOf,
   type Located,
 } from './source/nodes.js';
-import { findMethod, type PhpProject } from './source/project.js';
+import { classAround, findMethod, type PhpProject } from './source/project.js';
 import type { Region } from './source/region.js';
 import { levelsOf, surroundingsOf, type Frame, type Level, type Step, type StepKind } from './steps.js';
 import { assignedValues, classOf, parameterOf, withoutEnvelope } from './types.js';
@@ -43,7 +46,15 @@ const RUNS_TRANSACTION = /^(?:wrapInTransaction|transactional|dualPublish|storeO
 /** Returns what happens while a region runs, in order, also in the functions and listeners below it. */
 export function traceRegion(code: PhpCode, region: Region, verdict: Verdict): readonly Step[] {
   const tracer = new Tracer(code, verdict);
-  tracer.run({ file: region.file, fn: region.fn, statements: region.statements, caller: null });
+  const { file, fn, statements } = region;
+  tracer.run({
+    file,
+    fn,
+    statements,
+    self: classAround({ file, node: fn })?.name ?? null,
+    flags: new Map(),
+    caller: null,
+  });
   return tracer.steps;
 }
 
@@ -62,6 +73,7 @@ class Tracer {
 
   run(frame: Frame): void {
     for (const node of eventsIn(frame.statements)) {
+      if (isSwitchedOff(frame, node)) continue;
       const level = { frame, file: frame.file, node };
       if (isCall(node)) this.call(level);
       else if (node.type === 'throw_expression') this.add('throw', level);
@@ -151,7 +163,7 @@ class Tracer {
     const callees = functions.flatMap(({ span }) =>
       code.isGenerated(span.file) ? [] : (code.project.functionAt(span) ?? []),
     );
-    for (const callee of new Map(callees.map((each) => [each.node, each])).values())
+    for (const callee of new Map(possibleCallees(code, caller, callees).map((each) => [each.node, each])).values())
       // A closure is traced where it is written.
       if (!isClosure(callee.node) || !isHandedDown(callee, caller)) this.enter(callee, caller, opened);
   }
@@ -160,7 +172,9 @@ class Tracer {
     if (levelsOf(caller).some(({ frame }) => frame.fn === fn)) return;
     const around = [...this.callbacksAround(caller), ...opened];
     const situations = getOrMake(this.traced, fn, () => new Map<string, boolean>());
-    const situation = this.situationOf(caller, [...this.transactions, ...around]);
+    const self = isOnThis(caller) ? caller.frame.self : (classAround({ file, node: fn })?.name ?? null);
+    const flags = flagsOf({ file, node: fn }, caller, caller.frame.flags);
+    const situation = `${self ?? ''} ${[...flags].join()} ${this.situationOf(caller, [...this.transactions, ...around])}`;
     const wrote = situations.get(situation);
     // Another run shows the rules nothing new, but the steps after it still follow a write.
     if (wrote !== undefined) return wrote ? this.add('flush', caller) : undefined;
@@ -171,7 +185,7 @@ class Tracer {
       );
     const { writes } = this;
     this.transactions = [...this.transactions, ...around];
-    this.run({ file, fn, statements: bodyOf(fn), caller });
+    this.run({ file, fn, statements: bodyOf(fn), self, flags, caller });
     this.transactions = this.transactions.filter((each) => !around.includes(each));
     situations.set(situation, this.writes > writes);
   }
@@ -193,7 +207,7 @@ class Tracer {
 }
 
 /** The calls, throws and exits of some statements, in the order in which they complete. */
-function eventsIn(statements: readonly PhpNode[]): readonly PhpNode[] {
+const eventsIn = oncePerObject((statements: readonly PhpNode[]): readonly PhpNode[] => {
   const isEvent = (node: PhpNode): boolean =>
     isCall(node) ||
     /^(?:throw_expression|exit_statement|shell_command_expression)$/.test(node.type) ||
@@ -201,6 +215,22 @@ function eventsIn(statements: readonly PhpNode[]): readonly PhpNode[] {
   return findAll(statements, isEvent, ({ type }) => type === 'declaration_list').toSorted(
     (a, b) => a.end - b.end || b.start - a.start,
   );
+});
+
+function isOnThis({ file, node }: Located): boolean {
+  return /^(?:\$this|self|static|parent)$/.test(sourceOf(file, fieldOf(node, 'object') ?? fieldOf(node, 'scope')));
+}
+
+/** A base class's call of an abstract method resolves to every subclass. Only relatives of this frame's class can run. */
+function possibleCallees({ project }: PhpCode, caller: Level, callees: readonly Located[]): readonly Located[] {
+  const { self } = caller.frame;
+  if (callees.length <= 1 || self === null || !isOnThis(caller)) return callees;
+  const relatives = [self, ...project.descendants(self).map(({ name }) => name)].flatMap(project.lineage);
+  const related = callees.filter((callee) => {
+    const owner = classAround(callee);
+    return owner?.node.type !== 'class_declaration' || relatives.includes(owner.name);
+  });
+  return related.length > 0 ? related : callees;
 }
 
 function isHandedDown(closure: Located, caller: Level): boolean {

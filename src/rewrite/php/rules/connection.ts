@@ -43,13 +43,19 @@ function isGivenOther(code: PhpCode, place: Located): boolean {
   const { project, settings } = code;
   const names = [...settings.connections.slice(1), ...settings.entityManagers.slice(1)].map(plain);
   const own = classAround(place)?.name ?? '';
-  const family = [...project.lineage(own).flatMap((name) => project.findClass(name) ?? []), ...project.descendants(own)];
+  const family = [
+    ...project.lineage(own).flatMap((name) => project.findClass(name) ?? []),
+    ...project.descendants(own),
+  ];
   return family.some((owner) =>
     (fieldOf(owner.node, 'body')?.children ?? []).flatMap(parametersOf).some((node) => {
       const parameter = { file: owner.file, node };
       if (!/^Doctrine\\.*(?:Connection|Manager(?:Interface)?)$/.test(declaredClass(parameter) ?? '')) return false;
       const isInjected = node.parent?.parent === findMethod(owner, '__construct');
-      return names.some((name) => plain(nameOf(owner.file, node)).startsWith(name)) || (isInjected && isWiredByName(code, parameter));
+      return (
+        names.some((name) => plain(nameOf(owner.file, node)).startsWith(name)) ||
+        (isInjected && isWiredByName(code, parameter))
+      );
     }),
   );
 }
@@ -66,6 +72,7 @@ const hasOtherMappings = oncePerObject(({ context: { workspace }, settings }: Ph
     .flatMap(({ content }) => entriesOf(valueAt(content, 'doctrine', 'orm', 'entity_managers')))
     .some(
       ([name, manager]) =>
-        name !== settings.entityManagers[0] && (valueAt(manager, 'mappings') ?? valueAt(manager, 'auto_mapping')) !== undefined,
+        name !== settings.entityManagers[0] &&
+        (valueAt(manager, 'mappings') ?? valueAt(manager, 'auto_mapping')) !== undefined,
     );
 });

@@ -1,13 +1,25 @@
 import { childrenOfType, fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { ask, type ScopePlan } from '../plan-state.js';
-import { ancestorsOf, argumentValues, describe, findAll, isCall, isClosure, nameOf, type Located } from '../source/nodes.js';
+import {
+  ancestorsOf,
+  argumentValues,
+  describe,
+  findAll,
+  isCall,
+  isClosure,
+  nameOf,
+  type Located,
+} from '../source/nodes.js';
 import { catchAround, levelsOf, rethrows, surroundingsOf, swallowersOf, type Level, type Step } from '../steps.js';
 import { withoutEnvelope } from '../types.js';
 
 export const SEND_ERRORS =
   /^(?:Throwable|Exception|RuntimeException|ExceptionInterface|\w*(?:Transport|Messenger|AMQP|Redis)\w*)$/i;
 
-const GO_ON = { value: 'go-on', text: 'A failed send is logged, and a stored message waits in the outbox until the relay sends it.' };
+const GO_ON = {
+  value: 'go-on',
+  text: 'A failed send is logged, and a stored message waits in the outbox until the relay sends it.',
+};
 
 /** Checks what changes when the sends wait for the commit. Returns whether their errors have to be logged, not thrown. */
 export function checkSends(plan: ScopePlan): boolean {
@@ -44,7 +56,9 @@ function checkLaterChange({ verdict }: ScopePlan, step: Step): void {
     const changes = (each: PhpNode): boolean =>
       each.start >= node.end &&
       sourceOf(file, fieldOf(each, 'object')) === message &&
-      (each.field === 'left' || each.parent?.field === 'left' || (isCall(each) && useOf({ file, node: each }) === 'discarded'));
+      (each.field === 'left' ||
+        each.parent?.field === 'left' ||
+        (isCall(each) && useOf({ file, node: each }) === 'discarded'));
     const [change] = message.startsWith('$') ? findAll([frame.fn], changes) : [];
     if (change !== undefined)
       verdict.refuse(

@@ -21,4 +21,3 @@ export function checkGeneratedCode(plan: Plan, role: 'outbox' | 'inbox'): void {
       `'${service.outbox}' has no class for the ${role}. Run 'outboxify migration ${role} --write'.`,
     );
 }
-

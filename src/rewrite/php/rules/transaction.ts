@@ -1,5 +1,6 @@
+import { groupBy } from '../../../core/group.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
-import { ask, type Plan, type ScopePlan } from '../plan-state.js';
+import { ask, type ScopePlan } from '../plan-state.js';
 import { describe, isCall, isLoop, nameOf, unwrap, type Located } from '../source/nodes.js';
 import { createdClass } from '../source/project.js';
 import {
@@ -8,6 +9,7 @@ import {
   isWrite,
   levelsOf,
   mayPrecede,
+  rootOf,
   surroundingsOf,
   swallowersOf,
   type Level,
@@ -42,7 +44,7 @@ function checkBalance({ steps, verdict, isJoined }: ScopePlan): void {
   if (connection !== undefined)
     verdict.refuse(
       'transaction-shape',
-      `${describe(connection)} would act on the outbox's transaction instead of the code's own. Use 'wrapInTransaction', which needs no such call.`,
+      `${describe(connection)}${viaText(connection)} would act on the scope's transaction, which has to stay open. Remove the call, or move it after the last publish.`,
     );
 }
 
@@ -95,38 +97,44 @@ function followsCommit(steps: readonly Step[], step: Step): boolean {
   return steps.some((write) => isWrite(write) && !isPending(write) && mayPrecede(write, step));
 }
 
+/** Asks once for each call of the region that reaches such calls. */
 function checkExternalCalls(plan: ScopePlan): void {
   const { steps, verdict } = plan;
-  const idle = new Set<string>();
-  for (const step of steps.filter((each) => each.kind === 'external' && catchAround(each) === undefined)) {
-    if (followsCommit(steps, step))
-      ask(
-        plan,
-        ['external', ...callName(plan, step)],
-        `${describe(step)}${viaText(step)} runs after a write and may reach outside the process. May it run inside the transaction? If not, move it after the last publish.`,
-        [
-          {
-            value: 'inside',
-            text: 'It runs before the commit and holds the transaction open. It cannot see the write, and its failure rolls the write back and closes the entity manager.',
-          },
-        ],
-      );
-    else if (step.transactions.length === 0) idle.add(describe(step));
-  }
-  if (idle.size > 0)
-    verdict.notes.add(`The transaction is already open, with nothing written, during ${[...idle].slice(0, 3).join(', ')}${idle.size > 3 ? ' and more' : ''}.`);
+  const calls = steps.filter((each) => each.kind === 'external' && catchAround(each) === undefined);
+  const late = calls.filter((step) => followsCommit(steps, step));
+  for (const [name, group] of groupBy(late, (step) => callName(rootOf(step))))
+    ask(
+      plan,
+      ['external', name],
+      `${listOf(group)}${viaText(group[0] as Step)} can run after a write and may reach outside the process. May that happen inside the transaction? If not, move it after the last publish.`,
+      [
+        {
+          value: 'inside',
+          text: 'It runs before the commit and holds the transaction open. It cannot see the write, and its failure rolls the write back and closes the entity manager.',
+        },
+      ],
+    );
+  const early = calls.filter((step) => !late.includes(step) && step.transactions.length === 0);
+  if (early.length > 0)
+    verdict.notes.add(`The transaction is already open, with nothing written, during ${listOf(early)}.`);
 }
 
-function callName({ subject }: Plan, { file, node }: Located): readonly string[] {
-  const callee = sourceOf(file, node)
-    .replace(/^\$(?:this->)?|\([^]*/g, '')
-    .replaceAll('->', '.');
-  return [...(file.path === subject.file ? [] : file.path.split('/').slice(-1)), callee];
+const LISTED = 5;
+
+function listOf(steps: readonly Step[]): string {
+  const all = [...new Set(steps.map(describe))];
+  return all.slice(0, LISTED).join(', ') + (all.length > LISTED ? ` and ${all.length - LISTED} more` : '');
+}
+
+/** `$this->dispatcher->dispatch(new Saved($order))` is `dispatcher.dispatch-Saved`. */
+function callName({ file, node }: Located): string {
+  const text = sourceOf(file, node);
+  const message = /^[^(]*\(\s*new\s+(?:[\w\\]*\\)?(\w+)/.exec(text)?.[1] ?? '';
+  return `${text.replace(/^\$(?:this->)?|\([^]*/g, '').replaceAll('->', '.')}-${message}`;
 }
 
 function viaText(step: Step): string {
-  const [root] = levelsOf(step);
-  return root === undefined || step.frame.caller === null ? '' : `, reached through ${describe(root)},`;
+  return step.frame.caller === null ? '' : `, reached through ${describe(rootOf(step))},`;
 }
 
 /** Errors that show a fault of the program. Nobody relies on the write before one of them. */

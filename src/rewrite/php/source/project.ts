@@ -43,7 +43,9 @@ export class PhpProject {
     let declarations: ReturnType<typeof this.declarations> | undefined;
     this.declarations = () =>
       (declarations ??= groupBy(
-        paths.filter((path) => !isTestFile(path)).flatMap((path) => declaredNames(read(path) ?? '').map((name) => ({ path, name }))),
+        paths
+          .filter((path) => !isTestFile(path))
+          .flatMap((path) => declaredNames(read(path) ?? '').map((name) => ({ path, name }))),
         ({ name }) => name,
       ));
     this.findClass = oncePerText(
@@ -104,7 +106,11 @@ export class PhpProject {
 }
 
 function declaredNames(text: string): readonly string[] {
-  return [...new Set([...text.matchAll(/\b(?:class|interface|trait|enum)\s+(?=([\p{L}\p{N}_]+))/gu)].map(([, name = '']) => name))];
+  return [
+    ...new Set(
+      [...text.matchAll(/\b(?:class|interface|trait|enum)\s+(?=([\p{L}\p{N}_]+))/gu)].map(([, name = '']) => name),
+    ),
+  ];
 }
 
 export const classesIn = oncePerObject((file: PhpFile): readonly PhpClass[] =>
