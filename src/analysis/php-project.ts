@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { oncePerText } from '../core/memo.js';
 import type { SkippedFile } from '../core/report.js';
 import { readSymfonySettings } from '../frontends/symfony/read-settings.js';
-import type { SymfonySettings } from '../frontends/symfony/settings.js';
+import type { SymfonySettings } from '../ir/symfony-settings.js';
 import { findComposerManifests, folderNamespace } from '../workspace/composer.js';
 import type { Workspace } from '../workspace/workspace.js';
 import type { Gap } from './domain/effects.js';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { loadPhpParser } from '../../src/frontends/php/parse.js';
 import { readSymfonySettings } from '../../src/frontends/symfony/read-settings.js';
-import type { SymfonySettings } from '../../src/frontends/symfony/settings.js';
+import type { SymfonySettings } from '../../src/ir/symfony-settings.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 
 await loadPhpParser();

@@ -1,6 +1,6 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { readSymfonySettings } from '../../frontends/symfony/read-settings.js';
-import type { MessengerTransport } from '../../frontends/symfony/settings.js';
+import type { MessengerTransport } from '../../ir/symfony-settings.js';
 import { printable } from '../../report/text.js';
 import { composerVersion } from '../../workspace/composer.js';
 import type { Workspace } from '../../workspace/workspace.js';

@@ -1,5 +1,5 @@
 import type { CallFact, Expression, Range } from '../../ir/facts.js';
-import { functionName } from './built-ins.js';
+import { functionName } from '../../ir/php.js';
 import { classAt, lineAt, rangeOf, reference, type Context } from './context.js';
 import { readClass } from './declarations.js';
 import { opaque, readExpression } from './expressions.js';

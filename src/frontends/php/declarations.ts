@@ -3,7 +3,8 @@ import { readAttributes } from './attributes.js';
 import { lineAt, rangeOf, reference, type Context, type FileContext, type TraitMethod } from './context.js';
 import { readExpression } from './expressions.js';
 import { documented, outerContext, readFunction } from './functions.js';
-import { classNameOf, nameScopeAt, shortName } from './names.js';
+import { classNameOf, nameScopeAt } from './names.js';
+import { shortName } from '../../ir/php.js';
 import { childOfType, childrenOfType, docCommentOf, fieldOf, sourceOf, type PhpNode } from './syntax.js';
 import { classType, readDocType, readType } from './types.js';
 

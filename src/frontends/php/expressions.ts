@@ -1,5 +1,5 @@
 import type { CallFact, Expression, PropertyFact, Range } from '../../ir/facts.js';
-import { SYNTAX } from './built-ins.js';
+import { SYNTAX } from '../../ir/php.js';
 import { isClassName, readCall, readClassReference, readMember, readNew, syntaxCall } from './calls.js';
 import { classAt, rangeOf, type Context } from './context.js';
 import { readFunction } from './functions.js';

@@ -1,5 +1,5 @@
 import type { FileFacts, InterfaceFact } from '../../ir/facts.js';
-import { functionName } from './built-ins.js';
+import { functionName } from '../../ir/php.js';
 import type { FileContext } from './context.js';
 import { declaredName, readClass, readInterface } from './declarations.js';
 import { outerContext, readFunction, withHoisted } from './functions.js';

@@ -1,4 +1,5 @@
 import { oncePerObject } from '../../core/memo.js';
+import { shortName } from '../../ir/php.js';
 import { childOfType, childrenOfType, fieldOf, sourceOf, type PhpNode, type PhpTree } from './syntax.js';
 
 /** A namespace of a file, with its class imports. */
@@ -58,9 +59,4 @@ export function qualify({ namespace, imports }: NameScope, written: string): str
 /** Returns the fully qualified class name that a name node stands for. */
 export function classNameOf(tree: PhpTree, node: PhpNode): string {
   return qualify(nameScopeAt(tree, node.start), sourceOf(tree, node));
-}
-
-/** `App\Message\OrderPlaced` → `OrderPlaced`. */
-export function shortName(name: string): string {
-  return name.slice(name.lastIndexOf('\\') + 1);
 }

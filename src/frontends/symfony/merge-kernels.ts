@@ -1,5 +1,5 @@
 import type { ReportProblem } from './config-value.js';
-import type { MessengerSettings, MessengerTransport, SymfonySettings } from './settings.js';
+import type { MessengerSettings, MessengerTransport, SymfonySettings } from '../../ir/symfony-settings.js';
 
 export type KernelSettings = Omit<SymfonySettings, 'root' | 'problems' | 'ambiguousAliases'>;
 

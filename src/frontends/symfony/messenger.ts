@@ -12,7 +12,7 @@ import {
 } from './config-value.js';
 import type { Loader } from './documents.js';
 import type { Parameters } from './parameters.js';
-import type { MessengerSettings, MessengerTransport, ServiceDefinition } from './settings.js';
+import type { MessengerSettings, MessengerTransport, ServiceDefinition } from '../../ir/symfony-settings.js';
 
 const DEFAULT_BUS = 'messenger.bus.default';
 

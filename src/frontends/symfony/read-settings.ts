@@ -9,7 +9,7 @@ import { readMessenger } from './messenger.js';
 import { readParameters, type Parameters } from './parameters.js';
 import { constantReader } from './php/constants.js';
 import { readServices } from './services.js';
-import type { MessengerSettings, SymfonySettings } from './settings.js';
+import type { MessengerSettings, SymfonySettings } from '../../ir/symfony-settings.js';
 
 const BUS_INTERFACE = 'Symfony\\Component\\Messenger\\MessageBusInterface';
 

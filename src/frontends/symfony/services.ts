@@ -13,7 +13,7 @@ import {
 import { resolvePath, type Loader } from './documents.js';
 import { globBase, isCoveredBy } from './glob.js';
 import type { Parameters } from './parameters.js';
-import type { ServiceArgument, ServiceDefinition, ServiceTag, SymfonySettings } from './settings.js';
+import type { ServiceArgument, ServiceDefinition, ServiceTag, SymfonySettings } from '../../ir/symfony-settings.js';
 
 export type ServiceSettings = Pick<
   SymfonySettings,

@@ -1,4 +1,4 @@
-import { shortName } from '../../frontends/php/names.js';
+import { shortName } from '../../ir/php.js';
 import { childOfType, childrenOfType, fieldOf, sourceOf, type PhpNode } from '../../frontends/php/syntax.js';
 import type { Expression, Range } from '../../ir/facts.js';
 import type { Reader } from './reader.js';

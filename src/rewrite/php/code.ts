@@ -3,7 +3,7 @@ import { isForOutbox, type ResolvedCall } from '../../core/finding.js';
 import { getOrMake, oncePerObject } from '../../core/memo.js';
 import type { Span } from '../../core/place.js';
 import { readSymfonySettings } from '../../frontends/symfony/read-settings.js';
-import type { SymfonySettings } from '../../frontends/symfony/settings.js';
+import type { SymfonySettings } from '../../ir/symfony-settings.js';
 import { outboxNamespace } from '../../templates/symfony/application.js';
 import { isInFolder } from '../../workspace/paths.js';
 import type { CodemodContext } from '../codemod.js';

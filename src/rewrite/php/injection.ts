@@ -1,5 +1,5 @@
 import type { Edit } from '../../core/edit.js';
-import { shortName } from '../../frontends/php/names.js';
+import { shortName } from '../../ir/php.js';
 import { childOfType, fieldOf, sourceOf, type PhpNode } from '../../frontends/php/syntax.js';
 import type { PhpCode } from './code.js';
 import type { Plan } from './plan-state.js';

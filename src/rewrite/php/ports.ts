@@ -1,7 +1,7 @@
 import type { Edit } from '../../core/edit.js';
 import type { Finding } from '../../core/finding.js';
 import { isSameSpan } from '../../core/place.js';
-import { shortName } from '../../frontends/php/names.js';
+import { shortName } from '../../ir/php.js';
 import { childOfType, fieldOf, sourceOf, type PhpNode } from '../../frontends/php/syntax.js';
 import { questionId } from '../scope/verdict.js';
 import type { ScopePlan } from './plan-state.js';

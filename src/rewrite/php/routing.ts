@@ -1,4 +1,4 @@
-import type { MessengerTransport } from '../../frontends/symfony/settings.js';
+import type { MessengerTransport } from '../../ir/symfony-settings.js';
 import type { PhpCode } from './code.js';
 
 /** Returns every transport that the configuration may route a class to. */

@@ -1,6 +1,6 @@
 import type { FunctionRef, ResolvedCall } from '../../core/finding.js';
 import { getOrMake, oncePerObject } from '../../core/memo.js';
-import { shortName } from '../../frontends/php/names.js';
+import { shortName } from '../../ir/php.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../frontends/php/syntax.js';
 import type { Verdict } from '../scope/verdict.js';
 import { spanKey, type PhpCode } from './code.js';

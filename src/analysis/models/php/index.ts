@@ -1,4 +1,4 @@
-import { SYNTAX } from '../../../frontends/php/built-ins.js';
+import { SYNTAX } from '../../../ir/php.js';
 import type { CallFact } from '../../../ir/facts.js';
 import { mayBeStatement } from '../../domain/strings.js';
 import { alternatives, external, NOTHING, THERE, union, UNKNOWN, type Value } from '../../domain/values.js';

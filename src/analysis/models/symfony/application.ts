@@ -1,4 +1,4 @@
-import type { SymfonySettings } from '../../../frontends/symfony/settings.js';
+import type { SymfonySettings } from '../../../ir/symfony-settings.js';
 import type { Gap } from '../../domain/effects.js';
 import { modelState } from '../../interpreter/model-state.js';
 import type { InterpreterState } from '../../interpreter/state.js';

@@ -1,5 +1,5 @@
 import { getOrMake, oncePerObject } from '../../../core/memo.js';
-import type { ServiceArgument, ServiceDefinition, SymfonySettings } from '../../../frontends/symfony/settings.js';
+import type { ServiceArgument, ServiceDefinition, SymfonySettings } from '../../../ir/symfony-settings.js';
 import type { FunctionFact, ParameterFact } from '../../../ir/facts.js';
 import { external, union, UNKNOWN, type Value } from '../../domain/values.js';
 import { instanceOf } from '../../interpreter/instances.js';

@@ -5,7 +5,7 @@ import type { Call } from '../../interpreter/calls.js';
 import { invoke } from '../../interpreter/invoke.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { collect } from '../../interpreter/steps.js';
-import { shortName } from '../../../frontends/php/names.js';
+import { shortName } from '../../../ir/php.js';
 import { spanKey, spanOf } from '../../symbols/keys.js';
 import { busState } from '../bus/state.js';
 import type { Listener } from './listeners.js';

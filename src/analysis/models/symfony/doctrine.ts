@@ -8,7 +8,7 @@ import { pushRisk } from '../../interpreter/push-calls.js';
 import { transactionAt, type Frame, type InterpreterState } from '../../interpreter/state.js';
 import { collect } from '../../interpreter/steps.js';
 import { visitSteps } from '../../../ir/visit.js';
-import { shortName } from '../../../frontends/php/names.js';
+import { shortName } from '../../../ir/php.js';
 import { attributeArgument, constantText, findClass, findInstance } from '../php/classes.js';
 import { runCallable } from '../php/functions.js';
 import { siteOf, toDoubt, toTransaction, toWrite } from './effects.js';

@@ -1,4 +1,4 @@
-import { shortName } from '../../../frontends/php/names.js';
+import { shortName } from '../../../ir/php.js';
 import type { DoubtEffect, Gap, Node, PublishEffect, WriteEffect } from '../../domain/effects.js';
 import type { Call } from '../../interpreter/calls.js';
 import { lineAt, transactionAt, type Frame, type InterpreterState } from '../../interpreter/state.js';

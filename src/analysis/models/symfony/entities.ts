@@ -1,5 +1,5 @@
 import { oncePerObject } from '../../../core/memo.js';
-import { SYNTAX } from '../../../frontends/php/built-ins.js';
+import { SYNTAX } from '../../../ir/php.js';
 import type { CallFact, Expression, FunctionFact, Range } from '../../../ir/facts.js';
 import { visitSteps } from '../../../ir/visit.js';
 import { hasKind, kindsIn, type Node, type StagedEffect } from '../../domain/effects.js';

@@ -1,4 +1,4 @@
-import { shortName } from '../../../frontends/php/names.js';
+import { shortName } from '../../../ir/php.js';
 import {
   alternatives,
   external,

@@ -1,4 +1,4 @@
-import { shortName } from '../../../frontends/php/names.js';
+import { shortName } from '../../../ir/php.js';
 import type { Capture, Node } from '../../domain/effects.js';
 import { alternatives, union, UNKNOWN, type Value } from '../../domain/values.js';
 import { callMember, type Call } from '../../interpreter/calls.js';

@@ -1,4 +1,4 @@
-import { SYNTAX } from '../../../frontends/php/built-ins.js';
+import { SYNTAX } from '../../../ir/php.js';
 import { UNKNOWN } from '../../domain/values.js';
 import type { Model } from '../../interpreter/model.js';
 import { projectOf, setProject, type SymfonyProject } from './application.js';

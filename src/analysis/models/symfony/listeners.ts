@@ -1,6 +1,6 @@
 import { groupBy } from '../../../core/group.js';
 import { oncePerObject } from '../../../core/memo.js';
-import type { ServiceTag } from '../../../frontends/symfony/settings.js';
+import type { ServiceTag } from '../../../ir/symfony-settings.js';
 import type { Expression, FunctionFact, TypeFact } from '../../../ir/facts.js';
 import { visitSteps } from '../../../ir/visit.js';
 import type { FunctionValue } from '../../domain/values.js';

@@ -1,7 +1,7 @@
 import { groupBy } from '../../../core/group.js';
 import { getOrMake } from '../../../core/memo.js';
-import { shortName } from '../../../frontends/php/names.js';
-import type { SymfonySettings } from '../../../frontends/symfony/settings.js';
+import { shortName } from '../../../ir/php.js';
+import type { SymfonySettings } from '../../../ir/symfony-settings.js';
 import type { Node, PublishEffect } from '../../domain/effects.js';
 import { UNKNOWN, type Value } from '../../domain/values.js';
 import type { Call } from '../../interpreter/calls.js';

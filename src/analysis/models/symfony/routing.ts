@@ -1,4 +1,4 @@
-import type { MessengerSettings } from '../../../frontends/symfony/settings.js';
+import type { MessengerSettings } from '../../../ir/symfony-settings.js';
 import { alternatives, type Value } from '../../domain/values.js';
 import { classesLeftOut, instanceOf } from '../../interpreter/instances.js';
 import type { InterpreterState } from '../../interpreter/state.js';

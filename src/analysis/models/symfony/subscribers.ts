@@ -1,6 +1,6 @@
 import { oncePerObject } from '../../../core/memo.js';
-import { shortName } from '../../../frontends/php/names.js';
-import type { SymfonySettings } from '../../../frontends/symfony/settings.js';
+import { shortName } from '../../../ir/php.js';
+import type { SymfonySettings } from '../../../ir/symfony-settings.js';
 import type { FunctionValue } from '../../domain/values.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 import { functionKey, spanOf } from '../../symbols/keys.js';

@@ -1,5 +1,5 @@
 import { getOrMake, oncePerText } from '../../../core/memo.js';
-import type { ServiceTag } from '../../../frontends/symfony/settings.js';
+import type { ServiceTag } from '../../../ir/symfony-settings.js';
 import type { DecoratorFact, Expression } from '../../../ir/facts.js';
 import { modelState } from '../../interpreter/model-state.js';
 import type { InterpreterState } from '../../interpreter/state.js';

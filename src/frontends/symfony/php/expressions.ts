@@ -1,6 +1,7 @@
 import type { Place } from '../../../core/place.js';
 import { joinPath } from '../../../workspace/paths.js';
-import { classNameOf, shortName } from '../../php/names.js';
+import { classNameOf } from '../../php/names.js';
+import { shortName } from '../../../ir/php.js';
 import { childrenOfType, fieldOf, lineOf, sourceOf, visitNodes, type PhpNode, type PhpTree } from '../../php/syntax.js';
 import { isUnknown, UNKNOWN_KEY, type ConfigMap, type ConfigValue } from '../config-value.js';
 import { callFunction } from './functions.js';

@@ -1,6 +1,6 @@
 import type { Finding } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
-import { shortName } from '../../../frontends/php/names.js';
+import { shortName } from '../../../ir/php.js';
 import type { HandlerFindings } from '../../codemod.js';
 import { Injector } from '../injection.js';
 import { describeSubject, type Plan, type ScopePlan } from '../plan-state.js';

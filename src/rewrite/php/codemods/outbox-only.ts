@@ -1,7 +1,8 @@
 import type { Edit } from '../../../core/edit.js';
 import type { Finding } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
-import { classNameOf, shortName } from '../../../frontends/php/names.js';
+import { classNameOf } from '../../../frontends/php/names.js';
+import { shortName } from '../../../ir/php.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import type { HandlerFindings } from '../../codemod.js';
 import { refuse } from '../../refusal.js';

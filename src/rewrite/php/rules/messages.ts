@@ -1,4 +1,4 @@
-import { shortName } from '../../../frontends/php/names.js';
+import { shortName } from '../../../ir/php.js';
 import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
 import { isInFolder } from '../../../workspace/paths.js';
 import { questionId } from '../../scope/verdict.js';

@@ -1,7 +1,8 @@
 import { groupBy } from '../../../core/group.js';
 import { oncePerObject, oncePerText } from '../../../core/memo.js';
 import type { Span } from '../../../core/place.js';
-import { classNameOf, nameScopeAt, shortName } from '../../../frontends/php/names.js';
+import { classNameOf, nameScopeAt } from '../../../frontends/php/names.js';
+import { shortName } from '../../../ir/php.js';
 import { parsePhp } from '../../../frontends/php/parse.js';
 import { childrenOfType, fieldOf, nodeAt, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { filesIn, type Workspace } from '../../../workspace/workspace.js';

@@ -1,7 +1,7 @@
 import { analyse } from '../../../analysis/analyse.js';
 import type { Config, ServiceConfig } from '../../../core/config.js';
 import { ToolError } from '../../../core/errors.js';
-import { shortName } from '../../../frontends/php/names.js';
+import { shortName } from '../../../ir/php.js';
 import { readSymfonyRoutes } from '../../../templates/symfony/whitelist.js';
 import { isInFolder } from '../../../workspace/paths.js';
 import { resolveServices, serviceOf } from '../../../workspace/services.js';

@@ -1,4 +1,4 @@
-import type { SkippedFile } from '../../core/report.js';
+import type { SkippedFile } from '../core/report.js';
 
 /** What a Symfony application's configuration says in production. Class names have no leading backslash. */
 export interface SymfonySettings {

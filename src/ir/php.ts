@@ -1,3 +1,5 @@
+// How PHP's names and syntax appear in the facts.
+
 /** Names of calls that stand for PHP's own syntax in the facts. No PHP function can have them. */
 export const SYNTAX = {
   /** `$list[] = $item` and `$list[$key] = $item`: the list, the item, and the key if there is one. */
@@ -17,4 +19,9 @@ export const SYNTAX = {
 /** Returns the name under which a function is declared and imported. PHP ignores its case, and we its namespace. */
 export function functionName(written: string): string {
   return `${written.slice(written.lastIndexOf('\\') + 1).toLowerCase()}()`;
+}
+
+/** `App\Message\OrderPlaced` → `OrderPlaced`. */
+export function shortName(name: string): string {
+  return name.slice(name.lastIndexOf('\\') + 1);
 }
