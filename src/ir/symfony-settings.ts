@@ -17,7 +17,7 @@ export interface SymfonySettings {
   readonly ambiguousAliases: ReadonlyMap<string, readonly string[]>;
   /** `bind` of `_defaults` and of resources, by `$name`, `Type` or `Type $name`. */
   readonly bindings: ReadonlyMap<string, ServiceArgument>;
-  /** Tags from `_instanceof`, by class or interface. */
+  /** Tags from `_instanceof` and from autoconfiguration that the project registers, by class, interface or attribute. */
   readonly instanceTags: ReadonlyMap<string, readonly ServiceTag[]>;
   /** Tags on `resource:` entries, by namespace prefix such as `App\Handler\`. `resource` is a glob from the project root. */
   readonly resourceTags: readonly {

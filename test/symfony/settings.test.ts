@@ -1,7 +1,9 @@
 import { describe, expect, test } from 'vitest';
+import { analyse } from '../../src/analysis/analyse.js';
 import { loadPhpParser } from '../../src/frontends/php/parse.js';
 import { readSymfonySettings } from '../../src/frontends/symfony/read-settings.js';
 import type { SymfonySettings } from '../../src/ir/symfony-settings.js';
+import { defaultConfig } from '../../src/workspace/config.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 
 await loadPhpParser();
@@ -62,7 +64,7 @@ describe('load order', () => {
   });
 
   test('each kernel loads what its class imports, and differences between kernels are kept', () => {
-    const kernel = `<?php class Kernel {
+    const kernel = `<?php class Kernel extends BaseKernel {
       private const EXTS = '.{xml,yaml}';
       protected function configureContainer(ContainerBuilder $container, LoaderInterface $loader): void {
         $loader->load($this->getProjectDir() . '/config/wiring/*' . self::EXTS, 'glob');
@@ -222,6 +224,56 @@ services:
       },
     ]);
   });
+});
+
+test("a kernel anywhere in src, and the project's own bundles, add services and tags", () => {
+  const settings = read({
+    'src/Shared/Symfony/Kernel.php': `<?php namespace App; class Kernel extends BaseKernel {
+      protected function configureContainer(ContainerConfigurator $container): void {
+        $container->import(sprintf('%s/config/{services}/*.yaml', $this->getProjectDir()));
+      }
+      protected function build(ContainerBuilder $container): void {
+        $container->registerAttributeForAutoconfiguration(AsCommandHandler::class, function ($definition): void {
+          $definition->addTag('messenger.message_handler', ['bus' => 'command.bus']);
+        });
+      } }`,
+    'config/services/ports.yaml': "services: { A: '@application' }",
+    'src/Shop/DependencyInjection/ShopExtension.php':
+      "<?php class ShopExtension { function load($configs, $c) { $c->registerForAutoconfiguration(Rule::class)->addTag('rule'); } }",
+    'src/Shop/Resources/config/services/ports.yaml': "services: { A: '@bundle', B: '@bundle' }",
+  });
+  expect(Object.fromEntries(settings.aliases)).toMatchObject({ A: 'application', B: 'bundle' });
+  expect(Object.fromEntries(settings.instanceTags)).toEqual({
+    'App\\AsCommandHandler': [{ name: 'messenger.message_handler', attributes: { bus: 'command.bus' } }],
+    Rule: [{ name: 'rule', attributes: {} }],
+  });
+});
+
+test("the scan takes a class with the project's own attribute for a message handler", () => {
+  const workspace = memoryWorkspace({
+    'composer.json': JSON.stringify({
+      ...JSON.parse(composer),
+      require: { 'symfony/messenger': '*', 'doctrine/orm': '*' },
+    }),
+    [MESSENGER]: messenger("transports: { async: 'amqp://host' }, routing: { App\\Placed: async }"),
+    'src/Kernel.php': `<?php namespace App; class Kernel extends BaseKernel { function build($container): void {
+      $container->registerAttributeForAutoconfiguration(AsHandler::class, fn ($d) => $d->addTag('messenger.message_handler'));
+    } }`,
+    'src/Placed.php': '<?php namespace App; class Placed {}',
+    'src/OnPlaced.php':
+      '<?php namespace App; #[AsHandler] class OnPlaced { public function __invoke(Placed $event): void {} }',
+  });
+  expect(analyse(workspace, defaultConfig).result.subscribers).toMatchObject([
+    { name: 'OnPlaced.__invoke', destination: 'Placed' },
+  ]);
+});
+
+test('PHP may change or remove a service that it has loaded', () => {
+  const body =
+    "$s = $c->services(); $s->load('App\\\\', '../src'); $s->set('b'); $s->remove('b')->get(Placed::class)->tag('t');";
+  const { problems, services } = read({ 'config/services.php': php('$c', body) });
+  expect(problems).toEqual([]);
+  expect([...services].map(([id, { tags }]) => [id, tags.length])).toEqual([['App\\Message\\Placed', 1]]);
 });
 
 test('a resource discards an earlier definition of its classes, unless it excludes them', () => {

@@ -30,10 +30,10 @@ const CONFIG_FILE = /\.(?:php|xml|ya?ml)$/;
 
 /** Loads all that a kernel loads in production. */
 export function loadConfig(loader: Loader): LoadedConfig {
-  const { classFile, folder, files } = loader.kernel;
-  const text = classFile === null ? null : loader.workspace.read(classFile);
-  const ofClass =
-    classFile === null || text === null ? [] : readKernelConfig({ ...loader, file: classFile, text }, folder);
+  const { classFiles, folder, files } = loader.kernel;
+  const ofClass = classFiles.flatMap((file) =>
+    readKernelConfig({ ...loader, file, text: loader.workspace.read(file) ?? '' }, folder),
+  );
   const own = load(loader, ofClass, null);
   const conventional = files
     .filter((file) => !own.files.includes(file))

@@ -6,13 +6,14 @@ import { findFiles } from './glob.js';
 export interface Kernel {
   /** The folder that holds its `config` or `app/config`. */
   readonly folder: string;
-  /** The file of its class, which may import more; null if there is none. */
-  readonly classFile: string | null;
+  /** The files of its class and of the extensions of the project's bundles, which may configure more. */
+  readonly classFiles: readonly string[];
   /** What Symfony loads by convention, in order. */
   readonly files: readonly string[];
 }
 
 const EXTENSIONS = '{php,xml,yaml,yml}';
+const KERNEL_CLASS = /\bextends\s+[\w\\]*Kernel\b/;
 
 /** Returns the kernels under one composer.json; at least one. */
 export function findKernels(workspace: Workspace, root: string): readonly Kernel[] {
@@ -21,17 +22,21 @@ export function findKernels(workspace: Workspace, root: string): readonly Kernel
     .filter((file) => file.endsWith('/config/bundles.php'))
     .map((file) => joinPath(file, '../..'))
     .filter((folder) => folder !== root);
-  const shared = [...bundleFiles(own), ...conventionalFiles(workspace, root)];
-  const classFiles = own.filter((file) => /(?:^|\/)(?:src|app)\/\w*Kernel\.php$/.test(file));
-  const classIn = (folder: string): string | null =>
-    classFiles.find((file) => joinPath(file, '../..') === folder) ?? null;
-  const main = { folder: root, classFile: classIn(root), files: shared };
-  const others = nested.map((folder) => ({
+  const extensions = own.filter((file) => /\/DependencyInjection\/\w+Extension\.php$/.test(file));
+  const shared = [...bundleFiles(own, extensions), ...conventionalFiles(workspace, root)];
+  const classes = own.filter((file) => file.endsWith('Kernel.php') && KERNEL_CLASS.test(workspace.read(file) ?? ''));
+  // Of several classes, the one nearest to the top is the application's.
+  const classIn = (folder: string): readonly string[] =>
+    classes
+      .filter((file) => (nested.findLast((each) => isInFolder(file, each)) ?? root) === folder)
+      .sort((a, b) => a.split('/').length - b.split('/').length)
+      .slice(0, 1);
+  const hasMain = nested.length === 0 || (classIn(root).length > 0 && conventionalFiles(workspace, root).length > 0);
+  return [...(hasMain ? [root] : []), ...nested].map((folder) => ({
     folder,
-    classFile: classIn(folder),
-    files: [...shared, ...conventionalFiles(workspace, folder)],
+    classFiles: [...extensions, ...classIn(folder)],
+    files: folder === root ? shared : [...shared, ...conventionalFiles(workspace, folder)],
   }));
-  return others.length === 0 || main.classFile !== null ? [main, ...others] : others;
 }
 
 /** Leaves out dependencies, tests, and the projects of other composer.json files. */
@@ -48,13 +53,10 @@ function ownFiles(workspace: Workspace, root: string): readonly string[] {
 }
 
 /** The services of the project's own bundles, which the application's configuration overrides. */
-function bundleFiles(files: readonly string[]): readonly string[] {
-  const bundles = new Set(
-    files.flatMap((file) => /^(.*)\/DependencyInjection\/\w+Extension\.php$/.exec(file)?.[1] ?? []),
-  );
-  return files.filter((file) =>
-    bundles.has(/^(.*)\/Resources\/config\/services\.(?:php|xml|ya?ml)$/.exec(file)?.[1] ?? ''),
-  );
+function bundleFiles(files: readonly string[], extensions: readonly string[]): readonly string[] {
+  const bundles = new Set(extensions.map((file) => joinPath(file, '../..')));
+  const servicesFile = /^(.*)\/Resources\/config\/services(?:\/[^/]+)?\.(?:php|xml|ya?ml)$/;
+  return files.filter((file) => bundles.has(servicesFile.exec(file)?.[1] ?? ''));
 }
 
 function conventionalFiles(workspace: Workspace, folder: string): readonly string[] {

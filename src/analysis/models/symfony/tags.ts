@@ -54,7 +54,8 @@ function configuredTags(state: InterpreterState, ref: ClassRef): readonly Servic
     ),
   ];
   for (const { name: ancestor, declaration } of ancestorsOf(state, ref).values()) {
-    tags.push(...(instanceTags.get(ancestor) ?? []));
+    const ownAttributes = ancestor === name ? (declaration?.attributes ?? []) : [];
+    tags.push(...[ancestor, ...ownAttributes.map((each) => each.name)].flatMap((type) => instanceTags.get(type) ?? []));
     for (const attribute of declaration?.attributes ?? [])
       if (attribute.name === AUTOCONFIGURE_TAG) tags.push(autoconfiguredTag(state, ref.file, attribute, ancestor));
     const tag = Object.hasOwn(INTERFACES, ancestor) ? INTERFACES[ancestor] : undefined;

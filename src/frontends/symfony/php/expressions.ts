@@ -1,7 +1,7 @@
 import type { Place } from '../../../core/place.js';
 import { joinPath } from '../../../workspace/paths.js';
-import { classNameOf } from '../../php/names.js';
 import { shortName } from '../../../ir/php.js';
+import { classNameOf, nameScopeAt } from '../../php/names.js';
 import { childrenOfType, fieldOf, lineOf, sourceOf, visitNodes, type PhpNode, type PhpTree } from '../../php/syntax.js';
 import { isUnknown, UNKNOWN_KEY, type ConfigMap, type ConfigValue } from '../config-value.js';
 import { callFunction } from './functions.js';
@@ -83,6 +83,7 @@ function evaluateKnown(state: Evaluation, node: PhpNode): PhpValue | undefined {
     case 'null':
       return null;
     case 'name':
+      if (text === '__NAMESPACE__') return nameScopeAt(state.tree, node.start).namespace;
       return text === '__DIR__' ? joinPath('/', state.file, '..') : undefined;
     case 'variable_name':
       return state.variables.get(text);

@@ -3,6 +3,7 @@ import { classNameOf } from '../../php/names.js';
 import { parsePhp } from '../../php/parse.js';
 import { fieldOf, lineOf, sourceOf, visitNodes, type PhpNode, type PhpTree } from '../../php/syntax.js';
 import type { ConfigDocument, ConfigMap, ConfigSource } from '../config-value.js';
+import { autoconfiguredTags } from './autoconfiguration.js';
 import { configBuilder, toSnakeCase } from './config-builder.js';
 import { containerConfigurator, type AddSection } from './container-configurator.js';
 import { evaluate, evaluateData, placeOf, type Evaluation } from './expressions.js';
@@ -26,9 +27,10 @@ export function readPhpConfig(source: ConfigSource): readonly ConfigDocument[] {
   });
 }
 
-/** Reads what a kernel class configures and imports by itself. `folder` holds the kernel's `config`. */
+/** Reads what a kernel class or a bundle's extension configures and imports by itself. `folder` holds the kernel's `config`. */
 export function readKernelConfig(source: ConfigSource, folder: string): readonly ConfigDocument[] {
   return collect(source, false, (state, add) => {
+    for (const services of autoconfiguredTags(state)) add('services', services);
     state.variables.set('$this', kernelConfigurator(folder)).set('$this->environment', 'prod');
     visitNodes(state.tree.root, (node) => {
       const name = node.type === 'method_declaration' ? sourceOf(state.tree, fieldOf(node, 'name')) : '';

@@ -31,7 +31,14 @@ export function servicesConfigurator(services: ConfigMap): Configurator {
         case 'get': {
           const id = args.at(0);
           const definition = typeof id === 'string' ? services.get(id) : undefined;
-          return definition instanceof Map ? definitionConfigurator(definition, self) : undefined;
+          // A class that `load` has registered has no entry yet.
+          return definition instanceof Map ? definitionConfigurator(definition, self) : define(services, id, new Map());
+        }
+        case 'remove': {
+          const id = args.at(0);
+          if (typeof id !== 'string') return undefined;
+          services.delete(id);
+          return self;
         }
         default:
           return undefined;
