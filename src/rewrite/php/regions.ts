@@ -18,16 +18,25 @@ export function anchorOf(code: PhpCode, handler: Located, { path, span }: Publis
 }
 
 /** Whether a transaction is always open before a handler starts: that of the middleware, or of each caller. */
-export function hasOuterTransaction(handler: Located, findings: readonly Finding[], steps: readonly Step[]): boolean {
-  const isOwn = ({ span, style }: TransactionSite): boolean =>
-    bodyOf(handler.node).some((node) => isWithin(span, spanOf({ file: handler.file, node }))) ||
-    (style !== 'ambient' && steps.some((step) => isSameSpan(spanOf(step), span)));
-  const writes = findings.flatMap((finding) => finding.writes);
-  const isOuter = (write: Write): boolean => transactionsOf(write).every((site) => site !== null && !isOwn(site));
-  // A write behind a bus may have the transaction of that bus. One that is pending at the publish has not.
-  const isOfHandler = ({ order, path }: Write): boolean =>
-    order === 'pending' || path.every(({ bus }) => bus !== 'messenger');
-  return writes.every(isOuter) && writes.some(isOfHandler);
+export function hasOuterTransaction(handler: Located, findings: readonly Finding[], survey: readonly Step[]): boolean {
+  const body = bodyOf(handler.node).map((node) => spanOf({ file: handler.file, node }));
+  const isInBody = ({ span }: TransactionSite): boolean => body.some((each) => isWithin(span, each));
+  const isBelow = ({ span }: TransactionSite): boolean =>
+    survey.some((step) => levelsOf(step).some((level) => isSameSpan(spanOf(level), span)));
+  return findings.every(({ publish, writes }) => {
+    // One bus adapter may open the transaction around the handler, and be called by it as well. Then the order decides.
+    const isAroundPublish = (site: TransactionSite): boolean =>
+      site.style === 'ambient' &&
+      publish.path.every(({ bus }) => bus !== 'messenger') &&
+      writes.some(({ order }) => order === 'pending') &&
+      writes.every(({ order }) => order !== 'committed');
+    const isOuter = (write: Write, site: TransactionSite | null): boolean => {
+      if (site === null || isInBody(site)) return false;
+      const isOnTheWay = [...write.path, write].some(({ span }) => isSameSpan(span, site.span));
+      return isAroundPublish(site) || !(isOnTheWay || isBelow(site) || write.path.some(({ bus }) => bus === 'messenger'));
+    };
+    return writes.every((write) => transactionsOf(write).every((site) => isOuter(write, site)));
+  });
 }
 
 /** Returns one region for each group of writes and publishes that belong together; null if there is none for some. */
@@ -36,7 +45,7 @@ export function findRegions(code: PhpCode, handler: Located, findings: readonly 
   // `doctrine_transaction` holds the whole handler, so only the dispatch needs a scope.
   const isUnderMiddleware =
     hasOuterTransaction(handler, findings, survey) &&
-    findings.every(({ writes }) => writes.flatMap(transactionsOf).every((site) => site?.style === 'ambient'));
+    findings.every(({ writes }) => writes.flatMap(transactionsOf).some((site) => site?.style === 'ambient'));
   const regions = findings.flatMap((finding) => {
     const writes = isUnderMiddleware ? [] : finding.writes;
     const anchors = writes.flatMap((write) => anchorOf(code, handler, write) ?? []);

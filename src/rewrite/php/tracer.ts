@@ -41,7 +41,7 @@ const CONTROL: readonly (readonly [RegExp, StepKind])[] = [
 ];
 /** The calls that reach the database at once. `persist` and an entity's setters wait for a flush. */
 const WRITES = /^(?:execute\w*|exec|query|insert|update|delete|fetch\w+|get\w*Result|dispatch|handle|doHandle)$/;
-const RUNS_TRANSACTION = /^(?:wrapInTransaction|transactional|dualPublish|storeOnly|handleOnce)$/;
+export const RUNS_TRANSACTION = /^(?:wrapInTransaction|transactional|dualPublish|storeOnly|handleOnce)$/;
 
 /** Returns what happens while a region runs, in order, also in the functions and listeners below it. */
 export function traceRegion(code: PhpCode, region: Region, verdict: Verdict): readonly Step[] {

@@ -5,6 +5,7 @@ import type { HandlerFindings } from '../../codemod.js';
 import { Injector } from '../injection.js';
 import { describeSubject, type Plan, type ScopePlan } from '../plan-state.js';
 import { anchorOf, findRegions, isInInbox, hasOuterTransaction, surveyOf } from '../regions.js';
+import { checkFlushingCallers } from '../rules/callers.js';
 import { checkGeneratedCode } from '../rules/service.js';
 import { blocked, checkScope, isBlocked, readFunction, renderScope, toResult, type ScopeMethod } from '../scope.js';
 import { planCaptures, wrapRegion } from '../source/closure.js';
@@ -32,6 +33,7 @@ export function planScoped(plan: Plan, findings: HandlerFindings, method: ScopeM
       `The write and the publish of ${describeSubject(plan)} are not statements of one function body. Put them into one.`,
     );
   if (handler === null || regions === null) return blocked(plan, renderSnippet(findings));
+  checkFlushingCallers(plan, handler);
   const injector = new Injector(plan, handler);
   const imports = new Imports(handler.file, handler.node.start);
   const plans = regions.map((region) => toScopePlan(plan, handler, region, findings));

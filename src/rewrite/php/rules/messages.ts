@@ -4,28 +4,37 @@ import { isInFolder } from '../../../workspace/paths.js';
 import { questionId } from '../../scope/verdict.js';
 import type { PhpCode } from '../code.js';
 import type { Plan } from '../plan-state.js';
-import { describe } from '../source/nodes.js';
 import { findMethod, propertiesOf, type PhpClass } from '../source/project.js';
 
 /** Checks that messages of a class can be stored. */
 export function checkMessage(plan: Plan, message: string): void {
-  const { project } = plan.code;
-  for (const owner of familyOf(plan.code, message))
-    for (const { name, type, node } of propertiesOf(owner)) {
-      const held = type === null ? null : project.findClass(type);
-      if (held !== null && isEntity(held) && !findMethod(owner, '__serialize') && !findMethod(owner, '__sleep'))
-        plan.verdict.refuse(
-          'entity-as-message',
-          `'${shortName(owner.name)}' holds the entity '${shortName(held.name)}' in '$${name}' (${describe({ file: owner.file, node }).replace(/^.*\(|\)$/g, '')}), which the outbox cannot store with its relations. Give the message the entity's id.`,
-        );
-    }
+  const { code, verdict } = plan;
+  const held = familyOf(code, message)
+    .flatMap(propertiesOf)
+    .flatMap(({ type }) => (type === null ? [] : (code.project.findClass(type) ?? [])))
+    .find((each) => isEntity(code, each));
+  if (held !== undefined)
+    verdict.ask(
+      questionId('entity', message),
+      `'${shortName(message)}' holds the entity '${shortName(held.name)}'. May the outbox store it, with its loaded relations? It is safer to give the message the entity's id.`,
+      [
+        {
+          value: 'store',
+          text: 'The row holds a copy of all that the entity refers to. The relay fails on a class that neither a property type nor a route names.',
+        },
+      ],
+    );
   checkEventId(plan, message);
 }
 
-export function isEntity({ file, node }: PhpClass): boolean {
-  return /(?:#\[|@|,)\s*(?:[\w\\]*\\)?(?:Entity|MappedSuperclass)\b/.test(
-    file.text.slice(0, fieldOf(node, 'name')?.start ?? node.start),
-  );
+/** Whether Doctrine maps a class: by an attribute, an annotation or a mapping file. */
+export function isEntity({ context: { workspace }, project }: PhpCode, { file, node, name }: PhpClass): boolean {
+  const head = file.text.slice(0, fieldOf(node, 'name')?.start ?? node.start);
+  if (/(?:#\[|@|,)\s*(?:[\w\\]*\\)?(?:Entity|MappedSuperclass)\b/.test(head)) return true;
+  return project.mappingFiles.some((path) => {
+ const text = path.includes(`${shortName(name)}.`) ? (workspace.read(path) ?? '') : '';
+ return text.includes('<entity') && text.includes(`name="${name}"`);
+});
 }
 
 /** The class with its parents. */

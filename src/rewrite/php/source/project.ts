@@ -30,12 +30,15 @@ export class PhpProject {
   readonly filesMentioning: (word: string) => readonly string[];
   readonly findClass: (name: string) => PhpClass | null;
 
+  /** Doctrine's XML mappings. */
+  readonly mappingFiles: readonly string[];
   /** By short name: the files that appear to declare such a class. */
   private readonly declarations: () => ReadonlyMap<string, readonly { readonly path: string }[]>;
 
   constructor(workspace: Workspace, root: string) {
     const read = oncePerText((path) => workspace.read(path));
     const paths = filesIn(workspace, root).filter((path) => isPhp(path) && !/(?:^|\/)vendor\//.test(path));
+    this.mappingFiles = filesIn(workspace, root).filter((path) => path.endsWith('.orm.xml'));
     this.file = oncePerText((path) => {
       const text = isPhp(path) ? read(path) : null;
       return text === null ? null : parseFile(path, text);

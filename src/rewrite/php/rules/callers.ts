@@ -1,0 +1,67 @@
+import type { ResolvedCall } from '../../../core/finding.js';
+import { groupBy } from '../../../core/group.js';
+import { oncePerObject } from '../../../core/memo.js';
+import type { Analysis } from '../../../analysis/analysis.js';
+import type { PhpCode } from '../code.js';
+import { describeSubject, type Plan } from '../plan-state.js';
+import { surveyOf } from '../regions.js';
+import { ancestorsOf, describe, isCall, isClosure, isFunction, nameOf, type Located } from '../source/nodes.js';
+import { isWrite, rootOf } from '../steps.js';
+import { RUNS_TRANSACTION } from '../tracer.js';
+
+const callsByCallee = oncePerObject((analysis: Analysis) =>
+  groupBy(
+    [...analysis.calls()].flatMap((call) =>
+      [
+        ...(call.callee.kind === 'project' ? call.callee.functions : []),
+        ...(call.deliveries ?? []).flatMap(({ listeners }) => listeners),
+      ].map(({ span }) => ({ call, callee: `${span.file}:${span.end}` })),
+    ),
+    ({ callee }) => callee,
+  ),
+);
+
+/**
+ * A handler that only persists leaves the flush to its callers. Where one of them has no transaction, a scope in the handler
+ * would commit the message before the write.
+ */
+export function checkFlushingCallers(plan: Plan, handler: Located): void {
+  if (surveyOf(plan.code, handler).some(isWrite)) return;
+  const flush = findPlainFlush(plan.code, { fn: handler, flush: null }, new Set());
+  if (flush !== null)
+    plan.verdict.refuse(
+      'transaction-handed-in',
+      `${describeSubject(plan)} does not flush, and ${describe(flush)} can do so outside a transaction, after the message would be stored. Put the scope around both, in that function.`,
+    );
+}
+
+/** Walks up from a function, and returns the flush on a way to an entry point that opens no transaction. */
+function findPlainFlush(
+  code: PhpCode,
+  { fn, flush }: { readonly fn: Located; readonly flush: Located | null },
+  seen: Set<string>,
+): Located | null {
+  const key = `${fn.file.path}:${fn.node.end}`;
+  if (seen.has(`${key} ${flush === null}`)) return null;
+  seen.add(`${key} ${flush === null}`);
+  const calls = callsByCallee(code.context.analysis).get(key) ?? [];
+  const isConsumer = code.context.analysis.result.subscribers.some(({ span }) => `${span.file}:${span.end}` === key);
+  if (calls.length === 0) return isConsumer ? null : flush;
+  for (const { call } of calls) {
+    const site = code.project.locate(call.span);
+    const node = site === null ? undefined : ancestorsOf(site.node).find((each) => isFunction(each) && !isClosure(each));
+    if (site === null || node === undefined || isInTransaction(site, call)) continue;
+    const caller = { file: site.file, node };
+    const later = surveyOf(code, caller).find((step) => isWrite(step) && rootOf(step).node.start >= site.node.end);
+    const found = later?.transactions.length ? null : findPlainFlush(code, { fn: caller, flush: flush ?? (later && rootOf(later)) ?? null }, seen);
+    if (found !== null) return found;
+  }
+  return null;
+}
+
+function isInTransaction({ file, node }: Located, { deliveries, effects }: ResolvedCall): boolean {
+  return (
+    (deliveries !== undefined && effects.transaction) ||
+    ancestorsOf(node).some((each) => isCall(each) && RUNS_TRANSACTION.test(nameOf(file, each)))
+  );
+}
