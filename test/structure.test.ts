@@ -64,6 +64,7 @@ const layers: Readonly<Record<string, readonly string[]>> = {
   ],
   'src/index.ts': ['src/analysis', 'src/frontends', 'src/schema', 'src/workspace', 'src/core'],
   'src/cli': [
+    'src/ir',
     'src/frontends',
     'src/wizard',
     'src/plan',

@@ -5,15 +5,11 @@ import { temporaryProject } from '../project.js';
 import { outboxify } from './in-process.js';
 import { orderProject, safeProject } from './project.js';
 
-const php = {
-  'composer.json': JSON.stringify({ require: { 'doctrine/orm': '^3.0' } }),
-  'src/PlaceOrder.php': '<?php $entityManager->flush(); $bus->dispatch($event);',
-  'vendor/acme/Bus.php': '<?php',
-};
+const ruby = { 'app/place_order.rb': 'order.save; bus.publish(event)', 'vendor/acme/bus.rb': '' };
 const lastLine = (text: string): string | undefined => text.trimEnd().split('\n').at(-1);
 
 test.each([
-  ['PHP beside one JavaScript file', { ...php, 'assets/app.js': 'console.log(1);\n' }, 'Not read: 1 PHP file.'],
+  ['Ruby beside one JavaScript file', { ...ruby, 'assets/app.js': 'console.log(1);\n' }, 'Not read: 1 Ruby file.'],
   [
     'a service in another language',
     { ...orderProject, 'a.go': '', 'b.go': '', 'c.vue': '' },
@@ -36,11 +32,11 @@ test.each([
   );
 });
 
-test('JSON names it too, also for a project that is all PHP', async () => {
-  const check = await outboxify(['check', '--format', 'json'], { cwd: temporaryProject(php) });
-  expect(JSON.parse(check.stdout)).toMatchObject({ problems: [], notRead: ['1 PHP file'] });
-  const scan = await outboxify(['scan', '--format', 'json'], { cwd: temporaryProject({ ...php, 'app.js': '' }) });
-  expect(JSON.parse(scan.stdout).unresolved).toMatchObject([{ file: 'src/PlaceOrder.php', text: 'PHP' }]);
+test('JSON names it too', async () => {
+  const check = await outboxify(['check', '--format', 'json'], { cwd: temporaryProject({ ...ruby, 'app.js': '' }) });
+  expect(JSON.parse(check.stdout)).toMatchObject({ problems: [], notRead: ['1 Ruby file'] });
+  const scan = await outboxify(['scan', '--format', 'json'], { cwd: temporaryProject({ ...ruby, 'app.js': '' }) });
+  expect(JSON.parse(scan.stdout).unresolved).toMatchObject([{ file: 'app/place_order.rb', text: 'Ruby' }]);
 });
 
 test('the line goes when everything is read', async () => {

@@ -185,7 +185,8 @@ describe('the rules by name', () => {
     const rules = modules.flatMap((module) => Object.entries(module));
     const ids = rules.map(([, { id }]) => id);
     expect(ids).toEqual(rules.map(([name]) => name.toLowerCase().replaceAll('_', '-')));
-    expect(ids.filter((id, index) => ids.indexOf(id) !== index)).toEqual([]);
+    // Each front end knows its own language's test files, under one switch.
+    expect(ids.filter((id, index) => ids.indexOf(id) !== index)).toEqual(['test-file']);
     expect(ids).toEqual(expect.arrayContaining([...heuristicIds]));
   });
 

@@ -58,6 +58,8 @@ export interface WriteEffect extends At {
   readonly handleParameter?: number | undefined;
   /** The call turns the ORM's own transaction on or off; undefined: it does not say. */
   readonly hasImplicitTransaction?: boolean | undefined;
+  /** It is a change in memory, which is a write only where a caller's transaction ends with a flush. */
+  readonly isStaged?: boolean;
   /** An ORM calls the function around it, and gives that the transaction which it is in. */
   readonly isHooked?: boolean;
   /** It runs one of several statements, of which others only read, or is called on something of which nothing is known. */

@@ -38,7 +38,15 @@ function unitOfWorkDepths(pairs: readonly Pair[], innermost: number): ReturnType
     const depth = meetingDepth(pair);
     return depth > deepest && isOwn(pair, depth) ? depth : deepest;
   }, -1);
-  return { depths: [...new Set([innermost, own])].filter((depth) => depth >= 0), isSettled: own === innermost };
+  // What holds for one caller's transaction says nothing of other callers.
+  const isSettled = pairs.some(
+    (pair) =>
+      pair.order === 'committed' &&
+      pair.write.effect.isStaged !== true &&
+      meetingDepth(pair) === innermost &&
+      isOwn(pair, innermost),
+  );
+  return { depths: [...new Set([innermost, own])].filter((depth) => depth >= 0), isSettled };
 }
 
 /** Pairs whose handler lies so deep. */

@@ -1,6 +1,7 @@
 // One connection with nested transactions, as Doctrine DBAL has it, and the generated scopes that capture what is sent in them.
+import { groupBy } from '../../core/group.js';
 import type { Capture, Node, PublishEffect, StoreEffect, Transaction } from '../domain/effects.js';
-import type { Commit, Occurrence } from '../domain/occurrences.js';
+import type { Commit, Occurrence, Pair } from '../domain/occurrences.js';
 import type { State } from './path-state.js';
 import type { Context } from './walk-context.js';
 
@@ -74,4 +75,22 @@ export function isStoredAtOnce(nodes: readonly Node[], context: Context): boolea
 /** A message of unknown class is taken to be listed if anything is: whoever wrote the list has said what it is. */
 function listsAll(listed: Capture['classes'], { messageClasses = [] }: PublishEffect): boolean {
   return listed.length > 0 && messageClasses.every(({ ancestors }) => ancestors.some((name) => listed.includes(name)));
+}
+
+interface Walked {
+  readonly pairs: readonly Pair[];
+  readonly publishes: readonly Occurrence<PublishEffect>[];
+}
+
+/** Drops the messages that a scope only stores, unless no write on their path is in the scope's transaction: then the row is a second write. */
+export function withoutStored({
+  pairs,
+  publishes,
+  onlyStored,
+}: Walked & { readonly onlyStored: ReadonlySet<Occurrence<PublishEffect>> }): Walked {
+  const pairsOf = groupBy(pairs, ({ publish }) => publish);
+  const isKept = (publish: Occurrence<PublishEffect>): boolean =>
+    !onlyStored.has(publish) || pairsOf.get(publish)?.every(({ isStored }) => isStored !== true) === true;
+  const kept = new Set(publishes.filter(isKept));
+  return { publishes: [...kept], pairs: pairs.filter(({ publish }) => kept.has(publish)) };
 }

@@ -17,7 +17,7 @@ import { eventIn, findMark, isEmptySignal, isSentToRelay, type Mark } from '../m
 import { asAnswered, asHeard } from '../models/bus/replies.js';
 import { asSentAgain } from '../models/bus/retries.js';
 import type { Around } from './around.js';
-import { capturedBy, endedBy, insideScope, isStoredAtOnce, outermostTransaction } from './connection.js';
+import { capturedBy, endedBy, insideScope, isStoredAtOnce, outermostTransaction, withoutStored } from './connection.js';
 import { Ends } from './ends.js';
 import { caughtOf, failedIn, isOfFailure, isTakenBack, noteDealtWith, publishMayFail } from './failures.js';
 import {
@@ -71,6 +71,7 @@ export function walk(nodes: readonly Node[], { begun, isShared }: Manner, around
     labels: [],
     leaving: null,
   });
+  if (walker.onlyStored.size > 0) Object.assign(walker, withoutStored(walker));
   const isStored = walker.stores.length > 0 || walker.publishes.some(({ effect }) => effect.bus === OUTBOX);
   const { disabledHeuristics } = around;
   for (const publish of walker.publishes)
@@ -119,6 +120,8 @@ class Walker {
   /** Those that are not paired with some write because a rule by name takes them for a relay's. */
   readonly assumedRelay = new Map<Occurrence<PublishEffect>, HeuristicId>();
   readonly stored = new Set<Occurrence<PublishEffect>>();
+  /** Those that a scope stores in place of sending them. */
+  readonly onlyStored = new Set<Occurrence<PublishEffect>>();
   readonly acrossRounds = new Set<PublishEffect>();
   readonly doubted = new Map<Occurrence<PublishEffect>, Occurrence<DoubtEffect>>();
   readonly unclear = new Set<Occurrence<DoubtEffect>>();
@@ -386,7 +389,6 @@ class Walker {
     const captured = capturedBy(effect, context);
     const transaction = captured === null ? null : outermostTransaction(state);
     if (captured?.store != null) this.stores.push({ ...captured.store, transaction });
-    if (captured?.isSent === false) return state;
     const waitsFor =
       captured === null || transaction === null
         ? undefined
@@ -399,6 +401,7 @@ class Walker {
       rows: context.rows.length === 0 ? undefined : context.rows,
     };
     this.publishes.push(occurrence);
+    if (captured?.isSent === false) this.onlyStored.add(occurrence);
     if (state.writes.values.some((status) => status.kind === 'pending' && isStoredIn(occurrence, status.transaction)))
       this.stored.add(occurrence);
     for (const [index, write] of state.writes.keys.entries()) {

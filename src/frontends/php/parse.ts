@@ -97,15 +97,15 @@ function copyTree(cursor: TreeCursor, { language, treatments }: Grammar, hasErro
     const isBroken = hasError && (type === 'ERROR' || cursor.nodeIsMissing);
     if (isBroken || (hasError && treatment === 'leaf' && cursor.currentNode.hasError)) errors.push(rangeAt(cursor));
     if (treatment === 'comment') comments.push(rangeAt(cursor));
-    else if (treatment !== 'token' || parent.type.endsWith('_expression')) {
-      const field = language.fields[cursor.currentFieldId] ?? null;
-      if (treatment !== 'token' || field !== null) {
-        const node: OpenNode = { type, field, start: cursor.startIndex, end: cursor.endIndex, children: [], parent };
-        parent.children.push(node);
-        if (treatment === 'branch' && cursor.gotoFirstChild()) {
-          parent = node;
-          continue;
-        }
+    // Of the tokens, only an operator has a field, and only inside an expression.
+    const mayBeKept = treatment !== 'comment' && (treatment !== 'token' || parent.type.endsWith('_expression'));
+    const field = mayBeKept ? (language.fields[cursor.currentFieldId] ?? null) : null;
+    if (mayBeKept && (treatment !== 'token' || field !== null)) {
+      const node: OpenNode = { type, field, start: cursor.startIndex, end: cursor.endIndex, children: [], parent };
+      parent.children.push(node);
+      if (treatment === 'branch' && cursor.gotoFirstChild()) {
+        parent = node;
+        continue;
       }
     }
     while (parent !== null && !cursor.gotoNextSibling()) {

@@ -35,7 +35,12 @@ export function toStaged(
   change: { operation: string; entity: string | null },
 ): StagedEffect {
   const site = { span: spanOf(frame.file, at), line: lineAt(state, frame.file, at.start), awaited: true } as const;
-  return { kind: 'staged', ...site, orm: 'doctrine', write: toWrite(site, change.operation, change.entity) };
+  return {
+    kind: 'staged',
+    ...site,
+    orm: 'doctrine',
+    write: { ...toWrite(site, change.operation, change.entity), isStaged: true },
+  };
 }
 
 /** `$order->status = …` */

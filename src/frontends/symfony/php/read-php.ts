@@ -11,7 +11,8 @@ import { runStatements } from './statements.js';
 import type { Configurator, PhpValue } from './values.js';
 
 /** Code that is not understood matters only in a file that may configure Messenger or services. */
-const RELEVANT = /messenger|\bservices\b|->(?:import|load|register|autowire|setDefinition)\(|\b(?:require|include)\b/i;
+const RELEVANT =
+  /[mM]essenger|\bservices\b|->(?:import|load|register|autowire|setDefinition)\(|\b(?:require|include)\b/;
 
 /** Reads a PHP configuration file without running it. */
 export function readPhpConfig(source: ConfigSource): readonly ConfigDocument[] {
@@ -52,7 +53,7 @@ function collect(
   }
   const documents: ConfigDocument[] = [];
   const giveUp = (node: PhpNode): void => {
-    if (isRelevant || /messenger/i.test(sourceOf(tree, node)))
+    if (isRelevant || /[mM]essenger/.test(sourceOf(tree, node)))
       report(placeOf(state, node), 'what this code configures is only known at run time');
   };
   const state: Evaluation = { file, tree, variables: new Map(), constant, giveUp };
