@@ -119,7 +119,8 @@ export interface ComposerDatabase {
 }
 
 /** Lines of settings that say which database it is. */
-const telling = /^\s*(?:export\s+)?(?:\w*(?:DATABASE|DB)\w*URL\s*=|['"]?(?:url|driver|server_version)['"]?\s*(?::|=>))/;
+const telling =
+  /^\s*(?:export\s+)?(?:\w*(?:DATABASE|DB)\w*(?:URL|DRIVER)\s*=|['"]?(?:url|driver|server_version)['"]?\s*(?::|=>))/;
 
 /** By the address in `.env`, or the driver in Doctrine's settings: Symfony keeps defaults in both. */
 export function composerDatabase(workspace: Workspace, root: string): ComposerDatabase | null {

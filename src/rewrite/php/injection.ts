@@ -51,7 +51,12 @@ export class Injector {
     const isStatic = [place.node, ...ancestorsOf(place.node)].some(
       (node) => isFunction(node) && childOfType(node, 'static_modifier') !== undefined,
     );
-    if (owner === null || isStatic || !/^(?:class|trait)_declaration$/.test(owner.node.type) || isEntity(plan.code, owner)) {
+    if (
+      owner === null ||
+      isStatic ||
+      !/^(?:class|trait)_declaration$/.test(owner.node.type) ||
+      isEntity(plan.code, owner)
+    ) {
       plan.verdict.refuse(
         'not-injectable',
         `'${plan.subject.name}' (${place.file.path}) is not an instance method of a service, so the container cannot give it the outbox or the inbox. Move the work into a service.`,

@@ -33,7 +33,10 @@ export function hasOuterTransaction(handler: Located, findings: readonly Finding
     const isOuter = (write: Write, site: TransactionSite | null): boolean => {
       if (site === null || isInBody(site)) return false;
       const isOnTheWay = [...write.path, write].some(({ span }) => isSameSpan(span, site.span));
-      return isAroundPublish(site) || !(isOnTheWay || isBelow(site) || write.path.some(({ bus }) => bus === 'messenger'));
+      if (site.style !== 'ambient') return write.order !== 'committed' && !isOnTheWay && !isBelow(site);
+      return (
+        isAroundPublish(site) || !(isOnTheWay || isBelow(site) || write.path.some(({ bus }) => bus === 'messenger'))
+      );
     };
     return writes.every((write) => transactionsOf(write).every((site) => isOuter(write, site)));
   });

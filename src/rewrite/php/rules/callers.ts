@@ -49,11 +49,14 @@ function findPlainFlush(
   if (calls.length === 0) return isConsumer ? null : flush;
   for (const { call } of calls) {
     const site = code.project.locate(call.span);
-    const node = site === null ? undefined : ancestorsOf(site.node).find((each) => isFunction(each) && !isClosure(each));
+    const node =
+      site === null ? undefined : ancestorsOf(site.node).find((each) => isFunction(each) && !isClosure(each));
     if (site === null || node === undefined || isInTransaction(site, call)) continue;
     const caller = { file: site.file, node };
     const later = surveyOf(code, caller).find((step) => isWrite(step) && rootOf(step).node.start >= site.node.end);
-    const found = later?.transactions.length ? null : findPlainFlush(code, { fn: caller, flush: flush ?? (later && rootOf(later)) ?? null }, seen);
+    const found = later?.transactions.length
+      ? null
+      : findPlainFlush(code, { fn: caller, flush: flush ?? (later && rootOf(later)) ?? null }, seen);
     if (found !== null) return found;
   }
   return null;

@@ -32,9 +32,9 @@ export function isEntity({ context: { workspace }, project }: PhpCode, { file, n
   const head = file.text.slice(0, fieldOf(node, 'name')?.start ?? node.start);
   if (/(?:#\[|@|,)\s*(?:[\w\\]*\\)?(?:Entity|MappedSuperclass)\b/.test(head)) return true;
   return project.mappingFiles.some((path) => {
- const text = path.includes(`${shortName(name)}.`) ? (workspace.read(path) ?? '') : '';
- return text.includes('<entity') && text.includes(`name="${name}"`);
-});
+    const text = path.includes(`${shortName(name)}.`) ? (workspace.read(path) ?? '') : '';
+    return text.includes('<entity') && text.includes(`name="${name}"`);
+  });
 }
 
 /** The class with its parents. */

@@ -1,4 +1,5 @@
 import { hasSymfonyCode } from '../../../templates/symfony/application.js';
+import { questionId } from '../../scope/verdict.js';
 import { describeSubject, type Plan } from '../plan-state.js';
 
 /** Refuses a service that lacks the generated class, or cannot have it. */
@@ -20,4 +21,17 @@ export function checkGeneratedCode(plan: Plan, role: 'outbox' | 'inbox'): void {
       role === 'outbox' ? 'no-outbox' : 'no-inbox',
       `'${service.outbox}' has no class for the ${role}. Run 'outboxify migration ${role} --write'.`,
     );
+  else checkWiring(plan);
+}
+
+/** A kernel with a layout of its own may not load the generated configuration. */
+function checkWiring({ code, verdict }: Plan): void {
+  const { workspace, service } = code.context;
+  const isWiring = (file: string): boolean => workspace.read(file)?.includes('outbox.senders_locator') === true;
+  if (code.settings.files.some(isWiring)) return;
+  verdict.ask(
+    questionId('wiring', service.name),
+    `No kernel of '${service.name}' appears to load 'config/packages/outbox.yaml'. Does the container provide '${code.generatedClass('Outbox')}', with Messenger and the entity manager that does the writes? 'bin/console lint:container' tells.`,
+    [{ value: 'yes', text: 'The class gets a new dependency. The container fails to compile if that is no service.' }],
+  );
 }

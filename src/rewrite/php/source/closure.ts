@@ -117,7 +117,8 @@ function crossingOf(region: Region, variable: Variable, verdict: Verdict): Cross
       region.continues.length === 0 &&
       !around.some(({ type }) => type === 'try_statement') &&
       inside.every(({ access }) => access !== 'alias') &&
-      (isPlain && needsOldValue ? true : statements.some((each) => variable.isAssignedBy(each))),
+      !needsOldValue &&
+      statements.some((each) => variable.isAssignedBy(each)),
   };
 }
 
