@@ -49,7 +49,9 @@ function isCalm({ fault, questions, program }: Runs): boolean {
 /** PostgreSQL rolls back a transaction in which an error was caught, and its COMMIT says nothing. A rewrite may report it. */
 function swallowsInTransaction({ caller, program }: Runs): boolean {
   const own = all(program.body).flatMap((each) => (each.kind === 'transaction' ? each.body : []));
-  return all(caller === 'plain' ? own : program.body).some((each) => each.kind === 'try' && each.ending === 'swallow');
+  return all(caller === 'plain' || caller === 'flushing' ? own : program.body).some(
+    (each) => each.kind === 'try' && each.ending === 'swallow',
+  );
 }
 
 /** Each rule returns true if it is broken. */

@@ -51,8 +51,8 @@ export type Statement =
       readonly body: Block;
     };
 
-/** Who calls the handler: a controller, a bus with `doctrine_transaction`, or a controller that has a transaction. */
-export type Caller = 'plain' | 'middleware' | 'wrapped';
+/** Who calls the handler: a controller, one that then flushes, one that has a transaction, or a bus with `doctrine_transaction`. */
+export type Caller = 'plain' | 'flushing' | 'wrapped' | 'middleware';
 
 export interface Program {
   readonly seed: number;
@@ -144,15 +144,24 @@ export function generate(seed: number): Program {
   const callers =
     isDirect && chance(0.7)
       ? (['plain'] as const)
-      : pick<readonly Caller[]>(['plain'], ['plain'], ['plain'], ['middleware'], ['wrapped'], ['plain', 'middleware']);
+      : pick<readonly Caller[]>(
+          ['plain'],
+          ['plain'],
+          ['plain'],
+          ['middleware'],
+          ['wrapped'],
+          ['plain', 'middleware'],
+          ['flushing'],
+          ['flushing', 'middleware'],
+        );
   const body = [
     ...noise(top),
     ...mayNest(top, 0.35, dualWrite),
     ...(chance(0.15) ? mayNest(top, 0.35, dualWrite) : []),
     ...noise(top),
   ];
-  // The middleware flushes by itself.
-  const isFlushLeft = callers.join() === 'middleware' && body.at(-1)?.kind === 'flush' && chance(0.6);
+  // Every other caller flushes by itself.
+  const isFlushLeft = !callers.includes('plain') && body.at(-1)?.kind === 'flush' && chance(0.6);
   return { seed, callers, body: isFlushLeft ? body.slice(0, -1) : body };
 }
 

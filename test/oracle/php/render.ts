@@ -43,10 +43,11 @@ const DEPENDENCIES = {
   outbox: 'Outbox',
 };
 
-const ACTIONS: Readonly<Record<Caller, string>> = {
-  plain: 'return $this->handler->handle($flags);',
-  wrapped: 'return $this->entityManager->wrapInTransaction(fn (): array => $this->handler->handle($flags));',
-  middleware: 'return $this->commandBus->dispatch(new Command($flags))->last(HandledStamp::class)->getResult();',
+const ACTIONS: Readonly<Record<Caller, readonly string[]>> = {
+  plain: ['return $this->handler->handle($flags);'],
+  flushing: ['$result = $this->handler->handle($flags);', '$this->entityManager->flush();', '', 'return $result;'],
+  wrapped: ['return $this->entityManager->wrapInTransaction(fn (): array => $this->handler->handle($flags));'],
+  middleware: ['return $this->commandBus->dispatch(new Command($flags))->last(HandledStamp::class)->getResult();'],
 };
 
 /** Returns a program's classes. With `scope`, the whole handler runs in that method of the outbox. */
@@ -63,7 +64,7 @@ export function render(program: Program, scope?: 'dualPublish' | 'storeOnly'): F
   ]);
   const actions = program.callers.map(
     (caller) =>
-      `    #[Route('/${program.seed}/${caller}')]\n${method(`public function ${caller}(array $flags): array`, [ACTIONS[caller]])}`,
+      `    #[Route('/${program.seed}/${caller}')]\n${method(`public function ${caller}(array $flags): array`, ACTIONS[caller])}`,
   );
   const classes = {
     Handler: handler,
