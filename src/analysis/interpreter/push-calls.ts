@@ -44,7 +44,7 @@ export function soleChangeIn(body: readonly Node[]): StagedEffect | null {
   return first?.write === undefined ? null : first;
 }
 
-const firstStaged = oncePerObject((nodes: readonly Node[]): StagedEffect | null => {
+export const firstStaged = oncePerObject((nodes: readonly Node[]): StagedEffect | null => {
   for (const node of nodes) {
     const found =
       node.kind === 'staged'

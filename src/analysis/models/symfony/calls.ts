@@ -12,7 +12,7 @@ import { callBroker } from './brokers.js';
 import { argumentValue, namedService } from './container.js';
 import { callConnection, callEntityManager, callQuery, callRegistry, callRepository } from './doctrine.js';
 import { siteOf, toDoubt, toWrite } from './effects.js';
-import { toStaged } from './entities.js';
+import { entityNameOf, toStaged } from './entities.js';
 import { callEnvelope } from './envelopes.js';
 import { dispatchEvent } from './event-dispatcher.js';
 import { callGenerated } from './generated-code.js';
@@ -55,6 +55,20 @@ function callKnownType(state: InterpreterState, frame: Frame, receiver: External
       return callQuery(state, frame, receiver, call);
     case 'result':
       return /^(?:fetchAll|iterate)/.test(call.method ?? '') ? (receiver.row ?? null) : null;
+    case 'api-processor':
+      // The processor that a project's own one decorates is nearly always Doctrine's, which flushes.
+      if (!/^(?:process|persist|remove)$/.test(call.method ?? '')) return null;
+      frame.nodes.push({
+        ...toWrite(siteOf(frame, call), 'flush', entityNameOf(state, first ?? UNKNOWN)),
+        isPerhaps: true,
+      });
+      return first ?? UNKNOWN;
+    case 'workflow':
+      if (call.method === 'apply')
+        frame.nodes.push(
+          toStaged(state, frame, call.fact, { operation: 'update', entity: entityNameOf(state, first ?? UNKNOWN) }),
+        );
+      return null;
     case 'bus':
       return call.method === 'dispatch'
         ? dispatchMessage(state, frame, receiver.token ?? busOfAction(state, frame, call), call)

@@ -18,6 +18,8 @@ const WELL_KNOWN: readonly (readonly [RegExp, LibraryType])[] = [
   [/^doctrine$/, 'registry'],
   [/^(?:database_connection|doctrine\.dbal\.\w+_connection)$/, 'connection'],
   [/^(?:message_bus|messenger\.default_bus)$/, 'bus'],
+  [/^api_platform\.doctrine\.orm\./, 'api-processor'],
+  [/^(?:workflow|state_machine)\./, 'workflow'],
   [/^event_dispatcher$/, 'event-dispatcher'],
   [/^old_sound_rabbit_mq\.\w+_producer$/, 'amqplib-producer'],
 ];

@@ -2,9 +2,10 @@ import type { Entry } from '../../../core/finding.js';
 import { groupBy } from '../../../core/group.js';
 import { oncePerObject } from '../../../core/memo.js';
 import type { FunctionFact } from '../../../ir/facts.js';
-import type { Node } from '../../domain/effects.js';
+import { hasKind, kindsIn, type Node } from '../../domain/effects.js';
 import type { FunctionValue } from '../../domain/values.js';
 import type { FrameworkEntry } from '../../interpreter/model.js';
+import { firstStaged } from '../../interpreter/push-calls.js';
 import { functionRef, type InterpreterState } from '../../interpreter/state.js';
 import { functionKey } from '../../symbols/keys.js';
 import type { ClassRef } from '../../symbols/program.js';
@@ -55,7 +56,7 @@ export function entryOf(state: InterpreterState, value: FunctionValue, nodes: re
   if (event === null)
     return {
       entry: listenersByFunction(state).has(key) ? 'subscriber' : kindOfClass(state, ref, fact),
-      nodes,
+      nodes: withUnseenFlush(nodes),
       isAlways: false,
     };
   // Any flush may fire it, so the listener stands for them all.
@@ -66,6 +67,21 @@ export function entryOf(state: InterpreterState, value: FunctionValue, nodes: re
     after: [write, body],
   };
   return { entry: 'subscriber', nodes: around[LIFECYCLE.get(event) ?? 'after'], isAlways: true };
+}
+
+/** An entry that changes entities and never flushes may leave that to a bundle or a listener. */
+function withUnseenFlush(nodes: readonly Node[]): readonly Node[] {
+  const kinds = kindsIn(nodes);
+  const staged = hasKind(kinds, 'write') || hasKind(kinds, 'transaction') ? null : firstStaged(nodes);
+  if (staged === null) return nodes;
+  const gap = {
+    reason: 'this change is written by a flush that was not found',
+    fix: 'If a bundle flushes afterwards, flush here too.',
+  };
+  return [
+    { kind: 'inline', body: nodes },
+    { ...staged, kind: 'doubt', may: 'write', isTold: false, text: 'a change to an entity', gap },
+  ];
 }
 
 /** A worker hands a message to the bus on which it was dispatched. */

@@ -32,6 +32,18 @@ const TYPES = {
     'Doctrine\\DBAL\\Statement',
   ],
   result: ['Doctrine\\DBAL\\Result'],
+  'api-processor': [
+    'ApiPlatform\\State\\ProcessorInterface',
+    'ApiPlatform\\Doctrine\\Common\\State\\PersistProcessor',
+    'ApiPlatform\\Doctrine\\Common\\State\\RemoveProcessor',
+    'ApiPlatform\\Core\\DataPersister\\DataPersisterInterface',
+    'ApiPlatform\\Core\\DataPersister\\ContextAwareDataPersisterInterface',
+  ],
+  workflow: [
+    'Symfony\\Component\\Workflow\\WorkflowInterface',
+    'Symfony\\Component\\Workflow\\Workflow',
+    'Symfony\\Component\\Workflow\\StateMachine',
+  ],
   bus: [
     'Symfony\\Component\\Messenger\\MessageBusInterface',
     'Symfony\\Component\\Messenger\\MessageBus',
