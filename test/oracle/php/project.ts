@@ -119,7 +119,10 @@ function rewriteAll(start: Files, to: RewriteStage, rewrites: Rewritten['rewrite
     const open = input.analysis.result.findings.filter((finding) => isForOutbox(finding) && finding.stage === from);
     let hasChanged = false;
     for (const [program, rewrite] of rewrites) {
-      const finding = open.find(({ handler }) => handler.file.startsWith(`${folderOf(program)}/`));
+      // An inner scope decides the stage, so the handler goes to outbox-only before its controller.
+      const finding = (to === 'dual-publish' ? open : open.toReversed()).find(({ handler }) =>
+        handler.file.startsWith(`${folderOf(program)}/`),
+      );
       if (finding === undefined || rewrite.refusal !== null) continue;
       const changes = round < MAX_ROUNDS ? plan({ input, finding, to, rewrite }, {}) : 'still-reported';
       if (typeof changes === 'string') rewrite.refusal = to === 'dual-publish' ? changes : `${changes} (${to})`;
