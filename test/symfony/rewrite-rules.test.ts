@@ -1,0 +1,207 @@
+import { describe, expect, it } from 'vitest';
+import { loadPhpParser } from '../../src/frontends/php/parse.js';
+import type { Prepared } from '../../src/rewrite/execute.js';
+import { Shop, shopFiles, type Target } from './rewrites.js';
+
+await loadPhpParser();
+
+interface Rule {
+  readonly name: string;
+  readonly body: string;
+  /** The codes of the refusals, then the kinds of the questions with a `?`. Empty if the handler is rewritten. */
+  readonly outcome: string;
+  readonly signature?: string;
+  readonly members?: string;
+  readonly files?: Readonly<Record<string, string>>;
+}
+
+const FLUSH = '$this->em->flush();';
+const SEND = '$this->bus->dispatch(new OrderPaid(1));';
+const INSERT = "$this->db->insert('log', []);";
+const HTTP = "$this->http->request('GET', 'rates');";
+
+function php(code: string): string {
+  return `<?php
+namespace App\\Service;
+
+use App\\Entity\\Order;
+use App\\Message\\{OrderEvent, OrderPaid, OrderPlaced, StockChanged};
+use Doctrine\\DBAL\\Connection;
+use Doctrine\\DBAL\\Exception\\UniqueConstraintViolationException;
+use Doctrine\\ORM\\EntityManagerInterface;
+use Symfony\\Component\\Messenger\\Attribute\\AsMessageHandler;
+use Symfony\\Component\\Messenger\\MessageBusInterface;
+use Symfony\\Component\\Messenger\\Stamp\\{DispatchAfterCurrentBusStamp, TransportMessageIdStamp};
+use Symfony\\Contracts\\HttpClient\\HttpClientInterface;
+
+${code}
+`;
+}
+
+function open({ body, signature, members = '', files }: Rule, to: Target): Shop {
+  const head = signature ?? (to === 'inbox' ? '__invoke(OrderPlaced $event): void' : 'run(Order $order, array $rows)');
+  const subject = php(`${to === 'inbox' ? "#[AsMessageHandler(bus: 'event.bus')]" : ''}
+class Subject
+{
+    public function __construct(
+        private EntityManagerInterface $em,
+        private Connection $db,
+        private MessageBusInterface $bus,
+        private HttpClientInterface $http,
+        private \\App\\Bus\\EventPublisher $publisher,
+    ) {
+    }
+
+    public function ${head}
+    {
+        ${body}
+    }
+    ${members}
+}`);
+  return new Shop({ ...shopFiles([]), 'src/Service/Subject.php': subject, ...files });
+}
+
+function outcomeOf({ reasons, questions = [] }: Prepared): string {
+  const codes = reasons.map(({ code }) => code).filter((code) => code !== 'unanswered');
+  return [...new Set([...codes, ...questions.map(({ id }) => `${id.replace(/:.*/, '')}?`)])].join(' ');
+}
+
+/** Checks the outcome, and that the first choice of each question lets the rewrite through. */
+async function check(rule: Rule, handler: string, to: Target): Promise<void> {
+  const shop = open(rule, to);
+  const prepared = await shop.rewrite(handler, to);
+  expect(outcomeOf(prepared), prepared.reasons[0]?.message).toBe(rule.outcome);
+  expect(prepared.changes.length > 0).toBe(rule.outcome === '');
+  if (!/^(?:[\w-]+\? ?)+$/.test(rule.outcome)) return;
+  const answers = Object.fromEntries(
+    (prepared.questions ?? []).map(({ id, choices }) => [id, choices[0]?.value ?? '']),
+  );
+  expect((await shop.rewrite(handler, to, { answers })).reasons).toEqual([]);
+}
+
+const base = shopFiles([]);
+const edited = (file: string, from: string, to: string): Record<string, string> => ({
+  [file]: (base[file] ?? '').replace(from, to),
+});
+const message = (code: string): Record<string, string> => ({
+  'src/Service/Special.php': php(`final class Special implements OrderEvent { ${code} }`),
+  'src/Service/SpecialHandler.php': php(
+    '#[AsMessageHandler] class SpecialHandler { function __invoke(Special $m) {} }',
+  ),
+});
+const SPECIAL = `${FLUSH} $this->bus->dispatch(new Special($order));`;
+const PORT = `${FLUSH} $this->publisher->publish(new StockChanged(1));`;
+const TWO_CONNECTIONS = {
+  'config/packages/doctrine.yaml':
+    'doctrine: { dbal: { connections: { default: { url: "%env(DATABASE_URL)%" }, archive: ~ } } }',
+};
+const listener = (event: string, body: string): Record<string, string> => ({
+  'src/Service/Listener.php':
+    php(`#[\\Doctrine\\Bundle\\DoctrineBundle\\Attribute\\AsDoctrineListener(event: '${event}')]
+class Listener {
+    public function __construct(private MessageBusInterface $bus, private HttpClientInterface $http) {}
+    public function ${event}($args): void { ${body} }
+}`),
+});
+
+// prettier-ignore
+const handlerRules: readonly Rule[] = [
+  { name: 'HTTP after the write', body: `${FLUSH} ${HTTP} ${SEND}`, outcome: 'external?' },
+  { name: 'HTTP before the write', body: `${SEND} ${HTTP} ${FLUSH}`, outcome: '' },
+  { name: 'HTTP in the other branch', body: `if ($rows) { ${FLUSH} } else { ${HTTP} } ${SEND}`, outcome: '' },
+  { name: 'HTTP in its own transaction', body: `$this->em->wrapInTransaction(function () { ${FLUSH} ${HTTP} }); ${SEND}`, outcome: '' },
+  { name: 'a file in a helper', body: `${FLUSH} $this->tidy(); ${SEND}`, members: "function tidy() { unlink('a'); }", outcome: 'external?' },
+  { name: 'a sleep that a flag turns off', body: `${FLUSH} $this->rest(); ${SEND}`, members: 'function rest($long = false) { if ($long) { sleep(1); } }', outcome: '' },
+  { name: 'HTTP in a postFlush listener', body: `${FLUSH} ${SEND}`, files: listener('postFlush', HTTP), outcome: 'external?' },
+  { name: 'a throw after the write', body: `${FLUSH} if ($rows) { throw new \\DomainException(); } ${SEND}`, outcome: 'throw?' },
+  { name: 'a failure that is recorded and thrown', body: `${FLUSH} try { $order->pay(); ${SEND} } catch (\\DomainException $e) { ${INSERT} throw $e; }`, outcome: 'throw?' },
+  { name: 'exit', body: `${FLUSH} if ($rows) { exit; } ${SEND}`, outcome: 'exit-in-span' },
+  { name: 'a batch', body: `foreach ($rows as $row) { ${FLUSH} } ${SEND}`, outcome: 'batch?' },
+  { name: "a loop over an order's lines", body: `foreach ($order->lines as $line) { ${FLUSH} } ${SEND}`, outcome: '' },
+  { name: 'a swallowed statement', body: `try { ${INSERT} } catch (UniqueConstraintViolationException) {} ${SEND}`, outcome: 'catch-in-span' },
+  { name: 'a swallowed statement in a savepoint', body: `try { $this->db->transactional(function () { ${INSERT} }); } catch (\\Exception) {} ${SEND}`, outcome: '' },
+  { name: 'TRUNCATE', body: `$this->db->executeStatement('TRUNCATE log'); ${INSERT} ${SEND}`, outcome: 'query-unsupported' },
+  { name: 'a commit without its begin', body: `${FLUSH} $this->db->commit(); ${SEND}`, outcome: 'transaction-shape' },
+  { name: 'a closed connection', body: `${FLUSH} $this->db->close(); ${SEND}`, outcome: 'transaction-shape' },
+  { name: 'a catch that reacts to a failed send', body: `${FLUSH} try { ${SEND} } catch (\\Exception) { return false; } return true;`, outcome: 'send?' },
+  { name: 'one caught send and one thrown', body: `${FLUSH} try { ${SEND} } catch (\\Exception) {} $this->bus->dispatch(new OrderPlaced(1));`, outcome: 'send?' },
+  { name: 'a publish before a rethrow', body: `${FLUSH} try { $order->pay(); } catch (\\DomainException $e) { ${SEND} throw $e; }`, outcome: 'publish-in-catch throw?' },
+  { name: 'a publish in finally', body: `try { ${FLUSH} } finally { ${SEND} }`, outcome: 'publish-in-finally' },
+  { name: "the broker's id", body: `${FLUSH} $sent = ${SEND} return $sent->last(TransportMessageIdStamp::class);`, outcome: 'publish-result-used' },
+  { name: 'a message changed after a deferred dispatch', body: `${FLUSH} $m = new OrderPaid(1); $this->bus->dispatch($m, [new DispatchAfterCurrentBusStamp()]); $m->orderId = 2;`, outcome: 'message-changed-behind' },
+  { name: 'extract', body: `extract($rows); ${FLUSH} ${SEND}`, outcome: 'closure-unsafe' },
+  { name: '__METHOD__', body: `${FLUSH} $name = __METHOD__; ${SEND}`, outcome: 'closure-unsafe' },
+  { name: 'yield', body: `${FLUSH} yield 1; ${SEND}`, outcome: 'generator' },
+  { name: 'a syntax error', body: `${FLUSH} ${SEND} $a = = 1;`, outcome: 'syntax-error' },
+  { name: 'a class built with new', body: `${FLUSH} ${SEND}`, members: 'static function make(...$all) { return new self(...$all); }', outcome: 'constructed-by-hand' },
+  { name: 'a class without autowiring', body: `${FLUSH} ${SEND}`, files: { 'config/services.yaml': `${base['config/services.yaml'] ?? ''}    App\\Service\\Subject: { autowire: false }\n` }, outcome: 'not-injectable' },
+  { name: 'a message that nothing here consumes', body: SPECIAL, files: { 'src/Service/Special.php': php('class Special implements OrderEvent {}') }, outcome: 'consumer?' },
+  { name: "a concert's eventId", body: SPECIAL, files: message('function __construct(public string $eventId) {}'), outcome: 'event-id?' },
+  { name: 'an entity in the message', body: SPECIAL, files: message('function __construct(public Order $order) {}'), outcome: 'entity?' },
+  { name: 'a second connection that it does not use', body: `${INSERT} ${SEND}`, files: TWO_CONNECTIONS, outcome: '' },
+  { name: 'a second connection', signature: 'run(Connection $archiveConnection)', body: `$archiveConnection->insert('log', []); ${SEND}`, files: TWO_CONNECTIONS, outcome: 'database?' },
+  { name: 'doctrine://', body: `${FLUSH} ${SEND}`, files: edited('config/packages/messenger.yaml', '%env(MESSENGER_TRANSPORT_DSN)%', 'doctrine://default'), outcome: 'own-outbox' },
+  { name: 'a port that swallows errors', body: PORT, files: edited('src/Bus/AmqpPublisher.php', "$exchange->publish(json_encode($event), 'stock.changed');", "try { $exchange->publish('', 'a'); } catch (\\AMQPException) {}"), outcome: 'publisher-does-more' },
+  { name: 'a port whose messages have no id', body: PORT, files: { 'src/Message/StockChanged.php': '<?php namespace App\\Message; class StockChanged {}' }, outcome: 'duplicates?' },
+  { name: 'a client in the handler', signature: 'run(\\AMQPExchange $exchange)', body: `${FLUSH} $exchange->publish('', 'a');`, outcome: 'no-codemod' },
+];
+
+// prettier-ignore
+const inboxRules: readonly Rule[] = [
+  { name: 'no write', body: HTTP, outcome: 'effect?' },
+  { name: 'HTTP after the write', body: `${FLUSH} ${HTTP}`, outcome: 'external?' },
+  { name: 'a result that a duplicate lacks', signature: '__invoke(OrderPlaced $event): int', body: `${FLUSH} return 1;`, outcome: 'subscriber-result-used' },
+  { name: 'a failure that is recorded and thrown', body: `try { ${HTTP} } catch (\\Exception $e) { ${INSERT} throw $e; }`, outcome: 'throw?' },
+  { name: 'a subclass', body: FLUSH, files: { 'src/Service/Child.php': php('class Child extends Subject {}') }, outcome: 'subscriptions?' },
+];
+
+describe('dual-publish', () => {
+  it.each(handlerRules)('$name: $outcome', (rule) => check(rule, 'Subject.run', 'dual-publish'));
+
+  it.each([
+    ['postPersist', ''],
+    ['postFlush', 'hook'],
+  ])('a %s listener: %s', (event, outcome) =>
+    check({ name: event, body: FLUSH, files: listener(event, SEND), outcome }, `Listener.${event}`, 'dual-publish'),
+  );
+
+  it.each([
+    [
+      'middleware of its own',
+      edited('config/packages/messenger.yaml', 'event.bus: ~', 'event.bus: { middleware: [validation] }'),
+    ],
+    ['a listener that the second flush would run', listener('onFlush', '')],
+  ])('gives a plain handler a scope if it has %s', async (_, files) => {
+    const shop = new Shop({ ...shopFiles(['Direct']), ...files });
+
+    expect(await shop.rewrite('Direct.run', 'dual-publish')).toMatchObject({ reasons: [], codemod: 'symfony-scoped' });
+  });
+
+  it('names the tests that build the class', async () => {
+    const files = { 'tests/DirectTest.php': '<?php new \\App\\Service\\Direct($em, $bus);' };
+
+    const { followUps } = await new Shop({ ...shopFiles(['Direct']), ...files }).rewrite('Direct.run', 'dual-publish');
+
+    expect(followUps.join('\n')).toContain("need an 'Outbox' argument: tests/DirectTest.php");
+  });
+});
+
+describe('inbox', () => {
+  it.each(inboxRules)('$name: $outcome', (rule) => check(rule, 'Subject.__invoke', 'inbox'));
+
+  it('stores a message that is published instead of a write', async () => {
+    const shop = open({ name: '', body: `if ($event->orderId) { ${FLUSH} } else { ${SEND} }`, outcome: '' }, 'inbox');
+
+    expect((await shop.rewrite('Subject.__invoke', 'inbox')).reasons).toEqual([]);
+    expect(shop.read('Subject')).toContain('dualPublish([OrderPaid::class]');
+  });
+
+  it("lets a service reach outbox-only that only the inbox's scope stores", async () => {
+    const members = `function pay() { ${FLUSH} ${SEND} }`;
+    const shop = open({ name: '', body: '$this->pay();', members, outcome: '' }, 'inbox');
+    await shop.rewrite('Subject.__invoke', 'inbox');
+
+    expect((await shop.rewrite('Subject.pay', 'outbox-only')).reasons).toEqual([]);
+    expect(shop.read('Subject')).toMatch(/function pay\(\) \{ .*storeOnly\(\[OrderPaid::class\]/);
+  });
+});

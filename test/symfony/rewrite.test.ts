@@ -1,0 +1,130 @@
+import path from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { loadPhpParser } from '../../src/frontends/php/parse.js';
+import { cases, fixtures, Shop, shopFiles } from './rewrites.js';
+
+await loadPhpParser();
+
+const classOf = (handler: string): string => handler.replace(/\..*/, '');
+
+describe('each shape of a Symfony handler', () => {
+  it.each(cases)('$name is rewritten, and undone byte for byte', async ({ name, stages, needs }) => {
+    const shop = new Shop(shopFiles([classOf(name), ...needs]));
+    const states = [];
+    for (const stage of stages) {
+      states.unshift({ stage, files: shop.files() });
+      expect((await shop.rewrite(name, stage)).reasons).toEqual([]);
+      await expect(shop.read(classOf(name))).toMatchFileSnapshot(path.join(fixtures, stage, `${classOf(name)}.php`));
+    }
+    for (const { stage, files } of states) {
+      shop.undo(name, stage);
+      expect(shop.files()).toEqual(files);
+    }
+  });
+});
+
+describe.each([
+  { style: 'CRLF and a BOM', convert: (text: string) => `\uFEFF${text.replaceAll('\n', '\r\n')}` },
+  {
+    style: 'tabs',
+    convert: (text: string) => text.replace(/^(?: {4})+/gm, (spaces) => '\t'.repeat(spaces.length / 4)),
+  },
+])('a file with $style', ({ convert }) => {
+  it.each(['Direct.run', 'ClassicConstructor.run', 'EachRound.run'])('keeps its style in %s', async (name) => {
+    const [files, file] = [shopFiles([classOf(name)]), `src/Service/${classOf(name)}.php`];
+    const [plain, styled] = [new Shop(files), new Shop({ ...files, [file]: convert(files[file] ?? '') })];
+    const original = styled.files();
+    for (const stage of ['dual-publish', 'outbox-only'] as const) {
+      await plain.rewrite(name, stage);
+      expect((await styled.rewrite(name, stage)).reasons).toEqual([]);
+      expect(styled.read(classOf(name))).toBe(convert(plain.read(classOf(name))));
+    }
+    styled.undo(name, 'outbox-only');
+    styled.undo(name, 'dual-publish');
+    expect(styled.files()).toEqual(original);
+  });
+});
+
+describe('undo', () => {
+  it('keeps the injection and the route while another handler uses them', async () => {
+    const [shop, alone] = [new Shop(shopFiles(['TwoHandlers'])), new Shop(shopFiles(['TwoHandlers']))];
+    const original = shop.files();
+    await shop.rewrite('TwoHandlers.run', 'dual-publish');
+    await shop.rewrite('TwoHandlers.place', 'dual-publish');
+    await alone.rewrite('TwoHandlers.place', 'dual-publish');
+
+    shop.undo('TwoHandlers.run', 'dual-publish');
+    expect(shop.read('TwoHandlers')).toBe(alone.read('TwoHandlers'));
+    expect(shop.files().has('src/Outbox/Routes/OrderPaidRoute.php')).toBe(true);
+
+    shop.undo('TwoHandlers.place', 'dual-publish');
+    expect(shop.files()).toEqual(original);
+  });
+
+  it('keeps a route that an explicit store in another file needs', async () => {
+    const shop = new Shop(shopFiles(['CaughtSend', 'ClassicConstructor']));
+    await shop.rewrite('CaughtSend.run', 'dual-publish');
+    await shop.rewrite('ClassicConstructor.run', 'dual-publish');
+    await shop.rewrite('ClassicConstructor.run', 'outbox-only');
+
+    shop.undo('CaughtSend.run', 'dual-publish');
+
+    expect(shop.files().has('src/Outbox/Routes/OrderPaidRoute.php')).toBe(true);
+  });
+
+  it('keeps edits elsewhere in the file, and stops at edits of its own lines', async () => {
+    const shop = new Shop(shopFiles(['Direct']));
+    const edit = (from: string, to: string): void => {
+      const before = shop.read('Direct');
+      shop.write([{ file: 'src/Service/Direct.php', before, after: before.replace(from, to) }]);
+    };
+    const original = shop.read('Direct');
+    await shop.rewrite('Direct.run', 'dual-publish');
+    await shop.rewrite('Direct.run', 'outbox-only');
+    edit('final class', '/** Places orders. */\nfinal class');
+    edit('DelayStamp(1000)', 'DelayStamp(2000)');
+    expect(() => shop.undo('Direct.run', 'outbox-only')).toThrow(/has changed since the rewrite/);
+
+    edit('DelayStamp(2000)', 'DelayStamp(1000)');
+    shop.undo('Direct.run', 'outbox-only');
+    shop.undo('Direct.run', 'dual-publish');
+    expect(shop.read('Direct')).toBe(original.replace('final class', '/** Places orders. */\nfinal class'));
+  });
+});
+
+describe('options and gates', () => {
+  it("'captured' gives a plain handler a scope, and 'explicit' refuses what needs one", async () => {
+    const shop = new Shop(shopFiles(['Direct', 'EachRound']));
+
+    expect((await shop.rewrite('Direct.run', 'dual-publish', { form: 'captured' })).codemod).toBe('symfony-scoped');
+    expect((await shop.rewrite('EachRound.run', 'dual-publish', { form: 'explicit' })).reasons).toMatchObject([
+      { code: 'transaction-shape' },
+    ]);
+  });
+
+  it('needs the generated code, and an open gate', async () => {
+    const [bare, shop] = [new Shop(shopFiles(['Direct']), []), new Shop(shopFiles(['Direct']))];
+    const gate = [{ code: 'gate-not-met', message: 'The relay does not run.' }];
+    await shop.rewrite('Direct.run', 'dual-publish');
+
+    expect((await bare.rewrite('Direct.run', 'dual-publish')).reasons).toMatchObject([{ code: 'no-outbox' }]);
+    expect((await bare.rewrite('PlainConsumer.__invoke', 'inbox')).reasons).toMatchObject([{ code: 'no-inbox' }]);
+    expect((await shop.rewrite('Direct.run', 'dual-publish')).reasons).toMatchObject([{ code: 'already-there' }]);
+    expect((await shop.rewrite('Direct.run', 'outbox-only', { gate })).reasons).toMatchObject([
+      { code: 'gate-not-met' },
+    ]);
+  });
+
+  it("keeps the reason of '--idempotent' inside its comment", async () => {
+    const shop = new Shop(shopFiles([]));
+
+    const { reasons } = await shop.rewrite('PlainConsumer.__invoke', 'inbox', {
+      idempotent: 'a key ?> decides\nexit;',
+    });
+
+    expect(reasons).toEqual([]);
+    expect(shop.read('PlainConsumer')).toContain(
+      '        // outboxify-idempotent: a key ? > decides exit;\n        if (',
+    );
+  });
+});
