@@ -95,6 +95,14 @@ const TWO_CONNECTIONS = {
   'config/packages/doctrine.yaml':
     'doctrine: { dbal: { connections: { default: { url: "%env(DATABASE_URL)%" }, archive: ~ } } }',
 };
+const MAIL = {
+  members: 'private \\Symfony\\Component\\Mailer\\MailerInterface $mailer;',
+  files: edited(
+    'config/packages/messenger.yaml',
+    'routing:',
+    'routing:\n            Symfony\\Component\\Mailer\\Messenger\\SendEmailMessage: async',
+  ),
+};
 const listener = (event: string, body: string): Record<string, string> => ({
   'src/Service/Listener.php':
     php(`#[\\Doctrine\\Bundle\\DoctrineBundle\\Attribute\\AsDoctrineListener(event: '${event}')]
@@ -110,6 +118,8 @@ const handlerRules: readonly Rule[] = [
   { name: 'HTTP before the write', body: `${SEND} ${HTTP} ${FLUSH}`, outcome: '' },
   { name: 'HTTP in the other branch', body: `if ($rows) { ${FLUSH} } else { ${HTTP} } ${SEND}`, outcome: '' },
   { name: 'HTTP in its own transaction', body: `$this->em->wrapInTransaction(function () { ${FLUSH} ${HTTP} }); ${SEND}`, outcome: '' },
+  { name: 'a queued mail', ...MAIL, body: `${FLUSH} $this->mailer->send($order); ${SEND}`, outcome: '' },
+  { name: 'a mail that is sent at once', members: MAIL.members, body: `${FLUSH} $this->mailer->send($order); ${SEND}`, outcome: 'external?' },
   { name: 'a file in a helper', body: `${FLUSH} $this->tidy(); ${SEND}`, members: "function tidy() { unlink('a'); }", outcome: 'external?' },
   { name: 'a sleep that a flag turns off', body: `${FLUSH} $this->rest(); ${SEND}`, members: 'function rest($long = false) { if ($long) { sleep(1); } }', outcome: '' },
   { name: 'HTTP in a postFlush listener', body: `${FLUSH} ${SEND}`, files: listener('postFlush', HTTP), outcome: 'external?' },
@@ -152,6 +162,7 @@ const inboxRules: readonly Rule[] = [
   { name: 'HTTP after the write', body: `${FLUSH} ${HTTP}`, outcome: 'external?' },
   { name: 'a result that a duplicate lacks', signature: '__invoke(OrderPlaced $event): int', body: `${FLUSH} return 1;`, outcome: 'subscriber-result-used' },
   { name: 'a failure that is recorded and thrown', body: `try { ${HTTP} } catch (\\Exception $e) { ${INSERT} throw $e; }`, outcome: 'throw?' },
+  { name: 'a queued mail', ...MAIL, body: `${FLUSH} $this->mailer->send($event);`, outcome: 'mail?' },
   { name: 'a subclass', body: FLUSH, files: { 'src/Service/Child.php': php('class Child extends Subject {}') }, outcome: 'subscriptions?' },
 ];
 

@@ -61,6 +61,19 @@ describe('undo', () => {
     expect(shop.files()).toEqual(original);
   });
 
+  it('takes back an inbox and a dual-publish of one handler, the later one first', async () => {
+    const [shop, name] = [new Shop(shopFiles([])), 'PublishingConsumer.__invoke'];
+    const original = shop.files();
+    expect((await shop.rewrite(name, 'dual-publish')).reasons).toEqual([]);
+    expect((await shop.rewrite(name, 'inbox')).reasons).toEqual([]);
+    expect(shop.read('PublishingConsumer').match(/->(?:store|dualPublish)\(/g)).toHaveLength(1);
+    expect(() => shop.undo(name, 'dual-publish')).toThrow(/has changed since/);
+
+    shop.undo(name, 'inbox');
+    shop.undo(name, 'dual-publish');
+    expect(shop.files()).toEqual(original);
+  });
+
   it('keeps a route that an explicit store in another file needs', async () => {
     const shop = new Shop(shopFiles(['CaughtSend', 'ClassicConstructor']));
     await shop.rewrite('CaughtSend.run', 'dual-publish');

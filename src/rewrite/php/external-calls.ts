@@ -14,6 +14,10 @@ const EXTERNAL_FUNCTIONS =
 const LOCAL_PACKAGES =
   /^(?:Doctrine\\(?!ODM)|DoctrineExtensions\\|Gedmo\\|Psr\\(?:Log|Clock|Container|EventDispatcher|Http\\Message)\\|Monolog\\|Sentry\\|Prometheus\\|OpenTelemetry\\|Twig\\|Ramsey\\|Carbon\\|Cake\\Chronos\\|Brick\\|Money\\|Webmozart\\|Assert\\|Faker\\|Pagerfanta\\|Knp\\Component\\Pager\\|League\\(?:CommonMark|HTMLToMarkdown|Uri)\\|JMS\\Serializer\\|Cocur\\|libphonenumber\\|phpseclib\d?\\Crypt\\|Firebase\\JWT\\|Lcobucci\\|Lambdish\\|SymfonyCasts\\|Symfony\\(?:Bridge\\(?:Doctrine|Twig|Monolog)|Bundle\\(?:FrameworkBundle|SecurityBundle)|Contracts\\(?:EventDispatcher|Translation|Service)|Component\\(?:Asset|Clock|Console|DependencyInjection|EventDispatcher|ExpressionLanguage|Form|HtmlSanitizer|HttpFoundation|HttpKernel|Intl|Messenger|Mime|OptionsResolver|PasswordHasher|Property\w+|Routing|Security|Serializer|Stopwatch|String|Translation|Uid|Validator|Workflow|Yaml))\\)/;
 
+/** Services of any package whose name says that they compute. */
+const LOCAL_SERVICES =
+  /(?:Signer|Slugger|Hasher|Encoder|[nN]ormalizer|Serializer|Formatter|Parser|Mapper|Factory|(?:Url|Token|Id|Uuid)Generator|Clock|Logger)(?:Interface)?$/;
+
 /** Clients, of which any method but a few may leave the process. */
 const CLIENTS =
   /Http_?Client|Http\\Client\\|^GuzzleHttp\\Client|Mailer|Notifier\\\w*(?:Notifier|Texter|Chatter)|Mercure\\Hub|Filesystem(?:Operator|Writer|Interface)?$|Process\\Process$|\\Lock\\|Redis|Memcached|Elastic|Algolia|Meilisearch|^(?:Async)?Aws\\.*Client$|^Stripe\\|^Soap|^PDO|^mysqli|^AMQP(?:Exchange|Queue)$|^Doctrine\\ODM\\/i;
@@ -34,18 +38,23 @@ export function isExternal(code: PhpCode, call: Located, resolved: ResolvedCall 
   const type = receiverClass(code, call, resolved);
   if (name === 'sleep' || (name === 'move' && /File$/.test(type ?? ''))) return true;
   if (type === null) return isMethodCall(node) && isUnknownClient(sourceOf(file, receiver), name);
-  // The scope holds back a mail that goes through a transport.
-  if (type.startsWith('Symfony\\Component\\Mailer\\Mailer'))
-    return !isAsynchronous(code, 'Symfony\\Component\\Mailer\\Messenger\\SendEmailMessage');
   if (CACHES.test(type))
     return /^(?:delete|invalidate|clear|save|commit|set(?:Multiple)?$)/.test(name) && !/Item(?:Interface)?$/.test(type);
   if (CLIENTS.test(type)) return !BUILDERS.test(name) || /Redis|Memcached/.test(type);
-  if (LOCAL_PACKAGES.test(type) || !type.includes('\\')) return false;
+  if (LOCAL_PACKAGES.test(type) || LOCAL_SERVICES.test(type) || !type.includes('\\')) return false;
   // Any other service: of a package, or behind an interface whose implementation was not found.
   const isService = ownPropertyName(file, receiver) !== null;
   const own = code.project.findClass(type);
   return (
     isService && (own === null || (own.node.type === 'interface_declaration' && !/^(?:get|is|has|find|to)/.test(name)))
+  );
+}
+
+/** Whether a call hands a mail to a transport of Messenger. A scope holds that back until the commit. */
+export function isQueuedMail(code: PhpCode, call: Located, resolved: ResolvedCall | undefined): boolean {
+  return (
+    receiverClass(code, call, resolved)?.startsWith('Symfony\\Component\\Mailer\\Mailer') === true &&
+    isAsynchronous(code, 'Symfony\\Component\\Mailer\\Messenger\\SendEmailMessage')
   );
 }
 

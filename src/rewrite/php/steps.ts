@@ -28,6 +28,8 @@ export type StepKind =
   /** A DBAL statement that writes. */
   | 'statement'
   | 'publish'
+  /** A mail that goes through a transport of Messenger. */
+  | 'mail'
   /** A call that may leave the process. */
   | 'external'
   | 'throw'

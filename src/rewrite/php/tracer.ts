@@ -4,7 +4,7 @@ import { shortName } from '../../ir/php.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../frontends/php/syntax.js';
 import type { Verdict } from '../scope/verdict.js';
 import { spanKey, type PhpCode } from './code.js';
-import { isExternal } from './external-calls.js';
+import { isExternal, isQueuedMail } from './external-calls.js';
 import { flagsOf, isSwitchedOff } from './flags.js';
 import { mayLeave } from './routing.js';
 import {
@@ -114,7 +114,8 @@ class Tracer {
       return this.add(/^(?:dispatch|handle|doHandle)$/.test(name) ? 'flush' : 'statement', level);
     const control = isOfDoctrine(level, resolved) ? CONTROL.find(([names]) => names.test(name))?.[1] : undefined;
     if (control !== undefined) return this.control(control, level);
-    if (isExternal(code, level, resolved)) this.add('external', level);
+    if (isQueuedMail(code, level, resolved)) this.add('mail', level);
+    else if (isExternal(code, level, resolved)) this.add('external', level);
   }
 
   private control(kind: StepKind, level: Level): void {

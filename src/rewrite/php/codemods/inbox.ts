@@ -47,6 +47,7 @@ export function planInboxScope(plan: Plan, subscriber: Subscriber): CodemodResul
   const message = checkSignature(plan, handler, subscriber);
   if (region === null || message === null) return blocked(plan, SNIPPET);
 
+  checkMails(plan, steps);
   const findings = findingsIn(plan, handler, steps);
   const legacy = findings.filter(({ stage }) => stage === 'legacy');
   const scopePlan: ScopePlan = { ...plan, region, findings: legacy, steps, isJoined: isUnderMiddleware(plan, handler) };
@@ -90,6 +91,23 @@ function askAboutEffect(plan: Plan, canRecord: boolean): string {
     `'${plan.subject.name}' writes nothing to the service's database, so its effect cannot commit with an inbox record. How should it bear a second delivery?`,
     canRecord ? [recordAfter, idempotent] : [idempotent],
   );
+}
+
+/** A queued mail waits for the commit and is not stored. Today a redelivery repeats it. */
+function checkMails(plan: Plan, steps: readonly Step[]): void {
+  const mail = steps.find(({ kind }) => kind === 'mail');
+  if (mail !== undefined)
+    ask(
+      plan,
+      ['mail'],
+      `${describe(mail)} would be queued after the commit, and a redelivery would skip it. May a crash between the two lose the mail?`,
+      [
+        {
+          value: 'at-most-once',
+          text: 'The mail is never queued twice. A crash or a broker outage just after the commit loses it.',
+        },
+      ],
+    );
 }
 
 /** Returns the variable that holds the message. */

@@ -1,7 +1,7 @@
 import { groupBy } from '../../../core/group.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { ask, type ScopePlan } from '../plan-state.js';
-import { describe, isCall, isLoop, nameOf, unwrap, type Located } from '../source/nodes.js';
+import { describe, isCall, isLoop, nameOf, ownPropertyName, unwrap, type Located } from '../source/nodes.js';
 import { createdClass } from '../source/project.js';
 import {
   catchAround,
@@ -198,7 +198,8 @@ function checkBatches(plan: ScopePlan): void {
 /** Whether a loop goes over what belongs to one object or one call, such as the lines of an order, and not over a query. */
 function isOverParts({ file, node }: Located): boolean {
   let subject: PhpNode | undefined = node.type === 'foreach_statement' ? node.children[0] : undefined;
-  if (subject?.type === 'array_creation_expression') return true;
+  // A property of a service holds its collaborators, not rows.
+  if (subject?.type === 'array_creation_expression' || ownPropertyName(file, subject) !== null) return true;
   if (subject?.type === 'variable_name') return parameterOf({ file, node: subject })?.type === 'variadic_parameter';
   for (; subject !== undefined && subject.type !== 'variable_name'; subject = fieldOf(subject, 'object'))
     if (
