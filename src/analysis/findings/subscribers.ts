@@ -163,8 +163,7 @@ function toSubscriber(
   const span = spanOf(value.file, fact);
   const scoped = findScopedWrites(span, summary?.nodes ?? [], scopeCallsOf(state), deliver);
   const hasGuard = summary !== null && hasKind(kinds, 'guard');
-  const isFlushed =
-    state.model.entry(state, value, [])?.nodes.some((node) => node.kind === 'scope' && node.flushes === true) === true;
+  const isFlushed = state.model.entry(state, value, [])?.isFlushed === true;
   const asksInbox = hasGuard || scoped.hasInbox;
   const text = workspace.read(span.file)?.slice(span.start, span.end) ?? '';
   const idempotent = /(?:\/\/|\/\*)\s*outboxify-idempotent:[ \t]*(\S.*?)\s*(?:\*\/|$)/m.exec(text)?.[1];

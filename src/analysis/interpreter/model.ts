@@ -65,6 +65,8 @@ export interface FrameworkEntry {
   readonly entry: Entry;
   /** The function's effects, with what the framework does around them. */
   readonly nodes: readonly Node[];
+  /** The framework flushes the unit of work after it. */
+  readonly isFlushed?: boolean;
   /** It is an entry even if the project calls it too. */
   readonly isAlways: boolean;
 }

@@ -95,6 +95,8 @@ export async function undoChange(
   const outcome = (writes ? diskSink(context.cwd) : dryRunSink(context.cwd)).apply(changes);
   const about = { ...record, subject: `outbox: undo ${record.stage} ${record.name}`, force: undefined };
   const notes = typeNotes(proof.typesChecked, changes);
+  if (record.stage === 'inbox')
+    notes.push(`'${record.name}' no longer drops duplicates. Do not deploy this while a relay delivers its messages.`);
   if (plan.kept.length > 0)
     notes.push(
       `What other code uses of this rewrite stays, in ${plan.kept.join(', ')}. It goes with the last undo that frees it.`,

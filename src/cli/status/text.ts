@@ -50,7 +50,12 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
     ...(service.handlers.length === 0 || hasOnlyConnector(service)
       ? []
       : [
-          line('relay', service.hasRelay ? `${service.config.outbox}/relay` : 'no code yet'),
+          line(
+            'relay',
+            service.hasRelay
+              ? `${service.config.outbox}/${service.config.orm === 'doctrine' ? 'Relay' : 'relay'}`
+              : 'no code yet',
+          ),
           line(
             'cut-over',
             cutOver === null

@@ -139,8 +139,9 @@ function readArray(context: Context, node: PhpNode): Expression {
     return { kind: 'object', properties: entries.map(toProperty), ...rangeOf(node) };
   const items = entries.flat();
   const [object, method] = items;
-  // `[$this, 'publish']` is a callable.
-  if (items.length === 2 && object?.kind === 'this' && method?.kind === 'string')
+  // `[$this, 'publish']` and `[$this->bus, 'dispatch']` are callables.
+  const isOwn = object?.kind === 'this' || (object?.kind === 'member' && object.object.kind === 'this');
+  if (items.length === 2 && isOwn && method?.kind === 'string' && /^[a-z_]\w*$/i.test(method.value))
     return { kind: 'member', object, name: method.value, ...rangeOf(node) };
   return { kind: 'array', items, ...rangeOf(node) };
 }

@@ -37,22 +37,25 @@ export function callFunction(state: InterpreterState, frame: Frame, name: string
 /** A call that no model knows: it may throw, and may run the closures that it is given, with the items of a list beside them. */
 export function callLibrary(state: InterpreterState, frame: Frame, call: Call, list: Value = UNKNOWN): Value {
   pushRisk(state, frame, call);
-  const closures = call.args.flatMap(alternatives).filter((each) => each.kind === 'function');
+  const closures = call.args.flatMap(alternatives).filter(({ kind }) => kind === 'function' || kind === 'method');
   if (closures.length === 0) return UNKNOWN;
   const items = itemsAmong([list, ...call.args]);
   const results: Value[] = [];
   const body = collect(frame, () => {
-    for (const closure of closures) results.push(runInPlace(state, frame, closure, call, [union(...items)]));
+    for (const closure of closures)
+      results.push(runCallable(state, frame, closure, { ...call, args: [union(...items)] }));
   });
   if (body.length > 0) frame.nodes.push({ kind: 'loop', body, rows: null, hasItems: true });
   return union(...results);
 }
 
-/** Runs a closure or an object with `__invoke`. */
+/** Runs a closure, a library's method, or an object with `__invoke`. */
 export function runCallable(state: InterpreterState, frame: Frame, callable: Value, call: Call): Value {
   return union(
     ...alternatives(callable).map((each) => {
       if (each.kind === 'function') return runInPlace(state, frame, each, call, call.args);
+      if (each.kind === 'method')
+        return callMember(state, frame, each.object, { ...call, receiver: null, method: each.name }).value;
       return each.kind === 'instance' ? callMember(state, frame, each, { ...call, method: '__invoke' }).value : UNKNOWN;
     }),
   );

@@ -1,9 +1,10 @@
+import type { TransactionSite } from '../../../core/finding.js';
+import type { Span } from '../../../core/place.js';
 import { shortName } from '../../../ir/php.js';
 import type { DoubtEffect, Gap, Node, PublishEffect, WriteEffect } from '../../domain/effects.js';
 import type { Call } from '../../interpreter/calls.js';
 import { lineAt, transactionAt, type Frame, type InterpreterState } from '../../interpreter/state.js';
 import { spanOf } from '../../symbols/keys.js';
-import type { Span } from '../../../core/place.js';
 
 export type ScopeNode = Extract<Node, { kind: 'scope' }>;
 
@@ -67,7 +68,7 @@ export function toDoubt(frame: Frame, call: Call, may: DoubtEffect['may'], gap?:
 /** Returns a transaction on Doctrine's connection around some effects. `ambient`: middleware opens it, not a call. */
 export function toTransaction(
   state: InterpreterState,
-  site: { readonly style: 'callback' | 'ambient'; readonly span: Span; readonly function: string },
+  site: TransactionSite,
   parts: Pick<ScopeNode, 'body' | 'flushes' | 'capture'>,
 ): ScopeNode {
   return {
@@ -78,4 +79,10 @@ export function toTransaction(
     line: lineAt(state, site.span.file, site.span.start),
     ...parts,
   };
+}
+
+/** A deferred message waits for the end of the outermost dispatch, which is modelled as a transaction that holds no writes. */
+export function toDispatch(state: InterpreterState, site: TransactionSite, body: readonly Node[]): ScopeNode {
+  const transaction = { ...transactionAt(state, site, null), isDispatch: true };
+  return { kind: 'scope', transaction, ambient: 'handle', body, line: lineAt(state, site.span.file, site.span.start) };
 }

@@ -11,7 +11,7 @@ import { functionKey } from '../../symbols/keys.js';
 import type { ClassRef } from '../../symbols/program.js';
 import { ancestorsOf, nameOf } from '../php/classes.js';
 import { settingsOf } from './application.js';
-import { toTransaction, toWrite } from './effects.js';
+import { toDispatch, toTransaction, toWrite } from './effects.js';
 import { eventListenersOf, listedSubjects, messageHandlersOf, type Listener } from './listeners.js';
 import { isTransactional, messengerState } from './messenger.js';
 import { isQueued } from './subscribers.js';
@@ -49,8 +49,13 @@ export function entryOf(state: InterpreterState, value: FunctionValue, nodes: re
     const isWrapped = handlers.some((handler) =>
       busesOf(state, handler).some((bus) => isTransactional(settingsOf(state, handler.file), bus)),
     );
-    const wrapped = isWrapped ? [toTransaction(state, site, { body: [body], flushes: true })] : nodes;
-    return { entry: 'subscriber', nodes: wrapped, isAlways: handlers.some((handler) => isQueued(state, handler)) };
+    const wrapped = isWrapped ? [toTransaction(state, site, { body: [body], flushes: true })] : [body];
+    return {
+      entry: 'subscriber',
+      nodes: [toDispatch(state, site, wrapped)],
+      isFlushed: isWrapped,
+      isAlways: handlers.some((handler) => isQueued(state, handler)),
+    };
   }
   const event = lifecycleEventOf(state, ref, fact);
   if (event === null)

@@ -40,8 +40,9 @@ export function symfonyModel(project: SymfonyProject): Model {
       return null;
     },
     finish: noteOwnChange,
-    member(_state, _frame, { module }, name) {
-      const type = libraryTypeOf(module);
+    member(_state, _frame, object, name) {
+      const type = libraryTypeOf(object.module);
+      if (type !== null && !name.startsWith('$')) return { kind: 'method', object, name };
       if ((type === 'repository' && name === '$_em') || (type === 'entity-manager' && name === '$wrapped'))
         return libraryValue('entity-manager');
       return type === 'controller' && name === '$container' ? libraryValue('container') : null;

@@ -7,12 +7,12 @@ import { UNKNOWN, type Value } from '../../domain/values.js';
 import type { Call } from '../../interpreter/calls.js';
 import { modelState } from '../../interpreter/model-state.js';
 import { pushRisk } from '../../interpreter/push-calls.js';
-import { transactionAt, type Frame, type InterpreterState } from '../../interpreter/state.js';
+import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { collect } from '../../interpreter/steps.js';
 import { pushLeftOut } from '../../interpreter/unresolved-calls.js';
 import { projectOf, settingsGap, settingsOf } from './application.js';
 import { deliver, pushOneOf } from './deliveries.js';
-import { NO_ROUTE, siteOf, toDoubt, toPublish, toTransaction, toWrite } from './effects.js';
+import { NO_ROUTE, siteOf, toDispatch, toDoubt, toPublish, toTransaction, toWrite } from './effects.js';
 import { openEnvelopes, wrap, type Envelope } from './envelopes.js';
 import { messageHandlersOf, type Listener } from './listeners.js';
 import { destinationOf, messageClassesOf, transportsOf, type Destination, type MessageClass } from './routing.js';
@@ -62,7 +62,7 @@ function dispatchEnvelope(dispatch: Dispatch): readonly Node[] {
   const { state, frame, call, settings, bus, envelope } = dispatch;
   const arms = routedArms(dispatch);
   if (arms.every((arm) => arm.length === 0)) return [];
-  const { span, line } = siteOf(frame, call);
+  const { span } = siteOf(frame, call);
   const site = { style: 'ambient', span, function: frame.home.name } as const;
   const routed: readonly Node[] = arms.length === 1 ? (arms[0] ?? []) : [{ kind: 'choice', arms }];
   const isHandled = arms.flat().some(({ kind }) => kind !== 'publish');
@@ -70,9 +70,7 @@ function dispatchEnvelope(dispatch: Dispatch): readonly Node[] {
     isTransactional(settings, bus) && isHandled
       ? [toTransaction(state, site, { body: routed, flushes: true })]
       : routed;
-  // A deferred message waits for the end of the outermost dispatch, which is modelled as a transaction that holds no writes.
-  const transaction = { ...transactionAt(state, site, null), isDispatch: true };
-  const nodes: readonly Node[] = isHandled ? [{ kind: 'scope', transaction, ambient: 'handle', body, line }] : body;
+  const nodes = isHandled ? [toDispatch(state, site, body)] : body;
   return envelope.isDeferred ? [{ kind: 'deferred', body: nodes, transaction: { kind: 'ambient' } }] : nodes;
 }
 
