@@ -1,7 +1,9 @@
 import type { Analysis } from '../analysis/analysis.js';
 import type { Config, ServiceConfig } from '../core/config.js';
 import { isForOutbox, type Finding, type Subscriber } from '../core/finding.js';
+import { oncePerObject } from '../core/memo.js';
 import type { CodemodResult, Question, Reason } from '../core/outcome.js';
+import { readKeptAnswers } from '../workspace/answers.js';
 import { resolveServices, serviceOf } from '../workspace/services.js';
 import type { Change } from '../workspace/sink.js';
 import { toPatch } from '../workspace/patch.js';
@@ -198,6 +200,8 @@ function againHandler(
   return all === null ? null : planRewrite(all, to, context);
 }
 
+const keptAnswersOf = oncePerObject(readKeptAnswers);
+
 export function contextFor(
   { workspace, config, analysis }: RewriteInput,
   file: string,
@@ -213,7 +217,7 @@ export function contextFor(
     form: wishes.form ?? null,
     idempotent: wishes.idempotent ?? null,
     tables: config.tables,
-    answers: { ...config.answers, ...wishes.answers },
+    answers: { ...keptAnswersOf(workspace), ...config.answers, ...wishes.answers },
     event: wishes.event ?? null,
     force: wishes.force ?? null,
     gate: wishes.gate ?? [relayUnknown],

@@ -1,7 +1,9 @@
+import { groupBy } from '../core/group.js';
 import { ts } from '../core/typescript.js';
 import { unwrap } from './source/ast.js';
 import type { EditSet } from './source/edits.js';
 import { refuse } from './refusal.js';
+import { findRouteSlot } from './route-slots.js';
 import { quoted, type TextStyle } from './source/style.js';
 
 /** Fields of one route, in the order in which they are written. Values of `options` are source text. */
@@ -11,6 +13,8 @@ export type RouteFields = readonly (readonly [string, string | Readonly<Record<s
 export interface NewRoute {
   readonly type: string;
   readonly fields: RouteFields;
+  /** The handler that stores it. */
+  readonly handler: string;
 }
 
 /** Adds routes to the object literal `routes`. An equal one is left alone, a different one refuses. */
@@ -36,12 +40,21 @@ export function addRoutes(edits: EditSet, file: string, routes: readonly NewRout
         `'${route.type}' goes to two destinations in the same handler. Rewrite it by hand, with a name for each.`,
       );
   }
-  if (added.length === 0) return;
-  const entry = added
-    .map(({ type, fields }) => `${quoted(style, type)}: ${render(style, fields)}`)
-    .join(`,${style.eol}${style.indent}`);
-  const last = literal.properties[literal.properties.length - 1];
   const text = edits.open(file).text.slice(literal.getStart(), literal.getEnd());
+  const entryOf = ({ type, fields }: NewRoute): string => `${quoted(style, type)}: ${render(style, fields)}`;
+  const last = literal.properties[literal.properties.length - 1];
+  // A route that the user wrote without a comma may come before the slot.
+  const canUseSlots = last === undefined || literal.properties.hasTrailingComma;
+  const slots = groupBy(added, (route) => (canUseSlots ? findRouteSlot(text, route) : null));
+  for (const [end, group] of slots)
+    if (end !== null)
+      edits.insert(
+        file,
+        literal.getStart() + end,
+        group.map((route) => `${style.eol}${style.indent}${entryOf(route)},`).join(''),
+      );
+  const entry = slots.get(null)?.map(entryOf).join(`,${style.eol}${style.indent}`);
+  if (entry === undefined) return;
   if (last === undefined) {
     if (/\/\/|\/\*/.test(text)) edits.insert(file, literal.getEnd() - 1, `${style.indent}${entry},${style.eol}`);
     else

@@ -26,6 +26,7 @@ import { withExistingCode } from './existing-code.js';
 import { differing, flaggedTables, keepAnswers } from './flags.js';
 import { planMigration, type MigrationPlan, type MigrationRequest } from './plan.js';
 import { checkSymfonyCode } from './symfony.js';
+import { withSlots } from './route-slots.js';
 
 /** `outboxify migration outbox|inbox`. The clock is a parameter: the time is part of the migration's name. */
 export async function runMigration(options: MigrationOptions, clock: () => number = Date.now): Promise<ExitCode> {
@@ -99,7 +100,7 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
       : {
           ...sink.apply(
             await withExemptions(context, [
-              ...code.changes,
+              ...(await withSlots(context, service, code.changes)),
               ...(await formatNewChanges(context.workspace, [...kept.changes, ...records])),
             ]),
           ),

@@ -3,6 +3,7 @@ import { UsageError } from '../../core/errors.js';
 import { shellWord } from '../../core/invocation.js';
 import type { Question } from '../../core/outcome.js';
 import type { Prepared } from '../../rewrite/execute.js';
+import { keepAnswerApart, readKeptAnswers } from '../../workspace/answers.js';
 import type { Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
 
@@ -40,20 +41,27 @@ export function assertAnswersFit(given: Answers, { questions = [], answers = {},
   }
 }
 
-/** Returns the change that keeps new answers in the configuration, or none. */
+/** Returns the changes that keep new answers: in the configuration, or in files of their own for a branch. */
 export function keepAnswers(
   { workspace, config, configFile }: CommandContext,
-  answers: Answers = {},
+  answers: Answers,
+  { isOnBranch }: { readonly isOnBranch: boolean },
 ): readonly Change[] {
-  const fresh = Object.entries(answers).filter(([id, value]) => config.answers?.[id] !== value);
+  const kept = readKeptAnswers(workspace);
+  const changed = Object.entries(answers).filter(([id, value]) => (config.answers?.[id] ?? kept[id]) !== value);
+  // An answer that is changed stays where it was.
+  const isApart = (id: string): boolean =>
+    config.answers?.[id] === undefined && (isOnBranch || Object.hasOwn(kept, id));
+  const apart = changed.filter(([id]) => isApart(id)).map(([id, value]) => keepAnswerApart(workspace, id, value));
+  const fresh = changed.filter(([id]) => !isApart(id));
   const before = workspace.read(configFile);
-  if (fresh.length === 0 || (before === null && configFile !== 'outboxify.json')) return [];
+  if (fresh.length === 0 || (before === null && configFile !== 'outboxify.json')) return apart;
   const formattingOptions = { insertSpaces: before?.includes('\n\t') !== true, tabSize: 2 };
   const after = fresh.reduce(
     (text, [id, value]) => applyEdits(text, modify(text, ['answers', id], value, { formattingOptions })),
     before ?? '{\n  "schemaVersion": 1\n}\n',
   );
-  return [{ file: configFile, before, after }];
+  return [{ file: configFile, before, after }, ...apart];
 }
 
 export function questionLines({ id, text, choices }: Question): readonly string[] {

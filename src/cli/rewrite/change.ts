@@ -58,7 +58,13 @@ export async function finishChange(
     const more = { ...(questions.length > 0 ? { questions } : {}), ...(snippet === undefined ? {} : { snippet }) };
     return report(context, options, { outcome: { ...refused(reasons), ...more }, notes: [] });
   }
-  const edited = inReadingOrder([...prepared.changes, ...keepAnswers(context, answers)], about.file);
+  const edited = inReadingOrder(
+    [
+      ...prepared.changes,
+      ...keepAnswers(context, answers, { isOnBranch: options.branch !== undefined || options.pr === true }),
+    ],
+    about.file,
+  );
   const writes = options.write === true || wantsCommit(options);
   const changes = await withExemptions(
     context,

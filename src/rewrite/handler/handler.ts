@@ -175,7 +175,11 @@ export function planEvents(code: HandlerCode, context: CodemodContext): readonly
     guardOneDestination(code.fn, site);
     const variable = freeName(name.variables, taken);
     taken.add(variable);
-    routes.push({ type: name.type, fields: routeEntry(site.finding, site.options, context) });
+    routes.push({
+      type: name.type,
+      fields: routeEntry(site.finding, site.options, context),
+      handler: site.finding.handler.name,
+    });
     return {
       site,
       name,
