@@ -31,7 +31,7 @@ $calls = [
     'BehindCommandBus' => fn ($it, $order) => $it->run($order->getId()),
     'PublishingConsumer' => fn ($it, $order) => $it(new \\App\\Message\\OrderPlaced($order->getId())),
 ];
-foreach (['ClassicConstructor', 'PositionalArguments', 'OwnConstructor', 'NameClash', 'EarlyReturn', 'CaughtSend', 'TwoBranches', 'ThroughPort'] as $name) {
+foreach (['ClassicConstructor', 'PositionalArguments', 'OwnConstructor', 'NameClash', 'EarlyReturn', 'CaughtSend', 'TwoBranches', 'ThroughPort', 'WithTrait'] as $name) {
     $calls[$name] = fn ($it, $order) => $it->run($order);
 }
 foreach ($calls as $name => $call) {
@@ -80,6 +80,7 @@ describe.skipIf(!php.available || !database.available)('the rewritten shapes', (
       CaughtSend: 'OrderPaid',
       TwoBranches: 'OrderPaid',
       ThroughPort: 'StockChanged',
+      WithTrait: 'OrderPaid',
     });
   });
 });

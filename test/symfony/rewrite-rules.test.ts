@@ -18,6 +18,7 @@ interface Rule {
 const FLUSH = '$this->em->flush();';
 const SEND = '$this->bus->dispatch(new OrderPaid(1));';
 const INSERT = "$this->db->insert('log', []);";
+const GUARDED = 'catch (\\Throwable $e) { if ($this->db->isTransactionActive()) { $this->db->rollBack(); } throw $e; }';
 const HTTP = "$this->http->request('GET', 'rates');";
 
 function php(code: string): string {
@@ -120,6 +121,7 @@ const handlerRules: readonly Rule[] = [
   { name: 'HTTP in its own transaction', body: `$this->em->wrapInTransaction(function () { ${FLUSH} ${HTTP} }); ${SEND}`, outcome: '' },
   { name: 'a queued mail', ...MAIL, body: `${FLUSH} $this->mailer->send($order); ${SEND}`, outcome: '' },
   { name: 'a mail that is sent at once', members: MAIL.members, body: `${FLUSH} $this->mailer->send($order); ${SEND}`, outcome: 'external?' },
+  { name: "a package's client in a variable", body: `${FLUSH} $push = new \\Acme\\WebPush(); $push->flush(); ${SEND}`, outcome: 'external?' },
   { name: 'a file in a helper', body: `${FLUSH} $this->tidy(); ${SEND}`, members: "function tidy() { unlink('a'); }", outcome: 'external?' },
   { name: 'a sleep that a flag turns off', body: `${FLUSH} $this->rest(); ${SEND}`, members: 'function rest($long = false) { if ($long) { sleep(1); } }', outcome: '' },
   { name: 'HTTP in a postFlush listener', body: `${FLUSH} ${SEND}`, files: listener('postFlush', HTTP), outcome: 'external?' },
@@ -132,6 +134,8 @@ const handlerRules: readonly Rule[] = [
   { name: 'a swallowed statement in a savepoint', body: `try { $this->db->transactional(function () { ${INSERT} }); } catch (\\Exception) {} ${SEND}`, outcome: '' },
   { name: 'TRUNCATE', body: `$this->db->executeStatement('TRUNCATE log'); ${INSERT} ${SEND}`, outcome: 'query-unsupported' },
   { name: 'a commit without its begin', body: `${FLUSH} $this->db->commit(); ${SEND}`, outcome: 'transaction-shape' },
+  { name: 'a guarded rollback', body: `$this->db->beginTransaction(); try { ${FLUSH} $this->db->commit(); } ${GUARDED} ${SEND}`, outcome: '' },
+  { name: 'a guarded rollback after the commit', body: `$this->db->beginTransaction(); try { ${FLUSH} $this->db->commit(); $order->pay(); } ${GUARDED} ${SEND}`, outcome: 'transaction-shape' },
   { name: 'a closed connection', body: `${FLUSH} $this->db->close(); ${SEND}`, outcome: 'transaction-shape' },
   { name: 'a catch that reacts to a failed send', body: `${FLUSH} try { ${SEND} } catch (\\Exception) { return false; } return true;`, outcome: 'send?' },
   { name: 'one caught send and one thrown', body: `${FLUSH} try { ${SEND} } catch (\\Exception) {} $this->bus->dispatch(new OrderPlaced(1));`, outcome: 'send?' },

@@ -109,6 +109,7 @@ export const cases: readonly {
     ['BehindCommandBus.run', 'UnderMiddleware'],
     ['UnderMiddleware.__invoke', 'BehindCommandBus'],
     ['ThroughPort.run'],
+    ['PaysOrders.run', 'WithTrait'],
     ['PersistListener.postPersist', 'Direct'],
   ].map(([name = '', ...needs]) => ({ name, needs, stages: ['dual-publish', 'outbox-only'] as const })),
   { name: 'PlainConsumer.__invoke', needs: [], stages: ['inbox'] },

@@ -3,7 +3,7 @@ import { classNameOf } from '../../frontends/php/names.js';
 import { fieldOf, sourceOf } from '../../frontends/php/syntax.js';
 import type { PhpCode } from './code.js';
 import { isAsynchronous } from './routing.js';
-import { isMethodCall, isName, nameOf, ownPropertyName, type Located } from './source/nodes.js';
+import { isMethodCall, isName, nameOf, type Located } from './source/nodes.js';
 import { classOf } from './types.js';
 
 /** PHP's functions that wait, or act outside the process. */
@@ -22,6 +22,8 @@ const LOCAL_SERVICES =
 const CLIENTS =
   /Http_?Client|Http\\Client\\|^GuzzleHttp\\Client|Mailer|Notifier\\\w*(?:Notifier|Texter|Chatter)|Mercure\\Hub|Filesystem(?:Operator|Writer|Interface)?$|Process\\Process$|\\Lock\\|Redis|Memcached|Elastic|Algolia|Meilisearch|^(?:Async)?Aws\\.*Client$|^Stripe\\|^Soap|^PDO|^mysqli|^AMQP(?:Exchange|Queue)$|^Doctrine\\ODM\\/i;
 const CACHES = /\\(?:Simple)?Cache\\/;
+const READS = /^(?:get|is|has|find|to)/;
+const SENDS = /^(?:(?:send|upload|download|notify|publish)\w*|request|post|flush|deliver|charge|refund)$/;
 const BUILDERS = /^(?:with|set[A-Z]|create(?:Lock|Request)$|is[A-Z])/;
 
 /** Whether a call outside the project may wait for, or act on, something that no rollback reaches. */
@@ -42,12 +44,19 @@ export function isExternal(code: PhpCode, call: Located, resolved: ResolvedCall 
     return /^(?:delete|invalidate|clear|save|commit|set(?:Multiple)?$)/.test(name) && !/Item(?:Interface)?$/.test(type);
   if (CLIENTS.test(type)) return !BUILDERS.test(name) || /Redis|Memcached/.test(type);
   if (LOCAL_PACKAGES.test(type) || LOCAL_SERVICES.test(type) || !type.includes('\\')) return false;
-  // Any other service: of a package, or behind an interface whose implementation was not found.
-  const isService = ownPropertyName(file, receiver) !== null;
   const own = code.project.findClass(type);
+  // An interface whose implementation was not found.
+  if (own !== null) return own.node.type === 'interface_declaration' && isService(call) && !READS.test(name);
   return (
-    isService && (own === null || (own.node.type === 'interface_declaration' && !/^(?:get|is|has|find|to)/.test(name)))
+    isService(call) ||
+    SENDS.test(name) ||
+    (/(?:Client|Api|Gateway|Transport|Sender|Producer)$/.test(type) && !BUILDERS.test(name))
   );
+}
+
+/** Whether a call is on something that the class was given, such as `$this->stripe->charges`. */
+function isService({ file, node }: Located): boolean {
+  return /^\$this(?:\s*->\w+)+$/.test(sourceOf(file, fieldOf(node, 'object')));
 }
 
 /** Whether a call hands a mail to a transport of Messenger. A scope holds that back until the commit. */
@@ -68,7 +77,7 @@ function receiverClass(code: PhpCode, { file, node }: Located, resolved: Resolve
 /** Without a type, only the names tell. */
 function isUnknownClient(receiver: string, method: string): boolean {
   return (
-    /^(?:send\w*|request|post|upload\w*|notify\w*|charge|refund)$/.test(method) ||
+    SENDS.test(method) ||
     (/(?:client|mailer|gateway|api|redis|filesystem|storage)['"]?\)?$/i.test(receiver) &&
       !/^(?:get[A-Z]|set[A-Z]|is|has)/.test(method))
   );

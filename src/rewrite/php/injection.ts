@@ -66,7 +66,10 @@ export class Injector {
     if (this.added.size === 0) return [];
     const family = [owner, ...plan.code.project.descendants(owner.name)];
     checkAutowired(plan, family);
-    const dependencies = [...this.added].map(([name, type]) => ({ name, type: imports.nameFor(type) }));
+    const isReadonly =
+      owner.node.type === 'trait_declaration' &&
+      family.some(({ node }) => childOfType(node, 'readonly_modifier') !== undefined);
+    const dependencies = [...this.added].map(([name, type]) => ({ name, type: imports.nameFor(type), isReadonly }));
     const constructor = findMethod(owner, '__construct');
     const isBySetter = needsSetter(plan.code, family, constructor);
     noteTests(

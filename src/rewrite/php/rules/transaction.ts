@@ -1,7 +1,7 @@
 import { groupBy } from '../../../core/group.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { ask, type ScopePlan } from '../plan-state.js';
-import { describe, isCall, isLoop, nameOf, ownPropertyName, unwrap, type Located } from '../source/nodes.js';
+import { contains, describe, isCall, isLoop, nameOf, ownPropertyName, unwrap, type Located } from '../source/nodes.js';
 import { createdClass } from '../source/project.js';
 import {
   catchAround,
@@ -40,12 +40,34 @@ function checkBalance({ steps, verdict, isJoined }: ScopePlan): void {
       'transaction-shape',
       `${describe(unbalanced)} belongs to a transaction that begins or ends somewhere else, so no scope fits around it. Begin and commit in one function, or use 'wrapInTransaction'.`,
     );
-  const connection = isJoined ? undefined : first('connection');
+  const connection = isJoined
+    ? undefined
+    : steps.find((step) => step.kind === 'connection' && !guardsOwnRollback(steps, step));
   if (connection !== undefined)
     verdict.refuse(
       'transaction-shape',
       `${describe(connection)}${viaText(connection)} would act on the scope's transaction, which has to stay open. Remove the call, or move it after the last publish.`,
     );
+}
+
+/** `catch (…) { if ($connection->isTransactionActive()) … }` still means the code's own, if nothing can fail after its commit. */
+function guardsOwnRollback(steps: readonly Step[], step: Step): boolean {
+  const clause = catchAround(step);
+  const body = clause?.node.parent == null ? undefined : fieldOf(clause.node.parent, 'body');
+  if (clause === undefined || body === undefined || nameOf(step.file, step.node) !== 'isTransactionActive')
+    return false;
+  const commit = steps.findLast(
+    (each) => each.kind === 'commit' && each.frame === clause.frame && contains(body, each.node),
+  );
+  const begin = steps.findLast((each) => each.kind === 'begin' && each.index < (commit?.index ?? 0));
+  const [first, last] = [body.children[0] ?? body, body.children.at(-1) ?? body];
+  return (
+    commit !== undefined &&
+    contains(last, commit.node) &&
+    last.type === 'expression_statement' &&
+    begin?.frame === clause.frame &&
+    begin.node.end <= first.end
+  );
 }
 
 function checkExits({ steps, verdict }: ScopePlan): void {

@@ -10,6 +10,8 @@ export interface Dependency {
   readonly type: string;
   /** Of the property and of the parameter, without the `$`. */
   readonly name: string;
+  /** A readonly class can only use a trait whose properties are readonly. */
+  readonly isReadonly: boolean;
 }
 
 /** Returns the index of the parameter before which a required one has to go. */
@@ -111,7 +113,7 @@ export function setterName(property: string): string {
 
 function addProperties(owner: PhpClass, added: readonly Dependency[]): readonly Edit[] {
   const { file } = owner;
-  const lines = added.map(({ type, name }) => `private ${type} $${name};`);
+  const lines = added.map(({ type, name, isReadonly }) => `private ${isReadonly ? 'readonly ' : ''}${type} $${name};`);
   const last = membersOf(owner, 'property_declaration').at(-1);
   if (last === undefined || !startsLine(file.text, last.start))
     return addBefore(owner, membersOf(owner, 'method_declaration')[0], lines);
