@@ -28,6 +28,13 @@ const unflushed: Program = {
   ]),
 };
 
+/** Publishes, and goes on if the flush then fails. A scope around both would commit the message alone. */
+const caughtFlush: Program = {
+  seed: 1001,
+  callers: ['plain'],
+  body: [...unflushed.body.slice(2), { kind: 'try', id: 's4', ending: 'swallow', body: [{ kind: 'flush', id: 's5' }] }],
+};
+
 async function brokenRules(batch: Pick<Batch, 'programs' | 'sabotage'>): Promise<string[]> {
   const { failures } = await runBatch({ ...setting, by: 'tool', ...batch });
   return failures.map(({ rule }) => rule);
@@ -38,7 +45,7 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
     const { rewrites, failures } = await runBatch({
       ...setting,
       by: 'tool',
-      programs: [program, unflushed, ...programsFrom(1, 30)],
+      programs: [program, unflushed, caughtFlush, ...programsFrom(1, 30)],
     });
     expect(failures).toEqual([]);
     const done = rewrites.filter(({ refusal }) => refusal === null);

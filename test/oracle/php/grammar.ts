@@ -137,7 +137,9 @@ export function generate(seed: number): Program {
     if (shape === 'aggregate') return [{ kind: 'aggregate', id: id(), path: pick('direct', 'port') }, ...noise(at)];
     if (shape === 'after') return [...part(write), ...noise(at), ...part(publish), ...noise(at)];
     const unflushed = mayNest(at, 0.3, (inner) => [write('pending'), ...noise(inner), publish()]);
-    return [...unflushed, ...noise(at), { kind: 'flush', id: id() }];
+    const flush: Statement = { kind: 'flush', id: id() };
+    const guarded: Statement = { kind: 'try', id: id(), ending: pick('swallow', 'rethrow'), body: [flush] };
+    return [...unflushed, ...noise(at), chance(0.15) ? guarded : flush];
   };
 
   const top = { depth: 0, mayReturn: true, isInLoop: false };

@@ -2,22 +2,13 @@ import type { ResolvedCall } from '../../../core/finding.js';
 import { groupBy } from '../../../core/group.js';
 import { oncePerObject } from '../../../core/memo.js';
 import type { Analysis } from '../../../analysis/analysis.js';
-import type { PhpNode } from '../../../frontends/php/syntax.js';
 import type { PhpCode } from '../code.js';
 import { describeSubject, type Plan } from '../plan-state.js';
 import { surveyOf } from '../regions.js';
-import {
-  ancestorsOf,
-  describe,
-  findAll,
-  isCall,
-  isClosure,
-  isFunction,
-  nameOf,
-  type Located,
-} from '../source/nodes.js';
+import { ancestorsOf, describe, isCall, isClosure, isFunction, nameOf, type Located } from '../source/nodes.js';
 import { isWrite, rootOf } from '../steps.js';
 import { RUNS_TRANSACTION } from '../tracer.js';
+import { mayLeaveFlush } from './flushes.js';
 
 const callsByCallee = oncePerObject((analysis: Analysis) =>
   groupBy(
@@ -36,24 +27,13 @@ const callsByCallee = oncePerObject((analysis: Analysis) =>
  * would commit the message before the write.
  */
 export function checkFlushingCallers(plan: Plan, handler: Located): void {
-  if (!leavesFlush(plan.code, handler)) return;
+  if (!mayLeaveFlush(surveyOf(plan.code, handler))) return;
   const flush = findPlainFlush(plan.code, { fn: handler, flush: null }, new Set());
   if (flush !== null)
     plan.verdict.refuse(
       'transaction-handed-in',
-      `${describeSubject(plan)} does not flush what it persists last, and ${describe(flush)} can do so outside a transaction, after the message would be stored. Put the scope around both, in that function.`,
+      `${describeSubject(plan)} can end without a flush, and ${describe(flush)} can do so outside a transaction, after the message would be stored. Put the scope around both, in that function.`,
     );
-}
-
-/** Whether a handler never writes, or persists something after its last write and then publishes. */
-function leavesFlush(code: PhpCode, handler: Located): boolean {
-  const steps = surveyOf(code, handler);
-  const lastWrite = steps.findLast(isWrite);
-  if (lastWrite === undefined) return true;
-  const lastPublish = steps.findLast(({ kind }) => kind === 'publish');
-  const [from, to] = [rootOf(lastWrite).node.end, lastPublish === undefined ? 0 : rootOf(lastPublish).node.start];
-  const isPersist = (node: PhpNode): boolean => isCall(node) && nameOf(handler.file, node) === 'persist';
-  return findAll([handler.node], isPersist).some(({ start, end }) => start >= from && end <= to);
 }
 
 /** Walks up from a function, and returns the flush on a way to an entry point that opens no transaction. */

@@ -16,6 +16,7 @@ import {
   type Step,
 } from '../steps.js';
 import { parameterOf } from '../types.js';
+import { checkCaughtFlushes } from './flushes.js';
 
 /** Checks what one transaction around a region would change. */
 export function checkTransaction(plan: ScopePlan): void {
@@ -23,6 +24,7 @@ export function checkTransaction(plan: ScopePlan): void {
   checkExits(plan);
   if (plan.isJoined) return;
   checkStatements(plan);
+  checkCaughtFlushes(plan, DATABASE_ERRORS);
   checkExternalCalls(plan);
   checkThrows(plan);
   checkBatches(plan);

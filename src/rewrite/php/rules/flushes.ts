@@ -1,0 +1,67 @@
+import type { PhpNode } from '../../../frontends/php/syntax.js';
+import type { ScopePlan } from '../plan-state.js';
+import { contains, describe, findAll, findOwn, isCall, nameOf } from '../source/nodes.js';
+import { isInside, isWrite, mayPrecede, rootOf, swallowersOf, type Level, type Step } from '../steps.js';
+
+/** Whether the function of two steps calls `persist` between them. */
+function persistsBetween(first: Step, second: Step): boolean {
+  const [from, to] = [rootOf(first), rootOf(second)];
+  const isPersist = (node: PhpNode): boolean => isCall(node) && nameOf(from.file, node) === 'persist';
+  return findAll([from.frame.fn], isPersist).some(({ start, end }) => start >= from.node.end && end <= to.node.start);
+}
+
+/** A scope outlives a failed flush that its work catches, and would commit the messages about what was not saved. */
+export function checkCaughtFlushes({ steps, verdict }: ScopePlan, errors: RegExp): void {
+  const early = steps.filter((step) => step.kind === 'publish' && mayReportUnflushed(steps, step));
+  for (const flush of steps.filter(({ kind }) => kind === 'flush')) {
+    const [swallower] = swallowersOf(flush, errors);
+    if (swallower === undefined) continue;
+    const guarded: Level = { ...swallower, node: swallower.node.parent ?? swallower.node };
+    const publish = early.find(
+      (step) => mayPrecede(step, flush) && !isFlushedBefore(steps, step, flush) && !isUndoneWith(steps, step, guarded),
+    );
+    if (publish !== undefined)
+      return verdict.refuse(
+        'catch-in-span',
+        `${describe(swallower)} goes on after ${describe(flush)} has failed, and the message of ${describe(publish)} would be stored without its write. Move the publish after the flush.`,
+      );
+  }
+}
+
+/** Whether a function never writes, or can publish about something that it has persisted and then end without a flush. */
+export function mayLeaveFlush(steps: readonly Step[]): boolean {
+  const isLeft = (publish: Step): boolean => !steps.some((step) => isWrite(step) && alwaysFollows(step, publish));
+  return (
+    !steps.some(isWrite) ||
+    steps.some((step) => step.kind === 'publish' && mayReportUnflushed(steps, step) && isLeft(step))
+  );
+}
+
+/** Whether `second` runs whenever `first` has, unless something throws. A function that it calls is taken to run to its end. */
+function alwaysFollows(second: Step, first: Step): boolean {
+  if (second.index <= first.index) return false;
+  const [from, to] = [rootOf(first), rootOf(second)];
+  const isOptional = (node: PhpNode): boolean =>
+    /^(?:(?:if|switch|for|foreach|while|case)_statement|(?:else|else_if|catch)_clause)$/.test(node.type) &&
+    contains(node, to.node) &&
+    !contains(node, from.node);
+  const isReturn = ({ type, start, end }: PhpNode): boolean =>
+    type === 'return_statement' && start >= from.node.end && end <= to.node.start;
+  return findOwn(from.frame.statements, (node) => isOptional(node) || isReturn(node)).length === 0;
+}
+
+function mayReportUnflushed(steps: readonly Step[], publish: Step): boolean {
+  const write = steps.findLast((step) => isWrite(step) && step.index < publish.index);
+  return write === undefined || persistsBetween(write, publish);
+}
+
+/** Whether another flush always runs between a publish and this one. */
+function isFlushedBefore(steps: readonly Step[], publish: Step, flush: Step): boolean {
+  return steps.some((step) => step.kind === 'flush' && step.index < flush.index && alwaysFollows(step, publish));
+}
+
+/** Whether a publish is in a transaction of the code's own that the `try` rolls back. */
+function isUndoneWith(steps: readonly Step[], publish: Step, guarded: Level): boolean {
+  const rollsBack = steps.some((step) => step.kind === 'rollback' && isInside(step, guarded));
+  return publish.transactions.some((opening) => rollsBack || isInside(opening, guarded));
+}
