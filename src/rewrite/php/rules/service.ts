@@ -1,3 +1,4 @@
+import path from 'node:path';
 import { hasSymfonyCode } from '../../../templates/symfony/application.js';
 import { questionId } from '../../scope/verdict.js';
 import { describeSubject, type Plan } from '../plan-state.js';
@@ -27,8 +28,13 @@ export function checkGeneratedCode(plan: Plan, role: 'outbox' | 'inbox'): void {
 /** A kernel with a layout of its own may not load the generated configuration. */
 function checkWiring({ code, verdict }: Plan): void {
   const { workspace, service } = code.context;
-  const isWiring = (file: string): boolean => workspace.read(file)?.includes('outbox.senders_locator') === true;
-  if (code.settings.files.some(isWiring)) return;
+  const { files } = code.settings;
+  const wiring = files.find((file) => workspace.read(file)?.includes('outbox.senders_locator'));
+  // The settings take the generated file for loaded even where it is alone in a folder that no kernel knows.
+  const loads = (file: string): boolean =>
+    path.posix.dirname(file) === path.posix.dirname(wiring ?? '') ||
+    /\bpackages\/(?:outbox\.|\*)/.test(workspace.read(file) ?? '');
+  if (wiring !== undefined && files.some((file) => file !== wiring && loads(file))) return;
   verdict.ask(
     questionId('wiring', service.name),
     `No kernel of '${service.name}' appears to load 'config/packages/outbox.yaml'. Does the container provide '${code.generatedClass('Outbox')}', with Messenger and the entity manager that does the writes? 'bin/console lint:container' tells.`,
