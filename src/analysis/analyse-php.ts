@@ -54,6 +54,10 @@ export function analysePhp(workspace: Workspace, config: Config, onProgress?: On
   const project = describeProject(workspace, { applications, generated, sources, skipped: unread });
   const own = (wrappers: readonly WrapperConfig[]): readonly WrapperConfig[] =>
     wrappers.filter(isPhpWrapper).map((wrapper) => ({ ...wrapper, export: wrapper.module }));
+  const methods = [
+    ...publishingMethods(program.importedModules(), applications),
+    ...own(config.publishers).flatMap(({ method }) => method ?? []),
+  ];
   const found = analyseProgram({
     workspace,
     config: { ...config, publishers: own(config.publishers), writers: own(config.writers) },
@@ -62,13 +66,7 @@ export function analysePhp(workspace: Workspace, config: Config, onProgress?: On
     missingModules: new Map(),
     isJavaScript: false,
     // Any call into a file that was not read may publish.
-    slice:
-      unread.length > 0
-        ? undefined
-        : functionsReaching(program, [
-            ...publishingMethods(program.importedModules()),
-            ...config.publishers.flatMap(({ method }) => method ?? []),
-          ]),
+    slice: unread.length > 0 ? undefined : functionsReaching(program, methods),
     frontend: phpFrontend,
     models: [symfonyModel(project), phpModel],
     onProgress,

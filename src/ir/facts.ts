@@ -195,6 +195,8 @@ export interface FunctionFact extends Range {
   readonly isAsync: boolean;
   readonly isStatic: boolean;
   readonly isAccessor: boolean;
+  /** In PHP: private or protected. */
+  readonly isHidden?: boolean;
   /** An arrow function keeps the `this` of where it stands. */
   readonly isArrow: boolean;
   /** It is a method of an object literal within its class: named and run with the methods of that, but `this` is whatever it is called on. */

@@ -460,6 +460,8 @@ function wrappedIn(state: InterpreterState, { file, classes }: FileFacts): reado
   );
 }
 
+const MOST_SUBCLASSES = 50;
+
 /** What `this` may be: an instance of each class that can be made and has the function, by itself or from a base. */
 function selvesOf(state: InterpreterState, file: string, fact: FunctionFact): readonly Value[] {
   const owners = fact.classId === null ? classesWith(state, file, fact.id) : [];
@@ -474,7 +476,13 @@ function selvesOf(state: InterpreterState, file: string, fact: FunctionFact): re
     return method !== null && (method.file !== file || method.id !== fact.id);
   };
   const classes = state.program.concreteClasses({ kind: 'class', ...ref }).filter((cls) => !isOverridden(cls));
-  return (classes.length > 0 ? classes : [ref]).map((cls) => instanceOf(cls));
+  // A base controller's helpers would run once more for each of hundreds of subclasses, whose own methods call them anyway.
+  // Only a console command's `execute` is protected and called by the framework.
+  const selves =
+    fact.isHidden === true && fact.name !== 'execute' && classes.length > MOST_SUBCLASSES
+      ? classes.slice(0, 1)
+      : classes;
+  return (selves.length > 0 ? selves : [ref]).map((cls) => instanceOf(cls));
 }
 
 /** Who calls a function that nothing in the project calls, by its decorators and those of its class. */

@@ -10,7 +10,8 @@ const ANY_NAME = '*';
  * Returns the functions that may reach a call of one of these methods, by a call graph that goes by names alone. It errs
  * towards too many. PHP only: a closure belongs to the function around it, and an object is called through `__invoke`.
  */
-export function functionsReaching(program: Program, methods: Iterable<string>): ReadonlySet<FunctionFact> {
+export function functionsReaching(program: Program, methods: readonly string[]): ReadonlySet<FunctionFact> {
+  if (methods.length === 0) return new Set();
   const users = new Map<string, FunctionFact[]>();
   for (const { file, functions } of program.files.values())
     for (const inner of functions) {

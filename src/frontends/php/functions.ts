@@ -39,6 +39,7 @@ export function readFunction(outer: Context, node: PhpNode): number {
     isAsync: false,
     isStatic: node.type === 'method_declaration' && childOfType(node, 'static_modifier') !== undefined,
     isAccessor: false,
+    isHidden: /^(?:private|protected)$/.test(sourceOf(file.tree, childOfType(node, 'visibility_modifier'))),
     isArrow: name === undefined,
     isOfObject: false,
     hasBody: fieldOf(node, 'body') !== undefined,

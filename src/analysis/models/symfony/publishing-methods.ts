@@ -1,10 +1,19 @@
+import type { SymfonySettings } from '../../../ir/symfony-settings.js';
 import { HANDLE_TRAIT } from './calls.js';
 import { BROKER_METHODS } from './brokers.js';
 import { libraryTypeOf } from './library-types.js';
 
-/** Returns the names of the methods that can publish, in a project that names these classes. */
-export function publishingMethods(imported: ReadonlySet<string>): readonly string[] {
+/** Returns the names of the methods that can publish, in a project that names these classes. None if it has nothing to publish to. */
+export function publishingMethods(
+  imported: ReadonlySet<string>,
+  applications: readonly SymfonySettings[],
+): readonly string[] {
   const types = [...imported].flatMap((name) => libraryTypeOf(name) ?? []);
+  const hasClient = types.some((type) => /^(?:amqp|enqueue)/.test(type));
+  const hasMessenger =
+    [...imported].some((name) => name.startsWith('Symfony\\Component\\Messenger\\')) ||
+    applications.some(({ problems, messenger }) => problems.length + messenger.transports.size > 0);
+  if (!hasClient && !hasMessenger) return [];
   return [
     'dispatch',
     'dispatchMessage',
@@ -12,6 +21,6 @@ export function publishingMethods(imported: ReadonlySet<string>): readonly strin
     'publishThrough',
     ...(imported.has(HANDLE_TRAIT) ? ['handle'] : []),
     ...(types.includes('transport') ? ['send'] : []),
-    ...(types.some((type) => /^(?:amqp|enqueue)/.test(type)) ? BROKER_METHODS : []),
+    ...(hasClient ? BROKER_METHODS : []),
   ];
 }
