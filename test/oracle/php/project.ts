@@ -79,7 +79,7 @@ export function byHand(base: Files, programs: readonly Program[]): Rewritten {
   const rewriteOf = (program: Program): Rewrite => ({
     codemods: ['by-hand'],
     questions: ['throw', 'send', 'by-hand'],
-    refusal: changesPostponedMessage(program) ? 'changes-message' : null,
+    refusal: changesPostponedMessage(program) ? 'changes-message' : mayMissFlush(program) ? 'misses-flush' : null,
   });
   return {
     files: {
@@ -88,6 +88,16 @@ export function byHand(base: Files, programs: readonly Program[]): Rewritten {
     },
     rewrites: new Map(programs.map((program) => [program, rewriteOf(program)])),
   };
+}
+
+/** No scope in the handler helps if the flush comes after it, or if its failure is caught. */
+function mayMissFlush({ body, callers }: Program): boolean {
+  const statements = all(body);
+  const isCaught = statements.some((each) => each.kind === 'try' && each.ending === 'swallow');
+  return (
+    statements.some((each) => each.kind === 'write' && each.path === 'pending') &&
+    (isCaught || callers.includes('flushing'))
+  );
 }
 
 /** A scope stores a message at its dispatch, where Messenger would have sent it later, with the change. */
