@@ -72,6 +72,8 @@ export interface RewriteOptions extends ChangeOptions {
   readonly aggregateType?: string;
   /** Expression for the aggregate's id in the handler. */
   readonly aggregateId?: string;
+  /** Missing: the explicit form where it applies, else the captured one. */
+  readonly form?: 'explicit' | 'captured';
 }
 
 export interface InboxOptions extends ChangeOptions {

@@ -120,6 +120,11 @@ describe('a command line and the options it becomes', () => {
       },
     ],
     [
+      'rewrite a --to dual-publish --form captured',
+      'rewrite',
+      { ...usual, handler: 'a', to: 'dual-publish', form: 'captured' },
+    ],
+    [
       'rewrite a --to outbox-only --db postgres://x --aggregate-id order.id',
       'rewrite',
       { ...usual, handler: 'a', to: 'outbox-only', db: 'postgres://x', aggregateId: 'order.id' },
