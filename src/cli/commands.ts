@@ -1,4 +1,5 @@
 import type { ExitCode } from '../core/exit-code.js';
+import { withGitFlags } from './git/flags.js';
 import type {
   CheckOptions,
   CiOptions,
@@ -39,15 +40,30 @@ export const commands: Commands = {
   scan: async (options) => (await import('./scan/index.js')).runScan(options),
   explain: async (options) => (await import('./explain/index.js')).runExplain(options),
   init: async (options) => (await import('./init/index.js')).runInit(options),
-  plan: async (options) => (await import('./plan/index.js')).runPlan(options),
-  migration: async (options) => (await import('./migration/index.js')).runMigration(options),
+  plan: async (options) =>
+    (await import('./plan/index.js')).runPlan(
+      withGitFlags(options, options.dryRun === true ? "without '--dry-run'" : null),
+    ),
+  migration: async (options) => (await import('./migration/index.js')).runMigration(withGitFlags(options)),
   rewrite: async (options) => (await import('./rewrite/index.js')).runRewrite(options),
   inbox: async (options) => (await import('./inbox/index.js')).runInbox(options),
-  relay: async (options) => (await import('./relay/index.js')).runRelay(options),
-  update: async (options) => (await import('./update/index.js')).runUpdate(options),
-  status: async (options) => (await import('./status/index.js')).runStatus(options),
-  check: async (options) => (await import('./check/index.js')).runCheck(options),
-  ci: async (options) => (await import('./ci/index.js')).runCi(options),
-  ops: async (options) => (await import('./ops/index.js')).runOps(options),
+  relay: async (options) =>
+    (await import('./relay/index.js')).runRelay(
+      withGitFlags(options, options.switch === undefined ? null : "without '--switch'"),
+    ),
+  update: async (options) => (await import('./update/index.js')).runUpdate(withGitFlags(options)),
+  status: async (options) =>
+    (await import('./status/index.js')).runStatus(
+      withGitFlags(options, options.record === true ? null : "with '--record'"),
+    ),
+  check: async (options) =>
+    (await import('./check/index.js')).runCheck(
+      withGitFlags(options, options.updateBaseline === true ? null : "with '--update-baseline'"),
+    ),
+  ci: async (options) => (await import('./ci/index.js')).runCi(withGitFlags(options)),
+  ops: async (options) =>
+    (await import('./ops/index.js')).runOps(
+      withGitFlags(options, options.action === 'cut-over' ? null : "as 'ops cut-over'"),
+    ),
   wizard: async (options) => (await import('./wizard/index.js')).runWizard(options),
 };

@@ -17,6 +17,15 @@ export interface CommonOptions {
   readonly cache?: boolean;
 }
 
+/** What every command that changes files takes. `commit`, `branch` and `pr` each imply writing. */
+export interface GitOptions {
+  readonly commit?: boolean;
+  /** Name of a new branch; `true`: it is named automatically. */
+  readonly branch?: string | true;
+  readonly pr?: boolean;
+  readonly allowDirty?: boolean;
+}
+
 export interface ScanOptions extends CommonOptions {
   /** Files and folders to report on, relative to the current directory; everything when empty. */
   readonly paths: readonly string[];
@@ -29,12 +38,12 @@ export interface ExplainOptions extends CommonOptions {
   readonly subject: string;
 }
 
-export interface InitOptions extends CommonOptions {
+export interface InitOptions extends CommonOptions, GitOptions {
   /** Replaces an existing `outboxify.json`. */
   readonly force?: boolean;
 }
 
-export interface PlanOptions extends CommonOptions {
+export interface PlanOptions extends CommonOptions, GitOptions {
   /** Prints the plan and writes nothing. */
   readonly dryRun?: boolean;
   /** File of the plan, relative to the project. */
@@ -42,18 +51,14 @@ export interface PlanOptions extends CommonOptions {
 }
 
 /** What the commands that change a project's files take. */
-export interface WriteOptions extends CommonOptions {
+export interface WriteOptions extends CommonOptions, GitOptions {
   /** Writes; without it, a dry run. */
   readonly write?: boolean;
 }
 
 /** What the commands that change one handler or subscriber take. */
 export interface ChangeOptions extends WriteOptions {
-  readonly commit?: boolean;
-  readonly branch?: string;
-  readonly pr?: boolean;
   readonly undo?: boolean;
-  readonly allowDirty?: boolean;
 }
 
 export interface RewriteOptions extends ChangeOptions {
@@ -161,14 +166,14 @@ export interface DatabaseOptions extends CommonOptions {
   readonly service?: string;
 }
 
-export interface StatusOptions extends DatabaseOptions {
+export interface StatusOptions extends DatabaseOptions, GitOptions {
   /** Address of Kafka Connect. */
   readonly connect?: string;
   /** Keeps the figures of the database as evidence. */
   readonly record?: boolean;
 }
 
-export interface CheckOptions extends Omit<DatabaseOptions, 'db'> {
+export interface CheckOptions extends Omit<DatabaseOptions, 'db'>, GitOptions {
   /** Connection string; `true`: what the project's own settings say. */
   readonly db?: string | true;
   /** Git revision whose baseline counts. */
@@ -184,7 +189,7 @@ export const opsActions = ['lag', 'failed', 'show', 'retry', 'purge', 'cut-over'
 
 export type OpsAction = (typeof opsActions)[number];
 
-export interface OpsOptions extends DatabaseOptions {
+export interface OpsOptions extends DatabaseOptions, GitOptions {
   readonly action: OpsAction;
   /** Ids of messages, for `show` and `retry`. */
   readonly ids: readonly string[];

@@ -34,6 +34,7 @@ export function createProgram(done: (code: ExitCode) => void, commands: Commands
   addReading(program, commands, run);
   addWriting(program, commands, run);
   addOperating(program, commands, run);
+  for (const command of program.commands) if (writingCommands.includes(command.name())) addGitFlags(command);
   for (const command of program.commands) command.configureHelp({ formatHelp: () => commandHelp(command) });
   for (const command of [program, ...program.commands]) {
     // Errors are thrown and printed in one place, with the exit code of a usage error.
@@ -251,11 +252,29 @@ function database(command: Command): Command {
 function change(command: Command): Command {
   return common(command, dataFormats)
     .option('--write', 'write the files; without it, print the patch')
-    .option('--commit', 'write and commit')
-    .option('--branch <name>', 'write and commit on a new branch')
-    .option('--pr', 'also push the branch and open a pull request with gh')
-    .option('--undo', 'give back the files as they were')
-    .option('--allow-dirty', 'commit although files have other changes');
+    .option('--undo', 'restore the files as they were before the rewrite');
+}
+
+const writingCommands = [
+  'init',
+  'plan',
+  'check',
+  'ci',
+  'migration',
+  'relay',
+  'update',
+  'status',
+  'ops',
+  'rewrite',
+  'inbox',
+];
+
+function addGitFlags(command: Command): void {
+  command
+    .option('--commit', 'write the files and commit them')
+    .option('--branch [name]', 'commit on a new branch (default name: outboxify/…)')
+    .option('--pr', 'commit on a branch, push it and open a pull request')
+    .option('--allow-dirty', 'commit even if other files have uncommitted changes');
 }
 
 function toCount(value: string): number {

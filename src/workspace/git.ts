@@ -1,13 +1,12 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { ToolError, UsageError } from '../core/errors.js';
-import { shellWord } from '../core/invocation.js';
 import { decode } from './decode.js';
 
 const run = promisify(execFile);
 
 /** Runs git in `cwd` with an argument array, never through a shell. Standard output without its last line end. */
-async function git(cwd: string, args: readonly string[]): Promise<string> {
+export async function git(cwd: string, args: readonly string[]): Promise<string> {
   try {
     const { stdout } = await run('git', [...args], { cwd, encoding: 'utf8', maxBuffer: 64 * 1024 * 1024 });
     return stdout.replace(/\r?\n$/, '');
@@ -21,16 +20,19 @@ function gitError(args: readonly string[], error: unknown): ToolError {
   if (isMissing) {
     return new ToolError('git could not be started.', {
       code: 'git-missing',
-      hint: 'Install git, or leave the commit to yourself.',
+      hint: "Install git, or use '--write' and commit by hand.",
       cause: error,
     });
   }
   const said = error instanceof Error && 'stderr' in error ? String(error.stderr).trim() : String(error);
-  return new ToolError(`'git ${args[0] ?? ''}' failed: ${said.split('\n').slice(0, 3).join(' ')}`, {
-    code: 'git-failed',
-    hint: 'Mend what git says and run the command again; files that were written stay as they are.',
-    cause: error,
-  });
+  return new ToolError(
+    `'git ${args.find((word) => !word.startsWith('-')) ?? ''}' failed: ${said.split('\n').slice(0, 3).join(' ')}`,
+    {
+      code: 'git-failed',
+      hint: 'Fix what git reports, check the work tree, and run the command again.',
+      cause: error,
+    },
+  );
 }
 
 /** Whether `cwd` lies in the work tree of a git repository. */
@@ -44,15 +46,29 @@ export async function isRepository(cwd: string): Promise<boolean> {
 
 /** Whether one of the files has changes that are not committed; without files, whether anything in the work tree has. */
 export async function isDirty(cwd: string, files: readonly string[] = []): Promise<boolean> {
-  const status = await git(cwd, [
-    '--literal-pathspecs',
-    'status',
-    '--porcelain',
-    '--untracked-files=all',
-    '--',
-    ...files,
-  ]);
-  return status !== '';
+  return (await dirtyFiles(cwd, files)).length > 0;
+}
+
+/** The files with uncommitted changes, relative to the repository's root. Without `files`, the whole work tree is checked. */
+export async function dirtyFiles(cwd: string, files: readonly string[] = []): Promise<readonly string[]> {
+  const flags = ['--porcelain', '-z', '--no-renames', '--untracked-files=all'];
+  const status = await git(cwd, ['--literal-pathspecs', 'status', ...flags, '--', ...files]);
+  return status.split('\0').flatMap((entry) => (entry === '' ? [] : [entry.slice(3)]));
+}
+
+/** Whether a git command exits with 0. */
+export function succeeds(cwd: string, args: readonly string[]): Promise<boolean> {
+  return git(cwd, args).then(
+    () => true,
+    () => false,
+  );
+}
+
+/** Those of the files that git ignores and does not track. */
+export async function ignoredFiles(cwd: string, files: readonly string[]): Promise<readonly string[]> {
+  // check-ignore exits with 1 if there are none.
+  const listed = await git(cwd, ['-c', 'core.quotePath=false', 'check-ignore', '--', ...files]).catch(() => '');
+  return files.filter((file) => listed.split(/\r?\n/).includes(file));
 }
 
 /** The current commit, in full; null in a repository without one. */
@@ -136,29 +152,4 @@ export async function pushRemote(cwd: string): Promise<string | null> {
 /** Pushes a branch, and makes it follow the remote's. */
 export async function push(cwd: string, remote: string, branch: string): Promise<void> {
   await git(cwd, ['push', '--quiet', '--set-upstream', remote, `refs/heads/${branch}`]);
-}
-
-/** Whether GitHub's command line tool can be started. */
-export async function hasGh(cwd: string): Promise<boolean> {
-  try {
-    await run('gh', ['--version'], { cwd, encoding: 'utf8' });
-    return true;
-  } catch {
-    return false;
-  }
-}
-
-/** Opens a pull request for a pushed branch, from its commits, and gives its address. */
-export async function openPullRequest(cwd: string, branch: string): Promise<string> {
-  try {
-    const { stdout } = await run('gh', ['pr', 'create', '--fill', '--head', branch], { cwd, encoding: 'utf8' });
-    return stdout.trim().split(/\r?\n/).at(-1) ?? '';
-  } catch (error) {
-    const said = error instanceof Error && 'stderr' in error ? String(error.stderr).trim() : String(error);
-    throw new ToolError(`'gh pr create' failed: ${said.split('\n').slice(0, 3).join(' ')}`, {
-      code: 'gh-failed',
-      hint: `The commit is made and '${branch}' is pushed. Mend what gh says, then run 'gh pr create --fill --head ${shellWord(branch)}'.`,
-      cause: error,
-    });
-  }
 }

@@ -43,6 +43,8 @@ async function parse(...args: readonly string[]): Promise<Call> {
 }
 
 const usual = { format: 'pretty', color: true, cache: true };
+const gitFlags = '--commit --branch --pr --allow-dirty';
+const gitOptions = { commit: true, branch: true, pr: true, allowDirty: true };
 
 describe('a command line and the options it becomes', () => {
   const table: readonly (readonly [line: string, command: string, options: object])[] = [
@@ -134,6 +136,12 @@ describe('a command line and the options it becomes', () => {
       'rewrite',
       { ...usual, handler: 'a', to: 'dual-publish', answer: ['b=yes', 'c=no'] },
     ],
+    ...['init', 'plan', 'ci', 'relay', 'update', 'status', 'check'].map(
+      (name) => [`${name} ${gitFlags}`, name, { ...usual, ...gitOptions }] as const,
+    ),
+    [`migration inbox ${gitFlags}`, 'migration', { ...usual, ...gitOptions, table: 'inbox' }],
+    [`ops cut-over ${gitFlags}`, 'ops', { ...usual, ...gitOptions, action: 'cut-over', ids: [] }],
+    ['rewrite --branch b a', 'rewrite', { ...usual, handler: 'a', branch: 'b' }],
     ['rewrite a --undo', 'rewrite', { ...usual, handler: 'a', undo: true }],
     [
       'rewrite a --to dual-publish --event order.placed --aggregate-type Order',

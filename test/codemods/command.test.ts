@@ -155,8 +155,8 @@ describe('outboxify rewrite', () => {
       );
       vi.stubEnv('PATH', `${outside}${path.delimiter}${process.env['PATH'] ?? ''}`);
       expect((await run({ branch: 'outbox/parcels', pr: true })).code).toBe(0);
-      expect(readFileSync(path.join(outside, 'calls'), 'utf8')).toBe(
-        '--version\npr create --fill --head outbox/parcels\n',
+      expect(readFileSync(path.join(outside, 'calls'), 'utf8')).toContain(
+        'pr create --head outbox/parcels --title outbox: dual-publish ParcelsService.pack (parcel.packed) --body ',
       );
       expect(
         git('--git-dir', path.join(outside, 'remote.git'), 'log', '-1', '--format=%s', 'outbox/parcels').trim(),
@@ -171,7 +171,7 @@ describe('outboxify rewrite', () => {
     initRepository();
     await run({ branch: 'outbox/parcels', pr: true });
     expect(noted.join('')).toContain(
-      'No pull request was opened: no remote can be told. Open it with: git push --set-upstream origin outbox/parcels && gh pr create --fill',
+      'No pull request was opened: the repository has no remote to push to. Add one, then run: git push --set-upstream origin outbox/parcels',
     );
   });
 

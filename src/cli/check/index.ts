@@ -24,11 +24,12 @@ import { count } from '../../report/figures.js';
 import { baselineFile, parseAcceptedFaults, parseBaseline, writeBaseline } from '../../workspace/baseline.js';
 import { changedSince, fileAt, hasRevision, isRepository } from '../../workspace/git.js';
 import { resolveServices } from '../../workspace/services.js';
-import { diskSink } from '../../workspace/sink.js';
 import { memoryWorkspace, type Workspace } from '../../workspace/workspace.js';
 import { assertProject, hasTables, isPhpProject, isProject, openContext, type CommandContext } from '../context.js';
 import { withExemptions } from '../exemptions.js';
 import { readProject } from '../facts.js';
+import { saveChanges } from '../git/save.js';
+import { baselineSummary } from '../git/summaries.js';
 import type { CheckOptions } from '../options.js';
 import { renderProblems } from './render.js';
 import { checkTables } from './tables.js';
@@ -109,10 +110,11 @@ async function checkCode(context: CommandContext, options: CheckOptions): Promis
   if (broken !== undefined) throw incompleteBaseline(broken);
   const entries = toBaseline(handlers);
   const written = writeBaseline(context.workspace, entries, toAccepted(faults));
-  const { outcome } = diskSink(context.cwd).apply(await withExemptions(context, [written]));
   const legacy = entries.filter(({ stage }) => stage === 'legacy').length;
   const others = faults.length === 0 ? '' : ` and ${count(faults.length, 'fault')} of outboxes`;
   const accepted = `${count(legacy, 'dual write')}${others} ${legacy + faults.length === 1 ? 'is' : 'are'} accepted`;
+  const changes = await withExemptions(context, [written]);
+  const { outcome } = await saveChanges(context, { ...options, write: true }, changes, baselineSummary(accepted));
   context.out.note(
     outcome === 'written' ? `Wrote ${baselineFile}: ${accepted}.` : `${baselineFile} is current: ${accepted}.`,
   );

@@ -2,9 +2,10 @@ import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import type { ChangeOutcome } from '../../core/outcome.js';
 import { listFolder } from '../../workspace/folder.js';
-import { diskSink, dryRunSink } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { openContext } from '../context.js';
+import { saveChanges } from '../git/save.js';
+import { ciSummary } from '../git/summaries.js';
 import type { CiOptions } from '../options.js';
 import { mark, workflowFile, workflowStyle, workflowText } from './github.js';
 import { templateFile, templateStyle, templateText } from './gitlab.js';
@@ -34,8 +35,11 @@ export async function runCi(options: CiOptions): Promise<ExitCode> {
         files: [],
         patch: '',
       }
-    : (options.write === true ? diskSink(cwd) : dryRunSink(cwd)).apply(
+    : await saveChanges(
+        { cwd, out },
+        options,
         before === after ? [] : [{ file, before, after }],
+        ciSummary(file, provider),
       );
   if (options.format === 'json')
     out.print(JSON.stringify({ ...outcome, reasons: [...outcome.reasons, ...warnings] }, null, 2));

@@ -11,10 +11,11 @@ import { configFileName, defaultConfig, readConfig } from '../../workspace/confi
 import { openWorkspace } from '../../workspace/disk.js';
 import { brokenManifests } from '../../workspace/manifests.js';
 import { detectServices, findGuesses, type Guess } from '../../workspace/services.js';
-import { diskSink } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { assertProject, isPhpProject, isProject } from '../context.js';
 import { withExemptions } from '../exemptions.js';
+import { saveChanges } from '../git/save.js';
+import { initSummary } from '../git/summaries.js';
 import type { InitOptions } from '../options.js';
 import { createUi, type Ui } from '../ui.js';
 import { messengerNotes } from './messenger.js';
@@ -46,7 +47,7 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
       after: `${JSON.stringify({ $schema: './node_modules/outboxify/schemas/config.schema.json', ...config }, null, 2)}\n`,
     },
   ]);
-  diskSink(root).apply(changes);
+  await saveChanges({ cwd: root, out }, { ...options, write: true }, changes, initSummary(file));
   const { analyse } = await import('../../analysis/analyse.js');
   const { unresolved, stacks } = analyse(openWorkspace(root, config), config).result;
   const guesses = findGuesses(workspace);

@@ -15,9 +15,11 @@ import { renderTests } from '../../templates/tests.js';
 import { readGenerated, recordName, tablesOf, writeGenerated, type GeneratedCode } from '../../workspace/generated.js';
 import { isInFolder } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';
-import { diskSink, dryRunSink, type Change } from '../../workspace/sink.js';
+import type { Change } from '../../workspace/sink.js';
 import { assertServices, openContext, type CommandContext } from '../context.js';
 import { withExemptions } from '../exemptions.js';
+import { saveChanges } from '../git/save.js';
+import { migrationSummary } from '../git/summaries.js';
 import type { MigrationOptions } from '../options.js';
 import { nameOne, serviceNamed } from '../service.js';
 import { recordFiles } from '../update/record.js';
@@ -89,7 +91,6 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
             among: [...new Set([...resolveServices(context.workspace, context.config), service])],
           },
   });
-  const sink = options.write === true ? diskSink(context.cwd) : dryRunSink(context.cwd);
   const records =
     options.write === true && code.generated !== null
       ? [writeGenerated(context.workspace, service, code.generated)]
@@ -98,12 +99,15 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
     refusals.length > 0
       ? { outcome: 'refused', reasons: refusals, files: [], patch: '' }
       : {
-          ...sink.apply(
+          ...(await saveChanges(
+            context,
+            options,
             await withExemptions(context, [
               ...(await withSlots(context, service, code.changes)),
               ...(await formatNewChanges(context.workspace, [...kept.changes, ...records])),
             ]),
-          ),
+            migrationSummary(options.table, service.name, { isNew: !plan.isThere }),
+          )),
           reasons: [...plan.followUps, ...symfony.followUps, ...code.reasons, ...ownSchema(flagged), ...kept.followUps],
         };
   report(context, {

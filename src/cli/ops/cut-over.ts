@@ -4,9 +4,10 @@ import type { CutOverResult } from '../../schema/operations/cut-over.js';
 import type { OutboxOperations } from '../../schema/operations/operations.js';
 import { printable } from '../../report/text.js';
 import { displayName } from '../../schema/identifiers.js';
-import { addEvidence, readEvidence, type EvidenceRecord } from '../../workspace/evidence.js';
+import { addEvidence, evidenceFile, readEvidence, type EvidenceRecord } from '../../workspace/evidence.js';
 import { resolveServices } from '../../workspace/services.js';
-import { diskSink } from '../../workspace/sink.js';
+import { assertCanSave, saveChanges } from '../git/save.js';
+import { cutOverSummary } from '../git/summaries.js';
 import { batchOptions, outcomeOf, type OpsRun } from './index.js';
 import { readTypesForRelay } from './types-for-relay.js';
 
@@ -35,13 +36,15 @@ export async function runCutOver(run: OpsRun): Promise<ExitCode> {
     print(run, { ...plan, marked: 0, left: plan.pending });
     return exitCode.ok;
   }
+  // Marked rows cannot be taken back, so git is checked first.
+  await assertCanSave(context.cwd, options, [evidenceFile]);
   const result = await outbox.cutOver(plan, batchOptions(run, `of ${plan.pending} rows marked`));
   out.progress(null);
   // Another service that shares the table may have marked the rows already.
   const isRecorded = recordsOf(run).some(
     ({ service, details }) => service === run.service && details['instant'] === plan.instant,
   );
-  if (result.marked > 0 || !isRecorded) record(run, result);
+  if (result.marked > 0 || !isRecorded) await record(run, result);
   print(run, result);
   return result.left > 0 ? exitCode.findings : exitCode.ok;
 }
@@ -99,11 +102,17 @@ function alreadyDone(recorded: string): ToolError {
   );
 }
 
-function record({ context, tables, service, database }: OpsRun, { instant, marked }: CutOverResult): void {
+async function record(
+  { context, options, tables, service, database }: OpsRun,
+  { instant, marked }: CutOverResult,
+): Promise<void> {
   const details = { instant, rows: marked, database: database.address };
-  diskSink(context.cwd).apply([
-    addEvidence(context.workspace, { kind: 'cut-over', service, subject: displayName(tables, 'outbox'), details }),
-  ]);
+  await saveChanges(
+    context,
+    options,
+    [addEvidence(context.workspace, { kind: 'cut-over', service, subject: displayName(tables, 'outbox'), details })],
+    cutOverSummary(service, instant, marked),
+  );
 }
 
 function print(run: OpsRun, result: CutOverResult): void {

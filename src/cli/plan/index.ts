@@ -7,11 +7,12 @@ import { mergeDocument } from '../../plan/document.js';
 import { printable } from '../../report/text.js';
 import { baselineFile, parseBaseline } from '../../workspace/baseline.js';
 import { toProjectPath } from '../../workspace/disk.js';
-import { diskSink, dryRunSink } from '../../workspace/sink.js';
 import { openContext, type CommandContext } from '../context.js';
 import { withExemptions } from '../exemptions.js';
 import { createInboxPreview, createPreview } from '../explain/preview.js';
 import { noteNotRead, readProject } from '../facts.js';
+import { saveChanges } from '../git/save.js';
+import { planSummary } from '../git/summaries.js';
 import type { PlanOptions } from '../options.js';
 
 export const planFile = 'OUTBOX-MIGRATION.md';
@@ -39,8 +40,11 @@ export async function runPlan(options: PlanOptions): Promise<ExitCode> {
   });
   const before = workspace.read(file);
   const after = mergeDocument(before, blocks, { title: 'Outbox migration', file });
-  const outcome = (options.dryRun === true ? dryRunSink : diskSink)(cwd).apply(
+  const outcome = await saveChanges(
+    context,
+    { ...options, write: options.dryRun !== true },
     await withExemptions(context, [{ file, before, after }]),
+    planSummary(file),
   );
   report(context, { options, outcome, file, after, notRead });
   return exitCode.ok;

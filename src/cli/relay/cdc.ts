@@ -9,9 +9,11 @@ import { isSameCode } from '../../rewrite/source/same-code.js';
 import { connectorNames, renderConnectorFiles } from '../../templates/connector.js';
 import type { RouteEntry } from '../../templates/routes.js';
 import { readGenerated, tablesOf } from '../../workspace/generated.js';
-import { diskSink, dryRunSink, type Change } from '../../workspace/sink.js';
+import type { Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
 import { withExemptions } from '../exemptions.js';
+import { saveChanges } from '../git/save.js';
+import { relaySummary } from '../git/summaries.js';
 import type { RelayOptions } from '../options.js';
 import { runSwitch } from './cdc-switch.js';
 
@@ -43,8 +45,8 @@ export async function runConnector(
 }
 
 async function write(
-  { cwd, workspace, config }: CommandContext,
-  { rows = 'keep', write: isWriting = false }: RelayOptions,
+  { cwd, out, workspace, config }: CommandContext,
+  { rows = 'keep', ...options }: RelayOptions,
   { service, routes }: Omit<Delivery, 'open'>,
 ): Promise<ChangeOutcome> {
   if (rows === 'delete' && service.database !== 'postgresql') {
@@ -69,7 +71,9 @@ async function write(
         message: `'${file}' exists and differs: move your changes aside, or delete the file to have it written afresh.`,
       })),
     );
-  return (isWriting ? diskSink(cwd) : dryRunSink(cwd)).apply(
+  return saveChanges(
+    { cwd, out },
+    options,
     await withExemptions(
       { workspace, config },
       await formatNewChanges(
@@ -77,6 +81,7 @@ async function write(
         changes.filter(({ before }) => before === null),
       ),
     ),
+    relaySummary(service.name, 'connector', options.force),
   );
 }
 

@@ -19,9 +19,10 @@ import { hasCodeFor } from '../../templates/variants.js';
 import { writeGenerated } from '../../workspace/generated.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';
-import { diskSink, dryRunSink } from '../../workspace/sink.js';
 import { assertServices, openContext, type CommandContext } from '../context.js';
 import { withExemptions } from '../exemptions.js';
+import { saveChanges } from '../git/save.js';
+import { relaySummary } from '../git/summaries.js';
 import type { RelayOptions } from '../options.js';
 import { nameOne, serviceNamed } from '../service.js';
 import { runConnector, type Delivery } from './cdc.js';
@@ -155,8 +156,8 @@ async function subscribersBeside({ cwd, workspace: { surroundings } }: CommandCo
 }
 
 async function apply(
-  { cwd, workspace, config }: CommandContext,
-  { write = false }: RelayOptions,
+  context: CommandContext,
+  options: RelayOptions,
   { service, files, additions, generated, byHand }: Generated & { readonly service: ServiceConfig },
 ): Promise<ChangeOutcome> {
   // The record has what is there as it would be written today, whatever was edited since.
@@ -174,11 +175,15 @@ async function apply(
     );
   }
   const changes = [...files.filter(({ before }) => before === null), ...additions];
-  const records = write ? [writeGenerated(workspace, service, generated)] : [];
+  const { workspace } = context;
+  const records = options.write === true ? [writeGenerated(workspace, service, generated)] : [];
   return {
-    ...(write ? diskSink(cwd) : dryRunSink(cwd)).apply(
-      await withExemptions({ workspace, config }, await formatNewChanges(workspace, [...changes, ...records])),
-    ),
+    ...(await saveChanges(
+      context,
+      options,
+      await withExemptions(context, await formatNewChanges(workspace, [...changes, ...records])),
+      relaySummary(service.name, 'relay', options.force),
+    )),
     reasons: byHand,
   };
 }

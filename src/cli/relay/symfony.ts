@@ -16,9 +16,10 @@ import { renderSymfonyRelay } from '../../templates/symfony/place.js';
 import { readSymfonyRoutes, shortName } from '../../templates/symfony/whitelist.js';
 import { readGenerated, tablesOf, writeGenerated } from '../../workspace/generated.js';
 import { resolveServices } from '../../workspace/services.js';
-import { diskSink, dryRunSink } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
 import { withExemptions } from '../exemptions.js';
+import { saveChanges } from '../git/save.js';
+import { relaySummary } from '../git/summaries.js';
 import type { RelayOptions } from '../options.js';
 import { recordFiles } from '../update/record.js';
 import { withoutInbox } from './gate.js';
@@ -105,7 +106,7 @@ function findWarnings(
 }
 
 async function write(context: CommandContext, options: RelayOptions, service: ServiceConfig): Promise<ChangeOutcome> {
-  const { cwd, workspace, config } = context;
+  const { workspace, config } = context;
   const known = readGenerated(workspace, service);
   const tables = tablesOf(config, known);
   const files = await formatNewFiles(workspace, renderSymfonyRelay({ workspace, service, tables }));
@@ -123,9 +124,11 @@ async function write(context: CommandContext, options: RelayOptions, service: Se
     .map(({ file, content }) => ({ file, before: null, after: content }));
   const generated = recordFiles(workspace, { ...service, ...known?.stack }, { files, tables });
   const records = options.write === true ? [writeGenerated(workspace, service, generated)] : [];
-  const sink = options.write === true ? diskSink(cwd) : dryRunSink(cwd);
   const all = await withExemptions(context, await formatNewChanges(workspace, [...changes, ...records]));
-  return { ...sink.apply(all), reasons: [] };
+  return {
+    ...(await saveChanges(context, options, all, relaySummary(service.name, 'relay', options.force))),
+    reasons: [],
+  };
 }
 
 function refused(reasons: readonly Reason[]): ChangeOutcome {

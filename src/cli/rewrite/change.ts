@@ -1,25 +1,15 @@
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
-import { ToolError, UsageError } from '../../core/errors.js';
-import { shellWord } from '../../core/invocation.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import type { Prepared } from '../../rewrite/execute.js';
 import { isPhp } from '../../rewrite/supported.js';
 import { prepareUndo, proveUndo } from '../../rewrite/undo/verify-undo.js';
 import { recordUndo, type UndoSubject } from '../../rewrite/undo/undo.js';
-import {
-  commit,
-  createBranch,
-  currentBranch,
-  hasGh,
-  isDirty,
-  isRepository,
-  openPullRequest,
-  push,
-  pushRemote,
-} from '../../workspace/git.js';
-import { diskSink, dryRunSink, type Change } from '../../workspace/sink.js';
+import type { Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
 import { withExemptions } from '../exemptions.js';
+import { wantsCommit } from '../git/flags.js';
+import { applyChanges } from '../git/save.js';
+import { undoSummary } from '../git/summaries.js';
 import type { ChangeOptions } from '../options.js';
 import { recordSupportFiles } from '../update/support-files.js';
 import { keepAnswers, questionLines } from './answers.js';
@@ -76,11 +66,22 @@ export async function finishChange(
         ]
       : edited,
   );
-  if (wantsCommit(options)) await prepareCommit(context, options, changes);
-  const outcome = (writes ? diskSink(context.cwd) : dryRunSink(context.cwd)).apply(changes);
+  const { outcome, notes: gitNotes } = await applyChanges(context.cwd, options, changes, {
+    subject: about.subject,
+    branch: `${about.stage}-${about.name}`,
+    sections: () => [
+      {
+        title: 'Answers',
+        lines: [
+          ...(about.force === undefined ? [] : [`Gate passed by hand: ${about.force}`]),
+          ...Object.entries(answers).map(([id, value]) => `Answer: ${id}=${value}`),
+        ],
+      },
+    ],
+  });
   const notes = [...prepared.followUps, ...typeNotes(prepared.typesChecked, prepared.changes)];
   if (about.stage === 'dual-publish' && changes.length > 0 && !isPhp(about.file)) notes.push(otherBytes);
-  if (wantsCommit(options)) notes.push(...(await commitChange(context, options, changes, { ...about, answers })));
+  notes.push(...gitNotes);
   return report(context, options, { outcome, notes });
 }
 
@@ -97,9 +98,7 @@ export async function undoChange(
   if (proof.reasons.length > 0) return report(context, options, { outcome: refused(proof.reasons), notes: [] });
   const writes = options.write === true || wantsCommit(options);
   const changes = [...plan.changes, ...(writes ? recordSupportFiles(context, plan.changes) : [])];
-  if (wantsCommit(options)) await prepareCommit(context, options, changes);
-  const outcome = (writes ? diskSink(context.cwd) : dryRunSink(context.cwd)).apply(changes);
-  const about = { ...record, subject: `outbox: undo ${record.stage} ${record.name}`, force: undefined };
+  const { outcome, notes: gitNotes } = await applyChanges(context.cwd, options, changes, undoSummary(record));
   const notes = typeNotes(proof.typesChecked, changes);
   if (record.stage === 'inbox')
     notes.push(`'${record.name}' no longer drops duplicates. Do not deploy this while a relay delivers its messages.`);
@@ -107,7 +106,7 @@ export async function undoChange(
     notes.push(
       `What other code uses of this rewrite stays, in ${plan.kept.join(', ')}. It goes with the last undo that frees it.`,
     );
-  if (wantsCommit(options)) notes.push(...(await commitChange(context, options, changes, about)));
+  notes.push(...gitNotes);
   return report(context, options, { outcome, notes });
 }
 
@@ -131,80 +130,8 @@ function typeNotes(isChecked: boolean, changes: readonly Change[]): string[] {
   return [changes.some(({ file }) => /\.[cm]?tsx?$/.test(file)) ? uncheckedTypes : untyped];
 }
 
-function wantsCommit(options: ChangeOptions): boolean {
-  return options.commit === true || options.branch !== undefined || options.pr === true;
-}
-
 function refused(reasons: readonly Reason[]): ChangeOutcome {
   return { outcome: 'refused', reasons, files: [], patch: '' };
-}
-
-async function prepareCommit(
-  { cwd }: CommandContext,
-  options: ChangeOptions,
-  changes: readonly Change[],
-): Promise<void> {
-  if (!(await isRepository(cwd)))
-    throw new ToolError('The project is not in a git repository, so there is nothing to commit to.', {
-      code: 'not-a-repository',
-      hint: "Use '--write' alone.",
-    });
-  const files = changes.map(({ file }) => file);
-  if (options.allowDirty !== true && (await isDirty(cwd))) {
-    throw new ToolError('The work tree has changes that are not committed.', {
-      code: 'dirty-work-tree',
-      hint: "Commit them first, or pass '--allow-dirty' (only the rewritten files are committed).",
-    });
-  }
-  if (await isDirty(cwd, files)) {
-    throw new ToolError('A file that the rewrite changes has other changes that are not committed.', {
-      code: 'dirty-file',
-      hint: 'Commit them first: the commit of a rewrite holds nothing else.',
-      file: files[0] ?? '',
-    });
-  }
-  if (
-    options.pr === true &&
-    options.branch === undefined &&
-    ['main', 'master', 'develop'].includes((await currentBranch(cwd)) ?? '')
-  ) {
-    throw new UsageError('A pull request needs a branch of its own.', {
-      code: 'branch-needed',
-      hint: "Name one with '--branch <name>'.",
-    });
-  }
-  if (options.branch !== undefined) await createBranch(cwd, options.branch);
-}
-
-async function commitChange(
-  { cwd }: CommandContext,
-  options: ChangeOptions,
-  changes: readonly Change[],
-  about: ChangeSubject,
-): Promise<readonly string[]> {
-  const lines = [
-    ...(about.force === undefined ? [] : [`Gate passed by hand: ${about.force}`]),
-    ...Object.entries(about.answers ?? {}).map(([id, value]) => `Answer: ${id}=${value}`),
-  ];
-  const body = lines.length === 0 ? '' : `\n\n${lines.join('\n')}`;
-  const hash = await commit(
-    cwd,
-    changes.map(({ file }) => file),
-    `${about.subject}${body}`,
-  );
-  const notes = [`Committed ${hash.slice(0, 9)}: ${about.subject}`];
-  if (options.pr === true) notes.push(await pullRequest(cwd, (await currentBranch(cwd)) ?? options.branch ?? 'HEAD'));
-  return notes;
-}
-
-/** Pushes the branch and opens the pull request; where that can't be done from here, says how to. */
-async function pullRequest(cwd: string, branch: string): Promise<string> {
-  const remote = await pushRemote(cwd);
-  const missing = remote === null ? 'no remote can be told' : (await hasGh(cwd)) ? null : "'gh' is not installed";
-  if (remote === null || missing !== null)
-    return `No pull request was opened: ${missing ?? ''}. Open it with: git push --set-upstream ${shellWord(remote ?? 'origin')} ${shellWord(branch)} && gh pr create --fill`;
-  await push(cwd, remote, branch);
-  return `Pull request: ${await openPullRequest(cwd, branch)}`;
 }
 
 function report(

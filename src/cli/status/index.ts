@@ -17,7 +17,9 @@ export async function runStatus(options: StatusOptions): Promise<ExitCode> {
   const { analysis, facts: known } = await readProject(context, figures);
   noteNotRead(context, analysis);
   const evidence =
-    options.record === true ? recordFigures(context, figures, await checkConnector(context, options)) : known.evidence;
+    options.record === true
+      ? await recordFigures(context, options, figures, await checkConnector(context, options))
+      : known.evidence;
   const facts = { ...known, evidence };
   const progress = await readProgress(context, { analysis, facts });
   const { out } = context;

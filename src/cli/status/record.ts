@@ -2,17 +2,20 @@ import { UsageError } from '../../core/errors.js';
 import { displayName } from '../../schema/identifiers.js';
 import type { Figures, OutboxFigures } from '../../schema/operations/figures.js';
 import { addEvidence, evidenceFile, readEvidence, type EvidenceRecord } from '../../workspace/evidence.js';
-import { diskSink } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
+import { saveChanges } from '../git/save.js';
+import { figuresSummary } from '../git/summaries.js';
+import type { GitOptions } from '../options.js';
 
 export type NewRecord = Omit<EvidenceRecord, 'recordedAt' | 'by'>;
 
 /** Keeps what the database said: the gate of outbox-only takes it for a week. Returns all records. */
-export function recordFigures(
-  { cwd, workspace, config }: CommandContext,
+export async function recordFigures(
+  { cwd, out, workspace, config }: CommandContext,
+  options: GitOptions,
   figures: ReadonlyMap<string, Figures>,
   more: readonly NewRecord[],
-): readonly EvidenceRecord[] {
+): Promise<readonly EvidenceRecord[]> {
   const records = [...figures].flatMap(([service, { outbox, inbox }]): NewRecord[] => {
     if (service === '')
       throw new UsageError('Whose database it is must be known, to keep its figures.', {
@@ -41,7 +44,12 @@ export function recordFigures(
   const before = workspace.read(evidenceFile);
   let after = before;
   for (const record of [...records, ...more]) ({ after } = addEvidence({ read: () => after }, record));
-  diskSink(cwd).apply([{ file: evidenceFile, before, after }]);
+  await saveChanges(
+    { cwd, out },
+    { ...options, write: true },
+    [{ file: evidenceFile, before, after }],
+    figuresSummary([...figures.keys()]),
+  );
   return readEvidence({ read: () => after });
 }
 

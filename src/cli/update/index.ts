@@ -6,9 +6,11 @@ import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import { generatedFile, readGenerated, recordName, writeGenerated } from '../../workspace/generated.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import { resolveServices } from '../../workspace/services.js';
-import { diskSink, dryRunSink, type Change } from '../../workspace/sink.js';
+import type { Change } from '../../workspace/sink.js';
 import { assertServices, openContext, type CommandContext } from '../context.js';
 import { withExemptions } from '../exemptions.js';
+import { saveChanges } from '../git/save.js';
+import { updateSummary } from '../git/summaries.js';
 import type { UpdateOptions } from '../options.js';
 import { serviceNamed } from '../service.js';
 import { generatedLibraries } from './libraries.js';
@@ -32,9 +34,9 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
     options.write === true
       ? plans.map(({ service, generated }): Change => writeGenerated(workspace, service, generated))
       : [];
-  const sink = options.write === true ? diskSink(context.cwd) : dryRunSink(context.cwd);
+  const all = await withExemptions(context, [...plans.flatMap(({ changes }) => changes), ...records]);
   const outcome = {
-    ...sink.apply(await withExemptions(context, [...plans.flatMap(({ changes }) => changes), ...records])),
+    ...(await saveChanges(context, options, all, updateSummary())),
     reasons: [...plans.flatMap(({ reasons }) => reasons), ...moved],
   };
   report(context, options, outcome);

@@ -1,0 +1,58 @@
+import { ToolError, UsageError } from '../../core/errors.js';
+import { dirtyFiles, git, hasRevision, isRepository, succeeds } from '../../workspace/git.js';
+import type { GitOptions } from '../options.js';
+
+/** Throws if git could not commit these files by themselves. Changes nothing. */
+export async function assertCanCommit(cwd: string, options: GitOptions, files: readonly string[]): Promise<void> {
+  if (!(await isRepository(cwd)))
+    throw new ToolError('The project is not in a git repository, so there is nothing to commit to.', {
+      code: 'not-a-repository',
+      hint: "Run 'git init' first, or leave out '--commit', '--branch' and '--pr'.",
+    });
+  for (const ref of ['MERGE_HEAD', 'CHERRY_PICK_HEAD'])
+    if (await hasRevision(cwd, ref))
+      throw new ToolError('A merge or cherry-pick is in progress.', {
+        code: 'git-failed',
+        hint: 'Finish or abort it first.',
+      });
+  await assertClean(cwd, options, files);
+  if (!(await succeeds(cwd, ['var', 'GIT_AUTHOR_IDENT'])) || !(await succeeds(cwd, ['var', 'GIT_COMMITTER_IDENT'])))
+    throw new ToolError('git does not know your name and email address, so it cannot commit.', {
+      code: 'git-failed',
+      hint: "Set them with 'git config user.name <name>' and 'git config user.email <address>'.",
+    });
+  if (typeof options.branch === 'string') await assertNewBranch(cwd, options.branch);
+}
+
+async function assertClean(cwd: string, { allowDirty }: GitOptions, files: readonly string[]): Promise<void> {
+  const own = files.length === 0 ? [] : await dirtyFiles(cwd, files);
+  const all = allowDirty === true ? [] : await dirtyFiles(cwd);
+  if (all.length > 0)
+    throw new ToolError(`The work tree has uncommitted changes: ${listed(all)}.`, {
+      code: 'dirty-work-tree',
+      hint:
+        own.length > 0
+          ? `Commit or stash them first: this command changes ${listed(own)} too.`
+          : "Commit or stash them first, or pass '--allow-dirty' to leave them out of the commit.",
+    });
+  const [first] = own;
+  if (first === undefined) return;
+  throw new ToolError(`This command changes files that have uncommitted changes: ${listed(own)}.`, {
+    code: 'dirty-file',
+    hint: 'Commit or stash them first, so that the new commit holds nothing else.',
+    file: first.slice((await git(cwd, ['rev-parse', '--show-prefix'])).length),
+  });
+}
+
+async function assertNewBranch(cwd: string, name: string): Promise<void> {
+  const hint = "Give another name, or use '--branch' without one.";
+  if (!(await succeeds(cwd, ['check-ref-format', '--branch', name])))
+    throw new UsageError(`'${name}' is not a valid branch name.`, { code: 'bad-branch-name', hint });
+  if (await hasRevision(cwd, `refs/heads/${name}`))
+    throw new ToolError(`The branch '${name}' already exists.`, { code: 'git-failed', hint });
+}
+
+function listed(files: readonly string[]): string {
+  const names = files.slice(0, 3).map((file) => `'${file}'`);
+  return `${names.join(', ')}${files.length > 3 ? ` and ${files.length - 3} more` : ''}`;
+}

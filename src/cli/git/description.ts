@@ -1,0 +1,65 @@
+import { escapeControlCharacters } from '../../core/control-characters.js';
+
+/** Marks text that comes from the project or the user, so that it is never read as markup. */
+export type Quote = (text: string) => string;
+
+export interface Section {
+  readonly title: string;
+  /** One statement each. A section without any is left out. */
+  readonly lines: readonly string[];
+  /** Preformatted lines below them, not quoted. */
+  readonly block?: readonly string[];
+}
+
+/** What a commit and its pull request say about a change. */
+export interface Description {
+  readonly subject: string;
+  /** Words for the automatic branch name. */
+  readonly branch: string;
+  sections(quote: Quote): readonly Section[];
+}
+
+export function oneLine(text: string): string {
+  return escapeControlCharacters(text.replace(/\s*[\r\n]\s*/g, ' '));
+}
+
+export function commitMessage({ subject, sections }: Description): string {
+  const parts = filled(sections(oneLine)).map(({ title, lines, block = [] }) =>
+    [`${title}:`, ...lines.map(wrapItem), ...block.map((line) => `    ${oneLine(line)}`)].join('\n'),
+  );
+  return [oneLine(subject), ...parts].join('\n\n');
+}
+
+/** The description of a pull request, in Markdown. */
+export function pullRequestBody({ sections }: Description): string {
+  return filled(sections(codeSpan))
+    .flatMap(({ title, lines, block = [] }) => {
+      const fence = backticksFor(block.join(' '), 3);
+      const code = block.length === 0 ? [] : [[`${fence}text`, ...block.map(oneLine), fence].join('\n')];
+      return [`## ${title}`, lines.map((line) => `- ${line}`).join('\n'), ...code];
+    })
+    .join('\n\n');
+}
+
+function filled(sections: readonly Section[]): readonly Section[] {
+  return sections.filter(({ lines }) => lines.length > 0);
+}
+
+function codeSpan(text: string): string {
+  const ticks = backticksFor(text, 1);
+  const padding = ticks.length > 1 ? ' ' : '';
+  return `${ticks}${padding}${oneLine(text)}${padding}${ticks}`;
+}
+
+/** More backticks than the text has in a row, so that it cannot close its own span. */
+function backticksFor(text: string, least: number): string {
+  return '`'.repeat(Math.max(least, ...(text.match(/`+/g) ?? []).map((run) => run.length + 1)));
+}
+
+/** Scripts search the log for these lines, so they stay whole. */
+const record = /^(?:Answer|Gate passed by hand): /;
+
+function wrapItem(text: string): string {
+  if (record.test(text)) return text;
+  return `- ${(text.match(/\S.{0,69}(?=\s|$)|\S+/g) ?? []).join('\n  ')}`;
+}

@@ -1,0 +1,137 @@
+import { ToolError } from '../../core/errors.js';
+import type { ChangeOutcome } from '../../core/outcome.js';
+import { branchNameFor, branchPrefix, hasBranch, isMainBranch, rememberCheckout } from '../../workspace/branches.js';
+import { commit, createBranch, currentBranch, git, head, ignoredFiles } from '../../workspace/git.js';
+import { diskSink, dryRunSink, type Change } from '../../workspace/sink.js';
+import type { CommandContext } from '../context.js';
+import type { GitOptions } from '../options.js';
+import { assertCanCommit } from './checks.js';
+import { commitMessage, type Description } from './description.js';
+import { wantsCommit } from './flags.js';
+import { publishBranch } from './pull-request.js';
+
+export interface SaveOptions extends GitOptions {
+  readonly write?: boolean;
+  /** The branch that is checked out, perhaps detached, because the change builds on it. */
+  readonly stackedOn?: string;
+}
+
+export interface Saved {
+  readonly outcome: ChangeOutcome;
+  /** What was done in git. */
+  readonly notes: readonly string[];
+  /** The branch that was created. */
+  readonly branch?: string;
+}
+
+/** Like `applyChanges`, and prints the notes. They go to standard error, so JSON output stays one document. */
+export async function saveChanges(
+  { cwd, out }: Pick<CommandContext, 'cwd' | 'out'>,
+  options: SaveOptions,
+  changes: readonly Change[],
+  description: Description,
+): Promise<ChangeOutcome> {
+  const { outcome, notes } = await applyChanges(cwd, options, changes, description);
+  for (const note of notes) out.note(note);
+  return outcome;
+}
+
+/** For a command that must know before its other work that it will be able to commit. */
+export async function assertCanSave(cwd: string, options: GitOptions, files: readonly string[]): Promise<void> {
+  if (wantsCommit(options)) await assertCanCommit(cwd, options, files);
+}
+
+/** Previews, writes, commits, branches or opens a pull request, as the flags say. The checks come before any change. */
+export async function applyChanges(
+  cwd: string,
+  options: SaveOptions,
+  changes: readonly Change[],
+  description: Description,
+): Promise<Saved> {
+  if (!wantsCommit(options))
+    return { outcome: (options.write === true ? diskSink : dryRunSink)(cwd).apply(changes), notes: [] };
+  const preview = dryRunSink(cwd).apply(changes);
+  const files = preview.files.map(({ path }) => path);
+  if (files.length === 0) return { outcome: preview, notes: ['Nothing changed, so nothing was committed.'] };
+  await assertCanCommit(cwd, options, files);
+  const ignored = await ignoredFiles(cwd, files);
+  const tracked = files.filter((file) => !ignored.includes(file));
+  const notes = ignored.length === 0 ? [] : [`Not committed, because git ignores them: ${ignored.join(', ')}`];
+  const conflicted = changes.find(({ before, after }) => hasMarkers(after) && !hasMarkers(before));
+  if (conflicted !== undefined)
+    notes.push(`Nothing was committed: resolve the conflict in '${conflicted.file}', then commit by hand.`);
+  if (conflicted !== undefined || tracked.length === 0) return { outcome: diskSink(cwd).apply(changes), notes };
+
+  const start = options.stackedOn ?? (await currentBranch(cwd));
+  const branch = await newBranchName(cwd, options, description);
+  const { outcome, hash } = await writeAndCommit(cwd, branch, {
+    changes,
+    tracked,
+    message: commitMessage(description),
+  });
+  notes.push(`Committed ${hash.slice(0, 9)}${branch === null ? '' : ` on '${branch}'`}: ${description.subject}`);
+  if (options.pr === true) {
+    const branches = { head: branch ?? start ?? 'HEAD', base: branch === null ? null : start };
+    notes.push(...(await publishBranch(cwd, { ...branches, isStacked: options.stackedOn !== undefined }, description)));
+  }
+  return { outcome, notes, ...(branch === null ? {} : { branch }) };
+}
+
+function hasMarkers(text: string | null): boolean {
+  return /^<{7} [^]*^>{7} /m.test(text ?? '');
+}
+
+/** Whether the commit goes on a new branch. `--pr` stays on a feature branch of the user's. */
+export async function startsBranch(cwd: string, { branch, pr }: GitOptions): Promise<boolean> {
+  if (branch !== undefined) return true;
+  if (pr !== true) return false;
+  const current = await currentBranch(cwd);
+  return current === null || current.startsWith(branchPrefix) || isMainBranch(cwd, current);
+}
+
+async function newBranchName(cwd: string, options: GitOptions, description: Description): Promise<string | null> {
+  if (typeof options.branch === 'string') return options.branch;
+  if (!(await startsBranch(cwd, options))) return null;
+  const wanted = branchNameFor(description.branch);
+  let name = wanted;
+  for (let number = 2; await hasBranch(cwd, name); number++) name = `${wanted}-${number}`;
+  return name;
+}
+
+interface Commit {
+  readonly changes: readonly Change[];
+  readonly tracked: readonly string[];
+  readonly message: string;
+}
+
+/** A new branch whose commit fails, as when a hook rejects it, is taken back so that the command can be run again. */
+async function writeAndCommit(
+  cwd: string,
+  branch: string | null,
+  { changes, tracked, message }: Commit,
+): Promise<{ readonly outcome: ChangeOutcome; readonly hash: string }> {
+  const [goBack, start] = [await rememberCheckout(cwd), await head(cwd)];
+  if (branch !== null) await createBranch(cwd, branch);
+  try {
+    return { outcome: diskSink(cwd).apply(changes), hash: await commit(cwd, tracked, message) };
+  } catch (error) {
+    if (branch === null || start === null || (await head(cwd)) !== start) throw error;
+    await discard(cwd, tracked);
+    await goBack();
+    await git(cwd, ['branch', '--delete', '--force', branch]);
+    if (!(error instanceof ToolError) || error.code !== 'git-failed') throw error;
+    throw new ToolError(error.message, {
+      code: error.code,
+      hint: "The change and its branch were taken back. Fix what git reports and run the command again, or use '--write' to look at the files.",
+    });
+  }
+}
+
+/** These files were clean before they were written, so nothing of the user's is lost. */
+async function discard(cwd: string, files: readonly string[]): Promise<void> {
+  for (const file of files) {
+    // Only a file that git knows can be restored; one that was never written needs neither step.
+    await git(cwd, ['--literal-pathspecs', 'add', '--all', '--', file]).catch(() => '');
+    await git(cwd, ['--literal-pathspecs', 'restore', '--staged', '--worktree', '--', file]).catch(() => '');
+  }
+}

@@ -1,0 +1,76 @@
+import { version } from '../../workspace/package.js';
+import type { Description, Quote } from './description.js';
+
+// The descriptions of the commands that do not rewrite a handler or subscriber.
+
+function summary(subject: string, branch: string, lines: (quote: Quote) => readonly string[]): Description {
+  return { subject, branch, sections: (quote) => [{ title: 'What changes', lines: lines(quote) }] };
+}
+
+export function initSummary(file: string): Description {
+  return summary('outbox: add the outboxify configuration', 'init', (quote) => [
+    `${quote(file)} lists the detected services. The application does not read it.`,
+  ]);
+}
+
+export function planSummary(file: string): Description {
+  return summary('outbox: write the migration plan', 'plan', (quote) => [
+    `${quote(file)} lists the steps of the migration and which are done. No code changes.`,
+  ]);
+}
+
+export function baselineSummary(accepted: string): Description {
+  return summary('outbox: record the baseline', 'baseline', (quote) => [
+    `${accepted}. From now on, ${quote('outboxify check')} fails on a new dual write.`,
+  ]);
+}
+
+export function ciSummary(file: string, provider: string): Description {
+  return summary('outbox: run outboxify check in CI', 'ci', (quote) => [
+    `${quote(file)} runs ${quote('outboxify check')}.`,
+    ...(provider === 'gitlab' ? [`It takes effect once ${quote('.gitlab-ci.yml')} includes it.`] : []),
+    'Merge the baseline first: the job uses the one on the target branch.',
+  ]);
+}
+
+export function updateSummary(): Description {
+  return summary(`outbox: update generated code to outboxify ${version()}`, 'update', () => [
+    'The generated code is merged with the current templates. Edits made by hand are kept.',
+  ]);
+}
+
+export function migrationSummary(table: string, service: string, { isNew }: { readonly isNew: boolean }): Description {
+  const subject = `${table}: ${isNew ? 'add' : 'update'} the ${table} table of ${service}`;
+  return summary(subject, `${table}-table-${service}`, (quote) => [
+    `${isNew ? 'Adds' : 'Updates'} the ${table} table of ${quote(service)} and the code that goes with it.`,
+    'outboxify has not changed the database. Run any new migration before you deploy code that uses the table.',
+  ]);
+}
+
+export function relaySummary(service: string, kind: 'relay' | 'connector', force: string | undefined): Description {
+  return summary(`outbox: add the ${kind} of ${service}`, `${kind}-${service}`, (quote) => [
+    `Once deployed, the ${kind} publishes the events that ${quote(service)} stores in its outbox, at least once each.`,
+    'Deploy the inbox of every subscriber first: handlers in dual-publish still publish too, so events arrive twice.',
+    ...(force === undefined ? [] : [`Gate passed by hand: ${quote(force)}`]),
+  ]);
+}
+
+export function figuresSummary(services: readonly string[]): Description {
+  return summary(`outbox: record the figures of ${services.join(', ')}`, 'figures', () => [
+    'Records what the database reports about the outbox and inbox. The gate before outbox-only accepts these figures for a week.',
+  ]);
+}
+
+export function cutOverSummary(service: string, instant: string, marked: number): Description {
+  return summary(`outbox: record the cut-over of ${service}`, `cut-over-${service}`, (quote) => [
+    `Rows from before ${quote(instant)} are marked as delivered by the legacy publish (${marked} in this run).`,
+    'The database has already changed. Reverting this commit removes only the record.',
+  ]);
+}
+
+export function undoSummary({ stage, name }: { readonly stage: string; readonly name: string }): Description {
+  return summary(`outbox: undo ${stage} ${name}`, `undo-${stage}-${name}`, (quote) => [
+    `Restores ${quote(name)} as it was before its ${stage} rewrite.`,
+    ...(stage === 'inbox' ? ['It no longer drops duplicates. Do not deploy this while a relay delivers to it.'] : []),
+  ]);
+}
