@@ -28,6 +28,7 @@ import { followRoutes } from '../models/middleware/behind-routes.js';
 import { hookCompletions } from '../models/middleware/completed-jobs.js';
 import { pairsThroughFramework } from '../models/middleware/framework-calls.js';
 import { followHooks } from '../models/middleware/hooked-handlers.js';
+import { middlewareState } from '../models/middleware/middlewares.js';
 import { recordWrites, type SeenWrites } from '../models/orm/firing-writes.js';
 import { noteDecoratorHooks } from '../models/orm/hook-registrations.js';
 import { findHook, ormHooks, withHookedWrite } from '../models/orm/hooks.js';
@@ -499,6 +500,13 @@ function entryOf(state: InterpreterState, file: string, fact: FunctionFact): Ent
   return (
     find(fact.decorators, false) ??
     find(ofClass, true) ??
-    (isSubscriber(state, { file, id: fact.id }) ? 'subscriber' : 'unknown')
+    (isSubscriber(state, { file, id: fact.id }) ? 'subscriber' : isRoute(state, file, fact) ? 'http' : 'unknown')
   );
+}
+
+/** Whether a router was given the function: `router.post('/orders', place)`. */
+function isRoute(state: InterpreterState, file: string, fact: FunctionFact): boolean {
+  for (const { value } of middlewareState(state).routes.values())
+    if (value.file === file && value.id === fact.id) return true;
+  return false;
 }
