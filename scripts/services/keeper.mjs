@@ -16,6 +16,7 @@ import { sharedNats, startNats } from './nats.mjs';
 import { startBinlogMariadb, startMariadb } from './mariadb.mjs';
 import { startPgbouncer } from './pgbouncer.mjs';
 import { findStrippingNode } from './node.mjs';
+import { findChromium } from './chromium.mjs';
 import { findPhp } from './php.mjs';
 import { startEmbeddedPostgres, startLogicalPostgres, startPostgres } from './postgres.mjs';
 import { findPrisma } from './prisma.mjs';
@@ -57,6 +58,7 @@ export async function keep({ attached, onAddress }) {
     'POST /prisma': async () => ({ url: (await once('prisma', findPrisma)).url }),
     'POST /stripping-node': async () => ({ url: (await once('stripping-node', findStrippingNode)).url }),
     'POST /jest': async () => ({ url: (await once('jest', findJest)).url }),
+    'POST /chromium': async () => ({ url: (await once('chromium', findChromium)).url }),
     'POST /php': async () => ({ url: (await once('php', findPhp)).url }),
     'POST /promtool': async () => ({ url: (await once('promtool', findPromtool)).url }),
     'POST /rabbitmq': async () => ({ url: (await once('rabbitmq', sharedBroker)).url }),

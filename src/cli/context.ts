@@ -20,6 +20,8 @@ export interface CommandContext {
   readonly out: Ui;
   /** Name of the configuration file, for messages. */
   readonly configFile: string;
+  /** The files of `--subscribers`. */
+  readonly subscriberFiles?: readonly string[];
 }
 
 /** Opens the project that the options name: its configuration, files and the terminal. */
@@ -37,6 +39,7 @@ export async function openContext(options: CommonOptions): Promise<CommandContex
     config: completeConfig(draft, workspace),
     out,
     configFile: options.config ?? configFileName,
+    subscriberFiles: options.subscribers ?? [],
   };
 }
 

@@ -7,6 +7,7 @@ import { printable } from '../report/text.js';
 import { analyseProject } from './analyse.js';
 import { assertProject, assertServices, type CommandContext } from './context.js';
 import { neededFlags } from './migration/command.js';
+import { externalSubscribers } from './subscribers.js';
 
 /** Reads the code and tells how far the project is. */
 export interface ReadProject {
@@ -25,15 +26,18 @@ export async function readProject(
 }
 
 export function projectFacts(
-  { workspace, config }: CommandContext,
+  context: CommandContext,
   { result }: Analysis,
   figures?: ReadonlyMap<string, Figures>,
 ): ProjectFacts {
+  const { workspace, config, subscriberFiles } = context;
   return factsOf({
     workspace,
     config,
     result,
     evidence: readEvidence(workspace),
+    externalSubscribers: externalSubscribers(context),
+    subscriberFiles,
     now: Date.now(),
     migrationFlags: (service) =>
       neededFlags({ workspace, config, service, role: 'outbox', tool: null, database: null }),

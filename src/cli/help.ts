@@ -58,7 +58,12 @@ const texts: Readonly<Record<string, CommandText>> = {
     usage: 'scan [paths...] [flags]',
     about:
       'Reports every handler that writes to the database and publishes without one transaction over both.\nRuns none of your code and needs no installed dependencies. Exit code 1 when there are findings; a file that cannot be read is named.',
-    examples: ['scan', 'scan services/orders', 'scan --format sarif --output scan.sarif'],
+    examples: [
+      'scan',
+      'scan services/orders',
+      'scan --format html --output report.html',
+      'scan --format sarif --output scan.sarif',
+    ],
   },
   explain: {
     usage: 'explain <finding|handler|subscriber|rule> [flags]',
@@ -73,8 +78,8 @@ const texts: Readonly<Record<string, CommandText>> = {
   plan: {
     usage: 'plan [flags]',
     about:
-      'Writes OUTBOX-MIGRATION.md: what to do, in which order, most painful handler first.\nA second run changes only what changed and keeps what you wrote.',
-    examples: ['plan', 'plan --dry-run'],
+      'Writes OUTBOX-MIGRATION.md: an overview, then a checklist with the most important handler first.\nRun it again to update the file; your notes and ticks are kept.',
+    examples: ['plan', 'plan --dry-run', 'plan --subscribers billing-scan.json'],
   },
   migration: {
     usage: 'migration outbox|inbox [flags]',
@@ -122,7 +127,8 @@ const texts: Readonly<Record<string, CommandText>> = {
   },
   status: {
     usage: 'status [flags]',
-    about: 'Stage of every handler, gates, and live figures where a database can be reached. Read-only.',
+    about:
+      'Shows the stage and gates of every handler, and live figures if the database can be reached. Only --record writes a file.',
     examples: ['status', 'status --db "$DATABASE_URL"'],
   },
   check: {

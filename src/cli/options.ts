@@ -15,6 +15,8 @@ export interface CommonOptions {
   readonly color?: boolean;
   /** False with `--no-cache`: every file is parsed anew. */
   readonly cache?: boolean;
+  /** Scan files of other repositories, relative to the project. Only the commands with a gate take it. */
+  readonly subscribers?: readonly string[];
 }
 
 /** What every command that changes files takes. `commit`, `branch` and `pr` each imply writing. */
@@ -190,6 +192,8 @@ export const opsActions = ['lag', 'failed', 'show', 'retry', 'purge', 'cut-over'
 export type OpsAction = (typeof opsActions)[number];
 
 export interface OpsOptions extends DatabaseOptions, GitOptions {
+  /** Why the gate of the cut-over is overridden. */
+  readonly force?: string;
   readonly action: OpsAction;
   /** Ids of messages, for `show` and `retry`. */
   readonly ids: readonly string[];

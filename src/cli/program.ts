@@ -12,6 +12,7 @@ import { commandHelp, programHelp } from './help.js';
 import { opsActions } from './options.js';
 
 const dataFormats: readonly Format[] = ['pretty', 'json'];
+const commandsWithGates: readonly string[] = ['plan', 'status', 'rewrite', 'relay', 'ops'];
 
 /** The command line: declares commands and flags, and calls one function for each. `done` gets the exit code. */
 export function createProgram(done: (code: ExitCode) => void, commands: Commands = allCommands): Command {
@@ -35,6 +36,8 @@ export function createProgram(done: (code: ExitCode) => void, commands: Commands
   addWriting(program, commands, run);
   addOperating(program, commands, run);
   for (const command of program.commands) if (writingCommands.includes(command.name())) addGitFlags(command);
+  for (const command of [program, ...program.commands.filter((each) => commandsWithGates.includes(each.name()))])
+    command.option('--subscribers <file...>', "'scan --format json' files of repositories with more subscribers");
   for (const command of program.commands) command.configureHelp({ formatHelp: () => commandHelp(command) });
   for (const command of [program, ...program.commands]) {
     // Errors are thrown and printed in one place, with the exit code of a usage error.
@@ -222,6 +225,7 @@ function addOperating(program: Command, commands: Commands, run: Run): void {
     .option('--all', 'every failed message, for retry')
     .option('--type <message-type>', 'only messages of this type')
     .option('--before <instant>', 'instant of the cut-over, ISO 8601', toInstant)
+    .option('--force <why>', 'override the gate of the cut-over, and record the reason')
     .option('--days <n>', 'age from which rows are purged, or days to look back for parity', toCount)
     .option('--inbox-db <url...>', 'databases of subscribers, for parity')
     .option('--message-days <n>', 'days that the broker keeps a message, for the inbox', toCount)

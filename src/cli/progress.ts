@@ -6,11 +6,21 @@ import { createInboxPreview, createPreview } from './explain/preview.js';
 import type { ReadProject } from './facts.js';
 import { planFile } from './plan/index.js';
 
+/** Previews that the caller already has. They cache their results, which are slow to compute. */
+interface Previews {
+  readonly rewriteOf: Awaited<ReturnType<typeof createPreview>>;
+  readonly inboxOf: Awaited<ReturnType<typeof createInboxPreview>>;
+}
+
 /** How far the project is, and what can be done next. */
-export async function readProgress(context: CommandContext, { analysis, facts }: ReadProject): Promise<Progress> {
+export async function readProgress(
+  context: CommandContext,
+  { analysis, facts }: ReadProject,
+  known?: Previews,
+): Promise<Progress> {
   const { workspace } = context;
-  const preview = await createPreview(analysis, context);
-  const inboxPreview = await createInboxPreview(analysis, context);
+  const preview = known?.rewriteOf ?? (await createPreview(analysis, context));
+  const inboxPreview = known?.inboxOf ?? (await createInboxPreview(analysis, context));
   return {
     facts,
     hasConfig: workspace.read(configFileName) !== null,

@@ -9,6 +9,8 @@ export interface Config {
   readonly publishers: readonly WrapperConfig[];
   /** The project's own write wrappers. */
   readonly writers: readonly WrapperConfig[];
+  /** `scan --format json` files of other repositories, whose subscribers the gates check too. */
+  readonly subscribers?: readonly string[];
   /** Rules by name that must not hide findings in this project. */
   readonly disabledHeuristics?: readonly HeuristicId[];
   readonly tables: TablesConfig;

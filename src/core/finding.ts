@@ -184,6 +184,8 @@ export interface Subscriber extends Place {
   readonly via?: Span;
   /** It takes the messages of a subscription in a loop. Internal. */
   readonly isLoop?: boolean;
+  /** Set if it is in another repository: the scan file that lists it. Internal. */
+  readonly scanFile?: string;
   /** Whether it reaches a write. */
   readonly writes: boolean;
   /** The function. Internal. */

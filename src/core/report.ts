@@ -15,7 +15,7 @@ export interface SkippedFile {
 /** What is said of such a file, as a sentence. */
 export function passedOver({ message, reason }: SkippedFile): string {
   if (reason === 'internal-error') return message;
-  return `The file was passed over: ${message.replace(/\.$/, '')}.`;
+  return `The file was skipped: ${message.replace(/\.$/, '')}.`;
 }
 
 /** An import of code that belongs to the project's people and could not be read. */

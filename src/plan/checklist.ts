@@ -6,10 +6,11 @@ import { subscriberSubject } from '../core/subject.js';
 import { cutOverOf, hasOnlyConnector, type ProjectFacts, type ServiceFacts } from './facts.js';
 import { cutOver, gatesFor, inboxes, relayStable, type Gate } from './gates.js';
 import type { Block, Item, Line } from './document.js';
-import { eventOf, goesToExchange, type HandlerState } from './handlers.js';
+import { audienceOf } from './event-map.js';
+import type { HandlerState } from './handlers.js';
+import { code, text } from './markdown.js';
 import { storedSubscribers } from './next.js';
 import { gateReason } from './reasons.js';
-import { isNamed, subscribersOf } from './subscriptions.js';
 
 /** Whether the next rewrite of a handler is possible. */
 export interface RewriteVerdict {
@@ -28,6 +29,7 @@ export interface ChecklistInput {
 }
 
 const byHand = '*(by hand)*';
+const noRewrite = 'by hand, because outboxify cannot verify a rewrite';
 
 /** The way to the outbox as a list: per service, per handler and per event, with the commands. */
 export function checklist(input: ChecklistInput): readonly Block[] {
@@ -35,10 +37,10 @@ export function checklist(input: ChecklistInput): readonly Block[] {
   const services = facts.services.filter((service) => service.handlers.length > 0 || service.subscribers.length > 0);
   const events = [...new Set(facts.handlers.flatMap((handler) => handler.events))];
   return [
-    summary(facts.handlers),
+    summary,
     section('services', 'Services'),
     ...services.map((service) => serviceBlock(service, facts)),
-    section('handlers', 'Handlers, most painful first'),
+    section('handlers', 'Handlers, highest priority first'),
     ...facts.handlers.map((handler, index) =>
       handlerBlock(handler, handlerKey(handler, facts.handlers.slice(0, index), facts.handlers), input),
     ),
@@ -52,24 +54,21 @@ function section(key: string, title: string): Block {
   return { key, lines: [`## ${title}`] };
 }
 
-function summary(handlers: readonly HandlerState[]): Block {
-  const at = (stage: HandlerState['stage']): number => handlers.filter((handler) => handler.stage === stage).length;
-  return {
-    key: 'summary',
-    lines: [
-      `${command('plan')} keeps this list current: it ticks what code and evidence show. Text outside the marked blocks is yours, and so are`,
-      `lines within them that begin with \`>\`, and the ticks of lines that end in ${byHand}.`,
-      '',
-      `Handlers: ${at('legacy')} legacy, ${at('dual-publish')} dual-publish, ${at('outbox-only')} outbox-only.`,
-      '',
-      '1. For each service: the outbox table.',
-      '2. For each handler, from the top: dual-publish. The legacy publish goes on; nothing changes for subscribers.',
-      '3. For each event: the inbox of every subscriber.',
-      '4. For each service: the cut-over, then the relay.',
-      '5. For each handler, from the top: outbox-only, once its gates are met.',
-    ],
-  };
-}
+const summary: Block = {
+  key: 'summary',
+  lines: [
+    '## How to use this plan',
+    '',
+    `Run ${command('plan')} to update it: it ticks the steps that the code and the recorded evidence show as done.`,
+    `It keeps your text outside the marked blocks, your lines that begin with \`>\`, and your ticks on steps marked ${byHand}.`,
+    '',
+    '1. For each service: the outbox table.',
+    '2. For each handler, from the top: dual-publish. The legacy publish stays; nothing changes for subscribers.',
+    '3. For each event: the inbox of every subscriber.',
+    '4. For each service: the cut-over, then the relay.',
+    '5. For each handler, from the top: outbox-only, once its gates are met.',
+  ],
+};
 
 function serviceBlock(service: ServiceFacts, facts: ProjectFacts): Block {
   const { name } = service.config;
@@ -90,11 +89,11 @@ function tableItems(role: 'outbox' | 'inbox', service: ServiceFacts): readonly I
   const { hasCode, migration } = service[role];
   return [
     {
-      text: `${role} table: ${command(`migration ${role} --service ${shellWord(name)}${service.migrationFlags ?? ''} --write`)}`,
+      text: `${role} table: ${command(`migration ${role} --service ${shellWord(name)}${service.migrationFlags ?? ''} --commit`)}`,
       done: hasCode && migration !== null,
     },
     {
-      text: `${role} migration has run in production, and ${command(`check --service ${shellWord(name)} --db <url>`)} is content ${byHand}`,
+      text: `${role} migration has run in production, and ${command(`check --service ${shellWord(name)} --db <url>`)} passes ${byHand}`,
       done: null,
     },
   ];
@@ -105,7 +104,7 @@ function relayItems(service: ServiceFacts, facts: ProjectFacts): readonly Line[]
   const whole = { service: config.name, subscribers: storedSubscribers(service) };
   const stored = storedGate(service);
   const { name } = config;
-  const record = command(`status --service ${shellWord(name)} --db <url> --record`);
+  const record = command(`status --service ${shellWord(name)} --db <url> --record --commit`);
   const isStable = relayStable(whole, facts).reasons.length === 0;
   if (hasOnlyConnector(service))
     return [
@@ -114,11 +113,11 @@ function relayItems(service: ServiceFacts, facts: ProjectFacts): readonly Line[]
     ];
   return [
     {
-      text: `cut-over: ${command(`ops cut-over --service ${shellWord(name)} --write`)}`,
+      text: `cut-over: ${command(`ops cut-over --service ${shellWord(name)} --commit${gateFlags(facts)}`)}`,
       done: cutOverOf(facts, config.name) !== null,
     },
     ...gateLine(cutOverOf(facts, config.name) === null ? [stored, inboxes(whole, facts)] : []),
-    { text: `relay: ${command(`relay --service ${shellWord(name)} --write`)}`, done: hasRelay },
+    { text: `relay: ${command(`relay --service ${shellWord(name)} --commit${gateFlags(facts)}`)}`, done: hasRelay },
     ...gateLine(hasRelay ? [] : [stored, inboxes(whole, facts), cutOver(config.name, facts)]),
     { text: `relay runs in production, with its alerts ${byHand}`, done: null },
     { text: `relay stable: ${record}`, done: isStable },
@@ -130,7 +129,7 @@ function storedGate({ handlers }: ServiceFacts): Gate {
   const isMet = handlers.some(({ stage }) => stage !== 'legacy');
   return {
     id: 'stored-events',
-    title: 'a handler at dual-publish',
+    title: 'at least one handler at dual-publish',
     reasons: isMet ? [] : [gateReason('no-stored-events', 'No handler of the service stores its event yet.')],
   };
 }
@@ -172,6 +171,7 @@ function handlerBlock(handler: HandlerState, key: string, { facts, rewriteOf }: 
         verdict: handler.stage === 'dual-publish' ? verdictOf(handler, rewriteOf) : null,
         gates: gatesFor('outbox-only', handler, facts),
         isLater: first !== null,
+        flags: gateFlags(facts),
       }),
     ],
   };
@@ -202,20 +202,21 @@ interface Outlook {
   readonly questions?: readonly Question[];
   readonly gates: readonly Gate[];
   readonly isLater?: boolean;
+  readonly flags?: string;
 }
 
 function rewriteLines(
   handler: HandlerState,
   stage: 'dual-publish' | 'outbox-only',
-  { verdict, questions = [], gates, isLater = false }: Outlook,
+  { verdict, questions = [], gates, isLater = false, flags = '' }: Outlook,
 ): readonly Line[] {
   const order = ['legacy', 'dual-publish', 'outbox-only'];
   const done = order.indexOf(handler.stage) >= order.indexOf(stage);
-  if (isLater) return [{ text: `${stage}: once dual-publish is done by hand, this plan says how`, done }];
+  if (isLater) return [{ text: `${stage}: the command appears here once dual-publish is done`, done }];
   const how =
     verdict === null || done
-      ? command(`rewrite ${shellWord(handler.subject)} --to ${stage} --commit`)
-      : 'by hand, since no rewrite of it can be proved';
+      ? command(`rewrite ${shellWord(handler.subject)} --to ${stage} --commit${flags}`)
+      : noRewrite;
   const when = questions.length === 0 ? '' : `, once you have answered ${count(questions.length, 'question')}`;
   return [
     { text: `${stage}: ${how}${when}`, done },
@@ -227,14 +228,12 @@ function rewriteLines(
 
 function gateLine(gates: readonly Gate[]): readonly string[] {
   const open = gates.filter(({ reasons }) => reasons.length > 0);
-  return open.length === 0 ? [] : [`  Gate, not met: ${open.map(({ title }) => title).join(', ')}.`];
+  return open.length === 0 ? [] : [`  Waiting for: ${open.map(({ title }) => title).join(', ')}.`];
 }
 
 function eventBlock(event: string, { facts, inboxOf }: ChecklistInput): Block {
   const publishers = facts.handlers.filter((handler) => handler.events.includes(event));
-  const findings = publishers.flatMap((handler) => handler.findings).filter((finding) => eventOf(finding) === event);
-  const names = [event, ...findings.map(({ publish }) => publish.destination)];
-  const subscribers = subscribersOf({ names, goesToExchange: findings.some(goesToExchange) }, facts.subscribers);
+  const { all, named } = audienceOf(event, facts);
   return {
     key: `event ${plain(event)}`,
     lines: [
@@ -242,12 +241,38 @@ function eventBlock(event: string, { facts, inboxOf }: ChecklistInput): Block {
       '',
       `Published by ${publishers.map(({ label }) => code(label)).join(', ')}.`,
       '',
-      ...subscribers.flatMap((subscriber) =>
-        inboxLines(subscriber, facts.subscribers, { ...inboxOf(subscriber), isNamed: isNamed(names, subscriber) }),
+      ...all.flatMap((subscriber) =>
+        subscriber.scanFile === undefined
+          ? inboxLines(subscriber, facts.subscribers, { ...inboxOf(subscriber), isNamed: named.includes(subscriber) })
+          : externalLines(subscriber, named.includes(subscriber)),
       ),
       { text: `subscribers outside this repository ignore duplicates ${byHand}`, done: null },
     ],
   };
+}
+
+function externalLines(subscriber: Subscriber, isNamed: boolean): readonly Line[] {
+  const { name, scanFile = '', inbox, idempotent } = subscriber;
+  const how =
+    idempotent === undefined
+      ? 'add it in that repository, then refresh the scan file'
+      : `not needed: ${text(idempotent)}`;
+  return [
+    {
+      text: `inbox of ${code(name)} in ${code(scanFile)}${isNamed ? '' : condition(subscriber)}: ${how}`,
+      done: bearsCopies(subscriber),
+    },
+    ...(inbox
+      ? [
+          `  Its dropped duplicates cannot be counted from here: before outbox-only, check them with ${command('status')} there.`,
+        ]
+      : []),
+  ];
+}
+
+/** The callback of one of several queues has the name of the function around it, so its queue tells which one is meant. */
+function condition({ destination }: Subscriber): string {
+  return `, if ${destination === null ? 'it' : code(destination)} receives this event (the code does not show that)`;
 }
 
 function inboxLines(
@@ -255,10 +280,7 @@ function inboxLines(
   all: readonly Subscriber[],
   { possible, reasons, isNamed }: RewriteVerdict & { readonly isNamed: boolean },
 ): readonly Line[] {
-  // The callback of one of several queues has the name of the function around it: its queue tells which it is.
-  const unsure = isNamed
-    ? ''
-    : `, if ${subscriber.destination === null ? 'what it listens to' : code(subscriber.destination)} gets this event, which the code does not tell`;
+  const unsure = isNamed ? '' : condition(subscriber);
   const verdict = bearsCopies(subscriber) || possible ? undefined : reasons.find(({ code: id }) => id !== 'no-inbox');
   // It waits for another rewrite, and can be done behind that.
   const isLater = verdict?.code === 'publish-on';
@@ -267,7 +289,7 @@ function inboxLines(
       ? `not needed: ${text(subscriber.idempotent)}`
       : verdict === undefined || isLater
         ? command(`inbox ${shellWord(subscriberSubject(subscriber, all))} --commit`)
-        : 'by hand, since no rewrite of it can be proved';
+        : noRewrite;
   return [
     { text: `inbox of ${code(subscriber.name)}${unsure}: ${how}`, done: bearsCopies(subscriber) },
     ...(verdict === undefined ? [] : [`  ${isLater ? 'Not yet: ' : ''}${text(verdict.message)} (${verdict.code})`]),
@@ -278,13 +300,17 @@ function guard({ hasBaseline, notRead = null }: ChecklistInput): Block {
   return {
     key: 'guard',
     lines: [
-      '## Guard',
+      '## Prevent new dual writes',
       '',
-      { text: `baseline: ${command('check --update-baseline')}`, done: hasBaseline },
+      { text: `baseline: ${command('check --update-baseline --commit')}`, done: hasBaseline },
       { text: `${command('check')} runs in CI ${byHand}`, done: null },
       ...(notRead === null ? [] : ['', `This plan is incomplete. ${text(notRead)}`]),
     ],
   };
+}
+
+function gateFlags({ subscriberArgs }: ProjectFacts): string {
+  return subscriberArgs.map((arg) => ` ${shellWord(arg)}`).join('');
 }
 
 function command(args: string): string {
@@ -293,16 +319,6 @@ function command(args: string): string {
 
 function count(number: number, one: string): string {
   return `${number} ${one}${number === 1 ? '' : 's'}`;
-}
-
-/** Text on one line. */
-function text(value: string): string {
-  return escapeControlCharacters(value.replace(/\s+/g, ' ')).replace(/[<>]/g, (sign) => `\\${sign}`);
-}
-
-function code(value: string): string {
-  const line = escapeControlCharacters(value.replace(/[\u0000-\u001f\u007f-\u009f\u2028\u2029]+/g, ' '));
-  return line.includes('`') ? `\`\` ${line} \`\`` : `\`${line}\``;
 }
 
 /** Text within a marker: it can't end the comment. */

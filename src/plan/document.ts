@@ -1,6 +1,6 @@
 import { ToolError } from '../core/errors.js';
-import { invocation } from '../core/invocation.js';
 import { withLineEndsOf } from '../core/line-ends.js';
+import { identity } from './line-identity.js';
 
 /** One line with a box. */
 export interface Item {
@@ -57,11 +57,11 @@ function parse(text: string, file: string): readonly Segment[] {
     if (key !== undefined) {
       if (open !== null) throw markerError(file, open.line, `'${begin(open.key)}' has no '${end}'`);
       if (segments.some((segment) => segment.kind === 'block' && segment.key === key))
-        throw markerError(file, index + 1, `'${begin(key)}' stands there twice`);
+        throw markerError(file, index + 1, `'${begin(key)}' appears twice`);
       segments.push({ kind: 'text', lines });
       [open, lines] = [{ key, line: index + 1 }, []];
     } else if (line.trimEnd() === end) {
-      if (open === null) throw markerError(file, index + 1, `'${end}' ends nothing`);
+      if (open === null) throw markerError(file, index + 1, `'${end}' has no begin marker`);
       segments.push({ kind: 'block', key: open.key, lines });
       [open, lines] = [null, []];
     } else {
@@ -71,7 +71,7 @@ function parse(text: string, file: string): readonly Segment[] {
   if (open !== null) throw markerError(file, open.line, `'${begin(open.key)}' has no '${end}'`);
   segments.push({ kind: 'text', lines });
   if (segments.length === 1) {
-    throw new ToolError(`'${file}' is not a plan of outboxify: it has no line '${begin('…')}'.`, {
+    throw new ToolError(`'${file}' is not an outboxify plan: it has no line '${begin('…')}'.`, {
       code: 'file-exists',
       hint: "Move it away, or name another file with '--output <file>'.",
       file,
@@ -81,9 +81,9 @@ function parse(text: string, file: string): readonly Segment[] {
 }
 
 function markerError(file: string, line: number, what: string): ToolError {
-  return new ToolError(`'${file}' can't be kept current: ${what} (line ${line}).`, {
+  return new ToolError(`'${file}' cannot be updated: ${what} (line ${line}).`, {
     code: 'bad-markers',
-    hint: 'Mend the markers, or move the file away to have it written afresh.',
+    hint: 'Fix the markers, or move the file away to get a new plan.',
     file,
     line,
   });
@@ -186,12 +186,4 @@ function take(notes: Map<string, string[]>, anchor: string): readonly string[] {
 
 function isNote(line: string): boolean {
   return /^\s*>/.test(line);
-}
-
-/** A line without its tick, and with the commands of release 0.1.0 spelled as they are now. */
-function identity(line: string): string {
-  return line
-    .replace(/^- \[[ xX]\] /, '')
-    .replaceAll('npx outboxify ', `${invocation} `)
-    .trimEnd();
 }

@@ -48,7 +48,12 @@ export interface ProjectFacts {
   readonly services: readonly ServiceFacts[];
   /** Most painful first. */
   readonly handlers: readonly HandlerState[];
+  /** Those of this repository. A handler's own list also has the external ones. */
   readonly subscribers: readonly Subscriber[];
+  /** Those of other repositories. */
+  readonly externalSubscribers: readonly Subscriber[];
+  /** `--subscribers` and its files, if the flag was given: suggested commands that have a gate must repeat it. */
+  readonly subscriberArgs: readonly string[];
   /** How the inbox table names each subscriber. */
   readonly consumers: ReadonlyMap<Subscriber, string>;
   readonly evidence: readonly EvidenceRecord[];
@@ -64,6 +69,8 @@ export interface FactsInput {
   readonly result: ScanResult;
   readonly evidence: readonly EvidenceRecord[];
   readonly figures?: ReadonlyMap<string, Figures>;
+  readonly externalSubscribers?: readonly Subscriber[];
+  readonly subscriberFiles?: readonly string[] | undefined;
   readonly migrationFlags?: (service: ServiceConfig) => string;
   readonly now: number;
 }
@@ -74,11 +81,13 @@ export function factsOf({
   result,
   evidence,
   figures = new Map(),
+  externalSubscribers = [],
+  subscriberFiles = [],
   migrationFlags,
   now,
 }: FactsInput): ProjectFacts {
   const services = resolveServices(workspace, config);
-  const handlers = handlersOf(result, services);
+  const handlers = handlersOf({ ...result, subscribers: [...result.subscribers, ...externalSubscribers] }, services);
   return {
     services: services.map((service) => ({
       config: service,
@@ -97,6 +106,8 @@ export function factsOf({
     })),
     handlers,
     subscribers: result.subscribers,
+    externalSubscribers,
+    subscriberArgs: subscriberFiles.length === 0 ? [] : ['--subscribers', ...subscriberFiles],
     evidence,
     figures,
     now,
@@ -198,7 +209,20 @@ export function connectorProblem(facts: ProjectFacts, service: string): string |
   return record.details['problem'] === undefined ? null : String(record.details['problem']);
 }
 
-/** What is known of the copies that a consumer's inbox turned away. Undefined: nothing. */
+/** Whether a service's database was read, now or within the last week. An inbox without rows leaves no figures of its own. */
+export function hasFigures(facts: ProjectFacts, service: string): boolean {
+  return (
+    facts.figures.has(service) ||
+    facts.evidence.some(
+      (record) =>
+        record.service === service &&
+        ['inbox-figures', 'outbox-figures'].includes(record.kind) &&
+        isRecent(facts, record),
+    )
+  );
+}
+
+/** What is known of the duplicates that a consumer's inbox dropped. Undefined: nothing. */
 export function consumerFigures(
   facts: ProjectFacts,
   consumer: string,

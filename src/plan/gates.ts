@@ -8,6 +8,7 @@ import {
   connectorProblem,
   consumerFigures,
   cutOverOf,
+  hasFigures,
   hasOnlyConnector,
   outboxFigures,
   serviceFacts,
@@ -92,7 +93,7 @@ export function outboxTable(service: string, facts: ProjectFacts): Gate {
 function outboxTableReasons(service: string, facts: ProjectFacts): readonly Reason[] {
   const known = serviceFacts(facts, service);
   const command = `${invocation} migration outbox --service ${shellWord(service)}${known?.migrationFlags ?? ''} --write`;
-  if (known === null) return [gateReason('no-service', 'The handler belongs to no service of outboxify.json.')];
+  if (known === null) return [gateReason('no-service', 'The handler is not in any service listed in outboxify.json.')];
   if (!known.outbox.hasCode)
     return [
       gateReason(
@@ -124,20 +125,33 @@ export function inboxes({ subscribers }: Pick<HandlerState, 'subscribers'>, fact
     reasons: open.map((subscriber) =>
       gateReason(
         'subscriber-without-inbox',
-        `'${subscriber.name}' (${subscriber.file}:${subscriber.line}) ${subscriber.destination === null ? 'may subscribe to the event' : `subscribes to '${subscriber.destination}'`} and has no inbox: ${inboxRemedy(subscriber, facts.subscribers)}.`,
+        `${describeSubscriber(subscriber)} ${subscriber.destination === null ? 'may subscribe to the event' : `subscribes to '${subscriber.destination}'`} and has no inbox: ${inboxRemedy(subscriber, facts.subscribers)}.`,
       ),
     ),
   };
 }
 
+/** `'Mail.onPlaced' (src/mail.ts:9)`, with the scan file if it is in another repository. */
+export function describeSubscriber({ name, file, line, scanFile }: Subscriber): string {
+  return `'${name}' (${file}:${line}${scanFile === undefined ? '' : `, listed in ${scanFile}`})`;
+}
+
+/** The gate cannot count the duplicates of these subscribers: their inbox is in another repository's database. */
+export function uncountedNote(subscribers: readonly Subscriber[]): string | null {
+  const uncounted = subscribers.filter(({ scanFile, inbox }) => scanFile !== undefined && inbox);
+  if (uncounted.length === 0) return null;
+  return `Dropped duplicates cannot be counted from here for ${uncounted.map(describeSubscriber).join(', ')}. Before outbox-only, check that '${invocation} status --db <url>' shows some in that repository.`;
+}
+
 /** How a subscriber gets its inbox: by a command, or by hand where no codemod is for its bus. `beside`: the folder of its service, where that is another. */
 export function inboxRemedy(subscriber: Subscriber, all: readonly Subscriber[], beside?: string): string {
+  if (subscriber.scanFile !== undefined)
+    return `add one in its repository and deploy it, then refresh '${subscriber.scanFile}' with a new scan`;
   const writes = (subscriber.unguardedWrites ?? []).map(({ file, line }) => `${file}:${line}`);
   const isPhp = subscriber.file.endsWith('.php');
-  if (writes.length > 0 && isPhp)
-    return `move what it writes at ${writes.join(', ')} into the callback of 'handleOnce'`;
+  if (writes.length > 0 && isPhp) return `move its writes at ${writes.join(', ')} into the callback of 'handleOnce'`;
   if (writes.length > 0)
-    return `move what it writes at ${writes.join(', ')} behind 'isFirstDelivery', into that transaction`;
+    return `move its writes at ${writes.join(', ')} after 'isFirstDelivery', into the same transaction`;
   if (hasInboxCodemod(subscriber))
     return `run '${invocation} inbox ${shellWord(subscriberSubject(subscriber, all))} --write${beside === undefined ? '' : ` --cwd ${shellWord(beside)}`}'`;
   if (isPhp) return "wrap its work in 'Inbox::handleOnce', by hand";
@@ -217,7 +231,7 @@ function relayReasons(service: string, facts: ProjectFacts): readonly Reason[] {
       ? [
           gateReason(
             'failed-rows',
-            `${failed} rows of '${service}' have failed: '${invocation} ops failed --service ${shellWord(service)}' says why.${known?.config.orm === 'doctrine' ? '' : " An event that no queue takes, which the legacy publish dropped, needs 'options: { mandatory: false }' in its route."}`,
+            `${failed} ${failed === 1 ? 'row' : 'rows'} of '${service}' failed: '${invocation} ops failed --service ${shellWord(service)}' shows why.${known?.config.orm === 'doctrine' ? '' : " If no queue is bound for an event, the legacy publish dropped it silently; to keep that behaviour, set 'options: { mandatory: false }' in its route."}`,
           ),
         ]
       : []),
@@ -225,28 +239,33 @@ function relayReasons(service: string, facts: ProjectFacts): readonly Reason[] {
       ? [
           gateReason(
             'relay-lag',
-            `The oldest pending row of '${service}' waits for ${Math.round(lag)} s; at most ${largestLagSeconds} s are allowed.`,
+            `The oldest pending row of '${service}' has waited ${Math.round(lag)} s; the limit is ${largestLagSeconds} s.`,
           ),
         ]
       : []),
   ];
 }
 
-/** Both paths deliver while a handler is at dual-publish: an inbox that has turned no copy away has not seen the relay's. */
+/** At dual-publish both paths deliver, so an inbox that has dropped no duplicate has not seen the relay's messages. */
 function duplicateReasons({ subscribers }: Pick<HandlerState, 'subscribers'>, facts: ProjectFacts): readonly Reason[] {
   return subscribers
-    .filter(({ inbox }) => inbox)
+    .filter(({ inbox, scanFile }) => inbox && scanFile === undefined)
     .flatMap((subscriber): Reason[] => {
       const consumer = facts.consumers.get(subscriber) ?? subscriber.name;
       const figures = consumerFigures(facts, consumer);
       const service = facts.services.find(({ subscribers: own }) => own.includes(subscriber))?.config.name ?? '';
-      if (figures === undefined) return [unknownFigures(service, `the inbox of '${consumer}'`)];
+      if (figures === undefined)
+        return [
+          hasFigures(facts, service)
+            ? noMessages(service, consumer)
+            : unknownFigures(service, `the inbox of '${consumer}'`),
+        ];
       return figures.duplicates > 0 || (figures.messages > 0 && mayDropCopies(subscriber))
         ? []
         : [
             gateReason(
               'no-duplicates',
-              `The inbox of '${consumer}' has turned no copy away: the relay's messages do not reach it.`,
+              `The inbox of '${consumer}' has not dropped a duplicate yet, so nothing shows that the relay's messages reach it.`,
             ),
           ];
     });
@@ -257,9 +276,16 @@ function mayDropCopies({ bus, destination }: Subscriber): boolean {
   return bus === 'bullmq' || bus === 'nats' || (bus === 'aws-sqs' && (destination?.endsWith('.fifo') ?? true));
 }
 
+function noMessages(service: string, consumer: string): Reason {
+  return gateReason(
+    'no-figures',
+    `'${consumer}' had not processed a message through its inbox when the database of '${service}' was last read. Run the inbox migration, deploy the subscriber and wait for an event, then run '${invocation} status --service ${shellWord(service)} --db <url> --record' again.`,
+  );
+}
+
 function unknownFigures(service: string, what: string): Reason {
   return gateReason(
     'no-figures',
-    `Nothing is known of ${what}: run '${invocation} status --service ${shellWord(service)} --db <url> --record'.`,
+    `There are no figures from the last week for ${what}: run '${invocation} status --service ${shellWord(service)} --db <url> --record'.`,
   );
 }

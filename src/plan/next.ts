@@ -4,6 +4,7 @@ import { labelOf, subscriberSubject } from '../core/subject.js';
 import { cutOverOf, hasOnlyConnector, type ProjectFacts, type ServiceFacts } from './facts.js';
 import { cutOver, gateFor, inboxes, outboxTable, relayStable } from './gates.js';
 import type { HandlerState } from './handlers.js';
+import { withSubscriberArgs } from './subscriber-args.js';
 
 export type StepId =
   | 'init'
@@ -105,7 +106,7 @@ export function nextSteps(progress: Progress): readonly Step[] {
         .map((service) => withDatabase(service, ['status'], ['--record'])),
     ),
     step('outbox-only', rewritable(progress, 'dual-publish', 'outbox-only')),
-  ].filter((found) => found !== null);
+  ].flatMap((found) => (found === null ? [] : withSubscriberArgs(found, facts)));
 }
 
 /** Services in the order of their most painful handler. */

@@ -32,7 +32,7 @@ export function renderMarkdown(result: ScanResult): string {
   }
   if ((result.outboxes ?? []).length > 0)
     parts.push(
-      '## Outboxes and inboxes that are there',
+      '## Existing outboxes and inboxes',
       (result.outboxes ?? []).map((outbox) => `- ${escapeText(outboxSentence(outbox))}`).join('\n'),
     );
   if (result.unresolved.length > 0) {
@@ -41,11 +41,11 @@ export function renderMarkdown(result: ScanResult): string {
       code(text),
       cell(hint),
     ]);
-    parts.push('## Not resolved', table(['where', 'call', 'what would resolve it'], rows));
+    parts.push('## Unresolved calls', table(['where', 'call', 'how to resolve it'], rows));
   }
   if (result.skipped.length > 0) {
     parts.push(
-      `## ${count(result.skipped.length, 'file')} passed over`,
+      `## ${count(result.skipped.length, 'file')} skipped`,
       table(
         ['file', 'why'],
         result.skipped.map(({ file, message }) => [code(file), cell(message)]),

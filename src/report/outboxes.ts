@@ -6,8 +6,8 @@ import { count } from './figures.js';
 export function outboxSentence({ role, name, declared, inserts, relays, guards }: OutboxSeen): string {
   const where = declared === null ? '' : ` (${declared.file}:${declared.line})`;
   if (role === 'inbox')
-    return `Inbox '${name}'${where}: ${guards.length === 0 ? 'nothing seen that asks it' : `asked at ${placesOf(guards)}`}.`;
-  return `Outbox '${name}'${where}: ${inserts.length === 0 ? 'nothing seen that stores' : `stored at ${placesOf(inserts)}`}, ${relays.length === 0 ? 'no relay seen' : `published by ${placesOf(relays)}`}.`;
+    return `Inbox '${name}'${where}: ${guards.length === 0 ? 'no use of it found' : `checked at ${placesOf(guards)}`}.`;
+  return `Outbox '${name}'${where}: ${inserts.length === 0 ? 'no insert found' : `stored at ${placesOf(inserts)}`}, ${relays.length === 0 ? 'no relay found' : `published by ${placesOf(relays)}`}.`;
 }
 
 /** One place as it is, several as their number. */

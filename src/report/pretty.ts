@@ -253,14 +253,13 @@ function summary(result: ScanResult, { style }: PrettyOptions): string {
   }
   for (const remark of remarksOf(result)) lines.push(style.yellow(printable(remark)));
   for (const { file, message } of result.skipped.slice(0, 5))
-    lines.push(style.yellow(`Passed over: ${printable(file)} (${printable(message)}).`));
-  if (result.skipped.length > 5)
-    lines.push(style.yellow(`Passed over: ${count(result.skipped.length - 5, 'more file')}.`));
+    lines.push(style.yellow(`Skipped: ${printable(file)} (${printable(message)}).`));
+  if (result.skipped.length > 5) lines.push(style.yellow(`Skipped: ${count(result.skipped.length - 5, 'more file')}.`));
   for (const outbox of (result.outboxes ?? []).slice(0, 5)) lines.push(style.dim(printable(outboxSentence(outbox))));
-  if ((result.outboxes ?? []).length > 0) lines.push(style.dim('What is known to go wrong with them: outboxify check'));
+  if ((result.outboxes ?? []).length > 0) lines.push(style.dim('To check them for known problems: outboxify check'));
   if (result.beside !== null && result.beside.files > 0)
     lines.push(
-      style.dim(`Read with it: ${count(result.beside.files, 'file')} beside this folder, in '${result.beside.root}'.`),
+      style.dim(`Also read: ${count(result.beside.files, 'file')} outside this folder, in '${result.beside.root}'.`),
     );
   if (result.findings.length > 0) lines.push('Next: outboxify plan');
   const notRead = notReadSentence(listNotRead(result));

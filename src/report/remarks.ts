@@ -23,7 +23,7 @@ export function remarksOf({
     );
   if (beside !== null && beside.findings > 0) {
     remarks.push(
-      `${count(beside.findings, 'dual write')} of code beside this folder, which it uses, ${beside.findings === 1 ? 'is' : 'are'} not shown here: outboxify scan --cwd ${shellWord(beside.root)}`,
+      `${count(beside.findings, 'dual write')} in imported code outside this folder ${beside.findings === 1 ? 'is' : 'are'} not shown here: outboxify scan --cwd ${shellWord(beside.root)}`,
     );
   }
   return remarks;
@@ -36,6 +36,6 @@ function stackRemarks({ hasOrm, unsupported, supported }: StacksSeen, hasPublish
     );
   if (hasOrm || !hasPublish) return [];
   return [
-    `No ORM was found. Supported: ${supported.join(', ')}. Other writes are not seen, so no publish is known to be safe: name what writes under 'writers' in outboxify.json.`,
+    `No ORM was found. Supported: ${supported.join(', ')}. Other writes are not seen, so no publish is known to be safe: list your write functions under 'writers' in outboxify.json.`,
   ];
 }

@@ -18,7 +18,7 @@ export const findingRules: Readonly<Record<FindingKind, RuleText>> = {
     title: 'The write is committed before the publish',
     problem:
       'The handler commits to the database and publishes afterwards. A crash, a deployment or a broker that is down between the two loses the event.',
-    pain: 'The state is there and every other service goes on without it. No log says so: the process that would have written the line is gone.',
+    pain: 'The change is saved, but no other service learns of it. Nothing is logged, because the process that would log it has died.',
     cure: 'Store the event in the outbox within the transaction of the write, and let the relay publish it.',
   },
   'phantom-event': {
@@ -32,22 +32,20 @@ export const findingRules: Readonly<Record<FindingKind, RuleText>> = {
 };
 
 export const safeReasons: Readonly<Record<SafeReason, string>> = {
-  'no-write': 'No write is reached by the functions that reach this publish.',
+  'no-write': 'No function that reaches this publish also reaches a write.',
   'exclusive-branches':
-    'The write and the publish stand in branches that exclude each other, or in tasks apart from each other, and in no loop that could take both.',
+    'The write and the publish are in mutually exclusive branches or in separate tasks, and no loop can run both.',
   'same-transaction': 'The queue lives in the database and joins the transaction of the write.',
   'outbox-store': 'The event is stored in the outbox with the write, and only there.',
   relay: "The publish is the relay's own.",
   'request-reply': 'Request and reply: the caller waits for the result, and sees a failure.',
   'never-sent':
-    "A request is sent when somebody subscribes to its reply, and nobody does: nothing leaves the process. Wait for it, 'await lastValueFrom(…)', or call '.subscribe()'.",
-  retry: 'The message that is being handled is sent again because that has failed: the broker keeps it until then.',
-  'fixed-schedule':
-    'A job that runs again and again, which the code itself fixes: starting the service once more makes the same.',
-  'start-up':
-    'The write and the publish are two steps of the start of a service, which takes both again when it is started once more.',
+    "The request is sent only when something subscribes to its reply, and nothing does. To send it, use 'await lastValueFrom(…)' or call '.subscribe()'.",
+  retry: 'It resends a message whose handling failed; the broker keeps the original until then.',
+  'fixed-schedule': 'It registers a repeating job that is fixed in the code, so a restart registers it again.',
+  'start-up': 'The write and the publish are start-up steps, and a restart repeats both.',
   'observed-only':
-    'All that its subscribers do is to look on: they log, measure, keep a cache or push to browsers; or nobody listens to what a helper tells of its own state.',
+    "Its subscribers only log, measure, cache or push to browsers; or it reports a helper's own state and has no listener.",
   test: 'In a test.',
 };
 
@@ -55,7 +53,7 @@ export const stageTexts: Readonly<Record<Stage, string>> = {
   legacy: 'The handler writes and publishes; nothing is stored in the outbox.',
   'dual-publish':
     'The event is stored in the outbox with the write, and the legacy publish still sends the same event.',
-  'outbox-only': 'The event is stored in the outbox with the write; the relay is all that publishes it.',
+  'outbox-only': 'The event is stored in the outbox with the write; only the relay publishes it.',
 };
 
 /** Markdown for code hosts that show help beside an alert. */

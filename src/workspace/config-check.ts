@@ -127,6 +127,7 @@ const config = object<Partial<ConfigText>>({
   exclude: list(text),
   publishers: list(wrapper),
   writers: list(wrapper),
+  subscribers: list(text),
   disabledHeuristics: list(heuristicId),
   tables: (value, at) => ({ outbox: 'outbox', inbox: 'inbox', schema: null, ...tables(value, at) }),
   services: list(service),

@@ -123,7 +123,7 @@ function textReader({
         return {
           file,
           reason: 'too-large',
-          message: `${(stats.size / 1024 / 1024).toFixed(1)} MB; files over 2 MB are passed over`,
+          message: `${(stats.size / 1024 / 1024).toFixed(1)} MB; files over 2 MB are skipped`,
         };
       }
       const bytes = readFileSync(absolute);

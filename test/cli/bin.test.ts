@@ -194,7 +194,7 @@ describe('bad input is exit code 2 with a clear error, and writes nothing', () =
     chmodSync(root, 0o755);
     chmodSync(path.join(root, 'src/secret.ts'), 0o000);
     const result = await asProcess(['scan'], { cwd: root, uid: nobody });
-    expect(result).toMatchObject({ code: 1, stdout: expect.stringContaining('Passed over: src/secret.ts (EACCES).') });
+    expect(result).toMatchObject({ code: 1, stdout: expect.stringContaining('Skipped: src/secret.ts (EACCES).') });
   });
 });
 
@@ -219,7 +219,7 @@ describe('what could not be read is no clean result', () => {
     expect(await outboxify(['scan'], { cwd: root })).toMatchObject({
       code: 0,
       stdout: expect.stringMatching(
-        /^In what could be read, no handler can lose an event[\s\S]*Passed over: src\/broken\.ts/,
+        /^In what could be read, no handler can lose an event[\s\S]*Skipped: src\/broken\.ts/,
       ),
     });
     expect((await outboxify(['status'], { cwd: root })).stderr).toContain('Not read: src/broken.ts:1');
@@ -256,9 +256,7 @@ describe('what could not be read is no clean result', () => {
     chmodSync(path.join(root, 'src/locked'), 0o755);
     expect(code).toBe(1);
     expect(stdout).toContain('src/gone.ts:1  file-not-read');
-    expect(stdout).toContain(
-      "src/locked:1  file-not-read\n  The file was passed over: the folder can't be read: EACCES",
-    );
+    expect(stdout).toContain("src/locked:1  file-not-read\n  The file was skipped: the folder can't be read: EACCES");
   });
 
   test('a baseline is not written without the file, and does not call gone what the file held', async () => {
@@ -350,7 +348,7 @@ describe('scan', () => {
     });
     const result = await outboxify(['scan'], { cwd: root });
     expect(result.code).toBe(1);
-    expect(result.stdout).toContain('Passed over: src/generated.ts (5.0 MB; files over 2 MB are passed over).');
+    expect(result.stdout).toContain('Skipped: src/generated.ts (5.0 MB; files over 2 MB are skipped).');
     expect(result.stdout).toContain('src/broken.ts');
     const { unresolved } = JSON.parse((await outboxify(['scan', '--format', 'json'], { cwd: root })).stdout);
     expect(unresolved).toContainEqual(expect.objectContaining({ file: 'src/generated.ts', text: 'too-large' }));

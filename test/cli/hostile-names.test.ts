@@ -52,7 +52,7 @@ describe.skipIf(process.platform === 'win32')('control characters in names and c
     );
     expect(plan + json).not.toMatch(controlCharacter);
     expect(JSON.parse(json).findings[0].handler.file).toBe(`src/order${controls}.service.ts`);
-    expect((await outboxify(['plan'], { cwd })).stdout).toContain('is current');
+    expect((await outboxify(['plan'], { cwd })).stdout).toContain('is up to date');
   });
 });
 

@@ -65,9 +65,9 @@ test('a member of a workspace is scanned with the libraries that it uses, and re
   const text = await outboxify(['scan'], { cwd });
   expect(text).toMatchObject({ code: 1, stderr: '' });
   expect(text.stdout).toContain('1 handler can lose an event.');
-  expect(text.stdout).toContain("Read with it: 3 files beside this folder, in '../..'.");
+  expect(text.stdout).toContain("Also read: 3 files outside this folder, in '../..'.");
   expect(text.stdout).toContain(
-    '1 dual write of code beside this folder, which it uses, is not shown here: outboxify scan --cwd ../..',
+    '1 dual write in imported code outside this folder is not shown here: outboxify scan --cwd ../..',
   );
   expect(text.stdout).not.toContain('broken.ts');
   expect(handlers((await outboxify(['scan', '--format', 'json'], { cwd })).stdout)).toEqual([

@@ -24,15 +24,15 @@ describe('plan', () => {
     expect(await run(root, ['plan'])).toMatch(/^Wrote OUTBOX-MIGRATION\.md: 0 of \d+ steps are done\.$/m);
     const before = read(root, 'OUTBOX-MIGRATION.md');
     expect(before).toContain(
-      '- [ ] outbox table: `npx --no-install outboxify migration outbox --service orders --write`',
+      '- [ ] outbox table: `npx --no-install outboxify migration outbox --service orders --commit`',
     );
     expect(before).toContain(
-      '- [ ] dual-publish: `npx --no-install outboxify rewrite OrderService.place --to dual-publish --commit`\n  Gate, not met: outbox table.',
+      '- [ ] dual-publish: `npx --no-install outboxify rewrite OrderService.place --to dual-publish --commit`\n  Waiting for: outbox table.',
     );
     expect(before).toContain(
       '- [ ] inbox of `MailController.onPlaced`: `npx --no-install outboxify inbox MailController.onPlaced --commit`',
     );
-    expect(await run(root, ['plan'])).toMatch(/^OUTBOX-MIGRATION\.md is current: 0 of/);
+    expect(await run(root, ['plan'])).toMatch(/^OUTBOX-MIGRATION\.md is up to date: 0 of/);
     expect(read(root, 'OUTBOX-MIGRATION.md')).toBe(before);
     writeFileSync(path.join(root, 'OUTBOX-MIGRATION.md'), `${before}\nAsk Kim about the broker.\n`);
     await run(root, ['migration', 'outbox', '--write']);
@@ -42,7 +42,7 @@ describe('plan', () => {
     expect(after).toContain('- [x] outbox table:');
     expect(after).toContain('- [x] dual-publish: `npx --no-install outboxify rewrite OrderService.place');
     expect(after).toContain(
-      '- [ ] outbox-only: `npx --no-install outboxify rewrite OrderService.place --to outbox-only --commit`\n  Gate, not met: inbox of every subscriber, cut-over, relay stable.',
+      '- [ ] outbox-only: `npx --no-install outboxify rewrite OrderService.place --to outbox-only --commit`\n  Waiting for: inbox of every subscriber, cut-over, relay stable.',
     );
     expect(after.endsWith('\nAsk Kim about the broker.\n')).toBe(true);
   });
@@ -55,11 +55,51 @@ describe('plan', () => {
     await run(root, ['plan']);
     const updated = read(root, 'OUTBOX-MIGRATION.md');
     const ticksAndNotes = (plan: string): readonly string[] => plan.match(/^- \[x\].*|^.*\n>.*/gm) ?? [];
-    expect(ticksAndNotes(updated)).toEqual(
-      ticksAndNotes(released.replaceAll('`npx outboxify ', '`npx --no-install outboxify ')),
-    );
+    const reworded = released
+      .replaceAll('`npx outboxify ', '`npx --no-install outboxify ')
+      .replaceAll('is content', 'passes')
+      .replaceAll('--write`', '--commit`')
+      .replace(/(--record|--update-baseline)`/g, '$1 --commit`');
+    // The first note follows a sentence that is gone, so it moves to the end of its block.
+    const [first = '', ...others] = ticksAndNotes(reworded);
+    expect(ticksAndNotes(updated).slice(1)).toEqual(others);
+    expect(updated).toContain(`${first.split('\n')[1]}\n<!-- outboxify:end -->`);
+    expect(updated).toMatch(/^# Outbox migration\n\n<!-- outboxify:begin overview -->/);
     expect(updated).not.toContain('`npx outboxify');
-    expect(await run(root, ['plan'])).toMatch(/^OUTBOX-MIGRATION\.md is current/);
+    expect(await run(root, ['plan'])).toMatch(/^OUTBOX-MIGRATION\.md is up to date/);
+  });
+
+  test('labels the routes of Express as http', async () => {
+    const root = temporaryProject({
+      'package.json': JSON.stringify({ name: 'bookings', dependencies: { express: '4', pg: '8', kafkajs: '2' } }),
+      'src/routes.ts': `import { Router } from 'express';
+import { Kafka } from 'kafkajs';
+import { Pool } from 'pg';
+const pool = new Pool();
+const producer = new Kafka({ brokers: [] }).producer();
+async function cancel() {
+  await pool.query('DELETE FROM bookings');
+  await producer.send({ topic: 'cancelled', messages: [] });
+}
+export async function expire() {
+  await pool.query('DELETE FROM bookings');
+  await producer.send({ topic: 'expired', messages: [] });
+}
+export const router = Router();
+router.delete('/bookings', cancel);
+router.post('/bookings', async () => {
+  await pool.query('INSERT INTO bookings DEFAULT VALUES');
+  await producer.send({ topic: 'created', messages: [] });
+});
+`,
+    });
+    await run(root, ['plan']);
+    const lines = [...read(root, 'OUTBOX-MIGRATION.md').matchAll(/^lost-event · (\w+) · .*?`(\w+)`/gm)];
+    expect(Object.fromEntries(lines.map(([, entry, event]) => [event, entry]))).toEqual({
+      created: 'http',
+      cancelled: 'http',
+      expired: 'unknown',
+    });
   });
 
   test('what no command can do is left to people, and says why', async () => {
@@ -82,10 +122,12 @@ describe('plan', () => {
     const root = temporaryProject({ ...project, 'src/order.service.ts': pausing, 'src/mail.controller.ts': own });
     await run(root, ['plan']);
     const plan = read(root, 'OUTBOX-MIGRATION.md');
-    expect(plan).toMatch(/- \[ \] dual-publish: by hand, since no rewrite of it can be proved\n .*\(generator\)\n/);
-    expect(plan).toContain('- [ ] outbox-only: once dual-publish is done by hand, this plan says how\n');
+    expect(plan).toMatch(
+      /- \[ \] dual-publish: by hand, because outboxify cannot verify a rewrite\n .*\(generator\)\n/,
+    );
+    expect(plan).toContain('- [ ] outbox-only: the command appears here once dual-publish is done\n');
     expect(plan).toContain(
-      "- [ ] inbox of `MailController.onPlaced`: by hand, since no rewrite of it can be proved\n  'this.mark(event)'",
+      "- [ ] inbox of `MailController.onPlaced`: by hand, because outboxify cannot verify a rewrite\n  'this.mark(event)'",
     );
     expect(plan).toContain(
       "hand 'event' down to 'MailController.mark', await 'isFirstDelivery' as the first statement of the transaction, with the consumer 'orders.MailController.onPlaced'",
@@ -112,7 +154,7 @@ describe('plan', () => {
     const { code, stderr } = await outboxify(['plan'], { cwd: root });
     expect({ code, stderr }).toEqual({
       code: 2,
-      stderr: expect.stringContaining("'OUTBOX-MIGRATION.md' is not a plan of outboxify"),
+      stderr: expect.stringContaining("'OUTBOX-MIGRATION.md' is not an outboxify plan"),
     });
     expect(read(root, 'OUTBOX-MIGRATION.md')).toBe('# Mine\n');
     await run(root, ['plan', '--output', 'src/order.ts'], 2);
@@ -122,7 +164,9 @@ describe('plan', () => {
 describe('status', () => {
   test('stage, gates and the next command, as text and as JSON', async () => {
     const root = temporaryProject(project);
-    expect(await run(root, ['status'])).toMatch(/legacy +OrderService\.place +order\.placed +gate: outbox table/);
+    expect(await run(root, ['status'])).toMatch(
+      /legacy +OrderService\.place +order\.placed +waiting for: outbox table/,
+    );
     await run(root, ['migration', 'outbox', '--write']);
     const rewrite = await outboxify(['rewrite', 'OrderService.place', '--to', 'dual-publish', '--write'], {
       cwd: root,

@@ -64,6 +64,16 @@ describe('a command line and the options it becomes', () => {
     ['init', 'init', usual],
     ['init --force --format json', 'init', { ...usual, format: 'json', force: true }],
     ['plan', 'plan', usual],
+    ['--subscribers a.json', 'wizard', { ...usual, subscribers: ['a.json'] }],
+    ['plan --subscribers a.json b.json', 'plan', { ...usual, subscribers: ['a.json', 'b.json'] }],
+    ['status --subscribers a.json', 'status', { ...usual, subscribers: ['a.json'] }],
+    ['relay --subscribers a.json', 'relay', { ...usual, subscribers: ['a.json'] }],
+    ['rewrite A.b --subscribers a.json', 'rewrite', { ...usual, handler: 'A.b', subscribers: ['a.json'] }],
+    [
+      'ops cut-over --subscribers a.json --force why',
+      'ops',
+      { ...usual, action: 'cut-over', ids: [], subscribers: ['a.json'], force: 'why' },
+    ],
     ['plan --dry-run --output PLAN.md', 'plan', { ...usual, dryRun: true, output: 'PLAN.md' }],
     ['migration outbox', 'migration', { ...usual, table: 'outbox' }],
     [

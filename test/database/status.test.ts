@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -101,12 +101,40 @@ describe.skipIf(!database.available)('status, check and the gate on a database',
     await query("UPDATE outbox SET status = 'failed', last_error = 'no queue takes it'");
     const { stdout } = await outboxify(['status', '--db', readOnlyUrl], { cwd: root });
     expect(stdout).toMatch(
-      /0 pending, 1 failed.*\n +'outboxify ops failed' says why they failed, 'outboxify explain failed-rows' what to do\n/,
+      /0 pending, 1 failed.*\n +'outboxify ops failed' shows the errors; 'outboxify explain failed-rows' says what to do\n/,
     );
     expect((await outboxify(['explain', 'failed-rows'], { cwd: root })).stdout).toContain(
       "'options: { mandatory: false }' in its route",
     );
     await query("UPDATE outbox SET status = 'pending', last_error = NULL");
+  });
+
+  test('the cut-over changes no row while a subscriber in another repository has no inbox', async () => {
+    const subscriber = { file: 'a.ts', line: 1, name: 'Far.on', bus: 'kafkajs', destination: 'order.placed' };
+    const subscribers = [{ ...subscriber, inbox: false, writes: true }];
+    const other = temporaryProject({
+      'scan.json': JSON.stringify({ schemaVersion: 1, tool: { name: 'outboxify' }, subscribers }),
+    });
+    const args = ['ops', 'cut-over', '--db', database.url, '--subscribers', path.join(other, 'scan.json')];
+    expect(await outboxify([...args, '--write'], { cwd: root })).toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining("'Far.on' (a.ts:1"),
+    });
+    expect(await outboxify([...args, '--force', 'it only logs'], { cwd: root })).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('1 pending rows'),
+      stderr: expect.stringContaining("Warning: 'Far.on'"),
+    });
+  });
+
+  test('after --record on an empty inbox, the gate asks for a message and not just for a record', async () => {
+    const refusal = async (): Promise<string> =>
+      (await outboxify(['rewrite', 'OrderService.place', '--to', 'outbox-only', '--format', 'json'], { cwd: root }))
+        .stdout;
+    expect(await refusal()).toContain('There are no figures from the last week for the inbox');
+    await outboxify(['status', '--db', readOnlyUrl, '--record'], { cwd: root });
+    expect(await refusal()).toContain('had not processed a message through its inbox');
+    rmSync(path.join(root, '.outboxify/evidence.json'));
   });
 
   test('outbox-only waits for what the database says, and --record keeps it', async () => {

@@ -27,9 +27,9 @@ test('a queue that may be bound to the exchange of an event is named with the fu
     ?.lines.map((line) => (typeof line === 'string' ? line : line.text))
     .filter((line) => line.startsWith('inbox'));
   expect(lines).toEqual([
-    'inbox of `main`, if `mails` gets this event, which the code does not tell: `npx --no-install outboxify inbox src/mails.ts#main --commit`',
+    'inbox of `main`, if `mails` receives this event (the code does not show that): `npx --no-install outboxify inbox src/mails.ts#main --commit`',
     'inbox of `main`: `npx --no-install outboxify inbox src/order.placed.ts#main --commit`',
-    'inbox of `main`, if what it listens to gets this event, which the code does not tell: `npx --no-install outboxify inbox src/any.ts#main --commit`',
+    'inbox of `main`, if it receives this event (the code does not show that): `npx --no-install outboxify inbox src/any.ts#main --commit`',
   ]);
 });
 

@@ -2,6 +2,7 @@ import type { ServiceConfig } from '../../src/core/config.js';
 import type { Finding, Stage, Subscriber } from '../../src/core/finding.js';
 import type { ScanResult } from '../../src/core/report.js';
 import { factsOf, type FactsInput, type ProjectFacts } from '../../src/plan/facts.js';
+import type { Progress } from '../../src/plan/next.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { emptyResult, lostEvent } from '../report/sample.js';
 
@@ -92,4 +93,16 @@ export function facts(
     now: Date.parse('2026-03-08T00:00:00Z'),
     ...(input.figures === undefined ? {} : { figures: input.figures }),
   });
+}
+
+/** A project that is set up, and in which every rewrite is possible. */
+export function progressOf(result: Partial<ScanResult>): Progress {
+  return {
+    facts: facts({ result }),
+    hasConfig: true,
+    hasPlan: true,
+    hasBaseline: true,
+    canRewrite: () => true,
+    canInbox: () => true,
+  };
 }

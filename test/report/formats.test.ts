@@ -4,11 +4,11 @@ import { describe, expect, test } from 'vitest';
 import { scanRules, toAnnotations } from '../../src/report/annotation.js';
 import { renderGithub } from '../../src/report/github.js';
 import { renderGitlab } from '../../src/report/gitlab.js';
-import { renderHtml } from '../../src/report/html.js';
 import { renderJson } from '../../src/report/json.js';
 import { renderMarkdown } from '../../src/report/markdown.js';
 import { findingRules, safeReasons, stageTexts } from '../../src/report/rules.js';
 import { renderSarif } from '../../src/report/sarif.js';
+import { sampleHtml } from './sample-html.js';
 import { validateSarif } from './sarif-schema.js';
 import { emptyResult, hostileResult, hostileTexts, lostEvent, sampleResult } from './sample.js';
 
@@ -75,13 +75,13 @@ describe('json', () => {
     expect(report.stats).toEqual({ files: 1204, parsed: 37, milliseconds: 913 });
   });
 
-  test('says which files were passed over', () => {
+  test('says which files were skipped', () => {
     const { unresolved } = JSON.parse(renderJson(sampleResult, { tool }));
     expect(unresolved).toContainEqual({
       file: 'src/generated.ts',
       line: 1,
       text: 'too-large',
-      hint: 'The file was passed over: 5.0 MB; files over 2 MB are passed over.',
+      hint: 'The file was skipped: 5.0 MB; files over 2 MB are skipped.',
     });
   });
 
@@ -207,13 +207,13 @@ describe('gitlab', () => {
 
 describe('html', () => {
   test.each(hostileTexts.map((text) => ({ text })))('$text adds no element and no attribute', ({ text }) => {
-    expect(skeleton(renderHtml(hostileResult(text), tool))).toEqual(skeleton(renderHtml(hostileResult('plain'), tool)));
+    expect(skeleton(sampleHtml(hostileResult(text)))).toEqual(skeleton(sampleHtml(hostileResult('plain'))));
   });
 
   test('is self-contained', () => {
-    const html = renderHtml(sampleResult, tool);
+    const html = sampleHtml(sampleResult);
     expect(html).toContain('OrderService.place');
-    expect(html).not.toMatch(/<(?:script|link|img|iframe)|\bsrc=|@import|url\(/i);
+    expect(html).not.toMatch(/<(?:link|img|iframe)|\bsrc=|@import|url\(/i);
   });
 });
 
@@ -238,8 +238,8 @@ describe('markdown', () => {
       '### `OrderService.place`',
       '## Safe publishes',
       '## Subscribers',
-      '## Not resolved',
-      '## 1 file passed over',
+      '## Unresolved calls',
+      '## 1 file skipped',
     ])
       expect(markdown).toContain(part);
   });

@@ -176,7 +176,7 @@ export const sampleResult: ScanResult = {
       hint: "Name it under 'publishers' in outboxify.json.",
     },
   ],
-  skipped: [{ file: 'src/generated.ts', reason: 'too-large', message: '5.0 MB; files over 2 MB are passed over' }],
+  skipped: [{ file: 'src/generated.ts', reason: 'too-large', message: '5.0 MB; files over 2 MB are skipped' }],
   unread: [],
   beside: null,
   stacks: { hasOrm: true, unsupported: [], supported: ['TypeORM'] },

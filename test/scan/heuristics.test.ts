@@ -8,7 +8,7 @@ import { analyse } from '../../src/analysis/analyse.js';
 import { safeText } from '../../src/cli/explain/text.js';
 import { assumptions, heuristicIds, type Heuristic, type HeuristicId } from '../../src/core/heuristic.js';
 import type { ScanResult } from '../../src/core/report.js';
-import { renderHtml } from '../../src/report/html.js';
+import { sampleHtml } from '../report/sample-html.js';
 import { renderJson } from '../../src/report/json.js';
 import { renderMarkdown } from '../../src/report/markdown.js';
 import { safeReasons } from '../../src/report/rules.js';
@@ -126,7 +126,7 @@ describe('a heuristic that can hide a finding', () => {
     const result = scan(handler([`await pool.query('INSERT INTO page_cache VALUES (1)');`, publish]));
     const explained = result.safe.map((each) => safeText(each, createStyle(false))).join('');
     expect(explained).toContain('add "cache-table" to "disabledHeuristics"');
-    for (const text of [explained, renderMarkdown(result), renderHtml(result, tool)]) {
+    for (const text of [explained, renderMarkdown(result), sampleHtml(result)]) {
       expect(text).toContain('cache-table');
       expect(text).not.toContain(safeReasons['no-write']);
     }

@@ -40,6 +40,7 @@ export async function service(
     | 'nats'
     | 'aws'
     | 'php'
+    | 'chromium'
     | 'postgres-logical'
     | 'mariadb-binlog'
     | 'promtool'

@@ -192,7 +192,7 @@ describe('read', () => {
     ]);
     expect(workspace.read('limit.ts')).toHaveLength(2 * 1024 * 1024);
     expect(workspace.skipped()).toEqual([
-      { file: 'big.ts', reason: 'too-large', message: '5.0 MB; files over 2 MB are passed over' },
+      { file: 'big.ts', reason: 'too-large', message: '5.0 MB; files over 2 MB are skipped' },
       { file: 'video.ts', reason: 'not-utf8', message: 'not a text file' },
     ]);
   });

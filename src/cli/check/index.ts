@@ -30,6 +30,7 @@ import { withExemptions } from '../exemptions.js';
 import { readProject } from '../facts.js';
 import { saveChanges } from '../git/save.js';
 import { baselineSummary } from '../git/summaries.js';
+import { withoutSubscriberFiles } from '../subscribers.js';
 import type { CheckOptions } from '../options.js';
 import { renderProblems } from './render.js';
 import { checkTables } from './tables.js';
@@ -86,7 +87,7 @@ export async function runCheck(options: CheckOptions): Promise<ExitCode> {
 }
 
 async function checkCode(context: CommandContext, options: CheckOptions): Promise<Part> {
-  const { analysis, facts } = await readProject(context);
+  const { analysis, facts } = await readProject(withoutSubscriberFiles(context));
   const { result } = analysis;
   const checked = [...codeRules, ...outboxRules].map(({ id }) => id);
   const notRead = notReadProblems(result);

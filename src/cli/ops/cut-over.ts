@@ -8,6 +8,9 @@ import { addEvidence, evidenceFile, readEvidence, type EvidenceRecord } from '..
 import { resolveServices } from '../../workspace/services.js';
 import { assertCanSave, saveChanges } from '../git/save.js';
 import { cutOverSummary } from '../git/summaries.js';
+import { analyseProject } from '../analyse.js';
+import { projectFacts } from '../facts.js';
+import { passesCutOverGate } from './cut-over-gate.js';
 import { batchOptions, outcomeOf, type OpsRun } from './index.js';
 import { readTypesForRelay } from './types-for-relay.js';
 
@@ -19,12 +22,14 @@ export async function runCutOver(run: OpsRun): Promise<ExitCode> {
   const { context, options, database, ownTypes } = run;
   const { out } = context;
   assertService(run);
+  const facts = projectFacts(context, await analyseProject(context));
+  if (!passesCutOverGate(run, facts)) return exitCode.findings;
   const outbox = await database.outbox(ownTypes);
   const recorded = await recordedInstant(run, outbox);
   const plan = await outbox.planCutOver({
     before: options.before ?? recorded,
     // Without its own types, the cut-over marks the rows of other services too, and must not give up their events.
-    typesForRelay: await readTypesForRelay(run, { ofAllServices: ownTypes === undefined }),
+    typesForRelay: await readTypesForRelay(run, facts, { ofAllServices: ownTypes === undefined }),
   });
   if (recorded !== null && Date.parse(plan.instant) > Date.parse(recorded)) throw alreadyDone(recorded);
   if (plan.waiting !== null)
@@ -106,7 +111,12 @@ async function record(
   { context, options, tables, service, database }: OpsRun,
   { instant, marked }: CutOverResult,
 ): Promise<void> {
-  const details = { instant, rows: marked, database: database.address };
+  const details = {
+    instant,
+    rows: marked,
+    database: database.address,
+    ...(options.force === undefined ? {} : { forced: options.force }),
+  };
   await saveChanges(
     context,
     options,
@@ -137,13 +147,13 @@ function print(run: OpsRun, result: CutOverResult): void {
       `${result.pending} pending rows from before ${result.instant} would be marked as delivered by the legacy publish.`,
     );
     out.note(
-      "Run it again with '--write' to mark them. '--before <instant>' takes an earlier time: when the last subscriber's inbox went live is the best.",
+      "Run it again with '--write' to mark them. '--before <instant>' sets an earlier time; the best is when the last subscriber's inbox went live.",
     );
     return;
   }
   out.print(`${result.marked} rows from before ${result.instant} are marked as delivered by the legacy publish.`);
   if (result.left > 0)
-    out.print(`${result.left} more are left, locked by another session or stored meanwhile: run it again.`);
+    out.print(`${result.left} more are left, locked by another session or stored in the meantime: run it again.`);
   out.print(`OUTBOX_CUT_OVER_AT=${result.instant}`);
   out.note('The relay needs that setting; it leaves older rows alone.');
 }

@@ -10,6 +10,9 @@ import {
 } from '../../schema/operations/parity.js';
 import { resolveServices } from '../../workspace/services.js';
 import { withOperations } from '../database.js';
+import { analyseProject } from '../analyse.js';
+import { projectFacts } from '../facts.js';
+import { withoutSubscriberFiles } from '../subscribers.js';
 import type { OpsRun } from './index.js';
 import { readTypesForRelay } from './types-for-relay.js';
 
@@ -25,7 +28,7 @@ export async function runParity(run: OpsRun): Promise<ExitCode> {
   const window = { days: options.days ?? usual.days, type: options.type ?? null, limit: options.limit ?? usual.limit };
   const { until, events, isCapped } = await (await database.outbox()).readEvents(window);
   const { sightings, inboxes } = await readInboxes(run, events);
-  const relayed = await readTypesForRelay(run);
+  const relayed = await typesWithOnePath(run);
   const types = compareParity(events, sightings).map((parity) => ({
     ...parity,
     paths: relayed.includes(parity.type) ? 1 : 2,
@@ -106,4 +109,11 @@ function consumerLine({ consumer, since, twice, once, never }: ConsumerParity): 
 
 function relayedLine({ consumer, since, twice, once, never }: ConsumerParity): string {
   return `  ${printable(consumer)}  ${twice + once} came by the relay, the only path${never === 0 ? '' : `, ${never} did not`}, since ${since}`;
+}
+
+/** Returns the types that only the relay delivers; none if the service is not known. */
+async function typesWithOnePath(run: OpsRun): Promise<readonly string[]> {
+  if (run.service === '') return [];
+  const context = withoutSubscriberFiles(run.context);
+  return readTypesForRelay(run, projectFacts(context, await analyseProject(context)));
 }

@@ -1,16 +1,13 @@
-import { typesForRelay } from '../../plan/facts.js';
+import { typesForRelay, type ProjectFacts } from '../../plan/facts.js';
 import { readSymfonyRoutes, shortName } from '../../templates/symfony/whitelist.js';
-import { projectFacts } from '../facts.js';
 import type { OpsRun } from './index.js';
 
-/** Types of events that the code of the service, or of all services, only stores: no copy of them comes by a legacy publish. None where the service is not known. */
+/** Types of events that the code of the service, or of all services, only stores: no copy of them comes by a legacy publish. */
 export async function readTypesForRelay(
   { context, service, database }: OpsRun,
+  facts: ProjectFacts,
   { ofAllServices = false } = {},
 ): Promise<readonly string[]> {
-  if (service === '') return [];
-  const { analyse } = await import('../../analysis/analyse.js');
-  const facts = projectFacts(context, analyse(context.workspace, context.config));
   const names = ofAllServices ? facts.services.map(({ config }) => config.name) : [service];
   const types = new Set(names.flatMap((name) => typesForRelay(facts, name)));
   const symfony = facts.services.filter(({ config }) => config.orm === 'doctrine' && names.includes(config.name));

@@ -4,6 +4,8 @@ import { listNotRead, notReadSentence } from '../../core/not-read.js';
 import type { ChangeOutcome } from '../../core/outcome.js';
 import { checklist } from '../../plan/checklist.js';
 import { mergeDocument } from '../../plan/document.js';
+import { overviewOf } from '../../plan/overview.js';
+import { overviewBlock, planMapSize } from '../../plan/overview-block.js';
 import { printable } from '../../report/text.js';
 import { baselineFile, parseBaseline } from '../../workspace/baseline.js';
 import { toProjectPath } from '../../workspace/disk.js';
@@ -14,6 +16,7 @@ import { noteNotRead, readProject } from '../facts.js';
 import { saveChanges } from '../git/save.js';
 import { planSummary } from '../git/summaries.js';
 import type { PlanOptions } from '../options.js';
+import { readProgress } from '../progress.js';
 
 export const planFile = 'OUTBOX-MIGRATION.md';
 
@@ -31,13 +34,16 @@ export async function runPlan(options: PlanOptions): Promise<ExitCode> {
   noteNotRead(context, analysis);
   const [rewriteOf, inboxOf] = [await createPreview(analysis, context), await createInboxPreview(analysis, context)];
   const notRead = notReadSentence(listNotRead(analysis.result));
-  const blocks = checklist({
+  // The plan exists once this run ends, so writing it is not one of its next steps.
+  const progress = { ...(await readProgress(context, { analysis, facts }, { rewriteOf, inboxOf })), hasPlan: true };
+  const steps = checklist({
     notRead,
     facts,
     rewriteOf,
     inboxOf,
     hasBaseline: parseBaseline(workspace.read(baselineFile)) !== null,
   });
+  const blocks = [overviewBlock(overviewOf(progress, planMapSize), notRead), ...steps];
   const before = workspace.read(file);
   const after = mergeDocument(before, blocks, { title: 'Outbox migration', file });
   const outcome = await saveChanges(
@@ -69,7 +75,7 @@ function report({ out }: CommandContext, { options, outcome, file, after, notRea
   }
   const done = after.match(/^- \[x\]/gim)?.length ?? 0;
   const all = after.match(/^- \[[ x]\]/gim)?.length ?? 0;
-  const what = outcome.outcome === 'nothing-to-do' ? `${file} is current` : `Wrote ${file}`;
+  const what = outcome.outcome === 'nothing-to-do' ? `${file} is up to date` : `Wrote ${file}`;
   out.print(`${what}: ${done} of ${all} steps are done.`);
   if (notRead !== null) out.print(printable(notRead));
 }

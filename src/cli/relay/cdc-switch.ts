@@ -96,7 +96,7 @@ function print(
       ),
     );
   for (const { code, message } of reasons)
-    out.print(`${isRefused ? '' : `passed over (${options.force ?? ''}): `}${code}  ${message}`);
+    out.print(`${isRefused ? '' : `overridden (${options.force ?? ''}): `}${code}  ${message}`);
   if (isRefused) return out.print(`Leave both running, and run 'outboxify relay --switch ${options.switch}' again.`);
   if (options.switch === 'cdc') {
     out.print(

@@ -100,7 +100,7 @@ function print(
 ): void {
   if (options.format === 'json')
     return out.print(JSON.stringify({ ...outcome, reasons: [...outcome.reasons, ...passed] }, null, 2));
-  for (const { message } of passed) out.note(`Passed over (${options.force ?? ''}): ${message}`);
+  for (const { message } of passed) out.note(`Gate overridden (${options.force ?? ''}): ${message}`);
   if (outcome.outcome === 'refused')
     return out.print(
       ['Nothing is written.', ...outcome.reasons.map(({ code, message }) => `  ${code}  ${message}`)].join('\n'),

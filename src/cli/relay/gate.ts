@@ -1,6 +1,6 @@
 import { bearsCopies, type Subscriber } from '../../core/finding.js';
 import type { Reason } from '../../core/outcome.js';
-import { inboxRemedy } from '../../plan/gates.js';
+import { describeSubscriber, inboxRemedy } from '../../plan/gates.js';
 import { isSubscription } from '../../plan/subscriptions.js';
 import type { RouteEntry } from '../../templates/routes.js';
 
@@ -14,7 +14,7 @@ export function relayGate(routes: readonly RouteEntry[], subscribers: readonly S
       {
         code: 'no-routes',
         message:
-          "routes.ts has no entry: bring a handler to dual-publish first, with 'outboxify rewrite <handler> --to dual-publish --write', or write down by hand where each type that you store goes; '--transport <name>' writes the relay and the types of such routes.",
+          "routes.ts has no entry: bring a handler to dual-publish first, with 'outboxify rewrite <handler> --to dual-publish --write', or add a route by hand for each type that you store; '--transport <name>' generates the relay and the types for such routes.",
       },
     ];
   }
@@ -23,7 +23,7 @@ export function relayGate(routes: readonly RouteEntry[], subscribers: readonly S
     .map((route): Reason => {
       return {
         code: 'unresolved-route',
-        message: `The route of '${route.type}' is not resolved: say in routes.ts where the legacy publish sends it.`,
+        message: `The route of '${route.type}' is not resolved: enter the destination of the legacy publish in routes.ts.`,
       };
     });
   const unguarded = subscribers.filter(
@@ -36,12 +36,12 @@ export function relayGate(routes: readonly RouteEntry[], subscribers: readonly S
 export function withoutInbox(subscriber: Subscriber, all: readonly Subscriber[], whitelist: string): Reason {
   const what =
     subscriber.destination === null
-      ? 'and the code does not tell what it subscribes to'
-      : `and can get an event of ${whitelist} through '${subscriber.destination}'`;
+      ? 'and the code does not show what it subscribes to'
+      : `and can receive an event of ${whitelist} through '${subscriber.destination}'`;
   const [beside] = /^\.\.(?:\/\.\.)*/.exec(subscriber.file) ?? [];
   return {
     code: 'subscriber-without-inbox',
-    message: `'${subscriber.name}' (${subscriber.file}:${subscriber.line}) has no inbox, ${what}: ${inboxRemedy(subscriber, all, beside)}. Where it can bear copies, '--force <why>' passes it.`,
+    message: `${describeSubscriber(subscriber)} has no inbox, ${what}: ${inboxRemedy(subscriber, all, beside)}. If duplicates are harmless to it, override this with '--force <why>'.`,
   };
 }
 

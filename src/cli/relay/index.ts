@@ -25,6 +25,7 @@ import { saveChanges } from '../git/save.js';
 import { relaySummary } from '../git/summaries.js';
 import type { RelayOptions } from '../options.js';
 import { nameOne, serviceNamed } from '../service.js';
+import { externalSubscribers } from '../subscribers.js';
 import { runConnector, type Delivery } from './cdc.js';
 import { relayGate } from './gate.js';
 import { generateRelay, type Generated } from './generate.js';
@@ -142,7 +143,11 @@ async function gate(
   routes: readonly RouteEntry[],
   result: ScanResult,
 ): Promise<readonly Reason[]> {
-  return relayGate(routes, [...result.subscribers, ...(await subscribersBeside(context))]);
+  return relayGate(routes, [
+    ...result.subscribers,
+    ...(await subscribersBeside(context)),
+    ...externalSubscribers(context),
+  ]);
 }
 
 /** The relay of one member of a workspace delivers to the others, too. */

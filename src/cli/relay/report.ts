@@ -36,7 +36,7 @@ export function report(
     );
     return;
   }
-  for (const reason of passed) out.note(`Passed over (${options.force ?? ''}): ${reason.message}`);
+  for (const reason of passed) out.note(`Gate overridden (${options.force ?? ''}): ${reason.message}`);
   if (outcome.outcome === 'refused') {
     out.print('Nothing is written.');
     for (const { code, message } of outcome.reasons) out.print(`  ${code}  ${message}`);

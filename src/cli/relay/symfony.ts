@@ -21,6 +21,7 @@ import { withExemptions } from '../exemptions.js';
 import { saveChanges } from '../git/save.js';
 import { relaySummary } from '../git/summaries.js';
 import type { RelayOptions } from '../options.js';
+import { externalSubscribers } from '../subscribers.js';
 import { recordFiles } from '../update/record.js';
 import { withoutInbox } from './gate.js';
 import { olderCode } from './older-code.js';
@@ -40,7 +41,10 @@ export async function runSymfonyRelay(
     });
   }
   const { result } = analyse(context.workspace, context.config);
-  const reasons = gate(context, service, result);
+  const reasons = gate(context, service, {
+    ...result,
+    subscribers: [...result.subscribers, ...externalSubscribers(context)],
+  });
   const open = [...(options.force === undefined ? reasons : []), ...(await olderCode(context, service))];
   const outcome = open.length > 0 ? refused(open) : await write(context, options, service);
   report(context, options, {

@@ -1,9 +1,10 @@
 import type { Analysis } from '../../analysis/analysis.js';
 import type { Finding } from '../../core/finding.js';
 import type { Reason } from '../../core/outcome.js';
-import { gateFor } from '../../plan/gates.js';
+import { gateFor, uncountedNote } from '../../plan/gates.js';
 import type { Prepared } from '../../rewrite/execute.js';
 import type { RewriteStage } from '../../rewrite/planner.js';
+import { printable } from '../../report/text.js';
 import type { CommandContext } from '../context.js';
 import { projectFacts } from '../facts.js';
 import { liveFigures } from '../figures.js';
@@ -34,14 +35,18 @@ export async function gateReasons(
   });
   const facts = projectFacts(context, analysis, figures);
   const handler = handlerOf(facts);
-  return handler === undefined ? [] : gateFor(to, handler, facts);
+  if (handler === undefined) return [];
+  const note = uncountedNote(handler.subscribers);
+  if (note !== null) context.out.note(printable(note));
+  return gateFor(to, handler, facts);
 }
 
 /** The answer of a rewrite whose gate is closed. */
 export function refusedBy(reasons: readonly Reason[]): Prepared {
   const hint: Reason = {
     code: 'gate-not-met',
-    message: "The gate before outbox-only is not met; '--force <why>' passes it, and the commit says why.",
+    message:
+      "The gate before outbox-only is not met. '--force <why>' overrides it and records the reason in the commit.",
   };
   return { changes: [], reasons: [...reasons, hint], codemod: null, followUps: [], typesChecked: false };
 }

@@ -37,7 +37,7 @@ export async function render({ result, analysis }: Scan, { format, context, urlO
     case 'markdown':
       return (await import('../../report/markdown.js')).renderMarkdown(result);
     case 'html':
-      return (await import('../../report/html.js')).renderHtml(result, tool);
+      return (await import('./html.js')).htmlReport({ result, analysis }, context, tool);
     default:
       return renderAnnotations(result, { format, tool });
   }

@@ -18,7 +18,7 @@ export async function recordFigures(
 ): Promise<readonly EvidenceRecord[]> {
   const records = [...figures].flatMap(([service, { outbox, inbox }]): NewRecord[] => {
     if (service === '')
-      throw new UsageError('Whose database it is must be known, to keep its figures.', {
+      throw new UsageError('Cannot record the figures: it is not clear which service the database belongs to.', {
         code: 'service-needed',
         hint: "Name the service with '--service <name>'.",
       });
@@ -33,6 +33,17 @@ export async function recordFigures(
               details: outboxDetails(outbox),
             },
           ]),
+      // Lets the gate tell an empty inbox from one that nobody has looked at.
+      ...(outbox === null && (inbox?.consumers.length ?? 0) === 0
+        ? [
+            {
+              kind: 'inbox-figures',
+              service,
+              subject: displayName(config.tables, 'inbox'),
+              details: { messages: 0, duplicates: 0 },
+            },
+          ]
+        : []),
       ...(inbox?.consumers ?? []).map(({ consumer, messages, duplicates }) => ({
         kind: 'inbox-figures',
         service,

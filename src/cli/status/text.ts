@@ -1,4 +1,6 @@
 import { distinctRoutes } from '../../plan/missing-routes.js';
+import { bearsCopies } from '../../core/finding.js';
+import { groupBy } from '../../core/group.js';
 import type { Figures } from '../../schema/operations/figures.js';
 import {
   connectorProblem,
@@ -7,9 +9,10 @@ import {
   type ProjectFacts,
   type ServiceFacts,
 } from '../../plan/facts.js';
-import { nextGates } from '../../plan/gates.js';
+import { nextGates, uncountedNote } from '../../plan/gates.js';
 import type { HandlerState } from '../../plan/handlers.js';
 import { noStep, nextSteps, type Progress } from '../../plan/next.js';
+import { toJsonSubscriber } from '../../report/json.js';
 import { pad, printable, type TextStyle } from '../../report/text.js';
 import { version } from '../../workspace/package.js';
 import { commandLine } from '../../wizard/question.js';
@@ -24,6 +27,7 @@ export function statusText(progress: Progress, style: TextStyle): string {
   return [
     ...services.flatMap((service) => [style.bold(printable(service.config.name)), ...serviceLines(service, facts), '']),
     ...(unknown === undefined ? [] : [style.bold('database'), ...figureLines(unknown), '']),
+    ...externalLines(facts, style),
     ...handlerLines(facts, style),
     counts(facts.handlers),
     next === undefined
@@ -71,21 +75,42 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
       : [
           line(
             'inbox',
-            `${table(service.inbox)}; ${service.subscribers.filter(({ inbox }) => inbox).length} of ${service.subscribers.length} subscribers go through it`,
+            `${table(service.inbox)}; ${service.subscribers.filter(({ inbox }) => inbox).length} of ${service.subscribers.length} subscribers use it`,
           ),
         ]),
     ...(figures === undefined ? [] : figureLines(figures)),
   ];
 }
 
+/** The subscribers of other repositories that can receive an event of this one, by scan file. */
+function externalLines({ externalSubscribers, handlers }: ProjectFacts, style: TextStyle): readonly string[] {
+  const affected = new Set(handlers.flatMap(({ subscribers }) => subscribers));
+  return [...groupBy(externalSubscribers, ({ scanFile = '' }) => scanFile)].flatMap(([file, all]) => {
+    const own = all.filter((subscriber) => affected.has(subscriber));
+    const note = uncountedNote(own);
+    return [
+      style.bold(`${printable(file)} (another repository)`),
+      ...own.map((subscriber) =>
+        line(
+          bearsCopies(subscriber) ? 'ready' : 'no inbox',
+          printable(`${subscriber.name}, ${subscriber.destination ?? 'event unknown'}`),
+        ),
+      ),
+      ...(own.length === 0 ? ["  None of its subscribers receives an event of this project's handlers."] : []),
+      ...(note === null ? [] : [line('note', printable(note))]),
+      '',
+    ];
+  });
+}
+
 function connectorText(problem: string | null | undefined): string {
-  if (problem === undefined) return "not seen within a week: 'outboxify status --record' checks it";
-  return problem === null ? 'had read the whole log when it was recorded; it leaves rows pending' : printable(problem);
+  if (problem === undefined) return "not checked in the last week: run 'outboxify status --record'";
+  return problem === null ? 'was up to date when last checked; its rows stay pending' : printable(problem);
 }
 
 function table({ migration, hasCode }: ServiceFacts['outbox']): string {
-  if (migration === null) return hasCode ? 'code, and no migration' : 'no table yet';
-  return hasCode ? printable(migration) : `${printable(migration)}, and no code`;
+  if (migration === null) return hasCode ? 'the code exists, but no migration' : 'no table yet';
+  return hasCode ? printable(migration) : `${printable(migration)}, but no code`;
 }
 
 function figureLines({ outbox, inbox }: Figures): readonly string[] {
@@ -102,9 +127,9 @@ function figureLines({ outbox, inbox }: Figures): readonly string[] {
     ),
     ...(outbox === null || outbox.failed.count === 0
       ? []
-      : [line('', "'outboxify ops failed' says why they failed, 'outboxify explain failed-rows' what to do")]),
+      : [line('', "'outboxify ops failed' shows the errors; 'outboxify explain failed-rows' says what to do")]),
     ...(inbox?.consumers ?? []).map(({ consumer, messages, duplicates }) =>
-      line('consumer', `${printable(consumer)}: ${messages} messages, ${duplicates} copies turned away`),
+      line('consumer', `${printable(consumer)}: ${messages} messages, ${duplicates} duplicates dropped`),
     ),
   ];
 }
@@ -118,7 +143,7 @@ function handlerLines({ handlers, ...facts }: ProjectFacts, style: TextStyle): r
   const width = Math.max(...handlers.map(({ label }) => label.length));
   const lines = handlers.map((handler) => {
     const open = nextGates(handler, { handlers, ...facts }).filter(({ reasons }) => reasons.length > 0);
-    const gate = open.length === 0 ? '' : style.dim(`  gate: ${open.map(({ title }) => title).join(', ')}`);
+    const gate = open.length === 0 ? '' : style.dim(`  waiting for: ${open.map(({ title }) => title).join(', ')}`);
     return `  ${pad(handler.stage, 13)} ${pad(printable(handler.label), width)}  ${printable(handler.events.join(', '))}${gate}`;
   });
   return [style.bold('handlers'), ...lines, ''];
@@ -154,6 +179,14 @@ export function toJsonStatus(progress: Progress): object {
       }),
     ),
     ...(facts.figures.has('') ? { database: facts.figures.get('') } : {}),
+    ...(facts.externalSubscribers.length === 0
+      ? {}
+      : {
+          externalSubscribers: facts.externalSubscribers.map((each) => ({
+            scanFile: each.scanFile,
+            ...toJsonSubscriber(each),
+          })),
+        }),
     handlers: facts.handlers.map((handler) => ({
       file: handler.file,
       line: handler.line,

@@ -1,0 +1,95 @@
+import { isForOutbox, type Finding } from '../../core/finding.js';
+import { invocation, shellWord } from '../../core/invocation.js';
+import type { ProjectFacts } from '../../plan/facts.js';
+import { nextGates } from '../../plan/gates.js';
+import type { HandlerState } from '../../plan/handlers.js';
+import { overviewOf } from '../../plan/overview.js';
+import { renderHtml } from '../../report/html.js';
+import type { FindingCard } from '../../report/html/findings.js';
+import type { RewriteVerdict, ToolName } from '../../report/json.js';
+import { serviceOf } from '../../workspace/services.js';
+import type { CommandContext } from '../context.js';
+import { createInboxPreview, createPreview } from '../explain/preview.js';
+import { projectFacts } from '../facts.js';
+import { readProgress } from '../progress.js';
+import type { Scan } from './run.js';
+
+const mapSize = 15;
+
+/** The HTML report: the scan, with the plan's overview and a command for each finding. */
+export async function htmlReport(scan: Scan, context: CommandContext, tool: ToolName): Promise<string> {
+  const analysis = await scan.analysis();
+  const facts = projectFacts(context, analysis);
+  const [rewriteOf, inboxOf] = [await createPreview(analysis, context), await createInboxPreview(analysis, context)];
+  const progress = await readProgress(context, { analysis, facts }, { rewriteOf, inboxOf });
+  const cards = [
+    ...facts.handlers.flatMap((handler) =>
+      handler.findings.map((finding) => ({
+        finding,
+        service: handler.service,
+        ...fixOf(finding, { handler, facts, verdict: rewriteOf(finding) }),
+      })),
+    ),
+    ...analysis.result.findings
+      .filter((finding) => !isForOutbox(finding))
+      .map((finding) => warningCard(finding, facts)),
+  ];
+  const read = (file: string): string | null => context.workspace.read(file);
+  return renderHtml(scan.result, { tool, overview: overviewOf(progress, mapSize), cards, read });
+}
+
+interface Situation {
+  readonly handler: HandlerState;
+  readonly facts: ProjectFacts;
+  readonly verdict: RewriteVerdict;
+}
+
+function fixOf(
+  { id }: Finding,
+  { handler, facts, verdict }: Situation,
+): Pick<FindingCard, 'fix' | 'notes' | 'command'> {
+  const { possible, reasons, questions = [] } = verdict;
+  const refusals = reasons.filter(({ code }) => code !== 'gate-not-met' && code !== 'no-outbox');
+  if (
+    !possible &&
+    (refusals.length > 0 || (questions.length === 0 && reasons.some(({ code }) => code === 'no-outbox')))
+  )
+    return { fix: 'by hand', notes: reasons.map(({ message }) => message), command: `${invocation} explain ${id}` };
+  const stage = handler.stage === 'legacy' ? 'dual-publish' : 'outbox-only';
+  return {
+    fix: questions.length > 0 ? 'needs answers' : 'automatic',
+    notes: [
+      ...nextGates(handler, facts).flatMap((gate) =>
+        gate.reasons.slice(0, 1).map(({ message }) => toPrerequisite(message)),
+      ),
+      ...questions.map(({ id: question, text, choices }) => {
+        const answers = choices.map(({ value }) => `--answer ${shellWord(`${question}=${value}`)}`);
+        return `${text} Add ${answers.join(' or ')}.`;
+      }),
+    ],
+    command: `${invocation} rewrite ${shellWord(handler.subject)} --to ${stage} --commit`,
+  };
+}
+
+/** The card's own command needs a clean work tree, so the step before it must commit too. */
+function toPrerequisite(message: string): string {
+  return `Before you start: ${message.replace(" --write'", " --commit'")}`;
+}
+
+function warningCard(finding: Finding, { services }: ProjectFacts): FindingCard {
+  const note =
+    finding.publish.transport === 'in-process'
+      ? 'The event stays in the process, so an outbox cannot carry it.'
+      : 'This is a guess from the names of the packages that the handler calls.';
+  return {
+    finding,
+    service:
+      serviceOf(
+        services.map(({ config }) => config),
+        finding.handler.file,
+      )?.name ?? '',
+    fix: 'warning only',
+    notes: [note],
+    command: `${invocation} explain ${finding.id}`,
+  };
+}

@@ -1,0 +1,100 @@
+import { bearsCopies, type FindingKind, type Stage, type Subscriber } from '../core/finding.js';
+import { groupBy } from '../core/group.js';
+import { invocation, shellWord } from '../core/invocation.js';
+import type { NextCommand, Overview, ServiceRow } from '../core/overview.js';
+import { eventMapOf } from './event-map.js';
+import type { ProjectFacts } from './facts.js';
+import type { HandlerState } from './handlers.js';
+import { nextSteps, type Progress } from './next.js';
+
+/** `mapSize`: the most handlers, and the most events, that the map may have. */
+export function overviewOf(progress: Progress, mapSize: number): Overview {
+  const { facts } = progress;
+  return {
+    risks: risksOf(facts),
+    services: rowsOf(facts),
+    map: eventMapOf(facts, mapSize),
+    next: nextCommands(progress).slice(0, 3),
+  };
+}
+
+function risksOf({ handlers }: ProjectFacts): readonly string[] {
+  // A handler with both kinds of finding counts twice, as in the scan's summary.
+  const countOf = (wanted: FindingKind): number =>
+    handlers.filter(({ findings }) => findings.some(({ kind, stage }) => kind === wanted && stage === 'legacy')).length;
+  const affected = new Set(handlers.flatMap(({ subscribers }) => subscribers));
+  const open = [...affected].filter((subscriber) => !bearsCopies(subscriber)).length;
+  const risks: readonly (readonly [number, string, string])[] = [
+    [countOf('lost-event'), 'handler', 'can lose an event in a crash after the commit.'],
+    [countOf('phantom-event'), 'handler', 'can announce a change that is then rolled back.'],
+    [open, 'subscriber', 'would process a duplicate as a new message; add an inbox before the relay starts.'],
+  ];
+  const sentences = risks
+    .filter(([count]) => count > 0)
+    .map(([count, noun, risk]) => `${count} ${noun}${count === 1 ? '' : 's'} ${risk}`);
+  if (sentences.length > 0) return sentences;
+  return [
+    handlers.length === 0 ? 'The scan found no handler to migrate.' : 'Every handler stores its events in the outbox.',
+  ];
+}
+
+function rowsOf({ services, handlers, externalSubscribers }: ProjectFacts): readonly ServiceRow[] {
+  const own = services.map((service) => toRow(service.config.name, service.handlers, service.subscribers));
+  const homeless = toRow(
+    '(no service)',
+    handlers.filter(({ service }) => service === ''),
+    [],
+  );
+  const external = [...groupBy(externalSubscribers, ({ scanFile = '' }) => scanFile)].map(([file, subscribers]) =>
+    toRow(`${file} (external)`, null, subscribers),
+  );
+  return [...[...own, homeless].sort((a, b) => (b.stages?.legacy ?? 0) - (a.stages?.legacy ?? 0)), ...external].filter(
+    ({ stages, subscribers }) => subscribers > 0 || Object.values(stages ?? {}).some((count) => count > 0),
+  );
+}
+
+function toRow(name: string, handlers: readonly HandlerState[] | null, subscribers: readonly Subscriber[]): ServiceRow {
+  const at = (stage: Stage): number => handlers?.filter((handler) => handler.stage === stage).length ?? 0;
+  return {
+    name,
+    stages: handlers && { legacy: at('legacy'), 'dual-publish': at('dual-publish'), 'outbox-only': at('outbox-only') },
+    subscribers: subscribers.length,
+    ready: subscribers.filter(bearsCopies).length,
+  };
+}
+
+/** One command for each step that can be taken now, then the steps' other targets. */
+function nextCommands(progress: Progress): readonly NextCommand[] {
+  const steps = nextSteps(progress).map(({ id, title, targets }) => {
+    const commands = targets.map(({ args }) => toCommand(title, args));
+    return {
+      first: [...commands.slice(0, 1), ...(id === 'outbox-table' ? firstRewrite(progress, targets[0].name) : [])],
+      rest: commands.slice(1),
+    };
+  });
+  return [...steps.flatMap(({ first }) => first), ...steps.flatMap(({ rest }) => rest)];
+}
+
+/** The rewrite that a service's outbox table makes possible. */
+function firstRewrite({ facts, canRewrite }: Progress, service: string): readonly NextCommand[] {
+  const handler = facts.handlers.find(
+    (each) => each.service === service && each.stage === 'legacy' && canRewrite(each),
+  );
+  if (handler === undefined) return [];
+  return [
+    toCommand("Move the service's first handler to dual-publish", [
+      'rewrite',
+      handler.subject,
+      '--to',
+      'dual-publish',
+      '--write',
+    ]),
+  ];
+}
+
+/** Each step commits its changes, because the next one needs a clean work tree. */
+function toCommand(title: string, args: readonly string[]): NextCommand {
+  const committing = args.map((arg) => (arg === '--write' ? '--commit' : arg));
+  const needsCommit = !committing.includes('--commit');
+  return { title, command: [invocation, ...committing.map(shellWord), ...(needsCommit ? ['--commit'] : [])].join(' ') };
+}

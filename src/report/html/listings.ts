@@ -1,0 +1,55 @@
+import type { ScanResult } from '../../core/report.js';
+import { placesOf } from '../outboxes.js';
+import { describeSafe } from '../rules.js';
+import { markup, table, type Markup } from './markup.js';
+
+/** The rest of the scan, in collapsed tables. */
+export function listingsHtml({ safe, subscribers, outboxes = [], unresolved, skipped }: ScanResult): Markup | null {
+  const listings = [
+    listing(
+      'Subscribers',
+      ['Subscriber', 'Event', 'Location', 'Inbox', 'Writes'],
+      subscribers.map(({ name, destination, file, line, inbox, idempotent, writes }) => [
+        name,
+        destination ?? 'unknown',
+        `${file}:${line}`,
+        inbox ? 'yes' : idempotent === undefined ? 'no' : 'not needed',
+        writes ? 'yes' : 'no',
+      ]),
+    ),
+    listing(
+      'Safe publishes',
+      ['Location', 'Bus', 'Reason'],
+      safe.map(({ file, line, bus, reason, heuristic }) => [
+        `${file}:${line}`,
+        bus,
+        `${reason}: ${describeSafe({ reason, heuristic })}`,
+      ]),
+    ),
+    listing(
+      'Existing outboxes and inboxes',
+      ['Name', 'Role', 'Declared', 'Stored', 'Published', 'Checked'],
+      outboxes.map(({ role, name, declared, inserts, relays, guards }) => [
+        name,
+        role,
+        ...[declared === null ? [] : [declared], inserts, relays, guards].map(placesOf),
+      ]),
+    ),
+    listing(
+      'Unresolved calls',
+      ['Location', 'Call', 'How to resolve it'],
+      unresolved.map(({ file, line, text, hint }) => [`${file}:${line}`, text, hint]),
+    ),
+    listing(
+      'Skipped files',
+      ['File', 'Reason'],
+      skipped.map(({ file, message }) => [file, message]),
+    ),
+  ].filter((each) => each !== null);
+  return listings.length === 0 ? null : markup`<section id="other"><h2>Other results</h2>${listings}</section>`;
+}
+
+function listing(title: string, head: readonly string[], rows: readonly (readonly string[])[]): Markup | null {
+  if (rows.length === 0) return null;
+  return markup`<details><summary>${title} (${rows.length})</summary>${table(title, head, rows)}</details>\n`;
+}
