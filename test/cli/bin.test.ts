@@ -435,7 +435,7 @@ describe('explain', () => {
     const root = temporaryProject({ ...orderProject, 'src/mail.controller.ts': subscriberSource });
     expect(await outboxify(['explain', 'announce'], { cwd: root })).toMatchObject({
       code: 0,
-      stdout: expect.stringContaining('no-write: No write is reached'),
+      stdout: expect.stringContaining('no-write: No function that reaches this publish'),
     });
     expect(await outboxify(['explain', 'MailController.onPlaced'], { cwd: root })).toMatchObject({
       code: 0,
