@@ -16,7 +16,7 @@ Prepare
   init                          detect ORM, bus, database and migrations; write outboxify.json
   plan                          write OUTBOX-MIGRATION.md, a checklist per handler and event
 
-Change (a dry run that prints a patch, until you say --write)
+Change (a dry run that prints a patch, until you add --write, --commit, --branch or --pr)
   migration outbox|inbox        the table, in your own migration tool
   rewrite <handler> --to <stage>  dual-publish first, outbox-only at the end
   inbox <subscriber>            make one subscriber ignore duplicates
@@ -92,19 +92,24 @@ const texts: Readonly<Record<string, CommandText>> = {
     ],
   },
   rewrite: {
-    usage: 'rewrite <handler> --to dual-publish|outbox-only [flags]',
+    usage: 'rewrite <handler> --to dual-publish|outbox-only [flags]\n       outboxify rewrite --all [flags]',
     about:
       'Rewrites one handler, proves the result, and prints the patch; --write writes it.\nA rewrite that cannot be proved is refused, with the reason.',
     examples: [
       'rewrite OrderService.place --to dual-publish',
       'rewrite OrderService.place --to outbox-only --commit',
       'rewrite OrderService.place --undo --write',
+      'rewrite --all --max 5 --pr',
     ],
   },
   inbox: {
-    usage: 'inbox <subscriber> [flags]',
+    usage: 'inbox <subscriber> [flags]\n       outboxify inbox --all [flags]',
     about: 'Makes one subscriber process each event once: inbox row, work and acknowledgement in the right order.',
-    examples: ['inbox PaymentsController.onOrderPlaced', 'inbox PaymentsController.onOrderPlaced --write'],
+    examples: [
+      'inbox PaymentsController.onOrderPlaced',
+      'inbox PaymentsController.onOrderPlaced --write',
+      'inbox --all --service payments --branch',
+    ],
   },
   relay: {
     usage: 'relay [flags]',

@@ -61,11 +61,17 @@ export interface WriteOptions extends CommonOptions, GitOptions {
 /** What the commands that change one handler or subscriber take. */
 export interface ChangeOptions extends WriteOptions {
   readonly undo?: boolean;
+  /** Every handler or subscriber that is due, each on its own branch. */
+  readonly all?: boolean;
+  /** With `all`: at most so many new branches. */
+  readonly max?: number;
+  /** With `all`: only this service. */
+  readonly service?: string;
 }
 
 export interface RewriteOptions extends ChangeOptions {
   /** `Class.method`, a function's name, or the id of a finding. */
-  readonly handler: string;
+  readonly handler?: string;
   /** Stage to bring the handler to; missing only with `undo`. */
   readonly to?: 'dual-publish' | 'outbox-only';
   /** Why a gate that is not met is passed. */
@@ -85,7 +91,7 @@ export interface RewriteOptions extends ChangeOptions {
 
 export interface InboxOptions extends ChangeOptions {
   /** `Class.method`, or the name of the subscriber's function. */
-  readonly subscriber: string;
+  readonly subscriber?: string;
   readonly answer?: readonly string[];
   /** Why the subscriber needs no inbox. */
   readonly idempotent?: string;

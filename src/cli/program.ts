@@ -109,7 +109,7 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
     .addOption(new Option('--provider <provider>', 'where the repository is').choices(['github', 'gitlab']))
     .option('--secret <name>', 'name of the secret with the connection string, to check the tables as well')
     .action(run(commands.ci));
-  change(program.command('rewrite').argument('<handler>', 'Class.method, file:line, or the id of a finding'))
+  change(program.command('rewrite').argument('[handler]', 'Class.method, file:line, or the id of a finding'))
     .addOption(new Option('--to <stage>', 'stage to bring the handler to').choices(['dual-publish', 'outbox-only']))
     .option('--force <why>', 'pass a gate that is not met, and say why')
     .option('--db <url>', 'connection string, for the gate of outbox-only')
@@ -122,7 +122,7 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
     .option('--aggregate-type <name>', 'aggregate type')
     .option('--aggregate-id <expression>', 'expression for the id of the aggregate')
     .action((handler, options) => run(commands.rewrite)({ ...options, handler }));
-  change(program.command('inbox').argument('<subscriber>', 'Class.method, or file:line'))
+  change(program.command('inbox').argument('[subscriber]', 'Class.method, or file:line'))
     .option('--answer <id=value>', 'answer a question of the rewrite; repeatable', (value, all?: string[]) => [
       ...(all ?? []),
       value,
@@ -256,6 +256,9 @@ function database(command: Command): Command {
 function change(command: Command): Command {
   return common(command, dataFormats)
     .option('--write', 'write the files; without it, print the patch')
+    .option('--all', 'one branch for each that is due; without --branch or --pr, a preview')
+    .option('--max <n>', 'with --all: make at most this many branches', toCount)
+    .option('--service <name>', 'with --all: only this service')
     .option('--undo', 'restore the files as they were before the rewrite');
 }
 

@@ -152,6 +152,8 @@ describe('a command line and the options it becomes', () => {
     [`migration inbox ${gitFlags}`, 'migration', { ...usual, ...gitOptions, table: 'inbox' }],
     [`ops cut-over ${gitFlags}`, 'ops', { ...usual, ...gitOptions, action: 'cut-over', ids: [] }],
     ['rewrite --branch b a', 'rewrite', { ...usual, handler: 'a', branch: 'b' }],
+    ['rewrite --all --max 2 --service a', 'rewrite', { ...usual, all: true, max: 2, service: 'a' }],
+    ['inbox --all --max 2 --service a', 'inbox', { ...usual, all: true, max: 2, service: 'a' }],
     ['rewrite a --undo', 'rewrite', { ...usual, handler: 'a', undo: true }],
     [
       'rewrite a --to dual-publish --event order.placed --aggregate-type Order',

@@ -13,14 +13,20 @@ export interface Branches {
   readonly isStacked: boolean;
 }
 
-/** Pushes the branch and opens its pull request, or says how to. Returns the notes for the user. */
-export async function publishBranch(cwd: string, branches: Branches, description: Description): Promise<string[]> {
+/** Pushes the branch and opens its pull request, or says how to. */
+export async function publishBranch(
+  cwd: string,
+  branches: Branches,
+  description: Description,
+): Promise<{ readonly notes: readonly string[]; readonly url?: string }> {
   const { head, base: start } = branches;
   const remote = await pushRemote(cwd);
   if (remote === null)
-    return [
-      `No pull request was opened: the repository has no remote to push to. Add one, then run: git push --set-upstream origin ${shellWord(head)}`,
-    ];
+    return {
+      notes: [
+        `No pull request was opened: the repository has no remote to push to. Add one, then run: git push --set-upstream origin ${shellWord(head)}`,
+      ],
+    };
   const notes: string[] = [];
   if (start !== null && (branches.isStacked || start.startsWith(branchPrefix)) && !(await isPushed(cwd, start))) {
     await pushBranch(cwd, remote, start);
@@ -33,10 +39,13 @@ export async function publishBranch(cwd: string, branches: Branches, description
   const url = await git(cwd, ['config', '--get', `remote.${remote}.url`]);
   const request = { head, base, title: oneLine(description.subject), body: pullRequestBody(description) };
   const opened = await openPullRequest(cwd, url, request);
-  if (opened !== null) return [...notes, `Pull request: ${opened}`];
+  if (opened !== null) return { notes: [...notes, `Pull request: ${opened}`], url: opened };
   const link = compareLink(url, request);
   const how = link === null ? "by hand: neither 'gh' nor 'glab' is installed." : `at ${link}`;
-  return [...notes, `Pushed '${head}'. Open the pull request ${how}`];
+  return {
+    notes: [...notes, `Pushed '${head}'. Open the pull request ${how}`],
+    ...(link === null ? {} : { url: link }),
+  };
 }
 
 async function pushBranch(cwd: string, remote: string, branch: string): Promise<void> {

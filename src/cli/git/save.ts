@@ -22,6 +22,8 @@ export interface Saved {
   readonly notes: readonly string[];
   /** The branch that was created. */
   readonly branch?: string;
+  /** The pull request, or the page that opens it. */
+  readonly url?: string;
 }
 
 /** Like `applyChanges`, and prints the notes. They go to standard error, so JSON output stays one document. */
@@ -70,11 +72,11 @@ export async function applyChanges(
     message: commitMessage(description),
   });
   notes.push(`Committed ${hash.slice(0, 9)}${branch === null ? '' : ` on '${branch}'`}: ${description.subject}`);
-  if (options.pr === true) {
-    const branches = { head: branch ?? start ?? 'HEAD', base: branch === null ? null : start };
-    notes.push(...(await publishBranch(cwd, { ...branches, isStacked: options.stackedOn !== undefined }, description)));
-  }
-  return { outcome, notes, ...(branch === null ? {} : { branch }) };
+  const saved = { outcome, notes, ...(branch === null ? {} : { branch }) };
+  if (options.pr !== true) return saved;
+  const branches = { head: branch ?? start ?? 'HEAD', base: branch === null ? null : start };
+  const published = await publishBranch(cwd, { ...branches, isStacked: options.stackedOn !== undefined }, description);
+  return { ...saved, ...published, notes: [...notes, ...published.notes] };
 }
 
 function hasMarkers(text: string | null): boolean {

@@ -1,46 +1,94 @@
 import { UsageError } from '../../core/errors.js';
 import type { ExitCode } from '../../core/exit-code.js';
-import type { Subscriber } from '../../core/finding.js';
+import { bearsCopies, type Subscriber } from '../../core/finding.js';
 import { nearestNames } from '../../core/nearest.js';
-import { isAt } from '../../core/subject.js';
+import { isAt, subscriberSubject } from '../../core/subject.js';
+import { serviceFacts, type ProjectFacts } from '../../plan/facts.js';
 import { prepareInbox } from '../../rewrite/execute.js';
+import { resolveServices, serviceOf } from '../../workspace/services.js';
 import { analyseProject } from '../analyse.js';
 import { assertProject, assertServices, openContext } from '../context.js';
+import { projectFacts, readProject } from '../facts.js';
 import type { InboxOptions } from '../options.js';
+import { assertSelection, runAll } from '../rewrite/all.js';
 import { assertAnswersFit, parseAnswers } from '../rewrite/answers.js';
-import { finishChange, undoChange } from '../rewrite/change.js';
+import { nameAndOptions, runJob, undoChange } from '../rewrite/change.js';
+import type { Analysed, Job } from '../rewrite/job.js';
+import { subscriberSections } from '../rewrite/sections.js';
 
-/** `outboxify inbox <subscriber>` */
-export async function runInbox(options: InboxOptions): Promise<ExitCode> {
+/** `outboxify inbox <subscriber>` and `outboxify inbox --all` */
+export async function runInbox(given: InboxOptions): Promise<ExitCode> {
+  const [name, options] = nameAndOptions(given.subscriber, given);
+  assertSelection(options, name, { idempotent: options.idempotent });
   const context = await openContext(options);
-  if (options.undo === true) return undoChange(context, options, options.subscriber, ['inbox']);
+  const answers = parseAnswers(options.answer);
+  if (options.all === true)
+    return runAll(context, options, async () => {
+      const { analysis, facts } = await readProject(context);
+      return withoutInbox(facts).map((each) => subscriberJob({ context, analysis }, each, { options, answers }));
+    });
+  if (name === undefined)
+    throw new UsageError("Missing required argument 'subscriber'.", {
+      code: 'missing-argument',
+      hint: "Name a subscriber as Class.method or file:line, or use '--all'.",
+    });
+  if (options.undo === true) return undoChange(context, options, name, ['inbox']);
   if (options.idempotent?.trim() === '')
     throw new UsageError("'--idempotent' needs a reason.", {
       code: 'answer-invalid',
       hint: "Say why a second delivery does no harm, as in --idempotent 'it only sets a status'.",
     });
-  const answers = parseAnswers(options.answer);
   assertProject(context);
   assertServices(context);
-  const { workspace, config, out } = context;
   const analysis = await analyseProject(context);
-  const subscriber = findSubscriber(analysis.result.subscribers, options.subscriber);
-  out.progress('Preparing and checking the change…');
-  const prepared = await prepareInbox({ workspace, config, analysis }, subscriber, {
-    answers,
-    ...(options.idempotent === undefined ? {} : { idempotent: options.idempotent }),
-  });
-  out.progress(null);
-  assertAnswersFit(answers, prepared);
-  return finishChange(context, options, prepared, {
-    name: subscriber.name,
-    file: subscriber.file,
-    destination: subscriber.destination,
-    stage: 'inbox',
-    id: null,
-    subject: `inbox: ${subscriber.name}${subscriber.destination === null ? '' : ` (${subscriber.destination})`}`,
-    force: undefined,
-  });
+  const subscriber = findSubscriber(analysis.result.subscribers, name);
+  return runJob(context, options, subscriberJob({ context, analysis }, subscriber, { options, answers }));
+}
+
+/** Subscribers of the most important handlers come first. */
+function withoutInbox({ handlers, subscribers }: ProjectFacts): readonly Subscriber[] {
+  const ordered = new Set([...handlers.flatMap((handler) => handler.subscribers), ...subscribers]);
+  return [...ordered].filter((subscriber) => subscribers.includes(subscriber) && !bearsCopies(subscriber));
+}
+
+interface Request {
+  readonly options: InboxOptions;
+  readonly answers: Readonly<Record<string, string>>;
+}
+
+function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, request: Request): Job {
+  const { workspace, config } = context;
+  const { options, answers } = request;
+  const { idempotent } = options;
+  const { file, destination } = subscriber;
+  const name = subscriberSubject(subscriber, analysis.result.subscribers);
+  const service = serviceOf(resolveServices(workspace, config), file)?.name ?? '';
+  const alikeIn = ({ result }: Analysed['analysis']): readonly Subscriber[] =>
+    result.subscribers.filter(
+      (each) => each.file === file && each.name === subscriber.name && each.destination === destination,
+    );
+  return {
+    name,
+    service,
+    about: { name: subscriber.name, file, destination, stage: 'inbox', id: null },
+    subject: `inbox: ${subscriber.name}${destination === null ? '' : ` (${destination})`}`,
+    async prepare() {
+      const wishes = { answers, ...(idempotent === undefined ? {} : { idempotent }) };
+      const prepared = await prepareInbox({ workspace, config, analysis }, subscriber, wishes);
+      assertAnswersFit(answers, prepared, options);
+      return prepared;
+    },
+    sections(prepared, quote) {
+      const table = serviceFacts(projectFacts(context, analysis), service)?.inbox;
+      // The rewrite moves lines, so an undo cannot go by them.
+      const undoName = isAt(name, subscriber) ? `${file}#${destination ?? subscriber.name}` : name;
+      return subscriberSections({ subscriber, service, table, idempotent, undoName }, prepared, quote);
+    },
+    again(project) {
+      const same = alikeIn(project.analysis)[alikeIn(analysis).indexOf(subscriber)];
+      return same === undefined ? null : subscriberJob(project, same, request);
+    },
+  };
 }
 
 function findSubscriber(subscribers: readonly Subscriber[], subject: string): Subscriber {

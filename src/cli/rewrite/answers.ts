@@ -23,11 +23,15 @@ export function parseAnswers(given: readonly string[] = []): Answers {
   );
 }
 
-/** Throws if an answer fits no question of this rewrite, so that a typing error is not ignored. */
-export function assertAnswersFit(given: Answers, { questions = [], answers = {}, reasons }: Prepared): void {
+/** Throws if an answer fits no question of this rewrite, so that a typing error is not ignored. With `--all` it may be meant for another. */
+export function assertAnswersFit(
+  given: Answers,
+  { questions = [], answers = {}, reasons }: Prepared,
+  { all }: { readonly all?: boolean } = {},
+): void {
   for (const [id, value] of Object.entries(given)) {
     const open = questions.find((question) => question.id === id);
-    if (open === undefined && (reasons.length > 0 || Object.hasOwn(answers, id))) continue;
+    if (open === undefined && (all === true || reasons.length > 0 || Object.hasOwn(answers, id))) continue;
     throw new UsageError(
       open === undefined ? `This rewrite has no question '${id}'.` : `'${value}' is not a choice of '${id}'.`,
       {

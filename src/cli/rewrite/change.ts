@@ -1,88 +1,39 @@
+import { ToolError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
+import { shellWord } from '../../core/invocation.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
-import type { Prepared } from '../../rewrite/execute.js';
-import { isPhp } from '../../rewrite/supported.js';
 import { prepareUndo, proveUndo } from '../../rewrite/undo/verify-undo.js';
-import { recordUndo, type UndoSubject } from '../../rewrite/undo/undo.js';
-import type { Change } from '../../workspace/sink.js';
+import { openBranches } from '../../workspace/branches.js';
+import { isRepository } from '../../workspace/git.js';
 import type { CommandContext } from '../context.js';
-import { withExemptions } from '../exemptions.js';
 import { wantsCommit } from '../git/flags.js';
-import { applyChanges } from '../git/save.js';
+import { applyChanges, startsBranch } from '../git/save.js';
 import { undoSummary } from '../git/summaries.js';
 import type { ChangeOptions } from '../options.js';
 import { recordSupportFiles } from '../update/support-files.js';
-import { keepAnswers, questionLines } from './answers.js';
-import { withMigrationFlags } from './missing-table.js';
+import { questionLines } from './answers.js';
+import { draftOf, typeNotes } from './draft.js';
+import type { Job } from './job.js';
+import { branchInFlight, branchOff, saveDraft, withInterrupt } from './stack.js';
 
-/** What is told about a change, besides its files. */
-export interface ChangeSubject extends UndoSubject {
-  /** First line of the commit. */
-  readonly subject: string;
-  /** Why a gate was passed; it goes into the commit. */
-  readonly force: string | undefined;
-  readonly answers?: Readonly<Record<string, string>>;
+/** Prints the patch of one rewrite, or writes and commits it as the flags say. */
+export async function runJob(context: CommandContext, options: ChangeOptions, job: Job): Promise<ExitCode> {
+  const { cwd } = context;
+  if (!wantsCommit(options) || !(await isRepository(cwd)) || !(await startsBranch(cwd, options)))
+    return report(context, options, await saveDraft(cwd, options, await draftOf(context, options, job)));
+  const inFlight = typeof options.branch === 'string' ? undefined : branchInFlight(await openBranches(cwd), job);
+  if (inFlight !== undefined)
+    throw new ToolError(`The branch '${inFlight.name}' already has this change and is not merged yet.`, {
+      code: 'branch-in-flight',
+      hint: `Look at it with 'git switch ${shellWord(inFlight.name)}'. To start again, delete it or give a name with '--branch <name>'.`,
+    });
+  return report(context, options, await withInterrupt((signal) => branchOff(context, options, job, signal)));
 }
 
-const uncheckedTypes =
-  'Types were not checked: the dependencies are not installed, or there is no tsconfig.json. Compile before you commit.';
-
-const untyped = 'The changed files are JavaScript, so there was no type check. Run your tests before you commit.';
-
-const unlinted =
-  "The result was parsed, but not checked by 'php -l': no PHP that accepts these files is on the PATH. Run 'bin/console lint:container' before you commit.";
-
-const otherBytes =
-  'The relay sends the same JSON values, not the same bytes: the database changes key order, spacing and number notation, and replaces NUL and half of a surrogate pair with U+FFFD. Check subscribers that hash or sign the body.';
-
-/** Writes a proved rewrite, or prints it, and commits it where that is asked for. */
-export async function finishChange(
-  context: CommandContext,
-  options: ChangeOptions,
-  prepared: Prepared,
-  about: ChangeSubject,
-): Promise<ExitCode> {
-  const { questions = [], snippet, answers = {} } = prepared;
-  const reasons = await Promise.all(prepared.reasons.map((reason) => withMigrationFlags(context, about.file, reason)));
-  if (reasons.length > 0) {
-    const more = { ...(questions.length > 0 ? { questions } : {}), ...(snippet === undefined ? {} : { snippet }) };
-    return report(context, options, { outcome: { ...refused(reasons), ...more }, notes: [] });
-  }
-  const edited = inReadingOrder(
-    [
-      ...prepared.changes,
-      ...keepAnswers(context, answers, { isOnBranch: options.branch !== undefined || options.pr === true }),
-    ],
-    about.file,
-  );
-  const writes = options.write === true || wantsCommit(options);
-  const changes = await withExemptions(
-    context,
-    writes
-      ? [
-          ...edited,
-          ...recordSupportFiles(context, prepared.changes),
-          recordUndo(context.workspace, about, prepared.changes),
-        ]
-      : edited,
-  );
-  const { outcome, notes: gitNotes } = await applyChanges(context.cwd, options, changes, {
-    subject: about.subject,
-    branch: `${about.stage}-${about.name}`,
-    sections: () => [
-      {
-        title: 'Answers',
-        lines: [
-          ...(about.force === undefined ? [] : [`Gate passed by hand: ${about.force}`]),
-          ...Object.entries(answers).map(([id, value]) => `Answer: ${id}=${value}`),
-        ],
-      },
-    ],
-  });
-  const notes = [...prepared.followUps, ...typeNotes(prepared.typesChecked, prepared.changes)];
-  if (about.stage === 'dual-publish' && changes.length > 0 && !isPhp(about.file)) notes.push(otherBytes);
-  notes.push(...gitNotes);
-  return report(context, options, { outcome, notes });
+/** The name on the command line. `--branch` takes the word after it, which is the name if no other is given. */
+export function nameAndOptions<T extends ChangeOptions>(name: string | undefined, options: T): [string | undefined, T] {
+  if (name !== undefined || options.all === true || typeof options.branch !== 'string') return [name, options];
+  return [options.branch, { ...options, branch: true }];
 }
 
 /** Takes the last rewrite of a handler or subscriber back. */
@@ -110,24 +61,12 @@ export async function undoChange(
   return report(context, options, { outcome, notes });
 }
 
-/** The handler's file comes first, then the other edited files, then the new ones. */
-function inReadingOrder(changes: readonly Change[], handlerFile: string): readonly Change[] {
-  const rank = ({ file, before }: Change): number => (file === handlerFile ? 0 : before === null ? 2 : 1);
-  return changes.toSorted((a, b) => rank(a) - rank(b));
-}
-
 /** New files can push the edits off the screen, so the end of a preview says where those are. */
 function previewSummary({ files }: ChangeOutcome): string | null {
   const edited = files.filter(({ change }) => change === 'modified').map(({ path }) => path);
   const created = files.filter(({ change }) => change === 'created').length;
   if (edited.length === 0 || created === 0) return null;
   return `The diff starts with the edits of ${edited.join(', ')}. The rest is ${created} new generated ${created === 1 ? 'file' : 'files'}.`;
-}
-
-function typeNotes(isChecked: boolean, changes: readonly Change[]): string[] {
-  if (isChecked) return [];
-  if (changes.some(({ file }) => isPhp(file))) return [unlinted];
-  return [changes.some(({ file }) => /\.[cm]?tsx?$/.test(file)) ? uncheckedTypes : untyped];
 }
 
 function refused(reasons: readonly Reason[]): ChangeOutcome {

@@ -3,73 +3,118 @@ import type { ExitCode } from '../../core/exit-code.js';
 import type { Finding } from '../../core/finding.js';
 import { nearestNames } from '../../core/nearest.js';
 import { handlerSubject, isFindingAt } from '../../core/subject.js';
+import { serviceFacts } from '../../plan/facts.js';
 import { eventOf } from '../../plan/handlers.js';
 import { prepareRewrite } from '../../rewrite/execute.js';
-import { findingsOfHandler } from '../../rewrite/planner.js';
+import { findingsOfHandler, type RewriteStage } from '../../rewrite/planner.js';
 import { hasCodemod } from '../../rewrite/supported.js';
+import { resolveServices, serviceOf } from '../../workspace/services.js';
 import { analyseProject } from '../analyse.js';
 import { assertProject, assertServices, openContext } from '../context.js';
+import { projectFacts, readProject } from '../facts.js';
 import type { RewriteOptions } from '../options.js';
+import { assertSelection, runAll } from './all.js';
 import { assertAnswersFit, parseAnswers } from './answers.js';
-import { finishChange, undoChange } from './change.js';
+import { nameAndOptions, runJob, undoChange } from './change.js';
 import { gateReasons, refusedBy } from './gate.js';
+import type { Analysed, Job } from './job.js';
+import { handlerSections } from './sections.js';
 
-/** `outboxify rewrite <handler> --to <stage>` */
-export async function runRewrite(options: RewriteOptions): Promise<ExitCode> {
+/** `outboxify rewrite <handler> --to <stage>` and `outboxify rewrite --all` */
+export async function runRewrite(given: RewriteOptions): Promise<ExitCode> {
+  const [handler, options] = nameAndOptions(given.handler, given);
+  const { force, event, aggregateType, aggregateId } = options;
+  assertSelection(options, handler, { force, event, 'aggregate-type': aggregateType, 'aggregate-id': aggregateId });
+  if (options.all === true) return rewriteAll(options);
+  if (handler === undefined)
+    throw new UsageError("Missing required argument 'handler'.", {
+      code: 'missing-argument',
+      hint: "Name a handler as 'outboxify scan' prints it, or use '--all'.",
+    });
   const context = await openContext(options);
-  if (options.undo === true)
-    return undoChange(
-      context,
-      options,
-      options.handler,
-      options.to === undefined ? ['outbox-only', 'dual-publish'] : [options.to],
-    );
   const { to } = options;
+  if (options.undo === true)
+    return undoChange(context, options, handler, to === undefined ? ['outbox-only', 'dual-publish'] : [to]);
   if (to === undefined)
-    throw new UsageError(`The stage for '${options.handler}' is missing.`, {
+    throw new UsageError(`The stage for '${handler}' is missing.`, {
       code: 'stage-missing',
       hint: "Add '--to dual-publish' or '--to outbox-only'.",
     });
-  if (options.force?.startsWith('--') === true)
-    throw new UsageError(`--force needs a reason, and took '${options.force}' for it.`, {
+  if (force?.startsWith('--') === true)
+    throw new UsageError(`--force needs a reason, and took '${force}' for it.`, {
       code: 'reason-missing',
-      hint: `Write --force 'why' ${options.force}.`,
+      hint: `Write --force 'why' ${force}.`,
     });
   const answers = parseAnswers(options.answer);
   assertProject(context);
   assertServices(context);
-  const { workspace, config, out } = context;
   const analysis = await analyseProject(context);
-  const finding = findHandler(analysis.result.findings, options.handler);
-  const findings = findingsOfHandler(analysis, finding) ?? [finding];
-  // A gate is no matter where no codemod is: that is refused below, with what to do by hand.
-  const closed =
-    options.force === undefined && findings.every(hasCodemod)
-      ? await gateReasons(context, options, { analysis, finding, to })
-      : [];
-  out.progress('Preparing and checking the change…');
-  const prepared =
-    closed.length > 0
-      ? refusedBy(closed)
-      : await prepareRewrite({ workspace, config, analysis }, findings, to, { ...options, answers, gate: [] });
-  out.progress(null);
-  assertAnswersFit(answers, prepared);
-  return finishChange(context, options, prepared, {
-    name: finding.handler.name,
-    file: finding.handler.file,
-    destination: null,
-    stage: to,
-    id:
-      handlerSubject(
-        finding.handler,
-        finding.id,
-        analysis.result.findings.map(({ handler }) => handler),
-      ) === finding.id
-        ? finding.id
-        : null,
-    subject: `outbox: ${to} ${finding.handler.name} (${findings.map(eventOf).join(', ')})`,
-    force: options.force,
+  const finding = findHandler(analysis.result.findings, handler);
+  return runJob(context, options, handlerJob({ context, analysis }, finding, { options, to, answers }));
+}
+
+async function rewriteAll(options: RewriteOptions): Promise<ExitCode> {
+  const context = await openContext(options);
+  const { to = 'dual-publish' } = options;
+  const answers = parseAnswers(options.answer);
+  return runAll(context, options, async () => {
+    const { analysis, facts } = await readProject(context);
+    const from = to === 'dual-publish' ? 'legacy' : 'dual-publish';
+    return facts.handlers
+      .filter(({ stage }) => stage === from)
+      .flatMap(({ findings }) => findings.find(({ stage }) => stage === from) ?? [])
+      .map((finding) => handlerJob({ context, analysis }, finding, { options, to, answers }));
   });
+}
+
+interface Request {
+  readonly options: RewriteOptions;
+  readonly to: RewriteStage;
+  readonly answers: Readonly<Record<string, string>>;
+}
+
+function handlerJob({ context, analysis }: Analysed, finding: Finding, request: Request): Job {
+  const { options, to, answers } = request;
+  const { workspace, config } = context;
+  const { handler, id } = finding;
+  const findings = findingsOfHandler(analysis, finding) ?? [finding];
+  const name = handlerSubject(
+    handler,
+    id,
+    analysis.result.findings.map((each) => each.handler),
+  );
+  const service = serviceOf(resolveServices(workspace, config), handler.file)?.name ?? '';
+  return {
+    name,
+    service,
+    about: { name: handler.name, file: handler.file, destination: null, stage: to, id: name === id ? id : null },
+    subject: `outbox: ${to} ${handler.name} (${findings.map(eventOf).join(', ')})`,
+    async prepare() {
+      // Without a codemod the gate does not matter: the rewrite is refused, with what to do by hand.
+      const isGated = options.force === undefined && findings.every(hasCodemod);
+      const closed = isGated ? await gateReasons(context, options, { analysis, finding, to }) : [];
+      const prepared =
+        closed.length > 0
+          ? refusedBy(closed)
+          : await prepareRewrite({ workspace, config, analysis }, findings, to, { ...options, answers, gate: [] });
+      assertAnswersFit(answers, prepared, options);
+      return prepared;
+    },
+    sections(prepared, quote) {
+      const facts = projectFacts(context, analysis);
+      const subscribers = facts.handlers.find((each) => each.findings.includes(finding))?.subscribers ?? [];
+      const table = serviceFacts(facts, service)?.outbox;
+      return handlerSections(
+        { name, findings, to, service, table, subscribers, force: options.force },
+        prepared,
+        quote,
+      );
+    },
+    again(project) {
+      const same = project.analysis.result.findings.find((each) => each.id === id);
+      return same === undefined ? null : handlerJob(project, same, request);
+    },
+  };
 }
 
 /** The handler that a person means: by its name, the last part of it, a place in it, or the id of a finding. */

@@ -1,0 +1,77 @@
+import type { Question, Reason } from '../../core/outcome.js';
+import { oneLine } from '../git/description.js';
+import { wantsCommit } from '../git/flags.js';
+import type { ChangeOptions } from '../options.js';
+import type { Ui } from '../ui.js';
+import { questionLines } from './answers.js';
+import type { Delivered } from './stack.js';
+
+/** What `--all` did with one handler or subscriber. `ready` is what a preview says instead of `made`. */
+export interface Row {
+  readonly name: string;
+  readonly status: 'made' | 'stacked' | 'in-flight' | 'ready' | 'asks' | 'refused';
+  readonly branch?: string | undefined;
+  readonly stackedOn?: string | undefined;
+  /** The pull request, or the page that opens it. */
+  readonly url?: string | undefined;
+  readonly reasons?: readonly Reason[];
+  readonly questions?: readonly Question[];
+  readonly notes?: readonly string[];
+}
+
+export function toRow(name: string, { outcome, notes, branch, stackedOn, url }: Delivered): Row {
+  if (outcome.outcome === 'dry-run') return { name, status: 'ready', notes };
+  if (outcome.outcome !== 'refused')
+    return { name, status: stackedOn === undefined ? 'made' : 'stacked', branch, stackedOn, url, notes };
+  const reasons = outcome.reasons.filter(({ code }) => code !== 'unanswered');
+  return reasons.length === 0
+    ? { name, status: 'asks', questions: outcome.questions ?? [] }
+    : { name, status: 'refused', reasons };
+}
+
+interface Results {
+  readonly rows: readonly Row[];
+  /** How many were not looked at, because of `--max` or an error. */
+  readonly left: number;
+}
+
+export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Results): void {
+  if (options.format === 'json') {
+    out.print(JSON.stringify({ results: rows, left }, null, 2));
+    return;
+  }
+  if (rows.length === 0) {
+    out.print('There is nothing left to change.');
+    return;
+  }
+  const questions = new Map(rows.flatMap((row) => row.questions ?? []).map((question) => [question.id, question]));
+  for (const question of questions.values()) out.print(`${questionLines(question).join('\n')}\n`);
+  // Each commit holds what changes in behaviour; these concern the person at the terminal.
+  const notes = rows.flatMap((row) => row.notes ?? []).filter((note) => forTerminal.test(note));
+  if (wantsCommit(options)) for (const note of new Set(notes)) out.note(note);
+  const cells = [
+    ['Name', 'Result', 'Details'],
+    ...rows.map((row) => [row.name, row.status.replace('-', ' '), details(row)]),
+  ];
+  const width = Math.max(...cells.map(([name = '']) => name.length));
+  for (const [name = '', status = '', more = ''] of cells)
+    out.print(`${name.padEnd(width)}  ${status.padEnd(9)}  ${oneLine(more)}`.trimEnd());
+  if (left > 0) out.note(`${left} more not looked at. Run the command again to continue.`);
+  if (!wantsCommit(options))
+    out.note("Nothing was written. Add '--branch' for one branch each, or '--pr' for one pull request each.");
+}
+
+const forTerminal =
+  /^(?:Conflicts with|No pull request|Not committed|Pushed|The pull request|Types were not|The result was parsed)/;
+
+function details({ branch, stackedOn, url, reasons = [], questions = [] }: Row): string {
+  const [reason] = reasons;
+  if (reason !== undefined) return `${reason.message}${reasons.length > 1 ? ` (and ${reasons.length - 1} more)` : ''}`;
+  const parts = [
+    branch,
+    stackedOn === undefined ? undefined : `on ${stackedOn}`,
+    url,
+    ...questions.map(({ id }) => id),
+  ];
+  return parts.filter((part) => part !== undefined).join(' ');
+}

@@ -1,0 +1,86 @@
+import type { ChangeOutcome } from '../../core/outcome.js';
+import type { Prepared } from '../../rewrite/execute.js';
+import { isPhp } from '../../rewrite/supported.js';
+import { recordUndo } from '../../rewrite/undo/undo.js';
+import type { Change } from '../../workspace/sink.js';
+import type { CommandContext } from '../context.js';
+import { withExemptions } from '../exemptions.js';
+import type { Description } from '../git/description.js';
+import { wantsCommit } from '../git/flags.js';
+import type { ChangeOptions } from '../options.js';
+import { recordSupportFiles } from '../update/support-files.js';
+import { keepAnswers } from './answers.js';
+import type { Job } from './job.js';
+import { withMigrationFlags } from './missing-table.js';
+
+/** A rewrite with every file that goes with it, not yet written. */
+export interface Draft {
+  /** Null: it can be made. */
+  readonly refusal: ChangeOutcome | null;
+  readonly changes: readonly Change[];
+  readonly notes: readonly string[];
+  readonly description: Description;
+}
+
+const uncheckedTypes =
+  'Types were not checked: the dependencies are not installed, or there is no tsconfig.json. Compile before you commit.';
+
+const untyped = 'The changed files are JavaScript, so there was no type check. Run your tests before you commit.';
+
+const unlinted =
+  "The result was parsed, but not checked by 'php -l': no PHP that accepts these files is on the PATH. Run 'bin/console lint:container' before you commit.";
+
+const otherBytes =
+  'The relay sends the same JSON values, not the same bytes: the database changes key order, spacing and number notation, and replaces NUL and half of a surrogate pair with U+FFFD. Check subscribers that hash or sign the body.';
+
+export function branchWords({ about, name }: Job): string {
+  return `${about.stage}-${name}`;
+}
+
+export async function draftOf(context: CommandContext, options: ChangeOptions, job: Job): Promise<Draft> {
+  const { about } = job;
+  context.out.progress(`Preparing and checking the change of ${job.name}…`);
+  const prepared = await job.prepare().finally(() => context.out.progress(null));
+  const description: Description = {
+    subject: job.subject,
+    branch: branchWords(job),
+    sections: (quote) => job.sections(prepared, quote),
+  };
+  if (prepared.reasons.length > 0)
+    return { refusal: await refusalOf(context, about.file, prepared), changes: [], notes: [], description };
+  const isOnBranch = options.branch !== undefined || options.pr === true;
+  const answers = keepAnswers(context, prepared.answers ?? {}, { isOnBranch });
+  const records =
+    options.write === true || wantsCommit(options)
+      ? [...recordSupportFiles(context, prepared.changes), recordUndo(context.workspace, about, prepared.changes)]
+      : [];
+  const edited = inReadingOrder([...prepared.changes, ...answers], about.file);
+  const changes = await withExemptions(context, [...edited, ...records]);
+  const notes = [...prepared.followUps, ...typeNotes(prepared.typesChecked, prepared.changes)];
+  if (about.stage === 'dual-publish' && changes.length > 0 && !isPhp(about.file)) notes.push(otherBytes);
+  return { refusal: null, changes, notes, description };
+}
+
+async function refusalOf(context: CommandContext, file: string, prepared: Prepared): Promise<ChangeOutcome> {
+  const { questions = [], snippet } = prepared;
+  return {
+    outcome: 'refused',
+    reasons: await Promise.all(prepared.reasons.map((reason) => withMigrationFlags(context, file, reason))),
+    files: [],
+    patch: '',
+    ...(questions.length > 0 ? { questions } : {}),
+    ...(snippet === undefined ? {} : { snippet }),
+  };
+}
+
+/** The handler's file comes first, then the other edited files, then the new ones. */
+function inReadingOrder(changes: readonly Change[], handlerFile: string): readonly Change[] {
+  const rank = ({ file, before }: Change): number => (file === handlerFile ? 0 : before === null ? 2 : 1);
+  return changes.toSorted((a, b) => rank(a) - rank(b));
+}
+
+export function typeNotes(isChecked: boolean, changes: readonly Change[]): string[] {
+  if (isChecked) return [];
+  if (changes.some(({ file }) => isPhp(file))) return [unlinted];
+  return [changes.some(({ file }) => /\.[cm]?tsx?$/.test(file)) ? uncheckedTypes : untyped];
+}

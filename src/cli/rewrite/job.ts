@@ -1,0 +1,25 @@
+import type { Analysis } from '../../analysis/analysis.js';
+import type { Prepared } from '../../rewrite/execute.js';
+import type { UndoSubject } from '../../rewrite/undo/undo.js';
+import type { CommandContext } from '../context.js';
+import type { Quote, Section } from '../git/description.js';
+
+/** A project as one analysis saw it. */
+export interface Analysed {
+  readonly context: CommandContext;
+  readonly analysis: Analysis;
+}
+
+/** The rewrite of one handler or subscriber. */
+export interface Job {
+  /** As the command line names it. */
+  readonly name: string;
+  readonly service: string;
+  readonly about: UndoSubject;
+  /** First line of the commit. */
+  readonly subject: string;
+  prepare(): Promise<Prepared>;
+  sections(prepared: Prepared, quote: Quote): readonly Section[];
+  /** The same rewrite on another branch; null if its handler or subscriber is not there. */
+  again(project: Analysed): Job | null;
+}

@@ -1,0 +1,145 @@
+import type { Finding, Subscriber } from '../../core/finding.js';
+import { invocation, shellWord } from '../../core/invocation.js';
+import type { TableFacts } from '../../plan/facts.js';
+import { eventOf } from '../../plan/handlers.js';
+import type { Prepared } from '../../rewrite/execute.js';
+import type { RewriteStage } from '../../rewrite/planner.js';
+import type { Quote, Section } from '../git/description.js';
+
+// What a reviewer needs to know about a rewrite, for its commit and its pull request.
+
+export interface HandlerChange {
+  readonly name: string;
+  readonly findings: readonly Finding[];
+  readonly to: RewriteStage;
+  readonly service: string;
+  readonly table: TableFacts | undefined;
+  readonly subscribers: readonly Subscriber[];
+  readonly force: string | undefined;
+}
+
+export function handlerSections(change: HandlerChange, prepared: Prepared, quote: Quote): readonly Section[] {
+  const { name, findings, to, service, subscribers, force } = change;
+  const events = [...new Set(findings.map(eventOf))].map(quote).join(', ');
+  const inboxes = subscribers.length === 0 ? '' : `: ${subscribers.map((each) => quote(each.name)).join(', ')}`;
+  const texts =
+    to === 'dual-publish'
+      ? {
+          changes: [
+            `${quote(name)} stores ${events} in the outbox, in the same transaction as its write. If either fails, both are rolled back.`,
+            'It still publishes directly. A stored event is delivered only once the relay runs.',
+          ],
+          first: [tableLine('outbox', change, quote)],
+          back: 'The outbox table and its rows can stay.',
+        }
+      : {
+          changes: [
+            `${quote(name)} no longer publishes ${events} itself. The relay delivers from the outbox, after the commit and at least once.`,
+          ],
+          first: [
+            `The relay of ${quote(service)}, after its cut-over. Without it, nothing is delivered.`,
+            `The inbox of every subscriber, also in other repositories${inboxes}.`,
+          ],
+          back: 'The handler then publishes directly again, and the inboxes drop the duplicates.',
+        };
+  return [
+    {
+      title: 'What could be lost',
+      lines: [...new Set(findings.map((finding) => risk(finding, quote)))],
+      block: findings.flatMap(({ witness }) =>
+        witness.map(({ step, file, line, text }) => `${step}. ${file}:${line}  ${text}`),
+      ),
+    },
+    { title: 'What changes', lines: [...texts.changes, ...followUps(prepared, quote)] },
+    decisions(prepared, quote, force),
+    { title: 'Deploy first', lines: texts.first },
+    rollBack(`rewrite ${shellWord(name)}`, texts.back, quote),
+  ];
+}
+
+function risk(finding: Finding, quote: Quote): string {
+  const [handler, event] = [quote(finding.handler.name), quote(eventOf(finding))];
+  if (finding.kind === 'phantom-event')
+    return `${handler} publishes ${event} before its write is committed. If the write fails, subscribers act on something that never happened.`;
+  return finding.stage === 'legacy'
+    ? `${handler} commits its write and then publishes ${event}. A crash or a broker failure in between loses the event.`
+    : `A crash after the commit loses the direct publish of ${event} in ${handler}. The outbox already holds the event.`;
+}
+
+export interface SubscriberChange {
+  readonly subscriber: Subscriber;
+  readonly service: string;
+  readonly table: TableFacts | undefined;
+  /** Why it needs no inbox. */
+  readonly idempotent: string | undefined;
+  /** As `--undo` names it. */
+  readonly undoName: string;
+}
+
+export function subscriberSections(change: SubscriberChange, prepared: Prepared, quote: Quote): readonly Section[] {
+  const { subscriber, idempotent } = change;
+  const { destination, file, line } = subscriber;
+  const [name, command] = [quote(subscriber.name), `inbox ${shellWord(change.undoName)}`];
+  const message = destination === null ? 'a message' : quote(destination);
+  if (idempotent !== undefined)
+    return [
+      {
+        title: 'What changes',
+        lines: [
+          `${name} is marked as safe to run twice for ${message}. Its behaviour does not change.`,
+          `The reason given: ${quote(idempotent)}`,
+        ],
+      },
+      { title: 'Deploy first', lines: ['Nothing.'] },
+      rollBack(command, 'The gates then require an inbox again.', quote),
+    ];
+  return [
+    {
+      title: 'What could go wrong',
+      lines: [`If ${message} is delivered twice, ${name} (${quote(`${file}:${line}`)}) does its work twice.`],
+    },
+    {
+      title: 'What changes',
+      lines: [
+        `${name} records the id of each message in the inbox, and skips a message that it has already processed.`,
+        ...followUps(prepared, quote),
+      ],
+    },
+    decisions(prepared, quote, undefined),
+    {
+      title: 'Deploy first',
+      lines: [tableLine('inbox', change, quote), 'Deploy this change before a relay delivers to this subscriber.'],
+    },
+    rollBack(command, 'Stop the relay first: without the inbox, duplicates are processed again.', quote),
+  ];
+}
+
+function tableLine(role: string, { service, table }: Pick<HandlerChange, 'service' | 'table'>, quote: Quote): string {
+  const migration = table?.migration ?? null;
+  return `The ${role} table of ${quote(service)}${migration === null ? '' : `: run the migration ${quote(migration)}`}. Without the table, this code fails.`;
+}
+
+/** These sentences hold names from the project, so every word that Markdown or a forge would act on is quoted. */
+function followUps({ followUps: notes }: Prepared, quote: Quote): readonly string[] {
+  return notes.map((note) =>
+    note.replace(/\S+/g, (word) => (/[`*_<>[\]@#&~|\\$!]|:\/\/|^\//.test(word) ? quote(word) : word)),
+  );
+}
+
+function decisions({ answers = {} }: Prepared, quote: Quote, force: string | undefined): Section {
+  return {
+    title: 'Answers given',
+    lines: [
+      ...(force === undefined ? [] : [`Gate passed by hand: ${quote(force)}`]),
+      ...Object.entries(answers).map(([id, value]) => `Answer: ${quote(`${id}=${value}`)}`),
+    ],
+  };
+}
+
+function rollBack(command: string, afterwards: string, quote: Quote): Section {
+  return {
+    title: 'How to roll back',
+    lines: [afterwards, `Run ${quote('git revert')} on this commit or, if later rewrites share its generated files:`],
+    block: [`${invocation} ${command} --undo --commit`],
+  };
+}

@@ -1,0 +1,176 @@
+import { CancelledError } from '../../core/errors.js';
+import type { ChangeOutcome } from '../../core/outcome.js';
+import {
+  branchNameFor,
+  branchPrefix,
+  conflictsWith,
+  contains,
+  openBranches,
+  rememberCheckout,
+  type OpenBranch,
+} from '../../workspace/branches.js';
+import { currentBranch, git } from '../../workspace/git.js';
+import { analyseProject } from '../analyse.js';
+import { openContext, type CommandContext } from '../context.js';
+import type { Quote } from '../git/description.js';
+import { applyChanges, assertCanSave, type Saved } from '../git/save.js';
+import { migrationSummary } from '../git/summaries.js';
+import type { ChangeOptions } from '../options.js';
+import { branchWords, draftOf, type Draft } from './draft.js';
+import type { Job } from './job.js';
+
+export interface Delivered extends Saved {
+  /** The branch that the new one is built on, if that is not where the command started. */
+  readonly stackedOn?: string;
+}
+
+/** An unmerged branch that a rewrite has to follow. */
+interface Dependency {
+  readonly branch: OpenBranch;
+  /** The files that conflict; empty if the rewrite needs the branch's table. */
+  readonly files: readonly string[];
+}
+
+/** The unmerged branch that already holds this rewrite. */
+export function branchInFlight(open: readonly OpenBranch[], job: Job): OpenBranch | undefined {
+  const own = branchNameFor(branchWords(job));
+  const mayBeOwn = (name: string): boolean => !name.startsWith(branchPrefix) || name.startsWith(`${own}-`);
+  return open.find(({ name, subject }) => name === own || (subject === job.subject && mayBeOwn(name)));
+}
+
+/** Writes, previews or commits a draft where HEAD is. */
+export async function saveDraft(
+  cwd: string,
+  options: Parameters<typeof applyChanges>[1],
+  draft: Draft,
+): Promise<Saved> {
+  if (draft.refusal !== null) return { outcome: draft.refusal, notes: [] };
+  const saved = await applyChanges(cwd, options, draft.changes, draft.description);
+  return { ...saved, notes: [...draft.notes, ...saved.notes] };
+}
+
+/** Commits a rewrite on a new branch. If it conflicts with another branch or needs its table, it is redone on top of that one. */
+export async function branchOff(
+  context: CommandContext,
+  options: ChangeOptions,
+  job: Job,
+  signal: AbortSignal,
+): Promise<Delivered> {
+  const { cwd } = context;
+  const draft = await draftOf(context, options, job);
+  const dependencies = await dependenciesOf(cwd, job, draft);
+  if (signal.aborted) throw new CancelledError();
+  const [first] = dependencies;
+  if (first === undefined) return saveDraft(cwd, options, draft);
+  await assertCanSave(
+    cwd,
+    options,
+    draft.changes.map(({ file }) => file),
+  );
+  const goBack = await rememberCheckout(cwd);
+  try {
+    const stacked = await stackOn(first, { cwd, options, job, signal });
+    if (stacked !== null) return stacked;
+  } finally {
+    if ((await currentBranch(cwd)) === null) await goBack();
+  }
+  return saveDraft(cwd, options, withWarnings(draft, dependencies));
+}
+
+interface Stacking {
+  readonly cwd: string;
+  readonly options: ChangeOptions;
+  readonly job: Job;
+  readonly signal: AbortSignal;
+}
+
+/** Null if the rewrite is not possible on that branch; HEAD is then left detached. */
+async function stackOn(dependency: Dependency, stacking: Stacking): Promise<Delivered | null> {
+  const { cwd, options, job, signal } = stacking;
+  const { name, ref } = dependency.branch;
+  await git(cwd, ['switch', '--quiet', '--detach', ref]);
+  const context = await openContext(options);
+  const redone = job.again({ context, analysis: await analyseProject(context) });
+  if (redone === null) return null;
+  const draft = await draftOf(context, options, redone);
+  const others = await dependenciesOf(cwd, job, draft);
+  if (signal.aborted) throw new CancelledError();
+  // On the branch with the missing table, a remaining question or refusal is the more useful answer.
+  if (draft.refusal !== null) return dependency.files.length === 0 ? { outcome: draft.refusal, notes: [] } : null;
+  for (const other of others) if (await contains(cwd, other.branch.ref, ref)) return stackOn(other, stacking);
+  const why = (quote: Quote): string =>
+    dependency.files.length === 0
+      ? 'it adds the table'
+      : `both change the same lines of ${dependency.files.map(quote).join(', ')}`;
+  const said = (quote: Quote): string => `Stacked on ${quote(name)}, because ${why(quote)}. Merge that branch first.`;
+  const final = withWarnings(withMergeNote(draft, said), others);
+  return { ...(await saveDraft(cwd, { ...options, stackedOn: name }, final)), stackedOn: name };
+}
+
+/** The branches that a draft has to follow. One that contains the others comes first. */
+async function dependenciesOf(cwd: string, job: Job, { refusal, changes }: Draft): Promise<readonly Dependency[]> {
+  const all = await openBranches(cwd);
+  const own = branchInFlight(all, job);
+  const open = all.filter((branch) => branch !== own);
+  if (refusal !== null) return tableBranches(open, job, refusal).map((branch) => ({ branch, files: [] }));
+  const found: Dependency[] = [];
+  for (const branch of open) {
+    const files = await conflictsWith(cwd, branch.ref, changes);
+    if (files.length === 0) continue;
+    const isOnTop = found[0] !== undefined && (await contains(cwd, branch.ref, found[0].branch.ref));
+    found.splice(isOnTop ? 0 : found.length, 0, { branch, files });
+  }
+  return found;
+}
+
+/** The branches that add the table for lack of which the rewrite was refused. */
+export function tableBranches(
+  open: readonly OpenBranch[],
+  job: Job,
+  { reasons }: ChangeOutcome,
+): readonly OpenBranch[] {
+  const table = job.about.stage === 'inbox' ? 'inbox' : 'outbox';
+  if (!reasons.some(({ code }) => code === `no-${table}`)) return [];
+  const { subject, branch } = migrationSummary(table, job.service, { isNew: true });
+  return open.filter((each) => each.subject === subject || each.name === branchNameFor(branch));
+}
+
+function withWarnings(draft: Draft, conflicts: readonly Dependency[]): Draft {
+  return conflicts.reduce(
+    (warned, { branch, files }) =>
+      withMergeNote(
+        warned,
+        (quote) =>
+          `Conflicts with ${quote(branch.name)} in ${files.map(quote).join(', ')} and could not be stacked on it. Once that is merged, delete this branch and run the command again.`,
+      ),
+    draft,
+  );
+}
+
+/** Says the same on the terminal, in the commit and in the pull request. */
+function withMergeNote(draft: Draft, note: (quote: Quote) => string): Draft {
+  const { description } = draft;
+  return {
+    ...draft,
+    notes: [...draft.notes, note((text) => `'${text}'`)],
+    description: {
+      ...description,
+      sections: (quote) => [{ title: 'Before you merge', lines: [note(quote)] }, ...description.sections(quote)],
+    },
+  };
+}
+
+/** Holds Ctrl-C back while `work` runs, so that it can stop between two steps and leave the repository in order. */
+export async function withInterrupt<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const interrupt = new AbortController();
+  const stop = (): void => interrupt.abort();
+  process.on('SIGINT', stop);
+  try {
+    return await work(interrupt.signal);
+  } catch (error) {
+    // The terminal sends Ctrl-C to git too, which then fails.
+    throw interrupt.signal.aborted ? new CancelledError() : error;
+  } finally {
+    process.off('SIGINT', stop);
+  }
+}
