@@ -1,6 +1,7 @@
 import type { Config, ServiceConfig } from '../core/config.js';
 import type { Subscriber } from '../core/finding.js';
 import type { ScanResult } from '../core/report.js';
+import { withMigrations } from '../migrations/detect.js';
 import { createsTable, migrationsIn } from '../migrations/existing.js';
 import { createsCollection } from '../migrations/mongodb.js';
 import type { MigrationSource } from '../migrations/tool.js';
@@ -135,7 +136,7 @@ function tableFacts(
   { tables }: Config,
   { service, role, file }: { readonly service: ServiceConfig; readonly role: TableRole; readonly file: string },
 ): TableFacts {
-  const directory = service.migrations?.directory;
+  const directory = withMigrations(service, workspace).migrations?.directory;
   const sources = directory === undefined ? [] : migrationsIn(workspace, directory);
   const migration =
     service.database === 'mongodb'

@@ -102,6 +102,24 @@ router.post('/bookings', async () => {
     });
   });
 
+  test("ticks the outbox table of a tool other than the ORM's own, also without outboxify.json", async () => {
+    const root = temporaryProject({
+      'package.json': JSON.stringify({ name: 'bookings', dependencies: { knex: '3', pg: '8', kafkajs: '2' } }),
+      'knexfile.js': "module.exports = { client: 'pg' };\n",
+      'src/book.ts': `import { Kafka } from 'kafkajs';
+import knex from 'knex';
+const db = knex({ client: 'pg' });
+export async function book() {
+  await db('bookings').insert({});
+  await new Kafka({ brokers: [] }).producer().send({ topic: 'created', messages: [] });
+}
+`,
+    });
+    await run(root, ['migration', 'outbox', '--write']);
+    await run(root, ['plan']);
+    expect(read(root, 'OUTBOX-MIGRATION.md')).toContain('- [x] outbox table:');
+  });
+
   test('what no command can do is left to people, and says why', async () => {
     const pausing = (orderProject['src/order.service.ts'] ?? '')
       .replace('async place(order: Order): Promise<void>', 'async *place(order: Order): AsyncGenerator<Order>')

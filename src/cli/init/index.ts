@@ -4,7 +4,7 @@ import { ToolError } from '../../core/errors.js';
 import type { Unresolved } from '../../core/finding.js';
 import { stackSentence, type StacksSeen } from '../../core/stacks.js';
 import { loadPhpParser } from '../../frontends/php/parse.js';
-import { chooseTool, toolProject } from '../../migrations/choose.js';
+import { withMigrations } from '../../migrations/detect.js';
 import { count } from '../../report/figures.js';
 import { printable } from '../../report/text.js';
 import { configFileName, defaultConfig, readConfig } from '../../workspace/config.js';
@@ -60,15 +60,6 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
   suggestWrappers(unresolved, { out, file });
   out.print(isProject(workspace) ? 'Next: outboxify scan' : 'Next: outboxify migration outbox');
   return exitCode.ok;
-}
-
-/** The tool and the folder of migrations that are none of TypeORM's. */
-function withMigrations(service: ServiceConfig, workspace: Workspace): ServiceConfig {
-  if (service.migrations !== null || service.database === 'mongodb') return service;
-  const chosen = chooseTool(toolProject(workspace, service), { wanted: null, directory: null });
-  return 'code' in chosen
-    ? service
-    : { ...service, migrations: { tool: chosen.tool.id, directory: chosen.found.directory } };
 }
 
 /** Without the root's manifest nothing would be found, and a configuration that says so would be kept. */
