@@ -7,6 +7,7 @@ export interface Demo {
   compile(app: string): Promise<void>;
   migrate(app: string, urlOf: UrlOf): Promise<string[]>;
   createShop(options: { app: string; urlOf: UrlOf; brokerUrl: string }): Shop;
+  startBroker(): Promise<Context['broker'] & { readonly url: string; stop(): Promise<void> }>;
   query(url: string, text: string, values?: unknown[]): Promise<Record<string, unknown>[]>;
   outboxOf(app: string, service: string): string;
   startRelay(context: Context, service: string): Promise<void>;
@@ -29,6 +30,7 @@ export interface Shop {
   startService(service: string): Promise<void>;
   stopOne(service: string): Promise<void>;
   stopAll(): Promise<void>;
+  placeOrder(email: string, cents: number): Promise<unknown>;
   addressOf(service: string): string;
   outputOf(): string;
 }
@@ -37,6 +39,6 @@ export interface Shop {
 export async function loadDemo(): Promise<Demo> {
   const load = (name: string): Promise<object> =>
     import(new URL(`../../scripts/demo/${name}.mjs`, import.meta.url).href) as Promise<object>;
-  const names = ['app', 'shop', 'postgres', 'children', 'move', 'crashes', 'verdict'];
+  const names = ['app', 'broker', 'shop', 'postgres', 'children', 'move', 'crashes', 'verdict'];
   return Object.assign({}, ...(await Promise.all(names.map(load)))) as Demo;
 }

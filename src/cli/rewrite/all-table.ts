@@ -25,7 +25,7 @@ export function toRow(name: string, { outcome, notes, branch, stackedOn, url }: 
     return { name, status: stackedOn === undefined ? 'made' : 'stacked', branch, stackedOn, url, notes };
   const reasons = outcome.reasons.filter(({ code }) => code !== 'unanswered');
   return reasons.length === 0
-    ? { name, status: 'asks', questions: outcome.questions ?? [] }
+    ? { name, status: 'asks', stackedOn, questions: outcome.questions ?? [] }
     : { name, status: 'refused', reasons };
 }
 

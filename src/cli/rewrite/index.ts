@@ -103,9 +103,10 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
     sections(prepared, quote) {
       const facts = projectFacts(context, analysis);
       const subscribers = facts.handlers.find((each) => each.findings.includes(finding))?.subscribers ?? [];
-      const table = serviceFacts(facts, service)?.outbox;
+      const known = serviceFacts(facts, service);
+      const hasRelay = known?.hasRelay === true || known?.connectorTypes !== undefined;
       return handlerSections(
-        { name, findings, to, service, table, subscribers, force: options.force },
+        { name, findings, to, service, table: known?.outbox, subscribers, hasRelay, force: options.force },
         prepared,
         quote,
       );

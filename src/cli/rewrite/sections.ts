@@ -16,30 +16,32 @@ export interface HandlerChange {
   readonly table: TableFacts | undefined;
   readonly subscribers: readonly Subscriber[];
   readonly force: string | undefined;
+  /** Whether the service already has a relay or a connector. */
+  readonly hasRelay: boolean;
 }
 
 export function handlerSections(change: HandlerChange, prepared: Prepared, quote: Quote): readonly Section[] {
   const { name, findings, to, service, subscribers, force } = change;
   const events = [...new Set(findings.map(eventOf))].map(quote).join(', ');
   const inboxes = subscribers.length === 0 ? '' : `: ${subscribers.map((each) => quote(each.name)).join(', ')}`;
+  const everyInbox = `The inbox of every subscriber${inboxes}. Check other repositories too.`;
   const texts =
     to === 'dual-publish'
       ? {
           changes: [
             `${quote(name)} stores ${events} in the outbox, in the same transaction as its write. If either fails, both are rolled back.`,
-            'It still publishes directly. A stored event is delivered only once the relay runs.',
+            change.hasRelay
+              ? 'It still publishes directly. The service has a relay, so subscribers get each event twice once the relay has its route.'
+              : 'It still publishes directly. A stored event is delivered only once the relay runs.',
           ],
-          first: [tableLine('outbox', change, quote)],
+          first: [tableLine('outbox', change, quote), ...(change.hasRelay ? [everyInbox] : [])],
           back: 'The outbox table and its rows can stay.',
         }
       : {
           changes: [
             `${quote(name)} no longer publishes ${events} itself. The relay delivers from the outbox, after the commit and at least once.`,
           ],
-          first: [
-            `The relay of ${quote(service)}, after its cut-over. Without it, nothing is delivered.`,
-            `The inbox of every subscriber, also in other repositories${inboxes}.`,
-          ],
+          first: [`The relay of ${quote(service)}, after its cut-over. Without it, nothing is delivered.`, everyInbox],
           back: 'The handler then publishes directly again, and the inboxes drop the duplicates.',
         };
   return [

@@ -95,9 +95,13 @@ async function stackOn(dependency: Dependency, stacking: Stacking): Promise<Deli
   const draft = await draftOf(context, options, redone);
   const others = await dependenciesOf(cwd, job, draft);
   if (signal.aborted) throw new CancelledError();
-  // On the branch with the missing table, a remaining question or refusal is the more useful answer.
-  if (draft.refusal !== null) return dependency.files.length === 0 ? { outcome: draft.refusal, notes: [] } : null;
   for (const other of others) if (await contains(cwd, other.branch.ref, ref)) return stackOn(other, stacking);
+  if (draft.refusal !== null) {
+    // A question is better than a branch that conflicts, and any answer is better than "the table is missing".
+    const isFinal = dependency.files.length === 0 || draft.refusal.reasons.every(({ code }) => code === 'unanswered');
+    const notes = [`This change has to be made on top of '${name}', so the result above is for that branch.`];
+    return isFinal ? { outcome: draft.refusal, notes, stackedOn: name } : null;
+  }
   const why = (quote: Quote): string =>
     dependency.files.length === 0
       ? 'it adds the table'
@@ -129,10 +133,12 @@ export function tableBranches(
   job: Job,
   { reasons }: ChangeOutcome,
 ): readonly OpenBranch[] {
-  const table = job.about.stage === 'inbox' ? 'inbox' : 'outbox';
-  if (!reasons.some(({ code }) => code === `no-${table}`)) return [];
-  const { subject, branch } = migrationSummary(table, job.service, { isNew: true });
-  return open.filter((each) => each.subject === subject || each.name === branchNameFor(branch));
+  const migrations = ['outbox', 'inbox']
+    .filter((table) => reasons.some(({ code }) => code === `no-${table}`))
+    .map((table) => migrationSummary(table, job.service, { isNew: true }));
+  return open.filter((each) =>
+    migrations.some(({ subject, branch }) => each.subject === subject || each.name === branchNameFor(branch)),
+  );
 }
 
 function withWarnings(draft: Draft, conflicts: readonly Dependency[]): Draft {

@@ -1,0 +1,156 @@
+import { spawnSync } from 'node:child_process';
+import { appendFileSync, cpSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { pullRequestBody } from '../../src/cli/git/description.js';
+import type { Row } from '../../src/cli/rewrite/all-table.js';
+import { compareLink } from '../../src/workspace/forge.js';
+import { temporaryProject } from '../project.js';
+import { outboxify } from './in-process.js';
+import { orderProject } from './project.js';
+import { createRepository, valueOf } from './repository.js';
+
+/** Both rewrites add an import and a constructor parameter to this class. */
+const twoHandlers = {
+  ...orderProject,
+  'src/order.service.ts': (orderProject['src/order.service.ts'] ?? '').replace(
+    "announce(): Promise<void> {\n    this.client.emit('shop.opened', {});",
+    "pay(order: Order): Promise<void> {\n    await this.orders.save(order);\n    this.client.emit('order.paid', { orderId: order.id });",
+  ),
+};
+const place = ['rewrite', 'OrderService.place', '--to', 'dual-publish'];
+const placeBranch = 'outboxify/dual-publish-order-service-place';
+const payBranch = 'outboxify/dual-publish-order-service-pay';
+
+function open(cwd = temporaryProject(twoHandlers)) {
+  const repository = createRepository(cwd);
+  const run = (...args: string[]) => outboxify(args, { cwd, env: repository.env });
+  const all = async (...args: string[]): Promise<Row[]> => {
+    const { stdout } = await run(...args, '--all', '--format', 'json');
+    return (JSON.parse(stdout) as { results?: Row[] }).results ?? expect.unreachable(stdout);
+  };
+  const hook = (script: string): void =>
+    writeFileSync(path.join(cwd, '.git/hooks/pre-commit'), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  const state = (): string[] => [repository.git('status', '--porcelain', '--branch'), repository.git('branch')];
+  return { ...repository, cwd, run, all, hook, state };
+}
+
+async function withOutbox() {
+  const project = open();
+  expect(await project.run('migration', 'outbox', '--commit')).toMatchObject({ code: 0 });
+  project.git('push');
+  return project;
+}
+
+describe.skipIf(process.platform === 'win32')('commits, branches and pull requests', () => {
+  test('--pr names the branch and describes the change', async () => {
+    const { run, git, calls } = await withOutbox();
+    const { stdout } = await run(...place, '--pr', '--format', 'json');
+    expect(JSON.parse(stdout)).toMatchObject({ outcome: 'written' });
+    expect(calls()[0]?.slice(0, 7)).toEqual(['gh', 'pr', 'create', '--head', placeBranch, '--base', 'main']);
+    for (const text of [valueOf(calls()[0], '--body'), git('log', '-1', '--format=%b', `origin/${placeBranch}`)])
+      expect(text).toMatch(
+        /could be lost[^]*order\.service\.ts:11[^]*What changes[^]*create-outbox[^]*--undo --commit/,
+      );
+    git('switch', 'main');
+    expect((await run(...place, '--pr')).stderr).toContain(`'${placeBranch}' already has this change`);
+  });
+
+  test("--pr stays on the user's feature branch, and uses glab for GitLab", async () => {
+    const { run, git, calls } = open();
+    git('config', 'remote.origin.pushurl', git('config', 'remote.origin.url'));
+    git('config', 'remote.origin.url', 'https://gitlab.example.org/team/orders.git');
+    git('switch', '--create', 'feature');
+    expect(await run('init', '--pr')).toMatchObject({ code: 0 });
+    expect(calls()[0]?.slice(0, 5)).toEqual(['glab', 'mr', 'create', '--source-branch', 'feature']);
+  });
+
+  test('a failed check or hook leaves no branch and no file', async () => {
+    const { run, git, cwd, hook, state } = await withOutbox();
+    const before = state();
+    expect((await run(...place, '--branch', 'a..b')).stderr).toContain('not a valid branch name');
+    expect((await run('status', '--commit')).stderr).toContain("only with '--record'");
+    hook('echo rejected >&2; exit 1');
+    expect((await run('rewrite', '--all', '--branch')).stderr).toContain('rejected');
+    expect(state()).toEqual(before);
+    appendFileSync(path.join(cwd, 'src/outbox/routes.ts'), '// mine\n');
+    const { stdout } = await run(...place, '--branch', '--allow-dirty', '--format', 'json');
+    expect(JSON.parse(stdout)).toMatchObject({ code: 'dirty-file', file: 'src/outbox/routes.ts' });
+    expect(git('branch')).toBe('* main');
+  });
+
+  test('a branch that would conflict is stacked, and a second run leaves both alone', async () => {
+    const { all, git, calls, cwd } = await withOutbox();
+    // Without the comments that keep routes apart, both rewrites add theirs at the same line.
+    writeFileSync(
+      path.join(cwd, 'src/outbox/routes.ts'),
+      git('show', 'HEAD:src/outbox/routes.ts').replace(/^ *\/\/ order\..*\n/gm, ''),
+    );
+    git('commit', '--all', '--message=older routes');
+    expect((await all('rewrite')).map(({ status }) => status)).toEqual(['ready', 'ready']);
+    expect(await all('rewrite', '--pr')).toMatchObject([
+      { status: 'made', branch: payBranch },
+      { status: 'stacked', branch: placeBranch, stackedOn: payBranch },
+    ]);
+    expect(valueOf(calls()[1], '--base')).toBe(payBranch);
+    expect(valueOf(calls()[1], '--body')).toContain(`Stacked on \`${payBranch}\``);
+    expect(git('rev-parse', `${placeBranch}~`)).toBe(git('rev-parse', payBranch));
+    const refs = git('for-each-ref');
+    expect((await all('rewrite', '--pr')).map(({ status }) => status)).toEqual(['in-flight', 'in-flight']);
+    expect([git('for-each-ref'), calls().length, git('branch', '--show-current')]).toEqual([refs, 2, 'main']);
+  });
+
+  test('a rewrite is stacked on the branch that adds its table', async () => {
+    const { run, git, calls } = open();
+    await run('migration', 'outbox', '--branch', 'table');
+    git('switch', 'main');
+    expect((await run(...place, '--pr')).stderr).toContain("Stacked on 'table'");
+    expect(valueOf(calls()[0], '--base')).toBe('table');
+    expect(git('rev-parse', 'origin/table')).toBe(git('rev-parse', 'HEAD~'));
+  });
+
+  test('Ctrl-C ends --all on the starting branch', async () => {
+    const { git, cwd, env, hook } = await withOutbox();
+    hook('kill -INT "$OUTBOXIFY_PID"');
+    const command = ['-c', 'OUTBOXIFY_PID=$$ exec "$@"', 'sh', process.execPath, path.resolve('bin/outboxify.js')];
+    const { status } = spawnSync('sh', [...command, 'rewrite', '--all', '--branch'], { cwd, env });
+    expect(status).toBe(130);
+    expect([git('branch'), git('status', '--porcelain')]).toEqual([`* main\n  ${payBranch}`, '']);
+  });
+
+  test('the branches of Symfony handlers and subscribers merge', async () => {
+    const cwd = temporaryProject({});
+    cpSync('fixtures/apps/hotel', cwd, { recursive: true });
+    const { run, all, git } = open(cwd);
+    for (const table of ['outbox', 'inbox']) await run('migration', table, '--commit');
+    const rows = [
+      ...(await all('rewrite', '--branch', '--max', '2')),
+      ...(await all('inbox', '--branch', '--max', '1')),
+    ];
+    const branches = rows.flatMap(({ branch }) => branch ?? []);
+    expect(branches).toHaveLength(3);
+    for (const branch of branches.toReversed()) git('merge', '--no-edit', branch);
+  });
+});
+
+test.each([
+  ['https://ada:secret@github.com/team/shop.git', 'https://github.com/team/shop/compare/main...o/a%23b?expand=1'],
+  ['git@github.com-work:team/shop.git', 'https://github.com/team/shop/compare/main...o/a%23b?expand=1'],
+  [
+    'ssh://git@gitlab.example.org:2222/a/b/shop.git',
+    'https://gitlab.example.org/a/b/shop/-/merge_requests/new?merge_request%5Bsource_branch%5D=o%2Fa%23b&merge_request%5Btarget_branch%5D=main',
+  ],
+  ['git@bitbucket.org:team/shop', 'https://bitbucket.org/team/shop/pull-requests/new?source=o%2Fa%23b&dest=main'],
+  ['/srv/github/shop.git', null],
+])('the compare link of %s', (remote, link) => {
+  expect(compareLink(remote, { head: 'o/a#b', base: 'main' })).toBe(link);
+});
+
+test("a project's text cannot end its code span or block in a description", () => {
+  const body = pullRequestBody({
+    subject: '',
+    branch: '',
+    sections: (quote) => [{ title: 'A', lines: [quote('`@team\n/close')], block: ['```'] }],
+  });
+  expect(body).toBe('## A\n\n- `` `@team /close ``\n\n````text\n```\n````');
+});

@@ -1,0 +1,96 @@
+import { exec } from 'node:child_process';
+import { appendFileSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { expect, onTestFinished, test } from 'vitest';
+import { createRepository, valueOf } from '../cli/repository.js';
+import { temporaryProject } from '../project.js';
+import { freshDatabase } from './service.js';
+import { loadDemo, type Context } from './shop-demo.js';
+
+const demo = await loadDemo();
+const [orders, payments, notifications] = await Promise.all([freshDatabase(), freshDatabase(), freshDatabase()]);
+const urls: Record<string, string> = { orders: orders.url, payments: payments.url, notifications: notifications.url };
+const urlOf = (service: string): string => urls[service] ?? '';
+
+function readmeSequence(): string[] {
+  const readme = readFileSync('README.md', 'utf8').replaceAll('\r\n', '\n');
+  return /## The life of one handler\n[^]*?```sh\n([^]*?)\n```/.exec(readme)?.[1]?.split('\n') ?? [];
+}
+
+test.skipIf(!orders.available)(
+  "the README's sequence runs word for word, and its five pull requests merge in two orders",
+  { timeout: 600_000 },
+  async () => {
+    const directory = temporaryProject({});
+    const app = demo.copyApp(directory);
+    appendFileSync(path.join(app, '.gitignore'), '.packages/\n');
+    const { env, bin, git, calls } = createRepository(app);
+    const program = `#!/bin/sh\nexec '${process.execPath}' '${path.resolve('bin/outboxify.js')}' "$@"\n`;
+    writeFileSync(path.join(bin, 'outboxify'), program, { mode: 0o755 });
+    const databases = { ORDERS_DB: orders.url, PAYMENTS_DB: payments.url, MAIL_DB: notifications.url };
+    const shell = async (line: string): Promise<string> => {
+      const running = promisify(exec)(line, { cwd: app, env: { ...env, ...databases } });
+      const result = await running.catch((error: Error & { stdout: string }) =>
+        expect.unreachable(`${error.message}${error.stdout}`),
+      );
+      return result.stdout;
+    };
+    const broker = await demo.startBroker();
+    const shop = demo.createShop({ app, urlOf, brokerUrl: broker.url });
+    onTestFinished(async () => {
+      await shop.stopAll();
+      await broker.stop();
+    });
+    const outboxOf = (service: string): string => demo.outboxOf(app, service);
+    const context: Context = { shop, urlOf, outboxOf, broker, cutOverAt: {}, isOutboxOnly: false };
+    // Without the packages a rewrite skips its type check, which takes most of its time. Each deployment compiles.
+    const move = (from: string, to: string): void =>
+      [directory, app].forEach((folder) => renameSync(path.join(folder, from), path.join(folder, to)));
+    const deployed = async (work: () => Promise<unknown>): Promise<void> => {
+      move('.packages', 'node_modules');
+      await demo.compile(app);
+      await work();
+      await shop.stopAll();
+      move('node_modules', '.packages');
+    };
+    const deliverOneOrder = async (): Promise<void> => {
+      await Promise.all([shop.startAll(), demo.startRelay(context, 'orders')]);
+      await shop.placeOrder('ada@shop.example', 1000);
+      for (const { url } of [payments, notifications])
+        await expect
+          .poll(() => demo.query(url, 'SELECT 1 FROM inbox WHERE duplicates > 0'), { timeout: 60_000 })
+          .toHaveLength(1);
+    };
+
+    const mergeInTwoOrders = async (): Promise<void> => {
+      const branches = calls().map((call) => `origin/${valueOf(call, '--head')}`);
+      const [forwards, backwards] = [branches, branches.toReversed()].map((order) => {
+        git('switch', '--detach', 'main');
+        for (const branch of order) git('merge', '--no-edit', branch);
+        return git('rev-parse', 'HEAD^{tree}');
+      });
+      expect(forwards).toBe(backwards);
+      await shell('outboxify check');
+      const scan = JSON.parse(await shell('outboxify scan --format json || true')) as { findings: { stage: string }[] };
+      expect(scan.findings.filter(({ stage }) => stage === 'dual-publish')).toHaveLength(6);
+      git('switch', 'main');
+    };
+
+    move('node_modules', '.packages');
+    const lines = readmeSequence();
+    for (const line of lines) {
+      if (line.includes('ops cut-over')) await deployed(() => demo.migrate(app, urlOf));
+      const output = await shell(line);
+      const instant = /^OUTBOX_CUT_OVER_AT=(\S+)$/m.exec(output)?.[1];
+      if (instant !== undefined) context.cutOverAt['orders'] ??= instant;
+      if (line.startsWith('outboxify relay')) await deployed(deliverOneOrder);
+      expect(git('status', '--porcelain', '--branch'), line).toMatch(/^## main\S*(?: \[ahead \d+\])?$/);
+      if (line.includes('--pr')) await mergeInTwoOrders();
+    }
+    const commits = git('log', '--format=%s').split('\n');
+    expect(commits).toHaveLength(lines.filter((line) => line.includes('--commit')).length + 1);
+    expect(commits[0]).toBe('outbox: outbox-only OrdersService.place (order.placed)');
+    expect(calls().map((call) => valueOf(call, '--base'))).toEqual(Array(5).fill('main'));
+  },
+);
