@@ -26,14 +26,17 @@ export async function readProgress(
     hasConfig: workspace.read(configFileName) !== null,
     hasPlan: workspace.read(planFile) !== null,
     hasBaseline: parseBaseline(workspace.read(baselineFile)) !== null,
-    // The gate has its own place; the rewrite knows of none and refuses for it.
     canInbox: (subscriber) => {
       const { possible, reasons } = inboxPreview(subscriber);
       return possible || reasons.every(({ code }) => code === 'unanswered');
     },
+    // Gates are checked elsewhere, and a question is asked when the step is taken.
     canRewrite: ({ findings }) =>
       findings
         .map(preview)
-        .every(({ possible, reasons }) => possible || reasons.every(({ code }) => code === 'gate-not-met')),
+        .every(
+          ({ possible, reasons }) =>
+            possible || reasons.every(({ code }) => code === 'gate-not-met' || code === 'unanswered'),
+        ),
   };
 }

@@ -8,7 +8,6 @@ import { withSubscriberArgs } from './subscriber-args.js';
 
 export type StepId =
   | 'init'
-  | 'scan'
   | 'plan'
   | 'baseline'
   | 'outbox-table'
@@ -51,7 +50,7 @@ export interface Progress {
 }
 
 /** Said where no command is next. */
-export const noStep = `No command is next: what is left is work by hand, or waits for a gate. The plan has both: ${invocation} plan`;
+export const noStep = `No automatic step is left: the rest needs a change by hand or waits for a gate. For both, see: ${invocation} plan`;
 
 /** All that can be done now, in the order of the work; the first is what comes next. None: everything is done, or waits for people. */
 export function nextSteps(progress: Progress): readonly Step[] {
@@ -69,7 +68,7 @@ export function nextSteps(progress: Progress): readonly Step[] {
             service.handlers.some(({ stage }) => stage === 'legacy') &&
             outboxTable(service.config.name, facts).reasons.length > 0,
         )
-        .map((service) => forService(service, ['migration', 'outbox'], ['--write'])),
+        .map((service) => forTable(service, 'outbox')),
     ),
     step('dual-publish', rewritable(progress, 'legacy', 'dual-publish')),
     step(
@@ -78,7 +77,7 @@ export function nextSteps(progress: Progress): readonly Step[] {
         .filter(
           (service) => service.subscribers.some((subscriber) => !bearsCopies(subscriber)) && !service.inbox.hasCode,
         )
-        .map((service) => forService(service, ['migration', 'inbox'], ['--write'])),
+        .map((service) => forTable(service, 'inbox')),
     ),
     step('inbox', openSubscribers(progress)),
     step(
@@ -118,42 +117,41 @@ function byPain({ services, handlers }: ProjectFacts): readonly ServiceFacts[] {
 const texts: Readonly<Record<StepId, { readonly title: string; readonly why: string }>> = {
   init: {
     title: 'Detect services, ORM, buses and databases',
-    why: 'Writes outboxify.json; everything in it can be changed.',
+    why: 'Writes outboxify.json, which you can edit.',
   },
-  scan: { title: 'Show every handler that can lose an event', why: 'Changes nothing.' },
-  plan: { title: 'Write the plan', why: 'Writes OUTBOX-MIGRATION.md, a checklist per service, handler and event.' },
-  baseline: { title: 'Record the dual writes of today', why: "From then on 'outboxify check' fails on a new one." },
+  plan: { title: 'Write the plan', why: 'Writes OUTBOX-MIGRATION.md: an overview and a checklist for each service.' },
+  baseline: { title: 'Record the baseline', why: "From then on 'outboxify check' fails only on a new dual write." },
   'outbox-table': {
-    title: 'Add the outbox table to a service',
+    title: 'Add the outbox table',
     why: 'Writes the migration and the code that stores events. Run the migration afterwards.',
   },
   'dual-publish': {
-    title: 'Bring a handler to dual-publish',
-    why: 'Write and event are stored in one transaction; the legacy publish goes on.',
+    title: 'Rewrite to dual-publish',
+    why: 'The write and the event are stored in one transaction. The handler still publishes directly.',
   },
   'inbox-table': {
-    title: 'Add the inbox table to a service',
-    why: 'Writes the migration and the code that turns copies away. Run the migration afterwards.',
+    title: 'Add the inbox table',
+    why: 'Writes the migration and the code that drops duplicates. Run the migration afterwards.',
   },
   inbox: {
-    title: 'Give a subscriber its inbox',
+    title: 'Add an inbox',
     why: 'Every subscriber of an event needs one before a relay may deliver it.',
   },
   'cut-over': {
     title: 'Cut over',
-    why: 'Marks what the legacy publish has delivered. Every inbox must be live in production by now.',
+    why: 'Marks the stored events that were already published directly. Every inbox must be live in production first.',
   },
   relay: {
-    title: 'Write the relay',
-    why: 'Writes the process that publishes what the outbox holds, and its deployment units.',
+    title: 'Generate the relay',
+    why: 'Writes the process that publishes the stored events, and its deployment files.',
   },
   'relay-stable': {
-    title: 'See how the relay does',
-    why: 'Records lag, failed rows and the copies that inboxes turned away: what outbox-only asks for.',
+    title: "Record the relay's health",
+    why: 'Records lag, failed rows and dropped duplicates. The rewrite to outbox-only needs these figures.',
   },
   'outbox-only': {
-    title: 'Bring a handler to outbox-only',
-    why: 'Takes the legacy publish away; the relay is what delivers.',
+    title: 'Rewrite to outbox-only',
+    why: 'Removes the direct publish. From then on only the relay delivers the event.',
   },
 };
 
@@ -161,9 +159,6 @@ function step(id: StepId, targets: readonly Target[]): Step | null {
   const [first, ...rest] = targets;
   return first === undefined ? null : { id, ...texts[id], targets: [first, ...rest] };
 }
-
-/** Looks before anything is changed; it can always be done. */
-export const look: Step = { id: 'scan', ...texts.scan, targets: [whole('scan')] };
 
 function whole(...args: readonly string[]): Target {
   return { name: '', label: '', database: null, args };
@@ -178,6 +173,11 @@ function forService({ config }: ServiceFacts, args: readonly string[], flags: re
   };
 }
 
+function forTable(service: ServiceFacts, role: 'outbox' | 'inbox'): Target {
+  const flags = (service.migrationFlags ?? '').split(' ').filter((flag) => flag !== '');
+  return forService(service, ['migration', role], [...flags, '--write']);
+}
+
 function withDatabase(service: ServiceFacts, args: readonly string[], flags: readonly string[]): Target {
   return { ...forService(service, args, flags), database: service.config.name };
 }
@@ -190,27 +190,33 @@ function rewritable(
   const open = facts.handlers.filter(
     (handler) => handler.stage === from && gateFor(to, handler, facts).length === 0 && canRewrite(handler),
   );
-  return open.map((handler) => ({
+  return open.map((handler) => handlerTarget(handler, to));
+}
+
+export function handlerTarget(handler: HandlerState, to: 'dual-publish' | 'outbox-only'): Target {
+  return {
     name: handler.subject,
     label: `${handler.label} (${[handler.kind ?? handler.stage, handler.entry, ...handler.events].join(', ')})`,
     database: null,
     args: ['rewrite', handler.subject, '--to', to, '--write'],
-  }));
+  };
 }
 
 function openSubscribers({ facts, canInbox }: Progress): readonly Target[] {
   const open = facts.services
     .filter(({ inbox }) => inbox.hasCode)
     .flatMap(({ subscribers }) => subscribers.filter((subscriber) => !bearsCopies(subscriber) && canInbox(subscriber)));
-  return open.map((subscriber) => {
-    const name = subscriberSubject(subscriber, facts.subscribers);
-    return {
-      name,
-      label: `${labelOf(subscriber, facts.subscribers)} (${subscriber.destination ?? 'destination unknown'})`,
-      database: null,
-      args: ['inbox', name, '--write'],
-    };
-  });
+  return open.map((subscriber) => subscriberTarget(subscriber, facts));
+}
+
+export function subscriberTarget(subscriber: Subscriber, { subscribers }: ProjectFacts): Target {
+  const name = subscriberSubject(subscriber, subscribers);
+  return {
+    name,
+    label: `${labelOf(subscriber, subscribers)} (${subscriber.destination ?? 'destination unknown'})`,
+    database: null,
+    args: ['inbox', name, '--write'],
+  };
 }
 
 /** What the relay of a service would deliver: the subscribers of the events that are stored by now. */

@@ -16,8 +16,8 @@ export interface PrettyOptions {
   readonly read: (file: string) => string | null;
   /** Address of a line for terminals that have links; without it there are none. */
   readonly urlOf?: (place: Place) => string;
-  /** Whether to name the command that rewrites a finding's handler. */
-  readonly hasCodemod: (finding: Finding) => boolean;
+  /** Whether to name the command that rewrites a finding's handler. Missing: no command is named. */
+  readonly hasCodemod?: (finding: Finding) => boolean;
   /** Columns of the terminal. */
   readonly width?: number;
 }
@@ -40,16 +40,22 @@ interface Layout extends PrettyOptions {
 
 /** What a person sees: handlers by file, each with the lines that matter, then the numbers. */
 export function renderPretty(result: ScanResult, options: PrettyOptions): string {
-  const rows = result.findings.flatMap((finding) => toRows(finding, options.read));
+  return [renderWitnesses(result.findings, options), summary(result, options)]
+    .filter((part) => part !== '')
+    .join('\n\n');
+}
+
+/** Returns the findings by file, each with the lines that matter. */
+export function renderWitnesses(findings: readonly Finding[], options: PrettyOptions): string {
+  const rows = findings.flatMap((finding) => toRows(finding, options.read));
   const limit = Math.min(48, Math.max(30, Math.floor((options.width ?? 110) * 0.45)));
   const layout: Layout = {
     ...options,
-    handlers: result.findings.map(({ handler }) => handler),
+    handlers: findings.map(({ handler }) => handler),
     codeWidth: Math.min(limit, Math.max(30, ...rows.map(({ code }) => [...code].length))),
     lineWidth: Math.max(3, ...rows.map(({ place }) => String(place?.line ?? '').length)),
   };
-  const blocks = [...byFile(result.findings)].map(([file, findings]) => fileBlock(file, findings, layout));
-  return [...blocks, summary(result, options)].join('\n\n');
+  return [...byFile(findings)].map(([file, ofFile]) => fileBlock(file, ofFile, layout)).join('\n\n');
 }
 
 function fileBlock(file: string, findings: readonly Finding[], layout: Layout): string {
@@ -101,7 +107,9 @@ function findingBlock([finding, ...others]: Group, layout: Layout): string {
             `    and ${count(others.length, 'more publish', 'more publishes')} behind the same call, by ${[...new Set(others.map(({ publish }) => printable(publish.bus)))].join(', ')}`,
           ),
         ];
-  return [headLine(finding, layout), ...body, ...more, nextLine(finding, layout)].join('\n');
+  return [headLine(finding, layout), ...body, ...more, ...(layout.hasCodemod ? [nextLine(finding, layout)] : [])].join(
+    '\n',
+  );
 }
 
 function lineNumber(place: Place | null, { lineWidth, urlOf }: Layout): string {
@@ -127,7 +135,7 @@ function headLine(
 
 function nextLine(finding: Finding, { style, handlers, hasCodemod }: Layout): string {
   const { id, handler, stage } = finding;
-  if (!isForOutbox(finding) || !hasCodemod(finding)) return style.dim(`    explain ${id}`);
+  if (!isForOutbox(finding) || hasCodemod?.(finding) !== true) return style.dim(`    explain ${id}`);
   const next = stage === 'legacy' ? 'dual-publish' : 'outbox-only';
   return style.dim(`    explain ${id} · rewrite ${shellWord(handlerSubject(handler, id, handlers))} --to ${next}`);
 }

@@ -77,7 +77,8 @@ class Generator {
       () => `foreach ([1, 2] as ${this.pick([v, '$i'])}) ${inner(1)}`,
       () => `try ${inner()} catch (Exception) ${inner()}`,
       () => `try ${inner()} finally {\nsee(${v});\n}`,
-      () => `switch (coin()) {\ncase true:\n${this.block(depth + 1, 0, isVoid).join('\n')}\nbreak;\ndefault:\nsee(${v});\n}`,
+      () =>
+        `switch (coin()) {\ncase true:\n${this.block(depth + 1, 0, isVoid).join('\n')}\nbreak;\ndefault:\nsee(${v});\n}`,
     ];
     return this.pick(depth < 3 && this.below(3) === 0 ? nested : simple)();
   }
@@ -124,8 +125,13 @@ describe.skipIf(!php.available)('PHP that moves into a closure', () => {
       const before = `$function = function ($p, &$r) {\n${new Generator(Math.imul(seed + 1, 2654435761)).body()}\n};`;
       return { before, after: wrapped(before, seed) };
     }).filter(({ after }) => after !== null);
-    const calls = pairs.map(({ before, after }, index) => `${before}\n$old = $function;\n${after ?? ''}\ncompare(${index}, $old, $function);`);
-    const output = execFileSync(php.url, ['-d', 'memory_limit=-1'], { input: HARNESS + calls.join('\n'), encoding: 'utf8' });
+    const calls = pairs.map(
+      ({ before, after }, index) => `${before}\n$old = $function;\n${after ?? ''}\ncompare(${index}, $old, $function);`,
+    );
+    const output = execFileSync(php.url, ['-d', 'memory_limit=-1'], {
+      input: HARNESS + calls.join('\n'),
+      encoding: 'utf8',
+    });
     const differing = output.split('\n').flatMap((line) => (line === '' ? [] : (pairs[Number(line)]?.after ?? line)));
 
     expect(pairs.length).toBeGreaterThan(COUNT * 0.8);

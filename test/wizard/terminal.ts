@@ -16,6 +16,8 @@ export interface Terminal {
   /** Waits until the text is shown after what was waited for before. */
   until(text: string): Promise<void>;
   type(keys: string): void;
+  /** Waits for a menu, moves down to the first choice that starts with the label, and takes it. */
+  choose(question: string, label: string): Promise<void>;
   /** Exit code. */
   readonly done: Promise<number | null>;
 }
@@ -46,10 +48,20 @@ export function onTerminal(args: readonly string[], cwd: string, env: Readonly<R
     });
   });
   child.stdin.on('error', () => undefined);
-  return {
+  const terminal: Terminal = {
     shown: () => shown,
     done,
     type: (text) => void child.stdin.write(text),
+    async choose(question, label) {
+      await terminal.until(`? ${question}`);
+      await terminal.until('❯ ');
+      while (!shown.startsWith(label, position)) {
+        terminal.type(keys.down);
+        await terminal.until('❯ ');
+      }
+      terminal.type(keys.enter);
+      await terminal.until(`✔ ${question}`);
+    },
     async until(text) {
       const deadline = Date.now() + 40_000;
       for (;;) {
@@ -70,4 +82,5 @@ export function onTerminal(args: readonly string[], cwd: string, env: Readonly<R
       }
     },
   };
+  return terminal;
 }

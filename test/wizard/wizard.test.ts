@@ -1,169 +1,223 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { createRepository, valueOf } from '../cli/repository.js';
 import { outboxify } from '../cli/run.js';
-import { orderProject } from '../cli/project.js';
+import { orderProject, safeProject } from '../cli/project.js';
 import { temporaryProject } from '../project.js';
 import { hasTerminal, keys, onTerminal } from './terminal.js';
 
 if (!hasTerminal && process.env['CI'] === 'true') throw new Error("the wizard's tests need 'script' of util-linux");
 if (!hasTerminal) console.warn("\nSKIPPED: the wizard on a terminal; these tests need 'script' of util-linux.\n");
 
-const filesOf = (root: string): readonly string[] => readdirSync(root, { recursive: true, encoding: 'utf8' }).sort();
+const SERVICE = 'src/order.service.ts';
+const git = (cwd, ...args) => execFileSync('git', args, { cwd, encoding: 'utf8' }).trim();
+const read = (root, file) => readFileSync(path.join(root, file), 'utf8');
+
+function committed(root) {
+  createRepository(root);
+  return root;
+}
+
+/** A project whose set-up is done and committed. */
+async function prepared(files, ...more) {
+  const root = temporaryProject(files);
+  for (const args of [['init'], ['migration', 'outbox', '--write'], ['check', '--update-baseline'], ...more])
+    expect(await outboxify(args, { cwd: root })).toMatchObject({ code: 0 });
+  return committed(root);
+}
+
+const withBody = (lines) => ({
+  ...orderProject,
+  [SERVICE]: orderProject[SERVICE].replace('    await this.orders.save(order);\n', `${lines.join('\n')}\n`),
+});
+const asking = withBody([
+  '    await this.orders.save(order);',
+  "    await fetch('https://example.com/charge', { method: 'POST' });",
+]);
+const refused = withBody([
+  '    setTimeout(() => this.orders.delete(order.id), 5000);',
+  '    await this.orders.save(order);',
+]);
 
 describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
-  test('leads from init to the first rewrite; each command is printed before it runs', async () => {
-    const root = temporaryProject(orderProject);
-    const terminal = onTerminal([], root);
+  test('leads from the first scan to a pull request, and resumes there', async () => {
+    const root = temporaryProject({ ...orderProject, '.github/CODEOWNERS': '' });
+    const { bin, env, calls } = createRepository(root);
+    const terminal = onTerminal([], root, env);
     await terminal.until('1 handler can lose an event');
-    await terminal.until('❯ Detect services');
-    terminal.type(keys.enter);
-    await terminal.until("Run 'npx --no-install outboxify init'?");
-    terminal.type(keys.enter);
-    await terminal.until('$ npx --no-install outboxify init\n');
-    await terminal.until('Wrote outboxify.json.');
-    await terminal.until('❯ Show every handler');
-    terminal.type(keys.enter);
-    await terminal.until('$ npx --no-install outboxify scan\n');
+    await terminal.until('Step 1 of 5: Set-up');
+    await terminal.choose('What next?', 'Set up the project');
+    await terminal.choose('Set it up?', 'Commit to main');
+    await terminal.until('Step 2 of 5: Dual-publish');
+    expect(git(root, 'status', '--porcelain')).toBe('');
+    expect(git(root, 'ls-files').split('\n')).toEqual(
+      expect.arrayContaining([
+        'outboxify.json',
+        '.outboxify/baseline.json',
+        '.github/workflows/outboxify.yml',
+        'src/outbox/store.ts',
+      ]),
+    );
+    await terminal.choose('What next?', 'Rewrite to dual-publish: OrderService.place');
     await terminal.until('✗  a crash here loses order.placed');
-    await terminal.until('❯ Write the plan');
-    terminal.type(keys.enter);
-    await terminal.until("Run 'npx --no-install outboxify plan'?");
-    terminal.type(keys.enter);
-    await terminal.until('Wrote OUTBOX-MIGRATION.md');
-    await terminal.until('❯ Record the dual writes');
-    terminal.type(keys.down);
-    await terminal.until('❯ Add the outbox table');
-    terminal.type(keys.enter);
-    await terminal.until("Run 'npx --no-install outboxify migration outbox --service orders --write'?");
-    terminal.type(keys.enter);
-    await terminal.until('$ npx --no-install outboxify migration outbox --service orders --write\n');
-    await terminal.until('❯ Record the dual writes');
-    terminal.type(keys.down);
-    await terminal.until('❯ Bring a handler to dual-publish');
-    terminal.type(keys.enter);
-    await terminal.until("Run 'npx --no-install outboxify rewrite OrderService.place --to dual-publish --write'?");
-    terminal.type(keys.down);
-    await terminal.until('❯ Show first');
-    terminal.type(keys.enter);
-    await terminal.until('$ npx --no-install outboxify rewrite OrderService.place --to dual-publish\n');
-    await terminal.until('+++ b/src/order.service.ts');
-    await terminal.until('❯ Run it');
-    expect(readFileSync(path.join(root, 'src/order.service.ts'), 'utf8')).toBe(orderProject['src/order.service.ts']);
-    terminal.type(keys.enter);
-    await terminal.until('$ npx --no-install outboxify rewrite OrderService.place --to dual-publish --write\n');
-    await terminal.until('❯ Record the dual writes');
-    terminal.type(keys.up);
-    terminal.type(keys.down.repeat(9));
-    await terminal.until('❯ Stop here');
-    terminal.type(keys.enter);
+    await terminal.until(`+++ b/${SERVICE}`);
+    expect(git(root, 'status', '--porcelain')).toBe('');
+    await terminal.choose('Keep this change?', 'Open a pull request');
+    await terminal.until('https://example.org/pull/1');
+    await terminal.until('What comes next');
     expect(await terminal.done).toBe(0);
-    expect(readFileSync(path.join(root, 'src/order.service.ts'), 'utf8')).toContain('await store(');
+
+    const branch = git(root, 'branch', '--list', '--format=%(refname:short)', 'outboxify/*');
+    expect(terminal.shown()).toContain(`OrderService.place at dual-publish: committed to ${branch}`);
+    expect(git(path.join(bin, 'remote.git'), 'show', `${branch}:${SERVICE}`)).toContain('await store(');
+    expect(valueOf(calls().at(-1), '--head')).toBe(branch);
+    expect([git(root, 'branch', '--show-current'), read(root, SERVICE)]).toEqual(['main', orderProject[SERVICE]]);
+
+    const again = onTerminal([], root, env);
+    await again.until(`Review and merge ${branch}`);
+    expect(again.shown()).not.toContain('Rewrite to dual-publish');
+
+    git(root, 'merge', '--quiet', '--squash', branch);
+    git(root, 'commit', '--quiet', '--message=Squashed');
+    const merged = onTerminal([], root, env);
+    await merged.until('0 legacy, 1 dual-publish, 0 outbox-only\n');
+    await merged.choose('What next?', 'Finish');
+    expect(await merged.done).toBe(0);
+  }, 180_000);
+
+  test('proposes the set-up as a pull request, and builds the next one on it', async () => {
+    const root = temporaryProject({ ...orderProject, '.gitlab-ci.yml': '' });
+    const { git, env, calls } = createRepository(root);
+    const terminal = onTerminal([], root, env);
+    await terminal.choose('What next?', 'Set up the project');
+    await terminal.choose('Set it up?', 'Open a pull request');
+    await terminal.choose('What next?', 'Finish');
+    expect(await terminal.done).toBe(0);
+    expect(terminal.shown()).not.toContain('not pushed yet');
+
+    git('switch', 'main');
+    const again = onTerminal([], root, env);
+    await again.choose('What next?', 'Set up the project');
+    await again.choose('A set-up is already on', 'Switch to outboxify/set-up');
+    await again.choose('What next?', 'Rewrite to dual-publish');
+    await again.choose('Keep this change?', 'Open a pull request');
+    expect(await again.done).toBe(0);
+    const opened = calls().filter((call) => call.includes('create'));
+    expect(opened.map((call) => valueOf(call, '--base'))).toEqual(['main', 'outboxify/set-up']);
+    expect(git('rev-list', '--count', 'main')).toBe('1');
+  }, 180_000);
+
+  test('sets up a Symfony project and commits its first handler', async () => {
+    const root = temporaryProject({});
+    cpSync('fixtures/apps/hotel', root, { recursive: true });
+    const terminal = onTerminal([], committed(root));
+    await terminal.choose('What next?', 'Set up the project');
+    await terminal.choose('Which CI should fail on a new dual write?', 'Neither');
+    await terminal.choose('Set it up?', 'Commit to main');
+    await terminal.choose('What next?', 'Rewrite to dual-publish');
+    await terminal.choose('Keep this change?', 'Commit to main');
+    await terminal.until(' 1 dual-publish');
+    await terminal.choose('What next?', 'Finish');
+    expect(await terminal.done).toBe(0);
+    expect(git(root, 'status', '--porcelain')).toBe('');
+    expect(await outboxify(['check'], { cwd: root })).toMatchObject({ code: 0 });
+  }, 180_000);
+
+  test("asks a rewrite's question, and Enter alone accepts nothing", async () => {
+    const root = await prepared(asking);
+    const terminal = onTerminal([], root);
+    await terminal.choose('What next?', 'Rewrite to dual-publish');
+    await terminal.choose('Your answer?', '');
+    await terminal.choose('What next?', 'Rewrite to dual-publish');
+    expect(git(root, 'status', '--porcelain')).toBe('');
+    await terminal.choose('Your answer?', 'after');
+    await terminal.choose('Keep this change?', 'Commit to main');
+    await terminal.choose('What next?', 'Finish');
+    expect(await terminal.done).toBe(0);
+    expect(Object.values(JSON.parse(git(root, 'show', 'HEAD:outboxify.json')).answers)).toEqual(['after']);
+  }, 180_000);
+
+  test('shows the reasons and the snippet for a refused handler', async () => {
+    const terminal = onTerminal([], await prepared(refused));
+    await terminal.choose('What next?', 'See what has to be changed by hand (1)');
+    await terminal.until('This cannot be rewritten safely:');
+    await terminal.until('To do it by hand:');
+    await terminal.choose('What next?', 'Finish');
+    await terminal.until('1 handler or subscriber needs a change by hand');
+    expect(await terminal.done).toBe(0);
   });
 
-  test.each([
-    { where: 'the first question', keysBefore: [] as readonly string[], shown: 'What next?' },
-    { where: 'the question before a command', keysBefore: [keys.enter], shown: 'Run it' },
-  ])('Ctrl-C at $where: exit code 130 and nothing is written', async ({ keysBefore, shown }) => {
-    const root = temporaryProject(orderProject);
-    const before = filesOf(root);
+  test('shows no menu where there is nothing to migrate', async () => {
+    const terminal = onTerminal([], temporaryProject(safeProject));
+    expect(await terminal.done).toBe(0);
+    expect(terminal.shown()).toContain('Nothing is left to migrate.');
+  });
+
+  test('warns of uncommitted changes, and leaves them out of its commit', async () => {
+    const root = await prepared(orderProject);
+    writeFileSync(path.join(root, 'notes.txt'), 'mine');
     const terminal = onTerminal([], root);
-    await terminal.until('❯ Detect services');
-    for (const key of keysBefore) terminal.type(key);
-    await terminal.until(shown === 'What next?' ? 'Stop here' : shown);
+    await terminal.until('1 file has uncommitted changes: notes.txt');
+    await terminal.choose('Continue with uncommitted changes?', 'Continue');
+    await terminal.choose('What next?', 'Rewrite to dual-publish');
+    await terminal.choose('Keep this change?', 'Commit to main');
+    await terminal.choose('What next?', 'Finish');
+    expect(git(root, 'status', '--porcelain')).toBe('?? notes.txt');
+    expect(git(root, 'show', `HEAD:${SERVICE}`)).toContain('await store(');
+  });
+
+  test('outside git it only writes, and goes on after a command that fails', async () => {
+    const root = temporaryProject({ ...orderProject, 'src/outbox/store.ts': '// mine\n' });
+    const terminal = onTerminal(['--cwd', '.'], root);
+    await terminal.until('This is not a git repository');
+    await terminal.choose('What next?', 'Set up the project');
+    await terminal.choose('Which CI should fail on a new dual write?', 'Neither');
+    await terminal.choose('Set it up?', '');
+    await terminal.until('$ npx --no-install outboxify migration outbox --service orders --write --cwd .\n');
+    await terminal.until('file-exists');
+    await terminal.choose('What next?', 'Finish');
+    expect(await terminal.done).toBe(0);
+    expect(read(root, 'src/outbox/store.ts')).toBe('// mine\n');
+    expect(terminal.shown()).not.toContain('Add the outbox table (orders): not committed');
+  });
+
+  const fresh = () => committed(temporaryProject(orderProject));
+  const toRewrite = ['What next?', 'Rewrite to dual-publish'];
+  const toSetUp = ['What next?', 'Set up'];
+  const noCi = ['Which CI should fail on a new dual write?', 'Neither'];
+
+  test.each([
+    { prompt: 'What next?', project: fresh, before: [] },
+    { prompt: 'Which CI', project: fresh, before: [toSetUp] },
+    { prompt: 'Set it up?', project: fresh, before: [toSetUp, noCi] },
+    { prompt: 'Write OUTBOX-MIGRATION.md?', project: fresh, before: [['What next?', 'Write the plan']] },
+    { prompt: 'Your answer?', project: () => prepared(asking), before: [toRewrite] },
+    { prompt: 'Keep this change?', project: () => prepared(orderProject), before: [toRewrite] },
+  ])("Ctrl-C at '$prompt' exits with 130 and changes nothing", async ({ prompt, project, before }) => {
+    const root = await project();
+    const start = git(root, 'show-ref');
+    const terminal = onTerminal([], root);
+    for (const [question, label] of before) await terminal.choose(question, label);
+    await terminal.until(`? ${prompt}`);
+    await terminal.until('❯ ');
     terminal.type(keys.interrupt);
     expect(await terminal.done).toBe(130);
-    expect(terminal.shown()).toContain('Cancelled; nothing more was done.');
-    expect(filesOf(root)).toEqual(before);
+    expect(terminal.shown()).toContain('What changed\n  Nothing.');
+    expect([git(root, 'show-ref'), git(root, 'status', '--porcelain')]).toEqual([start, '']);
   });
 
   test('Ctrl-C where a connection string is asked for', async () => {
-    const root = temporaryProject({
-      ...orderProject,
-      'outboxify.json': '{}',
-      'OUTBOX-MIGRATION.md': '',
-      '.outboxify/baseline.json': '{"schemaVersion":1,"handlers":[]}',
-    });
-    for (const args of [
-      ['migration', 'outbox', '--write'],
-      ['rewrite', 'OrderService.place', '--to', 'dual-publish', '--write'],
-    ])
-      expect(await outboxify(args, { cwd: root })).toMatchObject({ code: 0 });
-    const before = filesOf(root);
+    const root = await prepared(orderProject, ['rewrite', 'OrderService.place', '--to', 'dual-publish', '--write']);
     const terminal = onTerminal([], root);
-    await terminal.until('❯ Show every handler');
-    terminal.type(keys.down);
-    await terminal.until('❯ Cut over');
-    terminal.type(keys.enter);
-    await terminal.until("Connection string of the database of 'orders' ($DATABASE_URL is not set");
+    await terminal.choose('What next?', 'Cut over');
+    await terminal.until("Connection string for 'orders' ($DATABASE_URL is not set");
     terminal.type('postgres://shop:pa55word@');
     await terminal.until('***');
     terminal.type(keys.interrupt);
     expect(await terminal.done).toBe(130);
     expect(terminal.shown()).not.toContain('pa55word');
-    expect(filesOf(root)).toEqual(before);
-  });
-
-  test('a command that fails says so, and the wizard goes on', async () => {
-    const root = temporaryProject({
-      ...orderProject,
-      'OUTBOX-MIGRATION.md': '',
-      'outboxify.json': '{}',
-      '.outboxify/baseline.json': '{"schemaVersion":1,"handlers":[]}',
-      'src/outbox/store.ts': '// mine\n',
-    });
-    const terminal = onTerminal(['--cwd', '.'], root);
-    await terminal.until('❯ Show every handler');
-    terminal.type(keys.down);
-    await terminal.until('❯ Add the outbox table');
-    terminal.type(keys.enter);
-    await terminal.until("Run 'npx --no-install outboxify migration outbox --service orders --write --cwd .'?");
-    terminal.type(keys.enter);
-    await terminal.until('file-exists');
-    await terminal.until('What next?');
-    terminal.type(keys.interrupt);
-    expect(await terminal.done).toBe(130);
-  });
-});
-
-describe('without a terminal nothing is asked', () => {
-  test('outboxify alone says what is next', async () => {
-    const root = temporaryProject(orderProject);
-    expect(await outboxify([], { cwd: root })).toEqual({
-      code: 0,
-      stdout: 'Next: Detect services, ORM, buses and databases.\n  npx --no-install outboxify init\n',
-      stderr: expect.stringContaining('Nothing is asked without a terminal.'),
-    });
-    expect(JSON.parse((await outboxify(['--format', 'json'], { cwd: root })).stdout)).toMatchObject({
-      next: [
-        { step: 'init', commands: ['npx --no-install outboxify init'] },
-        { step: 'plan' },
-        { step: 'baseline' },
-        { step: 'outbox-table' },
-      ],
-    });
-    expect(existsSync(path.join(root, 'outboxify.json'))).toBe(false);
-  });
-
-  test('outside a project it is an error', async () => {
-    expect(await outboxify([], { cwd: temporaryProject({}) })).toMatchObject({ code: 2, stdout: '' });
-  });
-
-  test.each([
-    { args: ['init'], code: 0 },
-    { args: ['scan'], code: 1 },
-    { args: ['explain', 'OrderService.place'], code: 0 },
-    { args: ['plan'], code: 0 },
-    { args: ['status'], code: 0 },
-    { args: ['check'], code: 1 },
-    { args: ['migration', 'outbox'], code: 0 },
-    { args: ['rewrite', 'OrderService.place', '--to', 'dual-publish'], code: 1 },
-    { args: ['inbox', 'Nobody.onPlaced'], code: 2 },
-    { args: ['relay'], code: 2 },
-    { args: ['ops', 'lag'], code: 2 },
-    { args: ['ops', 'cut-over'], code: 2 },
-  ])('$args ends by itself with standard input closed', async ({ args, code }) => {
-    const result = await outboxify(args, { cwd: temporaryProject(orderProject) });
-    expect({ code: result.code, isBug: result.stderr.includes('This is a bug') }).toEqual({ code, isBug: false });
+    expect(git(root, 'status', '--porcelain')).toBe('');
   });
 });

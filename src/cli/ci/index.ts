@@ -63,12 +63,18 @@ function print(outcome: ChangeOutcome, line: (text: string) => void): void {
     for (const { code, message } of outcome.reasons) line(`Nothing is written.\n  ${code}  ${message}`);
 }
 
-function detect(workspace: Workspace, cwd: string): 'github' | 'gitlab' {
+/** Returns the CI providers that the project has files for. */
+export function findProviders(workspace: Workspace, cwd: string): readonly ('github' | 'gitlab')[] {
   const isGitlab = workspace.read('.gitlab-ci.yml') !== null;
   const isGithub = listFolder(cwd, '.github').length > 0 || listFolder(cwd, '.github/workflows').length > 0;
-  if (isGitlab !== isGithub) return isGitlab ? 'gitlab' : 'github';
+  return (['github', 'gitlab'] as const).filter((provider) => (provider === 'github' ? isGithub : isGitlab));
+}
+
+function detect(workspace: Workspace, cwd: string): 'github' | 'gitlab' {
+  const [provider, other] = findProviders(workspace, cwd);
+  if (provider !== undefined && other === undefined) return provider;
   throw new UsageError(
-    isGitlab
+    other !== undefined
       ? 'The project has both GitHub workflows and a .gitlab-ci.yml.'
       : 'The project has neither .github nor .gitlab-ci.yml.',
     { code: 'provider-needed', hint: "Say which with '--provider github' or '--provider gitlab'." },

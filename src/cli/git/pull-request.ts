@@ -11,6 +11,8 @@ export interface Branches {
   readonly base: string | null;
   /** Whether `base` is a branch of outboxify that the change builds on. */
   readonly isStacked: boolean;
+  /** How many commits `head` adds to `base`; 1 if missing. */
+  readonly commits?: number;
 }
 
 /** Pushes the branch and opens its pull request, or says how to. */
@@ -19,7 +21,7 @@ export async function publishBranch(
   branches: Branches,
   description: Description,
 ): Promise<{ readonly notes: readonly string[]; readonly url?: string }> {
-  const { head, base: start } = branches;
+  const { head, base: start, commits = 1 } = branches;
   const remote = await pushRemote(cwd);
   if (remote === null)
     return {
@@ -33,7 +35,10 @@ export async function publishBranch(
     notes.push(`Pushed '${start}' too, because the pull request is against it. Merge it first.`);
   }
   const base = start !== null && (await isPushed(cwd, start)) ? start : null;
-  if (base !== null && (await git(cwd, ['rev-list', '--count', `refs/remotes/${remote}/${base}..HEAD`])) !== '1')
+  if (
+    base !== null &&
+    (await git(cwd, ['rev-list', '--count', `refs/remotes/${remote}/${base}..HEAD`])) !== String(commits)
+  )
     notes.push(`The pull request also shows the commits of '${base}' that you have not pushed yet.`);
   await pushBranch(cwd, remote, head);
   const url = await git(cwd, ['config', '--get', `remote.${remote}.url`]);

@@ -1,0 +1,137 @@
+import { bearsCopies, type Subscriber } from '../../core/finding.js';
+import { subscriberSubject } from '../../core/subject.js';
+import type { ProjectFacts } from '../../plan/facts.js';
+import type { HandlerState } from '../../plan/handlers.js';
+import { handlerTarget, nextSteps, subscriberTarget, type Progress, type Step, type Target } from '../../plan/next.js';
+import { countFigures, figuresSentence, statsSentence } from '../../report/figures.js';
+import { renderWitnesses } from '../../report/pretty.js';
+import { printable } from '../../report/text.js';
+import { prepareInbox, prepareRewrite, type Prepared } from '../../rewrite/execute.js';
+import { findingsOfHandler } from '../../rewrite/planner.js';
+import type { ProjectView, Proposal, Refused } from '../../wizard/session.js';
+import { findDatabaseSettings } from '../../workspace/database-settings.js';
+import { toPatch } from '../../workspace/patch.js';
+import { workflowFile } from '../ci/github.js';
+import { templateFile } from '../ci/gitlab.js';
+import { findProviders } from '../ci/index.js';
+import type { CommandContext } from '../context.js';
+import { readProject, type ReadProject } from '../facts.js';
+import { readProgress } from '../progress.js';
+import { withMigrationFlags } from '../rewrite/missing-table.js';
+import { findPendingRewrites, type PendingRewrite } from './repository.js';
+
+/** Reads what the wizard shows and offers. */
+export async function readView(context: CommandContext): Promise<ProjectView> {
+  const { workspace, out } = context;
+  const project = await readProject(context);
+  const { analysis, facts } = project;
+  out.progress('Looking for the next steps…');
+  const progress = await readProgress(context, project);
+  const pending = await findPendingRewrites(workspace);
+  const steps = nextSteps(progress).flatMap((step) => withoutPending(step, facts, pending));
+  const refused = findRefused(progress);
+  out.progress(null);
+  return {
+    summary: `${figuresSentence(countFigures(analysis.result))} ${statsSentence(analysis.result)}`,
+    facts,
+    steps,
+    refused,
+    ci: ciOf(context),
+    inFlight: [...new Set(pending.map(({ branch }) => branch))],
+    describe: (step, target) => describe(context, subjectOf(facts, step, target)),
+    prepare: async (step, target, answers) => {
+      const subject = subjectOf(facts, step, target);
+      out.progress('Preparing and checking the change…');
+      const prepared = await prepare(context, project, { step, subject, answers }).finally(() => out.progress(null));
+      return toProposal(context, subject.file, prepared);
+    },
+    missingUrl: (name) => {
+      const service = facts.services.find(({ config }) => config.name === name)?.config;
+      if (service === undefined) return null;
+      return findDatabaseSettings(workspace, service, process.env) === null ? service.databaseUrlEnv : null;
+    },
+  };
+}
+
+type Subject = HandlerState | Subscriber;
+
+function subjectOf({ handlers, subscribers }: ProjectFacts, step: Step['id'], { name }: Target): Subject {
+  const found =
+    step === 'inbox'
+      ? subscribers.find((each) => subscriberSubject(each, subscribers) === name)
+      : handlers.find(({ subject }) => subject === name);
+  if (found === undefined) throw new Error(`The step '${step}' has no subject '${name}'.`);
+  return found;
+}
+
+function withoutPending(step: Step, facts: ProjectFacts, pending: readonly PendingRewrite[]): readonly Step[] {
+  const ofStep = pending.filter(({ stage }) => stage === step.id);
+  const [first, ...rest] = step.targets.filter((target) =>
+    ofStep.every(({ file, name }) => {
+      const subject = subjectOf(facts, step.id, target);
+      return subject.file !== file || subject.name !== name;
+    }),
+  );
+  return first === undefined ? [] : [{ ...step, targets: [first, ...rest] }];
+}
+
+function findRefused({ facts, canRewrite, canInbox }: Progress): readonly Refused[] {
+  const handlers = facts.handlers.filter((handler) => handler.stage !== 'outbox-only' && !canRewrite(handler));
+  const subscribers = facts.subscribers.filter((subscriber) => !bearsCopies(subscriber) && !canInbox(subscriber));
+  return [
+    ...handlers.map((handler): Refused => {
+      const step = handler.stage === 'legacy' ? 'dual-publish' : 'outbox-only';
+      return { step, target: handlerTarget(handler, step) };
+    }),
+    ...subscribers.map((subscriber): Refused => ({ step: 'inbox', target: subscriberTarget(subscriber, facts) })),
+  ];
+}
+
+function ciOf({ workspace, cwd }: CommandContext): ProjectView['ci'] {
+  if ([workflowFile, templateFile].some((file) => workspace.read(file) !== null)) return 'present';
+  const [provider, other] = findProviders(workspace, cwd);
+  return provider === undefined || other !== undefined ? 'ask' : provider;
+}
+
+function describe({ workspace, out: { style } }: CommandContext, subject: Subject): string {
+  if ('findings' in subject) {
+    const width = process.stdout.columns || undefined;
+    return `\n${renderWitnesses(subject.findings, { style, read: (file) => workspace.read(file), width })}`;
+  }
+  const { name, file, line, destination } = subject;
+  const handles = printable(`(${file}:${line}) handles ${destination ?? 'a message'}`);
+  return `\n${style.bold(printable(name))} ${handles}. Once a relay runs, it can receive the same message twice.`;
+}
+
+interface Request {
+  readonly step: Step['id'];
+  readonly subject: Subject;
+  readonly answers: Readonly<Record<string, string>>;
+}
+
+async function prepare(
+  { workspace, config }: CommandContext,
+  { analysis }: ReadProject,
+  { step, subject, answers }: Request,
+): Promise<Prepared> {
+  const input = { workspace, config, analysis };
+  if (!('findings' in subject)) return prepareInbox(input, subject, { answers });
+  const [finding] = subject.findings;
+  if (finding === undefined) throw new Error(`'${subject.name}' has no finding to rewrite.`);
+  // The command that writes the change checks the gate.
+  const to = step === 'outbox-only' ? step : 'dual-publish';
+  return prepareRewrite(input, findingsOfHandler(analysis, finding) ?? [finding], to, { answers, gate: [] });
+}
+
+async function toProposal(context: CommandContext, file: string, prepared: Prepared): Promise<Proposal> {
+  const { changes, questions = [], snippet = null } = prepared;
+  const reasons = prepared.reasons.filter(({ code }) => code !== 'unanswered');
+  const edits = changes.filter(({ before }) => before !== null);
+  return {
+    patch: toPatch(edits.toSorted((a, b) => Number(b.file === file) - Number(a.file === file))),
+    newFiles: changes.filter(({ before }) => before === null).map((change) => change.file),
+    reasons: await Promise.all(reasons.map((reason) => withMigrationFlags(context, file, reason))),
+    questions,
+    snippet,
+  };
+}

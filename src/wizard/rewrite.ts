@@ -1,0 +1,66 @@
+import type { Question } from '../core/outcome.js';
+import type { Step, Target } from '../plan/next.js';
+import { printable, type TextStyle } from '../report/text.js';
+import { chooseSaving, runAndSave } from './saving.js';
+import type { ProjectView, Proposal, Session } from './session.js';
+
+/** Shows one handler or subscriber, asks the rewrite's questions, shows the diff, and offers to keep it. */
+export async function proposeRewrite(
+  session: Session,
+  view: ProjectView,
+  step: Step['id'],
+  target: Target,
+): Promise<void> {
+  const { print, style } = session;
+  print(view.describe(step, target));
+  const answers: Record<string, string> = {};
+  let proposal = await view.prepare(step, target, answers);
+  while (proposal.reasons.length === 0 && proposal.questions.length > 0) {
+    for (const question of proposal.questions) {
+      const answer = await ask(session, question);
+      if (answer === null) return showRefusal(session, proposal);
+      answers[question.id] = answer;
+    }
+    proposal = await view.prepare(step, target, answers);
+  }
+  if (proposal.reasons.length > 0) return showRefusal(session, proposal);
+  print(`\n${colourDiff(proposal.patch, style)}`);
+  if (proposal.newFiles.length > 0) print(`New files: ${proposal.newFiles.map(printable).join(', ')}\n`);
+  const saving = await chooseSaving(session, {
+    message: 'Keep this change?',
+    offered: ['pr', 'branch', 'commit', 'write'],
+  });
+  if (saving === null) return;
+  const args = [...target.args, ...Object.entries(answers).flatMap(([id, value]) => ['--answer', `${id}=${value}`])];
+  await runAndSave(session, {
+    title: `${target.name} ${step === 'inbox' ? 'with an inbox' : `at ${step}`}`,
+    args,
+    saving,
+  });
+}
+
+/** The first choice leaves the code alone, so that a hasty Enter accepts no change in behaviour. */
+async function ask({ asker, print }: Session, { text, choices }: Question): Promise<string | null> {
+  print(['', printable(text), ...choices.map((choice) => `  ${choice.value}: ${printable(choice.text)}`)].join('\n'));
+  const offered = choices.map(({ value }, index) => ({ value: String(index), label: value }));
+  const answer = await asker.choose({
+    message: 'Your answer?',
+    choices: [{ value: 'none', label: 'Leave it for now' }, ...offered],
+  });
+  return choices[Number(answer)]?.value ?? null;
+}
+
+function showRefusal({ print, style }: Session, { reasons, snippet }: Proposal): void {
+  if (reasons.length > 0) print(`\n${style.bold('This cannot be rewritten safely:')}`);
+  for (const { code, message } of reasons) print(`  - ${printable(message)} ${style.dim(`(${code})`)}`);
+  if (snippet !== null) print(`\nTo do it by hand:\n\n${snippet}`);
+}
+
+function colourDiff(patch: string, style: TextStyle): string {
+  const colour = (line: string): string => {
+    if (/^(?:diff |--- a\/|\+\+\+ b\/)/.test(line)) return style.bold(line);
+    if (line.startsWith('@@')) return style.cyan(line);
+    return line.startsWith('+') ? style.green(line) : line.startsWith('-') ? style.red(line) : line;
+  };
+  return patch.split(/\r?\n/).map(colour).join('\n');
+}

@@ -1,0 +1,92 @@
+import { invocation } from '../core/invocation.js';
+import { gateFor } from '../plan/gates.js';
+import type { StepId } from '../plan/next.js';
+import { count } from '../report/figures.js';
+import { printable } from '../report/text.js';
+import { commandLine } from './question.js';
+import type { ProjectView, Session } from './session.js';
+
+const PHASES: readonly { readonly title: string; readonly about: string; readonly steps: readonly StepId[] }[] = [
+  {
+    title: 'Set-up',
+    about: 'configuration, tables, baseline and CI job, once',
+    steps: ['init', 'baseline', 'outbox-table', 'inbox-table'],
+  },
+  { title: 'Dual-publish', about: 'each handler also stores its event in the outbox', steps: ['dual-publish'] },
+  { title: 'Inboxes', about: 'each subscriber drops duplicates', steps: ['inbox'] },
+  { title: 'Relay', about: 'a process publishes what the outbox holds', steps: ['cut-over', 'relay', 'relay-stable'] },
+  { title: 'Outbox-only', about: 'each handler stops publishing directly', steps: ['outbox-only'] },
+];
+
+export function showOpening({ print, style }: Session, { summary }: ProjectView): void {
+  const phases = PHASES.map(({ title, about }, index) => `  ${index + 1}. ${title.padEnd(14)}${style.dim(about)}`);
+  print(
+    [
+      style.bold('outboxify'),
+      summary,
+      '',
+      'The steps:',
+      ...phases,
+      '',
+      'Nothing changes until you confirm it. You can stop at any time and resume later.',
+    ].join('\n'),
+  );
+}
+
+/** Shows the phase that the next step belongs to, and how many handlers are at each stage. */
+export function showPosition(
+  { print, style }: Session,
+  { facts, inFlight }: ProjectView,
+  next: StepId | undefined,
+): void {
+  const index = PHASES.findIndex(({ steps }) => next !== undefined && steps.includes(next));
+  const stages = (['legacy', 'dual-publish', 'outbox-only'] as const).map(
+    (stage) => `${facts.handlers.filter((handler) => handler.stage === stage).length} ${stage}`,
+  );
+  const waiting = inFlight.length === 0 ? '' : `; ${count(inFlight.length, 'branch', 'branches')} to merge`;
+  const title =
+    index < 0 ? 'No automatic step is left' : `Step ${index + 1} of ${PHASES.length}: ${PHASES[index]?.title ?? ''}`;
+  print(`\n${style.bold(title)}  ${style.dim(`Handlers: ${stages.join(', ')}${waiting}`)}`);
+}
+
+export function showChanges({ print, style, done }: Session): void {
+  const lines = done.length === 0 ? ['  Nothing.'] : done.map((line) => `  - ${printable(line)}`);
+  print(['', style.bold('What changed'), ...lines].join('\n'));
+}
+
+const MOST_LISTED = 3;
+
+export function showNext({ print, style, flags }: Session, view: ProjectView): void {
+  const { steps, refused, inFlight, facts } = view;
+  const step = steps.find(({ id }) => id !== 'plan');
+  const waitingFor = facts.handlers
+    .filter(({ stage }) => stage === 'dual-publish')
+    .flatMap((handler) =>
+      gateFor('outbox-only', handler, facts)
+        .slice(0, 1)
+        .map(({ message }) => message),
+    );
+  const hasMigration = facts.services.some(({ outbox, inbox }) => (outbox.migration ?? inbox.migration) !== null);
+  const isBeforeRelay = facts.services.every(({ hasRelay }) => !hasRelay);
+  const lines = [
+    ...(hasMigration && isBeforeRelay
+      ? ['Run the new migrations in production before you deploy a rewritten handler or subscriber.']
+      : []),
+    ...(inFlight.length === 0
+      ? []
+      : [
+          `Review and merge ${inFlight.slice(0, MOST_LISTED).join(', ')}${inFlight.length > MOST_LISTED ? ', …' : ''}.`,
+        ]),
+    ...(step === undefined
+      ? [...new Set(waitingFor)].slice(0, MOST_LISTED)
+      : [`${step.title}: ${commandLine({ args: [...step.targets[0].args, ...flags] })}`]),
+    ...(refused.length === 0
+      ? []
+      : [
+          `${count(refused.length, 'handler or subscriber needs', 'handlers or subscribers need')} a change by hand. '${invocation} explain <name>' says why.`,
+        ]),
+  ];
+  const resume = `Run '${commandLine({ args: [...flags, ...facts.subscriberArgs] })}' to resume.`;
+  const rest = lines.length === 0 ? ['Nothing is left to migrate.'] : [...lines, resume];
+  print(['', style.bold('What comes next'), ...rest.map((line) => `  - ${printable(line)}`)].join('\n'));
+}

@@ -1,0 +1,71 @@
+import type { Question as RewriteQuestion, Reason } from '../core/outcome.js';
+import type { ProjectFacts } from '../plan/facts.js';
+import type { Step, Target } from '../plan/next.js';
+import type { TextStyle } from '../report/text.js';
+import type { Asker } from './question.js';
+
+/** What the wizard works with. It changes no file itself: every change is a command, printed before it runs. */
+export interface Session {
+  readonly asker: Asker;
+  readonly style: TextStyle;
+  print(text: string): void;
+  /** Reads the project as it is now. */
+  read(): Promise<ProjectView>;
+  /** Runs a command line, without the program's name. Returns whether it succeeded; it prints its own errors. */
+  run(args: readonly string[]): Promise<boolean>;
+  /** Flags that every command gets, such as `--cwd`. */
+  readonly flags: readonly string[];
+  /** Null outside a git repository. */
+  readonly git: Repository | null;
+  /** What was done so far, one line each. */
+  readonly done: string[];
+}
+
+export interface Repository {
+  /** Null if HEAD is detached. */
+  branch(): Promise<string | null>;
+  uncommittedFiles(): Promise<readonly string[]>;
+  switchTo(branch: string): Promise<void>;
+  hasBranch(name: string): Promise<boolean>;
+  /** Pushes the set-up's commits and opens their pull request. Prints the result, or why it failed. */
+  proposeSetUp(request: {
+    readonly head: string;
+    readonly base: string | null;
+    readonly changes: readonly string[];
+  }): Promise<void>;
+}
+
+export interface ProjectView {
+  /** What the scan found, as sentences. */
+  readonly summary: string;
+  readonly facts: ProjectFacts;
+  /** What can be done now, in order. */
+  readonly steps: readonly Step[];
+  /** Handlers and subscribers that have to be changed by hand. */
+  readonly refused: readonly Refused[];
+  /** `ask`: the project shows no CI provider, or both. */
+  readonly ci: 'present' | 'github' | 'gitlab' | 'ask';
+  /** Branches that hold a rewrite and are not merged yet. */
+  readonly inFlight: readonly string[];
+  /** Returns the code that shows how a handler can lose its event, or where a subscriber is. */
+  describe(step: Step['id'], target: Target): string;
+  /** Plans and verifies a rewrite. Writes nothing. */
+  prepare(step: Step['id'], target: Target, answers: Readonly<Record<string, string>>): Promise<Proposal>;
+  /** Returns the environment variable for a service's connection string if it is not set. */
+  missingUrl(service: string): string | null;
+}
+
+export interface Refused {
+  readonly step: 'dual-publish' | 'outbox-only' | 'inbox';
+  readonly target: Target;
+}
+
+/** A verified change, or why there is none. */
+export interface Proposal {
+  /** Unified diff of the files that exist; empty if the rewrite is refused or has questions. */
+  readonly patch: string;
+  readonly newFiles: readonly string[];
+  readonly reasons: readonly Reason[];
+  readonly questions: readonly RewriteQuestion[];
+  readonly snippet: string | null;
+}

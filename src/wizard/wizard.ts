@@ -1,0 +1,181 @@
+import type { Step, Target } from '../plan/next.js';
+import { count } from '../report/figures.js';
+import { printable } from '../report/text.js';
+import { chooseAmong, commandLine, type Choice } from './question.js';
+import { proposeRewrite } from './rewrite.js';
+import { chooseSaving, runAndSave, runShown } from './saving.js';
+import { showChanges, showNext, showOpening, showPosition } from './screens.js';
+import type { ProjectView, Session } from './session.js';
+import { isSetUp, setUp } from './set-up.js';
+
+interface Action extends Choice {
+  readonly step?: Step['id'];
+  run(): Promise<unknown>;
+}
+
+/** Leads through the migration until the person finishes, or nothing is left to do. */
+export async function runSession(session: Session): Promise<void> {
+  let view = await session.read();
+  showOpening(session, view);
+  if (view.facts.handlers.length + view.facts.subscribers.length === 0)
+    return showNext(session, { ...view, steps: [] });
+  if (!(await confirmWorkTree(session))) return;
+  /** What was offered once moves to the end of the menu, so that a skip or a failure does not block the rest. */
+  const tried = new Set<string>();
+  try {
+    for (;;) {
+      const actions = actionsOf(session, view, tried);
+      if (actions.length === 0) break;
+      showPosition(session, view, actions[0]?.step);
+      const answer = await session.asker.choose({
+        message: 'What next?',
+        choices: [...actions, ...alwaysOffered(session, view), FINISH],
+      });
+      if (answer === FINISH.value) break;
+      const changes = session.done.length;
+      await [...actions, ...alwaysOffered(session, view)].find(({ value }) => value === answer)?.run();
+      tried.add(answer);
+      // Reading a large project takes a while.
+      if (session.done.length > changes) view = await session.read();
+    }
+  } finally {
+    // Also after Ctrl-C.
+    showChanges(session);
+  }
+  showNext(session, view);
+}
+
+const FINISH: Choice = { value: 'finish', label: 'Finish' };
+const MOST_FILES = 5;
+
+async function confirmWorkTree({ git, print, style, asker }: Session): Promise<boolean> {
+  if (git === null)
+    print(`\n${style.yellow('This is not a git repository, so changes can only be written, not committed.')}`);
+  const files = (await git?.uncommittedFiles()) ?? [];
+  if (files.length === 0) return true;
+  const names = `${files.slice(0, MOST_FILES).map(printable).join(', ')}${files.length > MOST_FILES ? ', …' : ''}`;
+  print(`\n${style.yellow(`${count(files.length, 'file has', 'files have')} uncommitted changes: ${names}`)}`);
+  const choices = [
+    { value: 'continue', label: 'Continue', about: 'Commits will hold only the files that outboxify changes.' },
+    { value: 'stop', label: 'Stop, so that I can commit first' },
+  ];
+  return (await asker.choose({ message: 'Continue with uncommitted changes?', choices })) === 'continue';
+}
+
+/** Returns what can be done, the recommended action first. */
+function actionsOf(session: Session, view: ProjectView, tried: ReadonlySet<string>): readonly Action[] {
+  const setUpStep = view.steps.find(isSetUp);
+  const all: readonly Action[] = [
+    ...(setUpStep === undefined
+      ? []
+      : [
+          {
+            value: 'set-up',
+            step: setUpStep.id,
+            label: 'Set up the project',
+            about: 'Configuration, tables, baseline and CI job.',
+            run: () => setUp(session, view),
+          },
+        ]),
+    ...view.steps
+      .filter((step) => !isSetUp(step) && step.id !== 'plan')
+      .flatMap((step) => stepActions(session, view, step, tried)),
+    // Before the set-up, the first reason for every refusal is the missing table.
+    ...(setUpStep === undefined || tried.has('set-up') ? refusalActions(session, view) : []),
+  ];
+  return [...all.filter(({ value }) => !tried.has(value)), ...all.filter(({ value }) => tried.has(value))];
+}
+
+function stepActions(session: Session, view: ProjectView, step: Step, tried: ReadonlySet<string>): readonly Action[] {
+  const { id, title, why, targets } = step;
+  const isRewrite = id === 'dual-publish' || id === 'inbox' || id === 'outbox-only';
+  const take = (target: Target): Promise<unknown> =>
+    isRewrite ? proposeRewrite(session, view, id, target) : runStep(session, view, step, target);
+  const first = targets.find(({ name }) => !tried.has(`${id} ${name}`)) ?? targets[0];
+  const another = async (): Promise<void> => {
+    const target = await chooseAmong(session.asker, title, {
+      items: targets,
+      labelOf: ({ label }) => printable(label),
+    });
+    if (target !== null) await take(target);
+  };
+  return [
+    {
+      value: `${id} ${first.name}`,
+      step: id,
+      label: `${title}: ${printable(first.label)}`,
+      about: why,
+      run: () => take(first),
+    },
+    ...(targets.length === 1
+      ? []
+      : [
+          {
+            value: `${id}, another`,
+            step: id,
+            label: `${title}: choose among ${targets.length}`,
+            about: why,
+            run: another,
+          },
+        ]),
+  ];
+}
+
+function refusalActions(session: Session, view: ProjectView): readonly Action[] {
+  const { refused } = view;
+  const run = async (): Promise<void> => {
+    const chosen = await chooseAmong(session.asker, 'Which one?', {
+      items: refused,
+      labelOf: ({ target }) => printable(target.label),
+    });
+    if (chosen !== null) await proposeRewrite(session, view, chosen.step, chosen.target);
+  };
+  const label = `See what has to be changed by hand (${refused.length})`;
+  return refused.length === 0
+    ? []
+    : [{ value: 'refused', label, about: 'Shows the reasons and the code to write.', run }];
+}
+
+function alwaysOffered(session: Session, view: ProjectView): readonly Action[] {
+  const plan = async (): Promise<void> => {
+    const saving = await chooseSaving(session, { message: 'Write OUTBOX-MIGRATION.md?', offered: ['commit', 'write'] });
+    if (saving !== null)
+      await runAndSave(session, { title: 'OUTBOX-MIGRATION.md', args: ['plan', ...view.facts.subscriberArgs], saving });
+  };
+  const label = view.steps.some(({ id }) => id === 'plan') ? 'Write the plan' : 'Update the plan';
+  return [
+    { value: 'scan', label: 'Show all findings', about: 'Changes nothing.', run: () => runShown(session, ['scan']) },
+    { value: 'plan', label, about: 'An overview and a checklist for the team.', run: plan },
+  ];
+}
+
+/** Runs a step that is no rewrite: the cut-over, the relay, or a look at its figures. */
+async function runStep(session: Session, view: ProjectView, step: Step, target: Target): Promise<void> {
+  const variable = target.database === null ? null : view.missingUrl(target.database);
+  const prompt = `Connection string for '${target.database ?? ''}' ($${variable ?? ''} is not set; leave empty to go back)`;
+  const url = variable === null ? undefined : await session.asker.secret(prompt);
+  if (url === '') return;
+  session.print(`${step.why}\n${session.style.dim(commandLine(target))}`);
+  if (step.id === 'cut-over') {
+    // It changes rows in the database, so the person first sees how many.
+    if (
+      !(await runShown(
+        session,
+        target.args.filter((each) => each !== '--write'),
+        url,
+      ))
+    )
+      return;
+    const choices = [
+      { value: 'no', label: 'Not now' },
+      { value: 'yes', label: 'Yes, change these rows' },
+    ];
+    if ((await session.asker.choose({ message: 'Is every inbox live in production?', choices })) !== 'yes') return;
+  }
+  const saving = await chooseSaving(session, {
+    message: `${step.title}?`,
+    offered: step.id === 'relay' ? ['pr', 'branch', 'commit', 'write'] : ['commit', 'write'],
+  });
+  if (saving !== null)
+    await runAndSave(session, { title: `${step.title} (${target.name})`, args: target.args, saving, url });
+}
