@@ -1,16 +1,10 @@
 import type { Question } from '../core/outcome.js';
-import type { Step, Target } from '../plan/next.js';
 import { printable, type TextStyle } from '../report/text.js';
 import { chooseSaving, runAndSave } from './saving.js';
-import type { ProjectView, Proposal, Session } from './session.js';
+import type { ProjectView, Proposal, Rewrite, Session } from './session.js';
 
 /** Shows one handler or subscriber, asks the rewrite's questions, shows the diff, and offers to keep it. */
-export async function proposeRewrite(
-  session: Session,
-  view: ProjectView,
-  step: Step['id'],
-  target: Target,
-): Promise<void> {
+export async function proposeRewrite(session: Session, view: ProjectView, { step, target }: Rewrite): Promise<void> {
   const { print, style } = session;
   print(view.describe(step, target));
   const answers: Record<string, string> = {};

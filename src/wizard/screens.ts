@@ -87,6 +87,25 @@ export function showNext({ print, style, flags }: Session, view: ProjectView): v
         ]),
   ];
   const resume = `Run '${commandLine({ args: [...flags, ...facts.subscriberArgs] })}' to resume.`;
-  const rest = lines.length === 0 ? ['Nothing is left to migrate.'] : [...lines, resume];
+  const limits = limitsOf(view);
+  const rest = lines.length + limits.length === 0 ? ['Nothing is left to migrate.'] : [...lines, ...limits, resume];
   print(['', style.bold('What comes next'), ...rest.map((line) => `  - ${printable(line)}`)].join('\n'));
+}
+
+/** Returns what the scan reported and no step can take up. */
+function limitsOf({ figures: { guessed, inProcess, isComplete } }: ProjectView): readonly string[] {
+  const scan = `'${invocation} scan'`;
+  return [
+    ...(guessed === 0
+      ? []
+      : [
+          `${count(guessed, 'handler')} may publish through a package that outboxify does not know. ${scan} lists them. Name each real publisher under 'publishers' in outboxify.json.`,
+        ]),
+    ...(inProcess === 0
+      ? []
+      : [
+          `${count(inProcess, 'handler')} can lose an in-process event, which no outbox can carry. ${scan} lists them.`,
+        ]),
+    ...(isComplete ? [] : [`Some files or calls could not be analysed. ${scan} names them.`]),
+  ];
 }

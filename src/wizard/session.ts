@@ -1,6 +1,7 @@
 import type { Question as RewriteQuestion, Reason } from '../core/outcome.js';
 import type { ProjectFacts } from '../plan/facts.js';
 import type { Step, Target } from '../plan/next.js';
+import type { Figures } from '../report/figures.js';
 import type { TextStyle } from '../report/text.js';
 import type { Asker } from './question.js';
 
@@ -38,11 +39,12 @@ export interface Repository {
 export interface ProjectView {
   /** What the scan found, as sentences. */
   readonly summary: string;
+  readonly figures: Figures;
   readonly facts: ProjectFacts;
   /** What can be done now, in order. */
   readonly steps: readonly Step[];
   /** Handlers and subscribers that have to be changed by hand. */
-  readonly refused: readonly Refused[];
+  readonly refused: readonly Rewrite[];
   /** `ask`: the project shows no CI provider, or both. */
   readonly ci: 'present' | 'github' | 'gitlab' | 'ask';
   /** Branches that hold a rewrite and are not merged yet. */
@@ -55,7 +57,7 @@ export interface ProjectView {
   missingUrl(service: string): string | null;
 }
 
-export interface Refused {
+export interface Rewrite {
   readonly step: 'dual-publish' | 'outbox-only' | 'inbox';
   readonly target: Target;
 }

@@ -79,18 +79,22 @@ function actionsOf(session: Session, view: ProjectView, tried: ReadonlySet<strin
         ]),
     ...view.steps
       .filter((step) => !isSetUp(step) && step.id !== 'plan')
-      .flatMap((step) => stepActions(session, view, step, tried)),
+      .flatMap((step) => stepActions(session, view, { step, tried })),
     // Before the set-up, the first reason for every refusal is the missing table.
     ...(setUpStep === undefined || tried.has('set-up') ? refusalActions(session, view) : []),
   ];
   return [...all.filter(({ value }) => !tried.has(value)), ...all.filter(({ value }) => tried.has(value))];
 }
 
-function stepActions(session: Session, view: ProjectView, step: Step, tried: ReadonlySet<string>): readonly Action[] {
+function stepActions(
+  session: Session,
+  view: ProjectView,
+  { step, tried }: { readonly step: Step; readonly tried: ReadonlySet<string> },
+): readonly Action[] {
   const { id, title, why, targets } = step;
   const isRewrite = id === 'dual-publish' || id === 'inbox' || id === 'outbox-only';
   const take = (target: Target): Promise<unknown> =>
-    isRewrite ? proposeRewrite(session, view, id, target) : runStep(session, view, step, target);
+    isRewrite ? proposeRewrite(session, view, { step: id, target }) : runStep(session, view, { step, target });
   const first = targets.find(({ name }) => !tried.has(`${id} ${name}`)) ?? targets[0];
   const another = async (): Promise<void> => {
     const target = await chooseAmong(session.asker, title, {
@@ -128,7 +132,7 @@ function refusalActions(session: Session, view: ProjectView): readonly Action[] 
       items: refused,
       labelOf: ({ target }) => printable(target.label),
     });
-    if (chosen !== null) await proposeRewrite(session, view, chosen.step, chosen.target);
+    if (chosen !== null) await proposeRewrite(session, view, chosen);
   };
   const label = `See what has to be changed by hand (${refused.length})`;
   return refused.length === 0
@@ -150,7 +154,11 @@ function alwaysOffered(session: Session, view: ProjectView): readonly Action[] {
 }
 
 /** Runs a step that is no rewrite: the cut-over, the relay, or a look at its figures. */
-async function runStep(session: Session, view: ProjectView, step: Step, target: Target): Promise<void> {
+async function runStep(
+  session: Session,
+  view: ProjectView,
+  { step, target }: { readonly step: Step; readonly target: Target },
+): Promise<void> {
   const variable = target.database === null ? null : view.missingUrl(target.database);
   const prompt = `Connection string for '${target.database ?? ''}' ($${variable ?? ''} is not set; leave empty to go back)`;
   const url = variable === null ? undefined : await session.asker.secret(prompt);

@@ -155,6 +155,23 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     expect(terminal.shown()).toContain('Nothing is left to migrate.');
   });
 
+  test('does not call a project migrated while a finding rests on a guess', async () => {
+    const terminal = onTerminal(
+      [],
+      temporaryProject({
+        ...orderProject,
+        'package.json': JSON.stringify({ dependencies: { typeorm: '^0.3.27', 'acme-messaging': '^1.0.0' } }),
+        [SERVICE]: orderProject[SERVICE].replace(
+          "import { ClientProxy } from '@nestjs/microservices';",
+          "import { publish } from 'acme-messaging';",
+        ).replaceAll('this.client.emit(', 'await publish('),
+      }),
+    );
+    expect(await terminal.done).toBe(0);
+    expect(terminal.shown()).toContain('1 handler may publish through a package that outboxify does not know');
+    expect(terminal.shown()).not.toContain('Nothing is left');
+  });
+
   test('warns of uncommitted changes, and leaves them out of its commit', async () => {
     const root = await prepared(orderProject);
     writeFileSync(path.join(root, 'notes.txt'), 'mine');

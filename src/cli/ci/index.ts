@@ -1,6 +1,7 @@
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import type { ChangeOutcome } from '../../core/outcome.js';
+import { baselineFile } from '../../workspace/baseline.js';
 import { listFolder } from '../../workspace/folder.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { openContext } from '../context.js';
@@ -50,7 +51,9 @@ export async function runCi(options: CiOptions): Promise<ExitCode> {
     out.note(`Next: add to .gitlab-ci.yml:\n  include:\n    - local: ${templateFile}`);
   if (outcome.outcome === 'written')
     out.note(
-      "Next: run 'outboxify check --update-baseline' and merge the baseline first: the job uses the one on the target branch.",
+      workspace.read(baselineFile) === null
+        ? "Next: run 'outboxify check --update-baseline' and merge the baseline first: the job uses the one on the target branch."
+        : 'The job uses the baseline on the target branch, so it fails until the baseline is merged.',
     );
   return isForeign ? exitCode.findings : exitCode.ok;
 }

@@ -25,7 +25,7 @@ export function oneLine(text: string): string {
 
 export function commitMessage({ subject, sections }: Description): string {
   const parts = filled(sections(oneLine)).map(({ title, lines, block = [] }) =>
-    [`${title}:`, ...lines.map(wrapItem), ...block.map((line) => `    ${oneLine(line)}`)].join('\n'),
+    [`${title}:`, ...lines.map(wrapItem), ...block.map((line) => `    ${oneLine(line)}`.trimEnd())].join('\n'),
   );
   return [oneLine(subject), ...parts].join('\n\n');
 }

@@ -48,9 +48,10 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
     {
       title: 'What could be lost',
       lines: [...new Set(findings.map((finding) => risk(finding, quote)))],
-      block: findings.flatMap(({ witness }) =>
-        witness.map(({ step, file, line, text }) => `${step}. ${file}:${line}  ${text}`),
-      ),
+      block: findings.flatMap(({ witness }, index) => [
+        ...(index === 0 ? [] : ['']),
+        ...witness.map(({ step, file, line, text }) => `${step}. ${file}:${line}  ${text}`),
+      ]),
     },
     { title: 'What changes', lines: [...texts.changes, ...followUps(prepared, quote)] },
     decisions(prepared, quote, force),

@@ -8,7 +8,7 @@ import { renderWitnesses } from '../../report/pretty.js';
 import { printable } from '../../report/text.js';
 import { prepareInbox, prepareRewrite, type Prepared } from '../../rewrite/execute.js';
 import { findingsOfHandler } from '../../rewrite/planner.js';
-import type { ProjectView, Proposal, Refused } from '../../wizard/session.js';
+import type { ProjectView, Proposal, Rewrite } from '../../wizard/session.js';
 import { findDatabaseSettings } from '../../workspace/database-settings.js';
 import { toPatch } from '../../workspace/patch.js';
 import { workflowFile } from '../ci/github.js';
@@ -31,8 +31,10 @@ export async function readView(context: CommandContext): Promise<ProjectView> {
   const steps = nextSteps(progress).flatMap((step) => withoutPending(step, facts, pending));
   const refused = findRefused(progress);
   out.progress(null);
+  const figures = countFigures(analysis.result);
   return {
-    summary: `${figuresSentence(countFigures(analysis.result))} ${statsSentence(analysis.result)}`,
+    figures,
+    summary: `${figuresSentence(figures)} ${statsSentence(analysis.result)}`,
     facts,
     steps,
     refused,
@@ -75,15 +77,15 @@ function withoutPending(step: Step, facts: ProjectFacts, pending: readonly Pendi
   return first === undefined ? [] : [{ ...step, targets: [first, ...rest] }];
 }
 
-function findRefused({ facts, canRewrite, canInbox }: Progress): readonly Refused[] {
+function findRefused({ facts, canRewrite, canInbox }: Progress): readonly Rewrite[] {
   const handlers = facts.handlers.filter((handler) => handler.stage !== 'outbox-only' && !canRewrite(handler));
   const subscribers = facts.subscribers.filter((subscriber) => !bearsCopies(subscriber) && !canInbox(subscriber));
   return [
-    ...handlers.map((handler): Refused => {
+    ...handlers.map((handler): Rewrite => {
       const step = handler.stage === 'legacy' ? 'dual-publish' : 'outbox-only';
       return { step, target: handlerTarget(handler, step) };
     }),
-    ...subscribers.map((subscriber): Refused => ({ step: 'inbox', target: subscriberTarget(subscriber, facts) })),
+    ...subscribers.map((subscriber): Rewrite => ({ step: 'inbox', target: subscriberTarget(subscriber, facts) })),
   ];
 }
 
