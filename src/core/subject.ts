@@ -39,7 +39,7 @@ export function isFindingAt(subject: string, { handler, publish, witness }: Find
 
 function wordFor(named: Named, all: readonly Named[]): string | null {
   const { byName, byFullName } = indexOf(all);
-  const isOnly = (alike: readonly Named[] = []): boolean => alike.every((other) => isSame(other, named));
+  const isOnly = (alike: readonly Named[] = []): boolean => alike.every((other) => isSameFunction(other, named));
   if (isWord(named.name) && isOnly(byName.get(named.name))) return named.name;
   const full = fullNameOf(named);
   return isWord(full) && isOnly(byFullName.get(full)) ? full : null;
@@ -59,8 +59,13 @@ function isWord(text: string): boolean {
   return /^[\w.][\w./#@:-]*$/.test(text);
 }
 
-function isSame(a: Pick<Named, 'file' | 'span'>, b: Pick<Named, 'file' | 'span'>): boolean {
+export function isSameFunction(a: Pick<Named, 'file' | 'span'>, b: Pick<Named, 'file' | 'span'>): boolean {
   return a.file === b.file && a.span.start === b.span.start;
+}
+
+/** A function that handles several messages is listed once for each, and gets one inbox for all. */
+export function onePerFunction<T extends Named>(all: readonly T[]): readonly T[] {
+  return all.filter((each, index) => all.findIndex((other) => isSameFunction(other, each)) === index);
 }
 
 function lineSubject({ file, line }: Place): string {

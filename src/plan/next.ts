@@ -1,6 +1,6 @@
 import { bearsCopies, type Subscriber } from '../core/finding.js';
 import { invocation } from '../core/invocation.js';
-import { labelOf, subscriberSubject } from '../core/subject.js';
+import { labelOf, onePerFunction, subscriberSubject } from '../core/subject.js';
 import { cutOverOf, hasOnlyConnector, type ProjectFacts, type ServiceFacts } from './facts.js';
 import { cutOver, gateFor, inboxes, outboxTable, relayStable } from './gates.js';
 import type { HandlerState } from './handlers.js';
@@ -206,7 +206,7 @@ function openSubscribers({ facts, canInbox }: Progress): readonly Target[] {
   const open = facts.services
     .filter(({ inbox }) => inbox.hasCode)
     .flatMap(({ subscribers }) => subscribers.filter((subscriber) => !bearsCopies(subscriber) && canInbox(subscriber)));
-  return open.map((subscriber) => subscriberTarget(subscriber, facts));
+  return onePerFunction(open).map((subscriber) => subscriberTarget(subscriber, facts));
 }
 
 export function subscriberTarget(subscriber: Subscriber, { subscribers }: ProjectFacts): Target {

@@ -1,6 +1,7 @@
 import type { Question } from '../core/outcome.js';
 import { printable, type TextStyle } from '../report/text.js';
-import { chooseSaving, runAndSave } from './saving.js';
+import { chooseSaving, runAndSave, type Saving } from './saving.js';
+import { listSome } from './screens.js';
 import type { ProjectView, Proposal, Rewrite, Session } from './session.js';
 
 /** Shows one handler or subscriber, asks the rewrite's questions, shows the diff, and offers to keep it. */
@@ -20,14 +21,17 @@ export async function proposeRewrite(session: Session, view: ProjectView, { step
   if (proposal.reasons.length > 0) return showRefusal(session, proposal);
   print(`\n${colourDiff(proposal.patch, style)}`);
   if (proposal.newFiles.length > 0) print(`New files: ${proposal.newFiles.map(printable).join(', ')}\n`);
-  const saving = await chooseSaving(session, {
-    message: 'Keep this change?',
-    offered: ['pr', 'branch', 'commit', 'write'],
-  });
+  for (const note of proposal.notes) print(`${printable(note)}\n`);
+  // A commit without these files would not work.
+  const uncommitted = (await session.git?.uncommittedFiles(proposal.needs)) ?? [];
+  if (uncommitted.length > 0)
+    print(style.yellow(`To commit this change, first commit the files that it needs: ${listSome(uncommitted)}`));
+  const offered: readonly Saving[] = uncommitted.length > 0 ? ['write'] : ['pr', 'branch', 'commit', 'write'];
+  const saving = await chooseSaving(session, { message: 'Keep this change?', offered });
   if (saving === null) return;
   const args = [...target.args, ...Object.entries(answers).flatMap(([id, value]) => ['--answer', `${id}=${value}`])];
   await runAndSave(session, {
-    title: `${target.name} ${step === 'inbox' ? 'with an inbox' : `at ${step}`}`,
+    title: `${step === 'inbox' ? 'Inbox' : `Rewrite to ${step}`} of ${target.label}`,
     args,
     saving,
   });

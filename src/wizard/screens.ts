@@ -56,6 +56,10 @@ export function showChanges({ print, style, done }: Session): void {
 
 const MOST_LISTED = 3;
 
+export function listSome(names: readonly string[]): string {
+  return `${names.slice(0, MOST_LISTED).map(printable).join(', ')}${names.length > MOST_LISTED ? ', …' : ''}`;
+}
+
 export function showNext({ print, style, flags }: Session, view: ProjectView): void {
   const { steps, refused, inFlight, facts } = view;
   const step = steps.find(({ id }) => id !== 'plan');
@@ -69,14 +73,11 @@ export function showNext({ print, style, flags }: Session, view: ProjectView): v
   const hasMigration = facts.services.some(({ outbox, inbox }) => (outbox.migration ?? inbox.migration) !== null);
   const isBeforeRelay = facts.services.every(({ hasRelay }) => !hasRelay);
   const lines = [
+    ...view.ciWarnings.map((warning) => `CI: ${warning}`),
     ...(hasMigration && isBeforeRelay
       ? ['Run the new migrations in production before you deploy a rewritten handler or subscriber.']
       : []),
-    ...(inFlight.length === 0
-      ? []
-      : [
-          `Review and merge ${inFlight.slice(0, MOST_LISTED).join(', ')}${inFlight.length > MOST_LISTED ? ', …' : ''}.`,
-        ]),
+    ...(inFlight.length === 0 ? [] : [`Review and merge ${listSome(inFlight)}.`]),
     ...(step === undefined
       ? [...new Set(waitingFor)].slice(0, MOST_LISTED)
       : [`${step.title}: ${commandLine({ args: [...step.targets[0].args, ...flags] })}`]),

@@ -25,7 +25,8 @@ export interface Session {
 export interface Repository {
   /** Null if HEAD is detached. */
   branch(): Promise<string | null>;
-  uncommittedFiles(): Promise<readonly string[]>;
+  /** Only those among these files and folders, if any are given. */
+  uncommittedFiles(among?: readonly string[]): Promise<readonly string[]>;
   switchTo(branch: string): Promise<void>;
   hasBranch(name: string): Promise<boolean>;
   /** Pushes the set-up's commits and opens their pull request. Prints the result, or why it failed. */
@@ -47,6 +48,8 @@ export interface ProjectView {
   readonly refused: readonly Rewrite[];
   /** `ask`: the project shows no CI provider, or both. */
   readonly ci: 'present' | 'github' | 'gitlab' | 'ask';
+  /** Why the CI job that is present would fail. */
+  readonly ciWarnings: readonly string[];
   /** Branches that hold a rewrite and are not merged yet. */
   readonly inFlight: readonly string[];
   /** Returns the code that shows how a handler can lose its event, or where a subscriber is. */
@@ -67,6 +70,10 @@ export interface Proposal {
   /** Unified diff of the files that exist; empty if the rewrite is refused or has questions. */
   readonly patch: string;
   readonly newFiles: readonly string[];
+  /** The files and folders that the change edits or depends on. */
+  readonly needs: readonly string[];
+  /** What changes in behaviour. */
+  readonly notes: readonly string[];
   readonly reasons: readonly Reason[];
   readonly questions: readonly RewriteQuestion[];
   readonly snippet: string | null;

@@ -4,12 +4,11 @@ import { printable } from '../report/text.js';
 import { chooseAmong, commandLine, type Choice } from './question.js';
 import { proposeRewrite } from './rewrite.js';
 import { chooseSaving, runAndSave, runShown } from './saving.js';
-import { showChanges, showNext, showOpening, showPosition } from './screens.js';
+import { listSome, showChanges, showNext, showOpening, showPosition } from './screens.js';
 import type { ProjectView, Session } from './session.js';
 import { isSetUp, setUp } from './set-up.js';
 
 interface Action extends Choice {
-  readonly step?: Step['id'];
   run(): Promise<unknown>;
 }
 
@@ -26,7 +25,7 @@ export async function runSession(session: Session): Promise<void> {
     for (;;) {
       const actions = actionsOf(session, view, tried);
       if (actions.length === 0) break;
-      showPosition(session, view, actions[0]?.step);
+      showPosition(session, view, view.steps.find(({ id }) => id !== 'plan')?.id);
       const answer = await session.asker.choose({
         message: 'What next?',
         choices: [...actions, ...alwaysOffered(session, view), FINISH],
@@ -46,15 +45,15 @@ export async function runSession(session: Session): Promise<void> {
 }
 
 const FINISH: Choice = { value: 'finish', label: 'Finish' };
-const MOST_FILES = 5;
 
 async function confirmWorkTree({ git, print, style, asker }: Session): Promise<boolean> {
   if (git === null)
     print(`\n${style.yellow('This is not a git repository, so changes can only be written, not committed.')}`);
   const files = (await git?.uncommittedFiles()) ?? [];
   if (files.length === 0) return true;
-  const names = `${files.slice(0, MOST_FILES).map(printable).join(', ')}${files.length > MOST_FILES ? ', …' : ''}`;
-  print(`\n${style.yellow(`${count(files.length, 'file has', 'files have')} uncommitted changes: ${names}`)}`);
+  print(
+    `\n${style.yellow(`${count(files.length, 'file has', 'files have')} uncommitted changes: ${listSome(files)}`)}`,
+  );
   const choices = [
     { value: 'continue', label: 'Continue', about: 'Commits will hold only the files that outboxify changes.' },
     { value: 'stop', label: 'Stop, so that I can commit first' },
@@ -71,7 +70,6 @@ function actionsOf(session: Session, view: ProjectView, tried: ReadonlySet<strin
       : [
           {
             value: 'set-up',
-            step: setUpStep.id,
             label: 'Set up the project',
             about: 'Configuration, tables, baseline and CI job.',
             run: () => setUp(session, view),
@@ -106,7 +104,6 @@ function stepActions(
   return [
     {
       value: `${id} ${first.name}`,
-      step: id,
       label: `${title}: ${printable(first.label)}`,
       about: why,
       run: () => take(first),
@@ -116,7 +113,6 @@ function stepActions(
       : [
           {
             value: `${id}, another`,
-            step: id,
             label: `${title}: choose among ${targets.length}`,
             about: why,
             run: another,

@@ -72,7 +72,7 @@ function toolError(tool: string, error: unknown, head: string, link: string | nu
   const said = error instanceof Error && 'stderr' in error ? String(error.stderr).trim() : String(error);
   return new ToolError(`'${tool}' could not open the pull request: ${said.split('\n').slice(0, 3).join(' ')}`, {
     code: `${tool}-failed`,
-    hint: `The commit is made and '${head}' is pushed. Open the pull request ${link === null ? 'by hand.' : `at ${link}`}`,
+    hint: `The commit is made and '${head}' is pushed. The commit message is the description. Open the pull request ${link === null ? 'by hand.' : `at ${link}`}`,
     cause: error,
   });
 }

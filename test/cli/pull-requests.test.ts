@@ -52,7 +52,7 @@ describe.skipIf(process.platform === 'win32')('commits, branches and pull reques
       expect(text).toMatch(
         /could be lost[^]*order\.service\.ts:11[^]*What changes[^]*create-outbox[^]*--undo --commit/,
       );
-    git('switch', 'main');
+    expect(git('branch', '--show-current')).toBe('main');
     expect((await run(...place, '--pr')).stderr).toContain(`'${placeBranch}' already has this change`);
   });
 
@@ -106,7 +106,18 @@ describe.skipIf(process.platform === 'win32')('commits, branches and pull reques
     git('switch', 'main');
     expect((await run(...place, '--pr')).stderr).toContain("Stacked on 'table'");
     expect(valueOf(calls()[0], '--base')).toBe('table');
-    expect(git('rev-parse', 'origin/table')).toBe(git('rev-parse', 'HEAD~'));
+    expect(git('rev-parse', 'origin/table')).toBe(git('rev-parse', `${placeBranch}~`));
+  });
+
+  test('a change that conflicts and cannot be stacked gets no branch', async () => {
+    const { run, git, cwd } = await withOutbox();
+    git('switch', '--create', 'outboxify/other');
+    writeFileSync(path.join(cwd, 'src/order.service.ts'), 'export class OrderService {}\n');
+    git('commit', '--all', '--message=other');
+    git('switch', 'main');
+    const { stdout } = await run(...place, '--pr', '--format', 'json');
+    expect(JSON.parse(stdout)).toMatchObject({ outcome: 'refused', reasons: [{ code: 'branch-conflict' }] });
+    expect(git('branch')).toBe('* main\n  outboxify/other');
   });
 
   test('Ctrl-C ends --all on the starting branch', async () => {
@@ -123,12 +134,10 @@ describe.skipIf(process.platform === 'win32')('commits, branches and pull reques
     cpSync('fixtures/apps/hotel', cwd, { recursive: true });
     const { run, all, git } = open(cwd);
     for (const table of ['outbox', 'inbox']) await run('migration', table, '--commit');
-    const rows = [
-      ...(await all('rewrite', '--branch', '--max', '2')),
-      ...(await all('inbox', '--branch', '--max', '1')),
-    ];
+    const rows = [...(await all('rewrite', '--branch', '--max', '2')), ...(await all('inbox', '--branch'))];
     const branches = rows.flatMap(({ branch }) => branch ?? []);
-    expect(branches).toHaveLength(3);
+    expect(new Set(rows.map(({ name }) => name)).size).toBe(rows.length);
+    expect(branches.length).toBeGreaterThan(3);
     for (const branch of branches.toReversed()) git('merge', '--no-edit', branch);
   });
 });

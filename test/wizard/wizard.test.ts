@@ -70,7 +70,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     expect(await terminal.done).toBe(0);
 
     const branch = git(root, 'branch', '--list', '--format=%(refname:short)', 'outboxify/*');
-    expect(terminal.shown()).toContain(`OrderService.place at dual-publish: committed to ${branch}`);
+    expect(terminal.shown()).toContain(`order.placed): committed to ${branch}`);
     expect(git(path.join(bin, 'remote.git'), 'show', `${branch}:${SERVICE}`)).toContain('await store(');
     expect(valueOf(calls().at(-1), '--head')).toBe(branch);
     expect([git(root, 'branch', '--show-current'), read(root, SERVICE)]).toEqual(['main', orderProject[SERVICE]]);
@@ -183,6 +183,21 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     await terminal.choose('What next?', 'Finish');
     expect(git(root, 'status', '--porcelain')).toBe('?? notes.txt');
     expect(git(root, 'show', `HEAD:${SERVICE}`)).toContain('await store(');
+  });
+
+  test('offers no pull request for a handler whose outbox is not committed', async () => {
+    const root = committed(temporaryProject(orderProject));
+    const terminal = onTerminal([], root);
+    await terminal.choose('What next?', 'Set up the project');
+    await terminal.choose('Which CI should fail on a new dual write?', 'GitHub');
+    await terminal.choose('Set it up?', 'Only write');
+    await terminal.choose('What next?', 'Rewrite to dual-publish');
+    await terminal.until('first commit the files that it needs');
+    await terminal.choose('Keep this change?', '');
+    await terminal.choose('What next?', 'Finish');
+    await terminal.until('CI: The job will fail');
+    expect([git(root, 'branch'), git(root, 'rev-list', '--count', 'HEAD')]).toEqual(['* main', '1']);
+    expect(read(root, SERVICE)).toContain('await store(');
   });
 
   test('outside git it only writes, and goes on after a command that fails', async () => {

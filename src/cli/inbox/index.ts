@@ -2,7 +2,7 @@ import { UsageError } from '../../core/errors.js';
 import type { ExitCode } from '../../core/exit-code.js';
 import { bearsCopies, type Subscriber } from '../../core/finding.js';
 import { nearestNames } from '../../core/nearest.js';
-import { isAt, subscriberSubject } from '../../core/subject.js';
+import { isAt, isSameFunction, onePerFunction, subscriberSubject } from '../../core/subject.js';
 import { serviceFacts, type ProjectFacts } from '../../plan/facts.js';
 import { prepareInbox } from '../../rewrite/execute.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
@@ -48,7 +48,9 @@ export async function runInbox(given: InboxOptions): Promise<ExitCode> {
 /** Subscribers of the most important handlers come first. */
 function withoutInbox({ handlers, subscribers }: ProjectFacts): readonly Subscriber[] {
   const ordered = new Set([...handlers.flatMap((handler) => handler.subscribers), ...subscribers]);
-  return [...ordered].filter((subscriber) => subscribers.includes(subscriber) && !bearsCopies(subscriber));
+  return onePerFunction(
+    [...ordered].filter((subscriber) => subscribers.includes(subscriber) && !bearsCopies(subscriber)),
+  );
 }
 
 interface Request {
@@ -69,6 +71,7 @@ function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, 
     );
   return {
     name,
+    label: isAt(name, subscriber) ? subscriber.name : name,
     service,
     about: { name: subscriber.name, file, destination, stage: 'inbox', id: null },
     subject: `inbox: ${subscriber.name}${destination === null ? '' : ` (${destination})`}`,
@@ -82,7 +85,10 @@ function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, 
       const table = serviceFacts(projectFacts(context, analysis), service)?.inbox;
       // The rewrite moves lines, so an undo cannot go by them.
       const undoName = isAt(name, subscriber) ? `${file}#${destination ?? subscriber.name}` : name;
-      return subscriberSections({ subscriber, service, table, idempotent, undoName }, prepared, quote);
+      const destinations = analysis.result.subscribers
+        .filter((each) => isSameFunction(each, subscriber))
+        .flatMap((each) => each.destination ?? []);
+      return subscriberSections({ subscriber, destinations, service, table, idempotent, undoName }, prepared, quote);
     },
     again(project) {
       const same = alikeIn(project.analysis)[alikeIn(analysis).indexOf(subscriber)];

@@ -37,7 +37,7 @@ export function withoutInbox(subscriber: Subscriber, all: readonly Subscriber[],
   const what =
     subscriber.destination === null
       ? 'and the code does not show what it subscribes to'
-      : `and can receive an event of ${whitelist} through '${subscriber.destination}'`;
+      : `and subscribes to '${subscriber.destination}', which matches an event in ${whitelist}`;
   const [beside] = /^\.\.(?:\/\.\.)*/.exec(subscriber.file) ?? [];
   return {
     code: 'subscriber-without-inbox',

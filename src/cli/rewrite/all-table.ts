@@ -9,6 +9,8 @@ import type { Delivered } from './stack.js';
 /** What `--all` did with one handler or subscriber. `ready` is what a preview says instead of `made`. */
 export interface Row {
   readonly name: string;
+  /** Only where `name` is an id or a line. */
+  readonly label?: string;
   readonly status: 'made' | 'stacked' | 'in-flight' | 'ready' | 'asks' | 'refused';
   readonly branch?: string | undefined;
   readonly stackedOn?: string | undefined;
@@ -51,27 +53,31 @@ export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Resul
   if (wantsCommit(options)) for (const note of new Set(notes)) out.note(note);
   const cells = [
     ['Name', 'Result', 'Details'],
-    ...rows.map((row) => [row.name, row.status.replace('-', ' '), details(row)]),
+    ...rows.map((row) => [
+      row.label === undefined ? row.name : `${oneLine(row.label)} (${row.name})`,
+      row.status.replace('-', ' '),
+      details(row),
+    ]),
   ];
   const width = Math.max(...cells.map(([name = '']) => name.length));
   for (const [name = '', status = '', more = ''] of cells)
     out.print(`${name.padEnd(width)}  ${status.padEnd(9)}  ${oneLine(more)}`.trimEnd());
-  if (left > 0) out.note(`${left} more not looked at. Run the command again to continue.`);
+  if (left > 0) out.note(`${left} more to go. Run the command again to continue.`);
   if (!wantsCommit(options))
     out.note("Nothing was written. Add '--branch' for one branch each, or '--pr' for one pull request each.");
 }
 
-const forTerminal =
-  /^(?:Conflicts with|No pull request|Not committed|Pushed|The pull request|Types were not|The result was parsed)/;
+const forTerminal = /^(?:No pull request|Not committed|Pushed|The pull request|Types were not|The result was parsed)/;
 
-function details({ branch, stackedOn, url, reasons = [], questions = [] }: Row): string {
+function details({ status, branch, stackedOn, url, reasons = [], questions = [], notes = [] }: Row): string {
   const [reason] = reasons;
   if (reason !== undefined) return `${reason.message}${reasons.length > 1 ? ` (and ${reasons.length - 1} more)` : ''}`;
   const parts = [
     branch,
-    stackedOn === undefined ? undefined : `on ${stackedOn}`,
+    stackedOn === undefined ? undefined : `on top of ${stackedOn}`,
     url,
-    ...questions.map(({ id }) => id),
+    ...questions.map(({ id }) => `needs --answer ${id}=…`),
+    ...(status === 'in-flight' ? notes : []),
   ];
-  return parts.filter((part) => part !== undefined).join(' ');
+  return parts.filter((part) => part !== undefined).join(', ');
 }

@@ -1,6 +1,6 @@
 import { CancelledError, UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
-import { openBranches, rememberCheckout, type OpenBranch } from '../../workspace/branches.js';
+import { isPushed, openBranches, rememberCheckout, type OpenBranch } from '../../workspace/branches.js';
 import { isRepository } from '../../workspace/git.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { CommandContext } from '../context.js';
@@ -51,7 +51,8 @@ export async function runAll(
     await withInterrupt(async (signal) => {
       for (const job of jobs) {
         if (count('made', 'stacked', 'ready') === options.max) break;
-        rows.push(await rowOf({ context, options, open, signal }, job));
+        const row = await rowOf({ context, options, open, signal }, job);
+        rows.push(job.label === job.name ? row : { ...row, label: job.label });
         // A preview never waits for anything, and Node delivers a signal only between tasks.
         await new Promise((resolve) => setImmediate(resolve));
         if (signal.aborted) throw new CancelledError();
@@ -75,7 +76,10 @@ interface Run {
 
 async function rowOf({ context, options, open, signal }: Run, job: Job): Promise<Row> {
   const inFlight = branchInFlight(open, job);
-  if (inFlight !== undefined) return { name: job.name, status: 'in-flight', branch: inFlight.name };
+  if (inFlight !== undefined) {
+    const notes = (await isPushed(context.cwd, inFlight.name)) ? {} : { notes: ['not pushed'] };
+    return { name: job.name, status: 'in-flight', branch: inFlight.name, ...notes };
+  }
   if (!wantsCommit(options)) {
     const draft = await draftOf(context, options, job);
     const [table] = draft.refusal === null ? [] : tableBranches(open, job, draft.refusal);

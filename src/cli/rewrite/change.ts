@@ -3,7 +3,7 @@ import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { shellWord } from '../../core/invocation.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import { prepareUndo, proveUndo } from '../../rewrite/undo/verify-undo.js';
-import { openBranches } from '../../workspace/branches.js';
+import { openBranches, rememberCheckout } from '../../workspace/branches.js';
 import { isRepository } from '../../workspace/git.js';
 import type { CommandContext } from '../context.js';
 import { wantsCommit } from '../git/flags.js';
@@ -25,9 +25,13 @@ export async function runJob(context: CommandContext, options: ChangeOptions, jo
   if (inFlight !== undefined)
     throw new ToolError(`The branch '${inFlight.name}' already has this change and is not merged yet.`, {
       code: 'branch-in-flight',
-      hint: `Look at it with 'git switch ${shellWord(inFlight.name)}'. To start again, delete it or give a name with '--branch <name>'.`,
+      hint: `Look at it with 'git switch ${shellWord(inFlight.name)}'. To start again, delete it here and on the remote, or give a name with '--branch <name>'.`,
     });
-  return report(context, options, await withInterrupt((signal) => branchOff(context, options, job, signal)));
+  const goBack = await rememberCheckout(cwd);
+  const delivered = await withInterrupt((signal) => branchOff(context, options, job, signal));
+  // Otherwise the next pull request would be built on this one.
+  if (options.branch === undefined) await goBack();
+  return report(context, options, delivered);
 }
 
 /** The name on the command line. `--branch` takes the word after it, which is the name if no other is given. */
@@ -55,7 +59,7 @@ export async function undoChange(
     notes.push(`'${record.name}' no longer drops duplicates. Do not deploy this while a relay delivers its messages.`);
   if (plan.kept.length > 0)
     notes.push(
-      `What other code uses of this rewrite stays, in ${plan.kept.join(', ')}. It goes with the last undo that frees it.`,
+      `Some edits stay in ${plan.kept.join(', ')}, because other rewrites need them. Undoing the last of those removes them.`,
     );
   notes.push(...gitNotes);
   return report(context, options, { outcome, notes });

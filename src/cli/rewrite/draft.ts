@@ -23,23 +23,24 @@ export interface Draft {
 }
 
 const uncheckedTypes =
-  'Types were not checked: the dependencies are not installed, or there is no tsconfig.json. Compile before you commit.';
+  'Types were not checked: the dependencies are not installed, or there is no tsconfig.json. Compile before you merge.';
 
-const untyped = 'The changed files are JavaScript, so there was no type check. Run your tests before you commit.';
+const untyped = 'The changed files are JavaScript, so there was no type check. Run your tests before you merge.';
 
 const unlinted =
-  "The result was parsed, but not checked by 'php -l': no PHP that accepts these files is on the PATH. Run 'bin/console lint:container' before you commit.";
+  "The result was parsed, but not checked by 'php -l': no PHP that accepts these files is on the PATH. Run 'bin/console lint:container' before you merge.";
 
 const otherBytes =
   'The relay sends the same JSON values, not the same bytes: the database changes key order, spacing and number notation, and replaces NUL and half of a surrogate pair with U+FFFD. Check subscribers that hash or sign the body.';
 
-export function branchWords({ about, name }: Job): string {
-  return `${about.stage}-${name}`;
+export function branchWords({ about, name, label }: Job): string {
+  // A label need not be unique.
+  return `${about.stage}-${about.id === null ? name : `${label}-${about.id.slice(0, 6)}`}`;
 }
 
 export async function draftOf(context: CommandContext, options: ChangeOptions, job: Job): Promise<Draft> {
   const { about } = job;
-  context.out.progress(`Preparing and checking the change of ${job.name}…`);
+  context.out.progress(`Preparing and checking the change of ${job.label}…`);
   const prepared = await job.prepare().finally(() => context.out.progress(null));
   const description: Description = {
     subject: job.subject,
@@ -47,7 +48,12 @@ export async function draftOf(context: CommandContext, options: ChangeOptions, j
     sections: (quote) => job.sections(prepared, quote),
   };
   if (prepared.reasons.length > 0)
-    return { refusal: await refusalOf(context, about.file, prepared), changes: [], notes: [], description };
+    return {
+      refusal: forCommit(options, await refusalOf(context, about.file, prepared)),
+      changes: [],
+      notes: [],
+      description,
+    };
   const isOnBranch = options.branch !== undefined || options.pr === true;
   const answers = keepAnswers(context, prepared.answers ?? {}, { isOnBranch });
   const records =
@@ -71,6 +77,17 @@ async function refusalOf(context: CommandContext, file: string, prepared: Prepar
     ...(questions.length > 0 ? { questions } : {}),
     ...(snippet === undefined ? {} : { snippet }),
   };
+}
+
+/** A table that was only written would leave the work tree dirty, and stop the next commit. */
+function forCommit(options: ChangeOptions, refusal: ChangeOutcome): ChangeOutcome {
+  if (!wantsCommit(options)) return refusal;
+  const reasons = refusal.reasons.map((reason) =>
+    /^no-(?:outbox|inbox)$/.test(reason.code)
+      ? { ...reason, message: reason.message.replace(" --write'", " --commit'") }
+      : reason,
+  );
+  return { ...refusal, reasons };
 }
 
 /** The handler's file comes first, then the other edited files, then the new ones. */

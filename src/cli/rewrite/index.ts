@@ -86,6 +86,7 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
   const service = serviceOf(resolveServices(workspace, config), handler.file)?.name ?? '';
   return {
     name,
+    label: name === id ? handler.name : name,
     service,
     about: { name: handler.name, file: handler.file, destination: null, stage: to, id: name === id ? id : null },
     subject: `outbox: ${to} ${handler.name} (${findings.map(eventOf).join(', ')})`,

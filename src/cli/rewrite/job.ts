@@ -14,6 +14,8 @@ export interface Analysed {
 export interface Job {
   /** As the command line names it. */
   readonly name: string;
+  /** As people call it. It differs from `name` where that is an id or a line. */
+  readonly label: string;
   readonly service: string;
   readonly about: UndoSubject;
   /** First line of the commit. */

@@ -23,13 +23,14 @@ export interface HandlerChange {
 export function handlerSections(change: HandlerChange, prepared: Prepared, quote: Quote): readonly Section[] {
   const { name, findings, to, service, subscribers, force } = change;
   const events = [...new Set(findings.map(eventOf))].map(quote).join(', ');
+  const handler = quote(findings[0]?.handler.name ?? name);
   const inboxes = subscribers.length === 0 ? '' : `: ${subscribers.map((each) => quote(each.name)).join(', ')}`;
   const everyInbox = `The inbox of every subscriber${inboxes}. Check other repositories too.`;
   const texts =
     to === 'dual-publish'
       ? {
           changes: [
-            `${quote(name)} stores ${events} in the outbox, in the same transaction as its write. If either fails, both are rolled back.`,
+            `${handler} stores ${events} in the outbox, in the same transaction as its write. If either fails, both are rolled back.`,
             change.hasRelay
               ? 'It still publishes directly. The service has a relay, so subscribers get each event twice once the relay has its route.'
               : 'It still publishes directly. A stored event is delivered only once the relay runs.',
@@ -39,7 +40,7 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
         }
       : {
           changes: [
-            `${quote(name)} no longer publishes ${events} itself. The relay delivers from the outbox, after the commit and at least once.`,
+            `${handler} no longer publishes ${events} itself. The relay delivers from the outbox, after the commit and at least once.`,
           ],
           first: [`The relay of ${quote(service)}, after its cut-over. Without it, nothing is delivered.`, everyInbox],
           back: 'The handler then publishes directly again, and the inboxes drop the duplicates.',
@@ -53,9 +54,9 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
         ...witness.map(({ step, file, line, text }) => `${step}. ${file}:${line}  ${text}`),
       ]),
     },
-    { title: 'What changes', lines: [...texts.changes, ...followUps(prepared, quote)] },
+    { title: 'What changes', lines: [...texts.changes, ...followUps(prepared, quote, 'change')] },
     decisions(prepared, quote, force),
-    { title: 'Deploy first', lines: texts.first },
+    { title: 'Deploy first', lines: [...texts.first, ...followUps(prepared, quote, 'deploy')] },
     rollBack(`rewrite ${shellWord(name)}`, texts.back, quote),
   ];
 }
@@ -71,6 +72,8 @@ function risk(finding: Finding, quote: Quote): string {
 
 export interface SubscriberChange {
   readonly subscriber: Subscriber;
+  /** Every message that its function handles. */
+  readonly destinations: readonly string[];
   readonly service: string;
   readonly table: TableFacts | undefined;
   /** Why it needs no inbox. */
@@ -80,10 +83,10 @@ export interface SubscriberChange {
 }
 
 export function subscriberSections(change: SubscriberChange, prepared: Prepared, quote: Quote): readonly Section[] {
-  const { subscriber, idempotent } = change;
-  const { destination, file, line } = subscriber;
+  const { subscriber, destinations, idempotent } = change;
+  const { file, line } = subscriber;
   const [name, command] = [quote(subscriber.name), `inbox ${shellWord(change.undoName)}`];
-  const message = destination === null ? 'a message' : quote(destination);
+  const message = destinations.length === 0 ? 'a message' : destinations.map(quote).join(' or ');
   if (idempotent !== undefined)
     return [
       {
@@ -105,13 +108,17 @@ export function subscriberSections(change: SubscriberChange, prepared: Prepared,
       title: 'What changes',
       lines: [
         `${name} records the id of each message in the inbox, and skips a message that it has already processed.`,
-        ...followUps(prepared, quote),
+        ...followUps(prepared, quote, 'change'),
       ],
     },
     decisions(prepared, quote, undefined),
     {
       title: 'Deploy first',
-      lines: [tableLine('inbox', change, quote), 'Deploy this change before a relay delivers to this subscriber.'],
+      lines: [
+        tableLine('inbox', change, quote),
+        'Deploy this change before a relay delivers to this subscriber.',
+        ...followUps(prepared, quote, 'deploy'),
+      ],
     },
     rollBack(command, 'Stop the relay first: without the inbox, duplicates are processed again.', quote),
   ];
@@ -122,19 +129,27 @@ function tableLine(role: string, { service, table }: Pick<HandlerChange, 'servic
   return `The ${role} table of ${quote(service)}${migration === null ? '' : `: run the migration ${quote(migration)}`}. Without the table, this code fails.`;
 }
 
-/** These sentences hold names from the project, so every word that Markdown or a forge would act on is quoted. */
-function followUps({ followUps: notes }: Prepared, quote: Quote): readonly string[] {
-  return notes.map((note) =>
-    note.replace(/\S+/g, (word) => (/[`*_<>[\]@#&~|\\$!]|:\/\/|^\//.test(word) ? quote(word) : word)),
-  );
+type Topic = 'change' | 'answer' | 'deploy';
+
+function topicOf(note: string): Topic {
+  return note.startsWith('Answer ') ? 'answer' : note.startsWith('Before this goes live') ? 'deploy' : 'change';
 }
 
-function decisions({ answers = {} }: Prepared, quote: Quote, force: string | undefined): Section {
+/** These sentences hold names from the project, so every word that Markdown or a forge would act on is quoted. */
+function followUps({ followUps: notes }: Prepared, quote: Quote, topic: Topic): readonly string[] {
+  return notes
+    .filter((note) => topicOf(note) === topic)
+    .map((note) => note.replace(/\S+/g, (word) => (/[`*_<>[\]@#&~|\\$!]|:\/\/|^\//.test(word) ? quote(word) : word)));
+}
+
+function decisions(prepared: Prepared, quote: Quote, force: string | undefined): Section {
+  const { answers = {} } = prepared;
   return {
     title: 'Answers given',
     lines: [
       ...(force === undefined ? [] : [`Gate passed by hand: ${quote(force)}`]),
       ...Object.entries(answers).map(([id, value]) => `Answer: ${quote(`${id}=${value}`)}`),
+      ...followUps(prepared, quote, 'answer'),
     ],
   };
 }

@@ -61,7 +61,7 @@ export async function branchOff(
   const dependencies = await dependenciesOf(cwd, job, draft);
   if (signal.aborted) throw new CancelledError();
   const [first] = dependencies;
-  if (first === undefined) return saveDraft(cwd, options, draft);
+  if (first === undefined) return saveDraft(cwd, options, await withStart(cwd, draft));
   await assertCanSave(
     cwd,
     options,
@@ -74,7 +74,7 @@ export async function branchOff(
   } finally {
     if ((await currentBranch(cwd)) === null) await goBack();
   }
-  return saveDraft(cwd, options, withWarnings(draft, dependencies));
+  return saveDraft(cwd, options, withConflicts(options, draft, dependencies));
 }
 
 interface Stacking {
@@ -107,7 +107,7 @@ async function stackOn(dependency: Dependency, stacking: Stacking): Promise<Deli
       ? 'it adds the table'
       : `both change the same lines of ${dependency.files.map(quote).join(', ')}`;
   const said = (quote: Quote): string => `Stacked on ${quote(name)}, because ${why(quote)}. Merge that branch first.`;
-  const final = withWarnings(withMergeNote(draft, said), others);
+  const final = withConflicts(options, withMergeNote(draft, said), others);
   return { ...(await saveDraft(cwd, { ...options, stackedOn: name }, final)), stackedOn: name };
 }
 
@@ -141,16 +141,25 @@ export function tableBranches(
   );
 }
 
-function withWarnings(draft: Draft, conflicts: readonly Dependency[]): Draft {
-  return conflicts.reduce(
-    (warned, { branch, files }) =>
-      withMergeNote(
-        warned,
-        (quote) =>
-          `Conflicts with ${quote(branch.name)} in ${files.map(quote).join(', ')} and could not be stacked on it. Once that is merged, delete this branch and run the command again.`,
-      ),
-    draft,
-  );
+/** A pull request that is known to conflict is refused. Only a branch that the user named is still made, with a warning. */
+function withConflicts(options: ChangeOptions, draft: Draft, conflicts: readonly Dependency[]): Draft {
+  if (conflicts.length === 0 || draft.refusal !== null) return draft;
+  const places = (quote: Quote): string =>
+    conflicts.map(({ branch, files }) => `${quote(branch.name)} in ${files.map(quote).join(', ')}`).join(' and with ');
+  if (typeof options.branch === 'string')
+    return withMergeNote(draft, (quote) => `Conflicts with ${places(quote)}, and could not be redone on top of it.`);
+  const message = `It conflicts with ${places((text) => `'${text}'`)}, and cannot be redone on top of it. Run the command again after that is merged.`;
+  return {
+    ...draft,
+    refusal: { outcome: 'refused', reasons: [{ code: 'branch-conflict', message }], files: [], patch: '' },
+  };
+}
+
+/** Says so if the new branch starts from another branch of outboxify. */
+async function withStart(cwd: string, draft: Draft): Promise<Draft> {
+  const start = await currentBranch(cwd);
+  if (start?.startsWith(branchPrefix) !== true) return draft;
+  return withMergeNote(draft, (quote) => `Built on ${quote(start)}, which was checked out. Merge that branch first.`);
 }
 
 /** Says the same on the terminal, in the commit and in the pull request. */

@@ -1,7 +1,7 @@
 import { ToolError } from '../../core/errors.js';
 import type { Repository } from '../../wizard/session.js';
 import { hasBranch, openBranches } from '../../workspace/branches.js';
-import { currentBranch, fileAt, git, isRepository } from '../../workspace/git.js';
+import { currentBranch, dirtyFiles, fileAt, git, isRepository } from '../../workspace/git.js';
 import { parseLooseJson, toObject } from '../../workspace/json.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { CommandContext } from '../context.js';
@@ -14,10 +14,7 @@ export async function openRepository({ cwd, out }: CommandContext): Promise<Repo
   if (!(await isRepository(cwd))) return null;
   return {
     branch: () => currentBranch(cwd),
-    uncommittedFiles: async () => {
-      const status = await git(cwd, ['status', '--porcelain', '--no-renames', '--untracked-files=all', '-z']);
-      return split(status).map((entry) => entry.slice('XY '.length));
-    },
+    uncommittedFiles: (among) => dirtyFiles(cwd, among),
     switchTo: async (branch) => void (await git(cwd, ['switch', '--quiet', branch])),
     hasBranch: (name) => hasBranch(cwd, name),
     proposeSetUp: async ({ head, base, changes }) => {
@@ -37,12 +34,14 @@ export async function openRepository({ cwd, out }: CommandContext): Promise<Repo
 }
 
 function setUpSummary(changes: readonly string[]): Description {
+  const purpose =
+    'Prepares the project for a transactional outbox, so that a crash between a write and its publish loses no event. Each step is one commit:';
   const afterwards = 'No handler changes. Run the new migrations before you deploy a rewritten handler or subscriber.';
   return {
     subject: 'outbox: set up outboxify',
     branch: 'set-up',
-    sections: (quote) => [
-      { title: 'What changes', lines: changes.map(quote) },
+    sections: () => [
+      { title: 'What changes', lines: [purpose], block: changes },
       { title: 'After you merge', lines: [afterwards] },
     ],
   };

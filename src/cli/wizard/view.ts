@@ -1,5 +1,5 @@
 import { bearsCopies, type Subscriber } from '../../core/finding.js';
-import { subscriberSubject } from '../../core/subject.js';
+import { onePerFunction, subscriberSubject } from '../../core/subject.js';
 import type { ProjectFacts } from '../../plan/facts.js';
 import type { HandlerState } from '../../plan/handlers.js';
 import { handlerTarget, nextSteps, subscriberTarget, type Progress, type Step, type Target } from '../../plan/next.js';
@@ -14,6 +14,7 @@ import { toPatch } from '../../workspace/patch.js';
 import { workflowFile } from '../ci/github.js';
 import { templateFile } from '../ci/gitlab.js';
 import { findProviders } from '../ci/index.js';
+import { readInstallation } from '../ci/install.js';
 import type { CommandContext } from '../context.js';
 import { readProject, type ReadProject } from '../facts.js';
 import { readProgress } from '../progress.js';
@@ -39,13 +40,14 @@ export async function readView(context: CommandContext): Promise<ProjectView> {
     steps,
     refused,
     ci: ciOf(context),
+    ciWarnings: ciOf(context) === 'present' ? readInstallation(context.cwd).warnings.map(({ message }) => message) : [],
     inFlight: [...new Set(pending.map(({ branch }) => branch))],
     describe: (step, target) => describe(context, subjectOf(facts, step, target)),
     prepare: async (step, target, answers) => {
       const subject = subjectOf(facts, step, target);
       out.progress('Preparing and checking the change…');
       const prepared = await prepare(context, project, { step, subject, answers }).finally(() => out.progress(null));
-      return toProposal(context, subject.file, prepared);
+      return { ...(await toProposal(context, subject.file, prepared)), needs: needsOf(facts, subject, prepared) };
     },
     missingUrl: (name) => {
       const service = facts.services.find(({ config }) => config.name === name)?.config;
@@ -79,7 +81,9 @@ function withoutPending(step: Step, facts: ProjectFacts, pending: readonly Pendi
 
 function findRefused({ facts, canRewrite, canInbox }: Progress): readonly Rewrite[] {
   const handlers = facts.handlers.filter((handler) => handler.stage !== 'outbox-only' && !canRewrite(handler));
-  const subscribers = facts.subscribers.filter((subscriber) => !bearsCopies(subscriber) && !canInbox(subscriber));
+  const subscribers = onePerFunction(
+    facts.subscribers.filter((subscriber) => !bearsCopies(subscriber) && !canInbox(subscriber)),
+  );
   return [
     ...handlers.map((handler): Rewrite => {
       const step = handler.stage === 'legacy' ? 'dual-publish' : 'outbox-only';
@@ -125,7 +129,15 @@ async function prepare(
   return prepareRewrite(input, findingsOfHandler(analysis, finding) ?? [finding], to, { answers, gate: [] });
 }
 
-async function toProposal(context: CommandContext, file: string, prepared: Prepared): Promise<Proposal> {
+function needsOf({ services }: ProjectFacts, subject: Subject, { changes }: Prepared): readonly string[] {
+  const owners = services.filter(({ handlers, subscribers }) => [...handlers, ...subscribers].includes(subject));
+  const generated = owners.flatMap(({ config, outbox, inbox }) =>
+    [config.outbox, outbox.migration ?? [], inbox.migration ?? []].flat(),
+  );
+  return [...changes.map(({ file }) => file), ...generated];
+}
+
+async function toProposal(context: CommandContext, file: string, prepared: Prepared): Promise<Omit<Proposal, 'needs'>> {
   const { changes, questions = [], snippet = null } = prepared;
   const reasons = prepared.reasons.filter(({ code }) => code !== 'unanswered');
   const edits = changes.filter(({ before }) => before !== null);
@@ -133,6 +145,7 @@ async function toProposal(context: CommandContext, file: string, prepared: Prepa
     patch: toPatch(edits.toSorted((a, b) => Number(b.file === file) - Number(a.file === file))),
     newFiles: changes.filter(({ before }) => before === null).map((change) => change.file),
     reasons: await Promise.all(reasons.map((reason) => withMigrationFlags(context, file, reason))),
+    notes: prepared.followUps,
     questions,
     snippet,
   };

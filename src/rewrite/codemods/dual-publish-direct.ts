@@ -39,7 +39,7 @@ export const dualPublishDirect = {
 } as const satisfies HandlerCodemod;
 
 const WRITES_FIRST =
-  'The publish now stands behind the commit: where it fails, the write is kept, with its event in the outbox. Until the relay runs, nobody sends that one.';
+  'The publish now runs after the commit. If it fails, the write is kept and the event stays in the outbox, unsent until the relay runs.';
 
 function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult {
   const code = readHandler(findings, context, { inTransactionCallback: false, messageBefore: true, conditional: true });

@@ -137,7 +137,7 @@ function plan(subscriber: Subscriber, context: CodemodContext): CodemodResult {
   if (findCodeFile(context.workspace, context.service, 'inbox') === null)
     verdict.refuse(
       'no-inbox',
-      `'${context.service.outbox}' has no inbox to ask. Run 'outboxify migration inbox --write'.`,
+      `'${context.service.outbox}' has no inbox code yet. Run 'outboxify migration inbox --write'.`,
     );
   if (readCodeFile(context.workspace, context.service, 'scope')?.includes('runScope') === false)
     verdict.refuse(

@@ -128,7 +128,7 @@ function checkConnections({ code, verdict }: PlanState, orm: OrmRewriter, querie
   const roots = [...new Set(queries.map(({ root }) => root.getText().replace(/^enlist\(([^]*)\)$/, '$1')))].sort();
   verdict.ask(
     questionId('database', code.context.service.name, one ?? roots.join('+').replaceAll('this.', '')),
-    `The service has several connections (${[...new Set(pools)].join(', ')}). Do ${roots.map((root) => `'${root}'`).join(', ')} use one connection pool, to the database that holds the outbox?`,
+    `The service has several connections (${[...new Set(pools)].join(', ')}). Do the queries on ${roots.map((root) => `'${root}'`).join(', ')} all use one connection pool, for the database that holds the outbox?`,
     [{ value: 'yes', text: 'The event is stored through the connection pool of the first write.' }],
   );
 }

@@ -283,7 +283,7 @@ export class Tracer {
       if (kind === null && this.steps.slice(before).some((step) => isQuery(step) || isPublish(step)))
         this.verdict.refuse(
           'write-in-closure',
-          `${describe(node)} gets a callback that queries or publishes, and decides when it runs. Do that work in the function itself.`,
+          `${describe(node)} is passed a callback that queries or publishes, and may run it after the transaction ends. Move that work out of the callback.`,
         );
     }
     if (role === null || (node.arguments.some(isFunctionNode) && callbackKind(node, call, 0) !== null)) return;

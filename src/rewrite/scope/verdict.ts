@@ -24,7 +24,7 @@ export class Verdict {
     const given = choices.find(({ value }) => value === this.answers[id]);
     if (given !== undefined) {
       this.answered[id] = given.value;
-      this.notes.add(`Answer ${id}=${given.value}: ${given.text}`);
+      this.notes.add(`Answer ${id}=${given.value}: ${given.text} (The question was: ${text})`);
     } else if (!this.questions.some((question) => question.id === id)) this.questions.push({ id, text, choices });
     return (given ?? choices[0]).value;
   }
