@@ -135,7 +135,7 @@ test('nothing that ships tells npx to download outboxify or jscodeshift by name'
   const files = ['action.yml', ...['bin', 'src', 'codemods', 'templates', 'schemas'].flatMap(filesBelow)];
   const download = /\b(?:npx|dlx|bunx)(?! --no-install)(?: -\S+)* "?(?:outboxify|jscodeshift)/;
   // The plan recognises the old spelling in order to replace it.
-  expect(files.filter((file) => download.test(readFileSync(file, 'utf8')))).toEqual(['src/plan/document.ts']);
+  expect(files.filter((file) => download.test(readFileSync(file, 'utf8')))).toEqual(['src/plan/line-identity.ts']);
 });
 
 function codemods(): readonly string[] {
