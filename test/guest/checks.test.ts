@@ -88,7 +88,7 @@ describe('the hints of scan and plan', () => {
     writeFileSync(file, code);
     const command = 'migration outbox --service parcels --tool sql --write';
     expect((await outboxify(['scan', '--format', 'json'], { cwd })).stdout).toContain(command);
-    expect(await runAll(cwd, 'plan --dry-run')).toContain(command);
+    expect(await runAll(cwd, 'plan --dry-run')).toContain(command.replace('--write', '--commit'));
     await runAll(cwd, command);
   });
 });
