@@ -141,7 +141,7 @@ describe.each([
     expect(await run('GateService.enter')).toBe(0);
     const helper = read('src/parcel.store.ts');
     expect(await undo('DeskService.open')).toBe(0);
-    expect(printed.join('')).toContain('stays, in src/parcel.store.ts');
+    expect(printed.join('')).toContain('stay in src/parcel.store.ts');
     expect(read('src/parcel.store.ts')).toBe(helper);
     expect(read('src/desk.service.ts')).toBe(service('DeskService', ['open']));
     expect(await undo('GateService.enter')).toBe(0);
