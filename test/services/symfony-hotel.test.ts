@@ -184,7 +184,7 @@ describe.skipIf(!php.available || !rabbitmq.available || !database.available)('t
     expect(await app.outboxify('check', '--db', database.url)).toMatchObject({ problems: [] });
     await app.outboxify('plan');
     const plan = readFileSync(path.join(app.root, 'OUTBOX-MIGRATION.md'), 'utf8');
-    expect(plan).toContain('Handlers: 0 legacy, 0 dual-publish, 12 outbox-only.');
+    expect(plan).toMatch(/^\| `[^`]+` \| 0 \| 0 \| 12 \|/m);
     expect(plan.match(/^- \[ \].*/gm)?.filter((line) => !line.includes('(by hand)'))).toEqual([]);
   });
 });
