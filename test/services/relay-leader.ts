@@ -60,6 +60,23 @@ export function testOneWorks(database: () => DataSource, settings: () => Partial
 export function testLeader(database: () => DataSource): void {
   const { start, started, arrived, count } = testOneWorks(database, () => ({ leader: 'on' }));
 
+  it('gives up the lead although its row is locked for a moment', async () => {
+    const { relay } = start(0);
+    await storeEvents(database(), 1);
+    await arrived(1);
+    const isPostgres = database().options.type === 'postgres';
+    const leads = isPostgres ? `id = '${leadId}'` : `id = UNHEX('${leadId.replaceAll('-', '')}')`;
+    const { stopped } = await database().transaction(async (manager) => {
+      await manager.query(`SELECT id FROM outbox WHERE ${leads} FOR UPDATE`);
+      const stopping = relay.stop();
+      await sleep(60);
+      return { stopped: stopping };
+    });
+    await stopped;
+    const now = isPostgres ? 'now()' : 'UTC_TIMESTAMP(6)';
+    expect(await database().query(`SELECT id FROM outbox WHERE ${leads} AND available_at > ${now}`)).toEqual([]);
+  });
+
   it('replaces one that died when its time is over, and leaves alone one that is publishing, however long', async () => {
     start(0);
     await storeEvents(database(), 1);

@@ -33,6 +33,7 @@ export class Turns {
   private batchesInDoubt = 10;
   /** Every other batch leaves out what was tried before, so that it does not keep new messages waiting. */
   private isFirstTry = false;
+  private hasLed = false;
   private wasEmpty = false;
   /** Messages that the broker refused, and this relay outlived. */
   private readonly refused = new Set<string>();
@@ -94,7 +95,13 @@ export class Turns {
   async end(): Promise<void> {
     await this.leader?.end();
     const { name } = this;
-    if (name !== null) await inTransaction(this.database, (transaction) => takeLead(transaction, name, 0, leadId));
+    if (name === null) return;
+    // On MySQL a relay that stands by locks the row for a moment whenever it asks, and a locked row is skipped.
+    for (let retries = this.hasLed ? 10 : 0; ; retries--) {
+      const isReleased = await inTransaction(this.database, (transaction) => takeLead(transaction, name, 0, leadId));
+      if (isReleased || retries === 0) return;
+      await new Promise((resolve) => setTimeout(resolve, 25));
+    }
   }
 
   /** Publishes what it locks, or leases it. */
@@ -102,6 +109,7 @@ export class Turns {
     const { cutOverAt, hold, order, afterFailed } = this.options;
     const { isFirstTry, batchSize, name, leader } = this;
     if (name !== null && !(await takeLead(transaction, name, this.leaseMs, leadId))) return null;
+    this.hasLed = true;
     const limits = { batchSize, types: this.types, exceptTypes, isFirstTry };
     const claimed = order === 'none' ? await claimRows(transaction, { ...limits, from: this.frontier.from }) : await claimInOrder(transaction, { ...limits, from: cutOverAt }, this.heldUp, afterFailed);
     const rows = fitting(claimed);
