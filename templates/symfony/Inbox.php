@@ -27,12 +27,13 @@ class Inbox
      *
      * @template T
      *
-     * @param string        $consumer names the handler in the table; keep it when you rename or move the class
+     * @param string        $consumer      names the handler in the table; keep it when you rename or move the class
      * @param callable(): T $work
+     * @param bool          $readCommitted on MySQL, a new transaction sees what others commit while it runs
      *
      * @return T|null null for a duplicate
      */
-    public function handleOnce(object $message, string $consumer, callable $work): mixed
+    public function handleOnce(object $message, string $consumer, callable $work, bool $readCommitted = false): mixed
     {
         if (1 !== preg_match('/^[^\0]{1,190}$/Du', $consumer)) {
             throw new \InvalidArgumentException(sprintf('The consumer name "%s" must have 1 to 190 characters.', $consumer));
@@ -46,7 +47,8 @@ class Inbox
             Scope::withoutMessages($this->transactions),
             fn () => $this->table->record($eventId, $consumer, get_debug_type($message)) ? $work() : null,
             // Closing the entity manager would fail the message's other handlers, and its retry in this worker.
-            ownsEntities: $this->receivedIds->isFromWorker($message),
+            $this->receivedIds->isFromWorker($message),
+            $readCommitted,
         );
     }
 }

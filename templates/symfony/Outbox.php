@@ -64,12 +64,13 @@ class Outbox
      * @param class-string[] $messageClasses
      * @param callable(): T  $work
      * @param bool           $logSendErrors  log an error of the send instead of throwing it
+     * @param bool           $readCommitted  on MySQL, a new transaction sees what others commit while it runs
      *
      * @return T
      */
-    public function dualPublish(array $messageClasses, callable $work, bool $logSendErrors = false): mixed
+    public function dualPublish(array $messageClasses, callable $work, bool $logSendErrors = false, bool $readCommitted = false): mixed
     {
-        return $this->scopes->run($this->scope($messageClasses, true, $logSendErrors), $work);
+        return $this->scopes->run($this->scope($messageClasses, true, $logSendErrors), $work, false, $readCommitted);
     }
 
     /**
@@ -80,12 +81,13 @@ class Outbox
      * @param class-string[] $messageClasses
      * @param callable(): T  $work
      * @param bool           $logSendErrors  log an error of sending other messages instead of throwing it
+     * @param bool           $readCommitted  on MySQL, a new transaction sees what others commit while it runs
      *
      * @return T
      */
-    public function storeOnly(array $messageClasses, callable $work, bool $logSendErrors = false): mixed
+    public function storeOnly(array $messageClasses, callable $work, bool $logSendErrors = false, bool $readCommitted = false): mixed
     {
-        return $this->scopes->run($this->scope($messageClasses, false, $logSendErrors), $work);
+        return $this->scopes->run($this->scope($messageClasses, false, $logSendErrors), $work, false, $readCommitted);
     }
 
     /**

@@ -24,6 +24,16 @@ export function storeTakesAlsoSends(workspace: Pick<Workspace, 'read'>, { outbox
   return /function store\([^)]*\$alsoSends\b/.test(workspace.read(joinPath(outbox, 'Outbox.php')) ?? '');
 }
 
+/** Whether the generated class, and each that it calls, takes `readCommitted`. */
+export function takesReadCommitted(
+  workspace: Pick<Workspace, 'read'>,
+  { outbox }: Placed,
+  role: 'outbox' | 'inbox',
+): boolean {
+  const files = [role === 'outbox' ? 'Outbox.php' : 'Inbox.php', 'Scope/Scopes.php', 'Doctrine/Transactions.php'];
+  return files.every((file) => workspace.read(joinPath(outbox, file))?.includes('$readCommitted'));
+}
+
 export function hasSymfonyRelay(workspace: Pick<Workspace, 'read'>, { outbox }: Placed): boolean {
   return workspace.read(joinPath(outbox, 'Relay/Relay.php')) !== null;
 }

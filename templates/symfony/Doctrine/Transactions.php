@@ -49,11 +49,12 @@ final class Transactions
      * @template T
      *
      * @param callable(): T $work
-     * @param bool          $ownsEntities no caller holds an entity, so a rollback may clear the entity manager and need not close it
+     * @param bool          $ownsEntities  no caller holds an entity, so a rollback may clear the entity manager and need not close it
+     * @param bool          $readCommitted the level of a new transaction on MySQL; an open one keeps its own
      *
      * @return T
      */
-    public function run(callable $work, bool $ownsEntities = false): mixed
+    public function run(callable $work, bool $ownsEntities = false, bool $readCommitted = false): mixed
     {
         $connection = $this->entityManager->getConnection();
         $events = $this->entityManager->getEventManager();
@@ -63,7 +64,7 @@ final class Transactions
         }
         $this->ownerDepth = $this->ownerDepth ?: ($ownsEntities ? $this->depth : 0);
         try {
-            return $connection->isTransactionActive() ? $this->inSavepoint($connection, $work) : $this->inTransaction($connection, $work);
+            return $connection->isTransactionActive() ? $this->inSavepoint($connection, $work) : $this->inTransaction($connection, $work, $readCommitted);
         } catch (\Throwable $error) {
             $this->isStale = $this->writes > $writes || $this->isStale;
             if ($this->isStale && $this->ownerDepth === $this->depth) {
@@ -130,7 +131,7 @@ final class Transactions
         }
     }
 
-    private function inTransaction(Connection $connection, callable $work): mixed
+    private function inTransaction(Connection $connection, callable $work, bool $readCommitted): mixed
     {
         // Before DBAL 4, which dropped getEventManager(), a nested rollback spoils the whole transaction by default.
         $lacksSavepoints = method_exists($connection, 'getEventManager') && !$connection->getNestTransactionsWithSavepoints();
@@ -138,6 +139,11 @@ final class Transactions
             $connection->setNestTransactionsWithSavepoints(true);
         }
         try {
+            // MySQL rejects this inside a transaction that DBAL does not know of, such as one around a test.
+            if ($readCommitted && (new Sql($this->entityManager))->isMysql() && $this->isIdle()) {
+                // It applies to the next transaction only. DBAL's setTransactionIsolation() would change the session.
+                $connection->executeStatement('SET TRANSACTION ISOLATION LEVEL READ COMMITTED');
+            }
             $connection->beginTransaction();
             // COMMIT succeeds even if the database gave up the transaction over an error that $work caught. RELEASE fails.
             $result = $this->inSavepoint($connection, $work);

@@ -49,10 +49,10 @@ final class Scopes
         return null;
     }
 
-    public function run(Scope $scope, callable $work, bool $ownsEntities = false): mixed
+    public function run(Scope $scope, callable $work, bool $ownsEntities = false, bool $readCommitted = false): mixed
     {
         $this->sendCommitted();
-        $result = $this->runInTransaction($scope, $work, $ownsEntities);
+        $result = $this->runInTransaction($scope, $work, $ownsEntities, $readCommitted);
         if ($this->isOpen()) {
             $this->handOver($scope, $this->open[0]);
         } elseif ($scope->transactions->level() > 0) {
@@ -153,7 +153,7 @@ final class Scopes
         }
     }
 
-    private function runInTransaction(Scope $scope, callable $work, bool $ownsEntities): mixed
+    private function runInTransaction(Scope $scope, callable $work, bool $ownsEntities, bool $readCommitted): mixed
     {
         try {
             return $scope->transactions->run(function () use ($scope, $work) {
@@ -166,7 +166,7 @@ final class Scopes
                 }
 
                 return null === $scope->storeError ? $result : throw $scope->storeError;
-            }, $ownsEntities);
+            }, $ownsEntities, $readCommitted);
         } catch (\Throwable $error) {
             foreach ($scope->sends as $send) {
                 $send->undo();

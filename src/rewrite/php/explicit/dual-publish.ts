@@ -50,6 +50,11 @@ export function planExplicit(plan: Plan, findings: HandlerFindings): CodemodResu
       'several-publishes',
       `${describeSubject(plan)} publishes more than one message between its write and its dispatch.`,
     );
+  if (scope.isReadCommitted)
+    refuse(
+      'transaction-shape',
+      `${describeSubject(plan)} reads twice, so its transaction has to be READ COMMITTED, which 'wrapInTransaction' cannot set.`,
+    );
   const injector = new Injector(plan, handler);
   const imports = new Imports(handler.file, handler.node.start);
   const edits = [...wrap(scopePlan, shape, injector.use('Outbox'), imports), ...injector.edits(imports)];

@@ -21,6 +21,8 @@ export interface ScopePlan extends Plan {
   readonly steps: readonly Step[];
   /** Whether the region always runs in a transaction already, so that the scope changes nothing about its writes. */
   readonly isJoined: boolean;
+  /** Whether the transaction is that of an inbox. */
+  readonly isSubscriber: boolean;
 }
 
 /** Asks a question about the handler. `details` tell it from others of its kind. */

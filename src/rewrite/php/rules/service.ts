@@ -1,10 +1,10 @@
 import path from 'node:path';
-import { hasSymfonyCode } from '../../../templates/symfony/application.js';
+import { hasSymfonyCode, takesReadCommitted } from '../../../templates/symfony/application.js';
 import { questionId } from '../../engine/verdict.js';
 import { describeSubject, type Plan } from './plan-state.js';
 
 /** Refuses a service that lacks the generated class, or cannot have it. */
-export function checkGeneratedCode(plan: Plan, role: 'outbox' | 'inbox'): void {
+export function checkGeneratedCode(plan: Plan, role: 'outbox' | 'inbox', isReadCommitted = false): void {
   const { workspace, service } = plan.code.context;
   const { verdict } = plan;
   if (service.database === 'sqlite' || service.database === 'mongodb')
@@ -21,6 +21,11 @@ export function checkGeneratedCode(plan: Plan, role: 'outbox' | 'inbox'): void {
     verdict.refuse(
       role === 'outbox' ? 'no-outbox' : 'no-inbox',
       `'${service.outbox}' has no class for the ${role}. Run 'outboxify migration ${role} --write'.`,
+    );
+  else if (isReadCommitted && !takesReadCommitted(workspace, service, role))
+    verdict.refuse(
+      role === 'outbox' ? 'no-outbox' : 'no-inbox',
+      `The code in '${service.outbox}' is too old to set an isolation level. Run 'outboxify update --write'.`,
     );
   else checkWiring(plan);
 }

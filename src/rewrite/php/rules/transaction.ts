@@ -98,7 +98,6 @@ const NOT_IN_TRANSACTION =
   /['"\n]\s*(?:TRUNCATE\s|(?:CREATE|ALTER|DROP)\s+(?:UNIQUE\s+|TEMPORARY\s+)?(?:TABLE|INDEX|VIEW|SCHEMA|DATABASE)\b|LOCK\s+TABLES?\b|VACUUM\b|(?:START\s+TRANSACTION|BEGIN|COMMIT)\s*;?['"])/;
 
 function checkStatements({ code, steps, verdict }: ScopePlan): void {
-  const isMysql = code.context.service.database === 'mysql' || code.context.service.database === 'mariadb';
   for (const step of steps.filter(({ kind }) => kind === 'statement')) {
     if (NOT_IN_TRANSACTION.test(sourceOf(step.file, step.frame.caller === null ? step.node : step.frame.fn)))
       verdict.refuse(
@@ -106,7 +105,7 @@ function checkStatements({ code, steps, verdict }: ScopePlan): void {
         `${describe(step)} changes the schema, locks tables or ends a transaction, which does not work inside another one. Move it before the write.`,
       );
     // MySQL undoes only the statement that failed. A transaction of the code's own becomes a savepoint.
-    const [swallower] = isMysql ? [] : swallowersOf(step, DATABASE_ERRORS);
+    const [swallower] = code.isOnMysql ? [] : swallowersOf(step, DATABASE_ERRORS);
     const guarded = swallower && { ...swallower, node: swallower.node.parent ?? swallower.node };
     const isUndone = (opening: Level): boolean =>
       guarded !== undefined &&

@@ -50,7 +50,8 @@ export function planScoped(plan: Plan, findings: HandlerFindings, method: ScopeM
     return { scope, edits: [...wrapRegion(each.region, captures, [wrapper]), ...edits] };
   });
   const injected = injector.edits(imports);
-  if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'outbox');
+  const isReadCommitted = planned.some(({ scope }) => scope.isReadCommitted);
+  if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'outbox', isReadCommitted);
   if (isBlocked(plan)) return blocked(plan, renderSnippet(findings));
   return toResult(
     plan,
@@ -71,7 +72,7 @@ export function toScopePlan(plan: Plan, handler: Located, region: Region, all: r
     steps.some(({ kind, file, node }) => kind === 'publish' && file.path === span.file && node.start === span.start);
   const findings = all.some(isReached) ? all.filter(isReached) : all.filter(isRepeated);
   const isJoined = isInInbox(region) || hasOuterTransaction(handler, findings, surveyOf(plan.code, handler));
-  return { ...plan, region, findings, steps, isJoined };
+  return { ...plan, region, findings, steps, isJoined, isSubscriber: false };
 }
 
 /** The code to write by hand. */

@@ -9,7 +9,15 @@ import { hasTransactionMiddleware } from '../trace/routing.js';
 import { findFlushAfterInbox } from '../rules/late-flushes.js';
 import { checkEventId } from '../rules/messages.js';
 import { checkGeneratedCode } from '../rules/service.js';
-import { blocked, checkScope, isBlocked, readFunction, renderScope, toResult } from './scope.js';
+import {
+  blocked,
+  checkScope,
+  isBlocked,
+  READ_COMMITTED_ARGUMENT,
+  readFunction,
+  renderScope,
+  toResult,
+} from './scope.js';
 import { planCaptures, wrapRegion } from '../source/closure.js';
 import { Imports } from '../source/imports.js';
 import { indentAt, insert, quote, startsLine, withComments } from '../source/layout.js';
@@ -55,13 +63,13 @@ export function planInboxScope(plan: Plan, subscriber: Subscriber): CodemodResul
   checkMails(plan, steps);
   const findings = findingsIn(plan, handler, steps);
   const legacy = findings.filter(({ stage }) => stage === 'legacy');
-  const scopePlan: ScopePlan = { ...plan, region, findings: legacy, steps, isJoined };
+  const scopePlan: ScopePlan = { ...plan, region, findings: legacy, steps, isJoined, isSubscriber: true };
   const scope = checkScope(scopePlan, unpairedMessages(scopePlan, findings));
   const injector = new Injector(plan, handler);
   const imports = new Imports(handler.file, handler.node.start);
   const inbox = {
     open: `${injector.use('Inbox')}->handleOnce(${message}, ${quote(consumerName(plan, subscriber))}, `,
-    close: ')',
+    close: `${scope.isReadCommitted ? READ_COMMITTED_ARGUMENT : ''})`,
   };
   const outbox = scope.messages.length === 0 ? null : renderScope(scope, injector, imports);
   const captures = planCaptures(region, { takesReference: referenceTakers(code.project), mayReturn: false }, verdict);
@@ -70,8 +78,8 @@ export function planInboxScope(plan: Plan, subscriber: Subscriber): CodemodResul
     ...wrapRegion(region, captures, outbox === null ? [inbox] : [inbox, outbox.wrapper]),
     ...(outbox?.edits ?? []),
   ];
-  if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'inbox');
-  if (verdict.reasons.length === 0 && outbox !== null) checkGeneratedCode(plan, 'outbox');
+  if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'inbox', scope.isReadCommitted);
+  if (verdict.reasons.length === 0 && outbox !== null) checkGeneratedCode(plan, 'outbox', scope.isReadCommitted);
   if (isBlocked(plan)) return blocked(plan, SNIPPET);
   return toResult(
     plan,

@@ -8,6 +8,7 @@ import { findPortCalls, isThroughPort, rewritePortCall, stepsIn, type PortCall }
 import { checkConsumer, checkMessage } from '../rules/messages.js';
 import { checkSends } from '../rules/sends.js';
 import { checkConnection } from '../rules/connection.js';
+import { checkSharedTransaction } from '../rules/shared-transaction.js';
 import { checkTransaction } from '../rules/transaction.js';
 import { checkMovable, type Wrapper } from '../source/closure.js';
 import type { Imports } from '../source/imports.js';
@@ -16,12 +17,15 @@ import type { Located } from '../source/nodes.js';
 
 export type ScopeMethod = 'dualPublish' | 'storeOnly';
 
+export const READ_COMMITTED_ARGUMENT = ', readCommitted: true';
+
 /** What a scope stores. */
 export interface Scope {
   readonly method: ScopeMethod;
   readonly messages: readonly string[];
   readonly portCalls: readonly PortCall[];
   readonly logsSendErrors: boolean;
+  readonly isReadCommitted: boolean;
 }
 
 /** Applies every rule to a region that gets a transaction, and returns what its scope stores. */
@@ -42,9 +46,10 @@ export function checkScope(plan: ScopePlan, otherMessages: readonly string[] = [
   }
   checkMovable(plan.region, plan.verdict);
   checkTransaction(outer);
+  const isReadCommitted = checkSharedTransaction(outer);
   checkConnection(outer);
   const messages = [...new Set([...dispatched, ...portCalls.map(({ message }) => message)])];
-  return { method: 'dualPublish', messages, portCalls, logsSendErrors: checkSends(outer) };
+  return { method: 'dualPublish', messages, portCalls, logsSendErrors: checkSends(outer), isReadCommitted };
 }
 
 export function dispatchedClasses({ verdict }: Plan, finding: Finding): readonly string[] {
@@ -60,14 +65,15 @@ export function dispatchedClasses({ verdict }: Plan, finding: Finding): readonly
 
 /** Returns the call of `dualPublish`, and the edits that it needs inside its region. */
 export function renderScope(
-  { method, messages, portCalls, logsSendErrors }: Scope,
+  { method, messages, portCalls, logsSendErrors, isReadCommitted }: Scope,
   injector: Injector,
   imports: Imports,
 ): { readonly wrapper: Wrapper; readonly edits: readonly Edit[] } {
   const outbox = injector.use('Outbox');
   const classes = messages.map((name) => `${imports.nameFor(name)}::class`).join(', ');
+  const options = (logsSendErrors ? ', logSendErrors: true' : '') + (isReadCommitted ? READ_COMMITTED_ARGUMENT : '');
   return {
-    wrapper: { open: `${outbox}->${method}([${classes}], `, close: logsSendErrors ? ', logSendErrors: true)' : ')' },
+    wrapper: { open: `${outbox}->${method}([${classes}], `, close: `${options})` },
     edits: portCalls.flatMap((call) => rewritePortCall(call, outbox, imports)),
   };
 }

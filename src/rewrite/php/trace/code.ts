@@ -40,6 +40,10 @@ export class PhpCode {
     this.settings = shared.settings;
   }
 
+  get isOnMysql(): boolean {
+    return this.context.service.database === 'mysql' || this.context.service.database === 'mariadb';
+  }
+
   resolved(call: Located): ResolvedCall | undefined {
     return sharedBy(this.context.analysis).calls.get(spanKey(spanOf(call)));
   }

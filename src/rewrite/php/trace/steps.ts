@@ -27,6 +27,8 @@ export type StepKind =
   | 'flush'
   /** A DBAL statement that writes. */
   | 'statement'
+  /** A query that only reads. */
+  | 'read'
   | 'publish'
   /** A mail that goes through a transport of Messenger. */
   | 'mail'

@@ -43,6 +43,8 @@ const CONTROL: readonly (readonly [RegExp, StepKind])[] = [
 ];
 /** The calls that reach the database at once. `persist` and an entity's setters wait for a flush. */
 const WRITES = /^(?:execute\w*|exec|query|insert|update|delete|fetch\w+|get\w*Result|dispatch|handle|doHandle)$/;
+const READS =
+  /^(?:find\w*|fetch\w+|count|matching|refresh|execute(?:Query)?|query|get(?!First)\w*Result|toIterable|iterate)$/;
 export const RUNS_TRANSACTION = /^(?:wrapInTransaction|transactional|dualPublish|storeOnly|handleOnce)$/;
 
 /** Returns what happens while a region runs, in order, also in the functions and listeners below it. */
@@ -66,6 +68,8 @@ class Tracer {
   private frames = 0;
   /** By function: the situations in which it has been traced, and what it left behind in them. */
   private readonly traced = new Map<PhpNode, Map<string, readonly StepKind[]>>();
+  /** What a function left behind in a situation, once it has been traced a second time in it. */
+  private readonly repeated = new Set<readonly StepKind[]>();
   private writes = 0;
   /** The last change to an entity, unless a flush has followed it. */
   private unflushed: Step | undefined;
@@ -144,6 +148,7 @@ class Tracer {
       return this.add(/^(?:dispatch|handle|doHandle)$/.test(name) ? 'flush' : 'statement', level);
     const control = isOfDoctrine(level, resolved) ? CONTROL.find(([names]) => names.test(name))?.[1] : undefined;
     if (control !== undefined) return this.control(control, level);
+    if (READS.test(name) && (isOfDoctrine(level, resolved) || isOfRepository(resolved))) this.add('read', level);
     if (isQueuedMail(code, level, resolved)) this.add('mail', level);
     else if (isExternal(code, level, resolved)) this.add('external', level);
     else if (this.changesEntity(level, resolved)) this.add('change', level);
@@ -219,9 +224,9 @@ class Tracer {
     const flags = flagsOf({ file, node: fn }, caller, caller.frame.flags);
     const situation = `${self ?? ''} ${[...flags].join()} ${this.situationOf(caller, [...this.transactions, ...around])}`;
     const left = situations.get(situation);
-    // Another run shows the rules nothing new, but the steps after it still follow a write.
-    if (left !== undefined) return left.forEach((kind) => this.add(kind, caller));
-    if ((this.frames += 1) > MAXIMUM_FRAMES)
+    // A second run shows what it does to another row. A third shows nothing new, but later steps still follow a write.
+    if (left !== undefined && this.repeated.has(left)) return left.forEach((kind) => this.add(kind, caller));
+    if (left === undefined && (this.frames += 1) > MAXIMUM_FRAMES)
       return this.verdict.refuse(
         'span-too-large',
         `Too much code runs below ${describe(levelsOf(caller)[0] ?? caller)} to check all of it. Move what is not part of the write out of the way.`,
@@ -231,10 +236,9 @@ class Tracer {
     this.run({ file, fn, statements: bodyOf(fn), self, flags, caller });
     this.transactions = this.transactions.filter((each) => !around.includes(each));
     const hasChanged = this.unflushed !== undefined && this.unflushed !== unflushed;
-    situations.set(situation, [
-      ...(this.writes > writes ? (['flush'] as const) : []),
-      ...(hasChanged ? (['change'] as const) : []),
-    ]);
+    const kinds = [...(this.writes > writes ? (['flush'] as const) : []), ...(hasChanged ? (['change'] as const) : [])];
+    situations.set(situation, kinds);
+    if (left !== undefined) this.repeated.add(kinds);
   }
 
   /** What the rules can tell apart about a call. Listeners that fire each other are reached in too many ways to follow each. */
@@ -299,6 +303,10 @@ function isOfDoctrine({ file, node }: Located, resolved: ResolvedCall | undefine
       resolved.callee.module,
     );
   return /(?:\b_?em|manager|conn(?:ection)?|\bdb)(?:\(\))?$/i.test(sourceOf(file, fieldOf(node, 'object')));
+}
+
+function isOfRepository(resolved: ResolvedCall | undefined): boolean {
+  return resolved?.callee.kind === 'external' && resolved.callee.module.endsWith('\\ServiceEntityRepository');
 }
 
 function isOfOtherStore({ callee }: ResolvedCall): boolean {

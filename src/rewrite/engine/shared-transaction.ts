@@ -1,0 +1,71 @@
+/** What every language says and asks when statements that committed one by one share a transaction. */
+import type { Choice } from '../../core/outcome.js';
+
+/** SQL's functions for the time, which PostgreSQL holds still during a transaction. */
+export const SQL_TIME = /(?<![.\w:>])now\(\)|\bcurrent_timestamp\b/i;
+
+export const READ_COMMITTED =
+  'The transaction is READ COMMITTED, so its reads see what others commit, as they do today. With binlog_format=STATEMENT every call would fail.';
+
+/** The id's first word, the text and the only choice of a question. */
+export interface HazardQuestion {
+  readonly kind: 'deadlock' | 'time' | 'isolation';
+  readonly text: string;
+  readonly choice: Choice;
+}
+
+export function toDeadlockQuestion(cause: string, isSubscriber: boolean): HazardQuestion {
+  const loss = isSubscriber
+    ? 'Their messages are lost unless the broker delivers them again.'
+    : 'Their callers get the error.';
+  return {
+    kind: 'deadlock',
+    text: `${cause} May one of them fail?`,
+    choice: {
+      value: 'fail',
+      text: `Of the calls that meet on the same rows, all but one can fail with a deadlock and roll back, and nothing retries them. ${loss}`,
+    },
+  };
+}
+
+export function toTimeQuestion(first: string, second: string): HazardQuestion {
+  return {
+    kind: 'time',
+    text: `${describePair(first, second)} several rows of a table that takes a time from 'now()', which stands still in a transaction. May they have the same time?`,
+    choice: {
+      value: 'same',
+      text: "A query that orders these rows by that time, or takes the latest, gets them in any order. A default of 'clock_timestamp()' would keep them apart.",
+    },
+  };
+}
+
+export function toIsolationQuestion(read: string, transaction: string): HazardQuestion {
+  return {
+    kind: 'isolation',
+    text: `In one transaction, ${read} would miss what other calls have committed since an earlier read. May ${transaction} run at READ COMMITTED, too?`,
+    choice: {
+      value: 'read-committed',
+      text: `${READ_COMMITTED} The code's own transaction loses its snapshot and its gap locks, so a row can appear between its check and its insert.`,
+    },
+  };
+}
+
+export function describeOpposedUpdates(first: string, second: string): string {
+  return `${describePair(first, second)} several rows of one table, which stay locked until the commit. Two calls that take them in opposite order deadlock.`;
+}
+
+export function describeChildBeforeParent(insert: string, update: string): string {
+  return `If the row of ${insert} has a foreign key to that of ${update}, two calls at once deadlock, unless the update comes first.`;
+}
+
+function describePair(first: string, second: string): string {
+  return first === second ? `${first} can write` : `${first} and ${second} write`;
+}
+
+/** Returns a name in lower case and without a plural ending, so that a model and its table have the same one. */
+export function toTableKey(name: string): string {
+  return name
+    .toLowerCase()
+    .replaceAll('_', '')
+    .replace(/(?<=..)(?:ies|es|s|y|e)$/, '');
+}

@@ -1,0 +1,158 @@
+/** What changes under concurrent requests when flushes and statements that committed one by one share a transaction. */
+import { oncePerObject } from '../../../core/memo.js';
+import { sourceOf } from '../../../frontends/php/syntax.js';
+import { shortName } from '../../../ir/php.js';
+import { isInFolder } from '../../../workspace/paths.js';
+import {
+  describeChildBeforeParent,
+  describeOpposedUpdates,
+  READ_COMMITTED,
+  SQL_TIME,
+  toDeadlockQuestion,
+  toIsolationQuestion,
+  toTableKey,
+  toTimeQuestion,
+  type HazardQuestion,
+} from '../../engine/shared-transaction.js';
+import { argumentsOf, describe, isLoop, nameOf } from '../source/nodes.js';
+import type { PhpCode } from '../trace/code.js';
+import { surveyOf } from '../trace/regions.js';
+import { findRowChanges, VARYING, type RowChange } from '../trace/row-changes.js';
+import { mayPrecede, rootOf, surroundingsOf, type Level, type Step } from '../trace/steps.js';
+import { ask, type ScopePlan } from './plan-state.js';
+
+/** Asks about the hazards of a region. Returns whether its transaction has to be READ COMMITTED. */
+export function checkSharedTransaction(plan: ScopePlan): boolean {
+  const { code, steps, isJoined } = plan;
+  if (isJoined) return false;
+  const changes = findRowChanges(code, steps, findPendingChanges(plan));
+  const deadlock = findOpposedUpdates(changes) ?? (code.isOnMysql ? findChildBeforeParent(changes) : null);
+  if (deadlock !== null) askAbout(plan, toDeadlockQuestion(deadlock, plan.isSubscriber));
+  if (code.isOnMysql) return checkSnapshot(plan);
+  const timed = changes.filter((change) => change.kind === 'insert' && takesTime(code, change));
+  const tied = findPair(timed, (one, other) => one.table === other.table);
+  if (tied !== null) askAbout(plan, toTimeQuestion(...tied));
+  return false;
+}
+
+function askAbout(plan: ScopePlan, { kind, text, choice }: HazardQuestion): void {
+  ask(plan, [kind], text, [choice]);
+}
+
+/** A region may begin at its first flush, which also writes what the function has changed before it. */
+function findPendingChanges({ code, region: { file, fn, start } }: ScopePlan): readonly Step[] {
+  const earlier = surveyOf(code, { file, node: fn }).filter((step) => rootOf(step).node.end <= start);
+  return earlier
+    .slice(earlier.findLastIndex(({ kind }) => kind === 'flush') + 1)
+    .filter(({ kind }) => kind === 'change');
+}
+
+/** Returns what commits a step today: the outermost transaction of the code's own, or else the step itself. */
+function unitOf(step: Step): Level {
+  return step.transactions[0] ?? step;
+}
+
+function commitTogether(first: Step, second: Step): boolean {
+  const [one, other] = [unitOf(first), unitOf(second)];
+  return one.node === other.node && one.frame === other.frame;
+}
+
+/** Whether one call can run both steps, or one step twice, and today not in one transaction. */
+function isNewlyJoined(first: Step, second: Step): boolean {
+  return commitTogether(first, second)
+    ? surroundingsOf(unitOf(first)).some(({ node }) => isLoop(node))
+    : mayPrecede(first, second);
+}
+
+/** Describes the first two changes, or one change twice, that pass a test and are to share a transaction. */
+function findPair(
+  changes: readonly RowChange[],
+  test: (one: RowChange, other: RowChange) => boolean,
+): readonly [string, string] | null {
+  for (const [at, first] of changes.entries()) {
+    const second = changes.slice(at).find((each) => test(first, each) && isNewlyJoined(first.step, each.step));
+    if (second !== undefined) return [describe(first.source), describe(second.source)];
+  }
+  return null;
+}
+
+function findOpposedUpdates(changes: readonly RowChange[]): string | null {
+  const updates = changes.filter(({ kind }) => kind === 'update');
+  const pair = findPair(updates, (one, other) => one.table === other.table && locksOtherRow(one, other));
+  return pair === null ? null : describeOpposedUpdates(...pair);
+}
+
+function locksOtherRow({ step, keys }: RowChange, other: RowChange): boolean {
+  if (commitTogether(step, other.step)) return keys.some((key) => key.includes(VARYING));
+  // An entity's key holds the id that it was loaded by.
+  const isWithin = (some: readonly string[], others: readonly string[]): boolean =>
+    some.every((key) => others.some((each) => each === key || each.endsWith(`${key})`)));
+  return !isWithin(keys, other.keys) && !isWithin(other.keys, keys);
+}
+
+/** InnoDB checks a foreign key with a shared lock on the parent, which the update then has to make exclusive. */
+function findChildBeforeParent(changes: readonly RowChange[]): string | null {
+  // A parent that is updated earlier is locked already, and one in the child's own transaction deadlocks today.
+  const isLockedBy = ({ step }: RowChange, { table }: RowChange): boolean =>
+    changes.some(
+      (each) =>
+        each.kind === 'update' &&
+        each.table === table &&
+        (commitTogether(each.step, step) || (each.step.index < step.index && mayPrecede(each.step, step))),
+    );
+  const mayReferTo = (child: RowChange, { entity }: RowChange): boolean =>
+    child.entity === null ||
+    entity === null ||
+    // A mapping may also be in a parent class, a trait or a file of its own.
+    new RegExp(`\\b${shortName(entity.name)}|\\bextends\\b|^[ \\t]+use\\s`, 'm').test(child.text) ||
+    !/\bColumn\b/.test(child.text);
+  const pair = findPair(
+    changes,
+    (one, other) =>
+      one.kind === 'insert' &&
+      other.kind === 'update' &&
+      one.table !== other.table &&
+      mayReferTo(one, other) &&
+      !isLockedBy(one, other),
+  );
+  return pair === null ? null : describeChildBeforeParent(...pair);
+}
+
+/** The columns whose default is the time, from the migrations and SQL files of a service. */
+const findTimedColumns = oncePerObject(({ context: { workspace, service } }: PhpCode) =>
+  workspace
+    .files()
+    .filter((file) => /\.sql$|migration.*\.php$/i.test(file) && isInFolder(file, service.root))
+    .flatMap((file) => (workspace.read(file) ?? '').split(/\b(?:CREATE|ALTER) TABLE\s+(?:IF NOT EXISTS\s+)?/i).slice(1))
+    .flatMap((text) =>
+      [...text.matchAll(/(\w+)\W*\s(?:TIMESTAMP|SET\s)[^,;]*?\bDEFAULT\s+(?:now\(\)|CURRENT_TIMESTAMP)/gi)].map(
+        ([, column = '']) => ({ table: toTableKey(/(\w+)\W*\s/.exec(text)?.[1] ?? ''), column: toTableKey(column) }),
+      ),
+    ),
+);
+
+/** Doctrine inserts each mapped column, so a default applies only to one that the insert leaves out. */
+function takesTime(code: PhpCode, { entity, table, text }: RowChange): boolean {
+  const isOmitted = /\binsertable\W+false/.test(text);
+  if (SQL_TIME.test(text) && (entity === null || isOmitted)) return true;
+  const named = isOmitted ? '' : text.toLowerCase().replaceAll('_', '');
+  return findTimedColumns(code).some((each) => each.table === table && !named.includes(each.column));
+}
+
+/** At REPEATABLE READ, the default of MySQL, every read sees the database as the first one did. */
+function checkSnapshot(plan: ScopePlan): boolean {
+  const reads = plan.steps.filter(({ kind }) => kind === 'read');
+  const openings = plan.steps.flatMap(({ transactions }) => transactions);
+  const scopes = openings.filter(({ file, node }) => /^(?:dualPublish|storeOnly|handleOnce)$/.test(nameOf(file, node)));
+  // Only the outermost transaction can set the level that a scope inside it needs.
+  const needsLevel = ({ file, node }: Level): boolean =>
+    argumentsOf(node).some((each) => /^readCommitted\s*:\s*true/.test(sourceOf(file, each)));
+  const stale =
+    reads.find((step, at) => reads.slice(0, at + 1).some((earlier) => isNewlyJoined(earlier, step))) ??
+    scopes.find(needsLevel);
+  if (stale === undefined) return false;
+  const own = openings.find((opening) => !scopes.includes(opening));
+  if (own === undefined) plan.verdict.notes.add(READ_COMMITTED);
+  else askAbout(plan, toIsolationQuestion(describe(stale), describe(own)));
+  return true;
+}

@@ -1,0 +1,169 @@
+/** Which rows the flushes and statements of a trace add or lock, as far as their text tells. */
+import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
+import { shortName } from '../../../ir/php.js';
+import { toTableKey } from '../../engine/shared-transaction.js';
+import { ancestorsOf, argumentValues, contains, findAll, isLoop, nameOf, parametersOf } from '../source/nodes.js';
+import { classAround, type PhpClass } from '../source/project.js';
+import type { PhpCode } from './code.js';
+import { isEntity } from './entities.js';
+import { assignedProperty } from './entity-changes.js';
+import { mayPrecede, type Level, type Step } from './steps.js';
+import { assignedValues, classOf } from './types.js';
+
+export interface RowChange {
+  /** The statement, or the change to an entity. */
+  readonly source: Level;
+  /** The statement or flush that writes it. */
+  readonly step: Step;
+  readonly kind: 'insert' | 'update';
+  readonly table: string;
+  /** The expressions that choose its rows, in terms of the handler's variables. */
+  readonly keys: readonly string[];
+  readonly entity: PhpClass | null;
+  /** The statement with its SQL, or the entity's file. */
+  readonly text: string;
+}
+
+/** Stands in a key for a variable that each round of a loop changes. */
+export const VARYING = '$*';
+
+/** `pending`: the changes to entities that wait for a flush when the steps begin. */
+export function findRowChanges(code: PhpCode, steps: readonly Step[], pending: readonly Step[]): readonly RowChange[] {
+  const flushes = steps.filter(({ kind }) => kind === 'flush');
+  const flushOf = (change: Step): Step | undefined =>
+    flushes.find((flush) => flush.index > change.index && mayPrecede(change, flush)) ??
+    flushes.find((flush) => mayPrecede(change, flush));
+  return [
+    ...pending.map((change) => readEntityChange(code, change, flushes[0])),
+    ...steps.map((step) => (step.kind === 'change' ? readEntityChange(code, step, flushOf(step)) : null)),
+    ...steps.map((step) => (step.kind === 'statement' ? readStatement(step) : null)),
+  ]
+    .filter((change) => change !== null)
+    .toSorted((a, b) => a.step.index - b.step.index);
+}
+
+function readEntityChange(code: PhpCode, change: Step, step: Step | undefined): RowChange | null {
+  const property = assignedProperty(change.node);
+  const method = property === undefined ? nameOf(change.file, change.node) : '';
+  const isOnManager = /^(?:persist|remove)$/.test(method);
+  const node = isOnManager ? argumentValues(change.node)[0] : fieldOf(property ?? change.node, 'object');
+  if (step === undefined || node === undefined) return null;
+  const origins = originsOf({ ...change, node });
+  const origin = origins.at(-1) ?? change;
+  const key = expand(origin);
+  const isNew = /^(?:object_creation|scoped_call)_expression$/.test(origin.node.type);
+  const isLoaded = !isNew && (key.includes(VARYING) || /->(?:find|get|load)\w*\(/.test(key));
+  // Nobody else sees a new row, and `persist` of a loaded entity writes nothing.
+  if (method === 'persist' ? isLoaded : isNew) return null;
+  const entity = [...origins.map((each) => typeOf(code, each)), /([\w\\]+)::(?:class|\w+\()/.exec(key)?.[1]]
+    .map((name) => (name == null ? null : findEntity(code, name)))
+    .find((each) => each !== null);
+  if (entity === undefined) return null;
+  const { text } = entity.file;
+  const table = normalize(/\bTable\(\s*(?:name\s*[:=]\s*)?['"]([^'"]+)/.exec(text)?.[1] ?? entity.name);
+  const source = origins.findLast((each) => sourceOf(each.file, each.node) === '$this')?.frame.caller ?? change;
+  return { source, step, kind: method === 'persist' ? 'insert' : 'update', table, keys: [key], entity, text };
+}
+
+function typeOf({ project }: PhpCode, { file, node }: Level): string | null {
+  return sourceOf(file, node) === '$this'
+    ? (classAround({ file, node })?.name ?? null)
+    : classOf(project, { file, node });
+}
+
+function findEntity(code: PhpCode, name: string): PhpClass | null {
+  const exact = code.project.findClass(name);
+  const candidates = exact === null ? code.project.classesNamed(shortName(name)) : [exact];
+  return [...candidates, ...code.project.descendants(name)].find((each) => isEntity(code, each)) ?? null;
+}
+
+const WRITE =
+  /\b(INSERT(?:\s+IGNORE)?\s+INTO|UPDATE|DELETE\s+FROM)\s+([\w."`\\]+)|->(insert|update|delete)\(\s*['"]?([\w."`\\:]+)/i;
+
+function readStatement(step: Step): RowChange | null {
+  const { file, frame } = step;
+  const constant = (whole: string, name: string): string =>
+    new RegExp(`\\bconst\\s+(?:string\\s+)?${name}\\s*=\\s*([^;]+)`).exec(file.text)?.[1] ?? whole;
+  // A builder or a prepared statement may get its SQL in an earlier statement of the function.
+  const text = [expand(step), sourceOf(file, frame.fn)]
+    .map((each) => each.replace(/\b(?:self|static)::([A-Z_]+)\b/g, constant))
+    .find((each) => WRITE.test(each));
+  if (text === undefined) return null;
+  const [, sqlVerb, sqlTable, verb = sqlVerb ?? '', table = sqlTable ?? ''] = WRITE.exec(text) ?? [];
+  const kind = /^insert/i.test(verb) && !/\b(?:DO|KEY)\s+UPDATE\b/i.test(text) ? 'insert' : 'update';
+  const keys = criteriaOf(step, text).map((node) => expand({ ...step, node }));
+  return {
+    source: step,
+    step,
+    kind,
+    table: normalize(table),
+    keys: keys.filter((key) => key.includes('$')),
+    entity: null,
+    text,
+  };
+}
+
+/** Of `executeStatement('UPDATE … SET a = ? WHERE id = ?', [$a, $id])`, returns `$id`. In doubt, the whole call. */
+function criteriaOf({ file, node }: Level, text: string): readonly PhpNode[] {
+  const method = nameOf(file, node);
+  const list = argumentValues(node)[method === 'update' ? 2 : 1];
+  if (list?.type !== 'array_creation_expression') return [list ?? node];
+  const at = /^(?:update|delete)$/.test(method) ? -1 : text.search(/\bWHERE\b/i);
+  const skipped =
+    text
+      .slice(0, Math.max(at, 0))
+      .replace(/\?->|\?\?/g, '')
+      .split('?').length - 1;
+  return list.children.slice(skipped).flatMap(({ children: [name, value] }) => {
+    const isCriterion =
+      at < 0 || value === undefined || text.includes(`:${sourceOf(file, name).replace(/\W/g, '')}`, at);
+    return isCriterion ? (value ?? name ?? []) : [];
+  });
+}
+
+function normalize(name: string): string {
+  return toTableKey(
+    name
+      .replace(/::class$/, '')
+      .match(/\w+/g)
+      ?.at(-1) ?? '',
+  );
+}
+
+const MAXIMUM_DEPTH = 6;
+
+/** Returns an expression and what it stands for: a variable's only value, a parameter's argument, the object of `$this`. */
+function originsOf(level: Level, depth = 0): readonly Level[] {
+  const { file, node, frame } = level;
+  if (node.type !== 'variable_name' || depth > MAXIMUM_DEPTH) return [level];
+  const name = sourceOf(file, node);
+  const [value, second] = assignedValues(level);
+  if (value !== undefined && second === undefined && !contains(value, node))
+    return [level, ...originsOf({ ...level, node: value }, depth + 1)];
+  const { caller } = frame;
+  if (caller === null) return [level];
+  const position = parametersOf(frame.fn).findIndex((each) => nameOf(file, each) === name);
+  const given = name === '$this' ? fieldOf(caller.node, 'object') : argumentValues(caller.node)[position];
+  return given === undefined ? [level] : [level, ...originsOf({ ...caller, node: given }, depth + 1)];
+}
+
+/** Returns the text of an expression with each variable replaced by its origin. */
+function expand(level: Level, depth = 0): string {
+  const origin = originsOf(level).at(-1) ?? level;
+  const { file, node } = origin;
+  if (node.type === 'variable_name') return isLoopVariable(origin) ? VARYING : sourceOf(file, node);
+  if (depth > 2) return sourceOf(file, node);
+  return findAll([node], ({ type }) => type === 'variable_name').reduceRight(
+    (text, each) =>
+      text.slice(0, each.start - node.start) +
+      expand({ ...origin, node: each }, depth + 1) +
+      text.slice(each.end - node.start),
+    sourceOf(file, node),
+  );
+}
+
+function isLoopVariable({ file, node, frame }: Level): boolean {
+  const name = `\\${sourceOf(file, node)}\\b`;
+  const changes = new RegExp(`\\bas\\s[^)]*${name}|(?:\\+\\+|--)${name}|${name}\\s*(?:\\+\\+|--|[-+]?=(?![=>]))`);
+  return ancestorsOf(node, frame.fn).some((each) => isLoop(each) && changes.test(sourceOf(file, each)));
+}
