@@ -433,6 +433,7 @@ function candidateOf(state: InterpreterState, given: FunctionValue): Candidate |
 
 /** The functions of a file, as each class has them. */
 function valuesIn(state: InterpreterState, { file, functions }: FileFacts): readonly FunctionValue[] {
+  if (state.isScopeRuntime(file)) return [];
   return functions
     .filter(
       (fact) => fact.hasBody && (fact.parent === null || fact.classId !== null) && state.slice?.has(fact) !== false,

@@ -22,6 +22,10 @@ const GENERATED = [
   { file: 'legacy-send', name: 'noteSend', kind: 'note-send' },
 ] as const;
 
+/** The generated files behind the scopes. The analysis has a model of what they do, and they hold no handler. */
+const SCOPE_RUNTIME =
+  /^(?:enlist|capture|scope|scope-transaction|driver|driver-types|legacy-send|send-notes|buses\/[\w-]+)\.[jt]s$/;
+
 interface Project {
   readonly program: Program;
   readonly config: Config;
@@ -37,7 +41,7 @@ export function specialFunctions({
   config,
   outboxes,
   isDependency,
-}: Project): Pick<InterpreterState, 'special' | 'specialExternal'> {
+}: Project): Pick<InterpreterState, 'special' | 'specialExternal' | 'isScopeRuntime'> {
   const byFile = new Map<string, Map<string, SpecialFunction>>();
   const inFile = (file: string): Map<string, SpecialFunction> => getOrMake(byFile, file, () => new Map());
   for (const outbox of outboxes) {
@@ -62,7 +66,13 @@ export function specialFunctions({
     })),
   );
   config.writers.forEach((wrapper, index) => add(wrapper, `writers[${index}]`, (name) => ({ kind: 'write', name })));
+  // A folder of the project's own may have the outbox's name, and some of its file names.
+  const withScopes = outboxes.filter((outbox) =>
+    ['ts', 'js'].some((extension) => program.files.has(posix.join(outbox, `enlist.${extension}`))),
+  );
   return {
+    isScopeRuntime: (file) =>
+      withScopes.some((outbox) => file.startsWith(`${outbox}/`) && SCOPE_RUNTIME.test(file.slice(outbox.length + 1))),
     special: (file, name) => byFile.get(file)?.get(name),
     specialExternal: (module, name) => byModule.get(`${module}#${name}`),
   };

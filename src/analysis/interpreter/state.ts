@@ -47,6 +47,8 @@ export interface Project {
   readonly disabledHeuristics: DisabledHeuristics;
   /** Whether a file is part of the generated outbox. */
   readonly isGenerated: (file: string) => boolean;
+  /** Whether a file only implements the generated scopes. Its functions are interpreted only when they are called. */
+  readonly isScopeRuntime: (file: string) => boolean;
   readonly special: (file: string, name: string) => SpecialFunction | undefined;
   readonly specialExternal: (module: string, name: string) => SpecialFunction | undefined;
   /** Returns the folder of the package that a file belongs to. */
