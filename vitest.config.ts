@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { defineConfig, type Plugin } from 'vitest/config';
+import { SlowestFirst } from './test/slowest-first.js';
 
 const keeper = 'test/services/setup.ts';
 
@@ -21,15 +22,28 @@ const fromBuild: Plugin = {
 };
 const server = { deps: { external: [/[\\/]dist[\\/](?:src|codemods)[\\/]/] } };
 
+/**
+ * Every core is busy, so V8's helper threads only take time from other tests, and a larger young generation collects less
+ * often. Node refuses a flag that its V8 has renamed, so later versions get none.
+ */
+const execArgv =
+  Number.parseInt(process.versions.node) <= 22
+    ? ['--min-semi-space-size=64', '--max-semi-space-size=64', '--no-turbo-inlining', '--single-threaded-gc']
+    : [];
+
 /** The suites of `npm test`, `npm run test:services` and `npm run test:long`; see docs/development.md. */
 export default defineConfig({
   test: {
+    sequence: { sequencer: SlowestFirst },
     projects: [
       {
         plugins: [fromBuild],
         test: {
           name: 'core',
           server,
+          execArgv,
+          isolate: false,
+          setupFiles: ['test/fresh-modules.ts'],
           // Vitest's default leaves one core free, which on two cores is half of the machine.
           maxWorkers: '100%',
           testTimeout: 60_000,
@@ -45,6 +59,7 @@ export default defineConfig({
         test: {
           name,
           server,
+          execArgv,
           // These tests often wait for a server, so three at once suit two cores.
           maxWorkers: 3,
           sequence: { groupOrder: 1 },

@@ -1,6 +1,6 @@
 import { mkdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { expect, test, vi } from 'vitest';
+import { afterAll, expect, test, vi } from 'vitest';
 import { analyse } from '../../src/analysis/analyse.js';
 import { runCommandLine as main } from '../../src/cli/main.js';
 import { temporaryProject } from '../project.js';
@@ -10,6 +10,11 @@ import { orderProject, subscriberSource } from './project.js';
 vi.mock(import('../../src/analysis/analyse.js'), async (original) => {
   const actual = await original();
   return { ...actual, analyse: vi.fn(actual.analyse) };
+});
+
+// A mock would outlive this file in the shared worker.
+afterAll(() => {
+  vi.doUnmock('../../src/analysis/analyse.js');
 });
 
 const service = 'src/order.service.ts';

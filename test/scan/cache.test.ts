@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { globSync } from 'tinyglobby';
-import { beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { analyse } from '../../src/analysis/analyse.js';
 import type { FileFacts } from '../../src/ir/facts.js';
 import { analyseProgram } from '../../src/analysis/findings/analyse-program.js';
@@ -28,6 +28,12 @@ const changed = 'services/orders/src/orders/orders.service.ts';
 vi.mock(import('../../src/analysis/findings/analyse-program.js'), async (original) => {
   const actual = await original();
   return { ...actual, analyseProgram: vi.fn(actual.analyseProgram) };
+});
+
+// A mock would outlive this file in the shared worker.
+afterAll(() => {
+  vi.doUnmock('../../src/frontends/typescript/facts.js');
+  vi.doUnmock('../../src/analysis/findings/analyse-program.js');
 });
 
 /** A cache in memory, as a project on disk has one. */

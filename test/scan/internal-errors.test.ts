@@ -1,4 +1,4 @@
-import { expect, it, vi } from 'vitest';
+import { afterAll, expect, it, vi } from 'vitest';
 import { analyse } from '../../src/analysis/analyse.js';
 import type * as namedCalls from '../../src/analysis/run/named-calls.js';
 import type * as unitOfWork from '../../src/analysis/effects/unit-of-work.js';
@@ -25,6 +25,12 @@ vi.mock('../../src/analysis/models/orm/unit-of-work.js', async (importOriginal) 
     return original.flushedBehind(machine, nodes);
   };
   return { ...original, flushedBehind };
+});
+
+// A mock would outlive this file in the shared worker.
+afterAll(() => {
+  vi.doUnmock('../../src/analysis/interpreter/named-calls.js');
+  vi.doUnmock('../../src/analysis/models/orm/unit-of-work.js');
 });
 
 function scan(...lines: readonly string[]): ScanResult {

@@ -1,0 +1,5 @@
+import { vi } from 'vitest';
+
+// The core tests share their workers, so that the build and the compiler load once. This runs before each test file, which
+// then gets its own copies of the test helpers, with their state and their `afterAll`.
+vi.resetModules();
