@@ -5,6 +5,7 @@ import { promisify } from 'node:util';
 import { describe, expect, it, vi } from 'vitest';
 import { runMigration } from '../../src/cli/migration/index.js';
 import { temporaryProject } from '../project.js';
+import { compile } from '../templates/problems.js';
 import { isMysql } from '../../src/schema/tables.js';
 import { isHere, keepsApart, target, type Dialect, type Target } from './target.js';
 
@@ -45,7 +46,7 @@ describe.each(variants)('migrations of $typeorm on $dialect, in $language', (var
           ),
         ).toBe(0);
       }
-      if (variant.language === 'TypeScript') await compile(root);
+      if (variant.language === 'TypeScript') compile(root);
       const there = ['outbox', 'inbox'];
       expect(await driveTypeorm(root, at, ['up', 'tables', 'down', 'down', 'tables', 'up', 'tables', 'diff'])).toEqual([
         there,
@@ -144,14 +145,6 @@ function linkDependencies(root: string, { typeorm }: Variant): void {
   ] as const) {
     symlinkSync(path.resolve('node_modules', installed ?? ''), path.join(root, 'node_modules', name ?? ''));
   }
-}
-
-async function compile(root: string): Promise<void> {
-  await run(process.execPath, [path.resolve('node_modules/typescript/bin/tsc'), '-p', '.'], { cwd: root }).catch(
-    (error: { stdout?: string }) => {
-      throw new Error(`the generated code does not compile: ${error.stdout ?? ''}`);
-    },
-  );
 }
 
 async function driveTypeorm(

@@ -10,6 +10,7 @@ import { withConnection } from '../../src/schema/connection.js';
 import { createStatements } from '../../src/schema/create.js';
 import { defaultTables, outboxTable } from '../../src/schema/tables.js';
 import { temporaryProject } from '../project.js';
+import { compile } from '../templates/problems.js';
 import { freshDatabase } from './service.js';
 
 const run = promisify(execFile);
@@ -77,7 +78,7 @@ describe.skipIf(!database.available).each(variants)('generated migrations, with 
         ),
       ).toBe(0);
     }
-    await compile(root);
+    compile(root);
     const typeorm = (...args: string[]): Promise<string> => runTypeorm(root, url, args);
 
     await typeorm('migration:run');
@@ -123,7 +124,7 @@ describe.skipIf(!database.available).each(['typeorm', 'typeorm-1'] as const)(
           clock,
         ),
       ).toBe(0);
-      await compile(root);
+      compile(root);
       await runTypeorm(root, url, ['migration:run', '--transaction', 'each']);
       expect(await rules()).toEqual([]);
       await runTypeorm(root, url, ['migration:revert', '--transaction', 'none']);
@@ -146,7 +147,7 @@ describe.skipIf(!database.available)('the proof itself', () => {
     const root = temporaryProject(projectFiles(variant));
     linkDependencies(root, variant);
     await runMigration({ cwd: root, table: 'outbox', write: true, quiet: true, format: 'json' }, clock);
-    await compile(root);
+    compile(root);
     await runTypeorm(root, url, ['migration:run']);
     await withConnection(url, (connection) => connection.execute('CREATE INDEX by_hand ON outbox (message_type)'));
     await expect(
@@ -215,14 +216,6 @@ function linkDependencies(root: string, { typeorm }: Variant): void {
   ] as const) {
     symlinkSync(path.resolve('node_modules', target), path.join(root, 'node_modules', name));
   }
-}
-
-async function compile(root: string): Promise<void> {
-  await run(process.execPath, [path.resolve('node_modules/typescript/bin/tsc'), '-p', '.'], { cwd: root }).catch(
-    (error: { stdout?: string }) => {
-      throw new Error(`the generated code does not compile: ${error.stdout ?? ''}`);
-    },
-  );
 }
 
 async function runTypeorm(root: string, url: string, args: readonly string[]): Promise<string> {

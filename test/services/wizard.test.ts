@@ -3,7 +3,7 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { createRepository, valueOf } from '../cli/repository.js';
-import { outboxify } from '../cli/run.js';
+import { outboxify } from '../cli/in-process.js';
 import { orderProject, safeProject } from '../cli/project.js';
 import { temporaryProject } from '../project.js';
 import { hasTerminal, keys, onTerminal } from '../wizard/terminal.js';

@@ -19,16 +19,28 @@ function hostFor(options: ts.CompilerOptions): ts.CompilerHost {
 
 /** What the compiler has against a project, by its tsconfig.json. */
 export function problemsOf(root: string): string[] {
+  return check(root).problems;
+}
+
+/** Does what `tsc -p` does, without loading the compiler and the typings for each project. */
+export function compile(root: string): void {
+  const { program, problems } = check(root);
+  if (problems.length > 0) throw new Error(`the generated code does not compile:\n${problems.join('\n')}`);
+  program.emit();
+}
+
+function check(root: string): { program: ts.Program; problems: string[] } {
   const { config } = ts.readConfigFile(path.join(root, 'tsconfig.json'), ts.sys.readFile) as { config: unknown };
   const { options, fileNames, errors } = ts.parseJsonConfigFileContent(config, ts.sys, root);
   const program = ts.createProgram(fileNames, options, hostFor(options));
-  return [...errors, ...ts.getPreEmitDiagnostics(program)].map((problem) => {
+  const problems = [...errors, ...ts.getPreEmitDiagnostics(program)].map((problem) => {
     const line =
       problem.file && problem.start !== undefined
         ? problem.file.getLineAndCharacterOfPosition(problem.start).line + 1
         : 0;
     return `${path.basename(problem.file?.fileName ?? '')}:${line} ${ts.flattenDiagnosticMessageText(problem.messageText, '\n')}`;
   });
+  return { program, problems };
 }
 
 /** As strict as the compiler can be with what people use. */
