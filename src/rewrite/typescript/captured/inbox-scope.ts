@@ -15,6 +15,7 @@ import { askAboutEffect, markIdempotent } from './inbox/idempotent.js';
 import { findDelivery } from './inbox/message.js';
 import { markOtherWrites } from './inbox/other-database.js';
 import { checkRetries } from '../rules/retries.js';
+import { checkSwallowedWork } from '../rules/swallowed-work.js';
 import { findVaryingPart } from './inbox/subscriptions.js';
 import { findWork, isWork } from './inbox/work.js';
 import { renderOptions, planTransaction, renderNeeds } from './options.js';
@@ -126,6 +127,7 @@ function plan(subscriber: Subscriber, context: CodemodContext): CodemodResult {
       ],
     );
   checkRetries(state);
+  checkSwallowedWork(state);
   markOtherWrites(state, otherWrites, effect !== null);
   const onDuplicate = checkAcknowledgements(state, subscriber);
   const { modes, deferred } = capturePublishes(state);

@@ -9,7 +9,7 @@ import {
   type FunctionNode,
 } from '../../../editing/ast.js';
 import { parse, type EditSet } from '../../../editing/edits.js';
-import { assignedNames, declaredNames } from '../../../editing/scope.js';
+import { assignedNames, declaredNames, findVariable } from '../../../editing/scope.js';
 import { indentAt, type TextStyle } from '../../../editing/style.js';
 import { covers, identifiersIn, type StatementSpan } from '../trace/span.js';
 import { describe, fileOf, rangeOf } from '../trace/trace.js';
@@ -51,7 +51,7 @@ export function checkMovable(span: StatementSpan, verdict: Verdict, canMakeAsync
       `${describe(node)} is declared between the write and the publish, and used outside. Declare it before the write.`,
     );
   const early = identifiersIn(span.list).find(
-    ({ text, end }) => end <= statements[0].pos && statements.flatMap(declaredNames).includes(text),
+    (name) => name.end <= statements[0].pos && covers(span, findVariable(name, name.text) ?? name),
   );
   if (early !== undefined && ts.findAncestor(early, ts.isFunctionLike) !== fn)
     verdict.refuse(

@@ -3,6 +3,7 @@ import { enclosingFunction, findIn, isAsync, isInside } from '../../../editing/a
 import { assignedNames, findVariable } from '../../../editing/scope.js';
 import { methodOf } from '../trace/external-calls.js';
 import { flowOf, type Flow } from '../trace/flow.js';
+import { checkEvictions } from './evictions.js';
 import { handlerQuestionId, writesBefore, type PlanState, type SendMode } from './plan-state.js';
 import { isUndoneWith, skipsPublish } from './query-rules.js';
 import { findSharedChanges, markMessage, releaseMessage } from './shared-state.js';
@@ -43,6 +44,7 @@ const INSIDE = {
 export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>): void {
   const { steps, verdict } = state;
   const marks = checkSharedState(state);
+  checkEvictions(state);
   for (const [index, step] of steps.entries()) {
     if (step.kind === 'external' && step.role === 'queue' && !isInCatch(step))
       verdict.refuse(

@@ -2,7 +2,7 @@ import { ts } from '../../../core/typescript.js';
 import { isAsync, isInside } from '../../../editing/ast.js';
 import { methodOf } from './external-calls.js';
 import { ancestorsOf, levelsOf, type Frame, type Level } from './trace.js';
-import { alwaysFails, isTail, useOf, type Use } from './uses.js';
+import { alwaysFails, hasExit, isTail, useOf, type Use } from './uses.js';
 
 export interface Detached extends Level {
   readonly callback?: ts.Node;
@@ -80,8 +80,10 @@ function kindIn(frame: Frame, use: Use): Use['kind'] {
 function swallowingTries(level: Level): readonly Level[] {
   return ancestorsOf(level)
     .filter(ts.isTryStatement)
+    .filter(({ tryBlock }) => isInside(level.node, tryBlock))
     .filter(
-      ({ tryBlock, catchClause }) => isInside(level.node, tryBlock) && catchClause && !alwaysFails(catchClause.block),
+      ({ catchClause, finallyBlock }) =>
+        (catchClause && !alwaysFails(catchClause.block)) || (finallyBlock && hasExit(finallyBlock)),
     )
     .map((node) => ({ frame: level.frame, node }));
 }

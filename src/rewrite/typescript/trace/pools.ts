@@ -20,7 +20,7 @@ export const findPools = oncePerService((code, orm: OrmRewriter): readonly strin
       const source = code.project.source(file);
       if (source === null) return [file];
       const node = nodeAt(source, start);
-      if (isRepeat(node)) return [];
+      if (isRepeat(node) || isOfNestModule(code, node)) return [];
       return orm.clientClass === undefined && countRuns(code, node) > 1 ? [file, file] : [file];
     });
   const constructed = orm.clientClass === undefined ? [] : findClients(code, orm.clientClass);
@@ -41,6 +41,22 @@ function findsRepeats(code: Code): (node: ts.Node) => boolean {
     firstFiles.set(made.getText(), first);
     return first !== fileOf(made);
   };
+}
+
+/** Beside Nest's module, a `new DataSource` is that module's own, or the migration tool's if it is the only one and nothing starts it. */
+function isOfNestModule(code: Code, node: ts.Node): boolean {
+  const isModule = (each: ts.Node): boolean =>
+    ts.isCallExpression(each) && each.expression.getText().startsWith('TypeOrmModule.forRoot');
+  const countOutside = (callee: RegExp): number =>
+    findInSources(code, callee, ts.isCallOrNewExpression).filter(
+      (each) =>
+        new RegExp(`${callee.source}$`).test(each.expression.getText()) &&
+        ts.findAncestor(each, isModule) === undefined,
+    ).length;
+  if (!node.getText().startsWith('new DataSource(')) return false;
+  if (ts.findAncestor(node, isModule) !== undefined) return true;
+  const hasModule = sourcesOf(code).some(({ text }) => text.includes('TypeOrmModule.forRoot'));
+  return hasModule && countOutside(/(?<![.\w])DataSource\b/) === 1 && countOutside(/\.initialize\b/) === 0;
 }
 
 function readsVariable(node: ts.Node): boolean {
