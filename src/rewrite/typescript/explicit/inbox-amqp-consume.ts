@@ -1,11 +1,12 @@
 import { ts } from '../../../core/typescript.js';
-import { lineOf, unwrap, walk } from '../../../editing/ast.js';
+import { lineOf, statementOf, unwrap } from '../../../editing/ast.js';
 import type { SubscriberCodemod } from '../../engine/codemod.js';
 import { planSubscriber } from './inbox/inbox.js';
-import { mentionsHandle } from './handler/join.js';
+import { mentionsHandle } from './handler/calls.js';
 import { guarded, refuse } from '../../engine/refusal.js';
 import { freeName, takenNames } from '../../../editing/scope.js';
 import type { Delivery, SubscriberCode } from './inbox/subscriber.js';
+import { describe } from '../trace/trace.js';
 
 /** Puts the callback of amqplib's `consume` behind the inbox. */
 export const inboxAmqpConsume = {
@@ -34,16 +35,9 @@ function readDelivery(code: SubscriberCode): Delivery {
 
 /** The body of the message: what `JSON.parse(msg.content.toString())` gives. */
 function readBody(code: SubscriberCode, raw: string, at: string): Pick<Delivery, 'message' | 'declaration' | 'inline'> {
-  const found: ts.CallExpression[] = [];
-  walk(code.body, (node) => {
-    if (
-      ts.isCallExpression(node) &&
-      node.expression.getText() === 'JSON.parse' &&
-      node.arguments[0] !== undefined &&
-      mentionsHandle(node.arguments[0], raw)
-    )
-      found.push(node);
-  });
+  const found = code.calls
+    .map(({ node }) => node)
+    .filter((node) => node.expression.getText() === 'JSON.parse' && mentionsHandle(node, raw));
   const [call] = found;
   if (call === undefined || found.length > 1) {
     refuse(
@@ -51,41 +45,18 @@ function readBody(code: SubscriberCode, raw: string, at: string): Pick<Delivery,
       `'${code.name}' (${at}) ${call === undefined ? `does not read its message with 'JSON.parse(${raw}.content.toString())'` : 'reads its message several times'}, so it can not be told where its eventId is. Read it once, in that way, at the top of the callback.`,
     );
   }
-  let value: ts.Expression = call;
-  while (
-    ts.isAsExpression(value.parent) ||
-    ts.isParenthesizedExpression(value.parent) ||
-    ts.isSatisfiesExpression(value.parent)
-  )
-    value = value.parent;
+  const value = ts.findAncestor(
+    call,
+    ({ parent }) => !ts.isExpression(parent) || unwrap(parent) !== call,
+  ) as ts.Expression;
   const { parent } = value;
-  const place = `${code.file}:${lineOf(call)}`;
-  if (ts.isVariableDeclaration(parent)) {
-    if (!ts.isIdentifier(parent.name))
-      refuse(
-        'message-part',
-        `The message is taken apart where it is read (${place}). Give the whole of it a name first.`,
-      );
-    return { message: parent.name.text, declaration: statementOf(parent), inline: null };
-  }
-  if (
-    ts.isBinaryExpression(parent) &&
-    parent.operatorToken.kind === ts.SyntaxKind.EqualsToken &&
-    ts.isIdentifier(parent.left)
-  )
-    return { message: parent.left.text, declaration: statementOf(parent), inline: null };
-  if (ts.isPropertyAccessExpression(parent))
-    refuse(
-      'message-part',
-      `Only a part of the message is kept where it is read (${place}). Give the whole of it a name first.`,
-    );
+  const isAssigned = ts.isBinaryExpression(parent) && parent.operatorToken.kind === ts.SyntaxKind.EqualsToken;
+  const target = ts.isVariableDeclaration(parent) ? parent.name : isAssigned ? parent.left : null;
+  if (target !== null && ts.isIdentifier(target))
+    return { message: target.text, declaration: statementOf(parent)?.statement ?? null, inline: null };
+  if (target !== null || ts.isPropertyAccessExpression(parent))
+    refuse('message-part', `${describe(parent)} keeps only parts of the message. Give the whole of it a name first.`);
   return { message: freeName(['message', 'event', 'body'], takenNames(code.fn)), declaration: null, inline: value };
-}
-
-function statementOf(node: ts.Node): ts.Statement {
-  let inner = node;
-  while (!ts.isVariableStatement(inner) && !ts.isExpressionStatement(inner)) inner = inner.parent;
-  return inner;
 }
 
 /** With `noAck` the broker forgets a message when it hands it out: the inbox keeps out copies, and can not bring one back. */

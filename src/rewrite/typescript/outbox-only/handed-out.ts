@@ -1,7 +1,7 @@
 import { ts } from '../../../core/typescript.js';
 import { hasEffect, unwrap, walk, type FunctionNode } from '../../../editing/ast.js';
-import type { EditSet } from '../../../editing/edits.js';
-import { lineRange, range } from '../explicit/handler/join.js';
+import { type EditSet, linesAround } from '../../../editing/edits.js';
+import { rangeOf } from '../trace/trace.js';
 import { findVariable, isReference } from '../../../editing/scope.js';
 
 /** Events that were handed out of their transaction for legacy publishes that go. */
@@ -109,8 +109,8 @@ function narrow(edits: EditSet, file: string, holder: ts.VariableDeclaration, na
     return;
   }
   const one = kept.length === 1 && returned.length === 1 && kept[0] === returned[0] && /^[\w$]+$/.test(kept[0] ?? '');
-  edits.replace(file, range(holder.name), one ? (kept[0] ?? '') : `{ ${kept.join(', ')} }`);
-  edits.replace(file, range(last.expression), one ? (returned[0] ?? '') : `{ ${returned.join(', ')} }`);
+  edits.replace(file, rangeOf(holder.name), one ? (kept[0] ?? '') : `{ ${kept.join(', ')} }`);
+  edits.replace(file, rangeOf(last.expression), one ? (returned[0] ?? '') : `{ ${returned.join(', ')} }`);
 }
 
 /** `const order = await orders.save(…);` in the transaction, which was only handed out: its value is not kept any more. */
@@ -149,7 +149,7 @@ function dropResult(
   )
     return;
   edits.replace(file, { start: statement.getStart(), end: initializer.getStart() }, '');
-  edits.replace(file, lineRange(edits.open(file).text, last), '');
+  edits.replace(file, linesAround(edits.open(file).text, rangeOf(last)), '');
   walk(last.parent, (node) => {
     if (ts.isReturnStatement(node) && node.expression?.kind === ts.SyntaxKind.NullKeyword)
       edits.replace(file, { start: node.getStart() + 'return'.length, end: node.expression.getEnd() }, '');
@@ -184,7 +184,7 @@ function keepInside(
     mentions(fn, holder.name.getText(), [...gone, assignment.parent.parent])
   )
     return;
-  edits.replace(file, lineRange(edits.open(file).text, statement), '');
+  edits.replace(file, linesAround(edits.open(file).text, rangeOf(statement)), '');
   edits.insert(file, assignment.getStart(), 'const ');
 }
 

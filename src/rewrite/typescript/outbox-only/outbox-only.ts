@@ -5,10 +5,10 @@ import type { Finding } from '../../../core/finding.js';
 import { findCall, findFunction, findNode, walk, type FunctionNode } from '../../../editing/ast.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../../engine/codemod.js';
 import { findStages, toOutboxOnly } from '../captured/stages.js';
-import { EditSet } from '../../../editing/edits.js';
-import { uniqueBy } from '../explicit/handler/handler.js';
+import { EditSet, linesAround } from '../../../editing/edits.js';
+import { callSite } from '../explicit/handler/handler.js';
 import { finishEdits } from '../../../editing/imports.js';
-import { lineRange } from '../explicit/handler/join.js';
+import { rangeOf } from '../trace/trace.js';
 import { iteratedVariables, statementOfPublish, withEmptiedStatements } from './emptied.js';
 import { helpWithTests } from './publish-tests.js';
 import { removeHandedOut } from './handed-out.js';
@@ -45,15 +45,15 @@ function removePublishes(findings: HandlerFindings, context: CodemodContext): Co
       'publish-not-found',
       `The function '${handler.name}' (${handler.file}:${handler.line}) could not be found again.`,
     );
-  const publishes = uniqueBy(findings, ({ publish }) => `${(publish.path[0]?.span ?? publish.span).start}`).map(
-    (finding) => readLegacyPublish(source, finding, context),
-  );
+  const publishes = findings
+    .filter((finding, index) => findings.map(callSite).indexOf(callSite(finding)) === index)
+    .map((finding) => readLegacyPublish(source, finding, context));
   const gone = withEmptiedStatements(
     handler.file,
     fn,
     publishes.map(({ statement }) => statement),
   );
-  for (const statement of gone) edits.replace(handler.file, lineRange(text, statement), '');
+  for (const statement of gone) edits.replace(handler.file, linesAround(text, rangeOf(statement)), '');
   for (const { statement, event } of publishes)
     if (event !== null) keepType(edits, handler.file, fn, statement, event.text);
   removeSendNotes(edits, handler.file, fn);

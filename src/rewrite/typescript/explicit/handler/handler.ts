@@ -1,31 +1,28 @@
-import { guardOneDestination } from '../message/destination.js';
-import { ts } from '../../../../core/typescript.js';
-import { findCall, findFunction, isAsync, lineOf, type FunctionNode } from '../../../../editing/ast.js';
+import type { ts } from '../../../../core/typescript.js';
+import { findCall, findFunction, isAsync, isInside, type FunctionNode } from '../../../../editing/ast.js';
 import type { Finding, Write } from '../../../../core/finding.js';
+import { groupBy } from '../../../../core/group.js';
+import type { CodemodResult } from '../../../../core/outcome.js';
+import type { Span } from '../../../../core/place.js';
 import type { CodemodContext, HandlerFindings } from '../../../engine/codemod.js';
 import { EditSet } from '../../../../editing/edits.js';
-import {
-  eventName,
-  aggregateOf,
-  routeEntry,
-  type Aggregate,
-  type AggregateSource,
-  type EventName,
-} from '../message/event.js';
-import { specifierOf } from '../../../../editing/imports.js';
-import { guardUnchangedBehind } from './later-change.js';
-import { guardOneDataSource } from '../transaction/owner.js';
+import { finishEdits, specifierOf } from '../../../../editing/imports.js';
 import { projectOf } from '../../../../editing/project.js';
+import { freeName, takenNames } from '../../../../editing/scope.js';
+import { isJavaScript } from '../../../engine/languages.js';
+import { refuse } from '../../../engine/refusal.js';
+import { findConnections } from '../../captured/broker-connections.js';
+import { isRewritable } from '../../stacks/supported.js';
+import { Code } from '../../trace/code.js';
+import { calledBy } from '../../trace/origins.js';
+import { describe } from '../../trace/trace.js';
+import type { Subject } from '../judge.js';
+import { guardOneDestination } from '../message/destination.js';
+import { eventName, aggregateOf, routeEntry, type Aggregate, type EventName } from '../message/event.js';
 import { planSendNote, type SendNote } from '../message/note-send.js';
 import { readPublish, type PublishSite, type ReadPublishOptions } from '../message/publish.js';
-import { refuse } from '../../../engine/refusal.js';
-import { addRoutes, type NewRoute } from '../routes.js';
-import { findConnections } from '../../captured/broker-connections.js';
-import { Code } from '../../trace/code.js';
-import { describe } from '../../trace/trace.js';
-import { freeName, takenNames } from '../../../../editing/scope.js';
-import { isRewritable } from '../../stacks/supported.js';
-import { isJavaScript } from '../../../engine/languages.js';
+import { guardUnchangedBehind } from '../message/stability.js';
+import { addRoutes } from '../routes.js';
 
 /** A call in the handler that leads to a write. */
 export interface HandlerWrite {
@@ -34,11 +31,8 @@ export interface HandlerWrite {
 }
 
 /** A handler as the codemods see it, after the guards that all of them share. */
-export interface HandlerCode {
+export interface HandlerCode extends Subject {
   readonly edits: EditSet;
-  readonly file: string;
-  readonly name: string;
-  readonly fn: FunctionNode;
   readonly writes: readonly [HandlerWrite, ...HandlerWrite[]];
   readonly publishes: readonly [PublishSite, ...PublishSite[]];
 }
@@ -46,60 +40,81 @@ export interface HandlerCode {
 export function readHandler(
   findings: HandlerFindings,
   context: CodemodContext,
-  allowed: ReadPublishOptions = { inTransactionCallback: false, messageBefore: false, conditional: false },
+  allowed: ReadPublishOptions = {},
 ): HandlerCode {
   const [{ handler }] = findings;
-  guardCodemod(findings);
-  guardOutbox(context);
-  guardTypeOrm(context);
-  guardOneDataSource(findings, context);
-  const edits = new EditSet(context.workspace, context.analysis);
   const { file, name } = handler;
-  const fn = findFunction(edits.open(file).source, handler.span);
-  if (fn === null || fn.body === undefined)
-    refuse('publish-not-found', `The function '${name}' (${file}:${handler.line}) could not be found again.`);
-  if ((ts.isMethodDeclaration(fn) || ts.isFunctionDeclaration(fn)) && fn.asteriskToken !== undefined)
+  guardCodemod(findings, context);
+  const edits = new EditSet(context.workspace, context.analysis);
+  const fn = readFunction(edits, handler, context);
+  const [write, ...otherWrites] = handlerWrites(findings, fn);
+  guardOneConnection(findings, context);
+  // Findings go by where the publish is: through a helper, that may be another order.
+  const [first, ...rest] = [...groupBy(findings, callSite).values()]
+    .map((group) => readPublish(fn, onlyPublish(group), context, allowed))
+    .sort((a, b) => a.call.getStart() - b.call.getStart());
+  if (first === undefined || write === undefined)
+    refuse('publish-not-found', `Write or publish of '${name}' (${file}:${handler.line}) could not be found again.`);
+  const publishes = [first, ...rest] as const;
+  if (new Set(publishes.map(({ message }) => message.node)).size < publishes.length)
     refuse(
-      'generator',
-      `'${name}' (${file}:${handler.line}) is a generator: its caller decides when the next statement runs.`,
+      'several-publishes',
+      `Two publishes of '${name}' send the same message, and each needs an event of its own. Write the message out in each.`,
     );
+  return { kind: 'handler', edits, file, name, fn, findings, context, writes: [write, ...otherWrites], publishes };
+}
+
+/** Finds the function of a handler or subscriber again. It has to be able to await a transaction of TypeORM. */
+export function readFunction(
+  edits: EditSet,
+  {
+    name,
+    file,
+    line,
+    span,
+  }: { readonly name: string; readonly file: string; readonly line: number; readonly span: Span },
+  { workspace, service }: CodemodContext,
+): FunctionNode {
+  const named = `'${name}' (${file}:${line})`;
+  const version = projectOf(workspace).dependency(service.root, 'typeorm');
+  if (version !== null && /^[\^~]?0\.[12]\./.test(version))
+    refuse(
+      'typeorm-too-old',
+      `'${service.root}' uses TypeORM '${version}'; the rewrite needs 'manager.withRepository', which came with 0.3.`,
+    );
+  const fn = findFunction(edits.open(file).source, span);
+  if (fn?.body === undefined) refuse('publish-not-found', `The function ${named} could not be found again.`);
+  if (fn.asteriskToken !== undefined)
+    refuse('generator', `${named} is a generator: its caller decides when the next statement runs.`);
   if (!isAsync(fn))
     refuse(
       'not-async',
-      `'${name}' (${file}:${handler.line}) is not async, so it can not await a transaction. Make it async, with an 'await' before each write.`,
+      `${named} is not async, so it can not await a transaction. Make it async, with an 'await' before each write.`,
     );
-  const writes = handlerWrites(edits, findings, fn);
-  guardOneEach(findings);
-  guardOneConnection(findings, context);
-  // Findings go by where the publish is: through a helper, that may be another order.
-  const [first, ...rest] = uniqueBy(findings, callSite)
-    .map((finding) => readPublish(edits, fn, finding, context, allowed))
-    .sort((a, b) => a.call.getStart() - b.call.getStart());
-  const [write, ...otherWrites] = writes;
-  if (first === undefined || write === undefined)
-    refuse('publish-not-found', `Write or publish of '${name}' (${file}:${handler.line}) could not be found again.`);
-  return { edits, file, name, fn, writes: [write, ...otherWrites], publishes: [first, ...rest] };
+  return fn;
+}
+
+/** Returns the messages of a handler, each with the condition of its publish. */
+export function messagesOf({ publishes }: HandlerCode): readonly ts.Expression[] {
+  return publishes.flatMap(({ message, condition }) => (condition === null ? message.node : [message.node, condition]));
 }
 
 /** Where the handler publishes, or calls what does. */
-function callSite({ publish }: Finding): string {
-  return `${publish.path[0]?.span.start ?? publish.span.start}`;
+export function callSite({ publish }: Finding): number {
+  return (publish.path[0] ?? publish).span.start;
 }
 
-/** Guards: one call publishes one message. Of a helper that publishes to two places, the relay would know one. */
-function guardOneEach(findings: HandlerFindings): void {
-  for (const one of findings) {
-    const other = findings.find(
-      (each) =>
-        callSite(each) === callSite(one) &&
-        (each.publish.file !== one.publish.file || each.publish.span.start !== one.publish.span.start),
-    );
-    if (other === undefined) continue;
+/** Returns the finding of one call. Of a helper that publishes to two places, the relay would know one. */
+function onlyPublish(group: readonly Finding[]): Finding {
+  const [one] = group as HandlerFindings;
+  const { file, line, span, path } = one.publish;
+  const other = group.find(({ publish }) => publish.file !== file || publish.span.start !== span.start)?.publish;
+  if (other !== undefined)
     refuse(
       'route-conflict',
-      `What '${one.handler.name}' calls in line ${one.publish.path[0]?.line ?? one.publish.line} publishes in ${one.publish.file}:${one.publish.line} and in ${other.publish.file}:${other.publish.line}, and an event in the outbox goes to one place. Call a function for each, with an event of its own.`,
+      `What '${one.handler.name}' calls in line ${path[0]?.line ?? line} publishes in ${file}:${line} and in ${other.file}:${other.line}, and an event in the outbox goes to one place. Call a function for each, with an event of its own.`,
     );
-  }
+  return one;
 }
 
 /** Guards: the relay has one connection for the routes of this form. */
@@ -113,7 +128,7 @@ function guardOneConnection(findings: HandlerFindings, context: CodemodContext):
     );
 }
 
-function guardCodemod(findings: HandlerFindings): void {
+function guardCodemod(findings: HandlerFindings, { workspace, service }: CodemodContext): void {
   const [{ handler }] = findings;
   if (isJavaScript(handler.file))
     refuse('no-codemod', `'${handler.file}' is JavaScript; the outbox code and the codemods are TypeScript.`);
@@ -123,37 +138,21 @@ function guardCodemod(findings: HandlerFindings): void {
       'no-codemod',
       `A write of '${handler.name}' (${other.file}:${other.line}) goes through '${other.orm}', which no codemod knows. Store the event by hand, with 'store' in the transaction of the write.`,
     );
-}
-
-function guardOutbox({ workspace, service }: CodemodContext): void {
-  if (workspace.read(`${service.outbox}/store.ts`) !== null) return;
-  refuse(
-    'no-outbox',
-    `'${service.outbox}/store.ts' is missing: there is no outbox to store the event in. Run 'outboxify migration outbox --write'.`,
-  );
-}
-
-function guardTypeOrm({ workspace, service }: CodemodContext): void {
-  const version = projectOf(workspace).dependency(service.root, 'typeorm');
-  if (version !== null && /^[\^~]?0\.[12]\./.test(version))
+  if (workspace.read(`${service.outbox}/store.ts`) === null)
     refuse(
-      'typeorm-too-old',
-      `'${service.root}' uses TypeORM '${version}'; the rewrite needs 'manager.withRepository', which came with 0.3.`,
+      'no-outbox',
+      `'${service.outbox}/store.ts' is missing: there is no outbox to store the event in. Run 'outboxify migration outbox --write'.`,
     );
 }
 
-function handlerWrites(edits: EditSet, findings: HandlerFindings, fn: FunctionNode): readonly HandlerWrite[] {
+function handlerWrites(findings: HandlerFindings, fn: FunctionNode): readonly HandlerWrite[] {
   const [{ handler }] = findings;
-  const { source } = edits.open(handler.file);
-  const all = uniqueBy(
-    findings.flatMap(({ writes }) => writes),
-    (write) => JSON.stringify([write.span, write.path.map(({ span }) => span)]),
-  );
-  return all
+  return findings
+    .flatMap(({ writes }) => writes)
     .map((write) => {
-      const span = write.path[0]?.span ?? write.span;
-      const call = span.file === handler.file ? findCall(source, span) : null;
-      if (call === null || call.pos < fn.pos || call.end > fn.end)
+      const { span } = write.path[0] ?? write;
+      const call = span.file === handler.file ? findCall(fn.getSourceFile(), span) : null;
+      if (call === null || !isInside(call, fn))
         refuse(
           'helper-unresolved',
           `The call that leads to the write in ${write.file}:${write.line} could not be found in '${handler.name}'.`,
@@ -161,16 +160,6 @@ function handlerWrites(edits: EditSet, findings: HandlerFindings, fn: FunctionNo
       return { write, call };
     })
     .sort((a, b) => a.call.getStart() - b.call.getStart());
-}
-
-export function uniqueBy<T>(items: readonly T[], key: (item: T) => string): readonly T[] {
-  const seen = new Set<string>();
-  return items.filter((item) => {
-    const value = key(item);
-    if (seen.has(value)) return false;
-    seen.add(value);
-    return true;
-  });
 }
 
 /** An event that the handler will store. */
@@ -183,104 +172,65 @@ export interface PlannedEvent {
 }
 
 /** Names the events of a handler, finds their aggregates, and records their routes. */
-export function planEvents(code: HandlerCode, context: CodemodContext): readonly [PlannedEvent, ...PlannedEvent[]] {
-  const taken = new Set(takenNames(code.fn));
-  for (const site of code.publishes) guardUnchangedBehind(code, site, context);
-  const sources = aggregateSources(code, context);
-  const routes: NewRoute[] = [];
-  const plan = (site: PublishSite): PlannedEvent => {
+export function planEvents(code: HandlerCode): readonly PlannedEvent[] {
+  const { edits, file, fn, publishes, context } = code;
+  if (publishes.length > 1 && context.event !== null)
+    refuse('several-publishes', `'${code.name}' publishes ${publishes.length} events, and '--event' gives one name.`);
+  const taken = new Set(takenNames(fn));
+  const sources = code.writes.map((each) => ({ ...each, returnsEntity: returnsEntity(each, context) }));
+  const events = publishes.map((site) => {
+    guardUnchangedBehind(fn, site, context);
     const name = eventName(site.finding, site.message, context);
-    guardOneDestination(code.fn, site);
+    guardOneDestination(fn, site);
     const variable = freeName(name.variables, taken);
     taken.add(variable);
-    routes.push({
-      type: name.type,
-      fields: routeEntry(site.finding, site.options, context),
-      handler: site.finding.handler.name,
-    });
-    return {
-      site,
-      name,
-      variable,
-      aggregate: aggregateOf(sources, { file: code.file, message: site.message, type: name.type, variable }, context),
-      note: planSendNote(code.edits, site, context),
-    };
-  };
-  const [first, ...rest] = code.publishes;
-  if (rest.length > 0 && context.event !== null)
-    refuse(
-      'several-publishes',
-      `'${code.name}' publishes ${code.publishes.length} events, and '--event' gives one name.`,
-    );
-  const events = [plan(first), ...rest.map(plan)] as const;
-  addRoutes(code.edits, `${context.service.outbox}/routes.ts`, routes);
-  return [events[0], ...events.slice(1)];
+    const aggregate = aggregateOf(sources, { file, message: site.message, type: name.type, variable }, context);
+    return { site, name, variable, aggregate, note: planSendNote(edits, site, context) };
+  });
+  const routes = events.map(({ site, name }) => ({
+    type: name.type,
+    fields: routeEntry(site.finding, site.options, context),
+    handler: code.name,
+  }));
+  addRoutes(edits, `${context.service.outbox}/routes.ts`, routes);
+  return events;
 }
 
-/** What to say of events whose aggregate has no id that the code tells, or whose send is not noted. */
-export function eventNotes(events: readonly PlannedEvent[]): readonly string[] {
-  return [...aggregateNotes(events), ...new Set(events.flatMap(({ note }) => note.followUps))];
+/** `save` gives back the entity; a function of the project does when it is declared to return it. */
+function returnsEntity({ write, call }: HandlerWrite, context: CodemodContext): boolean {
+  if (write.path.length === 0) return write.operation === 'save';
+  const types = calledBy(new Code(context), call).map((fn) => (fn as FunctionNode).type?.getText().replace(/\s+/g, ''));
+  return types.length > 0 && types.every((type) => type === `Promise<${write.target ?? ''}>`);
 }
 
-function aggregateNotes(events: readonly PlannedEvent[]): readonly string[] {
-  return events
+/** Adds the imports of a handler's rewrite, and returns its edits with what is left to say. */
+export function finishHandler(
+  code: HandlerCode,
+  events: readonly PlannedEvent[],
+  notes: readonly string[],
+): CodemodResult {
+  importGenerated(code, 'integrationEvent', 'integration-event.ts');
+  importGenerated(code, 'store', 'store.ts');
+  const withoutId = events
     .filter(({ aggregate }) => aggregate.id === null)
     .map(
       ({ name, aggregate }) =>
         `'${name.type}' is stored under its own id, as nothing tells that of its ${aggregate.type}: '--aggregate-id <expression>' names it, for a relay that keeps the order of each aggregate.`,
     );
+  const followUps = [...notes, ...withoutId, ...new Set(events.flatMap(({ note }) => note.followUps))];
+  return { kind: 'edits', edits: finishEdits(code.edits), followUps };
 }
 
-function aggregateSources(code: HandlerCode, context: CodemodContext): readonly AggregateSource[] {
-  return code.writes.map(({ write, call }) => ({ write, call, returnsEntity: returnsEntity(write, call, context) }));
-}
-
-/** `save` gives back the entity; a function of the project does when it is declared to return it. */
-function returnsEntity(write: Write, call: ts.CallExpression, context: CodemodContext): boolean {
-  if (write.path.length === 0) return write.operation === 'save';
-  const span = write.path[0]?.span;
-  const resolved =
-    span === undefined
-      ? undefined
-      : context.analysis
-          .callsIn({ file: span.file, start: call.getStart(), end: call.getEnd() })
-          .find((candidate) => candidate.span.start === span.start && candidate.span.end === span.end);
-  if (resolved?.callee.kind !== 'project') return false;
-  return resolved.callee.functions.every((ref) => {
-    const source = context.analysis.sourceFile(ref.file);
-    const fn = source === null ? null : findFunction(source, ref.span);
-    return fn?.type?.getText().replace(/\s+/g, '') === `Promise<${write.target ?? ''}>`;
-  });
-}
-
-/** Makes `store` and `integrationEvent` of the service importable in the handler's file. */
-export function importOutbox(
-  code: HandlerCode,
-  context: CodemodContext,
-): { readonly store: string; readonly integrationEvent: string } {
-  const { edits, file } = code;
-  const { source } = edits.open(file);
-  for (const [name, module] of [
-    ['integrationEvent', 'integration-event.ts'],
-    ['store', 'store.ts'],
-  ] as const) {
-    const bound = projectOf(context.workspace).moduleOf(file, name);
-    const isOther =
-      bound === null || projectOf(context.workspace).resolve(bound, file) !== `${context.service.outbox}/${module}`;
-    if (isOther && takenNames(code.fn).has(name))
-      refuse(
-        'name-taken',
-        `'${name}' means something else in ${file}. Rename it there: the rewrite calls the outbox's '${name}'.`,
-      );
-    edits.need(
-      file,
-      name,
-      specifierOf(projectOf(context.workspace), file, `${context.service.outbox}/${module}`, source),
+/** Imports a function from a file of the service's outbox folder. */
+export function importGenerated(code: Subject & { readonly edits: EditSet }, name: string, module: string): void {
+  const { edits, file, fn, context } = code;
+  const project = projectOf(context.workspace);
+  const target = `${context.service.outbox}/${module}`;
+  const bound = project.moduleOf(file, name);
+  if ((bound === null || project.resolve(bound, file) !== target) && takenNames(fn).has(name))
+    refuse(
+      'name-taken',
+      `'${name}' means something else in ${file}. Rename it there: the rewrite calls the outbox's '${name}'.`,
     );
-  }
-  return { store: 'store', integrationEvent: 'integrationEvent' };
-}
-
-export function whereIs(code: HandlerCode, node: ts.Node): string {
-  return `${code.file}:${lineOf(node)}`;
+  edits.need(file, name, specifierOf(project, file, target, fn.getSourceFile()));
 }

@@ -1,88 +1,39 @@
 import { ts } from '../../../../core/typescript.js';
-import { lineOf, walk, type FunctionNode } from '../../../../editing/ast.js';
-import { short } from '../message/message.js';
+import { findIn, isInside } from '../../../../editing/ast.js';
+import { assignedNames, bindingNames, declaredNames } from '../../../../editing/scope.js';
 import { refuse } from '../../../engine/refusal.js';
+import { identifiersIn } from '../../trace/span.js';
+import { describe } from '../../trace/trace.js';
 import type { Region } from './region.js';
-import { assignedNames, bindingNames, declaredNames, isReference } from '../../../../editing/scope.js';
 
-/**
- * Variables that are declared in the region and used behind it, in order of declaration.
- * Refuses when one can't become a constant that the callback returns, or when the region assigns one from outside.
- */
-export function regionVariables(region: Region, moved: readonly ts.Node[], fn: FunctionNode): readonly string[] {
-  const inside = region.list.statements.slice(region.first, region.last + 1);
-  const behind = region.list.statements.slice(region.last + 1);
-  const used = new Set(behind.flatMap((statement) => namesIn(statement, moved)));
-  const assignedBehind = new Set(behind.flatMap((statement) => [...assignedNames(statement)]));
-  const result: string[] = [];
-  const declared = new Set<string>();
-  for (const statement of inside) {
-    if (ts.isFunctionDeclaration(statement) || ts.isClassDeclaration(statement) || ts.isEnumDeclaration(statement)) {
-      refuse(
-        'declaration-in-span',
-        `'${short(statement)}' (line ${lineOf(statement)}) is declared between the write and the publish. Move it before the write.`,
-      );
-    }
-    if (!ts.isVariableStatement(statement)) continue;
-    for (const name of declaredNames(statement)) {
-      declared.add(name);
-      if (!used.has(name)) continue;
-      if (assignedBehind.has(name))
-        refuse(
-          'declaration-in-span',
-          `'${name}' (line ${lineOf(statement)}) is declared between the write and the publish and assigned behind it. Make it a constant.`,
-        );
-      result.push(name);
-    }
-  }
-  guardVar(inside);
-  guardAssignments(inside, fn);
-  return result;
-}
-
-/** Names of variables that a statement uses, outside of some nodes. */
-export function namesIn(statement: ts.Statement, moved: readonly ts.Node[]): readonly string[] {
-  const names: string[] = [];
-  const visit = (node: ts.Node): boolean => {
-    if (moved.includes(node)) return false;
-    if (ts.isIdentifier(node) && (isReference(node) || ts.isShorthandPropertyAssignment(node.parent)))
-      names.push(node.text);
-    return true;
-  };
-  if (visit(statement)) walk(statement, visit);
-  return names;
-}
-
-/** `var` belongs to the function, not to the callback. */
-function guardVar(inside: readonly ts.Statement[]): void {
-  for (const statement of inside) {
-    const visit = (node: ts.Node): boolean => {
-      if (ts.isFunctionLike(node)) return false;
-      if (ts.isVariableDeclarationList(node) && (node.flags & (ts.NodeFlags.Let | ts.NodeFlags.Const)) === 0) {
-        refuse(
-          'declaration-in-span',
-          `'${short(node)}' (line ${lineOf(node)}) declares a 'var' between the write and the publish. Make it a constant.`,
-        );
-      }
-      return true;
-    };
-    if (visit(statement)) walk(statement, visit);
-  }
-}
-
-/** Variables from outside keep no value that a callback gives them, as far as the compiler can tell. */
-function guardAssignments(inside: readonly ts.Statement[], fn: FunctionNode): void {
-  for (const statement of inside) {
-    const local = new Set<string>();
-    for (const other of inside)
-      walk(other, (node) => {
-        if (ts.isVariableDeclaration(node)) for (const name of bindingNames(node.name)) local.add(name);
-      });
-    const outer = [...assignedNames(statement)].find((name) => !local.has(name));
+/** Returns the variables of the region that are used behind it. Refuses one that cannot be a constant that the callback returns. */
+export function regionVariables({ list, statements, last, moved }: Region): readonly string[] {
+  const declares = (name: string) => (node: ts.Node) =>
+    ts.isVariableDeclaration(node) && bindingNames(node.name).includes(name);
+  const behind = list.statements.filter(({ pos }) => pos >= last.end);
+  return statements.flatMap((statement) => {
+    // The compiler takes no notice of a value that a callback gives to a variable from outside.
+    const outer = [...assignedNames(statement)].find(
+      (name) => !statements.some((each) => findIn(each, declares(name))),
+    );
     if (outer !== undefined)
       refuse(
         'reassigned-variable',
-        `'${outer}' is assigned in line ${lineOf(statement)}, between the write and the publish, and lives outside (in the function of line ${lineOf(fn)}). Make it a constant that is declared there.`,
+        `${describe(statement)} assigns '${outer}', which lives outside the transaction. Make it a constant that is declared there.`,
       );
-  }
+    const used = declaredNames(statement).filter((name) => isUsedBehind(list, last, name, moved));
+    if (used.some((name) => behind.some((each) => assignedNames(each).has(name))))
+      refuse(
+        'declaration-in-span',
+        `${describe(statement)} declares a variable in the transaction that is assigned behind it. Make it a constant.`,
+      );
+    return used;
+  });
+}
+
+/** Whether a name is used in a list behind a statement, other than in the nodes that move before it. */
+export function isUsedBehind(list: ts.Node, statement: ts.Node, name: string, moved: readonly ts.Node[]): boolean {
+  return identifiersIn(list).some(
+    (each) => each.text === name && each.pos >= statement.end && !moved.some((node) => isInside(each, node)),
+  );
 }

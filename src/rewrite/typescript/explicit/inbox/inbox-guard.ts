@@ -1,10 +1,5 @@
-import { ts } from '../../../../core/typescript.js';
-import type { CodemodContext } from '../../../engine/codemod.js';
 import { columns } from '../message/emit.js';
-import { specifierOf } from '../../../../editing/imports.js';
-import { projectOf } from '../../../../editing/project.js';
-import { refuse } from '../../../engine/refusal.js';
-import { freeName, moduleNames, takenNames } from '../../../../editing/scope.js';
+import { freeName, takenNames } from '../../../../editing/scope.js';
 import { quoted } from '../../../../editing/style.js';
 import type { Delivery, SubscriberCode } from './subscriber.js';
 
@@ -24,7 +19,8 @@ export function guardText(code: SubscriberCode, delivery: Delivery, { indent, ma
   if (code.messageType !== null) args.push(quoted(style, code.messageType));
   const call = `await isFirstDelivery(${args.join(', ')})`;
   const line = `${indent}if (!(${call})) `;
-  const leave = block(exit, indent, style);
+  const lines = exit.map((statement) => `${indent}${style.indent}${statement}${style.eol}`);
+  const leave = exit.length === 1 ? exit.join('') : `{${style.eol}${lines.join('')}${indent}}`;
   if (columns(line + (leave.split(style.eol)[0] ?? '')) <= style.width) return line + leave;
   const name = freeName(['isFirst', 'isNew'], takenNames(code.fn));
   const declaration = `${indent}const ${name} = ${call}${style.semicolon}`;
@@ -36,30 +32,4 @@ export function guardText(code: SubscriberCode, delivery: Delivery, { indent, ma
     `${indent})${style.semicolon}`,
   ];
   return `${columns(declaration) <= style.width ? declaration : broken.join(style.eol)}${style.eol}${indent}if (!${name}) ${leave}`;
-}
-
-function block(
-  exit: readonly string[],
-  indent: string,
-  style: { readonly eol: string; readonly indent: string },
-): string {
-  const [only] = exit;
-  if (only !== undefined && exit.length === 1) return only;
-  return `{${style.eol}${exit.map((statement) => `${indent}${style.indent}${statement}${style.eol}`).join('')}${indent}}`;
-}
-
-/** Makes `isFirstDelivery` of the service importable in the subscriber's file. */
-export function importInbox(code: SubscriberCode, context: CodemodContext): void {
-  const { edits, file } = code;
-  const { source } = edits.open(file);
-  const specifier = specifierOf(projectOf(context.workspace), file, `${context.service.outbox}/inbox.ts`, source);
-  const imported = source.statements.some(
-    (statement) =>
-      ts.isImportDeclaration(statement) &&
-      ts.isStringLiteral(statement.moduleSpecifier) &&
-      statement.moduleSpecifier.text === specifier,
-  );
-  if (!imported && moduleNames(source).has('isFirstDelivery'))
-    refuse('subscriber-shape', `'${file}' has an 'isFirstDelivery' of its own. Rename it.`);
-  edits.need(file, 'isFirstDelivery', specifier);
 }

@@ -1,22 +1,26 @@
 import { shellWord } from '../../../../core/invocation.js';
-import { guardNoState, guardSkipped } from './duplicates.js';
-import { ts } from '../../../../core/typescript.js';
 import type { Subscriber } from '../../../../core/finding.js';
 import type { CodemodResult } from '../../../../core/outcome.js';
-import { ambientDecorator, guardPlainOptions, type AmbientDecorator } from '../transaction/ambient-decorator.js';
-import { enclosingFunction, lineOf } from '../../../../editing/ast.js';
-import { usesDatabase } from '../handler/calls.js';
-import type { CodemodContext } from '../../../engine/codemod.js';
+import { isWithin } from '../../../../core/place.js';
+import { enclosingFunction } from '../../../../editing/ast.js';
 import { finishEdits } from '../../../../editing/imports.js';
-import { guardText, importInbox } from './inbox-guard.js';
+import { indentAt } from '../../../../editing/style.js';
+import type { CodemodContext } from '../../../engine/codemod.js';
+import { refuse } from '../../../engine/refusal.js';
+import { Code } from '../../trace/code.js';
+import { methodOf } from '../../trace/external-calls.js';
+import { describe, rangeOf } from '../../trace/trace.js';
+import { callSite, importGenerated } from '../handler/handler.js';
+import { judgeJoinedTransaction, traceNodes, enforce } from '../judge.js';
+import { changesIn } from '../message/changes.js';
+import { ambientDecorator, guardPlainOptions, type AmbientDecorator } from '../transaction/ambient-decorator.js';
+import { findAmbientManager } from '../transaction/owner.js';
+import { guardSkipped } from './acknowledgements.js';
+import { guardText } from './inbox-guard.js';
 import { joinCallbackTransaction, joinRunnerTransaction } from './inbox-join.js';
 import { wrapWork } from './inbox-wrap.js';
-import { short } from '../message/message.js';
-import { findOwner } from '../transaction/owner.js';
-import { refuse } from '../../../engine/refusal.js';
-import { indentAt } from '../../../../editing/style.js';
 import { readSubscriber, type Delivery, type SubscriberCode } from './subscriber.js';
-import { acknowledgements, findWork, guardHandles } from './work.js';
+import { findWork } from './work.js';
 
 /** Plans the inbox of a subscriber: joins the transaction that does its work, or wraps the work in one. */
 export function planSubscriber(
@@ -26,27 +30,26 @@ export function planSubscriber(
 ): CodemodResult {
   const code = readSubscriber(subscriber, context);
   const delivery = readDelivery(code);
-  guardPublishes(code, context);
-  const followUps = [...delivery.followUps, ...place(code, delivery, context)];
-  guardNoState(code, context);
-  importInbox(code, context);
+  guardPublishes(code);
+  const followUps = [...delivery.followUps, ...place(code, delivery)];
+  guardNoState(code);
+  importGenerated(code, 'isFirstDelivery', 'inbox.ts');
   return { kind: 'edits', edits: finishEdits(code.edits), followUps };
 }
 
-function place(code: SubscriberCode, delivery: Delivery, context: CodemodContext): readonly string[] {
-  const ambient = ambientDecorator(code, context);
-  if (ambient !== null) return joinAmbientTransaction(code, delivery, { ambient, context });
+function place(code: SubscriberCode, delivery: Delivery): readonly string[] {
+  const ambient = ambientDecorator(code);
+  if (ambient !== null) return joinAmbientTransaction(code, delivery, ambient);
   const openers = code.calls.filter(
     ({ call, node }) => call.effects.transaction && enclosingFunction(node) === code.fn,
   );
   const [opener] = openers;
-  if (opener !== undefined && delivery.inline !== null)
+  if (opener === undefined) return wrapWork(code, delivery, findWork(code, delivery));
+  if (delivery.inline !== null)
     refuse(
       'message-part',
-      `'${short(delivery.inline)}' (${code.file}:${lineOf(delivery.inline)}) is read in the middle of the work. Put the message into a constant before it.`,
+      `${describe(delivery.inline)} is read in the middle of the work. Put it into a constant before.`,
     );
-  if (opener === undefined) return wrapWork(code, delivery, findWork(code, delivery), context);
-  const member = ts.isPropertyAccessExpression(opener.node.expression) ? opener.node.expression.name.text : '';
   if (opener.call.callee.kind === 'project') {
     const helper = opener.call.callee.functions[0]?.name ?? 'the function';
     const isAnnounced = opener.call.effects.publish
@@ -54,111 +57,82 @@ function place(code: SubscriberCode, delivery: Delivery, context: CodemodContext
       : '';
     refuse(
       'helper-own-transaction',
-      `'${short(opener.node)}' (${code.file}:${lineOf(opener.node)}) opens a transaction of its own, which the subscriber's inbox record would not be part of${isAnnounced}. Ask the inbox in that transaction, by hand: hand '${delivery.message}' down to '${helper}', await 'isFirstDelivery' as the first statement of the transaction, with the consumer '${code.consumer}', and store and publish nothing for a duplicate. Move the subscriber's other writes behind it as well, into that transaction: every duplicate would repeat them.`,
+      `${describe(opener.node)} opens a transaction of its own, which the subscriber's inbox record would not be part of${isAnnounced}. Ask the inbox in that transaction, by hand: hand '${delivery.message}' down to '${helper}', await 'isFirstDelivery' as the first statement of the transaction, with the consumer '${code.consumer}', and store and publish nothing for a duplicate. Move the subscriber's other writes behind it as well, into that transaction: every duplicate would repeat them.`,
     );
   }
-  if (member === 'transaction' && openers.length === 1) joinCallbackTransaction(code, delivery, opener.node);
-  else if (
-    openers.every(
-      ({ node }) =>
-        ts.isPropertyAccessExpression(node.expression) &&
-        /^(?:start|commit|rollback)Transaction$/.test(node.expression.name.text),
-    )
-  )
+  const methods = openers.map(({ node }) => methodOf(node));
+  if (methods.join() === 'transaction') joinCallbackTransaction(code, delivery, opener.node);
+  else if (methods.every((name) => /^(?:start|commit|rollback)Transaction$/.test(name)))
     joinRunnerTransaction(code, delivery);
   else
     refuse(
       'transaction-shape',
-      `'${code.name}' (${code.file}:${lineOf(code.fn)}) opens ${openers.length === 1 ? `its transaction with '${short(opener.node.expression)}'` : 'several transactions'}. Put all of its work into one.`,
+      `${describe(opener.node.expression)} is not the one transaction of TypeORM that holds all of the work.`,
     );
   return [];
 }
 
 /** Guards: what the subscriber publishes is stored in its transaction, so a redelivery need not repeat the publish. */
-function guardPublishes(code: SubscriberCode, context: CodemodContext): void {
-  const legacy = context.analysis.result.findings.find(
-    ({ handler, stage }) =>
-      stage === 'legacy' &&
-      handler.file === code.file &&
-      handler.span.start >= code.fn.getStart() &&
-      handler.span.end <= code.fn.getEnd(),
+function guardPublishes({ name, fn, calls, context }: SubscriberCode): void {
+  const own = context.analysis.result.findings.filter(({ handler }) => isWithin(handler.span, rangeOf(fn)));
+  const stored = own.filter(({ stage }) => stage !== 'legacy').map(callSite);
+  // A call may also stand around the publish: `lastValueFrom(this.client.emit(…))`.
+  const other = calls.find(
+    ({ call: { effects, span } }) =>
+      effects.publish && !effects.transaction && !stored.some((at) => at >= span.start && at < span.end),
   );
-  if (legacy !== undefined) {
-    refuse(
-      'publish-on',
-      `'${code.name}' (${code.file}:${lineOf(code.fn)}) also publishes '${legacy.publish.destination ?? legacy.publish.bus}' (${legacy.publish.file}:${legacy.publish.line}). With the inbox, a redelivery would no longer repeat that publish when a crash prevents it. Run 'outboxify rewrite ${shellWord(legacy.handler.name)} --to dual-publish' first.`,
-    );
-  }
-  const known = context.analysis.result.findings.filter(
-    ({ handler }) =>
-      handler.file === code.file && handler.span.start >= code.fn.getStart() && handler.span.end <= code.fn.getEnd(),
+  if (other === undefined) return;
+  const legacy = own.find(({ stage }) => stage === 'legacy')?.handler.name;
+  const advice =
+    legacy === undefined
+      ? `Write and publish in '${name}' itself, and rewrite it to dual-publish first.`
+      : `Run 'outboxify rewrite ${shellWord(legacy)} --to dual-publish' first.`;
+  refuse(
+    'publish-on',
+    `${describe(other.node)} also publishes. With the inbox, a redelivery would no longer repeat that publish when a crash prevents it. ${advice}`,
   );
-  const sites = known.map(({ publish }) => (publish.path[0] ?? publish).span.start);
-  for (const { call, node } of code.calls) {
-    if (
-      !call.effects.publish ||
-      call.effects.transaction ||
-      sites.includes(node.getStart()) ||
-      holds(code, node, sites)
-    )
-      continue;
-    const callee = call.callee.kind === 'project' && usesDatabase(call) ? call.callee.functions[0]?.name : undefined;
-    const advice = `Write and publish in '${code.name}' itself${callee === undefined ? '' : ` and not in '${callee}'`}, and rewrite it to dual-publish first.`;
-    refuse(
-      'publish-on',
-      `'${short(node)}' (${code.file}:${lineOf(node)}) also publishes. With the inbox, a redelivery would no longer repeat that publish when a crash prevents it. ${advice}`,
-    );
-  }
 }
 
-/** A call around a publish that is known: `lastValueFrom(this.client.emit(…))`. */
-function holds(code: SubscriberCode, node: ts.Node, sites: readonly number[]): boolean {
-  return code.calls.some(
-    ({ node: other }) =>
-      sites.includes(other.getStart()) && other.getStart() >= node.getStart() && other.getEnd() <= node.getEnd(),
+/** This form puts all but the acknowledgement into the work, so it would clear a cache before the commit. Counters do no harm. */
+function guardNoState({ fn, context }: SubscriberCode): void {
+  const change = changesIn(new Code(context), fn).find(
+    ({ node, path }) => path[0] === 'this' && !/metric|\bcount|Count/.test(node.getText()),
   );
+  if (change !== undefined)
+    refuse(
+      'subscriber-shape',
+      `${describe(change.node)} changes what the service keeps in memory, which neither commits with the inbox record nor is taken back with it. Use '--form captured'.`,
+    );
 }
 
 /** The check is the first statement of the work; `@Transactional()` of typeorm-transactional makes every repository take part. */
 function joinAmbientTransaction(
   code: SubscriberCode,
   delivery: Delivery,
-  { ambient, context }: { readonly ambient: AmbientDecorator; readonly context: CodemodContext },
+  ambient: AmbientDecorator,
 ): readonly string[] {
-  const at = `${code.file}:${lineOf(ambient.decorator)}`;
-  if (ambient.library === '@nestjs-cls/transactional') {
+  if (ambient.library === '@nestjs-cls/transactional')
     refuse(
       'transaction-shape',
-      `'${code.name}' (${at}) runs in the transaction of @nestjs-cls/transactional, which only holds what goes through its TransactionHost; that can not be told of all of its work. Ask the inbox by hand: 'isFirstDelivery(this.txHost.tx, …)'.`,
+      `${describe(ambient.decorator)} of @nestjs-cls/transactional only holds what goes through its TransactionHost; that can not be told of all of the work. Ask the inbox by hand: 'isFirstDelivery(this.txHost.tx, …)'.`,
     );
-  }
-  guardPlainOptions(ambient, code);
-  const [acknowledgement] = acknowledgements(delivery, code.body);
-  if (acknowledgement !== undefined)
-    refuse(
-      'acknowledge-in-span',
-      `'${short(acknowledgement)}' (${code.file}:${lineOf(acknowledgement)}) acknowledges in the transaction of '@Transactional()', before it commits: a crash between the two would lose the message. Remove the decorator, and run this again: the work then gets a transaction that ends before the acknowledgement.`,
-    );
-  const work = findWork(code, delivery);
-  guardHandles(code, delivery, work.list.statements);
-  if (work.list !== code.body)
+  guardPlainOptions(ambient);
+  const { edits, file, body } = code;
+  guardSkipped(code, delivery, body.statements, { returns: true });
+  const { list, first } = findWork(code, delivery);
+  if (list !== body)
     refuse(
       'subscriber-shape',
-      `The work of '${code.name}' (${at}) is in a 'try' inside the transaction of '@Transactional()'. After a failed statement PostgreSQL refuses all others, and the commit with them. Let the error pass.`,
+      `${describe(first)} is in a 'try' inside the transaction of '@Transactional()'. After a failed statement PostgreSQL refuses all others, and the commit with them. Let the error pass.`,
     );
-  guardSkipped(code, delivery, { roots: work.list.statements.slice(work.first), returns: true });
-  const first = work.list.statements[work.first];
-  if (first === undefined) return [];
-  const direct = code.calls.filter(({ call }) => call.callee.kind !== 'project' && usesDatabase(call));
-  const owner = findOwner(code.edits, code.file, code.fn, direct, context);
-  const isManager = owner.expression.endsWith('.manager') || direct[0]?.call.receiver?.type === 'EntityManager';
-  const { text, style } = code.edits.open(code.file);
+  const traced = traceNodes(code, body.statements);
+  // A publish waits in a callback for the commit, and a decorated helper joins the transaction.
+  enforce(traced.verdict, ['write-in-closure', 'helper-decorated', 'transaction-shape']);
+  judgeJoinedTransaction(code, traced.steps, null);
+  const { expression: manager, followUps } = findAmbientManager(code, [body]);
+  const { text, style } = edits.open(file);
   const indent = indentAt(text, first.getStart());
-  const guard = guardText(code, delivery, {
-    indent,
-    manager: isManager ? owner.expression : `${owner.expression}.manager`,
-    exit: [`return${style.semicolon}`],
-  });
-  code.edits.insert(code.file, first.getStart(), `${guard.slice(indent.length)}${style.eol}${style.eol}${indent}`);
-  return owner.followUps;
+  const guard = guardText(code, delivery, { indent, manager, exit: [`return${style.semicolon}`] });
+  edits.insert(file, first.getStart(), `${guard.slice(indent.length)}${style.eol}${style.eol}${indent}`);
+  return followUps;
 }

@@ -1,9 +1,9 @@
 import { ts } from '../../../../core/typescript.js';
 import { refuse } from '../../../engine/refusal.js';
-import { findIn, isInside, lineOf, type FunctionNode } from '../../../../editing/ast.js';
+import { findIn, isInside, type FunctionNode } from '../../../../editing/ast.js';
 import { assignedNames, findVariable, isReference } from '../../../../editing/scope.js';
-import { short } from './message.js';
 import type { PublishSite } from './publish.js';
+import { describe } from '../../trace/trace.js';
 
 /** Guards: a destination that the code does not tell is the same for every call, a setting say. For one that comes with the call, nobody could write down a route. */
 export function guardOneDestination(fn: FunctionNode, { finding, call, message }: PublishSite): void {
@@ -45,6 +45,6 @@ export function guardOneDestination(fn: FunctionNode, { finding, call, message }
   if (varying === undefined) return;
   refuse(
     'destination-varies',
-    `Where '${finding.handler.name}' publishes may differ from call to call ('${short(varying)}', ${finding.handler.file}:${lineOf(varying)}): one message type has one route. Publish to a fixed destination, or rewrite this handler by hand, with a type for each.`,
+    `Where '${finding.handler.name}' publishes may differ from call to call (${describe(varying)}): one message type has one route. Publish to a fixed destination, or rewrite this handler by hand, with a type for each.`,
   );
 }

@@ -35,9 +35,7 @@ export function columns(line: string): number {
   return line.replaceAll('\t', '  ').length;
 }
 
-/** Names that a callback returns, and what its caller writes to get them. */
-export function returned(names: readonly string[]): { readonly pattern: string; readonly value: string } {
-  const [only] = names;
-  if (names.length === 1 && only !== undefined) return { pattern: only, value: only };
-  return { pattern: `{ ${names.join(', ')} }`, value: `{ ${names.join(', ')} }` };
+/** The expression in which a callback returns some variables, which is also the pattern that takes them apart. */
+export function returned(names: readonly string[]): string {
+  return names.length === 1 ? names.join('') : `{ ${names.join(', ')} }`;
 }

@@ -1,11 +1,12 @@
 import { ts } from '../../../../core/typescript.js';
 import { carriedAggregate, nouns } from './aggregate-in-message.js';
 import type { Finding, PublishRoute, Write } from '../../../../core/finding.js';
-import { isTestFile, projectOf } from '../../../../editing/project.js';
-import { decoratorNames, isInside, lineOf, unwrap } from '../../../../editing/ast.js';
+import { projectOf } from '../../../../editing/project.js';
+import { decoratorNames, isInside, unwrap } from '../../../../editing/ast.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import type { Message } from './message.js';
 import { refuse } from '../../../engine/refusal.js';
+import { findVariable } from '../../../../editing/scope.js';
 
 /** How the event is called in the outbox and in the code. */
 export interface EventName {
@@ -269,19 +270,8 @@ function isInstance(name: ts.Identifier, entity: string): boolean {
 }
 
 function declarationOf(name: ts.Identifier): ts.VariableDeclaration | ts.ParameterDeclaration | null {
-  let found: ts.VariableDeclaration | ts.ParameterDeclaration | null = null;
-  for (let scope: ts.Node | undefined = name.parent; scope !== undefined && found === null; scope = scope.parent) {
-    scope.forEachChild((child) => {
-      const declarations = ts.isVariableStatement(child)
-        ? child.declarationList.declarations
-        : ts.isParameter(child)
-          ? [child]
-          : [];
-      for (const declaration of declarations)
-        if (ts.isIdentifier(declaration.name) && declaration.name.text === name.text) found = declaration;
-    });
-  }
-  return found;
+  const found = findVariable(name, name.text);
+  return found === null || ts.isBindingElement(found) || ts.isForOfStatement(found.parent.parent) ? null : found;
 }
 
 function isMany(node: ts.Expression): boolean {
@@ -412,12 +402,4 @@ function isTextToken(token: string, { workspace }: CodemodContext): boolean {
   return projectOf(workspace)
     .filesMentioning(token)
     .some((file) => quotedToken.test(workspace.read(file) ?? ''));
-}
-
-export function isTest(finding: Finding): boolean {
-  return isTestFile(finding.handler.file);
-}
-
-export function where(file: string, node: ts.Node): string {
-  return `${file}:${lineOf(node)}`;
 }

@@ -8,15 +8,14 @@ import {
   findIn,
   isAssignment,
   isInside,
-  lineOf,
   spanOf,
   walk,
 } from '../../../../editing/ast.js';
 import type { Declared } from '../../../../editing/project.js';
 import { findVariable } from '../../../../editing/scope.js';
-import { short } from './message.js';
 import { guardPlainPublisher, isEncoding, publishersOf } from './publishers.js';
 import { isLogging } from '../../trace/external-calls.js';
+import { describe } from '../../trace/trace.js';
 
 interface Search {
   readonly context: CodemodContext;
@@ -49,7 +48,7 @@ export function guardNoOtherWork(finding: Finding, call: ts.CallExpression | nul
     if (work === undefined) return;
     refuse(
       'publisher-does-more',
-      `'${short(call ?? next)}' does more than to publish ('${short(work.node)}', ${work.file}:${lineOf(work.node)}), and that would go away with it. Move that into a statement of '${finding.handler.name}', or to where the service starts; or remove the call by hand.`,
+      `${describe(call ?? next)} does more than to publish (${describe(work.node)}), and that would go away with it. Move that into a statement of '${finding.handler.name}', or to where the service starts; or remove the call by hand.`,
     );
   };
   if (call !== null) guard({ file: finding.handler.file, node: call }, call);

@@ -1,31 +1,26 @@
 import { ts } from '../../../../core/typescript.js';
 import type { Finding } from '../../../../core/finding.js';
-import type { Span } from '../../../../core/place.js';
-import { findCall, findFunction, lineOf, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
+import { isWithin } from '../../../../core/place.js';
+import { isFunctionNode, lineOf, unwrap, type FunctionNode } from '../../../../editing/ast.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
-import { short } from './message.js';
 import { refuse } from '../../../engine/refusal.js';
+import { assignedNames, findVariable } from '../../../../editing/scope.js';
+import { Code } from '../../trace/code.js';
+import { methodOf } from '../../trace/external-calls.js';
+import { calledBy } from '../../trace/origins.js';
+import { identifiersIn } from '../../trace/span.js';
+import { describe, fileOf, rangeOf } from '../../trace/trace.js';
+import { publishersOf } from './publishers.js';
 
 type Options = Readonly<Record<string, string>>;
 
 /** Options that a route can carry. */
-const routedOptions = new Set([
-  'persistent',
-  'mandatory',
-  'contentType',
-  'contentEncoding',
-  'type',
-  'priority',
-  'expiration',
-  'appId',
-  'headers',
-]);
+const ROUTED = /^(?:persistent|mandatory|contentType|contentEncoding|type|priority|expiration|appId|headers)$/;
 
 /** Calls from the handler down to the publish, that included. */
 interface Way {
   readonly calls: readonly ts.CallExpression[];
-  readonly spans: readonly Span[];
-  readonly context: CodemodContext;
+  readonly code: Code;
 }
 
 /** Something that is written in the function which makes the call of this number; null: it is left out. */
@@ -35,40 +30,23 @@ interface Written {
 }
 
 /** Reads the options of an AMQP publish, where it really is; the relay has to repeat them. */
-export function publishOptions(call: ts.CallExpression, { publish }: Finding, context: CodemodContext): Options {
-  if (publish.route.transport !== 'amqp') return {};
-  const spans = [...publish.path.map(({ span }) => span), publish.span];
-  const calls = [
-    call,
-    ...spans.slice(1).map((span) => {
-      const source = context.analysis.sourceFile(span.file);
-      return (
-        (source === null ? null : findCall(source, span)) ??
-        refuse(
-          'publish-not-found',
-          `The publish that '${short(call)}' leads to (${publish.file}:${publish.line}) could not be found, nor the options that it has.`,
-        )
-      );
-    }),
-  ];
-  const last = calls.at(-1) as ts.CallExpression;
-  const callee = unwrap(last.expression);
-  const isToQueue = ts.isPropertyAccessExpression(callee) && callee.name.text === 'sendToQueue';
-  return readOptions(
-    { expression: last.arguments[isToQueue ? 2 : 3] ?? null, depth: calls.length - 1 },
-    { calls, spans, context },
-  );
+export function publishOptions(call: ts.CallExpression, finding: Finding, context: CodemodContext): Options {
+  if (finding.publish.route.transport !== 'amqp') return {};
+  const calls = [call, ...publishersOf(finding, context).map(({ next }) => next)];
+  const last = calls.at(-1) ?? call;
+  const expression = last.arguments[methodOf(last) === 'sendToQueue' ? 2 : 3] ?? null;
+  return readOptions({ expression, depth: calls.length - 1 }, { calls, code: new Code(context) });
 }
 
 function readOptions(written: Written, way: Way): Options {
   const { expression, depth } = followed(written, way, true);
   if (expression === null) return {};
   const options = unwrap(expression);
-  const at = where(options);
+  const at = `${fileOf(options)}:${lineOf(options)}`;
   if (!ts.isObjectLiteralExpression(options)) {
     refuse(
       'publish-options',
-      `The options '${short(options)}' of the publish (${at}) are not written down there, so its route can not repeat them. Make them an object literal.`,
+      `The options ${describe(options)} of the publish are not written down there, so its route can not repeat them. Make them an object literal.`,
     );
   }
   const carried: Record<string, string> = {};
@@ -83,7 +61,7 @@ function readOptions(written: Written, way: Way): Options {
       : ts.isShorthandPropertyAssignment(property)
         ? property.name
         : null;
-    const source = followed({ expression: given, depth }, way, name === 'headers' || !routedOptions.has(name));
+    const source = followed({ expression: given, depth }, way, name === 'headers' || !ROUTED.test(name));
     const value = source.expression;
     if (given !== null && (value === null || isEmpty(unwrap(value)))) {
       delete carried[name];
@@ -95,7 +73,7 @@ function readOptions(written: Written, way: Way): Options {
         `The publish (${at}) has the option 'messageId', and the relay sends the event's own id there: to subscribers that tell messages apart by it, the two copies would be two messages. Let them go by 'eventId', and remove it.`,
       );
     }
-    if (!routedOptions.has(name))
+    if (!ROUTED.test(name))
       refuse(
         'publish-options',
         `The publish (${at}) has the option '${name}', which a row of the outbox does not carry. Remove it, or put it into the message.`,
@@ -127,7 +105,7 @@ function readHeaders({ expression, depth }: Written, way: Way, at: string): stri
           ? property.name
           : null;
     const value = followed({ expression: given, depth }, way, false).expression;
-    const name = property.name?.getText() ?? short(property);
+    const name = property.name?.getText() ?? property.getText();
     if (/^['"]?eventId['"]?$/.test(name))
       refuse(
         'publish-options',
@@ -182,44 +160,19 @@ function followed(written: Written, way: Way, isObject: boolean): Written {
 }
 
 /** The function that makes the call of this number, where the one before is surely a call of it. */
-function calledFunction(depth: number, { calls, spans, context }: Way): FunctionNode | null {
-  const [call, caller] = [calls[depth], spans[depth - 1]];
+function calledFunction(depth: number, { calls, code }: Way): FunctionNode | null {
+  const [call, caller] = [calls[depth], calls[depth - 1]];
   if (call === undefined || caller === undefined) return null;
-  const callee = context.analysis
-    .callsIn(caller)
-    .find(({ span }) => span.start === caller.start && span.end === caller.end)?.callee;
-  const functions =
-    callee?.kind === 'project' ? callee.functions.map((ref) => findFunction(call.getSourceFile(), ref.span)) : [];
-  return functions.find((fn) => fn !== null && fn.pos <= call.pos && call.end <= fn.end) ?? null;
+  return (
+    calledBy(code, caller)
+      .filter(isFunctionNode)
+      .find((fn) => isWithin(rangeOf(call), rangeOf(fn))) ?? null
+  );
 }
 
 /** Whether a name stands for the parameter alone, and that keeps its value; an object may be changed wherever else it is named. */
 function isSteady(fn: FunctionNode, name: string, isObject: boolean): boolean {
-  let named = 0;
-  let isGiven = false;
-  walk(fn, (node) => {
-    if (!ts.isIdentifier(node) || node.text !== name) return;
-    const { parent } = node;
-    if (
-      (ts.isPropertyAccessExpression(parent) && parent.name === node) ||
-      (ts.isPropertyAssignment(parent) && parent.name === node)
-    )
-      return;
-    named += 1;
-    if (
-      ts.isVariableDeclaration(parent) ||
-      ts.isBindingElement(parent) ||
-      (ts.isParameter(parent) && parent.parent !== fn) ||
-      (ts.isBinaryExpression(parent) &&
-        parent.left === node &&
-        parent.operatorToken.kind >= ts.SyntaxKind.FirstAssignment &&
-        parent.operatorToken.kind <= ts.SyntaxKind.LastAssignment)
-    )
-      isGiven = true;
-  });
-  return !isGiven && (!isObject || named === 2);
-}
-
-function where(node: ts.Node): string {
-  return `${node.getSourceFile().fileName}:${lineOf(node)}`;
+  const uses = identifiersIn(fn).filter(({ text }) => text === name);
+  const isOwn = uses.every((use) => findVariable(use, name)?.parent === fn);
+  return isOwn && !assignedNames(fn).has(name) && (!isObject || uses.length === 1);
 }

@@ -1,26 +1,17 @@
 import { ts } from '../../../../core/typescript.js';
 import type { Finding } from '../../../../core/finding.js';
 import { isWithin } from '../../../../core/place.js';
-import {
-  isInside,
-  findCall,
-  findNode,
-  isStatementList,
-  lineOf,
-  unwrap,
-  walk,
-  type FunctionNode,
-  type StatementList,
-} from '../../../../editing/ast.js';
+import { isInside, findCall, findNode, lineOf, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
-import type { EditSet } from '../../../../editing/edits.js';
-import { fallible } from '../handler/fallible.js';
 import { guardMessageFlow } from './message-flow.js';
-import { readMessage, short, type Message } from './message.js';
+import { readMessage, type Message } from './message.js';
 import { publishOptions } from './publish-options.js';
 import { refuse } from '../../../engine/refusal.js';
 import { guardWire } from './wire.js';
 import { isLogging } from '../../trace/external-calls.js';
+import { describe } from '../../trace/trace.js';
+import { Code } from '../../trace/code.js';
+import { isLogStatement } from '../statements.js';
 
 /** A publish in the handler, as a statement of its own. */
 export interface PublishSite {
@@ -28,29 +19,25 @@ export interface PublishSite {
   readonly call: ts.CallExpression;
   readonly message: Message;
   readonly statement: ts.ExpressionStatement;
-  readonly list: StatementList;
-  /** The statement of `list` that it is: itself, or the `if` that holds nothing else. */
+  /** Its place in a list of statements: itself, or the `if` that holds nothing else. */
   readonly anchor: ts.Statement;
   /** Condition of that `if`. */
   readonly condition: ts.Expression | null;
-  /** What of the message, or of the condition, may fail when it is computed; null: nothing. */
-  readonly fallible: ts.Node | null;
   /** Options of the publish that its route has to carry. */
   readonly options: Readonly<Record<string, string>>;
 }
 
 export interface ReadPublishOptions {
   /** The publish may be in the callback of a transaction. */
-  readonly inTransactionCallback: boolean;
+  readonly inTransactionCallback?: boolean;
   /** The message may be encoded in a statement before the publish: `const body = JSON.stringify({ … })`. */
-  readonly messageBefore: boolean;
+  readonly messageBefore?: boolean;
   /** The publish may stand in an `if` without `else` that holds nothing else. */
-  readonly conditional: boolean;
+  readonly conditional?: boolean;
 }
 
 /** Finds the publish statement of a finding. Guards: the result is not used, the message can take an `eventId`, no option is lost. */
 export function readPublish(
-  edits: EditSet,
   fn: FunctionNode,
   finding: Finding,
   context: CodemodContext,
@@ -58,7 +45,7 @@ export function readPublish(
 ): PublishSite {
   const { file } = finding.handler;
   const span = finding.publish.path[0]?.span ?? finding.publish.span;
-  const source = edits.open(file).source;
+  const source = fn.getSourceFile();
   const call = span.file === file ? findCall(source, span) : null;
   if (call === null || call.pos < fn.pos || call.end > fn.end) {
     refuse(
@@ -69,16 +56,25 @@ export function readPublish(
   if (finding.publish.isCommand)
     refuse(
       'command',
-      `'${short(call)}' (${file}:${lineOf(call)}) sends a request whose reply nobody reads. The relay can not send requests; make it an event with 'emit', at its subscribers too, and run this again.`,
+      `${describe(call)} sends a request whose reply nobody reads. The relay can not send requests; make it an event with 'emit', at its subscribers too, and run this again.`,
     );
-  guardNotInClosure(call, fn, finding, allowed);
-  guardNotOptional(call, `${file}:${lineOf(call)}`);
-  const { expression } =
-    finding.publish.message === null ? { expression: null } : { expression: messageNode(source, finding) };
-  if (expression === null || !(isInside(expression, call) || (allowed.messageBefore && isInside(expression, fn)))) {
+  const isClosure = (node: ts.Node): boolean =>
+    ts.isFunctionLike(node) && !(allowed.inTransactionCallback === true && isTransactionCallback(node));
+  if (ts.findAncestor(call, (node) => (node === fn ? 'quit' : isClosure(node))) !== undefined)
+    refuse('publish-in-closure', `${describe(call)} is in a callback. Publish after it, in the function itself.`);
+  if (ts.isOptionalChain(call))
+    refuse(
+      'conditional-publish',
+      `${describe(call)} publishes only where there is a client, and the event would be stored in any case. Write an 'if' around the publish.`,
+    );
+  const expression = messageNode(source, finding);
+  if (
+    expression === null ||
+    !(isInside(expression, call) || (allowed.messageBefore === true && isInside(expression, fn)))
+  ) {
     refuse(
       'message-built-elsewhere',
-      `'${short(call.expression)}' (${file}:${lineOf(call)}) builds the message itself, in ${finding.publish.file}:${finding.publish.line}. Let it take the finished event as an argument, and build the event in '${finding.handler.name}'.`,
+      `${describe(call.expression)} builds the message itself, in ${finding.publish.file}:${finding.publish.line}. Let it take the finished event as an argument, and build the event in '${finding.handler.name}'.`,
     );
   }
   if (isInside(expression, call)) guardMessageFlow(finding, call, expression, context);
@@ -88,36 +84,15 @@ export function readPublish(
   )
     refuse(
       'message-built-elsewhere',
-      `The message of '${short(call.expression)}' (${file}:${lineOf(call)}) is made in line ${lineOf(expression)}, out of reach. Make it where it is published.`,
+      `The message of ${describe(call.expression)} is made in line ${lineOf(expression)}, out of reach. Make it where it is published.`,
     );
   const statement = publishStatement(call);
-  const around = allowed.conditional ? ifAround(statement) : null;
+  const around = allowed.conditional === true ? ifAround(statement) : null;
   const anchor = around ?? statement;
-  const list = anchor.parent;
-  if (ts.isIterationStatement(list, false))
-    refuse(
-      'publish-in-loop',
-      `The publish (${file}:${lineOf(call)}) is in a loop, which the write does not share: one invocation would store any number of events. Collect them and publish one event, or rewrite this handler by hand.`,
-    );
-  if (!isStatementList(list))
-    refuse(
-      'conditional-publish',
-      `The publish (${file}:${lineOf(call)}) is the only statement of a branch without braces, which the write does not share.`,
-    );
-  const message = readMessage(edits, file, expression, context);
-  guardWire(finding, file, message, context);
-  return {
-    finding,
-    call,
-    message,
-    statement,
-    list,
-    anchor,
-    condition: around?.expression ?? null,
-    fallible:
-      fallible(expression, file, context) ?? (around === null ? null : fallible(around.expression, file, context)),
-    options: publishOptions(call, finding, context),
-  };
+  const message = readMessage(new Code(context), expression);
+  guardWire(finding, message, context);
+  const options = publishOptions(call, finding, context);
+  return { finding, call, message, statement, anchor, condition: around?.expression ?? null, options };
 }
 
 function messageNode(source: ts.SourceFile, finding: Finding): ts.Expression | null {
@@ -125,37 +100,6 @@ function messageNode(source: ts.SourceFile, finding: Finding): ts.Expression | n
   if (message === null || !isWithin(message.span, finding.handler.span)) return null;
   const node = findNode(source, message.span);
   return node !== null && ts.isExpression(node) ? node : null;
-}
-
-function guardNotInClosure(call: ts.Node, fn: FunctionNode, finding: Finding, allowed: ReadPublishOptions): void {
-  for (let node = call.parent; node !== fn && node !== undefined; node = node.parent) {
-    if (ts.isFunctionLike(node) && !(allowed.inTransactionCallback && isTransactionCallback(node))) {
-      refuse(
-        'publish-in-closure',
-        `The publish (${finding.handler.file}:${lineOf(call)}) is in a callback inside '${finding.handler.name}'. Publish after it, in the function itself.`,
-      );
-    }
-  }
-}
-
-/** `this.client?.emit(…)` publishes only where there is a client; the event would be stored everywhere. */
-function guardNotOptional(call: ts.CallExpression, at: string): void {
-  for (
-    let node: ts.Expression = call;
-    ts.isCallExpression(node) ||
-    ts.isPropertyAccessExpression(node) ||
-    ts.isNonNullExpression(node) ||
-    ts.isParenthesizedExpression(node);
-    node = node.expression
-  ) {
-    if (ts.isNonNullExpression(node) || ts.isParenthesizedExpression(node) || node.questionDotToken === undefined)
-      continue;
-    const condition = node.expression.getText();
-    refuse(
-      'conditional-publish',
-      `'${short(call)}' (${at}) publishes only where '${condition}' is there, and the event would be stored in any case. Write 'if (${condition}) …' around the publish.`,
-    );
-  }
 }
 
 /** The `if` without `else` that holds the publish, and logging at most. */
@@ -168,12 +112,6 @@ function ifAround(statement: ts.Statement): ts.IfStatement | null {
     branch === statement ||
     (ts.isBlock(branch) && branch.statements.every((other) => other === statement || isLogStatement(other)));
   return isAlone ? around : null;
-}
-
-function isLogStatement(statement: ts.Statement): boolean {
-  return (
-    ts.isExpressionStatement(statement) && ts.isCallExpression(statement.expression) && isLogging(statement.expression)
-  );
 }
 
 function isTransactionCallback(node: ts.Node): boolean {
@@ -215,7 +153,7 @@ export function publishStatement(call: ts.CallExpression): ts.ExpressionStatemen
     } else {
       refuse(
         'publish-result-used',
-        `The result of '${short(call)}' (line ${lineOf(call)}) is used, and an event in the outbox has none. Make the publish a statement of its own.`,
+        `The result of ${describe(call)} is used, and an event in the outbox has none. Make the publish a statement of its own.`,
       );
     }
   }

@@ -17,8 +17,8 @@ import {
 } from '../../../../editing/ast.js';
 import { findOverride } from '../../../../editing/overrides.js';
 import { bindingNames, isReference, referencedNames } from '../../../../editing/scope.js';
-import { short } from './message.js';
 import { isLogging } from '../../trace/external-calls.js';
+import { describe } from '../../trace/trace.js';
 
 /** A function on the way to the publish, and its call that leads on. */
 export interface Publisher {
@@ -75,7 +75,7 @@ export function guardPlainPublisher({ file, fn }: Publisher, { workspace }: Code
 }
 
 /** Guards: the message is passed on and logged, and its fields are read afterwards. Anything else may change it or turn it down, when it has been stored. */
-export function guardOnlyPassedOn({ file, fn, next }: Publisher, parameter: string): void {
+export function guardOnlyPassedOn({ fn, next }: Publisher, parameter: string): void {
   const names = new Set([parameter]);
   const isHarmless = (use: ts.Identifier): boolean => {
     const around = (test: (node: ts.Node) => boolean): ts.Node | undefined =>
@@ -100,7 +100,7 @@ export function guardOnlyPassedOn({ file, fn, next }: Publisher, parameter: stri
   if (use === undefined) return;
   refuse(
     'publisher-does-more',
-    `'${functionLabel(fn)}' does more with the message than to pass it on ('${short(ts.findAncestor(use, ts.isStatement) ?? use)}', ${file}:${lineOf(use)}). The event is stored before that, so the relay would send it unchecked and unchanged. Do it in the handler, before the write.`,
+    `'${functionLabel(fn)}' does more with the message than to pass it on (${describe(ts.findAncestor(use, ts.isStatement) ?? use)}). The event is stored before that, so the relay would send it unchecked and unchanged. Do it in the handler, before the write.`,
   );
 }
 

@@ -1,9 +1,8 @@
 import { bindingNames, referencedNames } from '../../../../editing/scope.js';
 import { ts } from '../../../../core/typescript.js';
 import { refuse } from '../../../engine/refusal.js';
-import { functionLabel, lineOf, walk, type FunctionNode } from '../../../../editing/ast.js';
-import type { Declared } from '../../../../editing/project.js';
-import { short } from './message.js';
+import { functionLabel, walk, type FunctionNode } from '../../../../editing/ast.js';
+import { describe } from '../../trace/trace.js';
 
 const CHOICES = new Set([
   ts.SyntaxKind.AmpersandAmpersandToken,
@@ -14,12 +13,12 @@ const CHOICES = new Set([
 const NOT_AT_ONCE = /^set(?:Timeout|Interval)$|\.(?:forEach|map|flatMap|on|once)$/;
 
 /** Guards: a function on the way to the publish makes its call whenever it ends well. What it holds back today would be stored, and the relay would publish it. */
-export function guardNotWithheld(fn: FunctionNode, { file, node: call }: Declared<ts.CallExpression>): void {
+export function guardNotWithheld(fn: FunctionNode, call: ts.CallExpression): void {
   const cause = ts.isOptionalChain(call) ? call : (branchAround(fn, call) ?? exitBefore(fn, call));
   if (cause === undefined) return;
   refuse(
     'conditional-publish',
-    `'${functionLabel(fn)}' does not always publish once and at once ('${short(cause)}', ${file}:${lineOf(cause)}), and the event would be stored in any case. Decide in the handler whether to publish, and throw only where the broker can't be reached.`,
+    `'${functionLabel(fn)}' does not always publish once and at once (${describe(cause)}), and the event would be stored in any case. Decide in the handler whether to publish, and throw only where the broker can't be reached.`,
   );
 }
 

@@ -1,0 +1,97 @@
+/** A duplicate passes over the work and runs the rest of the subscriber, which has to acknowledge it like the first delivery. */
+import { ts } from '../../../../core/typescript.js';
+import { findIn, isInside, walk, type FunctionNode } from '../../../../editing/ast.js';
+import { assignedNames, declaredNames, findVariable, isReference } from '../../../../editing/scope.js';
+import { refuse } from '../../../engine/refusal.js';
+import { isInFinally } from '../../rules/lock-shapes.js';
+import { methodOf } from '../../trace/external-calls.js';
+import { identifiersIn } from '../../trace/span.js';
+import { describe } from '../../trace/trace.js';
+import { usesDatabase } from '../handler/calls.js';
+import { isLogStatement } from '../statements.js';
+import type { Delivery, SubscriberCode } from './subscriber.js';
+
+const SETTLES = /^(?:n?ack(?:All)?|reject|commitOffsets(?:IfNecessary)?|resolveOffset)$/;
+/** What the work may read of a context or a raw message. */
+const READERS = /^(?:get(?:Pattern|Topic|Partition|Args|ArgByIndex|Subject|Packet)|properties|fields|content)$/;
+
+/** The handles, and the constants that are made of them: `const channel = context.getChannelRef()`. */
+export function withDerived(fn: FunctionNode, handles: readonly string[]): ReadonlySet<string> {
+  const all = new Set(handles);
+  walk(fn, (node) => {
+    if (!ts.isVariableDeclaration(node) || !ts.isIdentifier(node.name) || node.initializer === undefined) return;
+    const made = /^(?:await\s+)?([\w$]+)\s*\.\s*get(?:ChannelRef|Message|Consumer|Context)\s*\(/.exec(
+      node.initializer.getText(),
+    );
+    if (made !== null && all.has(made[1] ?? '')) all.add(node.name.text);
+  });
+  return all;
+}
+
+/** Whether a node is a call that tells the broker about the message: by its name, or as it gets what that takes and gives no value. */
+function isAcknowledgement({ handles }: Delivery, node: ts.Node): boolean {
+  if (!ts.isCallExpression(node)) return false;
+  const holder = ts.isAwaitExpression(node.parent) ? node.parent.parent : node.parent;
+  if (ts.isVariableDeclaration(holder) || ts.isAsExpression(holder)) return false;
+  return SETTLES.test(methodOf(node)) || node.arguments.some((each) => handles.has(each.getText()));
+}
+
+export function acknowledges(delivery: Delivery, root: ts.Node): boolean {
+  return findIn(root, (node) => isAcknowledgement(delivery, node)) !== undefined;
+}
+
+/** Whether a statement only logs, returns, or acknowledges whatever the work has found. A rejection would ask for a copy that the inbox drops. */
+export function isTrailing(code: SubscriberCode, delivery: Delivery, statement: ts.Statement): boolean {
+  const isQuiet = (each: ts.Statement | undefined): boolean => each === undefined || isTrailing(code, delivery, each);
+  if (code.calls.some(({ call, node }) => usesDatabase(call) && isInside(node, statement))) return false;
+  if (ts.isBlock(statement)) return statement.statements.every(isQuiet);
+  if (ts.isIfStatement(statement)) {
+    const isOfOutcome = (name: ts.Identifier): boolean =>
+      !delivery.handles.has(name.text) && findVariable(name, name.text) !== null;
+    const isAlike = acknowledges(delivery, statement) && !identifiersIn(statement.expression).some(isOfOutcome);
+    return isAlike && isQuiet(statement.thenStatement) && isQuiet(statement.elseStatement);
+  }
+  if (!ts.isExpressionStatement(statement) && !ts.isReturnStatement(statement)) return false;
+  if (statement.expression === undefined || isLogStatement(statement)) return true;
+  return acknowledges(delivery, statement) && !/\.(?:nack|nackAll|reject)\(/.test(statement.getText());
+}
+
+/**
+ * Guards for the statements that a duplicate skips: they acknowledge only in `removed`, and what runs behind them needs none of
+ * their values. `returns`: a duplicate returns there, so that only `finally` blocks are left to run.
+ */
+export function guardSkipped(
+  { body }: SubscriberCode,
+  delivery: Delivery,
+  skipped: readonly ts.Statement[],
+  { returns = false, removed = [] }: { readonly returns?: boolean; readonly removed?: readonly ts.Node[] } = {},
+): void {
+  const isHandle = ({ text, parent }: ts.Identifier): boolean =>
+    delivery.handles.has(text) && !(ts.isPropertyAccessExpression(parent) && READERS.test(parent.name.text));
+  const isSettling = (name: ts.Identifier): boolean =>
+    /\.(?:n?ack|reject)\b/.test(findVariable(name, name.text)?.initializer?.getText() ?? '');
+  const settles = (node: ts.Node): boolean =>
+    !removed.some((each) => isInside(node, each)) &&
+    (isAcknowledgement(delivery, node) ||
+      (ts.isIdentifier(node) && isReference(node) && (isHandle(node) || isSettling(node))));
+  const [early] = skipped.flatMap((each) => findIn(each, settles) ?? []);
+  if (early !== undefined)
+    refuse(
+      'acknowledge-in-span',
+      `${describe(early)} answers the broker, or could, before the commit and never for a duplicate. Acknowledge at the end of the subscriber, and reject in a 'catch' around the work.`,
+    );
+  const assigned = skipped.flatMap((each) => [...assignedNames(each)]);
+  const end = skipped.at(-1)?.end ?? body.end;
+  const use = identifiersIn(body)
+    .filter((name) => name.pos >= end && (returns ? isInFinally(name) : !ts.findAncestor(name, ts.isCatchClause)))
+    .find(
+      (name) =>
+        assigned.includes(name.text) ||
+        (isInside(name, skipped[0]?.parent) && skipped.flatMap(declaredNames).includes(name.text)),
+    );
+  if (use !== undefined)
+    refuse(
+      assigned.includes(use.text) ? 'reassigned-variable' : 'declaration-in-span',
+      `${describe(use)} gets its value in the work and is used behind it, where a duplicate has given it none. Use it in the work only.`,
+    );
+}

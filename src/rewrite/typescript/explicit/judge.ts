@@ -1,0 +1,229 @@
+/** The explicit form's use of the common rules. It asks nothing, defers nothing and sets no savepoint: where a rule would, it declines. */
+import type { Finding } from '../../../core/finding.js';
+import { ts } from '../../../core/typescript.js';
+import { decoratorsOf, findIn, type FunctionNode } from '../../../editing/ast.js';
+import { bindingNames } from '../../../editing/scope.js';
+import type { CodemodContext } from '../../engine/codemod.js';
+import type { RefusalCode } from '../../engine/reasons.js';
+import { refuse } from '../../engine/refusal.js';
+import { Verdict } from '../../engine/verdict.js';
+import { checkThrows, placeExternalCalls } from '../rules/effect-rules.js';
+import type { PlanState, SpanEdits } from '../rules/plan-state.js';
+import { enlistQueries } from '../rules/query-rules.js';
+import { checkRetries } from '../rules/retries.js';
+import { checkService } from '../rules/service-rules.js';
+import { findHazards } from '../rules/shared-transaction.js';
+import { checkSwallowedWork } from '../rules/swallowed-work.js';
+import { Code } from '../trace/code.js';
+import { flowOf } from '../trace/flow.js';
+import {
+  describe,
+  isInFailurePath,
+  isPublish,
+  isQuery,
+  isWrite,
+  levelsOf,
+  rangeOf,
+  type QueryStep,
+  type Step,
+} from '../trace/trace.js';
+import { Tracer } from '../trace/tracer.js';
+import { useOf } from '../trace/uses.js';
+import { mentionsHandle, usesDatabase } from './handler/calls.js';
+import { isWithin } from '../../../core/place.js';
+import { isLogging } from '../trace/external-calls.js';
+import { fieldOf } from './transaction/members.js';
+
+/** A handler or subscriber that is to be judged. */
+export interface Subject {
+  readonly kind: 'handler' | 'subscriber';
+  readonly file: string;
+  readonly name: string;
+  readonly fn: FunctionNode;
+  readonly findings: readonly Finding[];
+  readonly context: CodemodContext;
+}
+
+const USE_CAPTURED = "Use '--form captured'.";
+
+/** The refusal that stands for a question, by the first part of its id. */
+const REFUSAL_OF_QUESTION: Readonly<Record<string, RefusalCode>> = {
+  cache: 'external-await',
+  database: 'several-data-sources',
+  external: 'external-await',
+  failure: 'catch-in-span',
+  retry: 'subscriber-shape',
+  swallowed: 'catch-in-span',
+  throw: 'exit-in-span',
+  unawaited: 'write-not-awaited',
+};
+
+/** Traces some nodes of a function: the subject itself, or a callback in it. */
+export function traceNodes(subject: Subject, statements: readonly ts.Node[], fn = subject.fn): PlanState {
+  const { kind, file, name, findings } = subject;
+  const code = new Code(subject.context);
+  const verdict = new Verdict({});
+  const tracer = new Tracer(code, findings, verdict, kind === 'subscriber');
+  const steps = tracer.trace({ parent: null, site: null, kind: 'root', fn, statements });
+  const edits: SpanEdits = {
+    isEnlisted: (step) => step.orm.id !== 'typeorm' || !hasKnownConnection(step),
+    // `waitFor` comes with a question, and the form binds the queries itself.
+    wrap: () => undefined,
+    defer(node) {
+      if (verdict.questions.length > 0) return;
+      const isAnswer = steps.some((step) => step.kind === 'external' && step.role === 'answer');
+      verdict.refuse(
+        isAnswer && kind === 'subscriber' ? 'acknowledge-in-span' : 'external-await',
+        `${describe(node)} would run before the commit, and the explicit form cannot defer it. ${USE_CAPTURED}`,
+      );
+    },
+  };
+  const span = { fn, statements, isReturned: false };
+  const host = subject.fn;
+  return { code, subject: { file, name, span: rangeOf(host) }, findings, host, kind, span, steps, verdict, edits };
+}
+
+/** Whether a query needs no check of its connection: it has that of the call which opened it, or the one that Nest injects by type. */
+function hasKnownConnection({ enlistment, root }: QueryStep): boolean {
+  const field = fieldOf(root);
+  const isByType =
+    field !== null && ts.isParameter(field) && /^[\w\s]+: (?:DataSource|EntityManager)$/.test(field.getText());
+  return (
+    enlistment === 'handle' || enlistment === 'session' || (isByType && decoratorsOf(field.parent.parent).length > 0)
+  );
+}
+
+/** Whether a step runs in one of some nodes of the subject, directly or through calls. */
+export function runsIn(step: Step, nodes: readonly ts.Node[]): boolean {
+  return levelsOf(step).some(({ node }) => nodes.some((each) => isWithin(rangeOf(node), rangeOf(each))));
+}
+
+/** Refuses with the first reason of a verdict, or else with its first question. */
+export function enforce({ reasons, questions }: Verdict, ignored: readonly string[] = []): void {
+  const reason = reasons.find(({ code }) => !ignored.includes(code));
+  if (reason !== undefined) refuse(reason.code as RefusalCode, reason.message);
+  const [question] = questions;
+  if (question === undefined) return;
+  refuse(
+    REFUSAL_OF_QUESTION[question.id.split(':')[0] ?? ''] ?? 'no-codemod',
+    `${question.text} The explicit form asks no questions. ${USE_CAPTURED}`,
+  );
+}
+
+/** Judges the nodes that a new transaction will hold, without the statements in them that are `removed`. Returns their queries. */
+export function judgeNewTransaction(
+  subject: Subject,
+  nodes: readonly ts.Node[],
+  removed: readonly ts.Node[] = [],
+): readonly QueryStep[] {
+  const traced = traceNodes(subject, nodes);
+  const state = { ...traced, steps: traced.steps.filter((step) => !runsIn(step, removed)) };
+  const { code, steps, verdict } = state;
+  placeExternalCalls(state, new Set());
+  enlistQueries(state);
+  checkThrows(state);
+  if (subject.kind === 'subscriber') {
+    checkRetries(state);
+    checkSwallowedWork(state);
+  }
+  enforce(verdict);
+  for (const step of steps) guardPlainStep(code, step);
+  judgeService(state, []);
+  const { deadlock, tiedTimes, staleRead } = findHazards(code, steps, true);
+  const hazard = deadlock ?? tiedTimes ?? staleRead;
+  if (hazard !== null) refuse('shared-transaction', `${hazard} ${USE_CAPTURED}`);
+  return steps.filter(isQuery);
+}
+
+/** Returns what the owner has to know of a new transaction in which more than its one write can fail. */
+export function rollbackNotes(nodes: readonly ts.Node[], queries: readonly QueryStep[]): readonly string[] {
+  const start = queries[0] === undefined ? 0 : (levelsOf(queries[0]).at(-1)?.node.end ?? 0);
+  const isLaterCall = (node: ts.Node): boolean => ts.isCallExpression(node) && node.pos >= start && !isLogging(node);
+  const mayFail = queries.length > 1 || nodes.some((node) => findIn(node, isLaterCall) !== undefined);
+  return mayFail ? ['An error between the first write and the commit now rolls all of these writes back.'] : [];
+}
+
+/** The transaction is open from its first statement, has no savepoints, and reaches a query only through plain calls. */
+function guardPlainStep(code: Code, step: Step): void {
+  const named = describe(step.node);
+  if (isPublish(step)) refuse('publish-in-span', `${named} would publish before the commit. ${USE_CAPTURED}`);
+  if (step.kind === 'external' && !isInFailurePath(step))
+    refuse('external-await', `${named} may reach outside the process, while the transaction is open. ${USE_CAPTURED}`);
+  if (!isQuery(step)) return;
+  if (step.action !== 'read' && step.action !== 'write')
+    refuse('helper-own-transaction', `${named} has a transaction or connection of its own. ${USE_CAPTURED}`);
+  if (isInFailurePath(step) || flowOf(step, true).swallowers.length > 0)
+    refuse('catch-in-span', `${named} needs a savepoint, as the code goes on after a failed query. ${USE_CAPTURED}`);
+  if (levelsOf(step).some(({ node }) => useOf(node).isStarted))
+    refuse('parallel-writes', `${named} is not awaited by itself, where it stands. ${USE_CAPTURED}`);
+  for (const { frame, node } of levelsOf(step)) {
+    const call = code.resolved(node);
+    if (frame.kind !== 'root' && frame.kind !== 'call')
+      refuse('write-in-closure', `${named} is in a callback. Call it in a 'for … of' loop of the function itself.`);
+    if (call === undefined || !usesDatabase(call))
+      refuse('unknown-call', `${describe(node)} cannot be given the transaction's manager. ${USE_CAPTURED}`);
+  }
+}
+
+/** This form runs in the transaction that TypeORM gives it, so also beside an ambient one, and on SQLite. */
+function judgeService(state: PlanState, ignored: readonly RefusalCode[]): void {
+  const verdict = new Verdict({});
+  const isServer = (state.code.context.service.database ?? 'sqlite') !== 'sqlite';
+  checkService({ ...state, verdict });
+  enforce(verdict, [...ignored, 'transaction-handed-in', ...(isServer ? [] : ['database-unsupported'])]);
+}
+
+/**
+ * Judges the steps of a transaction that exists. It stays as it is, so its writes only have to take part. `handle` names its
+ * manager or query runner, and is null for an ambient one.
+ */
+export function judgeJoinedTransaction(subject: Subject, steps: readonly Step[], handle: string | null): void {
+  const queries = steps.filter(isQuery);
+  for (const { span, file, line } of subject.findings.flatMap(({ writes }) => writes))
+    if (!queries.some(({ node }) => isWithin(span, rangeOf(node))))
+      refuse('unknown-call', `The write at ${file}:${line} cannot be followed from the transaction. Call it directly.`);
+  for (const step of subject.kind === 'subscriber' ? queries : queries.filter(isWrite)) {
+    if (flowOf(step, true).isUnawaited)
+      refuse('write-not-awaited', `Nothing waits for ${describe(step.node)}, so the commit may not either. Await it.`);
+    if (handle !== null) guardTakesPart(step, handle);
+  }
+  // The call that opens the transaction tells its connection. Hooks run in that transaction already.
+  const whole = traceNodes(subject, [subject.fn.body ?? subject.fn]);
+  judgeService({ ...whole, steps: whole.steps.filter((step) => isQuery(step) && step.orm.id === 'typeorm') }, ['hook']);
+}
+
+/** Follows the handle from call to call, down to the query. */
+function guardTakesPart(step: QueryStep, handle: string): void {
+  let handles = [handle];
+  const isGiven = (node: ts.Node | undefined): boolean =>
+    node !== undefined &&
+    handles.some((name) => mentionsHandle(node, name) || (name === 'this' && /^super\./.test(node.getText())));
+  for (const { frame, node } of levelsOf(step).toReversed()) {
+    const { site, fn, kind } = frame;
+    if (kind === 'call' && site !== null && ts.isCallExpression(site))
+      handles = [
+        ...fn.parameters.flatMap(({ name }, index) => (isGiven(site.arguments[index]) ? bindingNames(name) : [])),
+        ...(isGiven(site.expression) ? ['this'] : []),
+      ];
+    if (!isGiven(node))
+      refuse(
+        'transaction-shape',
+        `${describe(node)} stands in a transaction and is not given '${handle}', so it may not take part.`,
+      );
+  }
+}
+
+/** Judges the messages that move from behind a commit into its transaction, after the steps of `joined`. */
+export function judgeMovedMessages(subject: Subject, joined: readonly Step[], messages: readonly ts.Node[]): void {
+  const moved = traceNodes(subject, messages);
+  const query = moved.steps.find(isQuery);
+  if (query !== undefined)
+    refuse(
+      'mixed-transactions',
+      `${describe(query.node)} makes the message, and before the commit it would run on another connection. Read that in the transaction, through its manager.`,
+    );
+  const state = { ...moved, steps: [...joined.filter(isWrite), ...moved.steps] };
+  checkThrows(state);
+  enforce(state.verdict);
+  for (const step of moved.steps) guardPlainStep(moved.code, step);
+}

@@ -1,0 +1,112 @@
+/** Which objects code changes, by their paths as they are written: `order.items.*` for `order.items.push(…)`. */
+import { ts } from '../../../../core/typescript.js';
+import { findIn, isAssignment, isFunctionNode, isInside, unwrap, walk } from '../../../../editing/ast.js';
+import { findVariable, isReference } from '../../../../editing/scope.js';
+import type { Code } from '../../trace/code.js';
+import { methodOf } from '../../trace/external-calls.js';
+import { calledBy } from '../../trace/origins.js';
+import { findChain } from '../../trace/queries.js';
+
+export interface Change {
+  readonly node: ts.Node;
+  /** What gets a new value. `*` stands for any field. */
+  readonly path: readonly string[];
+}
+
+const MUTATORS =
+  /^(?:push|pop|shift|unshift|splice|sort|reverse|fill|clear|(?:set|add|remove|delete|append|update|apply|mark|reset|increment|decrement)(?:[A-Z].*)?)$/;
+/** Functions that change their first argument. */
+const ASSIGNERS = /^(?:assign(?:In)?|merge(?:With)?|defaults(?:Deep)?|extend|definePropert\w+)$/;
+const MAX_DEPTH = 4;
+
+/** Returns the changes below a node. Those of a function that it calls stand at that call. */
+export function changesIn(code: Code, root: ts.Node, depth = 0): readonly Change[] {
+  const found: Change[] = [];
+  walk(root, (node) => {
+    const target = isAssignment(node) ? node.forEachChild((child) => child) : undefined;
+    if (target !== undefined) found.push({ node, path: ts.isIdentifier(target) ? [target.text] : pathOf(target) });
+    if (ts.isCallExpression(node)) found.push(...changedBy(code, node, depth).map((path) => ({ node, path })));
+    return !(isFunctionNode(node) && ts.isVariableDeclaration(node.parent));
+  });
+  return found;
+}
+
+function changedBy(code: Code, call: ts.CallExpression, depth: number): readonly Change['path'][] {
+  const callee = unwrap(call.expression);
+  const receiver = ts.isPropertyAccessExpression(callee) ? pathOf(callee.expression) : [];
+  const functions = depth < MAX_DEPTH ? calledBy(code, call).filter(isFunctionNode) : [];
+  if (functions.length === 0) {
+    if (ASSIGNERS.test(methodOf(call))) return [[...pathOf(call.arguments[0]), '*']];
+    return MUTATORS.test(methodOf(call)) && findChain(code, call) === null ? [[...receiver, '*']] : [];
+  }
+  return functions.flatMap((fn) =>
+    changesIn(code, fn, depth + 1).map(({ node, path }) => {
+      const [name = '', ...fields] = path;
+      const variable = findVariable(node, name);
+      if (name === 'this' && !ts.isArrowFunction(fn)) return [...receiver, ...fields];
+      if (variable === null || !isInside(variable, fn)) return path;
+      const index = fields.length > 0 ? fn.parameters.findIndex((each) => isInside(variable, each)) : -1;
+      return index < 0 ? [] : [...pathOf(call.arguments[index]), ...(ts.isParameter(variable) ? [] : ['*']), ...fields];
+    }),
+  );
+}
+
+/** Returns the path of an expression, through variables that stand for another path. Empty if it has none. */
+export function pathOf(given: ts.Node | undefined): readonly string[] {
+  const node = given !== undefined && ts.isExpression(given) ? unwrap(given) : given;
+  if (node === undefined) return [];
+  if (node.kind === ts.SyntaxKind.ThisKeyword) return ['this'];
+  if (ts.isPropertyAccessExpression(node)) return below(node.expression, node.name.text);
+  if (ts.isElementAccessExpression(node)) return below(node.expression, '*');
+  if (!ts.isIdentifier(node)) return [];
+  const variable = findVariable(node, node.text);
+  const origin = variable === null || isInside(node, variable) ? [] : originOf(variable);
+  return origin.length > 0 ? origin : [node.text];
+}
+
+function below(object: ts.Node | undefined, field: string): readonly string[] {
+  const path = pathOf(object);
+  return path.length > 0 ? [...path, field] : [];
+}
+
+/** What a variable is another name for: its value, an element of a list, or a part of what is taken apart. */
+function originOf(variable: ts.VariableDeclaration | ts.ParameterDeclaration | ts.BindingElement): readonly string[] {
+  const owner = variable.parent.parent;
+  if (ts.isBindingElement(variable)) return ts.isVariableDeclaration(owner) ? below(owner.initializer, '*') : [];
+  if (ts.isForOfStatement(owner)) return below(owner.expression, '*');
+  if (!ts.isParameter(variable)) return pathOf(variable.initializer);
+  const callee = ts.isCallExpression(owner) ? owner.expression : null;
+  const isIteration =
+    callee !== null && ts.isPropertyAccessExpression(callee) && /^(?:forEach|map)$/.test(callee.name.text);
+  return isIteration ? below(callee.expression, '*') : [];
+}
+
+/** Returns the paths of the objects that an expression may hold: those that it names, and those that went into them. */
+export function heldBy(root: ts.Node, seen = new Set<ts.Node>()): readonly Change['path'][] {
+  const held: Change['path'][] = [];
+  findIn(root, (node) => {
+    const isThis = node.kind === ts.SyntaxKind.ThisKeyword;
+    if (!isThis && !(ts.isIdentifier(node) && isReference(node))) return false;
+    const whole = ts.findAncestor(node, ({ parent }) => !ts.isPropertyAccessExpression(parent)) ?? node;
+    const isCallee = ts.isCallExpression(whole.parent) && whole.parent.expression === whole;
+    if (!isCallee || !isThis) held.push(pathOf(whole).slice(0, isCallee ? -1 : undefined));
+    const variable = isThis ? null : findVariable(node, node.getText());
+    if (variable === null || seen.has(variable)) return false;
+    seen.add(variable);
+    findIn(ts.findAncestor(variable, isFunctionNode) ?? variable, (each) => {
+      const isPut = ts.isBinaryExpression(each) && isAssignment(each) && pathOf(each.left)[0] === node.getText();
+      const value = isPut ? each.right : each === variable ? variable.initializer : undefined;
+      if (value !== undefined && (isPut || pathOf(value).length === 0)) held.push(...heldBy(value, seen));
+      return false;
+    });
+    return false;
+  });
+  return held.filter((path) => path.length > 0);
+}
+
+/** Whether one path leads through another, or is that. */
+export function startsWith(path: Change['path'], start: Change['path']): boolean {
+  const matches = (name: string, at: number): boolean =>
+    name === path[at] || (at > 0 && (name === '*' || path[at] === '*'));
+  return start.length > 0 && start.length <= path.length && start.every(matches);
+}

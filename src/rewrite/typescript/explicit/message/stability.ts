@@ -1,0 +1,124 @@
+/** The event is a shallow copy of the message, and is made at another time than the message is sent. Both must be the same. */
+import { ts } from '../../../../core/typescript.js';
+import { findIn, isInside, type FunctionNode } from '../../../../editing/ast.js';
+import { projectOf, type Project } from '../../../../editing/project.js';
+import { findVariable } from '../../../../editing/scope.js';
+import type { CodemodContext } from '../../../engine/codemod.js';
+import { refuse } from '../../../engine/refusal.js';
+import { Code } from '../../trace/code.js';
+import { describe, fileOf } from '../../trace/trace.js';
+import { useOf } from '../../trace/uses.js';
+import { changesIn, heldBy, pathOf, startsWith, type Change } from './changes.js';
+import type { PublishSite } from './publish.js';
+import { publishersOf } from './publishers.js';
+import { isLogging } from '../../trace/external-calls.js';
+import { findChain } from '../../trace/queries.js';
+import { callsOf } from '../handler/calls.js';
+import { fieldsOfValue, nameOf } from './fields.js';
+import { fieldOf } from '../transaction/members.js';
+
+function findChangeOfMessage({ message }: PublishSite, changes: readonly Change[]): Change | undefined {
+  const held = heldBy(message.node);
+  return changes.find(({ path }) => held.some((each) => startsWith(path.slice(0, -1), each)));
+}
+
+/** Refuses if something changes what a publish sends, or where, between its place and `end`, to which it moves. */
+export function guardUnchangedUntil(fn: FunctionNode, site: PublishSite, end: number, context: CodemodContext): void {
+  const { call, statement, message } = site;
+  const code = new Code(context);
+  const changes = [...changesIn(code, fn), ...handedOutIn(code, fn)].filter(
+    ({ node }) => node.pos >= statement.end && node.end <= end,
+  );
+  const others = call.arguments.filter((each) => !isInside(message.node, each)).flatMap((each) => heldBy(each));
+  const change =
+    findChangeOfMessage(site, changes) ??
+    changes.find(({ path }) => others.some((each) => startsWith(path, each) || startsWith(each, path)));
+  if (change !== undefined)
+    refuse(
+      'no-sound-place',
+      `${describe(change.node)} may change what the publish sends, and the publish moves behind it. Put it before the publish.`,
+    );
+}
+
+/** A function that cannot be seen may change any object that it is given. */
+function handedOutIn(code: Code, fn: FunctionNode): readonly Change[] {
+  return callsOf([fn], code.context)
+    .filter(
+      ({ call, node }) => call.callee.kind !== 'project' && !call.effects.publish && findChain(code, node) === null,
+    )
+    .filter(({ node }) => !isLogging(node) && !/^(?:JSON|Math|String|Number)\b/.test(node.getText()))
+    .flatMap(({ node }) => node.arguments.map((argument) => ({ node, path: [...pathOf(argument), '*'] })));
+}
+
+/** A client that encodes the message later sends what it is by then, and the outbox keeps what it was. */
+export function guardUnchangedBehind(fn: FunctionNode, site: PublishSite, context: CodemodContext): void {
+  if (isEncoded(site, context)) return;
+  const isInNextRound = ({ node, path: [name = ''] }: Change): boolean => {
+    const loop = ts.findAncestor(node, (each) => ts.isIterationStatement(each, false) && isInside(site.call, each));
+    return loop !== undefined && !isInside(findVariable(node, name) ?? fn, loop);
+  };
+  // Each round of a `for … of` has another element.
+  const behind = changesIn(new Code(context), fn).filter(
+    (change) =>
+      change.node.pos >= site.statement.end || (isInNextRound(change) && !change.path.slice(0, -1).includes('*')),
+  );
+  const change = findChangeOfMessage(site, behind);
+  if (change !== undefined)
+    refuse(
+      'message-changed-behind',
+      `${describe(change.node)} changes the message, or an object in it, behind the publish. The client may encode the message later than that, and the outbox keeps what it was before. Change it before the write, or publish a copy.`,
+    );
+}
+
+/** Whether the bus has the message in its final form when the next statement runs. */
+function isEncoded({ call, finding }: PublishSite, context: CodemodContext): boolean {
+  const { bus, message, route } = finding.publish;
+  const uses = [call, ...publishersOf(finding, context).map(({ next }) => next)].map(useOf);
+  const isAtOnce = bus === 'golevelup-rabbitmq' || (message?.encoding ?? 'plain') !== 'plain';
+  // An `await` of an observable waits for nothing.
+  const isStarted = isAtOnce || route.transport !== 'nest' || uses.some((use) => use.isStarted);
+  return (
+    isStarted && uses.slice(0, isAtOnce ? -1 : undefined).every(({ kind }) => kind === 'awaited' || kind === 'returned')
+  );
+}
+
+/** Calls of the language that never fail. */
+const HARMLESS = /^(?:Date\.now|new Date\(\)\.(?:toISOString|getTime)|(?:crypto\.)?randomUUID)\(\)$|^new Date\(/;
+
+/** A message in a `try` around the publish leaves that `try`, so it may hold only names, fields of what is surely there, and plain values. */
+export function guardInfallible({ message, condition }: PublishSite, { workspace }: CodemodContext): void {
+  const project = projectOf(workspace);
+  const mayFail = (node: ts.Node): boolean => {
+    if (HARMLESS.test(node.getText())) return false;
+    if (ts.isPropertyAccessExpression(node)) return mayBeMissing(project, node.expression);
+    if (!ts.isNewExpression(node))
+      return (
+        ts.isCallLikeExpression(node) ||
+        ts.isNonNullExpression(node) ||
+        ts.isElementAccessExpression(node) ||
+        ts.isSpreadElement(node)
+      );
+    const type = project.findType(fileOf(node), node.expression.getText())?.node;
+    const constructor =
+      type !== undefined && ts.isClassDeclaration(type) ? type.members.find(ts.isConstructorDeclaration) : undefined;
+    const isRisk = (each: ts.Node): boolean => ts.isThrowStatement(each) || ts.isCallExpression(each);
+    return constructor?.body === undefined || findIn(constructor.body, isRisk) !== undefined;
+  };
+  const part = findIn(message.node, mayFail) ?? (condition === null ? undefined : findIn(condition, mayFail));
+  if (part !== undefined)
+    refuse(
+      'exit-in-span',
+      `${describe(part)} makes the message inside the 'try' around the publish, and may fail. In a transaction its failure would take the write back and reach the caller. Compute it before the write, and leave names and plain values in the message.`,
+    );
+}
+
+/** Whether an object may be null by its declaration: an optional one, a relation, or a row that may not have been found. */
+function mayBeMissing(project: Project, object: ts.Expression): boolean {
+  if (object.kind === ts.SyntaxKind.ThisKeyword) return false;
+  const declaration = ts.isPropertyAccessExpression(object)
+    ? (fieldOf(object) ?? fieldsOfValue(project, object.expression)?.find((each) => nameOf(each) === object.name.text))
+    : findVariable(object, object.getText());
+  if (declaration == null) return !ts.isIdentifier(object);
+  const isNullable = /^[^=]*(?:\?:|\b(?:null|undefined|any)\b)|@(?:One|Many)To|\.(?:findOne(?:By)?|getOne)\(/;
+  return ts.isBindingElement(declaration) || isNullable.test(declaration.getText());
+}

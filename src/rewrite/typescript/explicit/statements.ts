@@ -1,0 +1,128 @@
+/** The shapes of statements that handlers and subscribers share. */
+import { ts } from '../../../core/typescript.js';
+import {
+  findIn,
+  isAssignment,
+  isAsync,
+  isStatementList,
+  unwrap,
+  walk,
+  type FunctionNode,
+  type StatementList,
+} from '../../../editing/ast.js';
+import { refuse } from '../../engine/refusal.js';
+import { Verdict } from '../../engine/verdict.js';
+import { checkMovable } from '../captured/wrap.js';
+import { isLogging, methodOf } from '../trace/external-calls.js';
+import { describe } from '../trace/trace.js';
+import { enforce } from './judge.js';
+
+export function isLogStatement(statement: ts.Statement | undefined): boolean {
+  const expression = statement !== undefined && ts.isExpressionStatement(statement) ? statement.expression : null;
+  return expression !== null && ts.isCallExpression(expression) && isLogging(expression);
+}
+
+/** Whether a statement only logs, or gives names to values that it reads. */
+export function isInert(statement: ts.Statement): boolean {
+  const isEffect = (node: ts.Node): boolean =>
+    ts.isCallExpression(node)
+      ? !isLogging(node) && node.expression.getText() !== 'JSON.stringify'
+      : isAssignment(node) || ts.isAwaitExpression(node) || ts.isNewExpression(node);
+  return (ts.isVariableStatement(statement) || isLogStatement(statement)) && findIn(statement, isEffect) === undefined;
+}
+
+/** Returns the `return` statements of a node's own function. */
+export function returnsIn(root: ts.Node): readonly ts.ReturnStatement[] {
+  if (ts.isReturnStatement(root)) return [root];
+  const found: ts.ReturnStatement[] = [];
+  walk(root, (node) => {
+    if (ts.isReturnStatement(node)) found.push(node);
+    return !ts.isFunctionLike(node);
+  });
+  return found;
+}
+
+/** Refuses statements whose meaning would change in a callback, or that would then be awaited. */
+export function guardMovable(fn: FunctionNode, list: StatementList, [first, ...rest]: readonly ts.Statement[]): void {
+  const verdict = new Verdict({});
+  if (first !== undefined) checkMovable({ fn, list, statements: [first, ...rest], isReturned: false }, verdict);
+  enforce(verdict);
+}
+
+/** `[const x = |return ][await] manager.transaction(async (manager) => { … })` */
+export interface CallbackTransaction {
+  readonly call: ts.CallExpression;
+  readonly callback: FunctionNode;
+  readonly body: ts.Block;
+  readonly statement: ts.Statement;
+  readonly list: StatementList;
+}
+
+export function readCallbackTransaction(call: ts.CallExpression): CallbackTransaction {
+  const named = describe(call.expression);
+  const callback = call.arguments.at(-1);
+  const isInPlace = callback !== undefined && (ts.isArrowFunction(callback) || ts.isFunctionExpression(callback));
+  if (!isInPlace || !ts.isBlock(callback.body) || !isAsync(callback))
+    refuse('transaction-shape', `${named} gets no async function with a body in braces.`);
+  const isWrap = (node: ts.Node): boolean => ts.isAwaitExpression(node) || ts.isParenthesizedExpression(node);
+  const value = ts.findAncestor(call, ({ parent }) => !isWrap(parent)) as ts.Expression;
+  const holder = value.parent;
+  const isOnlyVariable =
+    ts.isVariableDeclaration(holder) &&
+    ts.isVariableDeclarationList(holder.parent) &&
+    holder.parent.declarations.length === 1;
+  const statement = isOnlyVariable ? holder.parent.parent : holder;
+  if (!ts.isExpressionStatement(statement) && !ts.isReturnStatement(statement) && !ts.isVariableStatement(statement))
+    refuse('transaction-shape', `The result of ${named} is used in an expression. Put it into a constant first.`);
+  if (!ts.isReturnStatement(statement) && !ts.isAwaitExpression(unwrap(value)))
+    refuse('write-not-awaited', `${named} is not awaited where it is opened. Await it there.`);
+  if (!isStatementList(statement.parent))
+    refuse('transaction-shape', `${named} is the only statement of a branch without braces.`);
+  return { call, callback, body: callback.body, statement, list: statement.parent };
+}
+
+export function managerParameter({ call, callback }: CallbackTransaction): string {
+  const name = callback.parameters[0]?.name;
+  if (name === undefined || !ts.isIdentifier(name))
+    refuse(
+      'transaction-shape',
+      `The callback of ${describe(call.expression)} does not take the manager of its transaction, so its writes do not run in it.`,
+    );
+  return name.text;
+}
+
+/** Returns the declaration that holds the value of a transaction, if there is one. The rewrite changes the type of that value. */
+export function resultDeclaration({ statement }: CallbackTransaction): ts.VariableDeclaration | undefined {
+  const declaration = ts.isVariableStatement(statement) ? statement.declarationList.declarations[0] : undefined;
+  if (declaration?.type !== undefined)
+    refuse(
+      'transaction-shape',
+      `${describe(declaration.name)} holds the transaction's value and has a declared type. Remove it: it follows from the callback.`,
+    );
+  return declaration;
+}
+
+/** `await runner.commitTransaction();` */
+export interface RunnerStatement {
+  readonly runner: string;
+  readonly statement: ts.Statement;
+  readonly list: StatementList;
+}
+
+export function readRunnerStatement(fn: FunctionNode, method: string): RunnerStatement {
+  const calls: ts.CallExpression[] = [];
+  walk(fn, (node) => void (ts.isCallExpression(node) && methodOf(node) === method && calls.push(node)));
+  const statement = calls.length === 1 ? calls[0]?.parent.parent : undefined;
+  const runner = /^await ([\w$]+)\./.exec(statement?.getText() ?? '')?.[1];
+  if (runner === undefined || !statement || !ts.isExpressionStatement(statement) || !isStatementList(statement.parent))
+    refuse(
+      'transaction-shape',
+      `${describe(fn.name ?? fn)} needs one plain 'await queryRunner.${method}();' of its own.`,
+    );
+  return { runner, statement, list: statement.parent };
+}
+
+/** Returns where a node ends, with the comment that follows it on its line. */
+export function endWithComment(node: ts.Node): number {
+  return ts.getTrailingCommentRanges(node.getSourceFile().text, node.end)?.at(-1)?.end ?? node.end;
+}
