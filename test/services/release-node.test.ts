@@ -88,7 +88,7 @@ export async function takeBack(parcels: Repository<Parcel>, id: string): Promise
 }
 `;
     writeFileSync(path.join(folder, 'src/returns.ts'), jobs);
-    const args = ['rewrite', 'takeBack', '--to', 'dual-publish', '--answer', 'database:parcels:parcels=yes', '--write'];
+    const args = ['rewrite', 'takeBack', '--to', 'dual-publish', '--write'];
     expect((await run(folder, args)).stdout).toContain('outboxify update --write');
     rmSync(path.join(folder, 'src/outbox/buses/message.ts'));
     await runOk(folder, args);
