@@ -43,6 +43,7 @@ const layers: Readonly<Record<string, readonly string[]>> = {
     'src/workspace',
     'src/core',
   ],
+  'src/join': ['src/templates', 'src/rewrite', 'src/editing', 'src/analysis', 'src/workspace', 'src/core'],
   'src/plan': [
     'src/editing',
     'src/migrations',
@@ -68,6 +69,7 @@ const layers: Readonly<Record<string, readonly string[]>> = {
   ],
   'src/index.ts': ['src/analysis', 'src/frontends', 'src/schema', 'src/workspace', 'src/core'],
   'src/cli': [
+    'src/join',
     'src/editing',
     'src/ir',
     'src/frontends',

@@ -107,6 +107,8 @@ export interface CiOptions extends WriteOptions {
 export interface UpdateOptions extends WriteOptions {
   /** The one service whose code is updated; missing: each. */
   readonly service?: string;
+  /** Joins the pool, and takes `enlist` out. */
+  readonly join?: boolean;
 }
 
 export interface MigrationOptions extends WriteOptions {
@@ -115,6 +117,8 @@ export interface MigrationOptions extends WriteOptions {
   readonly tool?: string;
   /** Database to write for. */
   readonly database?: 'postgresql' | 'mysql' | 'mariadb' | 'sqlite';
+  /** The form that rewrites of the service try first. */
+  readonly form?: 'explicit' | 'captured';
   /** Name of the migration. */
   readonly name?: string;
   /** Names of the table, its schema, its index and its primary key. */

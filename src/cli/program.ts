@@ -158,6 +158,7 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
   common(program.command('update'), dataFormats)
     .option('--write', 'write the files; without it, print the patch')
     .option('--service <name>', 'the one service whose code is updated')
+    .option('--join', 'also join the connection pool, and take the calls of enlist out')
     .action(run(commands.update));
 }
 
@@ -201,6 +202,12 @@ function addMigration(program: Command, commands: Commands, run: Run): void {
       '--storage <parameters>',
       'storage parameters of PostgreSQL, such as fillfactor=80,autovacuum_vacuum_threshold=500',
       toStorage,
+    )
+    .addOption(
+      new Option('--form <form>', 'form of the rewrites; explicit leaves the pool unjoined').choices([
+        'explicit',
+        'captured',
+      ]),
     )
     .option('--upgrade', "add the column 'delivery' and the code of withOutbox to an older outbox")
     .option('--no-tests', 'without the test that Vitest or Jest runs on a database of yours')

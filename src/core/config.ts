@@ -134,4 +134,6 @@ export interface ServiceConfig {
   readonly outbox: string;
   /** Name of the environment variable that holds the connection string; never the string itself. */
   readonly databaseUrlEnv: string;
+  /** The form that rewrites try first. Missing: the captured one if the pool is joined, else the explicit one. */
+  readonly form?: 'explicit' | 'captured';
 }

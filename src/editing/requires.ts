@@ -72,8 +72,20 @@ export function addLoads(edits: EditSet, file: string, modules: readonly string[
 function insertRequires(edits: EditSet, file: string, lines: readonly string[]): void {
   if (lines.length === 0) return;
   const { source, text, style } = edits.open(file);
+  // `require('knex')(config)` may be about to use what is required here.
+  const isWrapped = (statement: ts.Statement): boolean =>
+    edits
+      .all()
+      .some(
+        (edit) =>
+          edit.file === file &&
+          edit.text.endsWith('(') &&
+          edit.start >= statement.getStart() &&
+          edit.start < statement.end,
+      );
   const isHead = (statement: ts.Statement): boolean =>
-    requiredBy(statement) !== null || (ts.isExpressionStatement(statement) && ts.isStringLiteral(statement.expression));
+    (requiredBy(statement) !== null && !isWrapped(statement)) ||
+    (ts.isExpressionStatement(statement) && ts.isStringLiteral(statement.expression));
   const count = source.statements.findIndex((statement) => !isHead(statement));
   const last = source.statements[count - 1];
   if (last === undefined)

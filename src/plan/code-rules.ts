@@ -75,6 +75,15 @@ export const ormNotSupported: CodeRule = {
     'Name the functions that write under `writers` in `outboxify.json`: what they write counts then, and this warning goes.',
 };
 
+export const poolNotJoined: CodeRule = {
+  id: 'pool-not-joined',
+  title: 'A service has scopes, and its pool is not joined',
+  severity: 'warning',
+  problem:
+    'Without `joinPool`, a query below `withOutbox` or `withInbox` takes part only through `enlist`. Any other query commits by itself, misses the writes of the scope, and needs a second connection.',
+  solution: 'Run `outboxify update --join --write`.',
+};
+
 export const migrationNotRead: CodeRule = {
   id: 'migration-not-read',
   title: 'A migration of the tables that could not be read',
@@ -150,6 +159,7 @@ export const codeRules: readonly CodeRule[] = [
   importNotRead,
   publishUnresolved,
   ormNotSupported,
+  poolNotJoined,
   migrationNotRead,
   indexNotSure,
   indexInTransaction,

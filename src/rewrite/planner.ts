@@ -40,6 +40,7 @@ import { findIn } from '../editing/ast.js';
 import { findStages } from './typescript/captured/stages.js';
 import { renderSnippet } from './typescript/captured/snippet.js';
 import { hasExplicitCodemod, hasInboxCodemod, inboxCodemods, isUnroutable } from './typescript/stacks/supported.js';
+import { isJoined } from '../workspace/joins.js';
 import { isJavaScript, isPhp } from './engine/languages.js';
 
 /** All findings of the handler that a finding is about; beside events that leave the process, those that don't are no matter of the outbox. */
@@ -64,7 +65,7 @@ export function planRewrite(findings: HandlerFindings, to: RewriteStage, context
   }
 }
 
-/** The explicit form reads best, so it comes first; the captured form takes the rest. */
+/** The service's form comes first, and the other one takes the rest. */
 function planHandler(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
   const isOfPhp = isPhp(findings[0].handler.file);
   const refusal = guarded(() => {
@@ -81,6 +82,10 @@ function planHandler(findings: HandlerFindings, to: RewriteStage, context: Codem
     context.form === null
       ? findings.every((each) => hasExplicitCodemod(each) && !isCaptured(each, context))
       : context.form === 'explicit';
+  if (prefersCaptured(context)) {
+    const captured = { codemod: dualPublishScope.id, result: dualPublishScope.plan(findings, context) };
+    return orExplicit(captured, () => (isExplicit ? planExplicit(findings, byTransaction, context) : null));
+  }
   const explicit = isExplicit ? planExplicit(findings, byTransaction, context) : null;
   // The explicit form ends by removing the call of a wrapper. The captured one keeps whatever else the wrapper does.
   // It also takes the destination from the call, where the explicit one would leave a route for the user to write.
@@ -90,11 +95,44 @@ function planHandler(findings: HandlerFindings, to: RewriteStage, context: Codem
     (explicit.result.edits.some(addsUnresolvedRoute) || !onlyPublishes(findings, context))
   ) {
     const result = dualPublishScope.plan(findings, context);
-    if (result.kind === 'edits') return { codemod: dualPublishScope.id, result };
+    const why = 'It keeps what the publisher does besides, and takes the destination from the call.';
+    if (result.kind === 'edits') return asCaptured({ codemod: dualPublishScope.id, result }, why, context);
   }
   const isSettled = explicit?.result.kind !== 'skip' || FINAL.has(explicit.result.reason.code);
   if (explicit !== null && (isSettled || context.form === 'explicit')) return explicit;
-  return { codemod: dualPublishScope.id, result: dualPublishScope.plan(findings, context) };
+  const why = explicit?.result.kind === 'skip' ? explicit.result.reason.message : NOT_FOR_EXPLICIT;
+  return asCaptured({ codemod: dualPublishScope.id, result: dualPublishScope.plan(findings, context) }, why, context);
+}
+
+const NOT_FOR_EXPLICIT = 'The explicit form does not know its language, ORM or client.';
+
+/** Only the explicit form takes an aggregate from the command line. */
+function prefersCaptured({ form, service, workspace, aggregate }: CodemodContext): boolean {
+  const own = service.form ?? (isJoined(workspace, service) ? 'captured' : 'explicit');
+  return form === null && own === 'captured' && aggregate.id === null && aggregate.type === null;
+}
+
+/** Returns the captured form's plan, unless that refuses, or asks about, what the explicit form can rewrite. */
+function orExplicit(captured: Planned, planOther: () => Planned | null): Planned {
+  const { result } = captured;
+  if (result.kind !== 'blocked' && result.kind !== 'skip') return captured;
+  const explicit = planOther();
+  const why =
+    result.kind === 'skip'
+      ? result.reason.message
+      : (result.reasons[0]?.message ?? `The captured one asks: ${result.questions[0]?.text ?? ''}`);
+  return explicit?.result.kind === 'edits'
+    ? withNote(explicit, `This is the explicit form, unlike the rest of the service. ${why}`)
+    : captured;
+}
+
+function asCaptured(planned: Planned, why: string, { form, service }: CodemodContext): Planned {
+  const isOther = form === null && service.form === 'explicit';
+  return isOther ? withNote(planned, `This is the captured form, unlike the rest of the service. ${why}`) : planned;
+}
+
+function withNote({ codemod, result }: Planned, note: string): Planned {
+  return { codemod, result: result.kind === 'edits' ? { ...result, followUps: [...result.followUps, note] } : result };
 }
 
 function addsUnresolvedRoute({ text }: Edit): boolean {
@@ -250,7 +288,7 @@ export function planInbox(subscriber: Subscriber, context: CodemodContext): Plan
   }
 }
 
-/** In the explicit form where that applies, else in a `withInbox` scope. */
+/** In the service's form where that applies, else in the other one. */
 function planSubscriber(subscriber: Subscriber, context: CodemodContext): Planned {
   const { name, file, line, bus, via } = subscriber;
   if (isPhp(file)) return planPhpInbox(subscriber, context);
@@ -263,7 +301,9 @@ function planSubscriber(subscriber: Subscriber, context: CodemodContext): Planne
       !isJavaScript(file));
   const codemod = isForExplicit ? subscriberCodemods.find(({ id }) => id === inboxCodemods[bus]) : undefined;
   const explicit = codemod === undefined ? null : { codemod: codemod.id, result: codemod.plan(subscriber, context) };
-  if (explicit !== null && (explicit.result.kind !== 'skip' || context.form === 'explicit')) return explicit;
+  const isCapturedFirst = prefersCaptured(context);
+  if (explicit !== null && !isCapturedFirst && (explicit.result.kind !== 'skip' || context.form === 'explicit'))
+    return explicit;
   const result = guarded(() => {
     guardSubscriber(subscriber, context);
     if (context.idempotent === null && (context.form === 'explicit' || !hasInboxCodemod(subscriber)))
@@ -277,7 +317,10 @@ function planSubscriber(subscriber: Subscriber, context: CodemodContext): Planne
   const advice = explicit?.result.kind === 'skip' ? explicit.result.reason : null;
   if (advice?.code === 'helper-own-transaction' && result.kind === 'blocked' && result.reasons.length > 0)
     return { codemod: inboxScope.id, result: { ...result, reasons: [advice, ...result.reasons] } };
-  return { codemod: result.kind === 'skip' ? (explicit?.codemod ?? null) : inboxScope.id, result };
+  const captured = { codemod: result.kind === 'skip' ? (explicit?.codemod ?? null) : inboxScope.id, result };
+  return isCapturedFirst
+    ? orExplicit(captured, () => explicit)
+    : asCaptured(captured, advice?.message ?? NOT_FOR_EXPLICIT, context);
 }
 
 const subscriberCodemods: readonly SubscriberCodemod[] = [inboxEventPattern, inboxRabbitSubscribe, inboxAmqpConsume];

@@ -21,6 +21,8 @@ export interface CodeStyle {
   readonly metrics?: 'prom-client' | 'opentelemetry';
   /** What it traces with. */
   readonly tracing?: 'opentelemetry';
+  /** Whether it depends on Postgres.js. */
+  readonly hasPostgresJs?: boolean;
 }
 
 export const defaultCodeStyle: CodeStyle = { importExtension: '', quotes: 'single' };
@@ -44,6 +46,7 @@ export function codeStyleOf(
   const common = {
     quotes: count.double > count.single ? ('double' as const) : ('single' as const),
     ...librariesOf(workspace, prefix),
+    ...(declaredVersion(workspace, root, 'postgres') === null ? {} : { hasPostgresJs: true }),
     ...(language === 'ts' ? oldTypeScriptOf(workspace, root) : {}),
   };
   if (language !== 'ts') return { language, importExtension: extension(language === 'esm'), ...common };
@@ -69,8 +72,9 @@ function oldTypeScriptOf(workspace: Workspace, root: string): Pick<CodeStyle, 't
   };
 }
 
-/** The template of a file, or its variant for what the service keeps metrics with, or traces with. */
-export function forLibraries(template: string, { metrics, tracing }: CodeStyle): string {
+/** The template of a file, or its variant for what the service keeps metrics with, traces with, or connects with. */
+export function forLibraries(template: string, { metrics, tracing, hasPostgresJs }: CodeStyle): string {
+  if (template === 'outbox/join.pool.ts' && hasPostgresJs === true) return 'outbox/join.postgres-js.ts';
   const library = /\bmetrics\.ts$/.test(template)
     ? metrics
     : template.endsWith('/trace-context.ts')

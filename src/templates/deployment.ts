@@ -21,6 +21,7 @@ const longestName = 50;
 export function renderDeploymentFiles(workspace: Workspace, service: ServiceConfig): NewFile[] {
   const language = outboxLanguage(workspace, service);
   const entry = relayEntry(workspace, service);
+  const scopeAlerts = readTemplate('deploy/outbox-scopes.alerts.yaml');
   const fill = (text: string): string =>
     withDatabaseVariable(withFileNames(text, { language }), service)
       .replaceAll('example-service', unitName(service.name))
@@ -28,7 +29,7 @@ export function renderDeploymentFiles(workspace: Workspace, service: ServiceConf
   return [
     ...units.map((unit) => ({
       file: joinPath(service.root, 'deploy', unit),
-      content: fill(readTemplate(`deploy/${unit}`)),
+      content: fill(readTemplate(`deploy/${unit}`) + (unit.endsWith('.alerts.yaml') ? scopeAlerts : '')),
     })),
     { file: joinPath(service.outbox, 'README.md'), content: fill(readTemplate('outbox/README.md')) },
   ];

@@ -45,6 +45,7 @@ const scopeFiles = ['scope.ts', 'enlist.ts', 'capture.ts', 'delivery-column.ts']
 const inboxScopeFiles = [
   'aggregate-id.ts',
   'capture.ts',
+  'conflicts.ts',
   'delivery.ts',
   'driver-types.ts',
   'driver.ts',
@@ -52,6 +53,9 @@ const inboxScopeFiles = [
   'integration-event.ts',
   'legacy-send.ts',
   'note-rows.ts',
+  'run.ts',
+  'scope-metrics.ts',
+  'scope-reports.ts',
   'scope-transaction.ts',
   'scope.ts',
   'send-notes.ts',
@@ -266,7 +270,7 @@ export function placeTemplate(
     hasDelivery === true ? withDeliveryClaim(shipped, template) : shipped,
     template,
     tables,
-  ).replaceAll(/'(\.{1,2}\/(?:(?:open-)?database|rows))\.[\w-]+\.js'/g, "'$1.js'");
+  ).replaceAll(/'(\.{1,2}\/(?:(?:open-)?database|rows|driver))\.[\w-]+\.js'/g, "'$1.js'");
   return {
     file: path.posix.join(service.outbox, target),
     content: adapt(withDatabaseVariable(fillTables(withFileNames(text, style), tables), service), style),

@@ -65,6 +65,13 @@ export function variantOf(name: string, { orm, database }: Stack): string {
       return variants?.database ?? name;
     case 'driver.ts':
       return orm === null || orm === 'typeorm' ? name : `driver.${orm}.ts`;
+    case 'run.ts':
+      return database === 'mongodb' ? 'run.mongodb.ts' : name;
+    case 'join.ts':
+      if (orm === null || orm === 'typeorm') return name;
+      return hasTemplate(`outbox/join.${orm}.ts`) ? `join.${orm}.ts` : 'join.pool.ts';
+    case 'pool/client.ts':
+      return database === 'mysql' || database === 'mariadb' ? 'pool/client.mysql.ts' : name;
     case 'open-database.ts':
       return variants?.open?.(database ?? 'postgresql') ?? name;
     default:

@@ -5,10 +5,10 @@ import type { Change } from './sink.js';
 /** What a command was told, and the next ones have to know. */
 export interface Answers {
   readonly tables: Partial<TablesConfig>;
-  /** The database of a service. `among`: all services, as the configuration names all or none. */
-  readonly database: {
-    readonly service: string;
-    readonly name: NonNullable<ServiceConfig['database']>;
+  /** Fields of one service. `among`: all services, as the configuration names all or none. */
+  readonly service: {
+    readonly name: string;
+    readonly fields: Partial<Pick<ServiceConfig, 'database' | 'form'>>;
     readonly among: readonly ServiceConfig[];
   } | null;
 }
@@ -17,24 +17,28 @@ export interface Answers {
 export function changeConfig(
   file: string,
   before: string | null,
-  { tables, database }: Answers,
+  { tables, service }: Answers,
   configured: readonly string[],
 ): Change {
   const start = before ?? `${JSON.stringify({ schemaVersion: 1 }, null, 2)}\n`;
   const named = Object.entries(tables).reduce((text, [name, value]) => editJson(text, ['tables', name], value), start);
-  return { file, before, after: database === null ? named : withDatabase(named, database, configured) };
+  return { file, before, after: service === null ? named : withFields(named, service, configured) };
 }
 
-function withDatabase(
+function withFields(
   text: string,
-  { service, name, among }: NonNullable<Answers['database']>,
+  { name, fields, among }: NonNullable<Answers['service']>,
   configured: readonly string[],
 ): string {
-  const index = configured.indexOf(service);
-  if (index !== -1) return editJson(text, ['services', index, 'database'], name);
+  const index = configured.indexOf(name);
+  if (index !== -1)
+    return Object.entries(fields).reduce(
+      (edited, [field, value]) => editJson(edited, ['services', index, field], value),
+      text,
+    );
   return editJson(
     text,
     ['services'],
-    among.map((each) => ({ name: each.name, root: each.root, ...(each.name === service ? { database: name } : {}) })),
+    among.map((each) => ({ name: each.name, root: each.root, ...(each.name === name ? fields : {}) })),
   );
 }

@@ -105,6 +105,7 @@ const service = object<PartialServiceConfig>(
             ['tool', 'directory'],
           )(value, at),
     outbox: folder,
+    form: oneOf('explicit', 'captured'),
     databaseUrlEnv: (value, at) =>
       typeof value === 'string' && /^[A-Za-z_][A-Za-z0-9_]*$/.test(value)
         ? value

@@ -2,7 +2,8 @@ import { toAggregateId } from './aggregate-id.js';
 import { allows, type CapturedRoute, type Delivery } from './delivery.js';
 import { integrationEvent, isUuid } from './integration-event.js';
 import { expectCall, reportsResult, watchResult, watchSend, type OnSent } from './legacy-send.js';
-import { frames, runtime, type Frame, type SendMode } from './scope.js';
+import { reportUnstored } from './scope-reports.js';
+import { frames, nameOf, runtime, type Frame, type SendMode } from './scope.js';
 import type { OutboxRow } from './types.js';
 
 /** A call of a broker's client. */
@@ -76,7 +77,10 @@ Object.assign(runtime, { capture, captureCall });
 function frameFor({ transport }: Bus): Frame | null {
   const frame = frames.getStore();
   if (frame === undefined || frame.scope.isOpen) return frame ?? null;
-  if (frame.options.events.some((route) => route.transport === transport))
+  const { scope, options } = frame;
+  if (!options.events.some((route) => route.transport === transport)) return null;
+  reportUnstored(nameOf(scope), scope.hasCommittedEarly ? 'early-commit' : 'late', 1);
+  if (!scope.hasCommittedEarly)
     console.error('outbox: a message was published after its scope had ended, so it is sent without being stored. Await the publisher.');
   return null;
 }

@@ -72,7 +72,7 @@ function isSameAdapter(one: unknown, other: unknown): boolean {
 }
 
 /** With Accelerate, the client's own `transactionOptions` can raise the limits. */
-function limitsOf(client: object): typeof limits {
+export function limitsOf(client: object): typeof limits {
   const engine = String(propertyOf(propertyOf(client, '_engine'), 'name'));
   if (configOf(client, 'accelerateUrl') === undefined && !/^(?:DataProxy|Accelerate)Engine$/.test(engine)) return limits;
   const limit = (name: keyof typeof limits): number => Math.max(accelerateLimits[name], Number(propertyOf(configOf(client, 'transactionOptions'), name) ?? 0));

@@ -2,15 +2,16 @@ import type { Transaction } from './database.js';
 import { commandOf, lastStep, recordedQueries, replay, unsupported, type Query, type Session } from './driver-types.js';
 import { driver } from './driver.js';
 import type { Savepoint, ScopeTransaction } from './scope-transaction.js';
-import { discard, frames, openFrame, runIn, runtime, track, type Deferred, type Frame, type Queue, type Scope } from './scope.js';
+import { discard, fail, frames, joins, openFrame, runIn, runtime, track, type Deferred, type Frame, type Queue, type Scope } from './scope.js';
 
 /**
- * Makes one query part of the current `withOutbox` or `withInbox`: `await enlist(this.orders).save(order)`. Outside a scope it
- * returns its argument. Write the whole query in one expression; do not keep the result of `enlist` in a variable.
+ * Makes one query part of the current `withOutbox` or `withInbox`: `await enlist(this.orders).save(order)`. Outside a scope, and
+ * once a pool is joined, it returns its argument. Write the whole query in one expression; do not keep the result of `enlist` in a variable.
  */
 export function enlist<T>(target: T): T {
   const frame = openFrame();
   if (frame === null || target === null || (typeof target !== 'object' && typeof target !== 'function')) return target;
+  if (joins.isActive && !frame.scope.transaction.hasBegun) return target;
   const root = Object(target) as object;
   return driver.isRoot(root) ? (record(frame, { target: root, steps: [] }) as T) : target;
 }
@@ -146,12 +147,6 @@ async function openIn(scope: Scope, owner: object): Promise<{ readonly handle: T
   return scope.transaction.open(owner).catch((error: unknown) => {
     throw fail(scope, error);
   });
-}
-
-/** Forbids the commit, even if the work catches the error. Returns the error. */
-function fail(scope: Scope, error: unknown): unknown {
-  scope.failure ??= { error };
-  return error;
 }
 
 /** A transaction that the work has begun by hand. */

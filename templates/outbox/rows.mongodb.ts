@@ -78,3 +78,8 @@ function isCopy(error: unknown): error is Error & { addErrorLabel(label: string)
   const { code, keyPattern } = error as { readonly code?: unknown; readonly keyPattern?: object };
   return code === 11000 && keyPattern !== undefined && 'event_id' in keyPattern && 'consumer' in keyPattern;
 }
+
+/** Takes the record of a delivery out again, before a commit that the rest of its work is not part of. */
+export async function forgetDelivery(transaction: Transaction, eventId: string, consumer: string): Promise<void> {
+  await collectionOf<InboxDocument>(transaction, inbox).deleteOne({ event_id: eventId.toLowerCase(), consumer }, { session: transaction });
+}

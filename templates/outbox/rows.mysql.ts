@@ -1,4 +1,4 @@
-import { run, type Transaction } from './database.js';
+import { run, type Handle } from './run.js';
 import type { OutboxRow } from './types.js';
 
 const outbox = '`outbox`';
@@ -11,7 +11,7 @@ const utf8 = 'CONVERT(UNHEX(?) USING utf8mb4)';
 const row = `?, UNHEX(REPLACE(?, '-', '')), ?, ${utf8}, ?, ${utf8}, UTC_TIMESTAMP(6), UTC_TIMESTAMP(6), 'pending'`;
 
 /** Inserts the rows by one statement. They have one time; the ids, which count up, keep their order. */
-export async function insertRows(transaction: Transaction, given: readonly OutboxRow[]): Promise<void> {
+export async function insertRows(transaction: Handle, given: readonly OutboxRow[]): Promise<void> {
   const rows = given.map((each) => ({ ...each, aggregateId: toHex(each.aggregateId), payload: toHex(toValidJson(each.payload)) }));
   // An older table has no column `delivery`, so it is named only if a row needs it.
   const hasDelivery = rows.some(({ delivery }) => delivery !== undefined);
@@ -37,7 +37,12 @@ const deliver = `INSERT INTO ${inbox} (event_id, consumer, message_type, process
   ON DUPLICATE KEY UPDATE duplicates = duplicates + 1, last_duplicate_at = UTC_TIMESTAMP(6)`;
 
 /** Records a delivery; answers whether it is the consumer's first of this event: an insert counts 1, an update 2. */
-export async function recordDelivery(transaction: Transaction, eventId: string, consumer: string, messageType: string | null = null): Promise<boolean> {
+export async function recordDelivery(transaction: Handle, eventId: string, consumer: string, messageType: string | null = null): Promise<boolean> {
   const { affected } = await run(transaction, deliver, [eventId, consumer, messageType]);
   return affected === 1;
+}
+
+/** Takes the record of a delivery out again, before a commit that the rest of its work is not part of. */
+export async function forgetDelivery(transaction: Handle, eventId: string, consumer: string): Promise<void> {
+  await run(transaction, `DELETE FROM ${inbox} WHERE event_id = UNHEX(REPLACE(?, '-', '')) AND consumer = ?`, [eventId, consumer]);
 }

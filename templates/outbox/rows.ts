@@ -1,4 +1,4 @@
-import { run, type Transaction } from './database.js';
+import { run, type Handle } from './run.js';
 import type { OutboxRow } from './types.js';
 
 const outbox = '"outbox"';
@@ -19,7 +19,7 @@ const insertCaptured = `INSERT INTO ${outbox} (id, aggregate_type, aggregate_id,
   FROM json_to_recordset($1::text::json) AS event (id uuid, "aggregateType" text, "aggregateId" text, note text, type text, delivery text, payload text)`;
 
 /** Inserts the rows in their order, by one statement. */
-export async function insertRows(transaction: Transaction, given: readonly OutboxRow[]): Promise<void> {
+export async function insertRows(transaction: Handle, given: readonly OutboxRow[]): Promise<void> {
   const rows = given.map((each) => ({ ...each, payload: toJsonb(each.payload), delivery: each.delivery && toJsonb(each.delivery) }));
   const [row] = rows;
   if (rows.some(({ delivery }) => delivery !== undefined)) {
@@ -44,7 +44,7 @@ let notifiedAt = -Infinity;
  * Wakes a relay that listens, when this transaction commits. Not for every event: a commit that notifies makes others wait,
  * and a relay that was woken looks again by itself for a while.
  */
-async function notify(transaction: Transaction): Promise<void> {
+async function notify(transaction: Handle): Promise<void> {
   if (performance.now() - notifiedAt < 50) return;
   notifiedAt = performance.now();
   await run(transaction, 'NOTIFY outbox'); // pg_notify() returns a column of type void, which Prisma cannot read
@@ -60,7 +60,12 @@ const deliver = `INSERT INTO ${inbox} AS inbox (event_id, consumer, message_type
   RETURNING inbox.duplicates = 0 AS first`;
 
 /** Records a delivery; answers whether it is the consumer's first of this event. */
-export async function recordDelivery(transaction: Transaction, eventId: string, consumer: string, messageType: string | null = null): Promise<boolean> {
+export async function recordDelivery(transaction: Handle, eventId: string, consumer: string, messageType: string | null = null): Promise<boolean> {
   const { rows } = await run<{ readonly first: boolean }>(transaction, deliver, [eventId, consumer, messageType]);
   return rows[0]?.first === true;
+}
+
+/** Takes the record of a delivery out again, before a commit that the rest of its work is not part of. */
+export async function forgetDelivery(transaction: Handle, eventId: string, consumer: string): Promise<void> {
+  await run(transaction, `DELETE FROM ${inbox} WHERE event_id = $1::uuid AND consumer = $2`, [eventId, consumer]);
 }

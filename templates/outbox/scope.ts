@@ -1,6 +1,8 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { isConflict, repeat } from './conflicts.js';
 import type { CapturedRoute } from './delivery.js';
 import { insertRows } from './rows.js';
+import { reportUnstored } from './scope-reports.js';
 import { ScopeTransaction } from './scope-transaction.js';
 import { notConfirmed } from './send-notes.js';
 import type { OutboxRow } from './types.js';
@@ -19,6 +21,10 @@ export interface ScopeOptions {
   readonly savepoints?: boolean;
   /** For MySQL, where reads would otherwise see the database as the first one did. A scope inside another has that one's level. */
   readonly isolation?: 'read-committed';
+  /** With a joined pool: runs the work again after a deadlock or write conflict. Only for work without other effects. */
+  readonly retry?: boolean;
+  /** With a joined pool: how long the work may send no statement before the scope commits early. The default is 5 s. */
+  readonly idleMs?: number;
   /** Set by `withInbox`, whose own level stores no messages: whether its transaction holds a record of the delivery. */
   readonly inbox?: 'recorded' | 'unrecorded';
 }
@@ -45,9 +51,41 @@ export interface EventIds {
   readonly inBodies: Set<string>;
 }
 
+/** The transaction of a scope whose queries join at the pool. */
+export interface Joined {
+  readonly hasBegun: boolean;
+  /** Whether a transaction that the work has opened is part of it right now. */
+  readonly hasNested: boolean;
+  /** Whether a statement is running, or a borrower is waiting for the connection. */
+  readonly isBusy: boolean;
+  /** Stores the messages, commits and sends. */
+  commit(): Promise<void>;
+  /** Never rejects. */
+  rollBack(): Promise<void>;
+  /** Whether a rollback leaves nothing of the work. */
+  readonly isSharing: boolean;
+  /** Rolls back, and goes on refusing the work's statements. */
+  abandon(): Promise<void>;
+}
+
+/** An inbox record in a joined scope's transaction. */
+export interface RecordedDelivery {
+  readonly id: string;
+  readonly consumer: string;
+  /** Writes it by itself. */
+  recordAgain(): Promise<unknown>;
+}
+
 /** The state of one outermost `withOutbox` or `withInbox`. */
 export interface Scope {
+  readonly options: ScopeOptions;
+  /** The transaction of `enlist`ed queries. It also counts the writes of a joined pool. */
   readonly transaction: ScopeTransaction;
+  joined: Joined | null;
+  readonly deliveries: RecordedDelivery[];
+  /** The longest that one of its levels asks for. */
+  idleMs?: number;
+  hasCommittedEarly: boolean;
   readonly pending: Set<Promise<unknown>>;
   readonly eventIds: EventIds;
   deferred: Deferred[];
@@ -73,6 +111,9 @@ export interface Queue {
 
 export const frames = new AsyncLocalStorage<Frame>();
 
+/** Set by `joinPool`. `afterStore` is called after each commit of stored messages, and `afterError` when a work has failed. */
+export const joins: { isActive: boolean; afterStore?(): void; afterError?(scope: Scope): Promise<void> } = { isActive: false };
+
 /** What shared libraries forward to, as they cannot import this folder. Each file adds its functions when it is loaded. */
 export const runtime: Record<string, unknown> = { waitFor, afterCommit, eventIds: () => openFrame()?.scope.eventIds };
 
@@ -85,6 +126,20 @@ export function runIn<T>(frame: Frame, work: () => T): T {
   return runtimes.run(runtime, () => frames.run(frame, work));
 }
 
+/** Runs a call in no scope. A socket or timer keeps the context that it was made in. */
+export function outside<T>(call: () => T): T {
+  return frames.run(undefined as unknown as Frame, call);
+}
+
+/** Returns a callback that runs in the caller's scope, or in none, whoever calls it. */
+export function bindToScope<Args extends unknown[]>(callback: (...args: Args) => void): (...args: Args) => void {
+  const frame = frames.getStore();
+  return function (this: unknown, ...args) {
+    const call = (): void => callback.apply(this, args);
+    return frame === undefined ? outside(call) : runIn(frame, call);
+  };
+}
+
 /** Returns the caller's frame. Work that outlives its scope has none. */
 export function openFrame(): Frame | null {
   const frame = frames.getStore();
@@ -92,47 +147,103 @@ export function openFrame(): Frame | null {
 }
 
 /**
- * Runs `work` so that its `enlist`ed writes and its `capture`d messages commit together or not at all. The transaction
- * begins at the first write. Messages are sent after the commit, in order. A scope inside another one joins it.
+ * Runs `work` so that its writes and its `capture`d messages commit together or not at all. A query takes part through
+ * `joinPool` or `enlist`. The transaction begins at the first write. Messages are sent after the commit, in order. A scope inside another one joins it.
  */
 export async function withOutbox<T>(options: ScopeOptions, work: () => Promise<T>): Promise<T> {
   const outer = openFrame();
   if (outer !== null) return join({ ...outer, options: joinedOptions(outer.options, options), parent: outer }, work);
-  return runScope(options, work, new ScopeTransaction(options.isolation));
+  let scope: Scope;
+  const attempt = (): Promise<T> => runOutermost((scope = createScope(options, new ScopeTransaction(options.isolation))), work);
+  return options.retry === true ? repeat(attempt, () => abandoned.has(scope)) : attempt();
+}
+
+/** Scopes whose work has to run again. They stay open and failed: a parallel branch that is still running must not write or send. */
+const abandoned = new WeakSet<Scope>();
+
+function createScope(options: ScopeOptions, transaction: ScopeTransaction): Scope {
+  const eventIds: EventIds = { received: new Set(), made: new Set(), inHeaders: new Set(), inBodies: new Set() };
+  const scope: Scope = { options, transaction, joined: null, deliveries: [], hasCommittedEarly: false, pending: new Set(), eventIds, deferred: [], failure: null, isOpen: true };
+  if (options.idleMs !== undefined) scope.idleMs = options.idleMs;
+  return scope;
 }
 
 /** Runs an outermost scope and ends its transaction, which may have begun. */
-export async function runScope<T>(options: ScopeOptions, work: () => Promise<T>, transaction: ScopeTransaction): Promise<T> {
-  const eventIds: EventIds = { received: new Set(), made: new Set(), inHeaders: new Set(), inBodies: new Set() };
-  const scope: Scope = { transaction, pending: new Set(), eventIds, deferred: [], failure: null, isOpen: true };
+export function runScope<T>(options: ScopeOptions, work: () => Promise<T>, transaction: ScopeTransaction): Promise<T> {
+  return runOutermost(createScope(options, transaction), work);
+}
+
+async function runOutermost<T>(scope: Scope, work: () => Promise<T>): Promise<T> {
+  const { options, transaction } = scope;
   let result: T;
   try {
     try {
       result = await runIn({ scope, options, parent: null, queue: { last: Promise.resolve() } }, work);
+    } catch (error) {
+      await joins.afterError?.(scope);
+      throw error;
     } finally {
       while (scope.pending.size > 0) await Promise.allSettled(Array.from(scope.pending));
-      scope.isOpen = false;
     }
+    if (scope.joined !== null && !transaction.hasBegun) {
+      await scope.joined.commit();
+      return result;
+    }
+    scope.isOpen = false;
     if (scope.failure !== null) throw scope.failure.error;
-    const rows = scope.deferred.flatMap(rowsOf);
     await transaction.commit(async (handle) => {
       // After a failed statement PostgreSQL answers COMMIT with a rollback and no error. Any other statement reports it.
-      if (rows.length === 0) await transaction.savepoint();
-      for (let at = 0; at < rows.length; at += batchSize) await insertRows(handle, rows.slice(at, at + batchSize));
+      if (scope.deferred.every(({ rows }) => rows.length === 0)) await transaction.savepoint();
+      await storeAll(handle, scope.deferred);
     });
   } catch (error) {
+    if (options.retry === true && scope.joined?.isSharing === true && (isConflict(error) || isConflict(scope.failure?.error))) {
+      abandoned.add(scope);
+      fail(scope, error);
+      await scope.joined.abandon();
+      throw error;
+    }
+    scope.isOpen = false;
     await transaction.rollBack();
+    await scope.joined?.rollBack();
     throw error;
   }
-  // Work that wrote nothing has no transaction, so its messages were not stored.
-  const isRelayed = ({ rows, frame }: Deferred): boolean =>
-    transaction.hasBegun && rows.length > 0 && frame.options.stage === 'outbox-only';
+  await scope.joined?.rollBack();
+  await sendAll(scope, scope.deferred, transaction.hasBegun ? (ids) => transaction.noteSent(ids) : null);
+  return result;
+}
+
+export async function storeAll(handle: Parameters<typeof insertRows>[0], deferred: readonly Deferred[]): Promise<void> {
+  const rows = deferred.flatMap(rowsOf);
+  for (let at = 0; at < rows.length; at += batchSize) await insertRows(handle, rows.slice(at, at + batchSize));
+}
+
+/** Notes on stored rows that their messages are sent, without waiting. */
+type NoteSent = (ids: readonly string[]) => void;
+
+/** Runs what has waited for the commit. `noteSent` is null if the messages were not stored: then they are sent at either stage. */
+export async function sendAll(scope: Scope, deferred: readonly Deferred[], noteSent: NoteSent | null): Promise<void> {
+  const { inbox } = scope.options;
+  const isStored = noteSent !== null;
+  if (!isStored) reportUnstored(nameOf(scope), scope.hasCommittedEarly ? 'early-commit' : 'no-write', deferred.flatMap(({ rows }) => rows).length);
+  else if (deferred.some(({ rows }) => rows.length > 0)) joins.afterStore?.();
+  const isRelayed = ({ rows, frame }: Deferred): boolean => isStored && rows.length > 0 && frame.options.stage === 'outbox-only';
   // A subscriber's error brings the message back. That repairs nothing once the delivery is recorded, or the event stored.
   const isSettled = ({ rows, mode }: Deferred): boolean =>
-    mode === 'awaited' && (options.inbox === 'recorded' || (options.inbox !== undefined && transaction.hasBegun && rows.length > 0));
-  const due = scope.deferred.filter((each) => !isRelayed(each));
-  await runAll(due.map((each) => (isSettled(each) ? { ...each, mode: 'caught' } : each)), transaction);
-  return result;
+    mode === 'awaited' && isStored && inbox !== undefined && (rows.length > 0 || (inbox === 'recorded' && !scope.hasCommittedEarly));
+  const due = deferred.filter((each) => !isRelayed(each));
+  await runAll(due.map((each) => (isSettled(each) ? { ...each, mode: 'caught' } : each)), noteSent);
+}
+
+/** Names a scope in logs and metrics. */
+export function nameOf({ options, deliveries }: Scope): string {
+  return options.events[0]?.type ?? deliveries[0]?.consumer ?? 'unnamed';
+}
+
+/** Forbids the commit, even if the work catches the error. Returns the error. */
+export function fail(scope: Scope, error: unknown): unknown {
+  scope.failure ??= { error };
+  return error;
 }
 
 /** Keeps an INSERT within the databases' limits on parameters and packet size. */
@@ -151,6 +262,7 @@ function joinedOptions(outer: ScopeOptions, inner: ScopeOptions): ScopeOptions {
 async function join<T>(frame: Frame, work: () => Promise<T>): Promise<T> {
   const { scope } = frame;
   const { writes } = scope.transaction;
+  if (frame.options.idleMs !== undefined) scope.idleMs = Math.max(scope.idleMs ?? 0, frame.options.idleMs);
   try {
     return await track(scope, runIn(frame, work));
   } catch (error) {
@@ -161,16 +273,16 @@ async function join<T>(frame: Frame, work: () => Promise<T>): Promise<T> {
 }
 
 /** A failed send does not stop the later ones: their writes are committed, too. */
-async function runAll(deferred: readonly Deferred[], transaction: ScopeTransaction): Promise<void> {
+async function runAll(deferred: readonly Deferred[], noteSent: NoteSent | null): Promise<void> {
   const errors: unknown[] = [];
   const sent: string[] = [];
   let isOver = false;
   for (const each of deferred) {
     const onSent = (): void => {
       for (const { id } of each.rows) sent.push(id);
-      if (isOver) transaction.noteSent(sent.splice(0));
+      if (isOver) noteSent?.(sent.splice(0));
     };
-    const isNoted = transaction.hasBegun && each.reportsSend === true;
+    const isNoted = noteSent !== null && each.reportsSend === true;
     const running = (async () => await each.run(isNoted ? onSent : undefined))().catch((error: unknown) => {
       if (each.mode === 'awaited' && errors.length === 0) errors.push(error);
       else console.error(`outbox: ${each.rows[0]?.type ?? 'a call'} failed after the commit.`, error);
@@ -179,7 +291,7 @@ async function runAll(deferred: readonly Deferred[], transaction: ScopeTransacti
   }
   isOver = true;
   if (sent.length > 0) {
-    transaction.noteSent(sent.splice(0));
+    noteSent?.(sent.splice(0));
     // A pool hands out a free connection on the next tick, and none once the caller has closed it.
     await new Promise<void>((resolve) => process.nextTick(resolve));
   }

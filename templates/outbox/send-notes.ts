@@ -1,4 +1,4 @@
-import type { Transaction } from './database.js';
+import { AsyncResource } from 'node:async_hooks';
 import { replaceNote } from './note-rows.js';
 
 /** What `last_error` says of a row at dual-publish. `outboxify ops cut-over` closes the sent ones and leaves the others to the relay. */
@@ -6,7 +6,7 @@ export const notConfirmed = 'legacy publish: not confirmed';
 const sent = 'legacy publish: sent';
 
 /** Runs work in a transaction of its own. */
-type Transact = (work: (transaction: Transaction) => Promise<void>) => PromiseLike<unknown>;
+type Transact = (work: (transaction: Parameters<typeof replaceNote>[0]) => Promise<void>) => PromiseLike<unknown>;
 
 const batchSize = 500;
 const warningPauseMs = 60_000;
@@ -15,6 +15,9 @@ const warningPauseMs = 60_000;
 const queues = new Map<object, string[]>();
 const writers = new Set<Promise<void>>();
 let warnedAt = -Infinity;
+
+/** A writer serves all requests, so it must not run in the scope or the transaction of the one that has started it. */
+const noRequest = new AsyncResource('OutboxNotes');
 
 /**
  * Notes on rows that the legacy publish has sent them. It returns at once, never fails, and uses at most one connection of a
@@ -25,7 +28,7 @@ export function noteSent(database: object, ids: readonly string[], transact: Tra
   for (const id of ids) queue.push(id);
   if (queues.has(database) || queue.length === 0) return;
   queues.set(database, queue);
-  const writer: Promise<void> = write(database, queue, transact).then(() => void writers.delete(writer));
+  const writer: Promise<void> = noRequest.runInAsyncScope(() => write(database, queue, transact)).then(() => void writers.delete(writer));
   writers.add(writer);
 }
 

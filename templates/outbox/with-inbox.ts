@@ -1,12 +1,12 @@
+import { isCopyAtOnce, repeat } from './conflicts.js';
 import type { Transaction } from './database.js';
-import { propertyOf } from './driver-types.js';
 import { driver } from './driver.js';
 import { inOwnTurn } from './enlist.js';
 import { countDelivery } from './inbox-metrics.js';
 import { messageIdOf } from './message-id.js';
 import { recordDelivery } from './rows.js';
 import { ScopeTransaction } from './scope-transaction.js';
-import { afterCommit, openFrame, runScope, withOutbox, type ScopeOptions } from './scope.js';
+import { afterCommit, frames, openFrame, runScope, runtime, withOutbox, type ScopeOptions } from './scope.js';
 
 export interface InboxOptions {
   /** Names the subscriber. Each has its own record; keep the name when you move or rename the code. */
@@ -21,6 +21,10 @@ export interface InboxOptions {
   readonly savepoints?: boolean;
   /** For MySQL, where reads would otherwise see the database as the first one did. */
   readonly isolation?: 'read-committed';
+  /** With a joined pool: runs the work again after a deadlock or write conflict. Only for work without other effects. */
+  readonly retry?: boolean;
+  /** With a joined pool: how long the work may send no statement before it commits early. The default is 5 s. */
+  readonly idleMs?: number;
   /** Commits the record before the work, which then runs at most once. For effects outside the database, such as mail. */
   readonly record?: 'before';
   /** Runs in place of the work, after the duplicate is counted. For an acknowledgement that is part of the work. */
@@ -28,12 +32,11 @@ export interface InboxOptions {
 }
 
 /**
- * Runs `work` once for each message: its `enlist`ed writes commit together with the record of the delivery. For a
+ * Runs `work` once for each message: its writes commit together with the record of the delivery. For a
  * duplicate it skips the work and resolves to undefined. Acknowledge the message after it has resolved.
  */
 export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>): Promise<T | undefined> {
-  const level = options.isolation === undefined ? {} : { isolation: options.isolation };
-  const scope: ScopeOptions = { ...level, stage: 'dual-publish', events: [], savepoints: options.savepoints === true, inbox: 'unrecorded' };
+  const scope: ScopeOptions = { ...options, stage: 'dual-publish', events: [], inbox: 'unrecorded' };
   const id = messageIdOf(options.message);
   if (id === null) return withOutbox(scope, work);
   const run = (): Promise<T> => {
@@ -42,7 +45,16 @@ export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>
   };
   const delivery = { id, options, owner: (await ownerOf(options)).owner };
   if (options.record !== 'before' && openFrame() !== null) return withOutbox(scope, () => joinWith(delivery, run));
-  const { transaction, isFirst } = await beginWith(delivery);
+  if (options.record !== 'before' && mayBeJoined(delivery)) {
+    const { isFirst, result } = await withOutbox({ ...scope, inbox: 'recorded' }, async () => {
+      const answer = await recordThroughPool(delivery);
+      return { isFirst: answer, result: answer === true ? await run() : undefined };
+    });
+    if (isFirst === false) await options.onDuplicate?.();
+    if (isFirst !== null) return result;
+    unjoined.add(delivery.owner);
+  }
+  const { transaction, isFirst } = await frames.exit(() => beginWith(delivery));
   if (isFirst && options.record !== 'before') return runScope({ ...scope, inbox: 'recorded' }, run, transaction);
   await transaction.commit(() => Promise.resolve());
   if (isFirst) return withOutbox(scope, run);
@@ -67,37 +79,44 @@ async function record({ id, options: { consumer, type }, owner }: Delivery, tran
   return isFirst;
 }
 
-/** How long a delivery waits for another one of the same message, where the database does not make it wait. */
-const patienceMs = 120_000;
-
 /** Begins a transaction whose first statement records the delivery. */
-async function beginWith(delivery: Delivery): Promise<{ readonly transaction: ScopeTransaction; readonly isFirst: boolean }> {
-  const deadline = Date.now() + patienceMs;
-  for (let pauseMs = 5; ; pauseMs = Math.min(2 * pauseMs, 500)) {
+function beginWith(delivery: Delivery): Promise<{ readonly transaction: ScopeTransaction; readonly isFirst: boolean }> {
+  return repeat(async () => {
     const transaction = new ScopeTransaction(delivery.options.isolation);
     try {
       return { transaction, isFirst: await record(delivery, transaction) };
     } catch (error) {
       await transaction.rollBack();
-      if (!isConflict(error) || Date.now() > deadline) throw error;
+      throw error;
     }
-    await new Promise((resolve) => setTimeout(resolve, pauseMs * (0.5 + Math.random())));
-  }
+  }, isCopyAtOnce);
 }
 
-/** MongoDB refuses the second of two deliveries at once. So may MySQL with three, and PostgreSQL above READ COMMITTED. */
-function isConflict(error: unknown): boolean {
-  return [error, propertyOf(error, 'cause')].some((each) => {
-    const code = propertyOf(each, 'code');
-    return code === 112 || code === 11000 || /deadlock|could not serialize|record has changed/i.test(String(propertyOf(each, 'message')));
-  });
+/** What `joinPool` adds to the run time. It resolves to null, with nothing written, if the pool does not join the scope. */
+type RecordInScope = (delivery: object, record: (handle: Transaction) => Promise<boolean>) => Promise<boolean | null>;
+
+/** Pools that are not joined, in a process that has joined another one. */
+const unjoined = new WeakSet<object>();
+
+function mayBeJoined({ owner }: Delivery): boolean {
+  return runtime['recordInScope'] !== undefined && !unjoined.has(owner);
+}
+
+async function recordThroughPool({ id, options: { consumer, type }, owner }: Delivery): Promise<boolean | null> {
+  const recordInScope = runtime['recordInScope'] as RecordInScope;
+  const isFirst = await recordInScope({ id, consumer, owner }, (handle) => recordWithType(handle, id, consumer, type?.slice(0, 255)));
+  if (isFirst !== null) countDelivery(consumer, isFirst);
+  return isFirst;
 }
 
 /** Records the delivery in the transaction of the scope around it. If the work fails, that scope cannot commit. */
 async function joinWith<T>(delivery: Delivery, work: () => Promise<T>): Promise<T | undefined> {
   const { consumer, onDuplicate } = delivery.options;
-  const isFirst = await inOwnTurn(async (transaction) => {
-    if (!transaction.accepts(delivery.owner)) throw new Error(`The inbox of '${consumer}' is in another database than the scope around it. Call the subscriber outside that scope.`);
+  const throughPool = mayBeJoined(delivery) ? await recordThroughPool(delivery) : null;
+  const isFirst = throughPool ?? await inOwnTurn(async (transaction) => {
+    // This write is counted already.
+    const isBegunOnPool = !transaction.hasBegun && transaction.writes > 1;
+    if (isBegunOnPool || !transaction.accepts(delivery.owner)) throw new Error(`The inbox of '${consumer}' is in another database than the scope around it. Call the subscriber outside that scope.`);
     return record(delivery, transaction);
   });
   if (isFirst) return work();

@@ -99,6 +99,7 @@ describe('a command line and the options it becomes', () => {
         storage: { fillfactor: 80, autovacuum_vacuum_scale_factor: 0.1 },
       },
     ],
+    ['migration outbox --form explicit', 'migration', { ...usual, table: 'outbox', form: 'explicit' }],
     ['migration outbox --upgrade', 'migration', { ...usual, table: 'outbox', upgrade: true }],
     ['migration outbox --no-tests', 'migration', { ...usual, table: 'outbox', tests: false }],
     [
@@ -188,6 +189,7 @@ describe('a command line and the options it becomes', () => {
     ['relay --cdc debezium --rows delete', 'relay', { ...usual, cdc: 'debezium', rows: 'delete' }],
     ['relay --switch polling --db postgres://h/d', 'relay', { ...usual, switch: 'polling', db: 'postgres://h/d' }],
     ['relay --switch cdc --connect http://h:8083', 'relay', { ...usual, switch: 'cdc', connect: 'http://h:8083' }],
+    ['update --join', 'update', { ...usual, join: true }],
     ['update --service orders --write', 'update', { ...usual, write: true, service: 'orders' }],
     [
       'ci --write --provider gitlab --secret DATABASE_URL',

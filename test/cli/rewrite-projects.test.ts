@@ -124,7 +124,7 @@ it('imports the files that a rewrite creates through the same alias as those tha
   await runOk(root, ['migration', 'outbox', '--write']);
   await runOk(root, rewrite);
   const specifiers = readText(root, 'src/shop/orders/place.ts').match(/[^']*\/outbox\/[^'/]*/g);
-  expect(specifiers?.sort()).toEqual(['@app/outbox/enlist', '@app/outbox/routes', '@app/outbox/scope']);
+  expect(specifiers?.sort()).toEqual(['@app/outbox/join', '@app/outbox/routes', '@app/outbox/scope']);
 });
 
 describe("a shared library's outbox folder", () => {

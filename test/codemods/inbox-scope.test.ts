@@ -74,8 +74,8 @@ test('the functions behind a wrapper are subscribers, and each gets its own inbo
   await run('inbox', 'paid', '--write');
   expect(await guarded()).toEqual({ placed: false, paid: true });
 
-  const file = path.join(cwd, 'src/bills.js');
-  writeFileSync(file, readFileSync(file, 'utf8').replace('enlist(db)', 'db'));
+  const file = path.join(cwd, 'src/db.js');
+  writeFileSync(file, readFileSync(file, 'utf8').replace('joinPool(', '('));
   expect(await guarded()).toEqual({ placed: false, paid: false });
 });
 
@@ -86,7 +86,7 @@ test('the inbox is asked once for a message, also where all of the work is in a 
   const modules = {
     subscribe: (_, handle) => calls.push(handle({ orders: [1, 2] })),
     withInbox: (_, work) => (calls.push('inbox'), work()),
-    enlist: () => () => ({ insert: (order) => calls.push(order) }),
+    db: () => ({ insert: (order) => calls.push(order) }),
   };
   const exports = {};
   runInNewContext(readFileSync(path.join(cwd, 'src/bills.js'), 'utf8'), { exports, require: () => modules });
@@ -173,7 +173,7 @@ start('bills');
 `,
     },
   );
-  for (const line of [3, 6, 9])
+  for (const line of [4, 7, 10])
     expect((await run('inbox', `src/worker.js:${line}`)).questions).toMatchObject([
       { id: expect.stringMatching(/^subscriptions:/) },
     ]);
@@ -264,14 +264,14 @@ new Worker('archive', archive);
     },
     model: () => ({ create: () => calls.push('mongoose') }),
     withInbox: (_, work) => (calls.push('inbox'), work()),
-    enlist: () => () => ({ insert: () => calls.push('enlisted') }),
+    joinPool: () => () => ({ insert: () => calls.push('joined') }),
   };
   runInNewContext(readFileSync(path.join(cwd, 'src/worker.js'), 'utf8'), {
     require: (name) => (name === 'knex' ? () => ({}) : modules),
     setImmediate: (callback) => callback(),
   });
   for (const work of workers) await work({ data: {} });
-  expect(calls).toEqual(['inbox', 'mongoose', 'enlisted', 'inbox', 'mongoose']);
+  expect(calls).toEqual(['inbox', 'mongoose', 'joined', 'inbox', 'mongoose']);
 });
 
 test('what the work tells the broker must not be lost on a duplicate', async () => {
@@ -325,6 +325,7 @@ test.each([
         Worker: function (_, work) {
           work({});
         },
+        joinPool: (pool) => pool,
         withInbox: ({ database }) => (given = database()),
       };
     return loaded;
@@ -435,7 +436,7 @@ export class Bills {
   await run('inbox', 'sent', '--write');
   expect(readFileSync(path.join(cwd, 'src/order.ts'), 'utf8')).not.toContain('eventId');
   for (const name of ['placed', 'paid'])
-    expect(await run('inbox', name, '--write')).toMatchObject({ outcome: 'written' });
+    expect(await run('inbox', name, '--write')).toMatchObject({ outcome: 'written', reasons: [] });
   expect(await guarded()).toEqual({ 'Bills.sent': true, 'Bills.placed': true, 'Bills.paid': true });
   expect(readFileSync(path.join(cwd, 'src/order.ts'), 'utf8')).toMatch(/@IsOptional\(\)[^;]*eventId\?/);
   expect(readFileSync(path.join(cwd, 'src/bills.ts'), 'utf8').match(/ModuleRef\)/g)).toHaveLength(1);

@@ -15,7 +15,7 @@ test('the routes of two neighbouring events merge, also under a formatter that d
   cpSync(path.resolve(import.meta.dirname, '../../fixtures/apps/shop/services/orders'), cwd, { recursive: true });
   const routes = path.join(cwd, 'src/outbox/routes.ts');
   const run = async (...args: string[]) => expect(await outboxify(args, { cwd })).toMatchObject({ code: 0 });
-  await run('migration', 'outbox', '--write');
+  await run('migration', 'outbox', '--form', 'explicit', '--write');
   const versions = { base: readFileSync(routes, 'utf8') } as Record<string, string>;
   for (const handler of ['StockService.release', 'StockService.reserve']) {
     await run('rewrite', handler, '--to', 'dual-publish', '--write');

@@ -11,11 +11,15 @@ import { readTree, root } from './harness.js';
 // What the rewritten code does is the oracle's matter. These tests are about verdicts, answers and stages.
 
 const head = `const axios = require('axios');
+const limit = require('p-limit')(2);
 const { db } = require('./db');
 const { announce, cancel, enqueue } = require('./events');
 `;
 
-async function service(handlers: Readonly<Record<string, string>>) {
+/** Set-up for the explicit form leaves the pool unjoined, so the captured form enlists each query. */
+const unjoined = ['--form', 'explicit'];
+
+async function service(handlers: Readonly<Record<string, string>>, setUp: readonly string[] = []) {
   const functions = Object.entries(handlers).map(
     ([name, body]) => `exports.${name} = async function ${name}${body};\n`,
   );
@@ -39,7 +43,7 @@ exports.enqueue = (data) => queue.add('send', data);
     return { code, ...JSON.parse(stdout) };
   };
   await run('init');
-  await run('migration', 'outbox', '--write');
+  await run('migration', 'outbox', '--write', ...setUp);
   const stages = async () => (await run('scan')).findings.map(({ handler, stage }) => `${handler.name} ${stage}`);
   return { cwd, run, stages, file: path.join(cwd, 'src/orders.js') };
 }
@@ -58,7 +62,7 @@ test('handlers that share a wrapper move one at a time, up to outbox-only', asyn
 });
 
 test('a write that loses its enlist makes the handler legacy again', async () => {
-  const { run, stages, file } = await service({ place: plain });
+  const { run, stages, file } = await service({ place: plain }, unjoined);
   await run('rewrite', 'place', '--to', 'dual-publish', '--write');
   writeFileSync(file, readFileSync(file, 'utf8').replace('enlist(db)', 'db'));
   expect(await stages()).toEqual(['place legacy']);
@@ -76,7 +80,7 @@ const joined = "(order, trx) {\n  await trx('orders').insert(order);\n  await an
 const caller = '(order) {\n  await db.transaction(async (trx) => {\n    await exports.place(order, trx);\n  });\n}';
 
 test("a handler that runs in its callers' transactions gets its scopes there, and each of them counts", async () => {
-  const { run, stages, file } = await service({ place: joined, one: caller, other: caller });
+  const { run, stages, file } = await service({ place: joined, one: caller, other: caller }, unjoined);
   await run('rewrite', 'place', '--to', 'dual-publish', '--write');
   expect(await stages()).toEqual(['place dual-publish']);
   const rewritten = readFileSync(file, 'utf8');
@@ -88,14 +92,13 @@ test("a handler that runs in its callers' transactions gets its scopes there, an
   expect(readFileSync(file, 'utf8').match(/'outbox-only'/g)).toHaveLength(2);
 });
 
-test('a handler that only some callers run in a transaction is refused', async () => {
-  const { run } = await service({
-    place: joined,
-    one: caller,
-    other: '(order) {\n  await exports.place(order, db);\n}',
-  });
-  const { reasons } = await run('rewrite', 'place', '--to', 'dual-publish');
+test('a handler that only some callers run in a transaction needs a joined pool', async () => {
+  const handlers = { place: joined, one: caller, other: '(order) {\n  await exports.place(order, db);\n}' };
+  const { reasons } = await (await service(handlers, unjoined)).run('rewrite', 'place', '--to', 'dual-publish');
   expect(reasons.map(({ code }) => code)).toContain('transaction-handed-in');
+  const { run, stages } = await service(handlers);
+  await run('rewrite', 'place', '--to', 'dual-publish', '--write');
+  expect(await stages()).toEqual(['place dual-publish']);
 });
 
 test.each([
@@ -165,11 +168,14 @@ ${onError}
 }`;
 
 test('a failed commit goes to next, and a query on a choice of handles is enlisted', async () => {
-  const { run, stages, file } = await service({
-    pay: ownCommit('order, res, next', 'next(error);'),
-    place: '(order) {\nawait exports.insert(order);\nawait announce(order);\n}',
-    insert: "(order, given) {\nawait (given ?? db)('orders').insert(order);\n}",
-  });
+  const { run, stages, file } = await service(
+    {
+      pay: ownCommit('order, res, next', 'next(error);'),
+      place: '(order) {\nawait exports.insert(order);\nawait announce(order);\n}',
+      insert: "(order, given) {\nawait (given ?? db)('orders').insert(order);\n}",
+    },
+    unjoined,
+  );
   await run('rewrite', 'pay', '--to', 'dual-publish', '--answer', 'send:src/orders.js:pay=go-on', '--write');
   await run('rewrite', 'place', '--to', 'dual-publish', '--write');
   expect(await stages()).toEqual(['pay dual-publish', 'place dual-publish']);
@@ -177,15 +183,16 @@ test('a failed commit goes to next, and a query on a choice of handles is enlist
   const [exports, seen] = [{}, []];
   runInNewContext(readFileSync(file, 'utf8'), {
     exports,
-    require: () => ({ withOutbox: () => Promise.reject(failure) }),
+    require: () => Object.assign(() => undefined, { withOutbox: () => Promise.reject(failure) }),
   });
   await exports.pay({}, {}, (error) => seen.push(error));
   expect(seen).toEqual([failure]);
 });
 
-test('each hazard gets its question or its reason', async () => {
-  const between = (code: string, parameters = 'order') =>
-    `(${parameters}) {\n${save}\n${code}\nawait announce(order);\n}`;
+const between = (code: string, parameters = 'order') =>
+  `(${parameters}) {\n${save}\n${code}\nawait announce(order);\n}`;
+
+test.each([true, false])('each hazard gets its question or its reason; joined pool: %s', async (isJoined) => {
   const expected = {
     throws: [between("if (order.late) throw new Error('late');"), 'throw'],
     unawaited: [between("db('log').insert(order).then(() => {});"), 'unawaited'],
@@ -207,8 +214,26 @@ test('each hazard gets its question or its reason', async () => {
     replaces: [between('await cancel(order.id);'), 'publisher-does-more'],
     neverRuns: [between("db('log').insert(order);"), 'write-not-awaited'],
     timer: [between("setTimeout(async () => { await db('log').insert(order); });"), 'write-in-closure'],
+    checksAfter: [
+      between("await db('seats').insert(order);\norder.n = await db('seats').where({ seat: order.seat }).count();"),
+      'visibility',
+    ],
+    rereads: [between("await db('seats').insert(order);\nawait db('seats').where({ id: order.id });"), null],
+    tags: [
+      between("for (const name of order.tags) await db('tags').insert({ name }).onConflict().ignore();\norder.n += 1;"),
+      'deadlock',
+    ],
+    locksOther: [
+      between(
+        "await db('users').where({ id: order.a }).increment('n');\norder.other = await db('users').where({ id: order.b }).forUpdate();",
+      ),
+      'deadlock',
+    ],
     truncates: [between("await db('log').truncate();"), 'query-unsupported'],
-    handedIn: [between("await db('log').insert(order).transacting(trx);", 'order, trx'), 'transaction-handed-in'],
+    handedIn: [
+      between("await db('log').insert(order).transacting(trx);", 'order, trx'),
+      isJoined ? null : 'transaction-handed-in',
+    ],
     readsJob: [
       `(order) {\n${save}\nconst job = await enqueue(order);\nconsole.log(order[job.id]);\nreturn job;\n}`,
       'publish-result-used',
@@ -217,15 +242,95 @@ test('each hazard gets its question or its reason', async () => {
       "(order) {\nawait db.transaction(async (trx) => { await trx('orders').insert(order); }, { isolationLevel: 'serializable' });\nawait announce(order);\n}",
       'transaction-shape',
     ],
-    builder: [between("const query = db('log').where(order);\nawait query;"), 'query-builder-outside'],
+    builder: [
+      between("const query = db('log').where(order);\nawait query;"),
+      isJoined ? null : 'query-builder-outside',
+    ],
+    builtUp: [between("let query = db('log');\nif (order.id) query = query.where(order);\nawait query.del();"), null],
+    iterates: [
+      between("await require('bluebird').each(order.lines, (line) => db('log').insert(line));"),
+      isJoined ? null : 'write-in-closure',
+    ],
+    limited: [between("await limit(() => db('log').insert(order));"), isJoined ? 'callback' : 'write-in-closure'],
+    setsLocal: [
+      between(`await db.raw("SELECT set_config('app.user', ?, true)", [order.id]);`),
+      isJoined ? null : 'query-unsupported',
+    ],
+    setsSession: [between(`await db.raw("SELECT set_config('app.user', ?, false)", [order.id]);`), 'query-unsupported'],
+    ...(isJoined && {
+      independent: [
+        between(
+          "await db.transaction(async (one) => {\nawait one('log').insert(order);\nawait db.transaction((other) => other('notes').insert(order));\n});",
+        ),
+        'mixed-transactions',
+      ],
+      parallel: [
+        "(order) {\nawait Promise.allSettled(order.lines.map((line) => db.transaction(async (trx) => {\nawait trx('log').insert(line);\nawait announce(line);\nawait trx('notes').insert(line);\n})));\n}",
+        'catch-in-span',
+      ],
+    }),
   };
-  const { run } = await service(Object.fromEntries(Object.entries(expected).map(([name, [body]]) => [name, body])));
+  const handlers = Object.fromEntries(Object.entries(expected).map(([name, [body]]) => [name, body]));
+  const { run } = await service(handlers, isJoined ? [] : unjoined);
   const { findings } = await run('scan');
   for (const [name, [, verdict]] of Object.entries(expected)) {
     const { reasons, questions = [] } = findings.find(({ handler }) => handler.name === name).rewrite;
     const found = reasons.length > 0 ? reasons.map(({ code }) => code) : questions.map(({ id }) => id.split(':')[0]);
-    expect.soft(found, name).toContain(verdict);
+    if (verdict === null) expect.soft(found, name).toEqual([]);
+    else expect.soft(found, name).toContain(verdict);
   }
+});
+
+test('work that can deadlock is repeated only if it has no other effect, and a slow call gets more time', async () => {
+  const move =
+    "await db('stock').where({ id: order.from }).decrement('n');\nawait db('stock').where({ id: order.to }).increment('n');";
+  const { run, file } = await service({
+    pure: between(move),
+    counts: between(`${move}\norder.moves += 1;`),
+    collects: between(`${move}\norder.log.push(1);`),
+    slow: between("await axios.post('/audit', order);"),
+  });
+  const rewrite = (name, ...more) => run('rewrite', name, '--to', 'dual-publish', '--write', ...more);
+  for (const name of ['counts', 'collects'])
+    expect((await rewrite(name)).questions).toMatchObject([{ id: expect.stringMatching(/^deadlock:/) }]);
+  await rewrite('pure');
+  await rewrite('slow', '--answer', `${(await rewrite('slow')).questions[0].id}=inside`);
+  const [exports, options] = [{}, []];
+  runInNewContext(readFileSync(file, 'utf8'), {
+    exports,
+    require: () => Object.assign(() => undefined, { withOutbox: (given) => options.push(given) }),
+  });
+  for (const name of ['pure', 'slow']) await exports[name]({});
+  expect(options.map(({ retry, idleMs }) => [retry, idleMs])).toEqual([
+    [true, undefined],
+    [undefined, 60_000],
+  ]);
+});
+
+test.each([
+  ['queries', 'await Audit.create({});', [], false],
+  ['catches the error of a query', 'await Audit.create({}).catch(() => {});', [], true],
+  ['calls out', "await fetch('https://cache.example');", ['hook'], false],
+  ['publishes', "await queue.add('saved', {});", ['hook'], false],
+])('on a joined pool, a hook that %s', async (_, body, verdicts, hasSavepoints) => {
+  const cwd = temporaryProject({
+    'package.json': JSON.stringify({ name: 'orders', dependencies: { sequelize: '6', pg: '8', bullmq: '5' } }),
+    'src/orders.js': `const { Queue } = require('bullmq');
+const { Sequelize } = require('sequelize');
+const db = new Sequelize(process.env.DATABASE_URL);
+const queue = new Queue('mail');
+const Order = db.define('order', {});
+const Audit = db.define('audit', {});
+Order.afterCreate(async () => {\n${body}\n});
+exports.place = async function place(order) {\nawait Order.create(order);\nawait queue.add('placed', order);\n};\n`,
+  });
+  await outboxify(['migration', 'outbox', '--write', '--tool', 'sql'], { cwd });
+  const { stdout } = await outboxify(['rewrite', 'place', '--to', 'dual-publish', '--format', 'json'], { cwd });
+  const { reasons = [], questions = [], patch } = JSON.parse(stdout);
+  expect(questions.length > 0 ? questions.map(({ id }) => id.split(':')[0]) : reasons.map(({ code }) => code)).toEqual(
+    verdicts,
+  );
+  expect(patch.includes('savepoints: true')).toBe(hasSavepoints);
 });
 
 test('a call is not deferred if it may change what the span uses, or if its variables change', async () => {

@@ -12,7 +12,7 @@ const sources = {
 exports.save = (order) => db('orders').insert(order);
 
 exports.count = async () => {
-  return db('orders').count();
+  return db('customers').count();
 };
 
 exports.audit = async (order) => {
@@ -69,7 +69,7 @@ async function service(...handlers: string[]) {
     return result.stdout;
   };
   await run('init');
-  await run('migration outbox --write');
+  await run('migration outbox --form explicit --write');
   const tree = () => Object.fromEntries([...readTree(cwd)].filter(([file]) => /^(?:src|.outboxify.undo)\//.test(file)));
   const before = tree();
   for (const name of handlers) await run(`rewrite ${name} --to dual-publish --write`);
@@ -85,7 +85,7 @@ test('the undo of an earlier scope leaves exactly what a later one needs, which 
   await run('rewrite place --undo --write');
   expect(await stages()).toEqual(['place legacy', 'renew dual-publish']);
   // A scan does not miss the wrap of a read.
-  expect(read('src/repository.js').match(/enlist\(db\).*/g)).toEqual(["enlist(db)('orders').count();"]);
+  expect(read('src/repository.js').match(/enlist\(db\).*/g)).toEqual(["enlist(db)('customers').count();"]);
   expect(read('src/events.js')).toContain('capture(');
   await run('rewrite renew --undo --write');
   expect(tree()).toEqual(before);
@@ -112,7 +112,7 @@ exports.job = (order) => withOutbox({ stage: 'dual-publish', events: [] }, () =>
   expect(read('src/orders.js')).toContain("function renew(order) {\n  await enlist(db)('renewals').insert(order);\n");
   expect(read('src/orders.js')).toMatch(/const \{ enlist \} = require/);
   expect(read('src/orders.js')).not.toContain('withOutbox');
-  expect(read('src/repository.js')).toContain("enlist(db)('orders').count()");
+  expect(read('src/repository.js')).toContain("enlist(db)('customers').count()");
 });
 
 test('the undo of an inbox leaves the wraps that a later rewrite relies on', async () => {
@@ -123,7 +123,7 @@ test('the undo of an inbox leaves the wraps that a later rewrite relies on', asy
   await run('rewrite renew --to dual-publish --write');
   await run('inbox onPaid --undo --write');
   expect(read('src/consumer.js')).toBe(sources['src/consumer.js']);
-  expect(read('src/repository.js').match(/enlist\(db\).*/g)).toEqual(["enlist(db)('orders').count();"]);
+  expect(read('src/repository.js').match(/enlist\(db\).*/g)).toEqual(["enlist(db)('customers').count();"]);
   expect(await stages()).toEqual(['place legacy', 'renew dual-publish']);
   await run('rewrite renew --undo --write');
   expect(tree()).toEqual(before);

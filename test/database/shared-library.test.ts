@@ -67,11 +67,13 @@ module.exports = { insert, announce };
 
 async function addOutboxes(root: string): Promise<void> {
   await runOk(root, ['init']);
-  for (const name of ['orders', 'bills']) await runOk(root, ['migration', 'outbox', '--service', name, '--write']);
+  // The pool of 'bills' is joined. The other service needs the library to enlist its query.
+  await runOk(root, ['migration', 'outbox', '--service', 'orders', '--form', 'explicit', '--write']);
+  await runOk(root, ['migration', 'outbox', '--service', 'bills', '--write']);
 }
 
 function rewrite(name: string): string[] {
-  return ['rewrite', `services/${name}/src/place.js:6`, '--to', 'dual-publish', '--write'];
+  return ['rewrite', `services/${name}/src/place.js:${name === 'bills' ? 7 : 6}`, '--to', 'dual-publish', '--write'];
 }
 
 /** Both services run in one process. The outbox refuses the event of item 2. */

@@ -5,7 +5,7 @@ import { redisPubSubBus } from '../../templates/outbox/buses/redis.js';
 import type { InboxOptions } from '../../templates/outbox/with-inbox.js';
 import type { Runtime } from './runtime.js';
 import type { TestDatabase } from './server.js';
-import type { Queries } from './stack.js';
+import type { Insert, Queries } from './stack.js';
 
 /** What the tests of a scope have set up. */
 export interface Kit {
@@ -14,9 +14,9 @@ export interface Kit {
   readonly queries: Queries;
   readonly sent: string[];
   readonly client: { send(text: string): unknown };
-  scope<T>(work: () => Promise<T>): Promise<T>;
+  scope<T>(work: () => Promise<T>, options?: object): Promise<T>;
   /** Inserts an item and publishes its id. */
-  add(id: string): Promise<void>;
+  add(id: string, insert?: Insert): Promise<void>;
   publish(text: string): unknown;
   state(): Promise<Record<string, unknown[]>>;
 }

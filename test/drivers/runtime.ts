@@ -1,10 +1,12 @@
-import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import ts from 'typescript';
-import type { OrmId } from '../../src/core/config.js';
-import { variantOf } from '../../src/templates/variants.js';
+import type { OrmId, ServiceConfig } from '../../src/core/config.js';
+import { defaultTables } from '../../src/schema/tables.js';
+import { inLanguage } from '../../src/templates/javascript/convert.js';
+import { placeWithImports } from '../../src/templates/place.js';
 import type * as Capture from '../../templates/outbox/capture.js';
 import type * as Enlist from '../../templates/outbox/enlist.js';
 import type * as Scope from '../../templates/outbox/scope.js';
@@ -20,7 +22,25 @@ export type Runtime = typeof Scope &
   typeof Enlist &
   typeof Inbox &
   typeof Notes &
-  typeof Capture & { readonly folder: string; load<Module>(name: string): Module };
+  typeof Capture & {
+    readonly folder: string;
+    readonly limits: Record<string, number>;
+    readonly isJoined: boolean;
+    scopeMetrics(): string;
+    /** What a stack passes its pool through: `joinPool`, or nothing. */
+    join<Pool>(pool: Pool): Pool;
+    load<Module>(name: string): Module;
+  };
+
+/** The same with joined pools, for queries that are written without `enlist`. */
+export function joined(runtime: Runtime): Runtime {
+  return {
+    ...runtime,
+    isJoined: true,
+    enlist: (target) => target,
+    join: runtime.load<{ joinPool }>('./join.js').joinPool,
+  };
+}
 
 /** Returns a new folder from which the repository's packages can be required. The caller removes it. */
 export function createFolder(tool?: InstalledTool): string {
@@ -43,17 +63,19 @@ export function toCommonJs(text: string): string {
   return ts.transpileModule(text, { compilerOptions }).outputText;
 }
 
-export function placeRuntime(orm: OrmId, database: Engine, tool?: InstalledTool): Runtime {
+const compiled = new Map<string, string>();
+
+/** The files are those that a JavaScript service gets. */
+export function placeRuntime(orm: OrmId, database: Engine, tool?: InstalledTool, hasPostgresJs = false): Runtime {
   const folder = createFolder(tool);
-  const place = (name: string): void => {
-    const variant = name === 'driver.ts' && orm !== 'typeorm' ? `driver.${orm}.ts` : variantOf(name, { orm, database });
-    const template = readFileSync(path.join(repository, 'templates/outbox', variant), 'utf8');
-    const code = toCommonJs(template.replaceAll(/'\.\/database\.[\w-]+\.js'/g, "'./database.js'"));
-    writeFileSync(path.join(folder, name.replace(/\.ts$/, '.js')), code);
-    for (const [, imported = ''] of code.matchAll(/require\("\.\/([\w-]+)\.js"\)/g)) names.add(`${imported}.ts`);
-  };
-  const names = new Set(['scope.ts', 'enlist.ts', 'capture.ts', 'with-inbox.ts']);
-  for (const name of names) place(name);
+  const service = { orm, database, outbox: '.', databaseUrlEnv: 'DATABASE_URL' } as ServiceConfig;
+  const style = { importExtension: '', quotes: 'single', language: 'cjs', hasPostgresJs } as const;
+  const names = ['scope.ts', 'enlist.ts', 'capture.ts', 'with-inbox.ts', 'join.ts'];
+  mkdirSync(path.join(folder, 'pool'));
+  for (const { file, content } of placeWithImports({ service, tables: defaultTables, style }, names)) {
+    compiled.set(content, compiled.get(content) ?? inLanguage([{ file, content }], style)[0]?.content ?? '');
+    writeFileSync(path.join(folder, file.replace(/\.ts$/, '.js')), compiled.get(content) ?? '');
+  }
   const load = createRequire(path.join(folder, 'package.json'));
   return {
     ...load('./scope.js'),
@@ -61,6 +83,10 @@ export function placeRuntime(orm: OrmId, database: Engine, tool?: InstalledTool)
     ...load('./capture.js'),
     ...load('./with-inbox.js'),
     ...load('./send-notes.js'),
+    ...load('./scope-metrics.js'),
+    ...load('./pool/pool.js'),
+    isJoined: false,
+    join: (pool) => pool,
     folder,
     load,
   } as Runtime;

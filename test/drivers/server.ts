@@ -19,6 +19,8 @@ export interface TestDatabase {
   rows(table: 'items' | 'parts' | 'outbox' | 'inbox'): Promise<Row[]>;
   /** Runs statements. Missing for MongoDB. */
   query?(statement: string): Promise<Row[]>;
+  /** Only for MongoDB. */
+  collection?(name: string): Mongo.Collection;
   /** Leaves only one item, by default 'seed'. */
   reset(id?: string): Promise<void>;
   /** Makes every insert into the outbox fail while `work` runs. Missing for MongoDB. */
@@ -125,6 +127,7 @@ async function createMongodb(url: string, name: string): Promise<TestDatabase> {
   return {
     engine: 'mongodb',
     url,
+    collection,
     rows: async (table) => (await collection(table).find().sort('_id').toArray()).map(toRow),
     async reset(id = 'seed') {
       await Promise.all(tables.map((table) => collection(table).deleteMany({})));

@@ -17,6 +17,8 @@ export interface Queries {
   readonly insert: Insert;
   count(): Promise<number>;
   transaction?(work: (insert: Insert) => Promise<unknown>): PromiseLike<unknown>;
+  /** On MongoDB, a transaction of the application's own. */
+  inSession?(work: (insert: Insert) => Promise<unknown>): PromiseLike<unknown>;
   begin?(): Promise<Unmanaged>;
   /** Empties the table `parts` by TRUNCATE. */
   truncate?(): PromiseLike<unknown>;
@@ -33,5 +35,6 @@ export interface Stack {
   readonly name: string;
   readonly orm: OrmId;
   readonly tool?: InstalledTool;
+  readonly hasPostgresJs?: boolean;
   connect(runtime: Runtime, database: TestDatabase): Promise<Queries>;
 }

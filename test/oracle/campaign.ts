@@ -19,6 +19,8 @@ export interface Batch {
   /** The folder of `service('prisma')`, for that ORM. */
   readonly prisma?: string;
   readonly isJavaScript?: boolean;
+  /** Whether set-up has joined the pool. */
+  readonly isJoined?: boolean;
   readonly programs: readonly Program[];
   /** Who rewrites: the tool, or the renderer, which puts the whole handler in a scope. */
   readonly by: 'tool' | 'hand';
@@ -57,14 +59,18 @@ export function subscribersFrom(first: number, count: number): Program[] {
   return Array.from({ length: count }, (_, at) => generateSubscriber(first + at));
 }
 
-export function contendedFrom(first: number, count: number, orm: OrmName): Program[] {
-  return Array.from({ length: count }, (_, at) => generateContended(first + at, orms[orm].orm));
+export function contendedFrom(first: number, count: number, orm: OrmName, isJoined = false): Program[] {
+  return Array.from({ length: count }, (_, at) => generateContended(first + at, orms[orm].orm, isJoined));
 }
 
 export async function runBatch(batch: Batch): Promise<Report> {
   const { engine, programs, sabotage = (text) => text, isJavaScript = false, prisma = '', shrink = 0 } = batch;
-  const setting = { syntax: orms[batch.orm] as OrmSyntax, engine, isJavaScript };
-  const base = baseFiles(setting, programs[0]?.subscription !== undefined);
+  const setting = { syntax: orms[batch.orm] as OrmSyntax, engine, isJavaScript, isJoined: batch.isJoined === true };
+  const intact = baseFiles(setting, programs[0]?.subscription !== undefined);
+  // A joined pool is made once, with the run time of the shared files.
+  const base = setting.isJoined
+    ? Object.fromEntries(Object.entries(intact).map(([file, text]) => [file, sabotage(text)]))
+    : intact;
   const rewriter = batch.by === 'tool' ? byTool : byHand;
   const allowances = { hasSavepoints: engine !== 'mongodb', keepsSendErrors: batch.by === 'tool' };
   const database = await createDatabase(engine, batch.serverUrl);
@@ -76,7 +82,7 @@ export async function runBatch(batch: Batch): Promise<Report> {
     const changes = Object.entries(rewrite.changes).map(([file, text]) => [file, sabotage(text)] as const);
     const after = Object.fromEntries(changes.filter(([file]) => file.startsWith(`${folderOf(program)}/`)));
     const files = { ...base, ...before, ...Object.fromEntries(changes) };
-    if (program.subscription !== undefined) {
+    if (program.subscription !== undefined && program.contentions === undefined) {
       const old = await host.listen({ ...base, ...before }, program);
       const rewritten = await host.listen(files, program).catch(String);
       const isAtMostOnce = Object.values(after).some((text) => text.includes("record: 'before'"));
@@ -86,8 +92,8 @@ export async function runBatch(batch: Batch): Promise<Report> {
     }
     if (program.contentions !== undefined) {
       const handlers = {
-        old: host.loadForMany({ ...base, ...before }, program),
-        rewritten: host.loadForMany(files, program),
+        old: await host.loadForMany({ ...base, ...before }, program, 1),
+        rewritten: await host.loadForMany(files, program, 2),
       };
       const difference = await compareContended(
         database,
@@ -106,12 +112,15 @@ export async function runBatch(batch: Batch): Promise<Report> {
     // This answer says that a caught failure may fail the handler, as it does without savepoints.
     const mayFail = Object.keys(rewrite.answers).some((id) => id.startsWith('failure:'));
     const hasSavepoints = allowances.hasSavepoints && !mayFail;
-    const difference = await compare(program, { old, rewritten }, { ...allowances, hasSavepoints });
+    // This note says that a send follows the commit of a caller, who cannot get its error any more.
+    const logsSendErrors = rewrite.notes?.some((note) => note.includes('A send that fails is then logged')) === true;
+    const keepsSendErrors = allowances.keepsSendErrors && !logsSendErrors;
+    const difference = await compare(program, { old, rewritten }, { hasSavepoints, keepsSendErrors });
     return difference === null ? null : { program, difference, before, after };
   };
   const shrunk = async (failure: Failure): Promise<Failure> => {
     const candidates = simplifications(failure.program.body).map((body, seed) => ({ ...failure.program, seed, body }));
-    const rewrite = rewriter(setting, base, candidates);
+    const rewrite = rewriter(setting, intact, candidates);
     for (const candidate of candidates) {
       const smaller = await check(candidate, rewrite(candidate));
       if (smaller !== null && ruleOf(smaller) === ruleOf(failure)) return shrunk(smaller);
@@ -121,7 +130,7 @@ export async function runBatch(batch: Batch): Promise<Report> {
 
   const report: Report = { codemods: [], refusals: [], failures: [] };
   try {
-    const rewriteOf = rewriter(setting, base, programs);
+    const rewriteOf = rewriter(setting, intact, programs);
     for (const program of programs) {
       const rewrite = rewriteOf(program);
       if ('refusal' in rewrite) report.refusals.push(rewrite.refusal);

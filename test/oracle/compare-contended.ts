@@ -40,7 +40,10 @@ interface Runs {
 const rules = {
   stalled: ({ rewritten }: Runs) => rewritten.errors.includes('Error: stalled'),
   'new-error': ({ rewritten, wasAsked }: Runs) =>
-    rewritten.errors.some((error) => !(wasAsked('deadlock') && /deadlock/i.test(error))),
+    rewritten.errors.some(
+      (error) =>
+        !(wasAsked('deadlock') && /deadlock/i.test(error)) && !(wasAsked('conflict') && /write ?conflict/i.test(error)),
+    ),
   'write-without-row': ({ rewritten: { counts, stored, results } }: Runs) =>
     counts['items'] !== stored || stored !== results.length,
   'other-result': ({ old, rewritten }: Runs) => rewritten.results.some((result) => !old.results.includes(result)),
@@ -55,6 +58,7 @@ export async function compareContended(
   handlers: { readonly old: RunAtOnce; readonly rewritten: RunAtOnce },
   answers: Readonly<Record<string, string>>,
 ): Promise<ContendedDifference | null> {
+  const totalsOf = database.engine === 'mongodb' ? totalsOfDocuments : totalsOfRows;
   const old = await totalsOf(database, handlers.old);
   if (old.errors.length > 0) throw new Error(`The program fails before any rewrite: ${old.errors[0]}`);
   const rewritten = await totalsOf(database, handlers.rewritten);
@@ -63,10 +67,31 @@ export async function compareContended(
   return rule === undefined ? null : { rule, old, rewritten };
 }
 
-async function totalsOf({ query, reset }: TestDatabase, run: RunAtOnce): Promise<Totals> {
+async function totalsOfDocuments({ collection, reset, rows }: TestDatabase, run: RunAtOnce): Promise<Totals> {
+  await collection('accounts').deleteMany({});
+  await collection('accounts').insertMany([1, 2].map((_id) => ({ _id, amount: 0 })));
+  await reset();
+  const endings = await run(requests);
+  const accounts = await collection('accounts').find().toArray();
+  return {
+    errors: endings.flatMap(({ error }) => error ?? []),
+    results: endings.flatMap(({ result }) => result ?? []),
+    counts: {
+      items: (await rows('items')).length - 1,
+      parts: (await rows('parts')).length,
+      amount: accounts.reduce((sum, { _id, amount }) => sum + _id * amount, 0),
+    },
+    ties: 0,
+    stored: (await rows('outbox')).length,
+  };
+}
+
+async function totalsOfRows({ query, reset }: TestDatabase, run: RunAtOnce): Promise<Totals> {
   const tables = ['entries', 'accounts', 'tags', 'seats', 'states'];
   await query([...schema, ...tables.map((table) => `DELETE FROM ${table}`)].join(';'));
-  await query('INSERT INTO accounts VALUES (1, 0), (2, 0)');
+  await query(
+    `INSERT INTO accounts VALUES ${Array.from({ length: 2 + requests.length }, (_, at) => `(${at + 1}, 0)`)}`,
+  );
   await reset();
   const endings = await run(requests);
   const numberOf = async (select: string): Promise<number> => Number((await query(select))[0]['n']);

@@ -1,5 +1,6 @@
 import { createRandom, type Program } from './grammar.js';
 import type { OrmId } from '../../src/core/config.js';
+import type { OrmSyntax } from './orms.js';
 import { folderOf, toFile, type Files, type Style } from './render.js';
 
 /** What a handler does with rows or objects that other requests use at the same time. */
@@ -17,17 +18,25 @@ interface Context {
   /** Returns the call that runs a statement, given as the text of a template literal. */
   sql(text: string): string;
   readonly isPostgres: boolean;
+  readonly syntax: OrmSyntax;
 }
 
 interface Piece {
   /** The ORMs that can express it. By default, all that take SQL. */
   readonly orms?: readonly OrmId[];
+  /** Without a joined pool, its question warns of a stall. */
+  readonly needsJoin?: boolean;
   top?(context: Context): string;
   body(context: Context): string;
 }
 
 const takeSeat = ({ sql }: Context): string =>
   `if (sizeOf(await ${sql('SELECT request FROM seats')}) === 0) await ${sql('INSERT INTO seats (request) VALUES (${input.request})')};`;
+
+const MONGODB = ['mongodb', 'mongoose'] as const;
+
+const increment = ({ syntax }: Context, id: string, amount: number): string =>
+  `${syntax.orm === 'mongoose' ? 'Account' : "db.db().collection('accounts')"}.updateOne({ _id: ${id} }, { $inc: { amount: ${amount} } })`;
 
 const pieces: Record<Contention, Piece> = {
   counter: { body: ({ sql }) => `await ${sql('UPDATE accounts SET amount = amount + 1 WHERE id = 1')};` },
@@ -71,6 +80,45 @@ async function book(input) {
 }, { cache: false });`,
     body: () => 'seen.push(await loader.load(input.id));',
   },
+  'own-loader': {
+    needsJoin: true,
+    top: ({ sql }) => `async function loadItem(id) {
+  const own = new DataLoader(async (ids) => [sizeOf(await ${sql("SELECT id FROM items WHERE id = '${ids[0]}'")})]);
+  return own.load(id);
+}`,
+    body: () => 'seen.push(await loadItem(input.id));',
+  },
+  'lazy-relation': {
+    orms: ['typeorm'],
+    needsJoin: true,
+    body: ({ sql }) => `await ${sql("INSERT INTO parts VALUES ('${input.id}', '${input.id}')")};
+const part = await db.getRepository(Part).findOneByOrFail({ id: input.id });
+seen.push((await part.item)?.id === input.id);`,
+  },
+  'parallel-transactions': {
+    orms: ['knex'],
+    needsJoin: true,
+    top: () => `function addOne(request) {
+  return db.transaction(async (tx) => {
+    const { amount } = await tx('accounts').where({ id: request + 3 }).forUpdate().first();
+    await tx('accounts').where({ id: request + 3 }).update({ amount: amount + 1 });
+  });
+}`,
+    body: () => 'await Promise.all([addOne(input.request), addOne(input.request), addOne(input.request)]);',
+  },
+  'document-counter': { orms: MONGODB, body: (context) => `await ${increment(context, '1', 1)};` },
+  'document-transfer': {
+    orms: MONGODB,
+    body: (context) => `await ${increment(context, 'input.from', -1)};\nawait ${increment(context, 'input.to', 1)};`,
+  },
+  'document-validator': {
+    orms: ['mongoose'],
+    top: () => `async function hasItem(id) {
+  return (await Item.exists({ _id: id })) !== null;
+}
+const Part = db.model('Part' + Math.random(), new Schema({ _id: { type: String, validate: hasItem } }), 'parts');`,
+    body: () => 'await Part.create({ _id: input.id });',
+  },
   validator: {
     orms: ['sequelize'],
     top: () => `async function hasItem(id) {
@@ -87,34 +135,59 @@ const Part = db.define('part', { id: { type: 'varchar(64)', primaryKey: true, va
   },
 };
 
-export const contendedOrms = ['pg', 'mysql2', 'knex', 'sequelize', 'typeorm'] as const;
+export const contendedOrms = ['pg', 'mysql2', 'knex', 'sequelize', 'typeorm', 'prisma', ...MONGODB] as const;
 
-export function contentionsOf(orm: OrmId): Contention[] {
-  return Object.keys(pieces).filter((name) => pieces[name].orms?.includes(orm) ?? true);
+export function contentionsOf(orm: OrmId, isJoined = false): Contention[] {
+  return Object.keys(pieces).filter(
+    (name) =>
+      (pieces[name].orms?.includes(orm) ?? !MONGODB.includes(orm)) && (isJoined || pieces[name].needsJoin !== true),
+  );
 }
 
 export function contended(seed: number, ...contentions: Contention[]): Program {
   return { seed, bus: 'amqp', isMethod: false, body: [], contentions };
 }
 
+/** The same work for a job. */
+export function asSubscriber(program: Program): Program {
+  return { ...program, subscription: { source: 'bullmq', isInline: false, acksEarly: false, nacks: false } };
+}
+
 /** The same seed always gives the same program, with one to three different contentions. */
-export function generateContended(seed: number, orm: OrmId): Program {
+export function generateContended(seed: number, orm: OrmId, isJoined: boolean): Program {
   const random = createRandom(seed);
-  const left = contentionsOf(orm);
-  const count = 1 + Math.floor(random() * 3);
+  const left = contentionsOf(orm, isJoined);
+  const count = Math.min(left.length, 1 + Math.floor(random() * 3));
   return contended(seed, ...Array.from({ length: count }, () => left.splice(Math.floor(random() * left.length), 1)[0]));
 }
 
 /** Each request writes a row of its own first, so the transaction is open for all that follows. */
 export function renderContended(program: Program, { syntax, isJavaScript }: Style, isPostgres: boolean): Files {
-  const context = { sql: (text) => `db.${syntax.orm === 'knex' ? 'raw' : 'query'}(\`${text}\`)`, isPostgres };
+  const methodOf = (text) =>
+    syntax.orm === 'prisma'
+      ? `$${text.startsWith('SELECT') ? 'query' : 'execute'}RawUnsafe`
+      : syntax.orm === 'knex'
+        ? 'raw'
+        : 'query';
+  const context = { sql: (text) => `db.${methodOf(text)}(\`${text}\`)`, isPostgres, syntax };
+  const isMongoose = syntax.orm === 'mongoose';
+  const account =
+    "const Account = db.model('Account' + Math.random(), new Schema({ _id: Number, amount: Number }), 'accounts');";
+  const listener = `export async function listen${program.seed}() {
+  new Worker('orders-${program.seed}', async (job) => {
+    return await place${program.seed}(job.data);
+  });
+}`;
   const own = (program.contentions ?? []).map((name) => pieces[name]);
   const loader = isJavaScript ? "const DataLoader = require('dataloader');" : "import DataLoader from 'dataloader';";
-  const text = `${program.contentions?.includes('loader') ? loader : ''}
+  const text = `${program.contentions?.some((name) => name.endsWith('loader')) ? loader : ''}
+${program.subscription === undefined ? '' : "import { Worker } from 'bullmq';"}
+${isMongoose ? "import { Schema } from 'mongoose';" : ''}
 import { channel } from '../broker';
-import { db, Item } from '../db';
+import { db, Item${syntax.orm === 'typeorm' ? ', Part' : ''} } from '../db';
 import { sizeOf } from '../size';
 
+${isMongoose ? account : ''}
 ${own.map((each) => each.top?.(context) ?? '').join('\n')}
 
 export async function place${program.seed}(input) {
@@ -124,6 +197,7 @@ ${own.map((each) => each.body(context).replace(/^/gm, '  ')).join('\n')}
   channel.publish('items', 'item.added', Buffer.from(JSON.stringify({ step: input.id })));
   return seen;
 }
+${program.subscription === undefined ? '' : listener}
 `;
   return Object.fromEntries([
     toFile(`${folderOf(program)}/orders`, text, isJavaScript),

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
@@ -34,8 +35,12 @@ export type Ending = Pick<Outcome, 'result' | 'error'>;
 /** Runs the handlers of one project on its database. */
 export interface Host {
   load(files: Files, program: Program): (fault: Fault | null) => Promise<Outcome>;
-  /** Each run calls the handler once for each input, all at once. */
-  loadForMany(files: Files, program: Program): (inputs: readonly object[]) => Promise<readonly Ending[]>;
+  /** Each run calls the handler once for each input, all at once. A subscriber gets so many `copies` of each as its message. */
+  loadForMany(
+    files: Files,
+    program: Program,
+    copies: number,
+  ): Promise<(inputs: readonly object[]) => Promise<readonly Ending[]>>;
   /** Starts a subscriber. Each run delivers one new message: the attempts of a round at once, round after round. */
   listen(files: Files, program: Program): Promise<(rounds: readonly (readonly Attempt[])[]) => Promise<Consumption>>;
   close(): Promise<void>;
@@ -171,11 +176,19 @@ export async function createHost(
         };
       };
     },
-    loadForMany(files, program) {
+    async loadForMany(files, program, copies) {
       const handler = handlerOf(files, program, new Map());
-      return (inputs) => {
+      if (program.subscription !== undefined) await handler();
+      const worker = queue.lastWorker();
+      return async (inputs) => {
         recorder.start(null);
-        return callAll(inputs.map((each) => () => handler(each)));
+        if (program.subscription === undefined) return callAll(inputs.map((each) => () => handler(each)));
+        const jobs = inputs.flatMap((each) => Array(copies).fill({ ...each, eventId: randomUUID() }));
+        const endings = await callAll(
+          jobs.map((data) => () => worker({ queueName: 'orders', id: '1', timestamp: 1, opts: {}, data })),
+        );
+        // A duplicate has no result.
+        return endings.filter(({ result }) => result !== '"undefined"');
       };
     },
     async listen(files, program) {

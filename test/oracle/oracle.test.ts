@@ -120,7 +120,7 @@ describe.skipIf(!postgres.available)('the oracle of subscribers', () => {
     ['ignores enlist', /return driver\.isRoot\(.*;/, 'return target;', 'effect-twice'],
     ['commits the record first', /savepoints: true, onDup/, 'record: `before`, onDup', 'other-rows'],
     ['acknowledges at once', /afterCommit\(\(\) => (channel.ack\(msg\))\)/, '$1', 'ack-before-commit'],
-    ['does not acknowledge a duplicate', /await options\.onDuplicate\?\.\(\);/, '', 'not-acknowledged'],
+    ['does not acknowledge a duplicate', /await options\.onDuplicate\?\.\(\);/g, ';', 'not-acknowledged'],
   ])('fails for code that %s', async (...[, guard, replacement, rule]) => {
     const sabotage = (text: string): string => text.replace(guard, replacement);
     const { failures } = await runBatch({ ...onPostgres, by: 'hand', orm: 'pg', programs: [program], sabotage });

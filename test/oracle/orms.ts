@@ -47,13 +47,18 @@ export const orms = {
     orm: 'typeorm',
     engines: sql,
     packages: ['typeorm', '@nestjs/common', '@nestjs/typeorm'],
-    module: (engine) => `import { Column, DataSource, Entity, PrimaryColumn } from 'typeorm';
+    module: (engine) => `import { Column, DataSource, Entity, JoinColumn, ManyToOne, PrimaryColumn } from 'typeorm';
 @Entity('items')
 export class Item {
   @PrimaryColumn('varchar') id!: string;
   @Column('integer', { default: 0 }) amount!: number;
 }
-export const db = new DataSource({ type: '${engine === 'postgresql' ? 'postgres' : engine}', url: ${url}, entities: [Item] });
+@Entity('parts')
+export class Part {
+  @PrimaryColumn('varchar') id!: string;
+  @ManyToOne(() => Item, { lazy: true }) @JoinColumn({ name: 'item_id' }) item!: Promise<Item>;
+}
+export const db = new DataSource({ type: '${engine === 'postgresql' ? 'postgres' : engine}', url: ${url}, entities: [Item, Part] });
 export const open = () => db.initialize();
 export const close = () => db.destroy();
 `,

@@ -1,9 +1,11 @@
-import { readdirSync, readFileSync } from 'node:fs';
-import path from 'node:path';
 import { analyse } from '../../src/analysis/analyse.js';
 import { planMigration } from '../../src/cli/migration/plan.js';
+import { planJoin } from '../../src/join/plan-join.js';
 import { findingsOfHandler, planInbox, planRewrite } from '../../src/rewrite/planner.js';
-import { variantOf } from '../../src/templates/variants.js';
+import { codeStyleOf } from '../../src/templates/code-style.js';
+import { inLanguage } from '../../src/templates/javascript/convert.js';
+import { renderJoinFiles } from '../../src/templates/join.js';
+import { placeWithImports } from '../../src/templates/place.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { resolveServices } from '../../src/workspace/services.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
@@ -11,7 +13,6 @@ import { contextFor, type RewriteInput } from '../../src/rewrite/engine/context.
 import type { Planned } from '../../src/rewrite/engine/codemod.js';
 import { toChanges } from '../../src/rewrite/engine/proof.js';
 import { itemModels } from '../drivers/prisma-client.js';
-import { repository } from '../drivers/runtime.js';
 import type { Engine } from '../drivers/server.js';
 import { renderContended } from './contention.js';
 import type { Program } from './grammar.js';
@@ -22,10 +23,17 @@ export interface Setting {
   readonly syntax: OrmSyntax;
   readonly engine: Engine;
   readonly isJavaScript: boolean;
+  /** Whether set-up has joined the pool. If not, each query is enlisted. */
+  readonly isJoined: boolean;
 }
 
 export type Rewrite =
-  | { readonly codemod: string; readonly changes: Files; readonly answers: Readonly<Record<string, string>> }
+  | {
+      readonly codemod: string;
+      readonly changes: Files;
+      readonly answers: Readonly<Record<string, string>>;
+      readonly notes?: readonly string[];
+    }
   | { readonly refusal: string };
 
 /** Returns a function that rewrites each of the programs. */
@@ -43,7 +51,7 @@ export const channel${isJavaScript ? '' : ': Channel'} = await connection.create
 `;
 
 /** The files that all handlers share, with the outbox and the inbox as `migration` writes them. */
-export function baseFiles({ syntax, engine, isJavaScript }: Setting, hasInbox = false): Files {
+export function baseFiles({ syntax, engine, isJavaScript, isJoined }: Setting, hasInbox = false): Files {
   const client = { postgresql: ['pg'], mysql: ['mysql2'], mariadb: ['mysql2'], mongodb: [] }[engine];
   const packages = [
     ...syntax.packages,
@@ -64,6 +72,7 @@ export function baseFiles({ syntax, engine, isJavaScript }: Setting, hasInbox = 
     toFile('src/db', syntax.module(engine), isJavaScript),
     toFile('src/broker', broker(isJavaScript), isJavaScript),
     toFile('src/row-id', 'export const rowId = (step) => step + Math.random();\n', isJavaScript),
+    toFile('src/main', "import { db } from './db';\n", isJavaScript),
     toFile('src/size', size, isJavaScript),
   ]);
   if (!isJavaScript)
@@ -71,7 +80,7 @@ export function baseFiles({ syntax, engine, isJavaScript }: Setting, hasInbox = 
       '{ "compilerOptions": { "module": "commonjs", "target": "ES2022", "experimentalDecorators": true } }';
   if (syntax.orm === 'prisma')
     files['prisma/schema.prisma'] = `datasource db {\n  provider = "postgresql"\n}\n\n${itemModels}`;
-  const workspace = memoryWorkspace(files);
+  const workspace = memoryWorkspace({ ...files });
   const [service] = resolveServices(workspace, defaultConfig);
   if (service === undefined) throw new Error('The generated project has no service.');
   const wishes = {
@@ -86,6 +95,14 @@ export function baseFiles({ syntax, engine, isJavaScript }: Setting, hasInbox = 
     const request = { workspace: memoryWorkspace({ ...files }), config: defaultConfig, service, role, ...wishes };
     for (const { file, after } of planMigration(request).changes) files[file] = after ?? '';
   }
+  if (!isJoined) return files;
+  const project = { workspace, config: defaultConfig, analysis: analyse(workspace, defaultConfig) };
+  const withCode = memoryWorkspace({ ...files });
+  const changes = planJoin({ ...project, workspace: withCode }, service);
+  if (typeof changes === 'string') throw new Error(`The pool is not joined: ${changes}`);
+  for (const { file, after } of changes) files[file] = after ?? '';
+  for (const { file, content } of renderJoinFiles(withCode, { ...service, database: engine }, defaultConfig.tables))
+    files[file] = content;
   return files;
 }
 
@@ -136,11 +153,15 @@ function plan(input: RewriteInput, program: Program, answers: Readonly<Record<st
     return {
       codemod: codemod ?? '',
       answers,
+      notes: result.followUps,
       changes: Object.fromEntries(changes.map(({ file, after }) => [file, after ?? ''])),
     };
   }
   const { reason, reasons = [], questions = [] } = result as Obstacles;
   const open = questions.filter(({ id }) => !(id in answers));
+  // The only choice would be untrue of a loader that requests share.
+  if (program.contentions?.includes('loader') && open.some(({ id }) => id.startsWith('loader:')))
+    return { refusal: 'unanswered' };
   if (open.length === 0 || reasons.length > 0) return { refusal: (reasons[0] ?? reason)?.code ?? 'unanswered' };
   return plan(input, program, {
     ...answers,
@@ -149,27 +170,16 @@ function plan(input: RewriteInput, program: Program, answers: Readonly<Record<st
 }
 
 /** Puts each whole handler in a scope, without the tool. This tests the run time on programs that the tool refuses. */
-export const byHand: Rewriter = ({ syntax, engine, isJavaScript }) => {
-  const templates = path.join(repository, 'templates/outbox');
-  const names = [
-    ...readdirSync(templates),
-    ...readdirSync(path.join(templates, 'buses')).map((name) => `buses/${name}`),
-  ];
-  const { orm } = syntax;
-  const read = (name: string): string => {
-    const variant =
-      name === 'driver.ts' && orm !== 'typeorm' ? `driver.${orm}.ts` : variantOf(name, { orm, database: engine });
-    return readFileSync(path.join(templates, variant), 'utf8').replaceAll(
-      /'\.\/database\.[\w-]+\.js'/g,
-      "'./database.js'",
-    );
-  };
-  const runtime = Object.fromEntries(
-    names.filter((name) => /^[\w/-]+\.ts$/.test(name)).map((name) => [`src/outbox/${name}`, read(name)]),
-  );
+export const byHand: Rewriter = ({ syntax, engine, isJavaScript, isJoined }, base) => {
+  const workspace = memoryWorkspace(base);
+  const service = { ...resolveServices(workspace, defaultConfig)[0], database: engine };
+  const style = codeStyleOf(workspace, service);
+  const names = ['enlist.ts', 'capture.ts', 'with-inbox.ts', 'buses/amqplib.ts', 'buses/kafkajs.ts'];
+  const files = inLanguage(placeWithImports({ service, tables: defaultConfig.tables, style }, names), style);
+  const runtime = Object.fromEntries(files.map(({ file, content }) => [file, content]));
   return (program) => ({
     codemod: 'by-hand',
     answers: {},
-    changes: { ...runtime, ...render(program, { syntax, isJavaScript, isScoped: true }) },
+    changes: { ...runtime, ...render(program, { syntax, isJavaScript, isScoped: true, isJoined }) },
   });
 };

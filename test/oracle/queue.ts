@@ -33,6 +33,7 @@ export type Consume = (rounds: readonly (readonly Attempt[])[]) => Promise<Consu
 export interface Queue {
   readonly clients: Record<string, unknown>;
   readonly Worker: unknown;
+  lastWorker(): Callback;
   readonly rowId: (step: string) => string;
   /** Returns what delivers to the subscriber that was registered last. `around` runs each delivery. */
   lastSubscriber(around: (work: () => unknown) => Promise<unknown>): Consume;
@@ -42,6 +43,7 @@ type Callback = (message: object) => unknown;
 
 export function createQueue(database: TestDatabase, recorder: Recorder, input: object): Queue {
   let subscriber: (eventId: string, answer: Answer) => unknown = () => undefined;
+  let worker: Callback = () => undefined;
   let fault: Attempt = null;
   let tried: string[] = [];
   const answers = new WeakMap<object, Answer>();
@@ -81,6 +83,7 @@ export function createQueue(database: TestDatabase, recorder: Recorder, input: o
       })),
   };
   function Worker(queueName: string, callback: Callback): void {
+    worker = callback;
     ackOnReturn(callback, (eventId) => ({ queueName, id: '1', timestamp: 1, opts: {}, data: { ...input, eventId } }));
   }
   const stepOf = ({ payload }: Row): string =>
@@ -89,6 +92,7 @@ export function createQueue(database: TestDatabase, recorder: Recorder, input: o
   return {
     clients: { ...recorder.clients, channel, consumer },
     Worker,
+    lastWorker: () => worker,
     rowId(step) {
       tried.push(step);
       if (fault?.kind === 'step' && fault.id === step) throw new Error('The step failed.');

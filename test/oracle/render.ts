@@ -9,6 +9,7 @@ export interface Style {
   readonly isJavaScript: boolean;
   /** Writes the program as a person would move it to the outbox: the whole handler is one scope. */
   readonly isScoped: boolean;
+  readonly isJoined?: boolean;
 }
 
 /** Where a statement stands. */
@@ -29,7 +30,7 @@ export function render(program: Program, style: Style): Files {
   const rowOf = (id: string): string => (subscription === undefined ? id : `rowId(${id})`);
   const isInjected = isMethod && syntax.orm === 'typeorm';
   const type = (name: string): string => (isJavaScript ? '' : `: ${name}`);
-  const root: Root = (expression) => (isScoped ? `enlist(${expression})` : expression);
+  const root: Root = (expression) => (isScoped && style.isJoined !== true ? `enlist(${expression})` : expression);
   const own: Root = (expression) => root(isInjected ? `this.${expression}` : expression);
   const client = bus === 'amqp' ? 'channel' : 'producer';
   const argumentsOf = (body: string): string =>

@@ -31,13 +31,12 @@ export interface RunningService {
   close(): Promise<void>;
 }
 
-/** Wires the project as its Nest module does, through the functions that the release generated. */
+/** Starts the project's Nest module, with the functions that the release generated. */
 export async function startService(folder: string, databaseUrl: string): Promise<RunningService> {
   const load = createRequire(path.join(folder, 'dist/main.js'));
   load('reflect-metadata');
   const typeorm = load('typeorm') as { DataSource: typeof DataSource };
-  const dataSource = new typeorm.DataSource({ ...load('./data-source').dataSourceOptions, url: databaseUrl });
-  await dataSource.initialize();
+  Object.assign(load('./data-source').dataSourceOptions, { url: databaseUrl });
 
   const emitted: Emitted[] = [];
   let failure: Error | null = null;
@@ -45,6 +44,12 @@ export async function startService(folder: string, databaseUrl: string): Promise
     if (failure !== null) throw failure;
     emitted.push(message);
   });
+  // The module's own client is never used, so it does not connect.
+  const application = await load('@nestjs/core').NestFactory.createApplicationContext(load('./app.module').AppModule, {
+    logger: false,
+    abortOnError: false,
+  });
+  const dataSource: DataSource = application.get(typeorm.DataSource);
 
   function create<Instance>(name: string, entity: string): Instance {
     const [file, className = ''] = name.split('#');
@@ -81,7 +86,7 @@ export async function startService(folder: string, databaseUrl: string): Promise
     pack: (id, recipient) => parcels.pack(id, recipient),
     onParcelPacked: (event) => labels.onParcelPacked(event),
     relayUntil,
-    close: () => dataSource.destroy(),
+    close: () => application.close(),
   };
 }
 

@@ -39,7 +39,9 @@ export function describeStoredFiles(release: Release): void {
     });
 
     it('passes check', async () => {
-      expect(await runOk(copyProject({ release }), ['check'])).toMatchObject({ problems: [] });
+      const hasScopes = release.version === '0.2.0' && !release.folder.endsWith('symfony');
+      const problems = hasScopes ? [{ rule: 'pool-not-joined', severity: 'warning' }] : [];
+      expect(await runOk(copyProject({ release }), ['check'])).toMatchObject({ problems });
     });
 
     it('fails check on a new dual write and on a handler that went back a stage', async () => {

@@ -16,9 +16,9 @@ export interface UpdatedProject {
 }
 
 /** Copies the project, runs `update --write` on it and compiles it. */
-export async function updateProject(release: Release): Promise<UpdatedProject> {
+export async function updateProject(release: Release, ...flags: string[]): Promise<UpdatedProject> {
   const folder = copyProject({ release });
-  const { exitCode, stdout, stderr } = await run(folder, ['update', '--write']);
+  const { exitCode, stdout, stderr } = await run(folder, ['update', '--write', ...flags]);
   const mergedFile = readText(folder, userEdit.file);
   // A conflict is the right result only if the template has changed the lines next to the user's edit.
   const mayConflict = !readText('templates/outbox', 'store.ts').includes(linesAroundEdit);

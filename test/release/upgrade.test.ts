@@ -67,8 +67,12 @@ describe('migration outbox --upgrade on the project of 0.1.0', () => {
   it("compiles, keeps the user's edit, and leaves nothing to do", async () => {
     expect(errors).toEqual([]);
     expect(readText(folder, userEdit.file)).toContain(userEdit.line);
-    for (const command of [upgrade, ['migration', 'outbox'], ['update']])
+    for (const command of [upgrade, ['migration', 'outbox']])
       expect(await runOk(folder, command)).toMatchObject({ outcome: 'nothing-to-do', reasons: [] });
+    expect(await runOk(folder, ['update'])).toMatchObject({
+      outcome: 'nothing-to-do',
+      reasons: [{ code: 'pool-not-joined' }],
+    });
   });
 
   it.skipIf(!database.available)('keeps the stored rows, and the relay sends old and captured ones', async () => {

@@ -79,6 +79,7 @@ describe('options of the table', () => {
 
   it('say that a schema of its own has to be there', async () => {
     expect((await migration(knex, { schema: 'messaging' })).outcome.reasons).toMatchObject([
+      { code: 'pool-not-joined' },
       { code: 'schema-needed', message: expect.stringContaining('CREATE SCHEMA messaging') as string },
     ]);
   });

@@ -68,14 +68,18 @@ describe('the migration of the outbox', () => {
         'enlist',
         'capture',
         'delivery-column',
+        'run',
         'aggregate-id',
         'legacy-send',
         'note-rows',
         'send-notes',
+        'conflicts',
         'delivery',
+        'scope-reports',
         'scope-transaction',
         'driver-types',
         'driver',
+        'scope-metrics',
       ].map((name) => `src/outbox/${name}.ts`),
     ]);
     expect(plan({}, { role: 'inbox' }).changes.map(({ file }) => file)).toEqual([
@@ -86,6 +90,7 @@ describe('the migration of the outbox', () => {
       'src/outbox/rows.ts',
       'src/outbox/inbox.ts',
       'src/outbox/inbox-metrics.ts',
+      'src/outbox/run.ts',
     ]);
   });
 
@@ -207,7 +212,7 @@ describe('what is there already', () => {
       'src/migrations/1740000000000-own.ts': `export class Own1740000000000 { async up(queryRunner) { ${body} } }`,
     };
     expect(plan(files).changes.map(({ file }) => file)).not.toContainEqual(expect.stringContaining('migrations/'));
-    expect(plan(files)).toMatchObject({ refusals: [], changes: { length: 10 } });
+    expect(plan(files)).toMatchObject({ refusals: [], changes: { length: 11 } });
   });
 
   it('a second table of another name is known to the statements that both share', () => {

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import amqp from 'amqplib';
@@ -30,6 +30,10 @@ interface Example {
   /** An expression for the object whose `sendMethod` hands a message to the broker. */
   readonly sender: string;
   readonly sendMethod: string;
+  /** The file with the handler's query, and a method there that takes SQL. */
+  readonly repository: readonly [file: string, method: string];
+  /** A script that runs the handler with a mocked repository and broker, and prints what it has published. */
+  readonly unitTest: string;
   build?(app: ExampleApp): Promise<unknown>;
   migrate(app: ExampleApp, url: string): Promise<unknown>;
   prepareBroker?(): Promise<void>;
@@ -46,6 +50,11 @@ const examples: readonly Example[] = [
     code: 'dist',
     sender: "require('bullmq').Queue.prototype",
     sendMethod: 'add',
+    repository: ['src/ticket.repository.ts', 'this.prisma.$executeRawUnsafe'],
+    unitTest: `const { TicketService } = await import('./dist/ticket.service.js');
+const { TicketEvents } = await import('./dist/ticket.events.js');
+const queue = { name: 'tickets', add: async (_, { data }) => console.log(data.title) };
+await new TicketService({ create: async (title) => ({ id: 1, title }) }, new TicketEvents(queue)).open('mocked');`,
     async build(app) {
       await app.node('node_modules/prisma/build/index.js', 'generate');
       await app.node('node_modules/typescript/bin/tsc');
@@ -72,6 +81,13 @@ const examples: readonly Example[] = [
     code: 'src',
     sender: "require('./amqplib/lib/channel_model.js').Channel.prototype",
     sendMethod: 'publish',
+    repository: ['src/loan-repository.js', 'Loan.sequelize.query'],
+    unitTest: `const require = (await import('node:module')).createRequire(process.cwd() + '/');
+const publish = (exchange, key, body) => console.log(JSON.parse(body).data.title);
+require('amqplib').connect = async () => ({ createChannel: async () => ({ assertExchange() {}, publish }) });
+require('./src/loan-repository').createLoan = async (title) => ({ id: 1, title });
+await require('./src/events').connect();
+await require('./src/loans').lendBook({ body: { title: 'mocked' } }, { status: () => ({ json() {} }) });`,
     migrate: (app) => app.node('migrate.js'),
     async prepareBroker() {
       const connection = await amqp.connect(rabbitmq.url);
@@ -89,6 +105,11 @@ const examples: readonly Example[] = [
     code: 'src',
     sender: "require('kafkajs/src/broker').prototype",
     sendMethod: 'produce',
+    repository: ['src/parcel-repository.js', 'db.raw'],
+    unitTest: `const [{ db }, { producer }] = await Promise.all([import('./src/db.js'), import('./src/events.js')]);
+db.client.runner = () => ({ run: async () => [{ id: 1, title: 'mocked' }] });
+producer.send = async ({ messages }) => console.log(JSON.parse(messages[0].value).data.title);
+await (await import('./src/parcels.js')).registerParcel('mocked');`,
     migrate: (app) => app.node('node_modules/knex/bin/cli.js', 'migrate:latest'),
     async prepareBroker() {
       const admin = new Kafka({ brokers: [kafka.url], logLevel: logLevel.NOTHING }).admin();
@@ -165,6 +186,20 @@ sender.${sendMethod} = function (...args) {
     await expectKilled(server);
   }
 
+  async runUnitTest(): Promise<void> {
+    expect(await this.app.node('--input-type=module', '--eval', this.example.unitTest)).toBe('mocked\n');
+  }
+
+  /** Adds a query to the repository, which no command has edited. */
+  async addQuery(): Promise<void> {
+    const [file, method] = this.example.repository;
+    const text = readFileSync(path.join(this.app.root, file), 'utf8');
+    expect(text).toBe(readFileSync(path.join('fixtures/apps', this.example.name, file), 'utf8'));
+    await query(this.url, 'CREATE TABLE audits (id serial)');
+    const added = `await ${method}('INSERT INTO audits DEFAULT VALUES');\nreturn `;
+    writeFileSync(path.join(this.app.root, file), text.replace('return ', added));
+  }
+
   async toDualPublish(): Promise<void> {
     const { app, example, url } = this;
     await app.outboxify('init');
@@ -173,6 +208,7 @@ sender.${sendMethod} = function (...args) {
     await app.outboxify('rewrite', example.handler, '--to', 'dual-publish', '--write');
     await app.outboxify('inbox', example.subscriber, '--write');
     await app.outboxify('relay', '--write');
+    await this.addQuery();
     const output = await app.outboxify('ops', 'cut-over', '--db', url, '--write');
     this.cutOverAt = (output as { instant: string }).instant;
     await example.build?.(app);
@@ -208,6 +244,7 @@ for (const example of examples) {
       await example.prepareBroker?.();
       await example.build?.(app);
       await example.migrate(app, database.url);
+      await walk.runUnitTest();
       const legacy = await walk.startWorker();
       await walk.postAndCrash('legacy', legacy);
       await legacy.stop('SIGTERM');
@@ -215,6 +252,9 @@ for (const example of examples) {
       await walk.toDualPublish();
       const unacknowledging = await walk.startWorker(app.killedAt('after', commit));
       await walk.postAndCrash('dual-publish', unacknowledging);
+      // Nothing has updated the row of the killed request, so it still names the transaction that wrote it.
+      const together = 'SELECT 1 FROM audits JOIN outbox ON audits.xmin = outbox.xmin WHERE audits.id = 2';
+      expect(await walk.column(together)).toEqual([1]);
       await expectKilled(unacknowledging);
       const forgetful = walk.startRelay(app.killedAt('before', markAsSent));
       await expectKilled(forgetful);
@@ -224,6 +264,7 @@ for (const example of examples) {
       await walk.settle(1, relay);
 
       await walk.toOutboxOnly();
+      await walk.runUnitTest();
       await Promise.all([worker.stop('SIGTERM'), relay.stop('SIGTERM')]);
       const server = await walk.serve(app.killedAt('after', commit));
       expect(await server.post('outbox-only, killed')).toBeNull();

@@ -10,7 +10,7 @@ import type { CodeStyle } from '../../src/templates/code-style.js';
 import type { RelayLeader } from '../../src/templates/leaders.js';
 import { relayTransports, type RelayTransport } from '../../src/templates/publishers.js';
 import { problemsOf, strict } from '../templates/problems.js';
-import { renderAll, renderStandalone, renderTestsOf } from '../templates/render.js';
+import { renderAll, renderJoin, renderStandalone, renderTestsOf } from '../templates/render.js';
 
 const repository = fileURLToPath(new URL('../..', import.meta.url));
 const cache = path.join(repository, 'node_modules', '.cache');
@@ -144,6 +144,8 @@ function place(
       content,
     ]),
   );
+  for (const { file, content } of renderJoin({ orm: 'typeorm', database: 'postgresql' }, style))
+    if (!files.has(file)) files.set(file, content);
   if (hasTests)
     for (const { file, content } of renderTestsOf({ orm: 'typeorm', database: 'postgresql' }, style))
       files.set(file, content);
@@ -188,6 +190,7 @@ function placeEveryOrm(
     );
   for (const { orm, database } of stacks) {
     for (const { file, content } of [
+      ...renderJoin({ orm, database }, style),
       ...renderStandalone({ orm, database }, style, transports),
       ...renderTestsOf({ orm, database }, style).slice(0, 1),
     ]) {
@@ -254,7 +257,7 @@ describe('the generated code', () => {
     const roots = cases.slice(0, 2).map((project, index) => place(project, `lint-${index}`));
     const { count, problems } = await lint([
       ...roots.map((root) => `${root}/source/**/*.ts`),
-      `${placeEveryOrm()}/*/source/outbox/{,relay/}{database,rows,open-database,main,test-database}.ts`,
+      `${placeEveryOrm()}/*/source/outbox/{,relay/}{database,rows,open-database,main,test-database,join}.ts`,
     ]);
     expect(count).toBeGreaterThan(30);
     expect(problems).toEqual([]);

@@ -136,7 +136,8 @@ describe.each(['postgresql', 'mysql', 'mariadb', 'sqlite'] as const)('a table th
     const other = temporaryProject({ 'package.json': manifest, 'src/app.js': '' });
     for (const role of ['outbox', 'inbox'] as const)
       expect(await migration(other, role, { db: dialect === 'sqlite' ? `sqlite:${at.url}` : at.url })).toMatchObject({
-        reasons: [],
+        // This project makes no pool.
+        reasons: role === 'outbox' && dialect !== 'sqlite' ? [{ code: 'pool-not-joined' }] : [],
         files: [],
       });
   });

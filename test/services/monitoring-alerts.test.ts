@@ -31,7 +31,10 @@ type Series = Readonly<Record<string, string>>;
 const relay = (name: string, labels = ''): string => `${name}{job="orders-outbox-relay"${labels}}`;
 const slot = (name: string): string => `pg_replication_slot_${name}{slot_name="orders_outbox"}`;
 
+const earlyCommits = 'outbox_early_commits_total{job="orders",scope="order.placed",reason="idle"}';
+
 const healthy: Series = {
+  [earlyCommits]: '3x60',
   [relay('outbox_pending_seconds')]: '1x60',
   [relay('outbox_pending_count')]: '50x60',
   [relay('outbox_failed_count')]: '0x60',
@@ -58,6 +61,7 @@ const reasons: Readonly<Record<string, Series>> = {
   OutboxDatabaseFailing: { [relay('outbox_database_errors_total')]: '0+2x60' },
   OutboxRelayStalled: { [relay('outbox_samples_total')]: '9x60' },
   OutboxCopiesMissing: { 'inbox_duplicates_total{job="billing",consumer="billing"}': '500x60' },
+  OutboxScopeCommitsEarly: { [earlyCommits]: '3x35 4x25' },
   OutboxConnectorGone: { [slot('slot_is_active')]: '0x60' },
   OutboxConnectorBehind: { [slot('slot_confirmed_flush_lsn')]: '3000000000x60' },
   OutboxConnectorLosesEvents: { [slot('safe_wal_size_bytes')]: '3000000000x60' },
@@ -128,6 +132,10 @@ describe.skipIf(!promtool.available)('the alert rules', () => {
     expect(await firing(renamed(healthy))).toEqual([]);
     for (const alert of names.filter((name) => name.startsWith('OutboxConnector')))
       expect(await firing(renamed({ ...healthy, ...reasons[alert] }))).toEqual([alert]);
+  });
+
+  it('report the first early commit of a process', async () => {
+    expect(await firing({ ...healthy, [earlyCommits]: '_x35 1x25' })).toEqual(['OutboxScopeCommitsEarly']);
   });
 
   it('report a replication slot that has no metrics', async () => {

@@ -61,6 +61,7 @@ describe('the metrics of generated code', () => {
     expect(files.map(({ file }) => file).sort()).toEqual([
       'source/outbox/inbox-metrics.ts',
       'source/outbox/relay/metrics.ts',
+      'source/outbox/scope-metrics.ts',
     ]);
     for (const { content } of files) expect(/from '([^'.]+)'/.exec(content)?.[1] ?? null).toBe(expected);
   });

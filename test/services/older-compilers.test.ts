@@ -7,7 +7,7 @@ import { afterAll, expect, it } from 'vitest';
 import { defaultTables } from '../../src/schema/tables.js';
 import type { CodeStyle } from '../../src/templates/code-style.js';
 import { placeWithImports } from '../../src/templates/place.js';
-import { renderAll, renderStandalone, renderTestsOf, service } from '../templates/render.js';
+import { renderAll, renderJoin, renderStandalone, renderTestsOf, service } from '../templates/render.js';
 
 const repository = fileURLToPath(new URL('../..', import.meta.url));
 const cache = path.join(repository, 'node_modules', '.cache');
@@ -19,6 +19,15 @@ const require = createRequire(import.meta.url);
 const oldest = require('typescript-4.1') as typeof current;
 const nodeTypes = require.resolve('types-node-16/index.d.ts');
 
+const joinedStacks = [
+  ['typeorm', 'postgresql'],
+  ['sequelize', 'mariadb'],
+  ['knex', 'postgresql'],
+  ['mikro-orm', 'postgresql'],
+  ['prisma', 'postgresql'],
+  ['mongoose', 'mongodb'],
+] as const;
+
 /** Returns the errors in the generated files. Packages are untyped here, because TypeScript 4.1 cannot read today's typings. */
 function compile(ts: typeof current, style: CodeStyle): string[] {
   const root = mkdtempSync(path.join(directory, 'project-'));
@@ -26,6 +35,7 @@ function compile(ts: typeof current, style: CodeStyle): string[] {
   const stack = { orm: 'knex', database: 'postgresql' } as const;
   const projects = {
     nest: renderAll(style, ['nest', 'amqp', 'kafkajs']),
+    ...Object.fromEntries(joinedStacks.map(([orm, database]) => [orm, renderJoin({ orm, database }, style)])),
     plain: [
       ...renderStandalone(stack, style, ['amqp', 'bull', 'ioredis']),
       ...renderTestsOf(stack, style),

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ruleOf, runBatch } from '../oracle/campaign.js';
-import { contended, contentionsOf } from '../oracle/contention.js';
+import { asSubscriber, contended, contentionsOf } from '../oracle/contention.js';
 import { service } from './service.js';
 
 const [postgresql, mariadb] = await Promise.all([service('postgres'), service('mariadb')]);
@@ -43,5 +43,38 @@ describe.skipIf(!postgresql.available || !mariadb.available)('the oracle with co
     expect(summaryOf(await run('mysql2', 'mariadb', ['find-or-create'], { sabotage }))).toEqual([
       'find-or-create: other-result',
     ]);
+  });
+});
+
+describe.skipIf(!postgresql.available || !mariadb.available)('the same with a joined pool', () => {
+  const isJoined = true;
+
+  it.each([
+    ['knex', 'postgresql'],
+    ['typeorm', 'mariadb'],
+  ])('finds no difference in handlers and subscribers for %s on %s', async (orm, engine) => {
+    const programs = contentionsOf(orm, isJoined).map((name, at) => contended(at + 1, name));
+    for (const each of [programs, programs.slice(0, 4).map(asSubscriber)]) {
+      const report = await run(orm, engine, [], { isJoined, programs: each });
+      expect(summaryOf(report)).toEqual([]);
+      expect(report.codemods.length).toBeGreaterThan(each.length - 3);
+    }
+  });
+
+  it.each([
+    ['the retry', 'mysql2', 'mariadb', 'child-and-parent', ', retry: true', '', 'new-error'],
+    ['READ COMMITTED', 'mysql2', 'mariadb', 'find-or-create', ", isolation: 'read-committed'", '', 'other-result'],
+    [
+      'the turns of parallel transactions',
+      'knex',
+      'postgresql',
+      'parallel-transactions',
+      'if (delay <= 0) return',
+      'return',
+      expect.any(String),
+    ],
+  ])('fails without %s', async (_, orm, engine, name, remedy, replacement, rule) => {
+    const sabotage = (text) => text.replace(remedy, replacement);
+    expect((await run(orm, engine, [name], { isJoined, sabotage })).failures.map(ruleOf)).toEqual([rule]);
   });
 });

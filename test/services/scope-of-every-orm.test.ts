@@ -22,8 +22,8 @@ const [postgres, mysql, mariadb, mongo, client] = await Promise.all([
 const everywhere = [
   objection,
   sequelize,
-  drizzle,
-  kysely,
+  drizzle(),
+  kysely(),
   mikroOrm(7),
   ...(client.available ? [prisma(client.url)] : []),
 ];

@@ -329,6 +329,7 @@ async function generated(orm: string, dialect: Dialect) {
   const files = {
     database: orm.startsWith('typeorm') ? 'database.ts' : `database.${orm.split(' ')[0] ?? ''}.ts`,
     rows,
+    run: 'run.ts',
     'relay/rows': dialect === 'sqlite' ? 'relay/rows.ts' : `relay/${rows}`,
     delivery: 'delivery.ts',
     store: 'store.ts',

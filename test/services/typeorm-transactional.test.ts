@@ -40,6 +40,7 @@ describe.skipIf(!database.available)('a rewritten handler where typeorm-transact
       'types.ts',
       'database.ts',
       'rows.ts',
+      'run.ts',
       'integration-event.ts',
       'aggregate-id.ts',
       'legacy-send.ts',

@@ -4,7 +4,13 @@ import { defaultTables } from '../../src/schema/tables.js';
 import { readTemplate } from '../../src/templates/files.js';
 import type { CodeStyle } from '../../src/templates/code-style.js';
 import type { RelayLeader } from '../../src/templates/leaders.js';
-import { adapt, renderInboxFiles, renderOutboxFiles, renderRelayFiles } from '../../src/templates/place.js';
+import {
+  adapt,
+  placeWithImports,
+  renderInboxFiles,
+  renderOutboxFiles,
+  renderRelayFiles,
+} from '../../src/templates/place.js';
 import { publishers, type RelayTransport } from '../../src/templates/publishers.js';
 import { withRouteTypes } from '../../src/templates/route-types.js';
 import { renderTests } from '../../src/templates/tests.js';
@@ -69,6 +75,12 @@ export function renderStandalone(
     ...renderRelayFiles(own, defaultTables, { style, transports, appModule: null }),
   ];
   return [...new Map(files.map((file) => [file.file, file])).values()];
+}
+
+/** `joinPool`, the scopes of outbox and inbox, and all that they import. */
+export function renderJoin(stack: Pick<ServiceConfig, 'orm' | 'database'>, style: CodeStyle): NewFile[] {
+  const target = { service: { ...service, ...stack }, tables: defaultTables, style };
+  return placeWithImports(target, ['join.ts', 'enlist.ts', 'capture.ts', 'with-inbox.ts']);
 }
 
 /** The tests of outbox and inbox that a service with Vitest gets. */

@@ -26,6 +26,7 @@ import { runEntries } from './entries.js';
 import { findingGroups, type EntryWalk } from './findings.js';
 import { observedEvents } from './observers.js';
 import { classifyPublishes } from './safe.js';
+import { findJoinedPools } from './joined-pools.js';
 import { applyScopes } from './scoped.js';
 import { specialFunctions } from './special-functions.js';
 import { findStoredEvents } from './stored-events.js';
@@ -97,7 +98,8 @@ export function analyseProgram({
   const isObserved = observedEvents(state, { trustsNames: !state.disabledHeuristics.has(OBSERVING_SUBSCRIBER.id) });
   const findings = groups.findings({ textOf }, isObserved);
   const isRelay = (file: string): boolean => outboxes.some((outbox) => file.startsWith(`${outbox}/relay/`));
-  const subscribers = subscribersOf(state, { deliver: deliveryOf(state), workspace, frontend });
+  const joinsAtPool = findJoinedPools(workspace, config, outboxes);
+  const subscribers = subscribersOf(state, { deliver: deliveryOf(state), workspace, frontend, joinsAtPool });
   const findUnseenCaller = unseenCallers(
     state,
     workspace,
@@ -115,6 +117,7 @@ export function analyseProgram({
     // `withInbox` records the delivery and then calls the work, whose publishes are the subscriber's own matter.
     findings.filter(({ handler }) => !(isGenerated(handler.file) && /\/with-inbox\.[jt]s$/.test(handler.file))),
     scopeCallsOf(state),
+    joinsAtPool,
   );
   return {
     findings: staged.findings.map((finding) => withPassedClasses(state, finding)),

@@ -2,6 +2,7 @@ import { getOrMake } from '../../core/memo.js';
 import { isWithin, type Span } from '../../core/place.js';
 import { childrenOf, type Node, type Transaction, type WriteEffect } from '../domain/effects.js';
 import type { ScopeCalls } from '../models/libraries/scope-calls.js';
+import type { JoinsAtPool } from './joined-pools.js';
 import type { Deliver } from '../paths/around.js';
 
 export interface ScopedWrites {
@@ -9,12 +10,17 @@ export interface ScopedWrites {
   readonly writes: boolean;
   /** Whether it calls `withInbox`. */
   readonly hasInbox: boolean;
-  /** The writes that are outside `withInbox`, or not enlisted in its transaction. */
+  /** The writes that are outside `withInbox`, or not part of its transaction. */
   readonly unguarded: readonly WriteEffect[];
 }
 
 /** Tells how the writes of a subscriber stand to the `withInbox` scopes that it runs. */
-export function findScopedWrites(own: Span, nodes: readonly Node[], calls: ScopeCalls, deliver: Deliver): ScopedWrites {
+export function findScopedWrites(
+  own: Span,
+  nodes: readonly Node[],
+  calls: ScopeCalls,
+  { deliver, joinsAtPool }: { readonly deliver: Deliver; readonly joinsAtPool: JoinsAtPool },
+): ScopedWrites {
   const inboxes = [...calls.inboxes.values()];
   const enlisted = [...calls.enlisted.values()];
   const unguarded = new Set<WriteEffect>();
@@ -42,7 +48,10 @@ export function findScopedWrites(own: Span, nodes: readonly Node[], calls: Scope
   const visit = (node: Node, isScoped: boolean): void => {
     if (node.kind === 'write') {
       const { span, transaction } = node;
-      const joins = isEnlisted(span) || ('transaction' in transaction && takesPart(transaction.transaction));
+      const joins =
+        joinsAtPool(own.file, node) ||
+        isEnlisted(span) ||
+        ('transaction' in transaction && takesPart(transaction.transaction));
       writes = true;
       if (!(joins && (isScoped || isInside(span)))) unguarded.add(node);
     } else if (node.kind === 'publish') {

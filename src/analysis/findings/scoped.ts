@@ -8,6 +8,7 @@ import {
   type Write,
 } from '../../core/finding.js';
 import { isWithin, type Span } from '../../core/place.js';
+import type { JoinsAtPool } from './joined-pools.js';
 import type { ScopeCall, ScopeCalls } from '../models/libraries/scope-calls.js';
 
 export interface Staged {
@@ -19,13 +20,13 @@ export interface Staged {
 
 const NOTHING_LOST = 'a crash here loses nothing: the event is in the outbox';
 
-/** Gives a finding the stage of the `withOutbox` scope that captures its publish and enlists all of its writes. */
-export function applyScopes(all: readonly Finding[], calls: ScopeCalls): Staged {
+/** Gives a finding the stage of the `withOutbox` scope that captures its publish and holds all of its writes. */
+export function applyScopes(all: readonly Finding[], calls: ScopeCalls, joinsAtPool: JoinsAtPool): Staged {
   const findings: Finding[] = [];
   const safe: SafePublish[] = [];
   const stored: StoredEvent[] = [];
   for (const finding of all) {
-    const scope = scopeOf(finding, calls);
+    const scope = scopeOf(finding, calls, joinsAtPool);
     if (scope === undefined) {
       findings.push(finding);
       continue;
@@ -52,12 +53,17 @@ export function applyScopes(all: readonly Finding[], calls: ScopeCalls): Staged 
   return { findings, safe, stored };
 }
 
-function scopeOf({ handler, publish, writes }: Finding, calls: ScopeCalls): ScopeCall | undefined {
+function scopeOf(
+  { handler, publish, writes }: Finding,
+  calls: ScopeCalls,
+  joinsAtPool: JoinsAtPool,
+): ScopeCall | undefined {
   if (calls.scopes.size === 0) return undefined;
   const isCaptured = [...calls.captured.values()].some(
     (span) => beginsWith(publish.span, span) || isWithin(publish.span, span),
   );
   const isJoined = (write: Write): boolean =>
+    joinsAtPool(handler.file, write) ||
     transactionsOf(write).every((transaction) => isEnlisted({ ...write, transaction }, calls));
   if (!isCaptured || !writes.every(isJoined)) return undefined;
   const scopes = [...calls.scopes.values()].filter(({ events }) => events.length > 0);

@@ -17,6 +17,7 @@ const GENERATED = [
   { file: 'scope', name: 'waitFor', kind: 'wait-for' },
   { file: 'scope', name: 'afterCommit', kind: 'after-commit' },
   { file: 'enlist', name: 'enlist', kind: 'enlist' },
+  { file: 'join', name: 'joinPool', kind: 'join-pool' },
   { file: 'capture', name: 'capture', kind: 'capture' },
   { file: 'capture', name: 'captureCall', kind: 'capture-call' },
   { file: 'legacy-send', name: 'noteSend', kind: 'note-send' },
@@ -24,7 +25,7 @@ const GENERATED = [
 
 /** The generated files behind the scopes. The analysis has a model of what they do, and they hold no handler. */
 const SCOPE_RUNTIME =
-  /^(?:enlist|capture|scope|scope-transaction|driver|driver-types|legacy-send|send-notes|buses\/[\w-]+)\.[jt]s$/;
+  /^(?:enlist|capture|scope|scope-[\w-]+|join|pool\/[\w-]+|conflicts|with-inbox|driver|driver-types|legacy-send|send-notes|buses\/[\w-]+)\.[jt]s$/;
 
 interface Project {
   readonly program: Program;

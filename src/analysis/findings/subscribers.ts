@@ -22,6 +22,7 @@ import type { Deliver } from '../paths/around.js';
 import { spanOf } from '../symbols/keys.js';
 import { symbolKey } from '../symbols/program.js';
 import { findUnguardedWrites } from './inbox-coverage.js';
+import type { JoinsAtPool } from './joined-pools.js';
 import { findScopedWrites } from './inbox-scopes.js';
 
 /** A function that a bus calls with a message. */
@@ -63,6 +64,7 @@ function namedFunction(state: InterpreterState, value: FunctionValue): Pick<List
 }
 
 interface Surroundings {
+  readonly joinsAtPool: JoinsAtPool;
   readonly deliver: Deliver;
   readonly frontend: Pick<Frontend, 'findAnswerUse'>;
   readonly workspace: Pick<Workspace, 'read'>;
@@ -153,7 +155,7 @@ function fieldOf(value: Value | undefined, name: string): Value {
 function toSubscriber(
   state: InterpreterState,
   listener: Listener,
-  { deliver, workspace, frontend }: Surroundings,
+  { deliver, workspace, frontend, joinsAtPool }: Surroundings,
 ): Subscriber {
   const { value, fact, bus, destination, name } = listener;
   const summary = runListener(state, listener);
@@ -161,7 +163,7 @@ function toSubscriber(
   const findUse = (call: Span, signal: Signal): AnswerUse =>
     frontend.findAnswerUse(workspace.read(call.file) ?? '', call, signal);
   const span = spanOf(value.file, fact);
-  const scoped = findScopedWrites(span, summary?.nodes ?? [], scopeCallsOf(state), deliver);
+  const scoped = findScopedWrites(span, summary?.nodes ?? [], scopeCallsOf(state), { deliver, joinsAtPool });
   const hasGuard = summary !== null && hasKind(kinds, 'guard');
   const isFlushed = state.model.entry(state, value, [])?.isFlushed === true;
   const asksInbox = hasGuard || scoped.hasInbox;

@@ -49,6 +49,8 @@ export function invoke(
   if (fn.isBare !== true && fn.isNext !== true) state.called.add(functionKey(fn.file, fn.id));
   const special = state.special(fn.file, ref.name);
   if (special !== undefined) return { value: callModel(state, frame, { kind: 'special', special }, call), ref };
+  // The classes of a joined pool have common method names, so a call on an unknown object can seem to lead there.
+  if (fn.file.includes('/pool/') && state.isScopeRuntime(fn.file)) return { value: UNKNOWN, ref };
   const [home, preset] = [homeOf(state, fn.file, fact), fn.preset ?? []];
   // Kept by the function, and called by nobody that the code shows: they run on their own.
   if (call.fact.args.some(({ kind }) => kind === 'function')) handOver(state, call.args);

@@ -295,4 +295,12 @@ export function transactionAt(
 
 /** The functions of the generated scope. The interpreter sees through them and records where they are called. */
 export type ScopeFunction =
-  'with-outbox' | 'with-inbox' | 'enlist' | 'capture' | 'capture-call' | 'note-send' | 'wait-for' | 'after-commit';
+  | 'with-outbox'
+  | 'with-inbox'
+  | 'enlist'
+  | 'join-pool'
+  | 'capture'
+  | 'capture-call'
+  | 'note-send'
+  | 'wait-for'
+  | 'after-commit';

@@ -11,6 +11,7 @@ import type { OutboxQuery } from '../../outboxes/queries.js';
 import { outboxRules } from '../../outboxes/rules.js';
 import { codeRules } from '../../plan/code-rules.js';
 import { deliveryProblems } from '../../plan/delivery-problems.js';
+import { joinProblems } from '../../plan/join-problems.js';
 import { filesNotRead, notReadProblems } from '../../plan/not-read.js';
 import {
   compareWithBaseline,
@@ -100,6 +101,7 @@ async function checkCode(context: CommandContext, options: CheckOptions): Promis
         ...compareWithBaseline(handlers, parseBaseline(baseline), filesNotRead(result)),
         ...newFaults(faults, parseAcceptedFaults(baseline)),
         ...deliveryProblems(facts),
+        ...resolveServices(context.workspace, context.config).flatMap((each) => joinProblems(context.workspace, each)),
         ...notRead,
       ],
       checked,

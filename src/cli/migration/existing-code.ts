@@ -3,7 +3,7 @@ import { hasScope } from '../../templates/delivery.js';
 import { codeFile, readCodeFile } from '../../templates/language.js';
 import { readGenerated, type GeneratedCode } from '../../workspace/generated.js';
 import type { Change } from '../../workspace/sink.js';
-import { overlay, type Workspace } from '../../workspace/workspace.js';
+import { chain, withChanges } from '../join.js';
 import { planUpdate } from '../update/plan.js';
 import type { MigrationRequest } from './plan.js';
 
@@ -46,11 +46,5 @@ export async function withExistingCode(
       code: 'older-code',
       message: `'${codeFile(workspace, service, name)}' ${lack}, and outboxify cannot merge it with its template. Move it away, run ${name.startsWith('relay/') ? "this again and then 'outboxify relay --write'" : 'this again'}, and copy your edits into the new file.`,
     }));
-  const byFile = new Map(changes.map((change) => [change.file, change]));
-  for (const change of update.changes) byFile.set(change.file, { ...change, before: workspace.read(change.file) });
-  return { changes: [...byFile.values()], generated: update.generated, refusals, reasons: update.reasons };
-}
-
-function withChanges(workspace: Workspace, changes: readonly Change[]): Workspace {
-  return overlay(workspace, new Map(changes.map(({ file, after }) => [file, after])));
+  return { changes: chain(changes, update.changes), generated: update.generated, refusals, reasons: update.reasons };
 }

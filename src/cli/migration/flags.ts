@@ -56,8 +56,8 @@ export function keepAnswers(
   { workspace, config, configFile }: Pick<CommandContext, 'workspace' | 'config' | 'configFile'>,
   answers: Answers,
 ): { readonly changes: readonly Change[]; readonly followUps: readonly Reason[] } {
-  const { tables, database } = answers;
-  if (Object.keys(tables).length === 0 && database === null) return { changes: [], followUps: [] };
+  const { tables, service } = answers;
+  if (Object.keys(tables).length === 0 && service === null) return { changes: [], followUps: [] };
   const before = workspace.read(configFile);
   // One that was named and is not among the project's files is somewhere else.
   if (before !== null || configFile === configFileName)
@@ -72,12 +72,14 @@ export function keepAnswers(
       ],
       followUps: [],
     };
-  const fields = Object.entries(tables)
-    .map(([name, value]) => `"${name}": ${JSON.stringify(value)}`)
-    .join(', ');
+  const toJson = (values: object): string =>
+    Object.entries(values)
+      .map(([name, value]) => `"${name}": ${JSON.stringify(value)}`)
+      .join(', ');
+  const fields = toJson(tables);
   const places = [
     ...(fields === '' ? [] : [`${fields} to 'tables'`]),
-    ...(database === null ? [] : [`"database": "${database.name}" to the service '${database.service}'`]),
+    ...(service === null ? [] : [`${toJson(service.fields)} to the service '${service.name}'`]),
   ];
   return {
     changes: [],

@@ -26,6 +26,7 @@ import { recordFiles } from '../update/record.js';
 import { assertForCollections } from './collections.js';
 import { withExistingCode } from './existing-code.js';
 import { differing, flaggedTables, keepAnswers } from './flags.js';
+import { withJoin } from './join.js';
 import { planMigration, type MigrationPlan, type MigrationRequest } from './plan.js';
 import { checkSymfonyCode } from './symfony.js';
 import { withSlots } from './route-slots.js';
@@ -34,7 +35,8 @@ import { withSlots } from './route-slots.js';
 export async function runMigration(options: MigrationOptions, clock: () => number = Date.now): Promise<ExitCode> {
   const context = await openContext(options);
   assertServices(context);
-  const service = chooseService(context, options.service);
+  const chosen = chooseService(context, options.service);
+  const service = options.form === undefined ? chosen : { ...chosen, form: options.form };
   if (service.database === 'mongodb') assertForCollections(options);
   const known = tablesOf(context.config, readGenerated(context.workspace, service));
   const flagged = flaggedTables(options, known);
@@ -59,7 +61,8 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
     isConcurrent: options.concurrently === true,
     isUpgrade: options.upgrade === true,
   };
-  const plan = options.tests === false ? planMigration(request) : withTests(request, planMigration(request));
+  const planned = options.tests === false ? planMigration(request) : withTests(request, planMigration(request));
+  const plan = await withJoin(context, request, planned);
   const toKeep = Object.keys(flagged).length === 0 ? {} : differing(tables, context.config.tables);
   const code = await withExistingCode(
     request,
@@ -80,16 +83,15 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
       (role) => planMigration({ ...request, role, live: null, isUpgrade: false, config: context.config }).isThere,
     ),
   ];
+  // By default the join says which form a service has, so that several can be set up at once without a change of the configuration.
+  const fields = {
+    ...(options.database === undefined || options.database === service.database ? {} : { database: options.database }),
+    ...(options.form === undefined || options.form === chosen.form ? {} : { form: options.form }),
+  };
+  const among = [...new Set([...resolveServices(context.workspace, context.config), chosen])];
   const kept = keepAnswers(context, {
     tables: toKeep,
-    database:
-      options.database === undefined || options.database === service.database
-        ? null
-        : {
-            service: service.name,
-            name: options.database,
-            among: [...new Set([...resolveServices(context.workspace, context.config), service])],
-          },
+    service: Object.keys(fields).length === 0 ? null : { name: service.name, fields, among },
   });
   const records =
     options.write === true && code.generated !== null

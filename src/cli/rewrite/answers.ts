@@ -23,6 +23,9 @@ export function parseAnswers(given: readonly string[] = []): Answers {
   );
 }
 
+/** Questions that 0.2.0 asked where this version can tell by itself. A script may still answer them. */
+const MAY_BE_SETTLED = /^(?:database|conflict|kysely-object|extension):/;
+
 /** Throws if an answer fits no question of this rewrite, so that a typing error is not ignored. With `--all` it may be meant for another. */
 export function assertAnswersFit(
   given: Answers,
@@ -34,6 +37,7 @@ export function assertAnswersFit(
   for (const [id, value] of Object.entries(given)) {
     const open = questions.find((question) => question.id === id);
     if (open === undefined && (all === true || reasons.length > 0 || Object.hasOwn(answers, id))) continue;
+    if (open === undefined && MAY_BE_SETTLED.test(id)) continue;
     throw new UsageError(
       open === undefined ? `This rewrite has no question '${id}'.` : `'${value}' is not a choice of '${id}'.`,
       {

@@ -3,6 +3,7 @@ import type { ServiceConfig } from '../../core/config.js';
 import { ToolError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
+import { joinProblems } from '../../plan/join-problems.js';
 import { generatedFile, readGenerated, recordName, writeGenerated } from '../../workspace/generated.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import { resolveServices } from '../../workspace/services.js';
@@ -14,6 +15,7 @@ import { updateSummary } from '../git/summaries.js';
 import type { UpdateOptions } from '../options.js';
 import { serviceNamed } from '../service.js';
 import { findDeploySteps, withDeploySteps } from './deploy-steps.js';
+import { withJoin } from './join.js';
 import { generatedLibraries } from './libraries.js';
 import { planUpdate } from './plan.js';
 
@@ -28,8 +30,11 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
   ];
   const moved = movedRecords(context);
   const plans = [];
-  for (const { service, generated } of services)
-    plans.push({ service, ...(await planUpdate(context, service, generated)) });
+  for (const { service, generated } of services) {
+    const plan = await planUpdate(context, service, generated);
+    plans.push({ service, ...(options.join === true ? await withJoin(context, service, plan) : plan) });
+  }
+  const offers = options.join === true ? [] : services.flatMap(({ service }) => joinProblems(workspace, service));
   // The records come last: of an update that is cut off, the next one knows what it still has to do.
   const records =
     options.write === true
@@ -39,7 +44,12 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
   const steps = plans.flatMap(({ service, changes }) => findDeploySteps(workspace, service, changes));
   const outcome = {
     ...(await saveChanges(context, options, all, withDeploySteps(updateSummary(), steps))),
-    reasons: [...plans.flatMap(({ reasons }) => reasons), ...moved, ...steps],
+    reasons: [
+      ...plans.flatMap(({ reasons }) => reasons),
+      ...moved,
+      ...steps,
+      ...offers.map(({ rule, message, fix }) => ({ code: rule, message: `${message} ${fix}` })),
+    ],
   };
   report(context, options, outcome);
   return outcome.reasons.some(({ code }) => code === 'conflict') ? exitCode.findings : exitCode.ok;

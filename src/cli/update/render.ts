@@ -7,6 +7,7 @@ import { isWhitelist, readRouteFiles } from '../../templates/captured-routes.js'
 import { codeStyleOf } from '../../templates/code-style.js';
 import { hasScope } from '../../templates/delivery.js';
 import { renderDeploymentFiles } from '../../templates/deployment.js';
+import { renderJoinFiles } from '../../templates/join.js';
 import { extensionOf } from '../../templates/language.js';
 import { leadersIn } from '../../templates/leaders.js';
 import { renderPresentLibrary } from '../../templates/library.js';
@@ -68,6 +69,7 @@ export function renderAgain(
     ...tests,
     ...renderPresentBuses(workspace, service, tables),
     ...renderPresentInboxScope(workspace, service, tables),
+    ...(has('join') ? renderJoinFiles(workspace, service, tables) : []),
     ...(has('store') ? renderOutboxFiles(service, tables, style, { hasDelivery }) : []),
     ...(has('inbox') ? renderInboxFiles(service, tables, style) : []),
     ...([...files.keys()].some((key) => key.startsWith('relay/'))

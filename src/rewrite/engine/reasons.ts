@@ -23,7 +23,7 @@ export const refusalReasons = {
     "The event is stored in an outbox of the project's own already, outside of the transaction of its write: that is for the project to mend.",
   bridge:
     'An in-process bus stands between the handler and the publish: no transaction and no event can be handed through it.',
-  hook: 'The publish is in a hook of an entity, which the ORM calls: the write is somewhere else.',
+  hook: 'A hook, validator or extension that the ORM calls publishes, or queries where the pool is not joined.',
   'typeorm-too-old': 'The codemods emit `manager.withRepository`, which TypeORM has since 0.3.',
   'not-async': 'A transaction has to be awaited, and the function is not async.',
   generator: 'The function is a generator: its caller decides when the next statement runs.',

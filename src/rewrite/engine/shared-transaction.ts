@@ -9,7 +9,7 @@ export const READ_COMMITTED =
 
 /** The id's first word, the text and the only choice of a question. */
 export interface HazardQuestion {
-  readonly kind: 'deadlock' | 'time' | 'isolation';
+  readonly kind: 'deadlock' | 'time' | 'isolation' | 'visibility';
   readonly text: string;
   readonly choice: Choice;
 }
@@ -46,6 +46,17 @@ export function toIsolationQuestion(read: string, transaction: string): HazardQu
     choice: {
       value: 'read-committed',
       text: `${READ_COMMITTED} The code's own transaction loses its snapshot and its gap locks, so a row can appear between its check and its insert.`,
+    },
+  };
+}
+
+export function toVisibilityQuestion(write: string, read: string): HazardQuestion {
+  return {
+    kind: 'visibility',
+    text: `${read} reads the table that ${write} has written. May it miss what other calls are writing at the same time?`,
+    choice: {
+      value: 'miss',
+      text: "Two calls at once each see only their own write. A check for a duplicate or a limit lets both pass, and a total leaves out the other's row. A unique key, or a lock on a common row, would prevent that.",
     },
   };
 }

@@ -19,6 +19,7 @@ export function wakeOnCommit(dataSource: DataSource, wake: () => void): void {
     afterTransactionCommit({ queryRunner }: Pick<Told, 'queryRunner'>): void {
       if (storing.delete(queryRunner)) wake();
     },
+    afterOutboxCommit: wake,
     afterTransactionRollback({ queryRunner }: Pick<Told, 'queryRunner'>): void {
       storing.delete(queryRunner);
     },

@@ -3,28 +3,33 @@ import { int, mysqlTable, varchar } from 'drizzle-orm/mysql-core';
 import { drizzle as drizzleMysql } from 'drizzle-orm/mysql2';
 import { drizzle as drizzlePostgres } from 'drizzle-orm/node-postgres';
 import { integer, pgTable, text } from 'drizzle-orm/pg-core';
+import { drizzle as drizzlePostgresJs } from 'drizzle-orm/postgres-js';
 import { createConnection, createPool } from 'mysql2/promise';
 import pg from 'pg';
+import postgres from 'postgres';
 import type { Stack } from '../stack.js';
 
 const postgresItems = pgTable('items', { id: text().primaryKey(), amount: integer().default(0) });
 const mysqlItems = mysqlTable('items', { id: varchar({ length: 64 }).primaryKey(), amount: int().default(0) });
 
-export const drizzle: Stack = {
-  name: 'drizzle',
+export const drizzle = (hasPostgresJs = false): Stack => ({
+  name: `drizzle${hasPostgresJs ? ' with Postgres.js' : ''}`,
   orm: 'drizzle',
-  async connect({ enlist }, { engine, url }) {
+  hasPostgresJs,
+  async connect({ enlist, join }, { engine, url }) {
     const isPostgres = engine === 'postgresql';
     // The two dialects have the same methods, so the types of one serve for both.
     const items = isPostgres ? postgresItems : (mysqlItems as never);
     const open = (client: unknown): ReturnType<typeof drizzlePostgres<{ items: typeof postgresItems }>> =>
       isPostgres
-        ? drizzlePostgres(client as pg.Pool, { schema: { items } })
+        ? (hasPostgresJs ? (drizzlePostgresJs as never) : drizzlePostgres)(client as pg.Pool, { schema: { items } })
         : (drizzleMysql(client as never, { schema: { items }, mode: 'planetscale' }) as never);
-    const pool = isPostgres
-      ? new pg.Pool({ connectionString: url, max: 1 })
-      : createPool({ uri: url, connectionLimit: 1 });
-    const db = open(pool);
+    const pool = hasPostgresJs
+      ? postgres(url, { max: 1 })
+      : isPostgres
+        ? new pg.Pool({ connectionString: url, max: 1 })
+        : createPool({ uri: url, connectionLimit: 1 });
+    const db = join(open(pool));
     return {
       insert: (id) => enlist(db).insert(items).values({ id }),
       count: async () => enlist(db).$count(items),
@@ -65,4 +70,4 @@ export const drizzle: Stack = {
       close: () => pool.end(),
     };
   },
-};
+});

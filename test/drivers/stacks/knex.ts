@@ -3,9 +3,9 @@ import type { Runtime } from '../runtime.js';
 import type { TestDatabase } from '../server.js';
 import type { Stack } from '../stack.js';
 
-export function openKnex({ load }: Runtime, { engine, url }: TestDatabase): Knex {
+export function openKnex({ join, load }: Runtime, { engine, url }: TestDatabase): Knex {
   const client = engine === 'postgresql' ? 'pg' : 'mysql2';
-  return load<(config: Knex.Config) => Knex>('knex')({ client, connection: url, pool: { min: 0, max: 1 } });
+  return join(load<(config: Knex.Config) => Knex>('knex')({ client, connection: url, pool: { min: 0, max: 1 } }));
 }
 
 export const knex: Stack = {

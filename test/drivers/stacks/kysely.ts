@@ -1,20 +1,28 @@
 import type * as Library from 'kysely';
+import type * as PostgresJs from 'kysely-postgres-js';
 import { createPool } from 'mysql2';
 import pg from 'pg';
+import postgres from 'postgres';
 import type { Stack } from '../stack.js';
 
 /** Kysely does not listen to the clients that it takes from the pool, in a scope or not. */
 const ignoreErrors = (client: pg.PoolClient): unknown => client.on('error', () => undefined);
 
-export const kysely: Stack = {
-  name: 'kysely',
+export const kysely = (hasPostgresJs = false): Stack => ({
+  name: `kysely${hasPostgresJs ? ' with Postgres.js' : ''}`,
   orm: 'kysely',
-  async connect({ enlist, load }, { engine, url }) {
+  hasPostgresJs,
+  async connect({ enlist, join, load }, { engine, url }) {
     const { Kysely, MysqlDialect, PostgresDialect, sql } = load<typeof Library>('kysely');
-    const dialect =
-      engine === 'postgresql'
-        ? new PostgresDialect({ pool: new pg.Pool({ connectionString: url, max: 1 }).on('connect', ignoreErrors) })
-        : new MysqlDialect({ pool: createPool({ uri: url, connectionLimit: 1 }) as never });
+    const dialect = hasPostgresJs
+      ? new (load<typeof PostgresJs>('kysely-postgres-js').PostgresJSDialect)({
+          postgres: join(postgres(url, { max: 1 })),
+        })
+      : engine === 'postgresql'
+        ? new PostgresDialect({
+            pool: join(new pg.Pool({ connectionString: url, max: 1 })).on('connect', ignoreErrors),
+          })
+        : new MysqlDialect({ pool: join(createPool({ uri: url, connectionLimit: 1 })) as never });
     const db = new Kysely<{ items: { id: string; amount?: number } }>({ dialect });
     return {
       insert: (id) => enlist(db).insertInto('items').values({ id }).execute(),
@@ -35,4 +43,4 @@ export const kysely: Stack = {
       close: () => db.destroy(),
     };
   },
-};
+});

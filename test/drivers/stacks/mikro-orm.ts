@@ -8,7 +8,7 @@ export function mikroOrm(major: 5 | 6 | 7): Stack {
     name: `mikro-orm ${major}`,
     orm: 'mikro-orm',
     tool: `mikro-orm-${major}`,
-    async connect({ enlist, load }, { engine, url }) {
+    async connect({ enlist, join, load }, { engine, url }) {
       const { MikroORM } = load<typeof Library>(`@mikro-orm/${engine}`);
       const { EntitySchema } = load<typeof Core>('@mikro-orm/core');
       const properties = { id: { type: 'string', primary: true }, amount: { type: 'number' } } as const;
@@ -22,6 +22,7 @@ export function mikroOrm(major: 5 | 6 | 7): Stack {
         pool: { min: 0, max: 1 },
         context: () => requests.getStore(),
       });
+      join(orm);
       const fork = (): Library.EntityManager => orm.em.fork();
       const add = (em: Library.EntityManager, id: string): Promise<void> =>
         enlist(em)

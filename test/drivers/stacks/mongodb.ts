@@ -6,13 +6,17 @@ export function mongodb(major: 6 | 7): Stack {
     name: `mongodb ${major}`,
     orm: 'mongodb',
     tool: `mongodb-${major}`,
-    async connect({ enlist, load }, { url }) {
-      const client = await new (load<typeof Library>('mongodb').MongoClient)(url, { maxPoolSize: 1 }).connect();
+    async connect({ enlist, join, load }, { url }) {
+      const client = await join(new (load<typeof Library>('mongodb').MongoClient)(url, { maxPoolSize: 1 })).connect();
       const items = client.db().collection<{ _id: string; amount?: number }>('items');
       const seed = { _id: 'seed' };
       return {
         insert: (_id) => enlist(items).insertOne({ _id }),
         count: () => enlist(items).countDocuments(),
+        inSession: (work) =>
+          client.withSession((session) =>
+            session.withTransaction(() => work((_id) => items.insertOne({ _id }, { session }))),
+          ),
         forms: {
           updateOne: () => enlist(items).updateOne(seed, { $inc: { amount: 1 } }, { session: undefined }),
           findOneAndUpdate: () =>

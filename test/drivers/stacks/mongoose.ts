@@ -6,9 +6,9 @@ export function mongoose(major: 8 | 9): Stack {
     name: `mongoose ${major}`,
     orm: 'mongoose',
     tool: major === 8 ? 'mongodb-6' : 'mongodb-7',
-    async connect({ enlist, load }, { url }) {
+    async connect({ enlist, join, load }, { url }) {
       const library = load<typeof Library>('mongoose');
-      const connection = await library.createConnection(url, { maxPoolSize: 1 }).asPromise();
+      const connection = await join(library.createConnection(url, { maxPoolSize: 1 })).asPromise();
       const options = { versionKey: false, autoCreate: false } as const;
       const Item = connection.model(
         'Item',
@@ -28,6 +28,7 @@ export function mongoose(major: 8 | 9): Stack {
       return {
         insert: (_id) => enlist(Item).create({ _id }),
         count: async () => enlist(Item).countDocuments(),
+        inSession: (work) => connection.transaction((session) => work((_id) => Item.create([{ _id }], { session }))),
         forms: {
           'create many': () => enlist(Item).create([{ _id: 'b' }, { _id: 'c' }], { session: undefined }),
           'create spread': () => enlist(Item).create({ _id: 'b' }, { _id: 'c' }),

@@ -4,9 +4,9 @@ import type { Stack } from '../stack.js';
 export const mysql2: Stack = {
   name: 'mysql2',
   orm: 'mysql2',
-  async connect({ enlist, load }, { url }) {
+  async connect({ enlist, join, load }, { url }) {
     const { createConnection, createPool } = load<typeof Mysql>('mysql2/promise');
-    const pool = createPool({ uri: url, connectionLimit: 1 });
+    const pool = join(createPool({ uri: url, connectionLimit: 1 }));
     const insert = 'INSERT INTO items (id) VALUES (?)';
     return {
       insert: (id) => enlist(pool).execute(insert, [id]),

@@ -4,9 +4,9 @@ import type { Stack } from '../stack.js';
 export const pg: Stack = {
   name: 'pg',
   orm: 'pg',
-  async connect({ enlist, load }, { url }) {
+  async connect({ enlist, join, load }, { url }) {
     const { Client, Pool } = load<typeof Pg>('pg');
-    const pool = new Pool({ connectionString: url, max: 1 });
+    const pool = join(new Pool({ connectionString: url, max: 1 }));
     const insert = 'INSERT INTO items (id) VALUES ($1)';
     return {
       insert: (id) => enlist(pool).query(insert, [id]),

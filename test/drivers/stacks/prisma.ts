@@ -19,7 +19,7 @@ export function prisma(folder: string): Stack {
   return {
     name: 'prisma',
     orm: 'prisma',
-    async connect({ enlist, load }, { engine, url }) {
+    async connect({ enlist, isJoined, join, load }, { engine, url }) {
       const { PrismaClient } = load<{ PrismaClient: new (options: object) => Client }>(generateClient(folder, engine));
       // Only its identity shows that MariaDB's adapter leads to the same database.
       const shared = engine === 'postgresql' ? null : createAdapter(folder, url, 1);
@@ -28,7 +28,9 @@ export function prisma(folder: string): Stack {
           super({ adapter: shared ?? createAdapter(folder, url, 1) });
         }
       }
-      const [client, second] = [new PrismaService(), new PrismaService()];
+      const client = join(new PrismaService());
+      // Only `enlist` moves a query to another client.
+      const second = isJoined ? client : new PrismaService();
       const create = ({ args, query }: { args: { data: object }; query: Method }): unknown =>
         query({ data: { ...args.data, amount: 7 } });
       const extended = client.$extends({ query: { item: { create } } });

@@ -11,9 +11,9 @@ type Mixins = Record<
 export const sequelize: Stack = {
   name: 'sequelize',
   orm: 'sequelize',
-  async connect({ enlist, load }, database) {
+  async connect({ enlist, join, load }, database) {
     const { DataTypes, Sequelize } = load<typeof Library>('sequelize');
-    const db = new Sequelize(database.url, { logging: false, pool: { max: 1 }, define: { timestamps: false } });
+    const db = join(new Sequelize(database.url, { logging: false, pool: { max: 1 }, define: { timestamps: false } }));
     const id = (): Library.ModelAttributeColumnOptions => ({ type: DataTypes.STRING, primaryKey: true });
     const amount = { type: DataTypes.INTEGER, defaultValue: 0 };
     const Item = db.define<Library.Model & Mixins>(

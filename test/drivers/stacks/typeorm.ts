@@ -6,7 +6,7 @@ export function typeorm(name = 'typeorm'): Stack {
   return {
     name,
     orm: 'typeorm',
-    async connect({ enlist, load }, { engine, url }) {
+    async connect({ enlist, join, load }, { engine, url }) {
       const { BaseEntity, DataSource, EntitySchema, Repository } = load<typeof TypeOrm>(name);
       class Item extends BaseEntity {
         declare id: string;
@@ -15,12 +15,14 @@ export function typeorm(name = 'typeorm'): Stack {
       const columns = { id: { type: String, primary: true }, amount: { type: Number, default: 0 } };
       const entities = [new EntitySchema<Item>({ name: 'Item', target: Item, tableName: 'items', columns })];
       const type = engine === 'postgresql' ? 'postgres' : (engine as 'mysql');
-      const source = await new DataSource({
-        type,
-        url,
-        entities,
-        poolSize: 1,
-      } as TypeOrm.DataSourceOptions).initialize();
+      const source = await join(
+        new DataSource({
+          type,
+          url,
+          entities,
+          poolSize: 1,
+        } as TypeOrm.DataSourceOptions),
+      ).initialize();
       const items = source.getRepository(Item);
       class Items extends Repository<Item> {
         constructor(dataSource: TypeOrm.DataSource) {

@@ -71,6 +71,7 @@ export function callScopeFunction(state: InterpreterState, frame: Frame, kind: S
       scopeCallsOf(state).sending = outer;
       return value;
     }
+    case 'join-pool':
     case 'note-send':
     case 'wait-for':
       return first;

@@ -31,7 +31,7 @@ const ALL_OR_NOTHING =
 
 function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult {
   const verdict = new Verdict(context.answers);
-  const code = new Code(context);
+  const code = new Code(context, true);
   const blocked = (): CodemodResult => {
     const { reasons, questions } = verdict;
     return {
@@ -44,7 +44,7 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   const edits = new ScopeEdits(code, verdict);
   const [{ handler }] = findings;
   const fn = code.functionAt(handler.span);
-  const callers = findTransactionCallers(code, findings);
+  const callers = code.isJoined ? [] : findTransactionCallers(code, findings);
   const hosts = callers.length > 0 || fn === null ? callers : [{ fn, anchors: anchorsOf(fn, findings) }];
   const scopes = hosts.flatMap(({ fn: host, anchors }) => {
     const span = findSpan(code, host, anchors);

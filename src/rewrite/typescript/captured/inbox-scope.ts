@@ -29,7 +29,7 @@ import { describe, fileOf, isWrite, levelsOf, rangeOf, type Step } from '../trac
 import { Tracer } from '../trace/tracer.js';
 import { Verdict } from '../../engine/verdict.js';
 import { checkMovable, makeAsync, wrapExpression, wrapSpan } from './wrap.js';
-import { enclosingFunction, findIn, type FunctionNode } from '../../../editing/ast.js';
+import { decoratorsOf, enclosingFunction, findIn, type FunctionNode } from '../../../editing/ast.js';
 import { quoted } from '../../../editing/style.js';
 
 /** Puts a `withInbox` scope around the work of a subscriber, and enlists its queries. */
@@ -46,14 +46,14 @@ const NO_DATABASE = 'It cannot get at the database. Export the connection from a
 const NO_WORK = 'No effect was found in it.';
 
 const SNIPPET = `await withInbox({ consumer: 'service.name', message, database: () => db }, async () => {
-  await enlist(db)… // each query of the work
+  await db… // the work; unless the pool is joined, each query starts from enlist(db)
 });
 // Acknowledge here.`;
 
 function plan(subscriber: Subscriber, context: CodemodContext): CodemodResult {
   const { name, file, line } = subscriber;
   const verdict = new Verdict(context.answers);
-  const code = new Code(context);
+  const code = new Code(context, true);
   const edits = new ScopeEdits(code, verdict);
   const host = code.functionAt(subscriber.span);
   if (host?.body === undefined)
@@ -125,6 +125,12 @@ function plan(subscriber: Subscriber, context: CodemodContext): CodemodResult {
           text: 'An event that one subscription has processed is skipped by all the others, whose work for it is lost.',
         },
       ],
+    );
+  const ambient = code.isJoined ? decoratorsOf(host).find((each) => /Transaction/.test(each.getText())) : undefined;
+  if (ambient !== undefined)
+    verdict.refuse(
+      'transaction-handed-in',
+      `${describe(ambient)} opens a transaction around the inbox, whose record could not be part of it. Move it to a function that the subscriber calls.`,
     );
   checkRetries(state);
   checkSwallowedWork(state);

@@ -1,33 +1,65 @@
 import { quoted, type TextStyle } from '../../../editing/style.js';
 import type { ScopeEvent } from './routes.js';
 import { readCodeFile } from '../../../templates/language.js';
-import type { PlanState } from '../rules/plan-state.js';
+import { writesBefore, type PlanState } from '../rules/plan-state.js';
 import { enlistQueries } from '../rules/query-rules.js';
-import { checkSharedTransaction } from '../rules/shared-transaction.js';
+import { catchesUnseen, findHooks } from '../rules/hooks.js';
+import { findQueryingValidators } from '../rules/validators.js';
+import { isOnMysql } from '../trace/queries.js';
+import { isQuery } from '../trace/trace.js';
+import type { ScopeState } from './scope-edits.js';
+import { checkSharedTransaction, type Remedies } from '../rules/shared-transaction.js';
 
 /** What a span needs of its transaction. */
-export interface TransactionNeeds {
+export interface TransactionNeeds extends Remedies {
   readonly savepoints: boolean;
-  readonly isReadCommitted: boolean;
+  /** It waits for a call that may be slow. */
+  readonly waits: boolean;
 }
 
 /** Applies the rules for the queries of a span, which enlist them. */
-export function planTransaction(state: PlanState): TransactionNeeds {
+export function planTransaction(state: ScopeState): TransactionNeeds {
   const { workspace, service } = state.code.context;
-  const savepoints = enlistQueries(state);
-  const isReadCommitted = checkSharedTransaction(state);
+  const savepoints = enlistQueries(state) || (state.code.isJoined && catchesBelow(state));
+  const { isReadCommitted, retry } = checkSharedTransaction(state);
   if (isReadCommitted && readCodeFile(workspace, service, 'scope')?.includes('.isolation') === false)
     state.verdict.refuse(
       'no-outbox',
       `The code in '${service.outbox}' is too old to set an isolation level. Run 'outboxify update --write'.`,
     );
-  return { savepoints, isReadCommitted };
+  return { savepoints, isReadCommitted, retry, waits: state.code.isJoined && waitsInside(state) };
 }
 
-export function renderNeeds({ savepoints, isReadCommitted }: TransactionNeeds, style: TextStyle): readonly string[] {
+/** A joined pool also sees the errors that hooks, validators and the ORM itself catch. */
+function catchesBelow(state: PlanState): boolean {
+  const { code, steps } = state;
+  const queries = steps.filter(isQuery);
+  const orm = queries[0]?.orm;
+  if (orm === undefined || code.context.service.database === 'mongodb') return false;
+  if (isOnMysql(code) && queries.some(({ node }) => node.getText().includes('.findCreateFind('))) return true;
+  return catchesUnseen(state, [...findHooks(state, orm), ...findQueryingValidators(code, null)]);
+}
+
+function waitsInside(state: ScopeState): boolean {
+  const { steps, kind, edits } = state;
+  return steps.some(
+    (step) =>
+      step.kind === 'external' &&
+      (step.role === 'other' || step.role === 'timer') &&
+      !edits.isDeferred(step.node) &&
+      (kind === 'subscriber' || writesBefore(state, step).length > 0),
+  );
+}
+
+export function renderNeeds(
+  { savepoints, isReadCommitted, retry, waits }: TransactionNeeds,
+  style: TextStyle,
+): readonly string[] {
   return [
     ...(savepoints ? ['savepoints: true'] : []),
     ...(isReadCommitted ? [`isolation: ${quoted(style, 'read-committed')}`] : []),
+    ...(retry ? ['retry: true'] : []),
+    ...(waits ? ['idleMs: 60000'] : []),
   ];
 }
 

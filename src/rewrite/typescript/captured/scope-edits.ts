@@ -63,7 +63,7 @@ export class ScopeEdits implements SpanEdits {
 
   /** Turns `node` into `name(before node after)`. Of two wraps that start at one offset, the outer one must come first. */
   wrap(node: ts.Node, name: keyof typeof EXPORTED_BY, before = '', after = ''): void {
-    if (!this.isNew(node, name)) return;
+    if (!this.isNew(node, name) || (name === 'enlist' && this.code.isJoined)) return;
     // The scan looks for the call at the start of its chain, so it takes over parentheses that are there.
     const parentheses = name === 'enlist' || name === 'capture' ? parenthesesAround(node) : null;
     const { file, start, end } = rangeOf(parentheses ?? node);
@@ -77,6 +77,10 @@ export class ScopeEdits implements SpanEdits {
   defer(node: ts.Node, mode: SendMode): void {
     const { style } = this.set.open(fileOf(node));
     this.wrap(node, 'afterCommit', '() => ', mode === 'awaited' ? '' : `, ${quoted(style, mode)}`);
+  }
+
+  isDeferred(node: ts.Node): boolean {
+    return ts.findAncestor(node, (each) => this.wrapped.has(keyOf(each, 'afterCommit'))) !== undefined;
   }
 
   /** Whether a query runs in the scope's transaction. */
@@ -144,7 +148,9 @@ export class ScopeEdits implements SpanEdits {
   /** A library forwards to the service's `capture` and `enlist`, so the handler loads them even if it does not call them. */
   loadForLibraries(handler: ts.Node, steps: readonly Step[]): void {
     const { workspace, service } = this.code.context;
-    const files = steps.filter((step) => isQuery(step) || isPublish(step)).map(({ node }) => fileOf(node));
+    const files = steps
+      .filter((step) => (isQuery(step) && !this.code.isJoined) || isPublish(step))
+      .map(({ node }) => fileOf(node));
     const shared = [...new Set(files)].filter((file) => !canImportOutbox(workspace, service, file));
     if (shared.length === 0) return;
     this.loaders.set(fileOf(handler), handler);
@@ -185,7 +191,7 @@ export class ScopeEdits implements SpanEdits {
 
   private missingLoads(at: ts.Node): readonly string[] {
     const needed = this.set.imports.get(fileOf(at)) ?? [];
-    return ['capture', 'enlist']
+    return ['capture', ...(this.code.isJoined ? [] : ['enlist'])]
       .map((stem) => this.specifier(at, this.code.context.service, stem))
       .filter((specifier) => !needed.some(({ module }) => module === specifier));
   }

@@ -129,8 +129,12 @@ export function judgeNewTransaction(
   enforce(verdict);
   for (const step of steps) guardPlainStep(code, step);
   judgeService(state, []);
-  const { deadlock, tiedTimes, staleRead } = findHazards(code, steps, true);
-  const hazard = deadlock ?? tiedTimes ?? staleRead;
+  const { deadlock, blindCheck, tiedTimes, staleRead } = findHazards(code, steps, true);
+  const stale =
+    staleRead === null
+      ? null
+      : `In one transaction, ${staleRead} would miss what other calls have committed since an earlier read.`;
+  const hazard = deadlock ?? (blindCheck ?? tiedTimes)?.text.replace(/ [^.]*\?$/, '') ?? stale;
   if (hazard !== null) refuse('shared-transaction', `${hazard} ${USE_CAPTURED}`);
   return steps.filter(isQuery);
 }

@@ -56,7 +56,7 @@ const setups: readonly Setup[] = [
 /** Checks that the clients behind the enlisted queries can join a transaction. */
 export function checkClients(state: PlanState, orm: OrmRewriter, queries: readonly QueryStep[]): void {
   for (const setup of setups) checkSetup(state, orm, queries, setup);
-  if (orm.id === 'kysely') checkDerivedKysely(state, queries);
+  if (orm.id === 'kysely' && !state.code.isJoined) checkDerivedKysely(state, queries);
   if (orm.id === 'mikro-orm') checkGlobalManager(state, queries);
   if (
     orm.id === 'prisma' &&
@@ -69,7 +69,10 @@ export function checkClients(state: PlanState, orm: OrmRewriter, queries: readon
 
 function checkSetup(state: PlanState, orm: OrmRewriter, queries: readonly QueryStep[], setup: Setup): void {
   const { code, verdict } = state;
-  const places = setup.find(code, orm);
+  // A joined client makes a savepoint of an extension's transaction. Yates keeps one for several requests.
+  const places = setup
+    .find(code, orm)
+    .filter((place) => setup.isOfPool || !code.isJoined || ts.isCallExpression(place));
   const [first] = places;
   if (first === undefined) return;
   const origins = queries.map((step) => originOf(code, rootOf(code, step)));
@@ -247,7 +250,7 @@ function checkGlobalManager(state: PlanState, queries: readonly QueryStep[]): vo
     [
       {
         value: 'yes',
-        text: 'They run in the transaction. A call that reaches the global entity manager fails, and writes nothing.',
+        text: `They run in the transaction. A call that reaches the global entity manager ${code.isJoined ? "can flush other requests' changes in it, which a rollback then loses" : 'fails, and writes nothing'}.`,
       },
     ],
   );

@@ -37,8 +37,29 @@ const AFTER = {
 };
 const INSIDE = {
   value: 'inside',
-  text: 'It runs before the commit. A crash or a failure after it undoes the write but not the call, so a retry repeats the call (a second payment or mail), or skips the write if the call has recorded it as done. It cannot see the write, its failure rolls the write back, and the rows stay locked while it runs. If it frees a lock, the next request gets in before the write is visible. If it queries the database, enough calls at once wait for ever for a second connection.',
+  text: 'It runs before the commit. A crash or a failure after it undoes the write but not the call, so a retry repeats the call (a second payment or mail), or skips the write if the call has recorded it as done. It cannot see the write, its failure rolls the write back, and the rows stay locked while it runs. If it frees a lock, the next request gets in before the write is visible.',
 };
+
+function insideChoice({ code }: PlanState): typeof INSIDE {
+  const last = code.isJoined
+    ? 'If it takes more than a minute, the scope commits early.'
+    : 'If it queries the database, enough calls at once wait for ever for a second connection.';
+  return { ...INSIDE, text: `${INSIDE.text} ${last}` };
+}
+
+/** A loader runs a whole batch in the context of its first caller. */
+function askAboutLoader(state: PlanState, { node }: ExternalStep): void {
+  state.verdict.ask(
+    handlerQuestionId(state, 'loader', node),
+    `${describe(node)} queries through a loader. Does each request have a loader of its own?`,
+    [
+      {
+        value: 'yes',
+        text: "Its queries run in the transaction. One that requests share would miss this request's writes, or show them to another before they are committed.",
+      },
+    ],
+  );
+}
 
 /** Decides where each external call runs. `deferred` holds those that a send's block has taken along. */
 export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>): void {
@@ -52,6 +73,10 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
         `${describe(step.node)} removes messages from the broker, and the relay could not keep its order with the publish. Let the subscriber skip outdated messages instead.`,
       );
     if (step.kind !== 'external' || deferred.has(step)) continue;
+    if (step.role === 'loader' && state.code.isJoined) {
+      if (state.kind === 'subscriber' || writesBefore(state, step).length > 0) askAboutLoader(state, step);
+      continue;
+    }
     const isAcknowledgement = step.role === 'answer' && state.kind === 'subscriber';
     if (isInCatch(step) && !isAcknowledgement) continue;
     const flow = flowOf(step, true);
@@ -79,7 +104,7 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
       mark === undefined &&
       !(flow.swallowers.length > 0 && skipsPublish(state, step, flow)) &&
       flow.detached.every(({ node }) => node === step.node);
-    const [first, ...rest] = [...(canDefer ? [AFTER] : []), ...(canStay ? [INSIDE] : [])];
+    const [first, ...rest] = [...(canDefer ? [AFTER] : []), ...(canStay ? [insideChoice(state)] : [])];
     if (first === undefined) {
       verdict.refuse('external-await', mark === undefined ? misfitMessage(step) : markMessage(mark));
       continue;

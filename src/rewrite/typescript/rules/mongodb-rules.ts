@@ -6,8 +6,9 @@ import { injectionsOf } from '../trace/constants.js';
 import { methodOf } from '../trace/external-calls.js';
 import { endsOf, keyOf, originOf, propertiesOf } from '../trace/origins.js';
 import { handlerQuestionId, type PlanState } from './plan-state.js';
+import { isRepeatable } from './repeatable.js';
 import { findInSources, oncePerService, sourcesOf } from '../trace/sources.js';
-import { describe, isWrite, rangeOf, type QueryStep } from '../trace/trace.js';
+import { describe, isWrite, rangeOf, sharesLoop, type QueryStep } from '../trace/trace.js';
 import { questionId } from '../../engine/verdict.js';
 
 const TRANSACTION = 'The writes run in a MongoDB transaction, which needs a replica set.';
@@ -26,7 +27,16 @@ export function checkMongodb(state: PlanState): void {
   const writes = steps.filter(isWrite);
   for (const write of writes) checkCollection(state, write);
   const update = writes.find((write) => !isInsert(code, write));
-  if (update !== undefined)
+  // A joined client repeats the first statement by itself, and all of them where that is safe.
+  const isRepeated =
+    code.isJoined &&
+    ((update === writes[0] &&
+      writes.slice(1).every((write) => isInsert(code, write)) &&
+      state.kind !== 'subscriber' &&
+      update !== undefined &&
+      !sharesLoop(update, update)) ||
+      isRepeatable(state));
+  if (update !== undefined && !isRepeated)
     verdict.ask(
       handlerQuestionId(state, 'conflict'),
       `${describe(update.node)} waits today for another writer of the same document. In a transaction it fails at once with a write conflict, and nothing retries it. May it fail?`,
@@ -37,6 +47,11 @@ export function checkMongodb(state: PlanState): void {
         },
       ],
     );
+}
+
+/** Whether a write of the span can meet another writer of its document. */
+export function mayConflict({ code, steps }: PlanState): boolean {
+  return code.context.service.database === 'mongodb' && steps.filter(isWrite).some((write) => !isInsert(code, write));
 }
 
 /** A service that opens transactions already, or names a replica set in its source, cannot run on a standalone server. */

@@ -1,4 +1,4 @@
-import { transactionsOf } from '../../../core/finding.js';
+import { transactionsOf, type Write } from '../../../core/finding.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isAsync, isInside } from '../../../editing/ast.js';
@@ -10,6 +10,7 @@ import {
   describe,
   isInFailurePath,
   isInFrame,
+  isPublish,
   isQuery,
   isUnder,
   isWrite,
@@ -44,6 +45,7 @@ export function enlistQueries(state: PlanState): boolean {
     if (step.isInferred === true) confirmQuery(code, verdict, step);
     if (step.enlistment === 'needed') edits.wrap(step.root, 'enlist');
   }
+  if (code.isJoined) checkNested(state, caught);
   checkCovered(state);
   const [first] = fatal;
   if (first !== undefined && caught.length > 0)
@@ -107,12 +109,13 @@ function checkAwaited(state: PlanState, step: QueryStep, { lost, detached }: Flo
   const { verdict, edits, code } = state;
   const use = useOf(step.node);
   const isIdle = step.isLazy && !use.isStarted;
+  if (code.isJoined && isIdle && isRunLater(state, step)) return;
   if (lost !== null || (isIdle && use.kind === 'discarded'))
     return verdict.refuse(
       'write-not-awaited',
       `Nothing waits for ${describe((lost ?? step).node)}, so its query may run after the transaction. Await it where it stands.`,
     );
-  if (isIdle && use.kind === 'returned' && !isAsync(step.frame.fn)) {
+  if (isIdle && use.kind === 'returned' && !isAsync(step.frame.fn) && !code.isJoined) {
     const builder = code.callersOf(step.frame.fn).find((call) => useOf(call).kind === 'value');
     if (builder !== undefined)
       verdict.refuse(
@@ -133,6 +136,41 @@ function checkAwaited(state: PlanState, step: QueryStep, { lost, detached }: Flo
     );
     edits.wrap(callback ?? node, 'waitFor');
   }
+}
+
+/** Whether a query is built up in a variable whose own step follows. */
+function isRunLater({ steps }: PlanState, { node, frame }: QueryStep): boolean {
+  const { parent } = node;
+  const name = ts.isVariableDeclaration(parent) ? parent.name.getText() : /^[\w$]*/.exec(node.getText())?.[0];
+  const isRun = (step: Step): boolean =>
+    step.frame === frame && step.node.pos >= node.end && /^[\w$]*/.exec(step.node.getText())?.[0] === name;
+  return steps.filter(isQuery).some((step) => isRun(step) && /^(?:awaited|returned)$/.test(useOf(step.node).kind));
+}
+
+/** On a joined pool, the code's own transactions share one connection, which cannot tell whose message is whose. */
+function checkNested({ steps, verdict }: PlanState, caught: readonly QueryStep[]): void {
+  const ownOf = (step: Step): Level | undefined => levelsOf(step).find(({ frame }) => frame.kind === 'transaction');
+  const inner = steps
+    .filter(isQuery)
+    .find((step) => step.action === 'transaction' && step.enlistment === 'needed' && ownOf(step) !== undefined);
+  if (inner !== undefined)
+    verdict.refuse(
+      'mixed-transactions',
+      `${describe(inner.node)} opens a transaction inside another one, and survives its rollback today. Move it out of that transaction's callback.`,
+    );
+  const isParallel = steps.some(
+    (step) =>
+      isQuery(step) &&
+      (useOf(step.node).isStarted || levelsOf(step).some(({ frame }) => /^(?:map|for-each)$/.test(frame.kind))),
+  );
+  const publish = steps
+    .filter(isPublish)
+    .find((step) => caught.some((query) => query.action === 'transaction' && isUnder(step, query)));
+  if (isParallel && publish !== undefined)
+    verdict.refuse(
+      'catch-in-span',
+      `${describe(publish.node)} is in a transaction whose failure is caught, beside parallel queries, so its message would outlive a rollback. Publish after that transaction.`,
+    );
 }
 
 /** Whether swallowing the failure of a step can leave an earlier write without its event. */
@@ -177,8 +215,9 @@ export function isUndoneWith({ steps }: Pick<PlanState, 'steps'>, write: Step, s
 }
 
 /** A query on a connection or transaction takes part only if the span opens that. */
-function checkHandle({ steps, verdict }: PlanState, step: QueryStep, isCaught: boolean): void {
-  if (step.enlistment !== 'session') return;
+function checkHandle(state: PlanState, step: QueryStep, isCaught: boolean): void {
+  const { steps, verdict, code } = state;
+  if (step.enlistment !== 'session' || (code.isJoined && isInCallersTransaction(state, step))) return;
   const earlier = steps.slice(0, steps.indexOf(step) + 1).filter(isQuery);
   if (
     !earlier.some(
@@ -189,15 +228,25 @@ function checkHandle({ steps, verdict }: PlanState, step: QueryStep, isCaught: b
       'transaction-handed-in',
       `${describe(step.node)} runs on a connection that the handler shares or is given. Take the connection from a pool in the handler, or call 'store' on it by hand.`,
     );
-  else if (isCaught && !earlier.some(({ action }) => action === 'transaction'))
+  else if (isCaught && !code.isJoined && !earlier.some(({ action }) => action === 'transaction'))
     verdict.refuse(
       'catch-in-span',
       `The error of ${describe(step.node)} is caught, and would abort the transaction. Let the error pass.`,
     );
 }
 
+/** A joined pool notices the transaction of a caller, but not a connection that has none. A subscriber has no caller. */
+function isInCallersTransaction({ findings, kind }: PlanState, { orm, node }: QueryStep): boolean {
+  if (orm.id === 'knex' || orm.id === 'sequelize') return true;
+  const writes = findings.flatMap((finding) => finding.writes);
+  const own = writes.filter(({ span }) => isWithin(span, rangeOf(node)));
+  return (
+    kind !== 'subscriber' && (own.length > 0 ? own : writes).flatMap(transactionsOf).every((each) => each !== null)
+  );
+}
+
 /** Every write that the scan reports has to be one of the traced queries, in a transaction that the span opens or in none. */
-function checkCovered({ findings, steps, verdict, span, host, kind }: PlanState): void {
+function checkCovered({ findings, steps, verdict, span, host, kind, code }: PlanState): void {
   const queries = steps.filter(isQuery);
   const runs = findings.flatMap(({ writes }) =>
     writes.flatMap((write) => transactionsOf(write).map((transaction) => ({ ...write, transaction }))),
@@ -215,10 +264,14 @@ function checkCovered({ findings, steps, verdict, span, host, kind }: PlanState)
         'mixed-transactions',
         `The write at ${file}:${line} bypasses the transaction around it and survives its rollback today. Move it out of that transaction's callback.`,
       );
-    if (
+    const isOuter =
       transaction !== null &&
       kind !== 'caller' &&
-      !queries.some(({ node }) => isWithin(transaction.span, rangeOf(node)))
+      !queries.some(({ node }) => isWithin(transaction.span, rangeOf(node)));
+    if (isOuter && code.isJoined && kind !== 'subscriber') checkOuter({ findings, verdict }, write);
+    else if (
+      isOuter &&
+      !(code.isJoined && own.every((step) => levelsOf(step).some(({ frame }) => frame.kind === 'transaction')))
     )
       verdict.refuse(
         'transaction-handed-in',
@@ -240,10 +293,27 @@ function checkCovered({ findings, steps, verdict, span, host, kind }: PlanState)
     );
   };
   const given = span.statements.flatMap((statement) => findIn(statement, isGiven) ?? [])[0];
-  if (given !== undefined && kind !== 'subscriber')
+  if (given !== undefined && code.isJoined) verdict.notes.add(OUTER);
+  else if (given !== undefined && kind !== 'subscriber')
     verdict.refuse(
       'transaction-handed-in',
       `Callers can pass their own transaction as ${describe(given)}, and the publish cannot wait for its commit. Move the publish to those callers, after their transactions, or call 'store' with it by hand.`,
+    );
+}
+
+const OUTER =
+  'In a transaction that a caller has opened, the events are stored there and sent after its commit. A send that fails is then logged, and no longer rolls that transaction back.';
+
+/** Writes on two connections cannot commit with one event. */
+function checkOuter({ findings, verdict }: Pick<PlanState, 'findings' | 'verdict'>, inside: Write): void {
+  const beside = findings
+    .flatMap(({ writes }) => writes)
+    .find((write) => transactionsOf(write).every((each) => each === null));
+  if (beside === undefined) verdict.notes.add(OUTER);
+  else
+    verdict.refuse(
+      'mixed-transactions',
+      `The write at ${inside.file}:${inside.line} runs in a transaction that is open around the handler, and that at ${beside.file}:${beside.line} bypasses it. Pass the transaction to both.`,
     );
 }
 

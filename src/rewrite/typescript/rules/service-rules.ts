@@ -1,20 +1,18 @@
-import { oncePerObject } from '../../../core/memo.js';
-import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { hasScope, upgradeCommand } from '../../../templates/delivery.js';
 import { findCodeFile } from '../../../templates/language.js';
 import type { CodemodContext } from '../../engine/codemod.js';
-import { decoratorNames, findIn, isFunctionNode, walk } from '../../../editing/ast.js';
+import { findIn } from '../../../editing/ast.js';
 import { ormRewriters } from '../stacks/orms.js';
 import type { OrmRewriter } from '../stacks/seams.js';
 import { checkClients, listOf, namesOf } from './client-rules.js';
 import { injectionsOf } from '../trace/constants.js';
-import { methodOf } from '../trace/external-calls.js';
+import { checkHooks } from './hooks.js';
 import { checkMongodb } from './mongodb-rules.js';
 import type { PlanState } from './plan-state.js';
-import { findPools } from '../trace/pools.js';
-import { sourcesOf, type Source } from '../trace/sources.js';
-import { describe, isQuery, isWrite, rangeOf, type QueryStep } from '../trace/trace.js';
+import { findClients, findPools } from '../trace/pools.js';
+import { sourcesOf } from '../trace/sources.js';
+import { describe, isQuery, isWrite, type QueryStep } from '../trace/trace.js';
 import { questionId, type Verdict } from '../../engine/verdict.js';
 import { checkValidators } from './validators.js';
 
@@ -44,7 +42,7 @@ export function checkService(state: PlanState): void {
       `The database of '${service.name}' is ${service.database === null ? "not known. Set 'database' of the service in outboxify.json" : 'SQLite, whose one connection cannot hold a transaction for each request. Store the event by hand'}.`,
     );
   const ambient = orm.ambient === undefined ? undefined : sourcesOf(code).find(({ text }) => orm.ambient?.test(text));
-  if (ambient !== undefined)
+  if (ambient !== undefined && !code.isJoined)
     verdict.refuse(
       'transaction-handed-in',
       `'${ambient.file}' sets up an ambient transaction, which a caller may have open. Put the handler's writes into that transaction, and call 'store' in it.`,
@@ -53,7 +51,7 @@ export function checkService(state: PlanState): void {
   checkConnections(state, orm, enlisted);
   checkClients(state, orm, enlisted);
   checkHooks(state, orm);
-  checkValidators(state);
+  if (!code.isJoined) checkValidators(state);
   if (service.database === 'mongodb') checkMongodb(state);
 }
 
@@ -85,11 +83,27 @@ function checkConnections({ code, verdict }: PlanState, orm: OrmRewriter, querie
       'several-data-sources',
       `The handler uses the connections ${one ?? ''} and ${other}, and one transaction cannot span both. Use one of them between the write and the publish.`,
     );
-  const pools = findPools(code, orm);
+  // The extensions of a joined Prisma client are joined with it.
+  const pools =
+    code.isJoined && orm.clientClass !== undefined ? findClients(code, orm.clientClass) : findPools(code, orm);
+  if (
+    code.isJoined &&
+    one !== undefined &&
+    one !== 'default' &&
+    !/joinPool\(/.test(
+      sourcesOf(code)
+        .map(({ text }) => text)
+        .join(''),
+    )
+  )
+    return verdict.refuse(
+      'several-data-sources',
+      `The handler uses the connection ${one}, and only the default one is joined. Store the event by hand, in an outbox of that database.`,
+    );
   if (names.every((name) => name === 'default') || (pools.length < 2 && (one ?? 'default') === 'default')) return;
   verdict.ask(
     questionId('database', code.context.service.name, one ?? namesOf(queries).join('+').replaceAll('this.', '')),
-    `The service has several connections (${[...new Set(pools)].join(', ')}). Do the queries on ${listOf(queries)} all use one connection pool, for the database that holds the outbox?`,
+    `The service has several connections (${[...new Set(pools)].join(', ')}). Do the queries on ${listOf(queries)} all use ${code.isJoined ? 'the joined pool' : 'one connection pool'}, for the database that holds the outbox?`,
     [
       {
         value: 'yes',
@@ -97,52 +111,4 @@ function checkConnections({ code, verdict }: PlanState, orm: OrmRewriter, querie
       },
     ],
   );
-}
-
-/** A hook runs during the write, so before the commit, and its own queries would use another connection. */
-function checkHooks({ code, findings, verdict, kind }: PlanState, { hooks }: OrmRewriter): void {
-  if (hooks === undefined) return;
-  const targets = findings.flatMap(({ writes }) => writes.map(({ target }) => target?.toLowerCase() ?? ''));
-  const mayConcern = ({ text }: Source): boolean =>
-    kind === 'subscriber' ||
-    /Subscriber|\$use|\$allOperations/.test(text) ||
-    targets.some((target) => text.toLowerCase().includes(target));
-  for (const { file } of sourcesOf(code).filter(mentions(hooks)).filter(mayConcern)) {
-    const source = code.project.source(file);
-    if (source === null) continue;
-    const calls = code.context.analysis
-      .callsIn(rangeOf(source))
-      .filter(({ effects }) => effects.read || effects.write || effects.publish);
-    walk(source, (node) => {
-      if (!isFunctionNode(node) || !hookNames(node).some((name) => hooks.test(name))) return;
-      const joins = /\btransaction\b|\bevent\.(?:manager|queryRunner)|\bsession\b/.test(node.getText());
-      if (calls.some(({ span, effects }) => isWithin(span, rangeOf(node)) && (effects.publish || !joins)))
-        verdict.refuse(
-          'hook',
-          `The hook ${describe(node)} publishes or queries by itself, and would do so before the commit. Move that work into the handler.`,
-        );
-    });
-  }
-}
-
-/** Returns a test for files with a name that matches. It is memoized: a scan asks once for every handler. */
-const mentions = oncePerObject((names: RegExp) =>
-  oncePerObject(({ text }: Source) =>
-    [
-      ...new Set(text.match(/[\w$]+/g)),
-      ...[...text.matchAll(/\.(\w+)\(['"](\w+)/g)].map(([, ...parts]) => parts.join(':')),
-    ].some((word) => names.test(word)),
-  ),
-);
-
-function hookNames(fn: ts.FunctionLikeDeclaration): readonly string[] {
-  const { parent } = fn;
-  const registered = ts.isCallExpression(parent)
-    ? [
-        methodOf(parent),
-        ...parent.arguments.filter(ts.isStringLiteral).flatMap(({ text }) => [text, `${methodOf(parent)}:${text}`]),
-      ]
-    : [];
-  const named = ts.isPropertyAssignment(parent) || ts.isPropertyDeclaration(parent) ? parent : fn;
-  return [...registered, named.name?.getText() ?? '', ...decoratorNames(named)];
 }

@@ -2,9 +2,19 @@
 import { ts } from '../../../core/typescript.js';
 import { isInside } from '../../../editing/ast.js';
 import { isInFolder } from '../../../workspace/paths.js';
+import {
+  describeChildBeforeParent,
+  describeOpposedUpdates,
+  READ_COMMITTED,
+  toDeadlockQuestion,
+  toIsolationQuestion,
+  toTimeQuestion,
+  toVisibilityQuestion,
+  type HazardQuestion,
+} from '../../engine/shared-transaction.js';
 import type { Code } from '../trace/code.js';
 import { isOnMysql } from '../trace/queries.js';
-import { rowChangeOf, type RowChange } from '../trace/row-changes.js';
+import { rowChangeOf, tablesReadBy, textOf, type RowChange } from '../trace/row-changes.js';
 import { oncePerService } from '../trace/sources.js';
 import { identifiersIn } from '../trace/span.js';
 import {
@@ -18,21 +28,29 @@ import {
   type QueryStep,
   type Step,
 } from '../trace/trace.js';
+import { mayConflict } from './mongodb-rules.js';
+import { isRepeatable } from './repeatable.js';
 import { handlerQuestionId, type PlanState } from './plan-state.js';
 import { isUndoneWith } from './query-rules.js';
 import { assignedNames, findVariable } from '../../../editing/scope.js';
 
-/** Each is a sentence about the statements that cause it, or null. */
 export interface Hazards {
+  /** A sentence about the statements that cause it. */
   readonly deadlock: string | null;
-  readonly tiedTimes: string | null;
+  readonly tiedTimes: HazardQuestion | null;
+  /** A read that checks a write against those of other calls. */
+  readonly blindCheck: HazardQuestion | null;
+  /** The read that would miss what others have committed. */
   readonly staleRead: string | null;
 }
 
 /** `isOpenAtStart`: the transaction begins before the first step, as that of an inbox does. */
 export function findHazards(code: Code, steps: readonly Step[], isOpenAtStart: boolean): Hazards {
   const { database } = code.context.service;
-  const changes = database === 'mongodb' ? [] : steps.filter(isWrite).flatMap((step) => rowChangeOf(code, step) ?? []);
+  const all = steps
+    .filter(isQuery)
+    .flatMap((step) => (isWrite(step) || step.action === 'read' ? (rowChangeOf(code, step) ?? []) : []));
+  const changes = database === 'mongodb' ? [] : all;
   const findPair: FindPair = (test) => {
     for (const [at, first] of changes.entries()) {
       const second = changes.slice(at).find((each) => test(first, each) && isNewlyJoined(steps, first.step, each.step));
@@ -41,49 +59,44 @@ export function findHazards(code: Code, steps: readonly Step[], isOpenAtStart: b
     return [];
   };
   return {
-    deadlock: findOpposedUpdates(findPair) ?? (isOnMysql(code) ? findChildBeforeParent(findPair) : null),
+    deadlock: findOpposedUpdates(findPair) ?? (isOnMysql(code) ? findSharedLock(findPair) : null),
+    blindCheck: findBlindCheck(code, steps, all),
     tiedTimes: database === 'postgresql' ? findTiedTimes(code, findPair) : null,
     staleRead: isOnMysql(code) ? findStaleRead(steps, isOpenAtStart) : null,
   };
 }
 
-/** Asks about the hazards of a span. Returns whether its transaction has to be READ COMMITTED. */
-export function checkSharedTransaction(state: PlanState): boolean {
-  const { code, steps, kind, verdict } = state;
-  const { deadlock, tiedTimes, staleRead } = findHazards(code, steps, kind === 'subscriber');
-  if (deadlock !== null)
-    verdict.ask(handlerQuestionId(state, 'deadlock'), `${deadlock} May one of them fail?`, [
-      {
-        value: 'fail',
-        text: `Of the calls that meet on the same rows, all but one can fail with a deadlock and roll back, and nothing retries them. ${kind === 'subscriber' ? 'Their messages are lost unless the broker delivers them again.' : 'Their callers get the error.'}`,
-      },
-    ]);
-  if (tiedTimes !== null)
-    verdict.ask(handlerQuestionId(state, 'time'), `${tiedTimes} May they have the same time?`, [
-      {
-        value: 'same',
-        text: "A query that orders these rows by that time, or takes the latest, gets them in any order. A default of 'clock_timestamp()' would keep them apart.",
-      },
-    ]);
-  if (staleRead === null) return false;
-  const own = steps.filter(isQuery).find(({ action }) => action === 'transaction');
-  if (own === undefined) verdict.notes.add(READ_COMMITTED);
-  else
-    verdict.ask(
-      handlerQuestionId(state, 'isolation'),
-      `${staleRead} May ${describe(own.node)} run at READ COMMITTED, too?`,
-      [
-        {
-          value: 'read-committed',
-          text: `${READ_COMMITTED} The code's own transaction loses its snapshot and its gap locks, so a row can appear between its check and its insert.`,
-        },
-      ],
-    );
-  return true;
+/** What a scope does about its hazards. */
+export interface Remedies {
+  readonly isReadCommitted: boolean;
+  /** It runs its work again after a deadlock or a write conflict. */
+  readonly retry: boolean;
 }
 
-const READ_COMMITTED =
-  'The transaction is READ COMMITTED, so its reads see what others commit, as they do today. With binlog_format=STATEMENT every call would fail.';
+/** Asks about the hazards of a span that have no remedy. */
+export function checkSharedTransaction(state: PlanState): Remedies {
+  const { code, steps, kind, verdict } = state;
+  const ask = ({ kind: id, text, choice }: HazardQuestion): unknown =>
+    verdict.ask(handlerQuestionId(state, id), text, [choice]);
+  const { deadlock, blindCheck, tiedTimes, staleRead } = findHazards(code, steps, kind === 'subscriber');
+  const retry = (deadlock !== null || mayConflict(state)) && isRepeatable(state);
+  if (retry) verdict.notes.add(code.context.service.database === 'postgresql' ? `${RETRY} ${SLOW_DEADLOCK}` : RETRY);
+  else if (deadlock !== null) ask(toDeadlockQuestion(deadlock, kind === 'subscriber'));
+  if (blindCheck !== null) ask(blindCheck);
+  if (tiedTimes !== null) ask(tiedTimes);
+  const own = steps.filter(isQuery).find(({ action }) => action === 'transaction');
+  // On a joined pool, reads that the source does not show take part, too.
+  const isReadCommitted = staleRead !== null || (code.isJoined && isOnMysql(code) && own === undefined);
+  if (staleRead !== null && own !== undefined) ask(toIsolationQuestion(staleRead, describe(own.node)));
+  else if (isReadCommitted) verdict.notes.add(READ_COMMITTED);
+  return { isReadCommitted, retry };
+}
+
+const RETRY =
+  "Calls at once can now deadlock or conflict, so the scope has 'retry: true' and runs its work again then, for up to two minutes. Keep that work free of effects other than queries and messages.";
+
+const SLOW_DEADLOCK =
+  'PostgreSQL takes a second to notice each deadlock, and the calls hold their connections meanwhile, so many of them on the same rows slow down the whole service. Taking the rows in one order prevents that.';
 
 /** Returns the first two changes, or one change twice, that pass a test and are to share a transaction. */
 type FindPair = (test: (one: RowChange, other: RowChange) => boolean) => readonly RowChange[];
@@ -121,13 +134,13 @@ function areAlternatives(first: Step, second: Step): boolean {
 }
 
 function findOpposedUpdates(findPair: FindPair): string | null {
+  const locks = ({ kind, isKeyed }: RowChange): boolean => kind === 'update' || isKeyed;
   const [first, second] = findPair(
-    (one, other) =>
-      one.kind === 'update' && other.kind === 'update' && one.table === other.table && !isSameRow(one, other),
+    (one, other) => locks(one) && locks(other) && one.table === other.table && !isSameRow(one, other),
   );
   return first === undefined || second === undefined
     ? null
-    : `${describePair(first, second)} several rows of one table, which stay locked until the commit. Two calls that take them in opposite order deadlock.`;
+    : describeOpposedUpdates(describe(first.step.node), describe(second.step.node));
 }
 
 /** Whether two statements, or all rounds of one, find their rows by the same variables. */
@@ -160,8 +173,13 @@ function variablesIn(nodes: readonly ts.Node[]): readonly string[] {
     .map((name) => ts.findAncestor(name, ({ parent }) => !ts.isPropertyAccessExpression(parent))?.getText() ?? '');
 }
 
-/** InnoDB checks a foreign key with a shared lock on the parent, which the update then has to make exclusive. */
-function findChildBeforeParent(findPair: FindPair): string | null {
+/** InnoDB checks a foreign key or a taken key with a shared lock, which an update then has to make exclusive. */
+function findSharedLock(findPair: FindPair): string | null {
+  const [keyed, own] = findPair(
+    (one, other) => one.kind === 'insert' && one.isKeyed && other.kind === 'update' && one.table === other.table,
+  );
+  if (keyed !== undefined && own !== undefined)
+    return `If the row of ${describe(keyed.step.node)} exists, two calls at once deadlock at ${describe(own.step.node)}.`;
   const isLockedBefore = (insert: RowChange, table: string): boolean =>
     findPair((one, other) => other === insert && one.kind === 'update' && one.table === table).length > 0;
   const [insert, update] = findPair(
@@ -173,7 +191,26 @@ function findChildBeforeParent(findPair: FindPair): string | null {
   );
   return insert === undefined || update === undefined
     ? null
-    : `If the row of ${describe(insert.step.node)} has a foreign key to that of ${describe(update.step.node)}, two calls at once deadlock, unless the update comes first.`;
+    : describeChildBeforeParent(describe(insert.step.node), describe(update.step.node));
+}
+
+const AGGREGATE = /\b(?:count\w*|sum|max|min|avg|exists?\w*|aggregate|getCount|findAndCount\w*)\b ?[(<]/i;
+const BY_ID = /\b_?id\b|By(?:Id|Pk)\b|\bfindUnique/;
+const NEGATION = /\$ne\b|\b(?:ne|not|whereNot)\b|<>|!=/i;
+
+/** A unique key makes the second call wait, and so does a row that both update. Other rows are unseen until their commit. */
+function findBlindCheck(code: Code, steps: readonly Step[], changes: readonly RowChange[]): HazardQuestion | null {
+  for (const { step, kind, table } of changes.filter((each) => isWrite(each.step) && !each.isKeyed)) {
+    const isCheck = (read: QueryStep): boolean => {
+      const text = textOf(code, read);
+      const seesOthers = AGGREGATE.test(text) || (kind === 'insert' && (!BY_ID.test(text) || NEGATION.test(text)));
+      return seesOthers && tablesReadBy(code, read).includes(table) && isNewlyJoined(steps, step, read);
+    };
+    const later = steps.slice(steps.indexOf(step) + 1).filter(isQuery);
+    const check = later.find((each) => each.action === 'read' && isCheck(each));
+    if (check !== undefined) return toVisibilityQuestion(describe(step.node), describe(check.node));
+  }
+  return null;
 }
 
 const DATABASE_TIME =
@@ -192,7 +229,7 @@ const findTimedTables = oncePerService(({ context: { workspace, service } }, _: 
     .map((text) => text.toLowerCase().replaceAll('_', '')),
 );
 
-function findTiedTimes(code: Code, findPair: FindPair): string | null {
+function findTiedTimes(code: Code, findPair: FindPair): HazardQuestion | null {
   const isTimed = ({ step, table }: RowChange): boolean =>
     DATABASE_TIME.test(step.node.getText()) ||
     ((step.orm.id !== 'prisma' || /\$\w+Raw/.test(step.node.getText())) &&
@@ -202,13 +239,7 @@ function findTiedTimes(code: Code, findPair: FindPair): string | null {
   );
   return first === undefined || second === undefined
     ? null
-    : `${describePair(first, second)} several rows of a table that takes a time from 'now()', which stands still in a transaction.`;
-}
-
-function describePair({ step: first }: RowChange, { step: second }: RowChange): string {
-  return first.node === second.node
-    ? `${describe(first.node)} can write`
-    : `${describe(first.node)} and ${describe(second.node)} write`;
+    : toTimeQuestion(describe(first.step.node), describe(second.step.node));
 }
 
 /** At REPEATABLE READ, the default of MySQL, every read sees the database as the first one did. */
@@ -224,7 +255,5 @@ function findStaleRead(steps: readonly Step[], isOpenAtStart: boolean): string |
   const stale = reads.find(
     (step, at) => readsTwice(step) || reads.slice(0, at + 1).some((earlier) => isNewlyJoined(steps, earlier, step)),
   );
-  return stale === undefined
-    ? null
-    : `In one transaction, ${describe(stale.node)} would miss what other calls have committed since an earlier read.`;
+  return stale === undefined ? null : describe(stale.node);
 }

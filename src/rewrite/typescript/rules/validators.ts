@@ -44,7 +44,7 @@ function toModelName(name: string): string {
   return name.toLowerCase().replace(/^(?:this|super)$|_|(?:schema|model|repository|s)$/g, '');
 }
 
-const findQueryingValidators = oncePerService((code: Code, _: null): readonly ts.Node[] => {
+export const findQueryingValidators = oncePerService((code: Code, _: null): readonly ts.Node[] => {
   const isValidator = (node: ts.Node): node is ts.PropertyAssignment | ts.CallExpression =>
     ts.isPropertyAssignment(node)
       ? keyOf(node) === 'validate'

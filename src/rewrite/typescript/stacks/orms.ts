@@ -121,13 +121,14 @@ const mongoose: OrmRewriter = {
     /^(?:save|create|insertMany|countDocuments|find(?:One|ById)(?:And(?:Update|Delete))?|(?:update|delete)(?:One|Many))$/,
   local: /^(?:set|get|toJSON|toObject|markModified|isModified|validate|validateSync)$/,
   unsupported: /^(?:cursor|watch|session|\$session|startSession|transaction|syncIndexes|createCollection)$/,
+  joinable: /^\$?session$/,
   hooks: /^(?:pre|post):\w+$/,
   provider: provided(/@nestjs\/mongoose/, 'getConnectionToken()', '@nestjs/mongoose'),
   global: {
-    connects: /\bmongoose\s*\.connect\(|\bconnect\b[^{}]*\}\s*(?:from |= require\()['"]mongoose['"]/,
+    connects: /\bmongoose\)?\s*\.connect\(|\bconnect\b[^{}]*\}\s*(?:from |= require\()['"]mongoose['"]/,
     source: { text: 'mongoose.connection', imports: [{ name: 'mongoose', exported: 'default', package: 'mongoose' }] },
   },
-  pool: /\bcreateConnection\(|\bmongoose\.connect\(|MongooseModule\.forRoot|\.useDb\(/g,
+  pool: /\bcreateConnection\(|\bmongoose\)?\.connect\(|MongooseModule\.forRoot|\.useDb\(/g,
   ambient: /transactionAsyncLocalStorage|@nestjs-cls\/transactional/,
   injectors: { InjectModel: 1, InjectConnection: 0 },
 };
@@ -168,6 +169,7 @@ const mysql2: OrmRewriter = {
   reads: /^(?:query|execute)$/,
   local: /^(?:escape\w*|format)$/,
   unsupported: /^(?:end|promise|stream|destroy)$/,
+  joinable: /^promise$/,
   connection: /\bcreatePool\(/,
   pool: /\bcreatePool\(/g,
 };

@@ -22,6 +22,8 @@ export interface OrmRewriter {
   readonly local: RegExp;
   /** Methods that cannot run in the scope's transaction. */
   readonly unsupported: RegExp;
+  /** Those of them that can, on a joined pool. */
+  readonly joinable?: RegExp;
   /** A database whose savepoints it cannot use. */
   readonly lacksSavepointsOn?: string;
   /** Names of entity hooks, as a decorator, a method, an argument of a registration, or `method:argument`. */

@@ -1,5 +1,8 @@
 import type { ResolvedCall } from '../../../core/finding.js';
-import type { ts } from '../../../core/typescript.js';
+import { ts } from '../../../core/typescript.js';
+import { enclosingFunction, unwrap } from '../../../editing/ast.js';
+import { findVariable } from '../../../editing/scope.js';
+import { useOf } from './uses.js';
 import { methodOf } from './external-calls.js';
 import type { FrameKind } from './trace.js';
 
@@ -21,4 +24,31 @@ export function callbackKind(node: ts.CallExpression, call: ResolvedCall | undef
   if (module !== null && !/^(?:lodash|underscore|ramda)/.test(module)) return null;
   if (method === 'map' || method === 'flatMap') return 'map';
   return ITERATORS.test(method) ? 'for-each' : null;
+}
+
+/** Functions whose promise settles when those of their callbacks have. They keep nothing between two calls. */
+const COMBINATORS =
+  /^(?:bluebird:(?:each|map|mapSeries|reduce|filter|try)|p-(?:map|map-series|each-series|filter|reduce|times):\w*|async:(?:each|forEach|map|filter|times)\w*|@supercharge\/promise-pool:process)$/;
+
+/**
+ * On a joined pool, a callback's queries take part wherever they run. Tells how a package's awaited call runs the callback:
+ * `awaited`, or `unknown` if it may hold a lock or share a queue with other requests. Returns null if the call is not awaited.
+ */
+export function awaitedCallback(node: ts.CallExpression, call: ResolvedCall | undefined): 'awaited' | 'unknown' | null {
+  if (!/^(?:awaited|returned)$/.test(useOf(node).kind)) return null;
+  const module = call?.callee.kind === 'external' ? call.callee.module : '';
+  return COMBINATORS.test(`${module}:${methodOf(node)}`) || isOwnLimiter(node) ? 'awaited' : 'unknown';
+}
+
+/** A limiter that the function makes for itself serves no other request. */
+function isOwnLimiter({ expression }: ts.CallExpression): boolean {
+  const callee = unwrap(expression);
+  const name = ts.isPropertyAccessExpression(callee) && callee.name.text === 'add' ? callee.expression : callee;
+  const declaration = ts.isIdentifier(name) ? findVariable(name, name.text) : null;
+  const made = declaration !== null && !ts.isParameter(declaration) ? declaration.initializer?.getText() : undefined;
+  return (
+    /^(?:pLimit|limit|new PQueue)\(/i.test(made ?? '') &&
+    declaration !== null &&
+    enclosingFunction(declaration) !== null
+  );
 }

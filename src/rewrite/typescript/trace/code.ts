@@ -4,6 +4,7 @@ import { groupBy } from '../../../core/group.js';
 import { oncePerObject } from '../../../core/memo.js';
 import type { Span } from '../../../core/place.js';
 import type { ts } from '../../../core/typescript.js';
+import { isJoined } from '../../../workspace/joins.js';
 import { libraryOutboxes } from '../../../workspace/library-outboxes.js';
 import type { CodemodContext } from '../../engine/codemod.js';
 import { findCall, findFunction, type FunctionNode } from '../../../editing/ast.js';
@@ -27,7 +28,15 @@ const indexOf = oncePerObject((analysis: Analysis) => {
 export class Code {
   readonly project: Project;
 
-  constructor(readonly context: CodemodContext) {
+  /** Whether queries take part in the transaction without an edit, because the service's pool is joined. */
+  readonly isJoined: boolean;
+
+  /** Only a scope can use the join. */
+  constructor(
+    readonly context: CodemodContext,
+    hasScope = false,
+  ) {
+    this.isJoined = hasScope && isJoined(context.workspace, context.service);
     this.project = projectOf(context.workspace);
   }
 

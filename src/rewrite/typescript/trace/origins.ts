@@ -47,9 +47,11 @@ export function endsOf(code: Code, given: ts.Node, depth = 0): readonly ts.Node[
   return values.length === 0 ? [node] : values.flatMap((each) => endsOf(code, each, depth + 1));
 }
 
-/** Returns an expression without its casts, parentheses and `await`. */
+/** Returns an expression without its casts, parentheses, `await` and `joinPool`. */
 export function bare(node: ts.Node): ts.Node {
   const inner = ts.isExpression(node) ? unwrap(node) : node;
+  const [joined] = ts.isCallExpression(inner) && inner.expression.getText() === 'joinPool' ? inner.arguments : [];
+  if (joined !== undefined) return bare(joined);
   return ts.isAwaitExpression(inner) ? bare(inner.expression) : inner;
 }
 

@@ -31,7 +31,7 @@ export const findPools = oncePerService((code, orm: OrmRewriter): readonly strin
  * Returns a test for a pool that another entry file has made with the same words, as a server and its worker do.
  * The two are in different processes, and without a variable in their options they name one database.
  */
-function findsRepeats(code: Code): (node: ts.Node) => boolean {
+export function findsRepeats(code: Code): (node: ts.Node) => boolean {
   const firstFiles = new Map<string, string>();
   return (node) => {
     const made = ts.findAncestor(node, ts.isCallOrNewExpression);
@@ -44,7 +44,7 @@ function findsRepeats(code: Code): (node: ts.Node) => boolean {
 }
 
 /** Beside Nest's module, a `new DataSource` is that module's own, or the migration tool's if it is the only one and nothing starts it. */
-function isOfNestModule(code: Code, node: ts.Node): boolean {
+export function isOfNestModule(code: Code, node: ts.Node): boolean {
   const isModule = (each: ts.Node): boolean =>
     ts.isCallExpression(each) && each.expression.getText().startsWith('TypeOrmModule.forRoot');
   const countOutside = (callee: RegExp): number =>
@@ -83,7 +83,7 @@ function nodeAt(parent: ts.Node, offset: number): ts.Node {
 }
 
 /** Lists the constructions of a client's class and of its subclasses. */
-function findClients(code: Code, className: string): readonly string[] {
+export function findClients(code: Code, className: string): readonly string[] {
   const importedFrom = (node: ts.Expression): string | null => {
     const [base = '', ...path] = node.getText().split('.');
     const imported = importOf(code, node.getSourceFile(), base);
@@ -118,12 +118,12 @@ function findClients(code: Code, className: string): readonly string[] {
   return [...places.values()].flat();
 }
 
-function baseOf({ heritageClauses }: ts.ClassLikeDeclaration): ts.Expression | undefined {
+export function baseOf({ heritageClauses }: ts.ClassLikeDeclaration): ts.Expression | undefined {
   return heritageClauses?.find(({ token }) => token === ts.SyntaxKind.ExtendsKeyword)?.types[0]?.expression;
 }
 
 /** Returns how often the source shows that a node runs, at least 1. A loop counts as 2. */
-function countRuns(code: Code, node: ts.Node, depth = 0): number {
+export function countRuns(code: Code, node: ts.Node, depth = 0): number {
   if (depth > MAX_DEPTH) return 1;
   const fn = enclosingFunction(node);
   const owner = ts.findAncestor(node, ts.isClassLike);

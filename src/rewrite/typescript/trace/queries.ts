@@ -82,6 +82,8 @@ function toLink(code: Code, node: Invocation): Link {
 /** Statements that PostgreSQL refuses in a transaction, at which MySQL commits, or that change the transaction. */
 const NOT_IN_TRANSACTION =
   /^[\s`'"]*(?:VACUUM|TRUNCATE|ALTER|CREATE|DROP|RENAME|LOCK|UNLOCK|CALL|SET|REFRESH)\s|\bISOLATION\s+LEVEL\b|_advisory_|\bset_config\s*\(/i;
+/** A joined pool restores a local setting, and the lock of a transaction lasts until the scope's commit. */
+const RESTORED = /\bSET\s+LOCAL\b|\bset_config\s*\(\s*'[\w.]+'(?![^)]*false)|_advisory_xact_/gi;
 const TRANSACTION_CONTROL = /^[\s`'"]*(BEGIN|START TRANSACTION|COMMIT|ROLLBACK)\b/i;
 
 /** Returns what a chain does with the database, or null if it only builds something. Refuses what cannot take part. */
@@ -92,7 +94,12 @@ export function readQuery(code: Code, chain: Chain, verdict: Verdict): Omit<Quer
   const isLazy =
     links.some((link) => link.type !== null && orm.lazy?.test(link.type)) &&
     !/^exec|^toArray$|transaction$/i.test(links.at(-1)?.method ?? '');
-  const unsupported = links.find((link) => link.type !== null && orm.unsupported.test(link.method));
+  const unsupported = links.find(
+    (link) =>
+      link.type !== null &&
+      orm.unsupported.test(link.method) &&
+      !(code.isJoined && orm.joinable?.test(link.method) === true),
+  );
   const action = actionOf(chain, isSession, isLazy);
   if (
     unsupported !== undefined ||
@@ -125,6 +132,7 @@ export function readQuery(code: Code, chain: Chain, verdict: Verdict): Omit<Quer
   if (isSession) return { ...step, enlistment: 'session' };
   if (code.generatedName(unwrap(root)) === 'enlist') return { ...step, enlistment: 'present' };
   if (isHandle(code, root)) return { ...step, enlistment: 'handle' };
+  if (rootOf(chain) === null && code.isJoined) return { ...step, enlistment: 'pool' };
   if (rootOf(chain) === null)
     verdict.refuse(
       'receiver-unknown',
@@ -152,7 +160,8 @@ function actionOf({ node, orm, links }: Chain, isSession: boolean, isLazy: boole
 function hasUnsupportedSql(code: Code, { node, method }: Link): boolean {
   const [statement] = argumentsOf(node);
   const isSql = /query|raw|exec/i.test(method) || ts.isTaggedTemplateExpression(node);
-  return isSql && statement !== undefined && sqlOf(code, statement).some((text) => NOT_IN_TRANSACTION.test(text));
+  const texts = isSql && statement !== undefined ? sqlOf(code, statement) : [];
+  return texts.some((text) => NOT_IN_TRANSACTION.test(code.isJoined ? text.replace(RESTORED, '') : text));
 }
 
 /** Returns the source text of a statement, also from a constant, a tagged template, `sql.raw(…)` or a query's options. */

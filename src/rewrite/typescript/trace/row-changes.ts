@@ -1,4 +1,4 @@
-/** Which table a write goes to, and whether it adds rows or locks existing ones, as far as its text tells. */
+/** Which table a query goes to, and whether it adds rows or locks existing ones, as far as its text tells. */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
@@ -11,6 +11,8 @@ import type { QueryStep } from './trace.js';
 export interface RowChange {
   readonly step: QueryStep;
   readonly kind: 'insert' | 'update';
+  /** An insert that expects its key to be taken, and so waits for whoever holds it. */
+  readonly isKeyed: boolean;
   /** In lower case and without a plural ending, so that a model and its table have one name. */
   readonly table: string;
   /** The arguments that choose its rows. In doubt, all of them. */
@@ -20,34 +22,72 @@ export interface RowChange {
 const SQL_WRITE = /\b(INSERT(?:\s+IGNORE)?\s+INTO|UPDATE|DELETE\s+FROM)\s+([\w."`\\]+)/i;
 const UPSERT =
   /\b(?:DO|KEY)\s+UPDATE\b|\b(?:doUpdateSet|onConflictDoUpdate|onDuplicateKeyUpdate|orUpdate)\(|\.merge\(/i;
-const INSERTS = /^(?:insert\w*|create(?:Many\w*)?|bulkCreate|batchInsert)$/;
+const KEYED =
+  /\bINSERT\s+IGNORE\b|\bDO\s+NOTHING\b|\b(?:doNothing|onConflictDoNothing|ignore|orIgnore|findOrCreate|findCreateFind)\(|\b(?:skip|ignore)Duplicates\b/i;
+const LOCKING = /\bFOR\s+(?:NO\s+KEY\s+)?UPDATE\b|\bfor(?:NoKey)?Update\(|\.for\(.update|\bpessimistic_write\b/i;
+const INSERTS = /^(?:insert\w*|create(?:Many\w*)?|bulkCreate|batchInsert|findOrCreate|findCreateFind)$/;
 const UPDATES =
   /^(?:(?:update|patch|delete|upsert)\w*|(?:in|de)crement|del|destroy|remove|(?:soft|native)(?:Delete|Remove|Update))$/;
 
-/** Returns null for a write whose text tells neither, such as the flush of a unit of work. */
+/** Returns null for a read without a lock, and for a write whose text tells neither, such as the flush of a unit of work. */
 export function rowChangeOf(code: Code, step: QueryStep): RowChange | null {
   const calls = callsOf(step.node);
-  const statements = calls.flatMap((call) =>
-    argumentsOf(call)
-      .slice(0, 1)
-      .flatMap((each) => (ts.isObjectLiteralExpression(each) && calls.length > 1 ? [] : sqlOf(code, each))),
-  );
+  const statements = statementsOf(code, calls);
   const index = calls.findIndex((call) => kindOf(code, call) !== null);
   const call = calls[index];
-  const isUpsert = [step.node.getText(), ...statements].some((text) => UPSERT.test(text));
+  const text = textOf(code, step);
+  const [isUpsert, isKeyed] = [UPSERT.test(text), KEYED.test(text)];
+  if (step.action === 'read') {
+    const [first] = calls;
+    if (first === undefined || !LOCKING.test(text)) return null;
+    const table = /\bFROM\s+([\w."`\\]+)/i.exec(statements.join(' '))?.[1];
+    const criteria = table === undefined ? criteriaOf(calls) : parametersAfterWhere(calls, statements);
+    return { step, kind: 'update', isKeyed, table: normalize(table ?? tableOf(first, calls)), criteria };
+  }
   if (call !== undefined) {
     const kind = isUpsert ? 'update' : (kindOf(code, call) ?? 'update');
-    const table = step.orm.id === 'sequelize' ? receiverOf(call).getText() : tableOf(call, calls);
-    return { step, kind, table: normalize(table), criteria: criteriaOf(calls) };
+    const receiver = receiverOf(call);
+    // An instance belongs to the model that has loaded it.
+    const load = ts.isIdentifier(receiver) ? endsOf(code, receiver).find(isLoad) : undefined;
+    if (load !== undefined)
+      return { step, kind, isKeyed, table: normalize(receiverOf(load).getText()), criteria: [receiver] };
+    const table = step.orm.id === 'sequelize' ? receiver.getText() : tableOf(call, calls);
+    return { step, kind, isKeyed, table: normalize(table), criteria: criteriaOf(calls) };
   }
-  const [, verb, table] = statements.map((text) => SQL_WRITE.exec(text)).find((each) => each !== null) ?? [];
+  const [, verb, table] = statements.map((each) => SQL_WRITE.exec(each)).find((each) => each !== null) ?? [];
   if (verb === undefined || table === undefined) return null;
   return {
     step,
     kind: /^insert/i.test(verb) && !isUpsert ? 'insert' : 'update',
+    isKeyed,
     table: normalize(table),
     criteria: parametersAfterWhere(calls, statements),
   };
+}
+
+/** Returns the text of a query, with the SQL that it is given. */
+export function textOf(code: Code, { node }: QueryStep): string {
+  return [node.getText(), ...statementsOf(code, callsOf(node))].join('\n');
+}
+
+/** Returns the tables that a read names, as `RowChange.table` has them. */
+export function tablesReadBy(code: Code, { node }: QueryStep): readonly string[] {
+  const calls = callsOf(node);
+  const sql = statementsOf(code, calls).join(' ');
+  const inSql = [...sql.matchAll(/\b(?:FROM|JOIN)\s+([\w."`\\]+)/gi)].map(([, table = '']) => table);
+  return [...inSql, ...calls.slice(0, 1).map((first) => tableOf(first, calls))].map(normalize);
+}
+
+function statementsOf(code: Code, calls: readonly Invocation[]): readonly string[] {
+  return calls.flatMap((call) =>
+    argumentsOf(call)
+      .slice(0, 1)
+      .flatMap((each) => (ts.isObjectLiteralExpression(each) && calls.length > 1 ? [] : sqlOf(code, each))),
+  );
+}
+
+function isLoad(end: ts.Node): end is ts.CallExpression {
+  return ts.isCallExpression(end) && /^(?:find|load|preload)/.test(methodOf(end));
 }
 
 type Invocation = ts.CallExpression | ts.TaggedTemplateExpression;
@@ -97,7 +137,7 @@ function kindOf(code: Code, call: Invocation): RowChange['kind'] | null {
   if (method !== 'save') return INSERTS.test(method) ? 'insert' : UPDATES.test(method) ? 'update' : null;
   // What was loaded is updated. Of a parameter nothing is known, and most are new.
   const isLoaded = (end: ts.Node): boolean =>
-    ts.isCallExpression(end) && /^(?:find|get(?!\w*Repository)|load|preload)/.test(methodOf(end));
+    (ts.isCallExpression(end) && /^get(?!\w*Repository)/.test(methodOf(end))) || isLoad(end);
   const saved = call.arguments.findLast((each) => !ts.isObjectLiteralExpression(each)) ?? receiverOf(call);
   return endsOf(code, saved).some(isLoaded) ? 'update' : 'insert';
 }

@@ -51,7 +51,7 @@ export function isImported(code: Code, file: string): boolean {
   return sourcesOf(code).some(
     ({ file: from, text }) =>
       text.includes(stem) &&
-      [...text.matchAll(/(?:from |require\(|import\()['"]([^'"]+)['"]/g)].some(
+      [...text.matchAll(/(?:from |require\(|import[( ])['"]([^'"]+)['"]/g)].some(
         ([, specifier = '']) => code.project.resolve(specifier, from) === file,
       ),
   );

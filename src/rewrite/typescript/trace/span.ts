@@ -49,7 +49,8 @@ export function covers({ statements }: StatementSpan, node: ts.Node): boolean {
 
 /** The calls in the handler that lead to a write or a publish, and those that open the writes' transactions. */
 export function anchorsOf(handler: FunctionNode, findings: readonly Finding[]): readonly ts.Node[] {
-  const own = rangeOf(handler);
+  // A decorator that opens the transaction stays outside.
+  const own = rangeOf(handler.body ?? handler);
   const isOwn = (span: Span | undefined): span is Span => span !== undefined && isWithin(span, own);
   const spans = findings.flatMap(({ publish, writes }) => [
     ...[publish, ...writes].map((effect) => [...effect.path, effect].map(({ span }) => span).find(isOwn)),

@@ -45,8 +45,8 @@ export interface QueryStep extends Level {
   readonly action: 'read' | 'write' | 'transaction' | 'session' | 'commit' | 'rollback';
   /** The expression that the chain starts from. */
   readonly root: ts.Expression;
-  /** `needed`: the root has to be wrapped in `enlist`. `handle`: it belongs to a transaction of the span. */
-  readonly enlistment: 'needed' | 'present' | 'handle' | 'session';
+  /** `needed`: the root has to be wrapped in `enlist`. `handle`: it belongs to a transaction of the span. `pool`: it has no root, and takes part only through a joined pool. */
+  readonly enlistment: 'needed' | 'present' | 'handle' | 'session' | 'pool';
   readonly isLazy: boolean;
   /** Only the name of its method says that it is a query. */
   readonly isInferred?: boolean;

@@ -12,7 +12,7 @@ import {
 } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { findBusRewriter } from '../stacks/buses.js';
-import { callbackKind } from './callbacks.js';
+import { awaitedCallback, callbackKind } from './callbacks.js';
 import type { Code } from './code.js';
 import { externalRole, methodOf } from './external-calls.js';
 import { inferQuery } from './inferred-queries.js';
@@ -30,7 +30,7 @@ import {
   type Step,
 } from './trace.js';
 import { isRejection, useOf } from './uses.js';
-import type { Verdict } from '../../engine/verdict.js';
+import { questionId, type Verdict } from '../../engine/verdict.js';
 import { isForOtherDatabase, writesToDynamoDb } from './other-databases.js';
 import { isLoaderCall } from './loaders.js';
 
@@ -78,7 +78,9 @@ export class Tracer {
     const operand = unwrap(node.expression);
     const declaration = ts.isIdentifier(operand) ? findVariable(operand, operand.text) : null;
     const origin = declaration?.initializer;
-    if (origin !== undefined && isInvocation(unwrap(origin)) && this.isBuilder(unwrap(origin)))
+    const builder = origin === undefined ? null : this.builderOf(unwrap(origin));
+    if (builder !== null && this.code.isJoined) return this.visitBuilder(builder, node, frame);
+    if (builder !== null)
       this.verdict.refuse(
         'query-builder-outside',
         `${describe(node)} runs a query that is kept in a variable. Build and await it in one expression.`,
@@ -89,9 +91,16 @@ export class Tracer {
     this.steps.push({ kind: 'await', node, frame });
   }
 
-  private isBuilder(node: ts.Node): boolean {
+  private builderOf(node: ts.Node): Chain | null {
     const chain = isInvocation(node) ? findChain(this.code, node) : null;
-    return chain?.orm.lazy !== undefined && chain.links.some(({ type }) => chain.orm.lazy?.test(type ?? ''));
+    return chain?.links.some(({ type }) => chain.orm.lazy?.test(type ?? '')) === true ? chain : null;
+  }
+
+  /** A query in a variable runs where that is awaited. What was added to it since may have made it a write. */
+  private visitBuilder({ orm, receiver, links }: Chain, node: ts.AwaitExpression, frame: Frame): void {
+    const action = links.some(({ call }) => call?.effects.write === true) ? 'write' : 'read';
+    const query = { orm, action, root: receiver, enlistment: 'pool', isLazy: true } as const;
+    this.steps.push({ kind: 'query', node: node.expression, frame, ...query }, { kind: 'await', node, frame });
   }
 
   private visitCall(node: ts.CallExpression | ts.TaggedTemplateExpression, frame: Frame): void {
@@ -226,7 +235,9 @@ export class Tracer {
     if (fn.body === undefined || this.inert.has(fn)) return;
     for (let each: Frame | null = parent; each !== null; each = each.parent) if (each.fn === fn) return;
     const before = this.steps.length;
-    const frame = { parent, fn, site, kind };
+    // A joined pool makes a savepoint of an ambient transaction without options.
+    const isAmbient = this.code.isJoined && decoratorsOf(fn).some((each) => each.getText() === '@Transactional()');
+    const frame = { parent, fn, site, kind: isAmbient ? 'transaction' : kind };
     if (kind === 'then' || kind === 'catch') this.steps.push({ kind: 'await', node: fn.body, frame });
     for (const { initializer } of fn.parameters) if (initializer !== undefined) this.visit(initializer, frame);
     this.visit(fn.body, frame);
@@ -236,7 +247,7 @@ export class Tracer {
     const decorator = decoratorsOf(fn).find((each) =>
       /Transaction|RequestContext|async|nextTick|promisify/.test(each.getText()),
     );
-    if (decorator !== undefined && inner.some((step) => isQuery(step) || isPublish(step)))
+    if (decorator !== undefined && !isAmbient && inner.some((step) => isQuery(step) || isPublish(step)))
       this.verdict.refuse(
         'helper-decorated',
         `${describe(decorator)} changes when, or in which transaction, its function runs. Store the event in that function by hand.`,
@@ -288,6 +299,14 @@ export class Tracer {
     }
   }
 
+  /** The effects of a call include those of its callback. */
+  private opensTransaction(callback: FunctionNode): boolean {
+    const range = rangeOf(callback);
+    return this.code.context.analysis
+      .callsIn(range)
+      .some(({ span, effects }) => effects.transaction && isWithin(span, range));
+  }
+
   private visitForeign(node: ts.CallExpression, call: ResolvedCall | undefined, frame: Frame): void {
     const role = externalRole(node, call);
     const before = this.steps.length;
@@ -295,9 +314,18 @@ export class Tracer {
       const [tracked] = this.code.generatedName(given) === 'waitFor' ? (given as ts.CallExpression).arguments : [];
       const argument = tracked ?? given;
       if (!isFunctionNode(argument)) continue;
-      const kind = callbackKind(node, call, index);
-      this.enter(argument, node, frame, kind ?? 'for-each');
-      if (kind === null && this.steps.slice(before).some((step) => isQuery(step) || isPublish(step)))
+      const isAmbient =
+        this.code.isJoined &&
+        call?.effects.transaction === true &&
+        node.arguments.length === 1 &&
+        !this.opensTransaction(argument);
+      const kind = isAmbient ? 'transaction' : callbackKind(node, call, index);
+      const awaited = kind === null && this.code.isJoined ? awaitedCallback(node, call) : null;
+      this.enter(argument, node, frame, kind ?? (awaited === null ? 'for-each' : 'map'));
+      const hasWork = this.steps.slice(before).some((step) => isQuery(step) || isPublish(step));
+      if (isAmbient || (hasWork && awaited === 'awaited')) return;
+      if (hasWork && awaited === 'unknown') return this.askAboutCallback(node);
+      if (kind === null && hasWork)
         this.verdict.refuse(
           'write-in-closure',
           `${describe(node)} is passed a callback that queries or publishes, and may run it after the transaction ends. Move that work out of the callback.`,
@@ -307,6 +335,19 @@ export class Tracer {
     const isLoader = role === 'other' && isLoaderCall(this.code, node);
     this.steps.push({ kind: 'external', role: isLoader ? 'loader' : role, node, frame });
     this.collapse(before, node, frame);
+  }
+
+  private askAboutCallback(node: ts.CallExpression): void {
+    this.verdict.ask(
+      questionId('callback', fileOf(node), node.expression.getText()),
+      `${describe(node)} runs a callback that queries or publishes. Does it only call that and wait for it, without a lock, a transaction, or a queue that other requests share?`,
+      [
+        {
+          value: 'yes',
+          text: "The callback runs in the transaction. A lock would be released before the commit, and a shared queue could run one request's queries in the transaction of another.",
+        },
+      ],
+    );
   }
 
   /** The analysis follows calls that this walk does not, such as through `apply`. What it saw there must not be missed. */

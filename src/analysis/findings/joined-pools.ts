@@ -1,0 +1,29 @@
+import type { Config } from '../../core/config.js';
+import { hasJoinCode, isJoined } from '../../workspace/joins.js';
+import { resolveServices, serviceOf } from '../../workspace/services.js';
+import type { Workspace } from '../../workspace/workspace.js';
+
+/** Whether a write takes part in the scopes of a file without `enlist`. */
+export type JoinsAtPool = (scopeFile: string, write: { readonly orm: string }) => boolean;
+
+/** The adapters whose writes go through the pool of another ORM. */
+const BELOW: Readonly<Record<string, string>> = {
+  objection: 'knex',
+  bookshelf: 'knex',
+  mysql: 'mysql2',
+  'pg-promise': 'pg',
+};
+
+/** What the analysis calls a write whose ORM it has lost track of. */
+const GUESSED = /^(?:database|repository)$/;
+
+export function findJoinedPools(workspace: Workspace, config: Config, outboxes: readonly string[]): JoinsAtPool {
+  if (!outboxes.some((outbox) => hasJoinCode(workspace, { outbox }))) return () => false;
+  const services = resolveServices(workspace, config);
+  return (file, { orm }) => {
+    const service = serviceOf(services, file);
+    return (
+      service !== null && ((BELOW[orm] ?? orm) === service.orm || GUESSED.test(orm)) && isJoined(workspace, service)
+    );
+  };
+}

@@ -1,0 +1,69 @@
+import type { ServiceConfig, TablesConfig } from '../core/config.js';
+import type { NewFile } from '../core/outcome.js';
+import { formatChanges } from '../editing/format.js';
+import { planJoin } from '../join/plan-join.js';
+import { removeEnlist } from '../join/remove-enlist.js';
+import { renderJoinFiles } from '../templates/join.js';
+import { isJoined } from '../workspace/joins.js';
+import { isInFolder } from '../workspace/paths.js';
+import { resolveServices, serviceOf } from '../workspace/services.js';
+import type { Change } from '../workspace/sink.js';
+import { overlay, type Workspace } from '../workspace/workspace.js';
+import { analyseProject } from './analyse.js';
+import type { CommandContext } from './context.js';
+
+type Context = Pick<CommandContext, 'workspace' | 'config' | 'out'>;
+
+/** What joining the pool of a service adds. */
+export interface Join {
+  /** Of the service's own code. Empty if the call has to be written by hand, or is there. */
+  readonly changes: readonly Change[];
+  /** `joinPool` and what it imports, be they there or not. */
+  readonly code: readonly NewFile[];
+  /** Why the call has to be written by hand; null if it is there after the changes. */
+  readonly obstacle: string | null;
+}
+
+export async function prepareJoin(context: Context, service: ServiceConfig, tables: TablesConfig): Promise<Join> {
+  const { workspace } = context;
+  const code = renderJoinFiles(workspace, service, tables);
+  // The call may have been written before its file.
+  if (isJoined(overlay(workspace, new Map(code.map(({ file, content }) => [file, content]))), service))
+    return { changes: [], code, obstacle: null };
+  const planned = planJoin({ ...context, analysis: await analyseProject(context) }, service);
+  return typeof planned === 'string'
+    ? { changes: [], code, obstacle: planned }
+    : { changes: await formatChanges(workspace, planned), code, obstacle: null };
+}
+
+/** Takes `enlist` out of a service's own code. A shared library keeps it for its other services. */
+export async function removeEnlistCalls(
+  { workspace, config }: Omit<Context, 'out'>,
+  service: ServiceConfig,
+): Promise<readonly Change[]> {
+  const services = resolveServices(workspace, config);
+  const changes = workspace
+    .files()
+    .filter((file) => /\.[cm]?[jt]sx?$/.test(file) && !isInFolder(file, service.outbox))
+    .filter((file) => serviceOf(services, file)?.name === service.name && isInFolder(file, service.root))
+    .flatMap((file) => {
+      const before = workspace.read(file) ?? '';
+      const after = before.includes('enlist') ? removeEnlist(file, before) : before;
+      return after === before ? [] : [{ file, before, after }];
+    });
+  return formatChanges(workspace, changes);
+}
+
+/** Returns the changes of two steps, of which the second has seen the result of the first. */
+export function chain(first: readonly Change[], second: readonly Change[]): readonly Change[] {
+  const byFile = new Map(first.map((change) => [change.file, change]));
+  for (const change of second) {
+    const earlier = byFile.get(change.file);
+    byFile.set(change.file, earlier === undefined ? change : { ...change, before: earlier.before });
+  }
+  return [...byFile.values()];
+}
+
+export function withChanges(workspace: Workspace, changes: readonly Change[]): Workspace {
+  return overlay(workspace, new Map(changes.map(({ file, after }) => [file, after])));
+}

@@ -1,0 +1,32 @@
+import { joinCommand } from '../../plan/join-problems.js';
+import { canJoin } from '../../templates/join.js';
+import { findCodeFile } from '../../templates/language.js';
+import type { CommandContext } from '../context.js';
+import { chain, prepareJoin, withChanges } from '../join.js';
+import type { MigrationPlan, MigrationRequest } from './plan.js';
+
+/** The first set-up of a service joins its pool, unless the service is to use the explicit form. */
+export async function withJoin(
+  { out }: Pick<CommandContext, 'out'>,
+  { workspace, config, service: given, role }: MigrationRequest,
+  plan: MigrationPlan,
+): Promise<MigrationPlan> {
+  const service = { ...given, database: plan.database };
+  const isFirst = ['rows', 'scope'].every((name) => findCodeFile(workspace, service, name) === null);
+  const hasScope = role === 'inbox' || plan.code.some(({ file }) => /\/scope\.[jt]s$/.test(file));
+  const isWanted = isFirst && hasScope && service.form !== 'explicit' && plan.code.length > 0;
+  if (!isWanted || plan.refusals.length > 0 || !canJoin(workspace, service)) return plan;
+  const generated = new Set(plan.code.map(({ file }) => file));
+  const edited = plan.changes.filter(({ file }) => !generated.has(file));
+  const context = { workspace: withChanges(workspace, edited), config, out };
+  const { changes, code, obstacle } = await prepareJoin(context, service, config.tables);
+  const more = code.filter(({ file }) => !generated.has(file));
+  const taken = more.find(({ file }) => workspace.read(file) !== null);
+  if (obstacle !== null || taken !== undefined) {
+    const why = obstacle ?? `'${taken?.file ?? ''}' exists`;
+    const message = `The pool of '${service.name}' is not joined: ${why}. Rewrites will wrap each query in 'enlist'. To join it by hand, run '${joinCommand(service)}'.`;
+    return { ...plan, followUps: [...plan.followUps, { code: 'pool-not-joined', message }] };
+  }
+  const added = more.map(({ file, content }) => ({ file, before: null, after: content }));
+  return { ...plan, changes: chain([...plan.changes, ...added], changes), code: [...plan.code, ...more] };
+}

@@ -1,0 +1,77 @@
+import type { ServiceConfig } from '../../core/config.js';
+import type { Reason } from '../../core/outcome.js';
+import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
+import { joinCommand } from '../../plan/join-problems.js';
+import { canJoin } from '../../templates/join.js';
+import { readCodeFile } from '../../templates/language.js';
+import { libraryOutboxes } from '../../workspace/library-outboxes.js';
+import type { CommandContext } from '../context.js';
+import { chain, prepareJoin, removeEnlistCalls, withChanges } from '../join.js';
+import type { UpdatePlan } from './plan.js';
+import { recordFiles } from './record.js';
+
+/** What `joinPool` needs of files that an older version may have written, and that `update` could not merge. */
+const needs = { scope: 'hasCommittedEarly', rows: 'forgetDelivery', enlist: 'joins', 'with-inbox': 'recordInScope' };
+
+const WHAT_CHANGES =
+  "Every query below a scope now takes part in its transaction, also those of hooks and libraries. A scope that sends no statement for 5 s commits early: give it 'idleMs' if it waits for a slow call.";
+
+/** Adds to an update: the service's pool is joined, and `enlist` is taken out. */
+export async function withJoin(context: CommandContext, given: ServiceConfig, plan: UpdatePlan): Promise<UpdatePlan> {
+  const service = { ...given, ...plan.generated.stack };
+  const workspace = withChanges(context.workspace, plan.changes);
+  const stop = (why: string): UpdatePlan => ({ ...plan, reasons: [...plan.reasons, notJoined(service, why)] });
+  if (service.orm === 'doctrine' || libraryOutboxes(workspace).includes(service.outbox)) return plan;
+  if (!canJoin(workspace, service)) return stop("'joinPool' is not written for its ORM and database.");
+  if (plan.reasons.some(({ code }) => code === 'conflict')) return stop('Resolve the conflicts, and run this again.');
+  const [older] =
+    Object.entries(needs).find(([name, sign]) => readCodeFile(workspace, service, name)?.includes(sign) === false) ??
+    [];
+  if (older !== undefined)
+    return stop(
+      `'${older}' in '${service.outbox}' is not that of this version. Move it away, run this again, and copy your edits.`,
+    );
+  const { tables } = plan.generated;
+  const { changes, code, obstacle } = await prepareJoin({ ...context, workspace }, service, tables);
+  const missing = code.filter(({ file }) => workspace.read(file) === null);
+  const added = await formatNewChanges(
+    workspace,
+    missing.map(({ file, content }) => ({ file, before: null, after: content })),
+  );
+  const { files } = recordFiles(workspace, service, { files: await formatNewFiles(workspace, missing), tables });
+  const joined = [...added, ...changes];
+  const removals =
+    obstacle === null
+      ? await removeEnlistCalls({ ...context, workspace: withChanges(workspace, joined) }, service)
+      : [];
+  const byHand = `${obstacle ?? ''}. Pass the pool of the outbox's database to 'joinPool' of '${service.outbox}/join' where it is made, and run '${joinCommand(service)}' again.`;
+  const isChanged = changes.length + removals.length > 0;
+  return {
+    changes: chain(chain(plan.changes, joined), removals),
+    generated: {
+      ...plan.generated,
+      files: new Map(
+        [...files]
+          .filter(([name]) => missing.some(({ file }) => file === `${service.outbox}/${name}`))
+          .concat([...plan.generated.files]),
+      ),
+    },
+    reasons: [
+      ...plan.reasons,
+      ...(obstacle !== null
+        ? [
+            notJoined(
+              service,
+              byHand.replace(/^./, (first) => first.toUpperCase()),
+            ),
+          ]
+        : isChanged
+          ? [{ code: 'pool-joined', message: WHAT_CHANGES }]
+          : []),
+    ],
+  };
+}
+
+function notJoined({ name }: ServiceConfig, why: string): Reason {
+  return { code: 'pool-not-joined', message: `The pool of '${name}' is not joined. ${why}` };
+}

@@ -1,0 +1,115 @@
+import { oncePerObject } from '../../../core/memo.js';
+import { isWithin } from '../../../core/place.js';
+import { ts } from '../../../core/typescript.js';
+import { decoratorNames, findIn, isFunctionNode, walk, type FunctionNode } from '../../../editing/ast.js';
+import { questionId, Verdict } from '../../engine/verdict.js';
+import type { OrmRewriter } from '../stacks/seams.js';
+import { methodOf } from '../trace/external-calls.js';
+import { flowOf } from '../trace/flow.js';
+import { findInSources, oncePerService, sourcesOf, type Source } from '../trace/sources.js';
+import { describe, fileOf, isQuery, rangeOf, type Step } from '../trace/trace.js';
+import { Tracer } from '../trace/tracer.js';
+import type { PlanState } from './plan-state.js';
+
+/** Returns the entity hooks that the writes of a span may run. */
+export function findHooks({ code, findings, kind }: PlanState, { hooks }: OrmRewriter): readonly FunctionNode[] {
+  if (hooks === undefined) return [];
+  const targets = findings.flatMap(({ writes }) => writes.map(({ target }) => target?.toLowerCase() ?? ''));
+  const mayConcern = ({ text }: Source): boolean =>
+    kind === 'subscriber' ||
+    /Subscriber|\$use|\$allOperations/.test(text) ||
+    targets.some((target) => text.toLowerCase().includes(target));
+  const found: FunctionNode[] = [];
+  for (const { file } of sourcesOf(code).filter(mentions(hooks)).filter(mayConcern)) {
+    const source = code.project.source(file);
+    if (source === null) continue;
+    walk(source, (node) => {
+      if (isFunctionNode(node) && hookNames(node).some((name) => hooks.test(name))) found.push(node);
+    });
+  }
+  return found;
+}
+
+/** A hook runs during the write, so before the commit. Without a joined pool its own queries would use another connection. */
+export function checkHooks(state: PlanState, orm: OrmRewriter): void {
+  const { code, verdict } = state;
+  for (const hook of findHooks(state, orm)) {
+    const joins = code.isJoined || /\btransaction\b|\bevent\.(?:manager|queryRunner)|\bsession\b/.test(hook.getText());
+    const isInTheWay = code.context.analysis
+      .callsIn(rangeOf(hook))
+      .some(
+        ({ span, effects: { read, write, publish } }) =>
+          isWithin(span, rangeOf(hook)) && (publish || ((read || write) && !joins)),
+      );
+    if (isInTheWay)
+      verdict.refuse(
+        'hook',
+        `The hook ${describe(hook)} ${code.isJoined ? 'publishes' : 'publishes or queries by itself'}, and would do so before the commit. Move that work into the handler.`,
+      );
+    else if (code.isJoined && hookNames(hook).some((name) => /^\$?after|^post/i.test(name))) {
+      const external = stepsOf(state, hook).find(({ kind }) => kind === 'external');
+      if (external !== undefined)
+        askAboutHook(state, external.node, 'is in a hook that follows a write, and may reach outside the process');
+    }
+  }
+  const [afterCommit] = code.isJoined ? findCommitHooks(code, null) : [];
+  if (afterCommit !== undefined)
+    askAboutHook(state, afterCommit, "follows a transaction of the code's own, which now ends before the real commit");
+}
+
+function askAboutHook({ code, verdict }: PlanState, node: ts.Node, what: string): void {
+  verdict.ask(
+    questionId('hook', code.context.service.name, fileOf(node), /[\w$.]*/.exec(node.getText())?.[0] ?? ''),
+    `${describe(node)} ${what}. May it run before the commit?`,
+    [
+      {
+        value: 'before-commit',
+        text: 'Whoever it tells does not find the write yet, a cache that it clears can be filled with the old row, and a rollback does not undo it.',
+      },
+    ],
+  );
+}
+
+/** Sequelize's `afterCommit` is not among them: the run time defers that. */
+const findCommitHooks = oncePerService((code, _: null) => {
+  const names = /\b(?:afterTransactionCommit|runOnTransaction(?:Commit|Complete)|executionPromise)\b/;
+  return findInSources(code, names, ts.isIdentifier).filter(
+    ({ text, parent }) => names.test(text) && !ts.isImportSpecifier(parent) && !ts.isBindingElement(parent),
+  );
+});
+
+/** Whether a hook or validator catches the error of a query, which then needs a savepoint. */
+export function catchesUnseen(state: PlanState, functions: readonly ts.Node[]): boolean {
+  return functions.some((root) => {
+    const fn = isFunctionNode(root) ? root : findIn(root, isFunctionNode);
+    const steps = fn !== undefined && isFunctionNode(fn) ? stepsOf(state, fn) : [];
+    return steps.some((step) => isQuery(step) && flowOf(step, true).swallowers.length > 0);
+  });
+}
+
+function stepsOf({ code }: PlanState, fn: FunctionNode): readonly Step[] {
+  const statements = fn.body === undefined ? [] : [fn.body];
+  return new Tracer(code, [], new Verdict({})).trace({ parent: null, site: null, kind: 'root', fn, statements });
+}
+
+/** Returns a test for files with a name that matches. It is memoized: a scan asks once for every handler. */
+const mentions = oncePerObject((names: RegExp) =>
+  oncePerObject(({ text }: Source) =>
+    [
+      ...new Set(text.match(/[\w$]+/g)),
+      ...[...text.matchAll(/\.(\w+)\(['"](\w+)/g)].map(([, ...parts]) => parts.join(':')),
+    ].some((word) => names.test(word)),
+  ),
+);
+
+function hookNames(fn: ts.FunctionLikeDeclaration): readonly string[] {
+  const { parent } = fn;
+  const registered = ts.isCallExpression(parent)
+    ? [
+        methodOf(parent),
+        ...parent.arguments.filter(ts.isStringLiteral).flatMap(({ text }) => [text, `${methodOf(parent)}:${text}`]),
+      ]
+    : [];
+  const named = ts.isPropertyAssignment(parent) || ts.isPropertyDeclaration(parent) ? parent : fn;
+  return [...registered, named.name?.getText() ?? '', ...decoratorNames(named)];
+}

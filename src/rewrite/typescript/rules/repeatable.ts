@@ -1,0 +1,81 @@
+import { ts } from '../../../core/typescript.js';
+import { findIn, isAssignment, isInside, unwrap } from '../../../editing/ast.js';
+import { findVariable } from '../../../editing/scope.js';
+import { isLogging, methodOf } from '../trace/external-calls.js';
+import { calledBy } from '../trace/origins.js';
+import { findChain } from '../trace/queries.js';
+import { isPublish, isQuery, levelsOf, type QueryStep } from '../trace/trace.js';
+import { findHooks } from './hooks.js';
+import type { PlanState } from './plan-state.js';
+
+const PURE_FUNCTIONS =
+  /^(?:JSON\.\w+|Math\.\w+|Object\.(?:keys|values|entries|fromEntries)|Array\.(?:isArray|from)|Promise\.(?:all|resolve)|Buffer\.from|Date\.now|String|Number|Boolean|BigInt|parseInt|parseFloat|pLimit|(?:crypto\.)?randomUUID)$/;
+const PURE_METHODS = /^(?:map|flatMap|filter|some|every|includes|join|split|slice|concat|trim|to[A-Z]\w*|getTime)$/;
+/** Packages that only build parts of a query. */
+const BUILDERS = /^(?:drizzle-orm|kysely|typeorm|sequelize|knex|mongodb|mongoose)\b/;
+const MAX_DEPTH = 4;
+
+/**
+ * Whether the work of a joined scope can run again after a rollback, because its queries and messages are all that it does.
+ * In doubt it cannot.
+ */
+export function isRepeatable(state: PlanState): boolean {
+  const { code, steps, span, findings } = state;
+  const queries = steps.filter(isQuery);
+  const isHandedIn = findings.some(({ writes }) =>
+    writes.some(({ transaction }) => transaction !== null && !queries.some(({ action }) => action === 'transaction')),
+  );
+  if (!code.isJoined || isHandedIn || steps.some(({ kind }) => kind === 'external') || !queries.every(isStateless))
+    return false;
+  if (queries.some(({ orm }) => findHooks(state, orm).length > 0)) return false;
+  const iterations = steps
+    .flatMap(levelsOf)
+    .flatMap(({ frame }) => (frame.kind === 'map' && frame.site !== null ? [frame.site] : []));
+  const known = new Set<ts.Node>([...iterations, ...steps.filter(isPublish).flatMap(({ node, call }) => [node, call])]);
+  const hasEffect = (roots: readonly ts.Node[], depth: number): boolean => {
+    const isEffect = (node: ts.Node): boolean => {
+      const target = targetOf(node);
+      if (target !== null) return !isLocal(target, roots);
+      if (ts.isNewExpression(node))
+        return !/^(?:Date|Map|Set|\w*Error|\w*Exception|\w+Event|\w+Command)$/.test(node.expression.getText());
+      if (!ts.isCallExpression(node) || known.has(node) || isLogging(node) || findChain(code, node) !== null)
+        return false;
+      if (code.generatedName(node) !== null) return false;
+      const functions = calledBy(code, node);
+      if (functions.length > 0) return depth >= MAX_DEPTH || functions.some((fn) => hasEffect([fn], depth + 1));
+      const callee = code.resolved(node)?.callee;
+      if (callee?.kind === 'external')
+        return !BUILDERS.test(callee.module) && !PURE_FUNCTIONS.test(node.expression.getText());
+      return !PURE_FUNCTIONS.test(node.expression.getText()) && !PURE_METHODS.test(methodOf(node));
+    };
+    return roots.some((root) => findIn(root, isEffect) !== undefined);
+  };
+  return !hasEffect(span.statements, 0);
+}
+
+/** An entity remembers that it was saved, so a second run would skip its write. */
+function isStateless({ orm, node, root, action }: QueryStep): boolean {
+  if (action === 'read' || action === 'transaction') return true;
+  if (
+    orm.id === 'mikro-orm' ||
+    /\.\$?(?:save|remove|softRemove|recover|query\(\)|relatedQuery|(?:insert|upsert)Graph)\b/.test(node.getText())
+  )
+    return false;
+  const isModel = /(?:^|\.)(?:[A-Z]\w*|\w+Model|sequelize)$/.test(root.getText());
+  return isModel || (orm.id !== 'sequelize' && orm.id !== 'mongoose' && !/\.\$query\(/.test(node.getText()));
+}
+
+/** Returns what a node assigns, counts up or deletes. */
+function targetOf(node: ts.Node): ts.Expression | null {
+  if (ts.isBinaryExpression(node)) return isAssignment(node) ? node.left : null;
+  if (ts.isDeleteExpression(node)) return node.expression;
+  const isUnary = ts.isPrefixUnaryExpression(node) || ts.isPostfixUnaryExpression(node);
+  return isUnary && /^(?:\+\+|--)|(?:\+\+|--)$/.test(node.getText()) ? node.operand : null;
+}
+
+/** A property may belong to an object from outside, whatever variable holds that. */
+function isLocal(target: ts.Expression, roots: readonly ts.Node[]): boolean {
+  const name = unwrap(target);
+  const declaration = ts.isIdentifier(name) ? findVariable(name, name.text) : null;
+  return declaration !== null && roots.some((root) => isInside(declaration, root));
+}

@@ -1,0 +1,46 @@
+import type { ServiceConfig } from '../core/config.js';
+import { getOrMake, oncePerObject } from '../core/memo.js';
+import { isInFolder, isOfTests, joinPath } from './paths.js';
+import type { Workspace } from './workspace.js';
+
+type Service = Pick<ServiceConfig, 'root' | 'outbox'>;
+
+/** A call of `joinPool`, or a provider of Nest that names it, outside a comment. */
+const JOIN = /^(?!\s*(?:\/\/|\/?\*))(?:(?!\/\/).)*(?:\bjoinPool\(|\buseFactory:\s*joinPool\b)/m;
+const SCOPE = /^(?!\s*(?:\/\/|\/?\*)).*\bwith(?:Out|In)box\(/m;
+
+const knownOf = oncePerObject((_: Workspace) => new Map<string, boolean>());
+
+/** Whether a service has the generated `joinPool`, and its own code uses that. */
+export function isJoined(workspace: Workspace, service: Service): boolean {
+  return getOrMake(
+    knownOf(workspace),
+    `${service.root} ${service.outbox}`,
+    () => hasJoinCode(workspace, service) && findUse(workspace, service, JOIN) !== null,
+  );
+}
+
+export function hasJoinCode(workspace: Pick<Workspace, 'read'>, { outbox }: Pick<Service, 'outbox'>): boolean {
+  return ['join.ts', 'join.js'].some((name) => workspace.read(joinPath(outbox, name))?.includes('joinPool') === true);
+}
+
+/** Returns the first place where a service opens a scope, or null. */
+export function findScope(workspace: Workspace, service: Service): Use | null {
+  return findUse(workspace, service, SCOPE);
+}
+
+interface Use {
+  readonly file: string;
+  readonly line: number;
+}
+
+function findUse(workspace: Workspace, { root, outbox }: Service, pattern: RegExp): Use | null {
+  for (const file of workspace.files()) {
+    if (!/\.[cm]?[jt]sx?$/.test(file) || !isInFolder(file, root) || isInFolder(file, outbox) || isOfTests(file))
+      continue;
+    const text = workspace.read(file) ?? '';
+    const found = /joinPool|with(?:Out|In)box/.test(text) ? pattern.exec(text) : null;
+    if (found !== null) return { file, line: text.slice(0, found.index + found[0].length).split('\n').length };
+  }
+  return null;
+}

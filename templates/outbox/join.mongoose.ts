@@ -1,0 +1,21 @@
+import { hasMethod, propertyOf } from './driver-types.js';
+import { joinClients } from './pool/mongodb-client.js';
+import { isJoinable, requireMember } from './pool/pool.js';
+
+/**
+ * Makes every query on a connection of Mongoose part of the `withOutbox` or `withInbox` that it runs in. For Mongoose itself
+ * that is its default connection. Returns its argument.
+ */
+export function joinPool<Connection>(given: Connection): Connection {
+  const connection = (hasMethod(given, 'getClient') ? given : propertyOf(given, 'connection')) as {
+    getClient(): unknown;
+  };
+  const mongoose = propertyOf(connection, 'base');
+  if (!isJoinable(typeof propertyOf(mongoose, 'version') === 'string', 'Mongoose or one of its connections'))
+    return given;
+  const prototype = propertyOf(propertyOf(propertyOf(mongoose, 'mongo'), 'Collection'), 'prototype');
+  requireMember(prototype !== undefined && hasMethod(connection, 'getClient'), 'mongo.Collection');
+  // The connection makes its client when it connects.
+  joinClients(prototype as object, (client) => client !== undefined && client === connection.getClient());
+  return given;
+}

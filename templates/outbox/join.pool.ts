@@ -1,0 +1,11 @@
+import { joinDriverPool } from './pool/client.js';
+import { poolBelow } from './pool/pool.js';
+
+/**
+ * Makes every query on a driver's pool part of the `withOutbox` or `withInbox` that it runs in. It also takes the database
+ * object of Drizzle or pg-promise. Returns its argument.
+ */
+export function joinPool<Pool>(pool: Pool): Pool {
+  joinDriverPool(poolBelow(pool));
+  return pool;
+}

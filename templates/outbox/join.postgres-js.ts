@@ -1,0 +1,17 @@
+import { joinDriverPool } from './pool/client.js';
+import { poolBelow } from './pool/pool.js';
+import { isPostgresJs, joinPostgresJs } from './pool/postgres-js.js';
+
+/**
+ * Makes every query on the `sql` of Postgres.js, or on a Pool of pg, part of the `withOutbox` or `withInbox` that it runs in.
+ * It also takes the database object of Drizzle. Use the result: a tagged template joins only through that.
+ */
+export function joinPool<Pool>(pool: Pool): Pool {
+  const below = poolBelow(pool);
+  if (!isPostgresJs(below)) {
+    joinDriverPool(below);
+    return pool;
+  }
+  const joined: unknown = joinPostgresJs(below);
+  return below === (pool as unknown) ? (joined as Pool) : pool;
+}

@@ -1,0 +1,39 @@
+import { hasMethod, propertyOf } from './driver-types.js';
+import { activate } from './pool/activate.js';
+import { client, joinDriverPool } from './pool/client.js';
+import { isWriting } from './pool/joined-scope.js';
+import { isJoinable, requireMember } from './pool/pool.js';
+import { joins } from './scope.js';
+
+interface Driver {
+  obtainMasterConnection(): Promise<unknown>;
+  obtainSlaveConnection(): Promise<unknown>;
+}
+
+const joined = new WeakSet<object>();
+const types = { postgresql: /^(?:postgres|cockroachdb)$/, mysql: /^(?:mysql|mariadb)$/ };
+
+/** Makes every query of a TypeORM DataSource part of the `withOutbox` or `withInbox` that it runs in. Returns its argument. */
+export function joinPool<DataSource>(dataSource: DataSource): DataSource {
+  const type = propertyOf(propertyOf(dataSource, 'options'), 'type');
+  if (!isJoinable(typeof type === 'string' && types[client.dialect].test(type), 'a DataSource')) return dataSource;
+  const driver = propertyOf(dataSource, 'driver') as Driver;
+  if (joined.has(driver)) return dataSource;
+  requireMember(hasMethod(driver, 'obtainMasterConnection'), 'driver.obtainMasterConnection');
+  const [master, replica] = [driver.obtainMasterConnection.bind(driver), driver.obtainSlaveConnection.bind(driver)];
+  // The driver makes its pool when the data source is initialized, and again after each `destroy`.
+  driver.obtainMasterConnection = () => {
+    const pool = propertyOf(driver, 'master') ?? propertyOf(driver, 'poolCluster') ?? propertyOf(driver, 'pool');
+    if (pool !== undefined) joinDriverPool(pool);
+    return master();
+  };
+  driver.obtainSlaveConnection = () => (isWriting() ? driver.obtainMasterConnection() : replica());
+  joined.add(driver);
+  activate();
+  // The rows are stored below TypeORM, so a relay in this process hears of them from here.
+  joins.afterStore = () => {
+    for (const subscriber of propertyOf(dataSource, 'subscribers') as readonly { afterOutboxCommit?(): void }[])
+      subscriber.afterOutboxCommit?.();
+  };
+  return dataSource;
+}

@@ -1,0 +1,209 @@
+import type { Transaction } from '../database.mongodb.js';
+import { hasMethod, propertyOf, withOptions } from '../driver-types.js';
+import { activate } from './activate.js';
+import { currentScope, type JoinedScope } from './joined-scope.js';
+import { OuterTransaction } from './outer-transaction.js';
+import { ignore, requireMember, type Connection, type Pool, type Statement } from './pool.js';
+
+type Method = (...args: unknown[]) => unknown;
+
+interface Client {
+  startSession(): Transaction;
+}
+
+interface SessionConnection extends Connection {
+  readonly handle: Transaction;
+}
+
+/** The position of the options argument of each method of a collection. */
+const optionsIndexes: Readonly<Record<string, number>> = {
+  find: 1,
+  findOne: 1,
+  countDocuments: 1,
+  distinct: 2,
+  aggregate: 1,
+  insertOne: 1,
+  insertMany: 1,
+  bulkWrite: 1,
+  updateOne: 2,
+  updateMany: 2,
+  replaceOne: 2,
+  deleteOne: 1,
+  deleteMany: 1,
+  findOneAndUpdate: 2,
+  findOneAndReplace: 2,
+  findOneAndDelete: 1,
+};
+const reads = /^(?:find|findOne|countDocuments|distinct|aggregate)$/;
+
+/** A transaction reads from the primary, and has its own concerns. */
+const inTransaction = { readPreference: 'primary', readConcern: undefined, writeConcern: undefined };
+
+const tests: ((client: unknown) => boolean)[] = [];
+const pools = new WeakMap<object, Pool<SessionConnection>>();
+const patched = new WeakSet<object>();
+const sessions = new WeakMap<JoinedScope, Transaction>();
+const outers = new WeakMap<object, OuterTransaction>();
+
+/** Joins the clients that pass a test. `prototype` is that of their driver's collections. */
+export function joinClients(prototype: object, isJoined: (client: unknown) => boolean): void {
+  tests.push(isJoined);
+  activate(transact);
+  if (patched.has(prototype)) return;
+  patched.add(prototype);
+  for (const name of Object.keys(optionsIndexes)) {
+    const original = propertyOf(prototype, name) as Method;
+    requireMember(typeof original === 'function', `Collection.${name}`);
+    Reflect.set(prototype, name, function (this: object, ...args: unknown[]): unknown {
+      const scope = currentScope();
+      const pool = scope === null ? null : poolOf(clientOf(this));
+      if (scope === null || pool === null) return original.apply(this, args);
+      return route({ scope, pool, name, args }, (given) => original.apply(this, given));
+    });
+  }
+}
+
+/** Before version 6, a collection has its client only in private members. */
+export function clientOf(collection: object): unknown {
+  const database = propertyOf(propertyOf(collection, 's'), 'db');
+  return (
+    propertyOf(collection, 'client') ??
+    propertyOf(database, 'client') ??
+    propertyOf(propertyOf(database, 's'), 'client')
+  );
+}
+
+function poolOf(given: unknown): Pool<SessionConnection> | null {
+  const client = given as Client;
+  const known = pools.get(client);
+  if (known !== undefined || !tests.some((isJoined) => isJoined(client))) return known ?? null;
+  const pool: Pool<SessionConnection> = {
+    dialect: 'mongodb',
+    database: client,
+    acquire: () => Promise.resolve(connect(client)),
+  };
+  pools.set(client, pool);
+  return pool;
+}
+
+function connect(client: Client): SessionConnection {
+  const session = client.startSession();
+  const options: object = { readPreference: 'primary' }; // the typings of version 4 do not list the string
+  return {
+    handle: session,
+    begin: () => Promise.resolve(session.startTransaction(options)),
+    commit: () => session.commitTransaction(),
+    rollBack: () => session.abortTransaction(),
+    release: () => void Promise.resolve(session.endSession()).catch(ignore),
+  };
+}
+
+interface Call {
+  readonly scope: JoinedScope;
+  readonly pool: Pool<SessionConnection>;
+  readonly name: string;
+  readonly args: readonly unknown[];
+}
+
+function route(call: Call, send: (args: unknown[]) => unknown): unknown {
+  const { scope, pool, name, args } = call;
+  const callback = args[args.length - 1];
+  const isCursor = name === 'find' || name === 'aggregate';
+  const given = propertyOf(args[optionsIndexes[name] ?? 0], 'session') as Transaction | undefined;
+  const own = hasMethod(given, 'inTransaction') && given?.inTransaction() === true ? given : null;
+  if (isCursor) return own !== null || typeof callback === 'function' ? send([...args]) : openCursor(call, send);
+  if (typeof callback === 'function') {
+    return void Promise.resolve(route({ ...call, args: args.slice(0, -1) }, send)).then(
+      (result) => process.nextTick(callback, undefined, result),
+      (error: unknown) => process.nextTick(callback, error),
+    );
+  }
+  const statement: Statement = { kind: reads.test(name) ? 'read' : 'write' };
+  if (own !== null) return scope.meet(statement, pool, outerOf(own, pool)).then(() => send([...args]));
+  return runInScope(call, statement, (session) => send(session === null ? [...args] : withSession(call, session)));
+}
+
+/** `send` gets the session if that has a transaction. */
+async function runInScope(
+  { scope, pool }: Pick<Call, 'scope' | 'pool'>,
+  statement: Statement,
+  send: (session: Transaction | null) => unknown,
+): Promise<unknown> {
+  const lease = scope.borrow(pool)?.lease;
+  if (lease === undefined) return scope.meet(statement, pool, null).then(() => send(null));
+  const running = lease.run(statement, async ({ handle }) => {
+    sessions.set(scope, handle);
+    return await send(handle.inTransaction() ? handle : null);
+  });
+  return running.finally(() => lease.release(false));
+}
+
+/** A filter or a pipeline that was left out has to be spelled out before the options. */
+function withSession({ name, args }: Call, session: Transaction): unknown[] {
+  const all = withOptions(args, optionsIndexes[name] ?? 0, { ...inTransaction, session });
+  return all.map((each) => each ?? (name === 'aggregate' ? [] : {}));
+}
+
+/** A cursor gets its session when it is made, and takes its turns when it is read. */
+function openCursor(call: Call, send: (args: unknown[]) => unknown): unknown {
+  const { scope, pool, args } = call;
+  const stages: readonly unknown[] = Array.isArray(args[0]) ? args[0] : [];
+  const writes = stages.some((stage) => (propertyOf(stage, '$out') ?? propertyOf(stage, '$merge')) !== undefined);
+  const session = scope.isBegunOn(pool) && !writes ? sessions.get(scope) : undefined;
+  const cursor = send(session === undefined ? [...args] : withSession(call, session)) as Record<string, Method>;
+  if (session === undefined && !writes) return cursor;
+  let hasStarted = false;
+  let copy: Record<string, Method> | undefined;
+  for (const name of ['toArray', 'next', 'tryNext', 'hasNext']) {
+    const original = cursor[name]?.bind(cursor);
+    // A cursor that outlasts the transaction unread is replaced by its clone, which has no session.
+    const read: Method = (...given) => {
+      if (session?.hasEnded === true && !hasStarted)
+        return (copy ??= cursor['clone']?.() as typeof cursor)[name]?.(...given);
+      hasStarted = true;
+      return original?.(...given);
+    };
+    const statement: Statement = writes ? { kind: 'apart', reason: 'statement' } : { kind: 'read' };
+    cursor[name] = (...given) =>
+      given.length > 0 || currentScope() !== scope ? read(...given) : runInScope(call, statement, () => read());
+  }
+  return cursor;
+}
+
+/** Follows a transaction that the application has started on a session of its own. */
+function outerOf(session: Transaction, pool: Pool): OuterTransaction {
+  const known = outers.get(session);
+  if (known?.isOpen === true) return known;
+  const outer = new OuterTransaction(pool, session);
+  outers.set(session, outer);
+  if (known !== undefined) return outer;
+  const follow = (name: string, kind: Statement['kind']): void => {
+    const original = (propertyOf(session, name) as Method).bind(session);
+    Reflect.set(session, name, (...args: unknown[]) =>
+      outers.get(session)?.run({ kind }, async () => await original(...args)),
+    );
+  };
+  follow('commitTransaction', 'commit');
+  follow('abortTransaction', 'rollBack');
+  // After a failed commit, `withTransaction` starts again without an abort.
+  const start = (propertyOf(session, 'startTransaction') as Method).bind(session);
+  Reflect.set(session, 'startTransaction', (...args: unknown[]) => {
+    start(...args);
+    void outers.get(session)?.run({ kind: 'rollBack' }, () => Promise.resolve());
+  });
+  return outer;
+}
+
+/** Writes the inbox's record. `owner` is a client, or a connection of Mongoose. */
+async function transact(owner: object, work: (transaction: Transaction) => Promise<void>): Promise<boolean> {
+  const scope = currentScope();
+  const pool = poolOf(hasMethod(owner, 'getClient') ? (owner as { getClient(): unknown }).getClient() : owner);
+  const lease = pool === null ? undefined : scope?.borrow(pool)?.lease;
+  if (scope === null || lease === undefined) return false;
+  const write = ({ handle }: SessionConnection): Promise<void> => {
+    sessions.set(scope, handle);
+    return work(handle);
+  };
+  await lease.run({ kind: 'write' }, write).finally(() => lease.release(false));
+  return true;
+}

@@ -1,0 +1,117 @@
+import type { Statement } from './pool.js';
+
+type Dialect = 'postgresql' | 'mysql';
+
+/** Comments, strings and quoted names. */
+const quoted: Readonly<Record<Dialect, RegExp>> = {
+  postgresql:
+    /--[^\n]*|\/\*[^]*?\*\/|\be'[^'\\]*(?:(?:\\[^]|'')[^'\\]*)*'|'[^']*'|"[^"]*"|(\$(?:[a-z_]\w*)?\$)[^]*?\1/gi,
+  mysql: /(?:--\s|#)[^\n]*|\/\*[^]*?\*\/|'[^'\\]*(?:\\[^][^'\\]*)*'|"[^"\\]*(?:\\[^][^"\\]*)*"|`[^`]*`/g,
+};
+
+/** Statements that change data and can be part of a transaction. MySQL commits before most others. */
+const writes: Readonly<Record<Dialect, RegExp>> = {
+  postgresql:
+    /^(?:insert|update|delete|merge|truncate|lock|notify|copy|refresh|comment|execute|explain|analyze|(?:create|alter|drop)(?! (?:database|tablespace|system|subscription)\b| [^]*\bconcurrently\b))\b/,
+  mysql: /^(?:insert|update|delete|replace|load data|(?:create|drop) temporary)\b/,
+};
+
+const neutral =
+  /^(?:show|desc|describe|set|reset|release|declare|fetch|move|close|deallocate|do 0$|explain(?! [^]*\banaly[sz]e\b))/;
+
+/** Words before a parenthesis that leave a SELECT a read. Any other function may write. */
+const harmless = new RegExp(
+  '^(?:select|from|where|join|on|using|and|or|not|in|as|by|exists|any|all|some|values|distinct|union|case|when|then|else|having|over|filter|group|lateral' +
+    '|between|i?like|limit|offset|array|row|cast|count|sum|avg|min|max|coalesce|nullif|ifnull|if|greatest|least|lower|upper|length|concat|trim|round|abs' +
+    '|now|extract|date(?:_trunc)?|unnest|(?:array|string|jsonb?|bool)_\\w+|(?:row_)?to_jsonb?|row_number|version|current_setting|set_config|(?:var)?char|numeric|decimal)$',
+);
+
+/** Tells what a statement, or several in one string, means for a transaction. In doubt it is `apart`. */
+export function classify(text: string, values: unknown, dialect: Dialect): Statement {
+  const parts = text
+    .replace(quoted[dialect], (found) => blank(found, dialect))
+    .toLowerCase()
+    .split(';')
+    .map((part) => part.replace(/\s+/g, ' ').trim())
+    .filter((part) => part !== '')
+    .map((part) => classifyOne(part, dialect));
+  if (parts.length > 1 && parts.some(({ kind }) => !/^(?:read|write|apart)$/.test(kind))) return script;
+  const statement =
+    parts.find(({ kind }) => kind === 'apart') ?? parts.find(({ kind }) => kind === 'write') ?? parts[0];
+  if (statement === undefined) return { kind: 'read' };
+  if (dialect === 'mysql' || statement.kind === 'apart' || !/\blocal\b|set_config/i.test(text)) return statement;
+  const settings = localSettings(text, Array.isArray(values) ? values : []);
+  return settings === null ? { kind: 'apart', reason: 'setting' } : { ...statement, settings };
+}
+
+const script: Statement = { kind: 'apart', reason: 'statement', isScript: true };
+
+/** A quoted name stays a word, but no keyword. */
+function blank(found: string, dialect: Dialect): string {
+  if (found.startsWith(dialect === 'mysql' ? '`' : '"')) return ` _${found.replace(/\W/g, '')} `;
+  return /^[-/#]/.test(found) ? ' ' : " '' ";
+}
+
+function classifyOne(sql: string, dialect: Dialect): Statement {
+  const control = controlOf(sql);
+  if (control !== null) return control;
+  if (/^(?:un)?listen\b/.test(sql)) return { kind: 'apart', reason: 'session' };
+  if (/^kill\b|\bpg_cancel_backend ?\(/.test(sql)) return { kind: 'cancel' };
+  if (/\b(?:pg_(?:try_)?advisory_(?:un)?lock\w*|get_lock|release_(?:all_)?locks?) ?\(/.test(sql))
+    return { kind: 'apart', reason: 'lock' };
+  if (/^\(* ?(?:select|with|values|table)\b/.test(sql)) return classifyQuery(sql);
+  if (neutral.test(sql) && !/^set .*\bautocommit(?! ?= ?(?:1|on)\b)/.test(sql)) return { kind: 'read' };
+  if (!writes[dialect].test(sql)) return { kind: 'apart', reason: 'statement' };
+  return { kind: 'write', ...lockOf(/^(?:update|delete from|lock(?: table)?) (?:only )?(?:\w+ ?\. ?)?(\w+)/, sql) };
+}
+
+function controlOf(sql: string): Statement | null {
+  const begin =
+    /^(?:begin|start transaction)(?: work| transaction)?(?: ((?:isolation|read|with|deferrable|not deferrable)\b.*))?$/.exec(
+      sql,
+    );
+  if (begin !== null) return { kind: 'begin', modes: begin[1] ?? '' };
+  if (/^set session transaction\b/.test(sql)) return { kind: 'apart', reason: 'isolation' };
+  if (/^set transaction\b/.test(sql)) return { kind: 'level', modes: sql.slice('set transaction '.length) };
+  if (/^(?:commit|end)(?: work| transaction)?$/.test(sql)) return { kind: 'commit' };
+  if (/^(?:rollback|abort)(?: work| transaction)?$/.test(sql)) return { kind: 'rollBack' };
+  const [, rollback, name] =
+    /^(?:(rollback(?: work| transaction)? to(?: savepoint)?)|savepoint) _?(\w+)$/.exec(sql) ?? [];
+  if (name !== undefined) return { kind: rollback === undefined ? 'savepoint' : 'rollBackTo', name };
+  return /^(?:begin|start|commit|rollback|xa|prepare transaction)\b/.test(sql) ? script : null;
+}
+
+function classifyQuery(sql: string): Statement {
+  const lockingClause = /\bfor (?:no key update|update|key share|share)\b|\block in share mode\b/g;
+  const plain = sql.replace(lockingClause, '');
+  const calls = plain.match(/\w+(?= ?\()/g) ?? [];
+  const isWrite = /\b(?:insert|update|delete|merge|into)\b/.test(plain) || !calls.every((name) => harmless.test(name));
+  const kind = isWrite ? 'write' : 'read';
+  if (/\bpg_(?:try_)?advisory_xact_lock/.test(sql)) return { kind, locks: 'advisory lock', isLockingRead: true };
+  return plain === sql ? { kind } : { kind, isLockingRead: true, ...lockOf(/\bfrom (?:\w+ ?\. ?)?(\w+)/, sql) };
+}
+
+function lockOf(pattern: RegExp, sql: string): Pick<Statement, 'locks'> {
+  const table = pattern.exec(sql)?.[1];
+  return table === undefined ? {} : { locks: table.replace(/^_/, '') };
+}
+
+const settingsByKeyword: Readonly<Record<string, string>> = {
+  time: 'timezone',
+  schema: 'search_path',
+  session: 'session_authorization',
+  names: 'client_encoding',
+};
+
+/** Returns the names in `SET LOCAL` and `set_config(…, true)`, or null if one is computed. */
+function localSettings(text: string, values: readonly unknown[]): readonly string[] | null {
+  const code = text.replace(quoted.postgresql, (found) => (/^(?:'[\w.]+'|"[\w.]+")$/.test(found) ? found : ' '));
+  const names: unknown[] = [];
+  for (const [, name = ''] of Array.from(code.matchAll(/(?:^|;)\s*set\s+local\s+([\w."]+)/gi)))
+    names.push(settingsByKeyword[name.toLowerCase()] ?? name.replace(/"/g, '').toLowerCase());
+  const calls = /\bset_config\s*\(\s*(?:'([\w.]+)'|\$(\d+))?(?:::\w+)?(\s*,)?([^,()]*,\s*false\s*\))?/gi;
+  for (const [, literal, number, comma, isLasting] of Array.from(code.matchAll(calls)))
+    if (isLasting === undefined) names.push(comma === undefined ? null : (literal ?? values[Number(number) - 1]));
+  const known = names.filter((name): name is string => typeof name === 'string');
+  return known.length === names.length ? known : null;
+}

@@ -1,0 +1,217 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { removeEnlist } from '../../src/join/remove-enlist.js';
+import { temporaryProject } from '../project.js';
+import { outboxify } from './in-process.js';
+
+// test/services/example-apps.test.ts and release-node.test.ts run what set-up and update write.
+
+function project(packages, files) {
+  const dependencies = Object.fromEntries(
+    [...packages, 'kafkajs'].map((name) => name.split(/(?<=.)@/)).map(([name, version = '*']) => [name, version]),
+  );
+  const main = Object.keys(files)
+    .map((file) => `import './${path.basename(file, '.ts')}';\n`)
+    .join('');
+  const cwd = temporaryProject({
+    'package.json': JSON.stringify({ name: 'orders', dependencies }),
+    'tsconfig.json': '{ "compilerOptions": { "target": "ES2022" } }',
+    'src/main.ts': main,
+    ...files,
+  });
+  const run = async (...args) => JSON.parse((await outboxify([...args, '--format', 'json'], { cwd })).stdout);
+  const tool =
+    packages.includes('mongoose') || packages.includes('mongodb')
+      ? []
+      : ['--tool', 'sql', '--database', packages.includes('mysql2') ? 'mysql' : 'postgresql'];
+  return {
+    run,
+    setUp: (...more) => run('migration', 'outbox', ...tool, '--write', ...more),
+    read: (file) => readFileSync(path.join(cwd, file), 'utf8'),
+    edit: (file, from, to) =>
+      writeFileSync(path.join(cwd, file), readFileSync(path.join(cwd, file), 'utf8').replace(from, to)),
+  };
+}
+
+const pool = "import { Pool } from 'pg';\nexport const pool = new Pool();\n";
+const handler = `import { Kafka } from 'kafkajs';
+import { pool } from './db';
+const producer = new Kafka({ brokers: [] }).producer();
+export async function place(id: string) {
+  await pool.query('INSERT INTO orders VALUES ($1)', [id]);
+  await producer.send({ topic: 'orders', messages: [{ value: JSON.stringify({ id }) }] });
+}
+`;
+const nest = (name, from, rest = '') =>
+  `import { Module } from '@nestjs/common';\nimport { ${name} } from '${from}';\n@Module({\n  imports: [${name}.forRoot({})],\n${rest}})\nexport class AppModule {}\n`;
+
+describe('the first set-up', () => {
+  it.each([
+    [
+      ['kysely', 'pg'],
+      "import * as pg from 'pg';\nimport { Kysely, PostgresDialect } from 'kysely';\nexport const db = new Kysely({ dialect: new PostgresDialect({ pool: new pg.Pool({}) }) });",
+      'pool: joinPool(new pg.Pool({}))',
+    ],
+    [
+      ['drizzle-orm', 'pg'],
+      "import { drizzle } from 'drizzle-orm/node-postgres';\nexport const db = drizzle(process.env.URL);",
+      'joinPool(drizzle(process.env.URL));',
+    ],
+    [
+      ['mysql2'],
+      "import mysql from 'mysql2/promise';\nexport const db = mysql.createPool({});",
+      'joinPool(mysql.createPool({}));',
+    ],
+    [
+      ['mongodb'],
+      "import { MongoClient } from 'mongodb';\nexport const db = (await MongoClient.connect('x')).db();",
+      "(joinPool(await MongoClient.connect('x'))).db()",
+    ],
+    [
+      ['mongodb'],
+      "import { MongoClient } from 'mongodb';\nexport const client = await new MongoClient('x').connect();",
+      "await joinPool(new MongoClient('x')).connect()",
+    ],
+    [
+      ['mongoose'],
+      "import mongoose from 'mongoose';\nawait mongoose.connect('x');",
+      "await joinPool(mongoose).connect('x')",
+    ],
+    [
+      ['@mikro-orm/core@^6.4.0', '@mikro-orm/postgresql'],
+      "import { MikroORM } from '@mikro-orm/postgresql';\nexport const orm = await MikroORM.init({});",
+      'joinPool(await MikroORM.init({}));',
+    ],
+    [
+      ['sequelize', 'pg'],
+      "import { Sequelize } from 'sequelize';\nexport let db;\nif (process.env.URL) db = new Sequelize(process.env.URL);\nelse db = new Sequelize({});",
+      'joinPool(new Sequelize(process.env.URL));\nelse db = joinPool(new Sequelize({}));',
+    ],
+    [
+      ['@prisma/client', 'pg'],
+      "import { PrismaClient } from '@prisma/client';\n@Injectable()\nexport class Db extends PrismaClient {}",
+      '  constructor() {\n    super();\n    joinPool(this);\n  }\n}',
+    ],
+    [
+      ['@prisma/client', 'pg'],
+      "import { PrismaClient } from '@prisma/client';\nexport class Db extends PrismaClient {\n  constructor() {\n    super({ log: [] });\n  }\n}",
+      'super({ log: [] });\n    joinPool(this);',
+    ],
+    [
+      ['typeorm', '@nestjs/typeorm', 'pg'],
+      nest('TypeOrmModule', '@nestjs/typeorm', '  providers: [Orders],\n'),
+      "providers: [Orders, { provide: 'OUTBOX_POOL', inject: [getDataSourceToken()], useFactory: joinPool }]",
+    ],
+    [
+      ['mongoose', '@nestjs/mongoose'],
+      nest('MongooseModule', '@nestjs/mongoose'),
+      "\n  providers: [{ provide: 'OUTBOX_POOL', inject: [getConnectionToken()], useFactory: joinPool }],\n})",
+    ],
+  ])('joins the pool of %j: %#', async (packages, source, joined) => {
+    const { setUp, read } = project(packages, { 'src/db.ts': `${source}\n` });
+    expect(await setUp()).toMatchObject({ outcome: 'written' });
+    expect(read('src/db.ts')).toContain(joined);
+    expect(read('src/db.ts')).toContain("import { joinPool } from './outbox/join';");
+  });
+
+  it.each([
+    ['two pools', `${pool}export const reports = new Pool({ database: 'reports' });\n`, 'it makes several pools'],
+    [
+      'a factory that runs twice',
+      "import { Pool } from 'pg';\nconst open = (database) => new Pool({ database });\nexport const pool = open('a'), other = open('b');\n",
+      'it makes several pools',
+    ],
+    [
+      'a pool from elsewhere',
+      "import type { Pool } from 'pg';\nexport const pool: Pool = globalThis.pool;\n",
+      'was not found',
+    ],
+  ])('leaves %s alone, and says so', async (_, source, why) => {
+    const { setUp, read } = project(['pg'], { 'src/db.ts': source });
+    expect((await setUp()).reasons).toContainEqual({ code: 'pool-not-joined', message: expect.stringContaining(why) });
+    expect(read('src/db.ts')).toBe(source);
+  });
+
+  it('leaves JavaScript that the compiler does not see alone', async () => {
+    const files = {
+      'db.js': "const { Pool } = require('pg');\nexports.pool = new Pool();\n",
+      'src/orders.ts': "import '../db';\n",
+    };
+    const { setUp, read } = project(['pg'], files);
+    expect((await setUp()).reasons).toContainEqual({
+      code: 'pool-not-joined',
+      message: expect.stringContaining('cannot import TypeScript'),
+    });
+    expect(read('db.js')).toBe(files['db.js']);
+  });
+
+  it('keeps a chosen form in the configuration, and does not join for the explicit one', async () => {
+    const [captured, explicit] = [1, 2].map(() => project(['pg'], { 'src/db.ts': pool, 'src/orders.ts': handler }));
+    await captured.run('init');
+    await Promise.all([captured.setUp(), explicit.setUp('--form', 'explicit')]);
+    expect([captured, explicit].map(({ read }) => JSON.parse(read('outboxify.json')).services[0].form)).toEqual([
+      undefined,
+      'explicit',
+    ]);
+    expect(explicit.read('src/db.ts')).toBe(pool);
+    expect((await explicit.run('rewrite', 'place', '--to', 'dual-publish')).notes).toContainEqual(
+      expect.stringContaining('This is the captured form, unlike the rest'),
+    );
+  });
+});
+
+describe('a service whose pool is not joined', () => {
+  const rulesOf = async ({ run }) => (await run('check')).problems.map(({ rule }) => rule);
+
+  it('is named by check and by update, until update --join has taken the calls of enlist out', async () => {
+    const service = project(['pg'], {
+      'src/db.ts': `${pool}export const reports = new Pool({ database: 'reports' });\n`,
+      'src/orders.ts': handler,
+    });
+    await service.setUp();
+    await service.run('rewrite', 'place', '--to', 'dual-publish', '--answer', 'database:orders:pool=yes', '--write');
+    expect(await rulesOf(service)).toEqual(['pool-not-joined']);
+    expect((await service.run('update')).reasons).toMatchObject([{ code: 'pool-not-joined' }]);
+
+    expect((await service.run('update', '--join', '--write')).reasons).toMatchObject([{ code: 'pool-not-joined' }]);
+    expect(service.read('src/orders.ts')).toContain('enlist(pool)');
+    service.edit(
+      'src/db.ts',
+      'export const pool = new Pool()',
+      "import { joinPool } from './outbox/join';\nexport const pool = joinPool(new Pool())",
+    );
+    expect((await service.run('update', '--join', '--write')).reasons).toMatchObject([{ code: 'pool-joined' }]);
+    expect(service.read('src/orders.ts')).not.toContain('enlist');
+    expect(await rulesOf(service)).toEqual([]);
+    expect(await service.run('update', '--join', '--write')).toMatchObject({ outcome: 'nothing-to-do', reasons: [] });
+  });
+
+  it('has legacy handlers again once the call is taken out', async () => {
+    const service = project(['pg'], { 'src/db.ts': pool, 'src/orders.ts': handler });
+    await service.setUp();
+    await service.run('rewrite', 'place', '--to', 'dual-publish', '--write');
+    await service.run('check', '--update-baseline');
+    service.edit('src/db.ts', 'joinPool(new Pool());', 'new Pool(); // joinPool(pool)');
+    expect((await rulesOf(service)).sort()).toEqual(['pool-not-joined', 'stage-regression']);
+  });
+});
+
+it.each([
+  [
+    "import { enlist } from './outbox/enlist';\r\nawait enlist(this.orders).save(await enlist(a ?? b).find());\r\n",
+    'await this.orders.save(await (a ?? b).find());\r\n',
+  ],
+  [
+    "const { enlist } = require('./outbox/enlist');\nenlist(db)('orders'); enlist(new Item).save(); team.enlist(1);\n",
+    "db('orders'); (new Item).save(); team.enlist(1);\n",
+  ],
+  ["import './outbox/enlist';\nimport './outbox/capture';\n", "import './outbox/capture';\n"],
+  [
+    "import { enlist } from './outbox/enlist';\nenlist(a?.b).c(); all.map(enlist);\n",
+    "import { enlist } from './outbox/enlist';\n(a?.b).c(); all.map(enlist);\n",
+  ],
+  ["import { enlist } from './army';\nenlist(recruit);\n", "import { enlist } from './army';\nenlist(recruit);\n"],
+])('takes enlist out of %j', (before, after) => {
+  expect(removeEnlist('src/orders.ts', before)).toBe(after);
+});

@@ -1,0 +1,121 @@
+import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { describe, expect, it, vi } from 'vitest';
+import type { Kit } from './inbox-table.js';
+
+const failure = new Error('no stock');
+const ignore = () => undefined;
+const nothing = { items: [], stored: [], sent: [] };
+
+/** Returns the sum of the series of a counter that have a reason. */
+export function countOf({ scopeMetrics }, name: 'early_commits' | 'unstored_messages', reason = '') {
+  const lines = scopeMetrics().split('\n');
+  const own = lines.filter((line) => line.startsWith(`outbox_${name}_total`) && line.includes(`reason="${reason}`));
+  return own.reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);
+}
+
+/** What only a joined pool does, for every ORM. */
+export function describeJoin(kit: () => Kit, hasSavepoints: boolean) {
+  const callersTransaction = (work) => (kit().queries.inSession ?? kit().queries.transaction ?? byHand)(work);
+  const byHand = async (work) => {
+    const { insert, commit, rollBack } = await kit().queries.begin();
+    await work(insert).then(commit, (error) => rollBack().then(() => Promise.reject(error)));
+  };
+
+  describe('a joined pool', () => {
+    it("stores in the caller's transaction, and sends after that has committed", async () => {
+      const { scope, add, state } = kit();
+      const placing = (id, after) =>
+        callersTransaction(async (insert) => {
+          await scope(() => add(id, insert));
+          expect(await state()).toEqual(nothing);
+          await after();
+        });
+      await expect(placing('x', () => Promise.reject(failure))).rejects.toBe(failure);
+      await placing('a', ignore);
+      expect(await state()).toEqual({ items: ['a'], stored: ['a'], sent: ['a'] });
+    });
+
+    it('keeps the messages of a scope whose caller catches its error and commits', async () => {
+      const { scope, add, state } = kit();
+      await callersTransaction((insert) =>
+        scope(() => add('a', insert).then(() => Promise.reject(failure))).catch(ignore),
+      );
+      expect(await state()).toEqual({ items: ['a'], stored: ['a'], sent: ['a'] });
+    });
+
+    it('rolls back a parallel write that is still on its way to the pool when the work fails', async () => {
+      const { scope, add, state } = kit();
+      let late;
+      await expect(scope(() => Promise.all([(late = add('x')), Promise.reject(failure)]))).rejects.toBe(failure);
+      await late.catch(ignore);
+      expect(await state()).toEqual(nothing);
+    });
+
+    it('sends the messages of work that has not written at either stage, and counts them', async () => {
+      const { scope, publish, queries, state, runtime } = kit();
+      const before = countOf(runtime, 'unstored_messages', 'no-write');
+      await scope(async () => [await queries.count(), publish('a')], { stage: 'outbox-only' });
+      expect(await state()).toEqual({ ...nothing, sent: ['a'] });
+      expect(countOf(runtime, 'unstored_messages', 'no-write')).toBe(before + 1);
+    });
+
+    it('commits early when it waits for work outside it that needs its connection or row', async () => {
+      const { scope, add, queries, state, runtime, sent, database } = kit();
+      const warn = vi.spyOn(console, 'warn').mockImplementation(ignore);
+      const before = countOf(runtime, 'early_commits', 'idle');
+      const work = async () => {
+        await add('a');
+        // MongoDB's driver would need its one connection for the commit, too.
+        if (database.engine === 'mongodb') await vi.waitUntil(async () => (await database.rows('items')).length > 1);
+        else await runtime.outside(() => Promise.resolve(queries.insert('a'))).catch(ignore);
+        await add('b');
+      };
+      await scope(work, { idleMs: 30 });
+      expect(await state()).toEqual({ items: ['a', 'b'], stored: ['a'], sent: ['a', 'b'] });
+      expect(sent).toEqual(['a', 'b']);
+      expect(countOf(runtime, 'early_commits', 'idle')).toBe(before + 1);
+      expect(warn).toHaveBeenCalledWith(expect.stringContaining("'item.added' committed early"));
+    });
+
+    it('records a delivery that has committed early only when the rest of its work succeeds', async () => {
+      const { queries, runtime, database } = kit();
+      vi.spyOn(console, 'warn').mockImplementation(ignore);
+      const options = {
+        consumer: 'billing',
+        message: { eventId: randomUUID() },
+        database: () => queries.roots[0],
+        idleMs: 10,
+      };
+      const deliver = (id, last) =>
+        runtime.withInbox(options, async () => {
+          await queries.insert(id);
+          await vi.waitUntil(async () => (await database.rows('items')).some((item) => item.id === id), {
+            interval: 10,
+          });
+          await last();
+        });
+      await expect(deliver('a', () => Promise.reject(failure))).rejects.toBe(failure);
+      expect(await database.rows('inbox')).toEqual([]);
+      await deliver('b', ignore);
+      await deliver('x', ignore);
+      expect((await kit().state()).items).toEqual(['a', 'b']);
+    });
+
+    it.runIf(hasSavepoints)('waits for a transaction that the work has not awaited', async ({ skip }) => {
+      const { scope, add, queries, state } = kit();
+      if (queries.transaction === undefined) return skip();
+      await scope(async () => {
+        await add('a');
+        await new Promise((started) => {
+          void queries.transaction(async (insert) => {
+            started(await insert('b'));
+            await sleep(20);
+            await add('c', insert);
+          });
+        });
+      });
+      expect(await state()).toEqual({ items: ['a', 'b', 'c'], stored: ['a', 'c'], sent: ['a', 'c'] });
+    });
+  });
+}

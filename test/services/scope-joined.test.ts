@@ -1,0 +1,31 @@
+import { drizzle } from '../drivers/stacks/drizzle.js';
+import { knex } from '../drivers/stacks/knex.js';
+import { kysely } from '../drivers/stacks/kysely.js';
+import { mikroOrm } from '../drivers/stacks/mikro-orm.js';
+import { mongodb } from '../drivers/stacks/mongodb.js';
+import { mongoose } from '../drivers/stacks/mongoose.js';
+import { mysql2 } from '../drivers/stacks/mysql2.js';
+import { objection } from '../drivers/stacks/objection.js';
+import { pg } from '../drivers/stacks/pg.js';
+import { prisma } from '../drivers/stacks/prisma.js';
+import { sequelize } from '../drivers/stacks/sequelize.js';
+import { typeorm } from '../drivers/stacks/typeorm.js';
+import { describeDriver } from '../drivers/table.js';
+import { service } from './service.js';
+
+const [postgres, mysql, mariadb, mongo, client] = await Promise.all([
+  service('postgres'),
+  service('mysql'),
+  service('mariadb'),
+  service('mongodb'),
+  service('prisma'),
+]);
+const prismas = client.available ? [prisma(client.url)] : [];
+const everywhere = [typeorm(), knex, sequelize, drizzle(), kysely(), ...prismas];
+const onPostgres = [pg, objection, typeorm('typeorm-1'), mikroOrm(5), mikroOrm(6), drizzle(true), kysely(true)];
+
+for (const stack of [...everywhere, ...onPostgres]) describeDriver(stack, 'postgresql', postgres, 'joinPool');
+for (const stack of [...everywhere, mysql2]) describeDriver(stack, 'mariadb', mariadb, 'joinPool');
+for (const stack of [mysql2, ...prismas]) describeDriver(stack, 'mysql', mysql, 'joinPool');
+for (const stack of [mongodb(6), mongodb(7), mongoose(8), mongoose(9)])
+  describeDriver(stack, 'mongodb', mongo, 'joinPool');
