@@ -1,0 +1,142 @@
+// What a scope and a joined pool cost, as ratios in one run, and whether memory grows. See "Scopes" in docs/performance.md.
+//   npm run build && node bench/scope.mjs [--stacks pg,knex,mysql2] [--rounds 40] [--scopes 100000]
+// It starts its own PostgreSQL and MariaDB. Exits with 1 if a ratio or the growth is above its limit.
+import { fork } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { rmSync } from 'node:fs';
+import { register } from 'node:module';
+import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
+import { refuse, startKeeper } from './oracle-kit.mjs';
+
+register('./test-hooks.mjs', import.meta.url);
+const limits = { scope: 1.25, pool: 1.03, growthMb: 2 };
+const callsPerTurn = 100;
+const insert = { postgresql: 'INSERT INTO items (id) VALUES ($1)', mariadb: 'INSERT INTO items (id) VALUES (?)' };
+
+/** `write` takes a pool or a transaction. `transact` is the hand-written transaction. */
+const stacks = {
+  pg: {
+    engine: 'postgresql',
+    open: (load, url) => new (load('pg').Pool)({ connectionString: url }),
+    write: (db) => db.query(insert.postgresql, [randomUUID()]),
+    read: (db) => db.query("SELECT amount FROM items WHERE id = 'seed'"),
+    async transact(db, work) {
+      const client = await db.connect();
+      await client.query('BEGIN');
+      await work(client);
+      await client.query('COMMIT');
+      client.release();
+    },
+    close: (db) => db.end(),
+  },
+  knex: {
+    engine: 'postgresql',
+    open: (load, url) => load('knex')({ client: 'pg', connection: url }),
+    write: (db) => db('items').insert({ id: randomUUID() }),
+    read: (db) => db('items').where({ id: 'seed' }),
+    transact: (db, work) => db.transaction(work),
+    close: (db) => db.destroy(),
+  },
+  mysql2: {
+    engine: 'mariadb',
+    open: (load, url) => load('mysql2/promise').createPool(url),
+    write: (db) => db.query(insert.mariadb, [randomUUID()]),
+    read: (db) => db.query("SELECT amount FROM items WHERE id = 'seed'"),
+    async transact(db, work) {
+      const connection = await db.getConnection();
+      await connection.beginTransaction();
+      await work(connection);
+      await connection.commit();
+      connection.release();
+    },
+    close: (db) => db.end(),
+  },
+};
+
+const options = { stacks: Object.keys(stacks).join(), rounds: '40', scopes: '100000' };
+const { values } = parseArgs({ options: Object.fromEntries(Object.entries(options).map(([name, value]) => [name, { type: 'string', default: value }])) });
+if (process.send === undefined) await main();
+else process.send(await measure((await once(process, 'message'))[0]), () => process.exit());
+
+async function main() {
+  const names = values.stacks.split(',');
+  if (!names.every((name) => name in stacks)) refuse(`--stacks is '${values.stacks}'. Choose from ${options.stacks}.`);
+  for (const name of ['rounds', 'scopes']) if (!/^[1-9]\d*$/.test(values[name])) refuse(`--${name} is '${values[name]}'. Give a positive whole number.`);
+  const ask = await startKeeper();
+  let isWithinLimits = true;
+  for (const [at, name] of names.entries()) {
+    const url = await ask(stacks[name].engine === 'postgresql' ? 'postgres' : 'mariadb');
+    const child = fork(fileURLToPath(import.meta.url), process.argv.slice(2), { execArgv: ['--expose-gc'] });
+    child.on('exit', (code) => code !== 0 && process.exit(2));
+    child.send({ name, url, hasMemoryRun: at === 0 });
+    const [{ byHandMs, scope, dualPublish, pool, heapsMb }] = await once(child, 'message');
+    console.log(`${name}: by hand ${byHandMs.toFixed(2)} ms; scope ${scope.toFixed(2)} times that, at dual-publish ${dualPublish.toFixed(2)}; joined pool ${pool.toFixed(3)} times a plain one`);
+    if (heapsMb.length > 0) console.log(`  heap after each tenth of ${values.scopes} scopes: ${heapsMb.map((each) => each.toFixed(1)).join(', ')} MB`);
+    isWithinLimits &&= scope <= limits.scope && pool <= limits.pool && !(heapsMb.at(-1) - heapsMb[0] > limits.growthMb);
+  }
+  process.exit(isWithinLimits ? 0 : 1);
+}
+
+async function measure({ name, url, hasMemoryRun }) {
+  const { joined, placeRuntime } = await import('../test/drivers/runtime.ts');
+  const { createDatabase } = await import('../test/drivers/server.ts');
+  const { engine, open, write, read, transact, close } = stacks[name];
+  const runtime = joined(placeRuntime(name, engine));
+  const database = await createDatabase(engine, url);
+  const [plain, db] = [open(runtime.load, database.url), runtime.join(open(runtime.load, database.url))];
+  const { insertRows } = runtime.load('./rows.js');
+  const message = (id) => ({ id, payload: JSON.stringify({ eventId: id }), delivery: { destination: 'items', encoding: 'json' } });
+  const bus = { transport: 'bench', read: ({ args }, newId) => ({ messages: [message(newId())], args, result: undefined }) };
+  const events = [{ type: 'item.added', transport: 'bench', destinations: ['items'] }];
+  // A rewrite gives a scope on MariaDB this level.
+  const level = engine === 'mariadb' ? { isolation: 'read-committed' } : {};
+  const scopeAt = (stage) => () =>
+    runtime.withOutbox({ ...level, stage, events }, async () => {
+      await write(db);
+      runtime.capture(bus, { send: () => undefined }).send();
+    });
+  const byHand = () =>
+    transact(plain, async (transaction) => {
+      await write(transaction);
+      const { id, payload, delivery } = message(randomUUID());
+      await insertRows(transaction, [{ id, aggregateType: 'item', aggregateId: id, type: 'item.added', payload, delivery: JSON.stringify(delivery) }]);
+    });
+  const compare = (calls) => timeInTurns(calls, runtime.flushSendNotes);
+  await database.reset();
+  // One scope turns AsyncLocalStorage on. The pools are compared while each still has one connection.
+  await scopeAt('outbox-only')();
+  const [, pool] = await compare([() => read(plain), () => read(db)]);
+  const [byHandMs, scope, dualPublish] = await compare([byHand, scopeAt('outbox-only'), scopeAt('dual-publish')]);
+  const heapsMb = [];
+  for (let part = 0; hasMemoryRun && part < 10; part += 1) {
+    let left = Number(values.scopes) / 10;
+    await Promise.all(Array.from({ length: 8 }, async () => {
+      while ((left -= 1) >= 0) await scopeAt('dual-publish')();
+    }));
+    await runtime.flushSendNotes();
+    globalThis.gc();
+    heapsMb.push(process.memoryUsage().heapUsed / 2 ** 20);
+  }
+  await Promise.all([close(plain), close(db)]);
+  await database.drop();
+  rmSync(runtime.folder, { recursive: true });
+  return { byHandMs, scope, dualPublish, pool, heapsMb };
+}
+
+/** Lets the calls take turns, so that all meet the same noise. Returns the median time of the first, and the median ratio of each other to it. */
+async function timeInTurns(calls, settle) {
+  const rounds = [];
+  for (let round = -10; round < Number(values.rounds); round += 1) {
+    const times = [];
+    for (const at of round % 2 === 0 ? calls.keys() : [...calls.keys()].reverse()) {
+      const start = performance.now();
+      for (let call = 0; call < callsPerTurn; call += 1) await calls[at]();
+      await settle();
+      times[at] = (performance.now() - start) / callsPerTurn;
+    }
+    if (round >= 0) rounds.push(times.map((time, at) => (at === 0 ? time : time / times[0])));
+  }
+  return calls.map((_, at) => rounds.map((each) => each[at]).sort((a, b) => a - b)[Math.floor(rounds.length / 2)]);
+}
