@@ -49,7 +49,7 @@ export function findHazards(code: Code, steps: readonly Step[], isOpenAtStart: b
   const { database } = code.context.service;
   const all = steps
     .filter(isQuery)
-    .flatMap((step) => (isWrite(step) || step.action === 'read' ? (rowChangeOf(code, step) ?? []) : []));
+    .flatMap((step) => (step.action === 'read' || isWrite(step) ? (rowChangeOf(code, step) ?? []) : []));
   const changes = database === 'mongodb' ? [] : all;
   const findPair: FindPair = (test) => {
     for (const [at, first] of changes.entries()) {
