@@ -44,8 +44,7 @@ export async function withJoin(context: CommandContext, given: ServiceConfig, pl
     obstacle === null
       ? await removeEnlistCalls({ ...context, workspace: withChanges(workspace, joined) }, service)
       : [];
-  const byHand = `${obstacle ?? ''}. Pass the pool of the outbox's database to 'joinPool' of '${service.outbox}/join' where it is made, and run '${joinCommand(service)}' again.`;
-  const isChanged = changes.length + removals.length > 0;
+  const done = changes.length + removals.length > 0 ? [{ code: 'pool-joined', message: WHAT_CHANGES }] : [];
   return {
     changes: chain(chain(plan.changes, joined), removals),
     generated: {
@@ -56,20 +55,16 @@ export async function withJoin(context: CommandContext, given: ServiceConfig, pl
           .concat([...plan.generated.files]),
       ),
     },
-    reasons: [
-      ...plan.reasons,
-      ...(obstacle !== null
-        ? [
-            notJoined(
-              service,
-              byHand.replace(/^./, (first) => first.toUpperCase()),
-            ),
-          ]
-        : isChanged
-          ? [{ code: 'pool-joined', message: WHAT_CHANGES }]
-          : []),
-    ],
+    reasons: [...plan.reasons, ...(obstacle === null ? done : [toJoinByHand(service, obstacle)])],
   };
+}
+
+function toJoinByHand(service: ServiceConfig, obstacle: string): Reason {
+  const why = obstacle.replace(/^./, (first) => first.toUpperCase());
+  return notJoined(
+    service,
+    `${why}. Pass the pool of the outbox's database to 'joinPool' of '${service.outbox}/join' where it is made, and run '${joinCommand(service)}' again.`,
+  );
 }
 
 function notJoined({ name }: ServiceConfig, why: string): Reason {

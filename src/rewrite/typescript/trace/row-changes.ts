@@ -2,6 +2,7 @@
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
+import { toTableKey } from '../../engine/shared-transaction.js';
 import type { Code } from './code.js';
 import { methodOf } from './external-calls.js';
 import { endsOf, keyOf } from './origins.js';
@@ -170,12 +171,5 @@ function isModuleName(node: ts.Expression): boolean {
 
 function normalize(text: string): string {
   const words = text.replace(/\.(?:\$?query|createQueryBuilder|where)\([^]*/, '').match(/[A-Za-z]\w*/g) ?? [];
-  return singular((words.at(-1) ?? '').replace(/(?<=.)(?:Repository|Repo|Model|Entity|Table)$/, ''));
-}
-
-function singular(name: string): string {
-  return name
-    .toLowerCase()
-    .replaceAll('_', '')
-    .replace(/(?<=..)(?:ies|es|s|y|e)$/, '');
+  return toTableKey((words.at(-1) ?? '').replace(/(?<=.)(?:Repository|Repo|Model|Entity|Table)$/, ''));
 }
