@@ -204,13 +204,25 @@ function findBlindCheck(code: Code, steps: readonly Step[], changes: readonly Ro
     const isCheck = (read: QueryStep): boolean => {
       const text = textOf(code, read);
       const seesOthers = AGGREGATE.test(text) || (kind === 'insert' && (!BY_ID.test(text) || NEGATION.test(text)));
-      return seesOthers && tablesReadBy(code, read).includes(table) && isNewlyJoined(steps, step, read);
+      const isOfTable = tablesReadBy(code, read).includes(table);
+      return seesOthers && isOfTable && isNewlyJoined(steps, step, read) && !followsFailureOf(step, read);
     };
     const later = steps.slice(steps.indexOf(step) + 1).filter(isQuery);
     const check = later.find((each) => each.action === 'read' && isCheck(each));
     if (check !== undefined) return toVisibilityQuestion(describe(step.node), describe(check.node));
   }
   return null;
+}
+
+/** Whether a read is in the `catch` of a `try` that holds nothing but the write, so that it runs only without that write. */
+function followsFailureOf(write: QueryStep, read: QueryStep): boolean {
+  const isOwnTry = (node: ts.Node): boolean =>
+    ts.isTryStatement(node) &&
+    node.tryBlock.statements.length === 1 &&
+    node.tryBlock.statements.every(ts.isExpressionStatement) &&
+    isInside(write.node, node.tryBlock) &&
+    isInside(read.node, node.catchClause);
+  return write.frame === read.frame && !sharesLoop(write, read) && ancestorsOf(write).some(isOwnTry);
 }
 
 const DATABASE_TIME =
