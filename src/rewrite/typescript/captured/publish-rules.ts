@@ -2,6 +2,7 @@ import { isSameSpan, isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isAsync, isFunctionNode, isStatementList } from '../../../editing/ast.js';
 import { callBusRewriter } from '../stacks/buses.js';
+import { checkAnnouncedFailure } from '../rules/catch-rules.js';
 import { modeOf } from '../rules/effect-rules.js';
 import { flowOf, type Flow } from '../trace/flow.js';
 import { handlerQuestionId, type SendMode } from '../rules/plan-state.js';
@@ -10,7 +11,6 @@ import {
   ancestorsOf,
   describe,
   isBeforeThrow,
-  isInFailurePath,
   isPublish,
   isQuery,
   isUnder,
@@ -106,18 +106,15 @@ function flowOfSend(step: PublishStep, block: SendBlock | null): Flow {
   return { ...flow, reader: above?.reader ?? null };
 }
 
-function checkPublish({ verdict, steps }: ScopeState, step: PublishStep, flow: Flow, block: SendBlock | null): void {
+function checkPublish(state: ScopeState, step: PublishStep, flow: Flow, block: SendBlock | null): void {
+  const { verdict, steps } = state;
   const { call, client, bus } = step;
   if (flow.reader !== null)
     verdict.refuse(
       'publish-result-used',
       `The code reads the result of ${describe(flow.reader.node)}, and the broker answers only after the commit. Stop using the result.`,
     );
-  if (isInFailurePath(step) || levelsOf(step).some(isBeforeThrow))
-    verdict.refuse(
-      'publish-in-catch',
-      `${describe(call)} announces a failure, and a rollback would discard it. Publish it after the transaction, in a 'catch' around the write and the other publishes.`,
-    );
+  checkAnnouncedFailure(state, step);
   if (
     call.arguments.some(isFunctionNode) ||
     findIn(client, ts.isOptionalChain) !== undefined ||

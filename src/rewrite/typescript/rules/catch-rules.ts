@@ -2,7 +2,17 @@ import { ts } from '../../../core/typescript.js';
 import { findIn, isInTry } from '../../../editing/ast.js';
 import { flowOf } from '../trace/flow.js';
 import { handlerQuestionId, type PlanState } from './plan-state.js';
-import { describe, isPublish, isWrite, type Level, type Step } from '../trace/trace.js';
+import {
+  describe,
+  isBeforeThrow,
+  isInFailurePath,
+  isPublish,
+  isWrite,
+  levelsOf,
+  type Level,
+  type PublishStep,
+  type Step,
+} from '../trace/trace.js';
 import { isTail } from '../trace/uses.js';
 import { isLogging } from '../trace/external-calls.js';
 
@@ -45,6 +55,15 @@ export function checkCatches(state: PlanState): string | null {
     ],
   );
   return null;
+}
+
+/** Refuses a publish that tells of a failure. */
+export function checkAnnouncedFailure({ verdict }: PlanState, step: PublishStep): void {
+  if (isInFailurePath(step) || levelsOf(step).some(isBeforeThrow))
+    verdict.refuse(
+      'publish-in-catch',
+      `${describe(step.call)} announces a failure, and a rollback would discard it. Publish it after the transaction, in a 'catch' around the write and the other publishes.`,
+    );
 }
 
 function catchesOf(step: Step, isPromise: boolean): readonly (Level & { readonly node: ts.TryStatement })[] {
