@@ -55,6 +55,17 @@ describe('relayGate', () => {
     expect(relayGate([route], [other])).toEqual([]);
   });
 
+  it('names the route that blocks it, and a destination that can be narrowed', () => {
+    const captured = { file: 'outbox/routes/ship.ts', destinations: ['*'] };
+    const anywhere: RouteEntry = { type: 'ship', transport: 'bullmq', destination: null, address: null, captured };
+    const [wide] = relayGate([placed, anywhere], [subscriber('invoices')]);
+    expect(wide?.message).toContain("matches the route 'ship' (outbox/routes/ship.ts, which allows '*')");
+    expect(wide?.message).toContain("narrow 'destinations'");
+    const [exact] = relayGate([placed], [subscriber('order.placed')]);
+    expect(exact?.message).toContain("matches the route 'order.placed' (routes.ts)");
+    expect(exact?.message).not.toContain('narrow');
+  });
+
   it('stops without routes, and at one that is not resolved', () => {
     expect(relayGate([], [])).toMatchObject([{ code: 'no-routes' }]);
     expect(

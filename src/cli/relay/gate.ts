@@ -31,30 +31,51 @@ export function relayGate(
         message: `The route of '${route.type}' is not resolved: enter the destination of the legacy publish in routes.ts.`,
       };
     });
-  const unguarded = subscribers.filter(
-    (subscriber) => !bearsCopies(subscriber) && routes.some((route) => isSubscribed(subscriber, route)),
-  );
+  const unguarded = subscribers.flatMap((subscriber) => {
+    const matching = bearsCopies(subscriber) ? [] : routes.filter((route) => isSubscribed(subscriber, route));
+    return matching.length === 0 ? [] : [withoutInbox(subscriber, subscribers, matching)];
+  });
   const idless = missingIds.filter(
     ({ isStored, subscriber }) => isStored && routes.some((route) => isSubscribed(subscriber, route)),
   );
-  return [
-    ...unresolved,
-    ...unguarded.map((subscriber) => withoutInbox(subscriber, subscribers, 'routes.ts')),
-    ...idless.map(toMissingIdReason),
-  ];
+  return [...unresolved, ...unguarded, ...idless.map(toMissingIdReason)];
 }
 
-/** `whitelist` is what the message calls the list of the relay's events. */
-export function withoutInbox(subscriber: Subscriber, all: readonly Subscriber[], whitelist: string): Reason {
+/** `whitelist` is the routes that the subscriber may get, or what the message calls the list of the relay's events. */
+export function withoutInbox(
+  subscriber: Subscriber,
+  all: readonly Subscriber[],
+  whitelist: string | readonly RouteEntry[],
+): Reason {
+  const events = typeof whitelist === 'string' ? `an event in ${whitelist}` : describeRoutes(whitelist);
+  const canNarrow = typeof whitelist !== 'string' && subscriber.destination !== null && whitelist.every(hasWildcard);
+  const narrow = canNarrow
+    ? ` If no such message goes to '${subscriber.destination}', narrow 'destinations' of the route instead.`
+    : '';
   const what =
     subscriber.destination === null
       ? 'and the code does not show what it subscribes to'
-      : `and subscribes to '${subscriber.destination}', which matches an event in ${whitelist}`;
+      : `and subscribes to '${subscriber.destination}', which matches ${events}`;
   const [beside] = /^\.\.(?:\/\.\.)*/.exec(subscriber.file) ?? [];
   return {
     code: 'subscriber-without-inbox',
-    message: `${describeSubscriber(subscriber)} has no inbox, ${what}: ${inboxRemedy(subscriber, all, beside)}. If duplicates are harmless to it, override this with '--force <why>'.`,
+    message: `${describeSubscriber(subscriber)} has no inbox, ${what}: ${inboxRemedy(subscriber, all, beside)}.${narrow} If duplicates are harmless to it, override this with '--force <why>'.`,
   };
+}
+
+const namedRoutes = 3;
+
+function describeRoutes(routes: readonly RouteEntry[]): string {
+  const named = routes.slice(0, namedRoutes).map((route) => {
+    const allowed = route.captured?.destinations.map((destination) => `'${destination}'`).join(', ') ?? '';
+    return `'${route.type}' (${route.captured?.file ?? 'routes.ts'}${hasWildcard(route) ? `, which allows ${allowed}` : ''})`;
+  });
+  const more = routes.length > namedRoutes ? ` and ${routes.length - namedRoutes} more` : '';
+  return `the ${routes.length === 1 ? 'route' : 'routes'} ${named.join(', ')}${more}`;
+}
+
+function hasWildcard({ captured }: RouteEntry): boolean {
+  return captured?.destinations.some((pattern) => pattern.includes('*')) === true;
 }
 
 /** Their subscribers name a queue, and which exchange feeds it is not in the code that consumes. */
