@@ -41,7 +41,7 @@ export interface TypesCheck {
 
 /**
  * Type errors that the changed files have after and had not before, each under the tsconfig that is nearest to it. Null when types
- * can't be had: no tsconfig, or none of the project's dependencies is installed. The files on disk are not touched.
+ * can't be had: no tsconfig, or the project's dependencies are not installed. The files on disk are not touched.
  */
 export function checkTypes(workspace: Workspace, changes: readonly Change[], serviceRoot: string): TypesCheck | null {
   const files = changes.filter(({ file }) => /\.[cm]?tsx?$/.test(file));
@@ -65,13 +65,7 @@ function checkUnder(
 ): TypesCheck | null {
   const absolute = (file: string): string => path.resolve(workspace.root, file);
   const options = compilerOptions(absolute(tsconfig));
-  const from = own[0]?.file ?? '';
-  const isInstalled = (name: string): boolean =>
-    ts.resolveModuleName(name, absolute(from), options, ts.sys).resolvedModule?.isExternalLibraryImport === true;
-  const declared = directoriesUp(from).flatMap((directory) =>
-    Object.keys(property(parseJson(workspace.read(`${directory}package.json`)), 'dependencies') ?? {}),
-  );
-  if (!declared.some(isInstalled)) return null;
+  if (!hasInstall(workspace, own[0]?.file ?? '')) return null;
   const texts = (when: 'before' | 'after'): ReadonlyMap<string, string> =>
     new Map(files.map((change) => [absolute(change.file), change[when] ?? '']));
   const after = programOf(texts('after'), options);
@@ -93,6 +87,26 @@ function checkUnder(
     ),
     reserved,
   };
+}
+
+/**
+ * Whether the package around a file is installed: half of its dependencies or more, and Node's typings if it declares them.
+ * The project's own typings for a dependency are no install, and neither are a few packages of a monorepo's root.
+ */
+function hasInstall(workspace: Workspace, file: string): boolean {
+  const folders = [path.dirname(path.resolve(workspace.root, file))];
+  for (const folder of folders) if (path.dirname(folder) !== folder) folders.push(path.dirname(folder));
+  const isInstalled = (name: string): boolean =>
+    folders.some((folder) =>
+      [name, `@types/${name}`].some((each) => ts.sys.directoryExists(path.join(folder, 'node_modules', each))),
+    );
+  const declared = (group: string): readonly string[] =>
+    directoriesUp(file)
+      .map((directory) => Object.keys(property(parseJson(workspace.read(`${directory}package.json`)), group) ?? {}))
+      .find((names) => names.length > 0) ?? [];
+  if (declared('devDependencies').includes('@types/node') && !isInstalled('@types/node')) return false;
+  const dependencies = declared('dependencies');
+  return dependencies.length > 0 && dependencies.filter(isInstalled).length * 2 >= dependencies.length;
 }
 
 /** Messages of new `integrationEvent(…)` calls that have, by their type, an `eventId`, or an `occurredAt` that is no time. */
