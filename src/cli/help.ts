@@ -73,7 +73,7 @@ const texts: Readonly<Record<string, CommandText>> = {
   init: {
     usage: 'init [flags]',
     about: 'Detects services, ORM, buses, database and migrations, and writes outboxify.json. It holds data only.',
-    examples: ['init', 'init --force'],
+    examples: ['init', 'init --force', 'init --database postgresql'],
   },
   plan: {
     usage: 'plan [flags]',

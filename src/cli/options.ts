@@ -43,6 +43,8 @@ export interface ExplainOptions extends CommonOptions {
 export interface InitOptions extends CommonOptions, GitOptions {
   /** Replaces an existing `outboxify.json`. */
   readonly force?: boolean;
+  /** Database of the services whose code does not show it. */
+  readonly database?: MigrationOptions['database'];
 }
 
 export interface PlanOptions extends CommonOptions, GitOptions {

@@ -102,6 +102,7 @@ function addReading(program: Command, commands: Commands, run: Run): void {
 function addWriting(program: Command, commands: Commands, run: Run): void {
   common(program.command('init'), dataFormats)
     .option('--force', 'replace an existing outboxify.json')
+    .addOption(databaseOption())
     .action(run(commands.init));
   addMigration(program, commands, run);
   common(program.command('ci'), dataFormats)
@@ -170,14 +171,7 @@ function addMigration(program: Command, commands: Commands, run: Run): void {
     .option('--write', 'write the files; without it, print the patch')
     .option('--name <name>', 'name of the migration')
     .addOption(new Option('--tool <tool>', 'migration tool, where several are used').choices([...migrationToolIds]))
-    .addOption(
-      new Option('--database <database>', 'database, where the drivers do not tell').choices([
-        'postgresql',
-        'mysql',
-        'mariadb',
-        'sqlite',
-      ]),
-    )
+    .addOption(databaseOption())
     .option('--service <name>', 'service to write for')
     .option('--table <name>', 'name of the table')
     .option('--schema <name>', 'schema of the tables')
@@ -288,6 +282,11 @@ const writingCommands = [
   'rewrite',
   'inbox',
 ];
+
+function databaseOption(): Option {
+  const databases = ['postgresql', 'mysql', 'mariadb', 'sqlite'];
+  return new Option('--database <database>', 'database, where the drivers do not tell').choices(databases);
+}
 
 function addGitFlags(command: Command): void {
   command

@@ -1,5 +1,6 @@
 import { databaseTypes, type Database } from './data-source.js';
-import { isInFolder, joinPath } from './paths.js';
+import { findManifests } from './manifests.js';
+import { isInFolder, isOfTests, joinPath } from './paths.js';
 import { filesIn, type Workspace } from './workspace.js';
 
 /** What a schema of Prisma says of its datasource, without comments; null: it has none. */
@@ -18,16 +19,34 @@ export function prismaDatabase(workspace: Workspace, root: string): Database | n
   return other === undefined ? (databaseTypes[provider ?? ''] ?? null) : null;
 }
 
-/** Returns the service's own datasources, else those in the nearest folder above it or in that folder's `prisma/`. */
+export function hasPrismaSchema(workspace: Workspace, root: string): boolean {
+  return datasourcesFor(workspace, root).length > 0;
+}
+
+/** Returns the service's own datasources, else those of the packages that it depends on, else those in the nearest folder above it or its `prisma/`. */
 function datasourcesFor(workspace: Workspace, root: string): readonly string[] {
   const schemas = filesIn(workspace, '.').filter((file) => file.endsWith('.prisma'));
   const among = (isNear: (file: string) => boolean): readonly string[] =>
     schemas.filter(isNear).flatMap((file) => datasourceIn(workspace.read(file) ?? '') ?? []);
   let found = among((file) => isInFolder(file, root));
+  if (found.length === 0) {
+    const libraries = librariesOf(workspace, root);
+    found = among((file) => !isOfTests(file) && libraries.some((library) => isInFolder(file, library)));
+  }
   for (let folder = root; found.length === 0 && folder !== '.' && !folder.startsWith('..');) {
     const above = joinPath(folder, '..');
     found = among((file) => joinPath(file, '..') === above || isInFolder(file, joinPath(above, 'prisma')));
     folder = above;
   }
   return found;
+}
+
+/** Returns the folders of the project's packages that a service depends on, directly or through others. */
+export function librariesOf(workspace: Workspace, root: string): readonly string[] {
+  const manifests = findManifests(workspace);
+  // The loop also visits the packages that it adds.
+  const reached = new Set(manifests.filter((manifest) => manifest.root === root));
+  for (const { dependencies } of reached)
+    for (const other of manifests) if (other.root !== '.' && dependencies.has(other.name ?? '')) reached.add(other);
+  return [...reached].map((manifest) => manifest.root);
 }

@@ -12,7 +12,8 @@ import { findManifests, findManifestsBeside, findNestProjects, type Manifest } f
 import { parseLooseJson, toObject, toStrings } from './json.js';
 import { detectOrm } from './orm.js';
 import { isInFolder, joinPath } from './paths.js';
-import { prismaDatabase } from './prisma.js';
+import { hasPrismaSchema, prismaDatabase } from './prisma.js';
+import { isStandalone } from './standalone.js';
 import { busPackages, ormPackages } from './stacks.js';
 import {
   databaseByDrivers,
@@ -119,7 +120,10 @@ function findCandidates(workspace: Workspace): readonly Candidate[] {
   );
   const manifests = declared.map((manifest) => withLibraries(manifest, byName));
   const own = manifests.filter(
-    (manifest) => manifest.root !== '.' && isService(manifest) && !isLibrary(manifest, manifests),
+    (manifest) =>
+      manifest.root !== '.' &&
+      isService(manifest) &&
+      (!isLibrary(manifest, manifests) || isStandalone(workspace, manifest.root)),
   );
   const root = manifestOf(manifests, '.');
   const found = own.map((manifest) => candidate(manifest.root, manifest, manifest.name));
@@ -192,7 +196,7 @@ function withLibraries(manifest: Manifest, byName: ReadonlyMap<Manifest['name'],
   return { ...manifest, dependencies };
 }
 
-/** A package that another one of the project depends on is part of that one, not a service. */
+/** A package that another one of the project depends on is part of that one, unless it also runs by itself. */
 function isLibrary({ name, root }: Manifest, manifests: readonly Manifest[]): boolean {
   // `npm install .` makes a package depend on itself.
   return name !== null && manifests.some((other) => other.root !== root && other.dependencies.has(name));
@@ -248,7 +252,16 @@ function detectDatabase(
   const stated = orm === 'prisma' ? prismaDatabase(workspace, root) : (connection.value?.database ?? null);
   const detected =
     stated === null ? databaseByDrivers(workspace, root, dependencies) : { ...connection, value: stated };
-  return withMysqlFlavour(workspace, root, detected);
+  // A library that is imported by a path alias is no dependency.
+  const elsewhere =
+    orm === 'prisma' && detected.value === null && !hasPrismaSchema(workspace, root)
+      ? prismaDatabase(workspace, '.')
+      : null;
+  return withMysqlFlavour(
+    workspace,
+    root,
+    elsewhere === null ? detected : { value: elsewhere, guess: 'only a Prisma schema outside the service names it' },
+  );
 }
 
 /** A field of a detected service that the project does not state. */

@@ -61,6 +61,9 @@ const drivers: Readonly<Record<string, Database>> = {
   mysql2: 'mysql',
   mysql: 'mysql',
   mariadb: 'mariadb',
+  postgres: 'postgresql',
+  'kysely-postgres-js': 'postgresql',
+  '@prisma/adapter-pg': 'postgresql',
   'better-sqlite3': 'sqlite',
   sqlite3: 'sqlite',
 };

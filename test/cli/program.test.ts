@@ -63,6 +63,7 @@ describe('a command line and the options it becomes', () => {
     ['explain OrderService.place', 'explain', { ...usual, subject: 'OrderService.place' }],
     ['init', 'init', usual],
     ['init --force --format json', 'init', { ...usual, format: 'json', force: true }],
+    ['init --database mariadb', 'init', { ...usual, database: 'mariadb' }],
     ['plan', 'plan', usual],
     ['--subscribers a.json', 'wizard', { ...usual, subscribers: ['a.json'] }],
     ['plan --subscribers a.json b.json', 'plan', { ...usual, subscribers: ['a.json', 'b.json'] }],

@@ -18,6 +18,7 @@ import { saveChanges } from '../git/save.js';
 import { initSummary } from '../git/summaries.js';
 import type { InitOptions } from '../options.js';
 import { createUi, type Ui } from '../ui.js';
+import { databaseNotes, withDatabases } from './database.js';
 import { messengerNotes } from './messenger.js';
 
 /** `outboxify init`: detects, and writes `outboxify.json`. With `--force`, services are detected anew and the rest is kept. */
@@ -38,7 +39,13 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
   if (!isPhpProject(workspace)) assertProject({ workspace, cwd: root });
   assertManifest(workspace);
   if (isPhpProject(workspace)) await loadPhpParser();
-  const services = detectServices(workspace).map((service) => withMigrations(service, workspace));
+  const canAsk = out.isTerminal && options.format !== 'json';
+  const detected = await withDatabases(workspace, detectServices(workspace), {
+    given: options.database,
+    earlier: kept.services,
+    asker: canAsk ? (await import('../../wizard/ask.js')).terminalAsker : null,
+  });
+  const services = detected.map((service) => withMigrations(service, workspace));
   const config: Config = { ...kept, services };
   const changes = await withExemptions({ workspace, config }, [
     {
@@ -56,7 +63,9 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
     return exitCode.ok;
   }
   printServices(services, { out, file, stacks, guesses });
-  for (const service of services) for (const note of messengerNotes(workspace, service)) out.note(note);
+  for (const service of services)
+    for (const note of [...databaseNotes(workspace, service, file), ...messengerNotes(workspace, service)])
+      out.note(note);
   suggestWrappers(unresolved, { out, file });
   out.print(isProject(workspace) ? 'Next: outboxify scan' : 'Next: outboxify migration outbox');
   return exitCode.ok;

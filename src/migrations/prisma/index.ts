@@ -5,7 +5,8 @@ import { createStatements, type NewTable } from '../../schema/create.js';
 import type { Dialect } from '../../schema/tables.js';
 import { composedDatabase } from '../../workspace/compose.js';
 import type { Change } from '../../workspace/sink.js';
-import { joinPath } from '../../workspace/paths.js';
+import { isInFolder, joinPath } from '../../workspace/paths.js';
+import { librariesOf } from '../../workspace/prisma.js';
 import { adaptByHand, toNewChanges } from '../add-column.js';
 import { nextName, toWords } from '../names.js';
 import { sourcesIn } from '../script.js';
@@ -29,8 +30,11 @@ export const prismaTool: MigrationTool = {
   usual: ({ root }) => joinPath(root, 'prisma/migrations'),
   find(project) {
     const [schema] = readSchemas(project);
-    if (schema === undefined || !['prisma', '@prisma/client'].some((name) => project.dependencies.has(name)))
-      return null;
+    if (schema === undefined) return null;
+    const isImported = librariesOf(project.workspace, project.root).some(
+      (library) => library !== project.root && isInFolder(schema.main.file, library),
+    );
+    if (!isImported && !['prisma', '@prisma/client'].some((name) => project.dependencies.has(name))) return null;
     return {
       directory: schema.migrations,
       files: sourcesIn(

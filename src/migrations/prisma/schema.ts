@@ -2,7 +2,7 @@ import path from 'node:path';
 import type { Dialect } from '../../schema/tables.js';
 import { parseLooseJson, toObject } from '../../workspace/json.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
-import { datasourceIn, providerIn } from '../../workspace/prisma.js';
+import { datasourceIn, librariesOf, providerIn } from '../../workspace/prisma.js';
 import { firstFile } from '../script.js';
 import type { MigrationSource, ToolProject } from '../tool.js';
 
@@ -37,7 +37,9 @@ export function readSchemas(project: ToolProject): readonly PrismaSchema[] {
   const own = mains.filter(({ file }) => isInFolder(file, root));
   const configured = settings(project);
   const named = mains.filter(({ file }) => configured.schema !== null && isInFolder(file, configured.schema));
-  return (named.length > 0 ? named : own.length > 0 ? own : mains).map((main) => {
+  const libraries = librariesOf(workspace, root);
+  const imported = mains.filter(({ file }) => libraries.some((library) => isInFolder(file, library)));
+  return ([named, own, imported].find((schemas) => schemas.length > 0) ?? mains).map((main) => {
     const folder =
       configured.schema !== null && isInFolder(main.file, configured.schema) && configured.schema !== main.file
         ? configured.schema

@@ -1,0 +1,68 @@
+import type { ServiceConfig } from '../../core/config.js';
+import type { Asker } from '../../wizard/question.js';
+import type { Database } from '../../workspace/data-source.js';
+import { isOfTests } from '../../workspace/paths.js';
+import { filesIn, type Workspace } from '../../workspace/workspace.js';
+
+const databases: readonly { readonly value: Database; readonly label: string }[] = [
+  { value: 'postgresql', label: 'PostgreSQL' },
+  { value: 'mysql', label: 'MySQL' },
+  { value: 'mariadb', label: 'MariaDB' },
+  { value: 'sqlite', label: 'SQLite' },
+];
+
+/** Where the database of a service comes from if its code does not show it, in this order. */
+export interface DatabaseSources {
+  /** The value of `--database`. */
+  readonly given: Database | undefined;
+  /** The services of the configuration that is replaced. */
+  readonly earlier: readonly ServiceConfig[];
+  /** Null without a terminal. */
+  readonly asker: Asker | null;
+}
+
+/** Returns the services with each database that detection left open and the user has named. */
+export async function withDatabases(
+  workspace: Workspace,
+  services: readonly ServiceConfig[],
+  { given, earlier, asker }: DatabaseSources,
+): Promise<readonly ServiceConfig[]> {
+  const completed: ServiceConfig[] = [];
+  for (const service of services) {
+    const isOpen = lacksDatabase(service) && !isOnMongodb(workspace, service);
+    const kept = earlier.find(({ root, orm }) => root === service.root && orm === service.orm)?.database;
+    completed.push(isOpen ? { ...service, database: given ?? kept ?? (await askDatabase(asker, service)) } : service);
+  }
+  return completed;
+}
+
+async function askDatabase(asker: Asker | null, { name }: ServiceConfig): Promise<Database | null> {
+  const answer = await asker?.choose({
+    message: `Which database does '${name}' write to?`,
+    choices: [...databases, { value: 'unknown', label: 'Another one, or decide later' }],
+  });
+  return databases.find(({ value }) => value === answer)?.value ?? null;
+}
+
+/** Returns what to do about a service whose database is still unknown. */
+export function databaseNotes(workspace: Workspace, service: ServiceConfig, file: string): readonly string[] {
+  if (!lacksDatabase(service)) return [];
+  return [
+    isOnMongodb(workspace, service)
+      ? `'${service.name}' reaches MongoDB through ${service.orm ?? ''}. 'scan' and 'check' work, but an outbox on MongoDB needs Mongoose or the MongoDB driver.`
+      : `The database of '${service.name}' was not found. Run 'outboxify init --force --database postgresql' (or mysql, mariadb, sqlite), or set 'database' of the service in ${file}.`,
+  ];
+}
+
+function lacksDatabase({ orm, database }: ServiceConfig): boolean {
+  return orm !== null && database === null;
+}
+
+const mongodbSetting = /\b(?:type\s*:|provider\s*=)\s*['"]mongodb['"]|['"]@mikro-orm\/mongodb['"]/;
+
+function isOnMongodb(workspace: Workspace, { root }: ServiceConfig): boolean {
+  return filesIn(workspace, root).some(
+    (file) =>
+      /\.(?:[cm]?[jt]s|prisma)$/.test(file) && !isOfTests(file) && mongodbSetting.test(workspace.read(file) ?? ''),
+  );
+}
