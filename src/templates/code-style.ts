@@ -2,7 +2,7 @@ import type { ServiceConfig } from '../core/config.js';
 import { parseLooseJson, toObject } from '../workspace/json.js';
 import { isInFolder, joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
-import { declaredVersion, installedVersion, isBefore, type Version } from './compiler-settings.js';
+import { declaredVersion, installedVersion, isBefore, lockedVersion, type Version } from './compiler-settings.js';
 import { templateVersion } from './downlevel.js';
 import { outboxLanguage, type Language } from './language.js';
 
@@ -17,6 +17,10 @@ export interface CodeStyle {
   readonly typescript?: Version;
   /** Whether `@types/node` may be older than 18. */
   readonly hasOldNodeTypes?: boolean;
+  /** Whether it may be older than 16. */
+  readonly hasNode14Types?: boolean;
+  /** Whether Mongoose may be older than 7, whose typings first export the driver's types. */
+  readonly hasMongoose6?: boolean;
   /** What the service keeps its own metrics with. */
   readonly metrics?: 'prom-client' | 'opentelemetry';
   /** What it traces with. */
@@ -62,13 +66,20 @@ export function codeStyleOf(
 }
 
 /** The manifest comes first, so that the code is the same before and after an install. */
-function oldTypeScriptOf(workspace: Workspace, root: string): Pick<CodeStyle, 'typescript' | 'hasOldNodeTypes'> {
+function oldTypeScriptOf(
+  workspace: Workspace,
+  root: string,
+): Pick<CodeStyle, 'typescript' | 'hasOldNodeTypes' | 'hasNode14Types' | 'hasMongoose6'> {
   const versionOf = (name: string): Version | null =>
     declaredVersion(workspace, root, name) ?? installedVersion(workspace, root, name);
-  const [typescript, node] = [versionOf('typescript'), versionOf('@types/node')];
+  const typescript = versionOf('typescript');
+  // Many services get these typings only through another package.
+  const node = versionOf('@types/node') ?? lockedVersion(workspace, root, '@types/node');
   return {
     ...(typescript !== null && isBefore(typescript, templateVersion) ? { typescript } : {}),
     ...(node !== null && isBefore(node, [18, 0]) ? { hasOldNodeTypes: true } : {}),
+    ...(node !== null && isBefore(node, [16, 0]) ? { hasNode14Types: true } : {}),
+    ...(versionOf('mongoose')?.[0] === 6 ? { hasMongoose6: true } : {}),
   };
 }
 

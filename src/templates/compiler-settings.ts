@@ -31,6 +31,19 @@ export function installedVersion(workspace: Workspace, root: string, name: strin
   return null;
 }
 
+/** Returns the version of a package in the nearest lock file of npm, or its first in that of Yarn. */
+export function lockedVersion(workspace: Workspace, root: string, name: string): Version | null {
+  const inNpm = new RegExp(String.raw`^ {4}"(?:node_modules/)?${name}": \{\s+"version": "([^"]+)"`, 'm');
+  const inYarn = new RegExp(String.raw`^"?${name}@.*\s+version:? "?([\d.]+)`, 'm');
+  for (const folder of foldersUp(root)) {
+    const match =
+      inNpm.exec(workspace.read(joinPath(folder, 'package-lock.json')) ?? '') ??
+      inYarn.exec(workspace.read(joinPath(folder, 'yarn.lock')) ?? '');
+    if (match !== null) return toVersion(match[1]);
+  }
+  return null;
+}
+
 function toVersion(range: unknown): Version | null {
   const match = typeof range === 'string' ? /^[\^~>=v\s]*(\d+)(?:\.(\d+))?/.exec(range) : null;
   return match === null ? null : [Number(match[1]), Number(match[2] ?? 0)];
@@ -92,7 +105,7 @@ function readJson(workspace: Workspace, file: string): Readonly<Record<string, u
 
 const minimums = [
   { name: 'typescript', version: [4, 1], text: '4.1' },
-  { name: '@types/node', version: [16, 0], text: '16' },
+  { name: '@types/node', version: [14, 14], text: '14.14' },
 ] as const;
 
 /** Returns the settings that a service has to raise before its compiler accepts the generated code. */
@@ -112,14 +125,23 @@ export function findOldSettings(workspace: Workspace, service: Pick<ServiceConfi
   return [...oldTarget(workspace, service.root), ...packages].map((message) => ({ code: 'old-compiler', message }));
 }
 
-/** ES5 output cannot iterate over a Map or Set, and `instanceof` fails for its subclasses of Error. */
-function oldTarget(workspace: Workspace, root: string): readonly string[] {
+const oldestDrivers = { mongoose: 6, mongodb: 4 } as const;
+
+/** With version 3 of MongoDB's driver, neither a session nor a collection leads to its client, so no write would join a scope. */
+export function findOldDriver(workspace: Workspace, { root, orm }: Pick<ServiceConfig, 'root' | 'orm'>): Reason[] {
+  if (orm !== 'mongoose' && orm !== 'mongodb') return [];
+  const [major = Infinity] = installedVersion(workspace, root, orm) ?? declaredVersion(workspace, root, orm) ?? [];
+  if (major >= oldestDrivers[orm]) return [];
+  const message = `The generated code needs ${orm} ${oldestDrivers[orm]} or later, and '${root}' has version ${major}. Raise '${orm}' in package.json and install it.`;
+  return [{ code: 'database-unsupported', message }];
+}
+
+/** Returns the tsconfig if it compiles to ES5, which cannot iterate over a Map or Set, and fails `instanceof` for subclasses of Error. */
+export function findOldTarget(workspace: Workspace, root: string): Tsconfig | null {
   const tsconfig = findTsconfig(workspace, root);
-  if (tsconfig === null) return [];
+  if (tsconfig === null) return null;
   const { target, module } = tsconfig.options;
-  const advice = `and the generated code needs ES2015 or later. Set "target": "ES2017" there.`;
-  if (typeof target === 'string')
-    return /^es[35]$/i.test(target) ? [`'${tsconfig.file}' has the target ${target}, ${advice}`] : [];
+  if (typeof target === 'string') return /^es[35]$/i.test(target) ? tsconfig : null;
   const version = declaredVersion(workspace, root, 'typescript');
   const isDefault =
     tsconfig.isComplete &&
@@ -127,5 +149,15 @@ function oldTarget(workspace: Workspace, root: string): readonly string[] {
     isBefore(version, [6, 0]) &&
     !/^node/i.test(String(module)) &&
     readJson(workspace, tsconfig.file)['references'] === undefined;
-  return isDefault ? [`'${tsconfig.file}' has no target, which means ES5, ${advice}`] : [];
+  return isDefault ? tsconfig : null;
+}
+
+function oldTarget(workspace: Workspace, root: string): readonly string[] {
+  const tsconfig = findOldTarget(workspace, root);
+  if (tsconfig === null) return [];
+  const { target } = tsconfig.options;
+  const setting = typeof target === 'string' ? `the target ${target}` : 'no target, which means ES5';
+  return [
+    `'${tsconfig.file}' has ${setting}, and the generated code needs ES2015 or later. Set "target": "ES2017" there.`,
+  ];
 }

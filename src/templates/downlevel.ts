@@ -47,6 +47,14 @@ export function importGlobals(text: string): string {
   return lines.length === 0 ? text : `${lines.join('')}${text.startsWith('import ') ? '' : '\n'}${text}`;
 }
 
+/** Imports the types of MongoDB's driver from the driver itself. */
+export function importDriverTypes(text: string): string {
+  return text.replace(
+    /, type mongo \} from 'mongoose';/,
+    " } from 'mongoose';\nimport type * as mongo from 'mongodb';",
+  );
+}
+
 function replace(node: ts.Node, text: string): readonly TextEdit[] {
   return [{ start: node.getStart(), end: node.end, text }];
 }

@@ -10,10 +10,11 @@ import { whitelistName, withRouteFiles, type RouteFile } from './captured-routes
 import { forLibraries, type CodeStyle } from './code-style.js';
 import { withDeliveryClaim } from './delivery.js';
 import { unitName } from './deployment.js';
-import { downlevel, importGlobals } from './downlevel.js';
+import { downlevel, importDriverTypes, importGlobals } from './downlevel.js';
 import { readTemplate, withDatabaseVariable, withImports } from './files.js';
 import { inLanguage, withFileNames } from './javascript/convert.js';
 import { leaders, onlyLeaders, type RelayLeader } from './leaders.js';
+import { forNode14 } from './node-14.js';
 import { withoutParameterProperties } from './parameter-properties.js';
 import { onlyPublishers, publisherFiles, settingsIn, type RelayTransport } from './publishers.js';
 import { onlyRouteTypes } from './route-types.js';
@@ -301,7 +302,9 @@ function fillTables(text: string, tables: TablesConfig): string {
 /** Takes over import extension and quotes of the code around. Code with `.ts` imports gets only syntax that Node can strip. */
 export function adapt(text: string, style: CodeStyle): string {
   const imports = text.replaceAll(/(from '\.{1,2}\/[^'\n]+)\.js'/g, `$1${style.importExtension}'`);
-  const complete = style.hasOldNodeTypes === true ? importGlobals(imports) : imports;
+  const typed = style.hasMongoose6 === true ? importDriverTypes(imports) : imports;
+  const declared = style.hasOldNodeTypes === true ? importGlobals(typed) : typed;
+  const complete = style.hasNode14Types === true ? forNode14(declared) : declared;
   const lowered = style.typescript === undefined ? complete : downlevel(complete, style.typescript);
   const code = style.importExtension === '.ts' ? withoutParameterProperties(lowered) : lowered;
   return style.quotes === 'single' ? code : withDoubleQuotes(code);

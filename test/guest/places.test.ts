@@ -135,8 +135,8 @@ describe('settings that are too old', () => {
     [{ ...typescript, 'tsconfig.json': {} }, ['no target']],
     [{ ...typescript, 'tsconfig.json': { extends: '@tsconfig/node16/tsconfig.json' } }, []],
     [
-      { 'package.json': { devDependencies: { typescript: '~3.9.0', '@types/node': '^14.0.0' } } },
-      ['typescript 4.1', '@types/node 16'],
+      { 'package.json': { devDependencies: { typescript: '~3.9.0', '@types/node': '^12.0.0' } } },
+      ['typescript 4.1', '@types/node 14.14'],
     ],
   ])('are named: %#', (files, expected) => {
     const messages = findOldSettings(project({ 'src/main.ts': '', ...files }), single).map(({ message }) => message);

@@ -4,6 +4,7 @@ import type { Finding, Subscriber } from '../../core/finding.js';
 import { shellWord } from '../../core/invocation.js';
 import type { RewriteVerdict } from '../../report/json.js';
 import { codeFile, findCodeFile } from '../../templates/language.js';
+import { planCompiler, type CompilerPlan } from '../../templates/raise-target.js';
 import { findSymfonyObstacle, hasSymfonyCode } from '../../templates/symfony/application.js';
 import { hasCodeFor } from '../../templates/variants.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
@@ -54,13 +55,16 @@ export async function createPreview(
       const message = `The outbox of '${service.name}' cannot be generated: ${obstacle}.`;
       return { possible: false, reasons: [{ code: 'no-outbox', message }], patch: '' };
     }
-    if (!planned.possible || hasCode) return planned;
+    if (hasCode) return planned;
+    const compiler = isOfPhp ? null : planCompiler(workspace, service);
+    if (compiler !== null && compiler.refusals.length > 0) return withCompiler(planned, compiler);
+    if (!planned.possible) return planned;
     if (service.database === null) {
       const message = `The database of '${service.name}' is not known, so its outbox cannot be generated. Set 'database' of the service in outboxify.json.`;
       return { possible: false, reasons: [{ code: 'database-unsupported', message }], patch: '' };
     }
     const missing = isOfPhp ? `${service.outbox}/Outbox.php` : codeFile(workspace, service, 'store');
-    const message = `'${missing}' is missing. Run 'outboxify migration outbox --service ${shellWord(service.name)}${flagsOf(service)} --write' first.`;
+    const message = `'${missing}' is missing. Run 'outboxify migration outbox --service ${shellWord(service.name)}${flagsOf(service)} --write' first.${compiler?.changes[0] === undefined ? '' : ` That also raises the target in '${compiler.changes[0].file}' to ES2017.`}`;
     return { ...planned, reasons: [{ code: 'no-outbox', message }] };
   };
   return (finding) => {
@@ -79,7 +83,18 @@ export async function createInboxPreview(
   const { previewInbox } = await import('../../rewrite/execute.js');
   const services = resolveServices(workspace, config);
   const withInbox = await withGeneratedCode(workspace, { ...config, services });
-  return (subscriber) => previewInbox({ analysis, workspace: withInbox, config: { ...config, services } }, subscriber);
+  return (subscriber) => {
+    const planned = previewInbox({ analysis, workspace: withInbox, config: { ...config, services } }, subscriber);
+    const service = serviceOf(services, subscriber.file);
+    if (service === null || service.orm === 'doctrine' || findCodeFile(workspace, service, 'inbox') !== null)
+      return planned;
+    return withCompiler(planned, planCompiler(workspace, service));
+  };
+}
+
+/** No rewrite is possible while `migration` refuses the service's compiler. */
+function withCompiler(planned: Preview, { refusals }: CompilerPlan): Preview {
+  return refusals.length === 0 ? planned : { possible: false, reasons: [...planned.reasons, ...refusals], patch: '' };
 }
 
 /** Returns the workspace with the code of the outbox and of the inbox in every service. */

@@ -40,11 +40,16 @@ export function updateSummary(): Description {
   ]);
 }
 
-export function migrationSummary(table: string, service: string, { isNew }: { readonly isNew: boolean }): Description {
+export function migrationSummary(
+  table: string,
+  service: string,
+  { isNew, notes = [] }: { readonly isNew: boolean; readonly notes?: readonly string[] },
+): Description {
   const subject = `${table}: ${isNew ? 'add' : 'update'} the ${table} table of ${service}`;
   return summary(subject, `${table}-table-${service}`, (quote) => [
     `${isNew ? 'Adds' : 'Updates'} the ${table} table of ${quote(service)} and the code that goes with it.`,
     'outboxify has not changed the database. Run any new migration before you deploy code that uses the table.',
+    ...notes,
   ]);
 }
 

@@ -9,8 +9,9 @@ import { withConnection } from '../../schema/connection.js';
 import { introspect } from '../../schema/introspect.js';
 import type { TableRole } from '../../schema/tables.js';
 import { codeStyleOf } from '../../templates/code-style.js';
-import { findOldSettings } from '../../templates/compiler-settings.js';
+import { findOldDriver } from '../../templates/compiler-settings.js';
 import { withFileNames } from '../../templates/javascript/convert.js';
+import { planCompiler } from '../../templates/raise-target.js';
 import { renderTests } from '../../templates/tests.js';
 import { readGenerated, recordName, tablesOf, writeGenerated, type GeneratedCode } from '../../workspace/generated.js';
 import { isInFolder } from '../../workspace/paths.js';
@@ -70,11 +71,14 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
     await recordCode(request, plan),
   );
   const symfony = checkSymfonyCode(request, plan);
+  const compiler =
+    plan.code.length > 0 && plan.changes.length > 0 && service.orm !== 'doctrine'
+      ? planCompiler(context.workspace, service)
+      : { changes: [], followUps: [], refusals: [] };
   const refusals = [
     ...plan.refusals,
-    ...(plan.code.length > 0 && plan.changes.length > 0 && service.orm !== 'doctrine'
-      ? findOldSettings(context.workspace, service)
-      : []),
+    ...compiler.refusals,
+    ...findOldDriver(context.workspace, service),
     ...code.refusals,
     ...symfony.refusals,
     ...wouldRename(context, service, toKeep),
@@ -105,12 +109,23 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
             context,
             options,
             await withExemptions(context, [
+              ...compiler.changes,
               ...(await withSlots(context, service, code.changes)),
               ...(await formatNewChanges(context.workspace, [...kept.changes, ...records])),
             ]),
-            migrationSummary(options.table, service.name, { isNew: !plan.isThere }),
+            migrationSummary(options.table, service.name, {
+              isNew: !plan.isThere,
+              notes: compiler.followUps.map(({ message }) => message),
+            }),
           )),
-          reasons: [...plan.followUps, ...symfony.followUps, ...code.reasons, ...ownSchema(flagged), ...kept.followUps],
+          reasons: [
+            ...compiler.followUps,
+            ...plan.followUps,
+            ...symfony.followUps,
+            ...code.reasons,
+            ...ownSchema(flagged),
+            ...kept.followUps,
+          ],
         };
   report(context, {
     options,

@@ -1,4 +1,5 @@
 import { ts } from '../../../core/typescript.js';
+import { findOldDriver } from '../../../templates/compiler-settings.js';
 import { hasScope, upgradeCommand } from '../../../templates/delivery.js';
 import { findCodeFile } from '../../../templates/language.js';
 import type { CodemodContext } from '../../engine/codemod.js';
@@ -41,6 +42,8 @@ export function checkService(state: PlanState): void {
       'database-unsupported',
       `The database of '${service.name}' is ${service.database === null ? "not known. Set 'database' of the service in outboxify.json" : 'SQLite, whose one connection cannot hold a transaction for each request. Store the event by hand'}.`,
     );
+  for (const { message } of findOldDriver(code.context.workspace, service))
+    verdict.refuse('database-unsupported', message);
   const ambient = orm.ambient === undefined ? undefined : sourcesOf(code).find(({ text }) => orm.ambient?.test(text));
   if (ambient !== undefined && !code.isJoined)
     verdict.refuse(

@@ -1,0 +1,242 @@
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+import { runInNewContext } from 'node:vm';
+import { createRequire } from 'node:module';
+import ts from 'typescript';
+import { describe, expect, test } from 'vitest';
+import { openContext } from '../../src/cli/context.js';
+import { withDatabases } from '../../src/cli/init/database.js';
+import { checkTypes } from '../../src/editing/types-check.js';
+import { codeStyleOf } from '../../src/templates/code-style.js';
+import { forNode14 } from '../../src/templates/node-14.js';
+import { detectServices } from '../../src/workspace/services.js';
+import { memoryWorkspace } from '../../src/workspace/workspace.js';
+import { temporaryProject } from '../project.js';
+import { outboxify } from './in-process.js';
+
+type Files = Readonly<Record<string, string | object>>;
+
+const texts = (files: Files): Record<string, string> =>
+  Object.fromEntries(
+    Object.entries(files).map(([file, text]) => [
+      file,
+      typeof text === 'string' ? text : JSON.stringify(text, null, 2),
+    ]),
+  );
+const manifest = (name: string, packages: string, more: object = {}): object => ({
+  name,
+  dependencies: Object.fromEntries(packages.split(' ').map((each) => [each, '*'])),
+  ...more,
+});
+
+function open(files: Files) {
+  const cwd = temporaryProject(texts(files));
+  return {
+    cwd,
+    run: async (line: string) =>
+      JSON.parse((await outboxify([...line.split(' '), '--format', 'json'], { cwd })).stdout),
+    read: (file: string): string => readFileSync(path.join(cwd, file), 'utf8'),
+  };
+}
+
+const codes = ({ reasons }: { reasons: { code: string }[] }): string[] => reasons.map(({ code }) => code);
+const handler = (setup: string, write: string): string => `import { Kafka } from 'kafkajs';
+${setup}
+const producer = new Kafka({ brokers: ['kafka:9092'] }).producer();
+
+export async function lend(title: string) {
+  await ${write};
+  await producer.send({ topic: 'lent', messages: [{ value: JSON.stringify({ title }) }] });
+}
+`;
+const onPg = handler(
+  "import { Pool } from 'pg';\nconst pool = new Pool();",
+  "pool.query('INSERT INTO loans VALUES ($1)', [title])",
+);
+const migrate = 'migration outbox --tool sql --write';
+
+describe('an ES5 target', () => {
+  test('is raised by migration, which keeps the module format and says so', async () => {
+    const { run, read } = open({
+      'package.json': manifest('loans', 'pg kafkajs'),
+      'tsconfig.json': '{\n  "compilerOptions": {\n    "target": "es5" // from tsc --init\n  }\n}\n',
+      'src/lend.ts': onPg,
+    });
+    expect((await run('scan')).findings[0].rewrite.reasons[0].message).toContain('raises the target');
+    expect(codes(await run(migrate))).toContain('target-raised');
+    expect(read('tsconfig.json')).toContain('from tsc --init');
+    expect(ts.parseConfigFileTextToJson('', read('tsconfig.json')).config).toEqual({
+      compilerOptions: { target: 'ES2017', module: 'commonjs' },
+    });
+    expect((await run('rewrite lend --to dual-publish')).outcome).toBe('dry-run');
+  });
+
+  test('of other packages too is left alone, and scan promises nothing', async () => {
+    const { run } = open({
+      'package.json': { workspaces: ['loans'] },
+      'tsconfig.json': { compilerOptions: { target: 'es5' } },
+      'loans/package.json': manifest('loans', 'pg kafkajs'),
+      'loans/src/lend.ts': onPg,
+    });
+    const { rewrite } = (await run('scan')).findings[0];
+    expect([rewrite.possible, codes(rewrite), codes(await run(migrate))]).toEqual([
+      false,
+      ['old-compiler'],
+      ['old-compiler'],
+    ]);
+  });
+});
+
+describe('an old Mongoose', () => {
+  const project = (mongoose: string): Files => ({
+    'package.json': { dependencies: { mongoose, kafkajs: '*' } },
+    'tsconfig.json': { compilerOptions: { target: 'es2019' } },
+    'src/lend.ts': handler(
+      "import mongoose from 'mongoose';\nconst Loan = mongoose.model('Loan', new mongoose.Schema({}));",
+      'Loan.create({ title })',
+    ),
+  });
+
+  test('is refused by scan and migration alike before version 6', async () => {
+    const { run } = open(project('^5.13.0'));
+    expect(codes((await run('scan')).findings[0].rewrite)).toEqual(['database-unsupported']);
+    expect(codes(await run('migration outbox --write'))).toEqual(['database-unsupported']);
+  });
+
+  test("gets the driver's types from the driver in version 6", async () => {
+    const { run, read } = open(project('^6.2.0'));
+    await run('migration outbox --write');
+    expect(read('src/outbox/database.ts')).toContain("import type * as mongo from 'mongodb';");
+  });
+});
+
+describe('the typings of Node 14', () => {
+  test.each<Files>([
+    { 'package.json': { devDependencies: { '@types/node': '^14.14.0' } } },
+    { 'package-lock.json': { dependencies: { '@types/node': { version: '14.17.1' } } } },
+    { 'package-lock.json': { packages: { 'node_modules/@types/node': { version: '14.17.1' } } } },
+    { 'yarn.lock': '"@types/node@*":\n  version "14.17.1"\n' },
+  ])('are found: %#', (files) => {
+    expect(codeStyleOf(memoryWorkspace(texts(files)), { root: '.' }).hasNode14Types).toBe(true);
+  });
+
+  test('get working substitutes for what Node 14 lacks', async () => {
+    const code = forNode14(`import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+sleep(1).then(nextTurn).then(randomUUID);`);
+    expect(code).not.toMatch(/node:|promises/);
+    const script = ts.transpile(code, { module: ts.ModuleKind.CommonJS, target: ts.ScriptTarget.ES2017 });
+    expect(await runInNewContext(script, { exports: {}, require: createRequire(import.meta.url) })).toMatch(
+      /^[\da-f]{8}-[\da-f]{4}-4[\da-f]{3}-8[\da-f]{3}-[\da-f]{12}$/,
+    );
+  });
+});
+
+describe('the type check', () => {
+  const typings = 'export {};\n';
+
+  test.each<[string, Files, boolean]>([
+    ['runs after an install', { 'desk/node_modules/koa/index.d.ts': typings }, true],
+    ["is skipped with only the project's own typings", { 'desk/typings/koa/index.d.ts': typings }, false],
+    ["is skipped with only the root's packages", { 'node_modules/dotenv/index.d.ts': typings }, false],
+    [
+      'is skipped after a production install',
+      {
+        'desk/package.json': manifest('desk', 'koa', { devDependencies: { '@types/node': '*' } }),
+        'desk/node_modules/koa/index.d.ts': typings,
+      },
+      false,
+    ],
+  ])('%s', async (_, files, isChecked) => {
+    const { cwd } = open({
+      'package.json': manifest('all', 'dotenv'),
+      'desk/package.json': manifest('desk', 'koa'),
+      'desk/tsconfig.json': { compilerOptions: { lib: ['es5'], typeRoots: ['./typings'] } },
+      ...files,
+    });
+    const { workspace } = await openContext({ cwd, quiet: true });
+    expect(checkTypes(workspace, [{ file: 'desk/a.ts', before: null, after: typings }], 'desk') !== null).toBe(
+      isChecked,
+    );
+  });
+});
+
+describe('a package that another one imports', () => {
+  test.each([
+    ['node index.js', 'new Pool()', ['desk', 'loans']],
+    ['tsc --watch', 'new Pool()', ['desk']],
+    ['node index.js', 'null', ['desk']],
+  ])("is a service if it starts with '%s' and has the pool '%s': %j", (start, pool, names) => {
+    const files = {
+      'package.json': { workspaces: ['*'] },
+      'desk/package.json': manifest('desk', 'loans'),
+      'loans/package.json': manifest('loans', 'pg kafkajs', { scripts: { start } }),
+      'loans/index.js': `exports.pool = ${pool};`,
+    };
+    expect(detectServices(memoryWorkspace(texts(files))).map(({ name }) => name)).toEqual(names);
+  });
+});
+
+describe('the database of a service', () => {
+  const schema = (provider: string): string => `datasource db {\n  provider = "${provider}"\n}\n`;
+  const databaseOf = (files: Files) => detectServices(memoryWorkspace(texts(files)))[0]?.database;
+  const unknown = { 'package.json': manifest('loans', 'knex kafkajs'), 'index.js': 'exports.name = 1;' };
+
+  test('is PostgreSQL behind Postgres.js', () => {
+    expect(databaseOf({ 'package.json': manifest('loans', 'drizzle-orm postgres kafkajs') })).toBe('postgresql');
+  });
+
+  test('is that of the Prisma schema in the package that it depends on, which gets the migration', async () => {
+    const { run } = open({
+      'package.json': { workspaces: ['apps/*', 'packages/*'] },
+      'apps/loans/package.json': manifest('loans', 'store kafkajs'),
+      'apps/loans/src/index.ts': 'export {};',
+      'packages/archive/package.json': manifest('archive', '@prisma/client'),
+      'packages/archive/prisma/schema.prisma': schema('mysql'),
+      'packages/store/package.json': manifest('store', '@prisma/client'),
+      'packages/store/prisma/schema.prisma': schema('postgresql'),
+    });
+    expect((await run('init')).config.services).toMatchObject([{ database: 'postgresql' }]);
+    const { files } = await run('migration outbox');
+    expect(files.map((file: { path: string }) => file.path)).toContain('packages/store/prisma/schema.prisma');
+  });
+
+  test("is guessed from the project's only Prisma schema", async () => {
+    const { run } = open({
+      'package.json': manifest('all', '@prisma/client kafkajs'),
+      'apps/loans/tsconfig.json': {},
+      'apps/loans/main.ts': 'export {};',
+      'libs/store/schema.prisma': schema('postgresql'),
+    });
+    expect(await run('init')).toMatchObject({
+      config: { services: [{ database: 'postgresql' }] },
+      guesses: [{ field: 'database' }],
+    });
+  });
+
+  test('is named once with --database', async () => {
+    const { cwd, run } = open(unknown);
+    expect((await outboxify(['init'], { cwd })).stderr).toContain('init --force --database');
+    await run('init --force --database mariadb');
+    expect((await run('init --force')).config.services[0].database).toBe('mariadb');
+  });
+
+  test.each<[Files, string | null]>([
+    [unknown, 'mysql'],
+    [{ 'package.json': manifest('loans', 'knex pg kafkajs') }, 'postgresql'],
+    [
+      { 'package.json': manifest('loans', 'typeorm kafkajs'), 'src/db.ts': "new DataSource({ type: 'mongodb' })" },
+      null,
+    ],
+  ])('is asked for only where an answer helps: %#', async (files, expected) => {
+    const workspace = memoryWorkspace(texts(files));
+    const asker = { choose: () => Promise.resolve('mysql'), secret: () => Promise.resolve('') };
+    const services = await withDatabases(workspace, detectServices(workspace), {
+      given: undefined,
+      earlier: [],
+      asker,
+    });
+    expect(services[0]?.database).toBe(expected);
+  });
+});
