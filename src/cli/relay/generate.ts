@@ -161,6 +161,8 @@ export async function generateRelay(
     ...transports.flatMap((name) => publishers[name].packages),
     ...findPeers(workspace, service, transports),
     ...(driver === null ? [] : [driver]),
+    // The relay opens Kysely on pg, also where the service has Postgres.js.
+    ...(service.orm === 'kysely' && service.database === 'postgresql' ? ['pg'] : []),
   ];
   return {
     files: files.filter(
