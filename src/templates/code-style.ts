@@ -2,7 +2,14 @@ import type { ServiceConfig } from '../core/config.js';
 import { parseLooseJson, toObject } from '../workspace/json.js';
 import { isInFolder, joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
-import { declaredVersion, installedVersion, isBefore, lockedVersion, type Version } from './compiler-settings.js';
+import {
+  declaredVersion,
+  findTsconfig,
+  installedVersion,
+  isBefore,
+  lockedVersion,
+  type Version,
+} from './compiler-settings.js';
 import { templateVersion } from './downlevel.js';
 import { outboxLanguage, type Language } from './language.js';
 
@@ -21,6 +28,8 @@ export interface CodeStyle {
   readonly hasNode14Types?: boolean;
   /** Whether Mongoose may be older than 7, whose typings first export the driver's types. */
   readonly hasMongoose6?: boolean;
+  /** Whether the compiler has `noImplicitAny` without `strictNullChecks`. */
+  readonly widensNulls?: boolean;
   /** What the service keeps its own metrics with. */
   readonly metrics?: 'prom-client' | 'opentelemetry';
   /** What it traces with. */
@@ -52,6 +61,7 @@ export function codeStyleOf(
     ...librariesOf(workspace, prefix),
     ...(declaredVersion(workspace, root, 'postgres') === null ? {} : { hasPostgresJs: true }),
     ...(language === 'ts' ? oldTypeScriptOf(workspace, root) : {}),
+    ...(language === 'ts' && widensNulls(workspace, root) ? { widensNulls: true } : {}),
   };
   if (language !== 'ts') return { language, importExtension: extension(language === 'esm'), ...common };
   // Code that an older version generated has no `.ts` imports, and must not outvote the service's own.
@@ -81,6 +91,11 @@ function oldTypeScriptOf(
     ...(node !== null && isBefore(node, [16, 0]) ? { hasNode14Types: true } : {}),
     ...(versionOf('mongoose')?.[0] === 6 ? { hasMongoose6: true } : {}),
   };
+}
+
+function widensNulls(workspace: Workspace, root: string): boolean {
+  const { strict, noImplicitAny = strict, strictNullChecks = strict } = findTsconfig(workspace, root)?.options ?? {};
+  return noImplicitAny === true && strictNullChecks !== true;
 }
 
 /** The template of a file, or its variant for what the service keeps metrics with, traces with, or connects with. */

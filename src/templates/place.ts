@@ -14,6 +14,7 @@ import { downlevel, importDriverTypes, importGlobals } from './downlevel.js';
 import { readTemplate, withDatabaseVariable, withImports } from './files.js';
 import { inLanguage, withFileNames } from './javascript/convert.js';
 import { leaders, onlyLeaders, type RelayLeader } from './leaders.js';
+import { withTypedNulls } from './loose-nulls.js';
 import { forNode14 } from './node-14.js';
 import { withoutParameterProperties } from './parameter-properties.js';
 import { onlyPublishers, publisherFiles, settingsIn, type RelayTransport } from './publishers.js';
@@ -302,7 +303,8 @@ function fillTables(text: string, tables: TablesConfig): string {
 /** Takes over import extension and quotes of the code around. Code with `.ts` imports gets only syntax that Node can strip. */
 export function adapt(text: string, style: CodeStyle): string {
   const imports = text.replaceAll(/(from '\.{1,2}\/[^'\n]+)\.js'/g, `$1${style.importExtension}'`);
-  const typed = style.hasMongoose6 === true ? importDriverTypes(imports) : imports;
+  const annotated = style.widensNulls === true ? withTypedNulls(imports) : imports;
+  const typed = style.hasMongoose6 === true ? importDriverTypes(annotated) : annotated;
   const declared = style.hasOldNodeTypes === true ? importGlobals(typed) : typed;
   const complete = style.hasNode14Types === true ? forNode14(declared) : declared;
   const lowered = style.typescript === undefined ? complete : downlevel(complete, style.typescript);

@@ -133,6 +133,16 @@ sleep(1).then(nextTurn).then(randomUUID);`);
   });
 });
 
+test.each([
+  [{ noImplicitAny: true }, true],
+  [{ strict: true, strictNullChecks: false }, true],
+  [{ strict: true }, undefined],
+  [{}, undefined],
+])('null gets a type in generated code under %j: %s', (compilerOptions, expected) => {
+  const workspace = memoryWorkspace(texts({ 'tsconfig.json': { compilerOptions } }));
+  expect(codeStyleOf(workspace, { root: '.' }).widensNulls).toBe(expected);
+});
+
 describe('the type check', () => {
   const typings = 'export {};\n';
 
@@ -185,6 +195,16 @@ describe('the database of a service', () => {
 
   test('is PostgreSQL behind Postgres.js', () => {
     expect(databaseOf({ 'package.json': manifest('loans', 'drizzle-orm postgres kafkajs') })).toBe('postgresql');
+  });
+
+  test("behind Postgres.js needs 'pg' for the relay of Kysely, which says so", async () => {
+    const { cwd, run } = open({
+      'package.json': manifest('loans', 'kysely postgres kafkajs'),
+      'src/index.ts': 'export {};',
+    });
+    await run(migrate);
+    const { stdout, stderr } = await outboxify(['relay', '--transport', 'kafkajs', '--write'], { cwd });
+    expect(stdout + stderr).toContain('to the dependencies: pg');
   });
 
   test('is that of the Prisma schema in the package that it depends on, which gets the migration', async () => {

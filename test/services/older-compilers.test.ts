@@ -56,6 +56,7 @@ function compile(ts: typeof current, style: CodeStyle): string[] {
     lib: ['lib.es2015.d.ts'],
     module: ts.ModuleKind.CommonJS,
     strict: true,
+    strictNullChecks: style.widensNulls !== true,
     esModuleInterop: true,
     experimentalDecorators: true,
     types: [],
@@ -71,6 +72,7 @@ function compile(ts: typeof current, style: CodeStyle): string[] {
     const usesPackage = /from '(?!node:|\.)/.test(source?.text ?? '');
     return [...program.getSyntacticDiagnostics(source), ...program.getSemanticDiagnostics(source)]
       .filter(({ code }) => !usesPackage || !untypedPackageErrors.includes(code))
+      .filter(({ messageText }) => !usesPackage || style.widensNulls !== true || !isAboutUnknown(messageText))
       .map(({ start = 0, code, messageText }) => {
         const line = (source?.getLineAndCharacterOfPosition(start).line ?? 0) + 1;
         return `${path.relative(root, file)}:${line} TS${code} ${ts.flattenDiagnosticMessageText(messageText, ' ')}`;
@@ -81,10 +83,18 @@ function compile(ts: typeof current, style: CodeStyle): string[] {
 /** "Cannot find module", "implicitly has an 'any' type" and "is of type 'unknown'". */
 const untypedPackageErrors = [2307, 7006, 7031, 2571, 18046];
 
+/** Without `strictNullChecks`, "is of type 'unknown'" has this form. */
+const isAboutUnknown = (message: string | current.DiagnosticMessageChain): boolean =>
+  typeof message === 'string' && message.endsWith("does not exist on type 'unknown'.");
+
 const style: CodeStyle = { importExtension: '', quotes: 'single', hasOldNodeTypes: true };
 
 it('generates code that TypeScript 4.1 accepts', () => {
   expect(compile(oldest, { ...style, typescript: [4, 1] })).toEqual([]);
+});
+
+it('generates code that compiles with noImplicitAny and without strictNullChecks', () => {
+  expect(compile(current, { ...style, widensNulls: true })).toEqual([]);
 });
 
 it("generates code that today's TypeScript accepts with the typings of Node 16", () => {

@@ -1,5 +1,6 @@
 import type { ServiceConfig } from '../../core/config.js';
 import type { Asker } from '../../wizard/question.js';
+import type { PartialServiceConfig } from '../../workspace/config.js';
 import type { Database } from '../../workspace/data-source.js';
 import { isOfTests } from '../../workspace/paths.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
@@ -16,7 +17,7 @@ export interface DatabaseSources {
   /** The value of `--database`. */
   readonly given: Database | undefined;
   /** The services of the configuration that is replaced. */
-  readonly earlier: readonly ServiceConfig[];
+  readonly earlier: readonly PartialServiceConfig[];
   /** Null without a terminal. */
   readonly asker: Asker | null;
 }
