@@ -2,49 +2,40 @@ import { ts } from '../../../core/typescript.js';
 import {
   enclosingFunction,
   findIn,
+  functionLabel,
   isAsync,
   isInTry,
   isInside,
   unwrap,
   type FunctionNode,
 } from '../../../editing/ast.js';
+import { findDirectives } from '../../../editing/directives.js';
 import { parse, type EditSet } from '../../../editing/edits.js';
 import { assignedNames, declaredNames, findVariable } from '../../../editing/scope.js';
 import { indentAt, type TextStyle } from '../../../editing/style.js';
-import { covers, identifiersIn, type StatementSpan } from '../trace/span.js';
+import { alwaysExits, findExits, type Exit } from '../trace/exits.js';
+import { covers, endsFunction, hasNext, identifiersIn, type StatementSpan } from '../trace/span.js';
 import { describe, fileOf, rangeOf } from '../trace/trace.js';
 import { isTail } from '../trace/uses.js';
-import type { Verdict } from '../../engine/verdict.js';
+import { questionId, type Verdict } from '../../engine/verdict.js';
+import { handOverExits, type Handover, type Results } from './exit-edits.js';
 
 /** Refuses a span whose meaning would change if it moved into a callback. */
 export function checkMovable(span: StatementSpan, verdict: Verdict, canMakeAsync = false): void {
-  const { fn, statements, isReturned } = span;
-  const last = statements.at(-1) ?? statements[0];
+  const { fn, statements } = span;
   const isOwn = (node: ts.Node): boolean => enclosingFunction(node) === fn;
   const each = (test: (node: ts.Node) => boolean): readonly ts.Node[] =>
     statements.flatMap((statement) => findIn(statement, (node) => isOwn(node) && test(node)) ?? []);
-  if (!isAsync(fn) && !canMakeAsync && !(statements.length === 1 && ts.isReturnStatement(last)))
+  if (!isAsync(fn) && !canMakeAsync && !returnsItsWork(span))
     verdict.refuse(
       'not-async',
       `The function around ${describe(statements[0])} is not async, so it cannot await a transaction. Make it async, and await its writes.`,
     );
-  if (isReturned && !ts.isReturnStatement(last) && !ts.isThrowStatement(last) && !isTail(last, fn))
-    for (const node of each(ts.isReturnStatement))
-      verdict.refuse(
-        'exit-in-span',
-        `${describe(node)} leaves the function between the write and the publish, and more code follows the block. Move the block into a function of its own.`,
-      );
-  for (const node of each((inner) => ts.isBreakOrContinueStatement(inner) && !covers(span, targetOf(inner))))
-    verdict.refuse(
-      'exit-in-span',
-      `${describe(node)} leaves a loop or switch between the write and the publish. Use an 'if' around the rest instead.`,
+  else if (!isAsync(fn) && !canMakeAsync && statements.length > 1)
+    verdict.notes.add(
+      `An error that ${describe(statements[0])} or the code after it throws now rejects the returned promise.`,
     );
-  if (isInTry(statements[0]))
-    for (const node of each(returnsPromise))
-      verdict.refuse(
-        'exit-in-span',
-        `The 'try' around ${describe(node)} does not await that call today, and would then. Write 'return await' if its 'catch' should see the error.`,
-      );
+  checkExits(span, verdict);
   for (const node of each((inner) => isHoisted(inner) && isUsedOutside(span, inner)))
     verdict.refuse(
       'declaration-in-span',
@@ -60,17 +51,58 @@ export function checkMovable(span: StatementSpan, verdict: Verdict, canMakeAsync
     );
 }
 
-function returnsPromise(node: ts.Node): boolean {
-  const value = ts.isReturnStatement(node) && node.expression !== undefined ? unwrap(node.expression) : null;
-  return value !== null && ts.isCallExpression(value) && !/^(?:res|response|reply|[A-Z]\w*)\./.test(value.getText());
+/** A function that is not async can return the scope's promise in place of its own. */
+function returnsItsWork({ fn, statements, isReturned }: StatementSpan): boolean {
+  const [first] = statements;
+  if (statements.length === 1 && ts.isReturnStatement(first)) return true;
+  const isPromise = (exit: Exit): boolean => {
+    const value = ts.isReturnStatement(exit) && exit.expression !== undefined ? unwrap(exit.expression) : null;
+    const callee = value !== null && ts.isCallExpression(value) ? value.expression.getText() : '';
+    return /^Promise\.\w+$|\.(?:then|catch|finally)$/.test(callee);
+  };
+  const returnsPromises = /^Promise</.test(fn.type?.getText() ?? '') || findExits(fn, statements).every(isPromise);
+  return isReturned && returnsPromises && alwaysExits(statements.at(-1)) && !isInTry(first);
 }
 
-function targetOf(jump: ts.BreakOrContinueStatement): ts.Node {
-  const isTarget = (node: ts.Node): boolean =>
-    jump.label === undefined
-      ? ts.isIterationStatement(node, false) || (ts.isBreakStatement(jump) && ts.isSwitchStatement(node))
-      : ts.isLabeledStatement(node) && node.label.text === jump.label.text;
-  return ts.findAncestor(jump, isTarget) ?? jump.getSourceFile();
+function checkExits(span: StatementSpan, verdict: Verdict): void {
+  const { fn, statements, isReturned, exits, promises = [] } = span;
+  // A scope whose error goes to `next` has no result to go on from.
+  const canHandOver = exits !== undefined && !(hasNext(fn) && isTail(statements.at(-1) ?? fn, fn));
+  for (const exit of canHandOver ? [] : findExits(fn, statements)) {
+    if (!ts.isReturnStatement(exit))
+      verdict.refuse(
+        'exit-in-span',
+        `${describe(exit)} leaves a loop or switch between the write and the publish. Use an 'if' around the rest instead.`,
+      );
+    else if (isReturned && (exits !== undefined || !endsFunction(span)))
+      verdict.refuse(
+        'exit-in-span',
+        `${describe(exit)} leaves the function between the write and the publish, and more code follows the block. Move the block into a function of its own.`,
+      );
+  }
+  for (const exit of promises.filter((each) => isInTry(exits === undefined ? statements[0] : each))) {
+    if (!isAsync(fn))
+      verdict.refuse(
+        'exit-in-span',
+        `The 'try' around ${describe(exit)} does not await that call today, and would then. Write 'return await' if its 'catch' should see the error.`,
+      );
+    else
+      verdict.ask(
+        questionId(
+          'return',
+          fileOf(fn),
+          functionLabel(fn),
+          exit.getText().replace(/^return\s*(?:this\.)?|\([^]*/g, ''),
+        ),
+        `The 'try' around ${describe(exit)} does not await that value today. May it?`,
+        [
+          {
+            value: 'await',
+            text: "If the promise rejects, the 'catch' gets the error, which goes straight to the caller today. A 'finally' runs after the promise has settled.",
+          },
+        ],
+      );
+  }
 }
 
 function isHoisted(node: ts.Node): boolean {
@@ -96,7 +128,7 @@ function isUsedOutside(span: StatementSpan, declaration: ts.Node): boolean {
 
 /** Moves the span into a callback, for which `toCall` gives the call. The variables that later code uses are returned from it. */
 export function wrapSpan(edits: EditSet, span: StatementSpan, toCall: (work: string) => string): void {
-  const { fn, list, statements, isReturned } = span;
+  const { fn, list, statements } = span;
   const file = fileOf(fn);
   const { text, style } = edits.open(file);
   const { end } = statements.at(-1) ?? statements[0];
@@ -109,24 +141,36 @@ export function wrapSpan(edits: EditSet, span: StatementSpan, toCall: (work: str
     .filter(ts.isVariableStatement)
     .flatMap(declaredNames)
     .filter((name) => used.has(name));
-  const value = names.length === 1 ? names.join('') : `{ ${names.join(', ')} }`;
   const keyword = later.some((statement) => names.some((name) => assignedNames(statement).has(name))) ? 'let' : 'const';
-  const head = isReturned
-    ? `return ${isInTry(statements[0]) && (isAsync(fn) || statements.length > 1) ? 'await ' : ''}`
-    : `${names.length > 0 ? `${keyword} ${value} = ` : ''}await `;
+  const { head, last, after } =
+    span.exits === undefined
+      ? handOverResult(span, { names, keyword })
+      : handOverExits(edits, span, { names, keyword });
   const indent = indentAt(text, range.start);
+  const line = `${style.eol}${indent}`;
+  const directives = findDirectives(text, statements[0]);
   const body = [
+    ...directives.map(({ pos, end }) => text.slice(pos, end)),
     edits.rendered(file, range),
-    ...(names.length > 0 && !isReturned ? [`${indent}return ${value}${style.semicolon}`] : []),
+    ...(last === null ? [] : [`${last}${style.semicolon}`]),
   ];
   // Without semicolons, the end of the line is what ends a statement.
   const semicolon = /^[ \t]*[^\s}]/.test(text.slice(range.end)) ? ';' : style.semicolon;
+  const scope = `${head}${toCall(`async () => ${toBlock(body.join(line), indent, style)}`)}`;
   edits.drop(file, range);
   edits.replace(
     file,
-    range,
-    `${head}${toCall(`async () => ${toBlock(body.join(style.eol), indent, style)}`)}${semicolon}`,
+    { start: directives[0]?.pos ?? range.start, end: range.end },
+    `${[scope, ...after].join(`${style.semicolon}${line}`)}${semicolon}`,
   );
+}
+
+function handOverResult({ fn, statements, isReturned }: StatementSpan, { names, keyword }: Results): Handover {
+  const isAwaited = isInTry(statements[0]) && (isAsync(fn) || statements.length > 1);
+  if (isReturned) return { head: `return ${isAwaited ? 'await ' : ''}`, last: null, after: [] };
+  if (names.length === 0) return { head: 'await ', last: null, after: [] };
+  const value = names.length === 1 ? names.join('') : `{ ${names.join(', ')} }`;
+  return { head: `${keyword} ${value} = await `, last: `return ${value}`, after: [] };
 }
 
 /** Like `wrapSpan`, for the expression that is the body of an arrow function. */

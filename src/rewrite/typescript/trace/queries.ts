@@ -1,14 +1,15 @@
 import { CALLBACK_PARAMETER } from '../../../analysis/heuristics/control-flow.js';
 import type { ResolvedCall } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
-import { findIn, findNode, isFunctionNode, unwrap } from '../../../editing/ast.js';
-import { findVariable } from '../../../editing/scope.js';
+import { enclosingFunction, findIn, findNode, isFunctionNode, isInside, unwrap } from '../../../editing/ast.js';
+import { findVariable, isReference } from '../../../editing/scope.js';
 import { findOrmRewriter } from '../stacks/orms.js';
 import type { OrmRewriter } from '../stacks/seams.js';
 import type { Code } from './code.js';
+import { methodOf } from './external-calls.js';
 import { endsOf, propertiesOf } from './origins.js';
 import { describe, type QueryStep } from './trace.js';
-import { useOf } from './uses.js';
+import { isContinuation, useOf } from './uses.js';
 import type { Verdict } from '../../engine/verdict.js';
 
 type Invocation = ts.CallExpression | ts.TaggedTemplateExpression;
@@ -100,7 +101,7 @@ export function readQuery(code: Code, chain: Chain, verdict: Verdict): Omit<Quer
       orm.unsupported.test(link.method) &&
       !(code.isJoined && orm.joinable?.test(link.method) === true),
   );
-  const action = actionOf(chain, isSession, isLazy);
+  const action = isFragment(code, chain) ? null : actionOf(chain, isSession, isLazy);
   if (
     unsupported !== undefined ||
     (action !== null &&
@@ -139,6 +140,39 @@ export function readQuery(code: Code, chain: Chain, verdict: Verdict): Omit<Quer
       `${describe(node)} does not start from an object that can join a transaction. Write the whole query in one expression, starting from the client, repository or model.`,
     );
   return { ...step, enlistment: 'needed' };
+}
+
+/** `db.raw(…)` among the arguments of another query is a part of that query's SQL. */
+function isFragment(code: Code, { node, orm, links }: Chain): boolean {
+  if (orm.id !== 'knex' || links[0].method !== 'raw' || !/^(?:raw|wrap)$/.test(links.at(-1)?.method ?? ''))
+    return false;
+  const isArgument = (value: ts.Node): boolean => {
+    const holder = ts.findAncestor(value.parent, (each) => !isContainer(each));
+    if (holder === undefined) return false;
+    if (ts.isCallExpression(holder))
+      return (
+        !isInside(value, holder.expression) && !isContinuation(methodOf(holder)) && findChain(code, holder) !== null
+      );
+    const fn = enclosingFunction(holder);
+    if (!ts.isVariableDeclaration(holder) || !ts.isIdentifier(holder.name) || fn === null) return false;
+    const name = holder.name.text;
+    const isUse = (each: ts.Node): boolean =>
+      ts.isIdentifier(each) && each.text === name && each.pos >= holder.end && isReference(each);
+    return findIn(fn, (each) => isUse(each) && !isArgument(each)) === undefined;
+  };
+  return isArgument(node);
+}
+
+function isContainer(node: ts.Node): boolean {
+  return (
+    ts.isObjectLiteralExpression(node) ||
+    ts.isPropertyAssignment(node) ||
+    ts.isShorthandPropertyAssignment(node) ||
+    ts.isSpreadAssignment(node) ||
+    ts.isArrayLiteralExpression(node) ||
+    ts.isConditionalExpression(node) ||
+    (ts.isExpression(node) && unwrap(node) !== node)
+  );
 }
 
 function actionOf({ node, orm, links }: Chain, isSession: boolean, isLazy: boolean): QueryStep['action'] | null {

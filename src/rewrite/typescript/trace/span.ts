@@ -5,6 +5,8 @@ import {
   enclosingFunction,
   findIn,
   findNode,
+  isAsync,
+  isInTry,
   isInside,
   isStatementList,
   statementIndex,
@@ -14,30 +16,82 @@ import {
 } from '../../../editing/ast.js';
 import { assignedNames, findVariable, isReference } from '../../../editing/scope.js';
 import type { Code } from './code.js';
-import { narrowingGuards } from './narrowing.js';
+import { alwaysExits, findExits, returnsPromise, targetOf, type Exit } from './exits.js';
+import { findNarrowings, isNarrowable } from './narrowing.js';
 import { findChain, isInvocation, sessionOf } from './queries.js';
 import { fileOf, rangeOf } from './trace.js';
+import { isTail } from './uses.js';
 
 /** The code that becomes the work of a scope: statements, or the expression that is an arrow function's body. */
 export interface Region {
   readonly fn: FunctionNode;
   readonly statements: readonly ts.Node[];
-  /** It has a `return`, so its result is the function's. */
+  /** It can be left early. Unless it has `exits`, its result is the function's. */
   readonly isReturned: boolean;
 }
 
 export interface StatementSpan extends Region {
   readonly list: StatementList;
   readonly statements: readonly [ts.Statement, ...ts.Statement[]];
+  /** The exits that have to be taken after the scope, because other code follows it. */
+  readonly exits?: readonly Exit[];
+  /** The `return` statements whose value may be a promise that they do not await. */
+  readonly promises?: readonly Exit[];
 }
 
 /** Returns the smallest span around some nodes of a function that can move into a callback. */
 export function findSpan(code: Code, handler: FunctionNode, nodes: readonly ts.Node[]): StatementSpan | null {
+  const small = growSpan(code, handler, nodes, () => []);
+  if (small?.isReturned !== true) return small;
+  const whole = growSpan(code, handler, nodes, ({ list }) => list.statements.slice(-1)) ?? small;
+  if (!isAsync(whole.fn) || (endsFunction(whole) && !isBetterLeftOut(small, whole))) return whole;
+  return { ...small, exits: findExits(small.fn, small.statements) };
+}
+
+/** Like `findSpan`, for a callback that may be skipped and has no result then. The span takes in what its exits skip. */
+export function findClosedSpan(code: Code, handler: FunctionNode, nodes: readonly ts.Node[]): StatementSpan | null {
+  return growSpan(code, handler, nodes, (span) => {
+    const { fn, list, statements } = span;
+    const targets = findExits(fn, statements).flatMap((exit) => (ts.isReturnStatement(exit) ? [] : targetOf(exit)));
+    if (targets.length > 0) return targets;
+    if (statements.at(-1) !== list.statements.at(-1)) return list.statements.slice(-1);
+    return endsFunction(span) ? [] : [list];
+  });
+}
+
+/** Whether the function can return whatever the callback with the span does. */
+export function endsFunction({ fn, statements }: StatementSpan): boolean {
+  const last = statements.at(-1) ?? statements[0];
+  return findExits(fn, statements).every(ts.isReturnStatement) && (alwaysExits(last) || isTail(last, fn));
+}
+
+/** The rest of a block would hold the transaction open while it waits, or have its promise awaited in a `try`. */
+function isBetterLeftOut(small: StatementSpan, { fn, statements, promises = [] }: StatementSpan): boolean {
+  if (isInTry(statements[0]) && promises.some((exit) => !covers(small, exit))) return true;
+  const waits = (node: ts.Node): boolean =>
+    ts.isAwaitExpression(node) && enclosingFunction(node) === fn && !covers(small, node);
+  return small.promises?.length === 0 && !hasNext(fn) && statements.some((each) => findIn(each, waits) !== undefined);
+}
+
+/** Whether a function passes errors to `next`, as a middleware does. */
+export function hasNext({ parameters }: FunctionNode): boolean {
+  return parameters.some(({ name }) => name.getText() === 'next');
+}
+
+/** `withExits` returns the nodes that a span needs if it can be left early. */
+function growSpan(
+  code: Code,
+  handler: FunctionNode,
+  nodes: readonly ts.Node[],
+  withExits: (span: StatementSpan) => readonly ts.Node[],
+): StatementSpan | null {
   const anchors = new Set(nodes);
   for (;;) {
-    const span = spanAround([...anchors], handler);
-    const more =
-      span === null ? [] : requiredWith(code, span).filter((node) => !covers(span, node) && !anchors.has(node));
+    const span = spanAround(code, [...anchors], handler);
+    if (span === null) return null;
+    const more = [...(span.isReturned ? withExits(span) : []), ...requiredWith(code, span)].filter(
+      (node) => !covers(span, node) && !anchors.has(node),
+    );
     if (more.length === 0) return span;
     for (const node of more) anchors.add(node);
   }
@@ -59,7 +113,7 @@ export function anchorsOf(handler: FunctionNode, findings: readonly Finding[]): 
   return spans.filter(isOwn).flatMap((span) => findNode(handler.getSourceFile(), span) ?? []);
 }
 
-function spanAround(anchors: readonly ts.Node[], handler: FunctionNode): StatementSpan | null {
+function spanAround(code: Code, anchors: readonly ts.Node[], handler: FunctionNode): StatementSpan | null {
   const holdsAll = (node: ts.Node): node is StatementList =>
     isStatementList(node) && anchors.every((anchor) => anchor !== node && isInside(anchor, node));
   const list = anchors[0] === undefined ? undefined : ts.findAncestor(anchors[0], holdsAll);
@@ -68,15 +122,18 @@ function spanAround(anchors: readonly ts.Node[], handler: FunctionNode): Stateme
   const indexes = anchors.map((anchor) => statementIndex(list, anchor));
   const [first, ...rest] = list.statements.slice(Math.min(...indexes), Math.max(...indexes) + 1);
   if (first === undefined) return null;
-  const isReturn = (node: ts.Node): boolean => ts.isReturnStatement(node) && enclosingFunction(node) === fn;
-  const isReturned = [first, ...rest].some((statement) => findIn(statement, isReturn) !== undefined);
-  return { fn, list, statements: [first, ...rest], isReturned };
+  const exits = findExits(fn, [first, ...rest]);
+  const promises = exits.filter((exit) => returnsPromise(code, exit));
+  return { fn, list, statements: [first, ...rest], isReturned: exits.length > 0, promises };
 }
 
 /** Returns the nodes that have to be in the callback together with a span. */
 function requiredWith(code: Code, span: StatementSpan): readonly ts.Node[] {
-  const { fn, list, statements, isReturned } = span;
-  const required: ts.Node[] = isReturned ? list.statements.slice(-1) : [];
+  const { fn, list, statements } = span;
+  const required: ts.Node[] = [];
+  const loop = ts.findAncestor(list, (node) => (node === fn ? 'quit' : ts.isIterationStatement(node, false)));
+  // A counter does not put all rounds of a loop into one transaction.
+  const isCounter = (node: ts.Node): boolean => loop !== undefined && !isInside(node, loop) && !isNarrowable(node);
   const isTyped = /\.[cm]?tsx?$/.test(fileOf(fn));
   const reassigned = assignedNames(fn);
   for (const name of statements.flatMap(identifiersIn)) {
@@ -85,10 +142,15 @@ function requiredWith(code: Code, span: StatementSpan): readonly ts.Node[] {
     // A connection is taken and released inside the scope. A type that was narrowed by an assignment ends at a callback.
     if (holdsSession(code, declaration))
       required.push(declaration, ...identifiersIn(fn).filter(({ text }) => text === name.text));
-    else if (isTyped && reassigned.has(name.text) && ts.isVariableStatement(declaration.parent.parent))
+    else if (
+      isTyped &&
+      reassigned.has(name.text) &&
+      ts.isVariableStatement(declaration.parent.parent) &&
+      !isCounter(declaration)
+    )
       required.push(declaration);
   }
-  return [...required, ...(isTyped ? narrowingGuards(code, span) : [])];
+  return [...required, ...(isTyped ? findNarrowings(code, span) : [])];
 }
 
 export function holdsSession(code: Code, declaration: ts.Node): boolean {

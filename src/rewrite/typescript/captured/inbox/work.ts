@@ -2,7 +2,7 @@ import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, isInside, type FunctionNode } from '../../../../editing/ast.js';
 import { assignedNames, declaredNames } from '../../../../editing/scope.js';
 import type { Code } from '../../trace/code.js';
-import { findSpan, identifiersIn, type StatementSpan } from '../../trace/span.js';
+import { findClosedSpan, identifiersIn, type StatementSpan } from '../../trace/span.js';
 import { isInFailurePath, isPublish, isQuery, isWrite, levelsOf, type Step } from '../../trace/trace.js';
 
 /** Whether a duplicate has to skip a step. A read counts, as it may throw or branch on what the first delivery wrote. */
@@ -17,7 +17,7 @@ export function isWork(step: Step): boolean {
 export function findWork(code: Code, fn: FunctionNode, body: ts.Block, steps: readonly Step[]): StatementSpan | null {
   const anchors = new Set(steps.filter(isWork).flatMap((step) => outermostNode(step, fn)));
   for (;;) {
-    const span = findSpan(code, fn, [...anchors]);
+    const span = findClosedSpan(code, fn, [...anchors]);
     if (span === null) return null;
     // In a loop, every round but the first would pass for a duplicate.
     const loop = ts.findAncestor(span.list, (node) => (node === body ? 'quit' : ts.isIterationStatement(node, false)));
