@@ -8,6 +8,7 @@ import { joinCallback } from './typescript/explicit/join-callback.js';
 import { joinQueryRunner } from './typescript/explicit/join-query-runner.js';
 import { joinAmbient } from './typescript/explicit/join-ambient.js';
 import { outboxOnly } from './typescript/outbox-only/outbox-only.js';
+import { runsInScope } from './typescript/undo/other-scopes.js';
 import { adapters } from '../adapters/registry.js';
 import type { Analysis } from '../analysis/analysis.js';
 import type { Edit } from '../core/edit.js';
@@ -78,13 +79,17 @@ function planHandler(findings: HandlerFindings, to: RewriteStage, context: Codem
   if (refusal.kind === 'skip' && context.form === 'explicit') return { codemod: null, result: refusal };
   if (refusal.kind === 'skip') return { codemod: null, result: withSnippet(refusal.reason, findings, context) };
   if (to === 'outbox-only') return planExplicit(findings, () => outboxOnly, context);
-  const isExplicit =
-    context.form === null
-      ? findings.every((each) => hasExplicitCodemod(each) && !isCaptured(each, context))
-      : context.form === 'explicit';
-  if (prefersCaptured(context)) {
+  const isExplicit = context.form === null ? findings.every(hasExplicitCodemod) : context.form === 'explicit';
+  const sharesCapture = context.form === null && isExplicit && findings.some((each) => isCaptured(each, context));
+  if (prefersCaptured(context) || sharesCapture) {
     const captured = { codemod: dualPublishScope.id, result: dualPublishScope.plan(findings, context) };
-    return orExplicit(captured, () => (isExplicit ? planExplicit(findings, byTransaction, context) : null));
+    // A scope that runs this handler stores its message already. With `store`, it would be stored twice.
+    const planned = orExplicit(captured, () =>
+      isExplicit && !(sharesCapture && runsInScope(findings[0].handler.span, context))
+        ? planExplicit(findings, byTransaction, context)
+        : null,
+    );
+    return planned === captured ? asCaptured(captured, 'Its publisher is captured already.', context) : planned;
   }
   const explicit = isExplicit ? planExplicit(findings, byTransaction, context) : null;
   // The explicit form ends by removing the call of a wrapper. The captured one keeps whatever else the wrapper does.
@@ -101,7 +106,8 @@ function planHandler(findings: HandlerFindings, to: RewriteStage, context: Codem
   const isSettled = explicit?.result.kind !== 'skip' || FINAL.has(explicit.result.reason.code);
   if (explicit !== null && (isSettled || context.form === 'explicit')) return explicit;
   const why = explicit?.result.kind === 'skip' ? explicit.result.reason.message : NOT_FOR_EXPLICIT;
-  return asCaptured({ codemod: dualPublishScope.id, result: dualPublishScope.plan(findings, context) }, why, context);
+  const captured = { codemod: dualPublishScope.id, result: dualPublishScope.plan(findings, context) };
+  return asCaptured(withExplicitCause(captured, explicit), why, context);
 }
 
 const NOT_FOR_EXPLICIT = 'The explicit form does not know its language, ORM or client.';
@@ -123,7 +129,20 @@ function orExplicit(captured: Planned, planOther: () => Planned | null): Planned
       : (result.reasons[0]?.message ?? `The captured one asks: ${result.questions[0]?.text ?? ''}`);
   return explicit?.result.kind === 'edits'
     ? withNote(explicit, `This is the explicit form, unlike the rest of the service. ${why}`)
-    : captured;
+    : withExplicitCause(captured, explicit);
+}
+
+/** Only the explicit form takes a transaction with options, so its refusal is the one that the owner can act on. */
+function withExplicitCause(captured: Planned, explicit: Planned | null): Planned {
+  const { codemod, result } = captured;
+  if (result.kind !== 'blocked' || explicit?.result.kind !== 'skip') return captured;
+  const isOfOptions = ({ code }: Reason): boolean => code === 'transaction-shape';
+  if (!result.reasons.some(isOfOptions)) return captured;
+  const cause = `Or make it fit the explicit form: ${explicit.result.reason.message}`;
+  const reasons = result.reasons.map((each) =>
+    isOfOptions(each) ? { ...each, message: `${each.message} ${cause}` } : each,
+  );
+  return { codemod, result: { ...result, reasons } };
 }
 
 function asCaptured(planned: Planned, why: string, { form, service }: CodemodContext): Planned {
@@ -139,7 +158,7 @@ function addsUnresolvedRoute({ text }: Edit): boolean {
   return /transport: ['"]unresolved['"], note/.test(text);
 }
 
-/** A scope that runs this handler stores its message already. With `store`, it would be stored twice. */
+/** Whether an earlier rewrite has captured the call of the client. */
 function isCaptured({ publish: { span } }: Finding, context: CodemodContext): boolean {
   const code = new Code(context);
   const isCapture = (node: ts.Node): boolean =>

@@ -81,7 +81,7 @@ function checkExits(span: StatementSpan, verdict: Verdict): void {
       );
   }
   for (const exit of promises.filter((each) => isInTry(exits === undefined ? statements[0] : each))) {
-    if (!isAsync(fn))
+    if (!isAsync(fn) || !isReturned)
       verdict.refuse(
         'exit-in-span',
         `The 'try' around ${describe(exit)} does not await that call today, and would then. Write 'return await' if its 'catch' should see the error.`,

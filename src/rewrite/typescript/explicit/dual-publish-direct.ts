@@ -1,6 +1,7 @@
 import { ts } from '../../../core/typescript.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import { isAssignment } from '../../../editing/ast.js';
+import { findDirectives } from '../../../editing/directives.js';
 import { indentLines } from '../../../editing/edits.js';
 import { freeName, takenNames } from '../../../editing/scope.js';
 import { indentAt, reindent } from '../../../editing/style.js';
@@ -8,7 +9,7 @@ import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../../engi
 import { guarded, refuse } from '../../engine/refusal.js';
 import { describe, rangeOf, type QueryStep } from '../trace/trace.js';
 import { finishHandler, planEvents, readHandler, type HandlerCode, type PlannedEvent } from './handler/handler.js';
-import { sendEvent } from './handler/join.js';
+import { sendEvent, takeDirectives } from './handler/join.js';
 import { findRegion, type Region } from './handler/region.js';
 import { testModules } from './handler/test-modules.js';
 import { regionVariables } from './handler/variables.js';
@@ -66,7 +67,8 @@ function wrap(code: HandlerCode, region: Region, { opening, manager }: Opened, e
   const { edits, file } = code;
   const { text, style } = edits.open(file);
   const { publishesFirst } = region;
-  const [start, end] = [region.first.getStart(), endWithComment(region.last)];
+  const start = findDirectives(text, region.first)[0]?.pos ?? region.first.getStart();
+  const end = endWithComment(region.last);
   const indent = indentAt(text, start);
   const inner = indent + style.indent;
   const saved = returnedWrite(code, region);
@@ -92,7 +94,7 @@ function wrap(code: HandlerCode, region: Region, { opening, manager }: Opened, e
       : `${inner}if (${event.variable}) {${style.eol}${storeLines(style, inner + style.indent, { ...event, manager })}${style.eol}${inner}}`;
   const builds = events.map(build);
   const tail = [
-    ...(publishesFirst ? [] : builds.map((each) => inner + each)),
+    ...(publishesFirst ? [] : events.map((event) => inner + takeDirectives(code, event, inner) + build(event))),
     ...events.map(store),
     ...(names.length > 0 ? [`${inner}return ${returned(names)}${style.semicolon}`] : []),
   ];

@@ -22,7 +22,15 @@ import {
   type HandlerCode,
   type PlannedEvent,
 } from './handler/handler.js';
-import { eventLines, guardLeave, publishesBefore, publishText, sendEvent, storeInPlace } from './handler/join.js';
+import {
+  eventLines,
+  guardLeave,
+  publishesBefore,
+  publishText,
+  sendEvent,
+  storeInPlace,
+  takeDirectives,
+} from './handler/join.js';
 import { guardStaysBehind } from './handler/region.js';
 import { isUsedBehind } from './handler/variables.js';
 import { judgeJoinedTransaction, judgeMovedMessages, traceNodes } from './judge.js';
@@ -69,7 +77,9 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   const { text, style } = code.edits.open(code.file);
   const indent = indentAt(text, statement.getStart());
   const inner = indentAt(text, (body.statements[0] ?? body).getStart());
-  const before = isInCallback ? [] : events.map((event) => eventLines(code, event, { indent: inner, manager }));
+  const before = isInCallback
+    ? []
+    : events.map((event) => takeDirectives(code, event, inner) + eventLines(code, event, { indent: inner, manager }));
   const behind = isInCallback ? events.map((event) => publishText(code, event, indent)) : [];
   for (const event of events) {
     if (isInCallback) storeInPlace(code, event, { manager });

@@ -1,14 +1,22 @@
 import { ts } from '../../../core/typescript.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import { hasEffect, isInside, isStatementList } from '../../../editing/ast.js';
-import { declaredNames } from '../../../editing/scope.js';
+import { declaredNames, freeName, takenNames } from '../../../editing/scope.js';
 import { indentAt } from '../../../editing/style.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../../engine/codemod.js';
 import { guarded, refuse } from '../../engine/refusal.js';
 import { identifiersIn } from '../trace/span.js';
 import { describe } from '../trace/trace.js';
 import { finishHandler, messagesOf, planEvents, readHandler, type HandlerCode } from './handler/handler.js';
-import { eventLines, guardLeave, publishesBefore, publishText, sendEvent, storeInPlace } from './handler/join.js';
+import {
+  eventLines,
+  guardLeave,
+  publishesBefore,
+  publishText,
+  sendEvent,
+  storeInPlace,
+  takeDirectives,
+} from './handler/join.js';
 import { guardStaysBehind } from './handler/region.js';
 import { judgeJoinedTransaction, judgeMovedMessages, traceNodes } from './judge.js';
 import { isInert, readRunnerStatement, type RunnerStatement } from './statements.js';
@@ -38,7 +46,8 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   const isBefore = publishesBefore(code, statement.pos);
   // The `try` that the publishes follow, or are to follow.
   const left = isBefore || code.publishes.some(({ call }) => !isInside(call, list)) ? around : null;
-  if (left !== null) guardEndOfTry(code, commit, left, isBefore);
+  const returned = left !== null && isBefore ? findPlainReturn(commit) : null;
+  if (left !== null) guardEndOfTry(code, commit, left, { isBefore, returned });
   if (isBefore) guardLeave(code, list);
   else {
     const end = left ?? statement;
@@ -60,17 +69,44 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   if (isBefore) {
     const publishes = events.map((event) => `${style.eol}${outer}${publishText(code, event, outer)}`);
     for (const event of events) storeInPlace(code, event, how);
-    edits.insert(file, anchor.end, (left === null ? '' : style.eol) + publishes.join(''));
+    const last = returned === null ? '' : `${style.eol}${outer}${moveReturn(code, returned, anchor)}`;
+    edits.insert(file, anchor.end, (left === null ? '' : style.eol) + publishes.join('') + last);
   } else {
-    const lines = events.map((event) => `${eventLines(code, event, { ...how, indent: inner })}${style.eol}${inner}`);
+    const lines = events.map(
+      (event) =>
+        `${takeDirectives(code, event, inner)}${eventLines(code, event, { ...how, indent: inner })}${style.eol}${inner}`,
+    );
     edits.insert(file, statement.getStart(), lines.join(''));
     for (const event of events) sendEvent(code, event);
   }
   return finishHandler(code, events, []);
 }
 
+/** Returns the `return` that ends the block of a commit, if it only reads variables. */
+function findPlainReturn({ list }: RunnerStatement): ts.ReturnStatement | null {
+  const last = list.statements.at(-1);
+  const isPlain = last !== undefined && ts.isReturnStatement(last);
+  return isPlain && last.expression !== undefined && !hasEffect(last.expression) ? last : null;
+}
+
+/** Keeps the value of a `return` in a variable that is declared before the `try`. Returns the statement that returns it. */
+function moveReturn({ edits, file, fn }: HandlerCode, returned: ts.ReturnStatement, around: ts.Node): string {
+  const { text, style } = edits.open(file);
+  const name = freeName(['result', 'committed'], takenNames(fn));
+  const type = /^Promise<([^]+)>$/.exec(fn.type?.getText() ?? '')?.[1];
+  const declaration = `let ${name}${type === undefined ? '' : `: ${type}`}${style.semicolon}`;
+  edits.insert(file, around.getStart(), `${declaration}${style.eol}${indentAt(text, around.getStart())}`);
+  edits.replace(file, { start: returned.getStart(), end: (returned.expression ?? returned).getStart() }, `${name} = `);
+  return `return ${name}${style.semicolon}`;
+}
+
 /** Guards: only a commit leads behind the `try`, and nothing on the way there can leave or change a message. */
-function guardEndOfTry(code: HandlerCode, commit: RunnerStatement, around: ts.TryStatement, isBefore: boolean): void {
+function guardEndOfTry(
+  code: HandlerCode,
+  commit: RunnerStatement,
+  around: ts.TryStatement,
+  { isBefore, returned }: { readonly isBefore: boolean; readonly returned: ts.Node | null },
+): void {
   const { catchClause, finallyBlock, tryBlock } = around;
   const last = catchClause?.block.statements.at(-1) ?? around;
   if (catchClause !== undefined && !ts.isThrowStatement(last) && !ts.isReturnStatement(last))
@@ -98,7 +134,7 @@ function guardEndOfTry(code: HandlerCode, commit: RunnerStatement, around: ts.Tr
     !isBefore &&
     (isInert(each) || keepsResult(each) || each.getText().replace(/^await |;$/g, '') === `${commit.runner}.release()`);
   const rest = [...tryBlock.statements, ...(isBefore ? [] : (finallyBlock?.statements ?? []))];
-  const work = rest.find((each) => each.pos >= commit.statement.end && !isQuiet(each));
+  const work = rest.find((each) => each.pos >= commit.statement.end && each !== returned && !isQuiet(each));
   if (work !== undefined)
     refuse(
       'no-sound-place',

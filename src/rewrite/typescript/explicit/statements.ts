@@ -12,6 +12,7 @@ import {
 } from '../../../editing/ast.js';
 import { refuse } from '../../engine/refusal.js';
 import { Verdict } from '../../engine/verdict.js';
+import { findExits } from '../trace/exits.js';
 import { checkMovable } from '../captured/wrap.js';
 import { isLogging, methodOf } from '../trace/external-calls.js';
 import { describe } from '../trace/trace.js';
@@ -45,7 +46,12 @@ export function returnsIn(root: ts.Node): readonly ts.ReturnStatement[] {
 /** Refuses statements whose meaning would change in a callback, or that would then be awaited. */
 export function guardMovable(fn: FunctionNode, list: StatementList, [first, ...rest]: readonly ts.Statement[]): void {
   const verdict = new Verdict({});
-  if (first !== undefined) checkMovable({ fn, list, statements: [first, ...rest], isReturned: false }, verdict);
+  if (first === undefined) return;
+  const promises = findExits(fn, [first, ...rest]).filter(
+    (exit) =>
+      ts.isReturnStatement(exit) && exit.expression !== undefined && ts.isCallExpression(unwrap(exit.expression)),
+  );
+  checkMovable({ fn, list, statements: [first, ...rest], isReturned: false, promises }, verdict);
   enforce(verdict);
 }
 

@@ -1,5 +1,6 @@
 import { analyse } from '../../../analysis/analyse.js';
 import type { Config } from '../../../core/config.js';
+import { isWithin, type Span } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 import { Code } from '../trace/code.js';
@@ -10,7 +11,8 @@ import { findCall, isFunctionNode, walk, type FunctionNode } from '../../../edit
 import { projectOf } from '../../../editing/project.js';
 import { placeOf } from './places.js';
 import { keptStage, type UndoRecord } from '../../engine/undo-records.js';
-import { contextFor, type RewriteInput } from '../../engine/context.js';
+import type { CodemodContext } from '../../engine/codemod.js';
+import { contextFor } from '../../engine/context.js';
 
 /** Returns the functions, as `placeOf` names them, that run in a scope other than those that `isUndone` picks. */
 export function placesInScopes(
@@ -23,7 +25,17 @@ export function placesInScopes(
     .flatMap((scope) => scope.arguments.filter((each): each is FunctionNode & ts.Expression => isFunctionNode(each)));
   if (callbacks.length === 0) return new Set();
   const input = { workspace, config, analysis: analyse(workspace, config) };
-  return new Set(callbacks.flatMap((callback) => [...reachedFrom(callback, input)]).map(placeOf));
+  return new Set(
+    callbacks.flatMap((callback) => [...reachedFrom(callback, contextFor(input, fileOf(callback), {}))]).map(placeOf),
+  );
+}
+
+/** Whether any scope runs a function. */
+export function runsInScope(span: Span, context: CodemodContext): boolean {
+  return findScopes(context.workspace)
+    .flatMap((scope) => scope.arguments.filter((each): each is FunctionNode & ts.Expression => isFunctionNode(each)))
+    .flatMap((callback) => [...reachedFrom(callback, context)].map(rangeOf))
+    .some((reached) => isWithin(reached, span) || isWithin(span, reached));
 }
 
 /** Returns the publishers, as `placeOf` names them, whose `noteSend` a handler other than the undone one relies on. */
@@ -58,17 +70,16 @@ function findScopes(workspace: Workspace): readonly ts.CallExpression[] {
 }
 
 /** The tracer follows listeners and callbacks; the call graph adds functions that only defer a call. */
-function reachedFrom(callback: FunctionNode, input: RewriteInput): ReadonlySet<ts.Node> {
-  const context = contextFor(input, fileOf(callback), {});
+function reachedFrom(callback: FunctionNode, context: CodemodContext): ReadonlySet<ts.Node> {
   const code = new Code(context);
   const { body } = callback;
   if (body === undefined) return new Set();
   const top = ts.isBlock(body) ? body.statements : [ts.factory.createExpressionStatement(body)];
   const root = { parent: null, site: null, kind: 'root', fn: callback, statements: top } as const;
-  const steps = new Tracer(code, input.analysis.result.findings, new Verdict(context.answers)).trace(root);
+  const steps = new Tracer(code, context.analysis.result.findings, new Verdict(context.answers)).trace(root);
   const functions = new Set([callback, ...steps.flatMap(levelsOf).map(({ frame }) => frame.fn)]);
   for (const fn of functions) {
-    const spans = input.analysis
+    const spans = context.analysis
       .callsIn(rangeOf(fn))
       .flatMap(({ callee }) => (callee.kind === 'project' ? callee.functions : []))
       .map(({ span }) => span);

@@ -66,12 +66,17 @@ export function planUndo(workspace: Workspace, config: Config, record: UndoRecor
     if (!own.has(part.place)) return null;
     return keepingWraps(part.hunk) ?? refuseWraps(file);
   };
-  const rest = take(takeBack(workspace, record, choose, (part) => isFinal || own.has(part.place)));
+  const open = new Map(remains.map((each) => [each, each.files]));
+  // What stayed of a later rewrite, for this one's sake, may have moved this one's lines.
+  if (!isFinal && undos.some((undo) => isCovered(workspace, undo, choose)))
+    for (const each of remains) open.set(each, take(takeRemainder(current(), each, inScopes)));
+  const rest = take(
+    takeBack(texts.size === 0 ? workspace : current(), record, choose, (part) => isFinal || own.has(part.place)),
+  );
   texts.set(record.path, null);
   if (isFinal)
     for (const other of others.filter(({ stage }) => stage === 'outbox-only'))
       take(restoreDeclarations(workspace, current(), record, other));
-  const open = new Map(remains.map((each) => [each, each.files]));
   const name = `${keptStage}-${hash(JSON.stringify(rest)).slice(0, 8)}.json`;
   const kept = { ...record, stage: keptStage, path: record.path.replace(/[^.]+\.json$/, name) };
   open.set(kept, rest);
@@ -83,6 +88,11 @@ export function planUndo(workspace: Workspace, config: Config, record: UndoRecor
   }
   for (const [each, files] of open) texts.set(each.path, files.length === 0 ? null : recordText(each, files));
   return { record, changes: toChanges(workspace, texts), kept: (open.get(kept) ?? []).map(({ file }) => file) };
+}
+
+function isCovered(workspace: Workspace, undo: FileUndo, choose: Choice): boolean {
+  const hunks = undo.parts.flatMap((part) => choose(part, undo) ?? []);
+  return locate(undo, workspace.read(undo.file) ?? '', hunks).includes(null);
 }
 
 function toChanges(workspace: Workspace, texts: Outcome['texts']): readonly Change[] {

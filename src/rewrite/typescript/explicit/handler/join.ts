@@ -1,6 +1,8 @@
 /** The edits that make, store and send an event in a transaction that exists. */
 import { applyEdits, type Edit } from '../../../../core/edit.js';
-import { type StatementList, isInside } from '../../../../editing/ast.js';
+import { ts } from '../../../../core/typescript.js';
+import { type StatementList, findIn, isInside, lineOf } from '../../../../editing/ast.js';
+import { findDirectives } from '../../../../editing/directives.js';
 import { declaredNames } from '../../../../editing/scope.js';
 import { indentAt, reindent } from '../../../../editing/style.js';
 import { refuse } from '../../../engine/refusal.js';
@@ -25,6 +27,22 @@ export function eventLines(
   const message = reindent(edits.rendered(file, rangeOf(node)), indentAt(text, node.getStart()), indent);
   const made = `${keyword}${event.variable} = integrationEvent(${message})${style.semicolon}`;
   return `${made}${style.eol}${storeLines(style, indent, { ...event, manager })}`;
+}
+
+/**
+ * Removes the directives about a message from a publish that stays. Returns them as the lines before the message's new
+ * statement. One for the compiler that stands before the whole publish is about the message if that computes something.
+ */
+export function takeDirectives({ edits, file }: HandlerCode, { site }: PlannedEvent, indent: string): string {
+  const { text, style } = edits.open(file);
+  const { statement, message } = site;
+  const isComputed = (node: ts.Node): boolean =>
+    (ts.isPropertyAccessExpression(node) || ts.isCallOrNewExpression(node)) && lineOf(node) === lineOf(statement);
+  const isOfCompiler = text.slice(statement.pos, statement.getStart()).includes('@ts-');
+  const owner = isOfCompiler && findIn(message.node, isComputed) !== undefined ? statement : message.node;
+  const directives = findDirectives(text, owner);
+  if (directives[0] !== undefined) edits.replace(file, { start: directives[0].pos, end: owner.getStart() }, '');
+  return directives.map(({ pos, end }) => `${text.slice(pos, end)}${style.eol}${indent}`).join('');
 }
 
 /** Puts the statements that make and store an event in the place of its publish, with `rest` after them. */

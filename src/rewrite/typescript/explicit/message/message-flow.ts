@@ -1,4 +1,4 @@
-import { guardOnlyPassedOn, guardPlainPublisher, publishersOf } from './publishers.js';
+import { asWritten, guardOnlyPassedOn, guardPlainPublisher, publishersOf } from './publishers.js';
 import { ts } from '../../../../core/typescript.js';
 import type { Finding } from '../../../../core/finding.js';
 import { findIn, type FunctionNode } from '../../../../editing/ast.js';
@@ -25,19 +25,24 @@ export function guardMessageFlow(
     const { fn, next } = publisher;
     const parameter = fn.parameters[index];
     if (parameter === undefined || !ts.isIdentifier(parameter.name)) return built(finding, call);
-    index = next.arguments.findIndex((argument) => mentions(argument, parameter.name.getText(), 0));
-    if (index === -1 || wraps(fn, parameter.name.text)) built(finding, call);
+    const { node, args } = asWritten(next);
+    index = args.findIndex((argument) => mentions(argument, parameter.name.getText(), 0));
+    if (index === -1 || wraps(fn, parameter.name.text, node === next ? undefined : node.arguments[1]))
+      built(finding, call);
     guardNotWithheld(fn, next);
     guardPlainPublisher(publisher, context);
     guardOnlyPassedOn(publisher, parameter.name.text);
   }
 }
 
-/** Whether a function puts its parameter into an object of its own, other than for a log. */
-function wraps(fn: FunctionNode, name: string): boolean {
+/** Whether a function puts its parameter into an object of its own, other than for a log or the options of `captureCall`. */
+function wraps(fn: FunctionNode, name: string, options: ts.Node | undefined): boolean {
   const isLog = (node: ts.Node): boolean => ts.isCallExpression(node) && isLogging(node);
   const isWrap = (node: ts.Node): boolean =>
-    ts.isObjectLiteralExpression(node) && referencedNames(node).has(name) && ts.findAncestor(node, isLog) === undefined;
+    ts.isObjectLiteralExpression(node) &&
+    node !== options &&
+    referencedNames(node).has(name) &&
+    ts.findAncestor(node, isLog) === undefined;
   return findIn(fn, isWrap) !== undefined;
 }
 

@@ -54,7 +54,10 @@ export function planSendNote(edits: EditSet, site: PublishSite, context: Codemod
 function clientOf(call: ts.CallExpression, file: string, { workspace }: CodemodContext): ts.Expression | null {
   const callee = unwrap(call.expression);
   if (!ts.isPropertyAccessExpression(callee)) return null;
-  const client = callee.expression;
+  const receiver = callee.expression;
+  // The note belongs on the real client, inside the `capture` of an earlier rewrite.
+  const isCaptured = ts.isCallExpression(receiver) && receiver.expression.getText() === 'capture';
+  const client = (isCaptured ? receiver.arguments[1] : undefined) ?? receiver;
   const isOurs = /\/legacy-send(?:\.[jt]s)?$/.test(projectOf(workspace).moduleOf(file, 'noteSend') ?? '');
   const isUnsafe =
     client.kind === ts.SyntaxKind.SuperKeyword ||

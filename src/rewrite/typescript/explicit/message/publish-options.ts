@@ -10,7 +10,7 @@ import { methodOf } from '../../trace/external-calls.js';
 import { calledBy } from '../../trace/origins.js';
 import { identifiersIn } from '../../trace/span.js';
 import { describe, fileOf, rangeOf } from '../../trace/trace.js';
-import { publishersOf } from './publishers.js';
+import { asWritten, publishersOf } from './publishers.js';
 
 type Options = Readonly<Record<string, string>>;
 
@@ -34,7 +34,7 @@ export function publishOptions(call: ts.CallExpression, finding: Finding, contex
   if (finding.publish.route.transport !== 'amqp') return {};
   const calls = [call, ...publishersOf(finding, context).map(({ next }) => next)];
   const last = calls.at(-1) ?? call;
-  const expression = last.arguments[methodOf(last) === 'sendToQueue' ? 2 : 3] ?? null;
+  const expression = asWritten(last).args[methodOf(last) === 'sendToQueue' ? 2 : 3] ?? null;
   return readOptions({ expression, depth: calls.length - 1 }, { calls, code: new Code(context) });
 }
 

@@ -16,7 +16,7 @@ import {
   type FunctionNode,
 } from '../../../../editing/ast.js';
 import { findOverride } from '../../../../editing/overrides.js';
-import { bindingNames, isReference, referencedNames } from '../../../../editing/scope.js';
+import { bindingNames, findVariable, isReference, referencedNames } from '../../../../editing/scope.js';
 import { isLogging } from '../../trace/external-calls.js';
 import { describe } from '../../trace/trace.js';
 
@@ -40,6 +40,25 @@ export function publishersOf({ publish }: Finding, context: CodemodContext): rea
       );
     return { file: span.file, fn, next };
   });
+}
+
+/** A call as it was before a captured rewrite moved its arguments to `captureCall`. */
+export interface WrittenCall {
+  /** The call, or the `captureCall` around it. */
+  readonly node: ts.CallExpression;
+  readonly args: readonly ts.Expression[];
+}
+
+export function asWritten(call: ts.CallExpression): WrittenCall {
+  const [spread] = call.arguments;
+  const isForwarded = call.arguments.length === 1 && spread !== undefined && ts.isSpreadElement(spread);
+  const around = isForwarded ? findVariable(call, spread.expression.getText())?.parent.parent : undefined;
+  if (around === undefined || !ts.isCallExpression(around) || around.expression.getText() !== 'captureCall')
+    return { node: call, args: call.arguments };
+  const [, options] = around.arguments;
+  const fields = options !== undefined && ts.isObjectLiteralExpression(options) ? options.properties : [];
+  const args = fields.filter(ts.isPropertyAssignment).find(({ name }) => name.getText() === 'args')?.initializer;
+  return { node: around, args: args !== undefined && ts.isArrayLiteralExpression(args) ? args.elements : [] };
 }
 
 /** The named function around the publish: callbacks inside it (retries, promise executors) see its parameters. */
@@ -75,7 +94,9 @@ export function guardPlainPublisher({ file, fn }: Publisher, { workspace }: Code
 }
 
 /** Guards: the message is passed on and logged, and its fields are read afterwards. Anything else may change it or turn it down, when it has been stored. */
-export function guardOnlyPassedOn({ fn, next }: Publisher, parameter: string): void {
+export function guardOnlyPassedOn({ fn, next: send }: Publisher, parameter: string): void {
+  const { node: written, args } = asWritten(send);
+  const next = written === send ? send : (args[0]?.parent ?? send);
   const names = new Set([parameter]);
   const isHarmless = (use: ts.Identifier): boolean => {
     const around = (test: (node: ts.Node) => boolean): ts.Node | undefined =>
@@ -83,7 +104,7 @@ export function guardOnlyPassedOn({ fn, next }: Publisher, parameter: string): v
     if (around((node) => isAssignment(node) && !isInside(next, node)) !== undefined) return false;
     if (isInside(use, next) || around((node) => ts.isCallExpression(node) && isLogging(node)) !== undefined)
       return true;
-    if (use.pos >= next.end && (isFieldRead(use) || around(ts.isCatchClause) !== undefined)) return true;
+    if (use.pos >= send.end && (isFieldRead(use) || around(ts.isCatchClause) !== undefined)) return true;
     const declaration = around((node) => ts.isVariableDeclaration(node) || ts.isBlock(node));
     if (declaration === undefined || !ts.isVariableDeclaration(declaration)) return false;
     const declared = bindingNames(declaration.name);
