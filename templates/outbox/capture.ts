@@ -72,6 +72,12 @@ export function captureCall<Args extends unknown[] | [], Result>(bus: Bus, call:
   return result as Result;
 }
 
+/** Sets the mode for the sends of one call, where the scope's `send` cannot tell them from others of their type. */
+export function sendAs<T>(send: SendMode, call: () => T): T {
+  const frame = frames.getStore();
+  return frame === undefined ? call() : frames.run({ ...frame, options: { ...frame.options, send }, parent: frame }, call);
+}
+
 Object.assign(runtime, { capture, captureCall });
 
 function frameFor({ transport }: Bus): Frame | null {

@@ -122,8 +122,18 @@ export function watchResult(method: string, result: unknown, onSent: OnSent): un
   // Nest's `emit` has begun to send, whoever subscribes. Any other observable would send once more.
   if (typeof subscribe === 'function') {
     if (method === 'emit') Reflect.apply(subscribe, result, [{ complete: onSent, error: () => undefined }]);
-  } else if (typeof promise !== 'function') onSent(); // a request of AWS SDK v2 is not sent yet
+  } else if (typeof promise === 'function') watchRequest(Object(result) as object, onSent);
+  else onSent();
   return result;
+}
+
+/** A request of AWS SDK v2 is not sent yet. */
+function watchRequest(request: object, onSent: OnSent): void {
+  const on: unknown = Reflect.get(request, 'on');
+  const confirm = ({ data }: { readonly data?: unknown }): void => {
+    if (isWhole(data)) onSent();
+  };
+  if (typeof on === 'function') Reflect.apply(on, request, ['success', confirm]);
 }
 
 /** SQS, SNS and EventBridge answer a batch with success, and list the entries that failed. */

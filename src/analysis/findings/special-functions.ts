@@ -20,6 +20,7 @@ const GENERATED = [
   { file: 'join', name: 'joinPool', kind: 'join-pool' },
   { file: 'capture', name: 'capture', kind: 'capture' },
   { file: 'capture', name: 'captureCall', kind: 'capture-call' },
+  { file: 'capture', name: 'sendAs', kind: 'send-as' },
   { file: 'legacy-send', name: 'noteSend', kind: 'note-send' },
 ] as const;
 

@@ -303,4 +303,5 @@ export type ScopeFunction =
   | 'capture-call'
   | 'note-send'
   | 'wait-for'
+  | 'send-as'
   | 'after-commit';

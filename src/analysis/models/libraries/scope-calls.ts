@@ -75,6 +75,8 @@ export function callScopeFunction(state: InterpreterState, frame: Frame, kind: S
     case 'note-send':
     case 'wait-for':
       return first;
+    case 'send-as':
+      return run(second, []);
     case 'after-commit':
       return run(first, []);
   }

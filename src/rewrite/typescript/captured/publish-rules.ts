@@ -1,6 +1,6 @@
 import { isSameSpan, isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
-import { findIn, isAsync, isFunctionNode, isStatementList } from '../../../editing/ast.js';
+import { findIn, isAsync, isFunctionNode, isStatementList, statementOf } from '../../../editing/ast.js';
 import { callBusRewriter } from '../stacks/buses.js';
 import { checkAnnouncedFailure } from '../rules/catch-rules.js';
 import { modeOf } from '../rules/effect-rules.js';
@@ -23,8 +23,12 @@ import {
   type PublishStep,
   type Step,
 } from '../trace/trace.js';
-import { hasExit } from '../trace/uses.js';
+import { hasExit, useOf } from '../trace/uses.js';
 import { capturePackagePublish } from './capture-package.js';
+import { findBuffer } from '../trace/buffers.js';
+import type { ResultUses } from '../trace/results.js';
+import { checkResult, JOB_ID_CHANGES } from './result-rules.js';
+import { separateModes } from './send-modes.js';
 import type { ScopeState } from './scope-edits.js';
 
 export interface Captured {
@@ -41,30 +45,40 @@ export function capturePublishes(state: ScopeState): Captured {
   const deferred = new Set<Step>();
   const publishes = steps.filter(isPublish);
   const stored: PublishStep[] = [];
+  const blocks = new Map<PublishStep, SendBlock | null>();
   for (const step of publishes) {
     // The rollback that follows lets a redelivery announce the failure again, so the inbox can leave such a publish alone.
     const isAlone = !step.isCaptured && publishes.every((other) => other.call !== step.call || isBeforeThrow(other));
     if (state.kind === 'subscriber' && isAlone && isBeforeThrow(step) && flowOf(step, false).swallowers.length === 0)
       continue;
     const isCall = step.bus === callBusRewriter;
-    const block = step.isCaptured || isCall ? null : findSendBlock(state, step);
+    const block = step.isCaptured || isCall ? null : blockOf(state, step);
     const statements = block === null ? [] : [...block.moved, ...block.statements];
     for (const each of steps)
       if (statements.some((node) => isUnder(each, { frame: step.frame, node }))) deferred.add(each);
     const flow = flowOfSend(step, block);
-    checkPublish(state, step, flow, block);
+    const hasStandIn = block === null && step.node === step.call && !isCall && !isStoredByHandler(state, step);
+    const uses = checkResult(state, step, flow, hasStandIn);
+    checkPublish(state, step, block);
     if (state.kind === 'caller' && !levelsOf(step).some(({ node }) => isWithin(rangeOf(node), state.subject.span)))
       verdict.refuse(
         'several-publishes',
         `The caller's transaction also reaches ${describe(step.call)}, which belongs to another handler. Move both publishes into the function that opens the transaction.`,
       );
     waitForLateCapture(state, step, flow, deferred);
-    if (step.bus.isAsync || block !== null) askForLaterWrite(state, step, flow);
+    if (step.bus.isAsync || block !== null) askForLaterWrite(state, step, flow, uses);
     const isScoped = levelsOf(step).some(({ frame }) => frame.kind === 'scope');
     if (!isScoped && isStoredByHandler(state, step)) stored.push(step);
-    else if (!isScoped) modes.set(step, modeOf(flow));
+    else if (!isScoped) modes.set(step, uses?.swallowsError === true && !flow.isUnawaited ? 'caught' : modeOf(flow));
+    blocks.set(step, block);
+  }
+  // Of two wraps that start at one offset, the outer one must come first.
+  const scopeModes = separateModes(state, modes, (step) => blocks.get(step) !== null || step.bus === callBusRewriter);
+  for (const [step, block] of blocks) {
+    const isCall = step.bus === callBusRewriter;
     if (isCall) capturePackagePublish(state, step);
     if (isCall || step.isCaptured || !edits.isNew(step.call, 'send')) continue;
+    if (step.bus.isRequest === true) edits.needNewer(step.call, 'legacy-send', 'watchRequest', step.bus.name);
     if (block === null) edits.wrap(receiverOf(step), 'capture', `${step.bus.name}, `);
     else writeSendBlock(state, step, block);
     edits.need(step.call, step.bus.name, `buses/${step.bus.file}`);
@@ -81,7 +95,18 @@ export function capturePublishes(state: ScopeState): Captured {
         'no-codemod',
         `The publish to '${publish.bus}' (${publish.file}:${publish.line}) is not a call that can be captured. Store the event by hand, with 'store' beside the write; 'outboxify relay --transport <name>' writes what publishes it.`,
       );
-  return { modes, deferred };
+  return { modes: scopeModes, deferred };
+}
+
+/** Statements that only pass a part of the result on to a caller who reads it have to stay, and get the stand-in. */
+function blockOf(state: ScopeState, step: PublishStep): SendBlock | null {
+  const block = findSendBlock(state, step);
+  if (block === null || block.moved.length > 0 || block.statements[0] !== statementOf(step.call)?.statement)
+    return block;
+  const hasUpkeep = state.steps.some(
+    (each) => each.kind === 'external' && block.statements.some((node) => isUnder(each, { frame: step.frame, node })),
+  );
+  return hasUpkeep || flowOfSend(step, block).reader === null ? block : null;
 }
 
 /** A subscriber may call a handler that has the explicit form. Its send only has to wait for the commit. */
@@ -103,17 +128,27 @@ function flowOfSend(step: PublishStep, block: SendBlock | null): Flow {
     findIn(each, (node) => ts.isReturnStatement(node) && node.expression !== undefined),
   );
   const above = returnsValue && site !== null && parent !== null ? flowOf({ frame: parent, node: site }, true) : null;
-  return { ...flow, reader: above?.reader ?? null };
+  // `captureCall` gives a promise, also where the block returns an observable.
+  const isSubscribed =
+    above !== null &&
+    step.bus.transport === 'nest' &&
+    !isAsync(step.frame.fn) &&
+    levelsOf(step)
+      .slice(1)
+      .some(({ node }) => useOf(node).isStarted);
+  return { ...flow, reader: above?.reader ?? (isSubscribed ? step : null) };
 }
 
-function checkPublish(state: ScopeState, step: PublishStep, flow: Flow, block: SendBlock | null): void {
+function checkPublish(state: ScopeState, step: PublishStep, block: SendBlock | null): void {
   const { verdict, steps } = state;
   const { call, client, bus } = step;
-  if (flow.reader !== null)
+  const buffer = findBuffer(step);
+  if (buffer !== null)
     verdict.refuse(
-      'publish-result-used',
-      `The code reads the result of ${describe(flow.reader.node)}, and the broker answers only after the commit. Stop using the result.`,
+      'publisher-does-more',
+      `${describe(call)} sends what waits in ${describe(buffer)}. That holds the messages of other requests, which a rollback would discard, while this one's may stay behind unstored. Publish this event without the buffer: the relay sends in batches.`,
     );
+  if (bus.isRequest === true) checkRequest(state, step);
   checkAnnouncedFailure(state, step);
   if (
     call.arguments.some(isFunctionNode) ||
@@ -159,8 +194,25 @@ function checkPublish(state: ScopeState, step: PublishStep, flow: Flow, block: S
     verdict.notes.add(`The retry around ${describe(call)} no longer sees a failed send. The relay retries it.`);
 }
 
+/** A request of version 2 of the AWS SDK has other methods, and is not sent without one of them. */
+function checkRequest({ verdict }: ScopeState, { call, bus }: PublishStep): void {
+  if (call.arguments.length > 1 || !ts.isPropertyAccessExpression(call.parent) || call.parent.name.text !== 'promise')
+    verdict.refuse(
+      'publish-options',
+      `${describe(call)} is not sent by '.promise()'. Call that on it, and await the result.`,
+    );
+  verdict.notes.add(
+    `The relay sends with '@aws-sdk/client-${bus.transport}', which has to be installed. It does not see 'AWS.config': give it region and credentials in the environment.`,
+  );
+}
+
 /** A write that follows an awaited publish may record that the broker has the message. */
-function askForLaterWrite(state: ScopeState, step: PublishStep, { isUnawaited, detached: [left] }: Flow): void {
+function askForLaterWrite(
+  state: ScopeState,
+  step: PublishStep,
+  { isUnawaited, detached: [left] }: Flow,
+  uses: ResultUses | null,
+): void {
   const waits = (write: Step): boolean => !isUnawaited || (left !== undefined && isUnder(write, left));
   const write = state.steps.slice(state.steps.indexOf(step)).filter(isWrite).find(waits);
   if (write === undefined) return;
@@ -170,7 +222,7 @@ function askForLaterWrite(state: ScopeState, step: PublishStep, { isUnawaited, d
     [
       {
         value: 'commit-first',
-        text: 'The write commits even if the broker is down. The message then waits in the outbox until the relay sends it, so a row can say that it is sent before it is.',
+        text: `The write commits even if the broker is down. The message then waits in the outbox until the relay sends it, so a row can say that it is sent before it is.${uses?.ids[0] === undefined ? '' : ` ${JOB_ID_CHANGES}`}`,
       },
     ],
   );

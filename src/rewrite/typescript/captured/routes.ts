@@ -1,21 +1,13 @@
-import { findEventName, type Finding } from '../../../core/finding.js';
 import { groupBy } from '../../../core/group.js';
 import type { NewFile } from '../../../core/outcome.js';
-import { isSameSpan } from '../../../core/place.js';
-import { ts } from '../../../core/typescript.js';
 import { readCodeFile } from '../../../templates/language.js';
 import { renderRouteFile, type NewRoute } from '../../../templates/route-file.js';
 import { readRoutes } from '../../../templates/routes.js';
-import { findVariable } from '../../../editing/scope.js';
-import { callBusRewriter } from '../stacks/buses.js';
-import { askForConnection } from './broker-connections.js';
-import { findClientSource } from '../trace/client-source.js';
-import type { Code } from '../trace/code.js';
-import { follow, injectionsOf, propertyOf, topLevel, toPattern, type Bound } from '../trace/constants.js';
-import { calledObject, callName, isPlainFunction } from '../trace/package-publish.js';
 import type { PlanState, SendMode } from '../rules/plan-state.js';
+import { findEvents } from './event-types.js';
+import { clientOf, type RouteClient } from './route-clients.js';
 import { checkSnsStructure } from './sns-structure.js';
-import { describe, fileOf, levelsOf, rangeOf, type PublishStep } from '../trace/trace.js';
+import { describe, type PublishStep } from '../trace/trace.js';
 
 /** An event of the scope: its route, and how today's code treats its publish. */
 export interface ScopeEvent {
@@ -27,11 +19,11 @@ export interface ScopeEvent {
 
 /** Returns one event for each message type that the span publishes. */
 export function planEvents(state: PlanState, modes: ReadonlyMap<PublishStep, SendMode>): readonly ScopeEvent[] {
-  const { code, verdict } = state;
-  const publishes = [...modes].map(([step, mode]) => {
-    const destination = destinationOf(code, step);
+  const { verdict } = state;
+  const publishes = findEvents(state, [...modes.keys()]).flatMap(({ step, type, destinations }) => {
     checkSnsStructure(state, step);
-    return { step, mode, destination, type: typeOf(state, step, destination), client: clientOf(state, step) };
+    const [mode, client] = [modes.get(step) ?? 'awaited', clientOf(state, step)];
+    return destinations.map((destination) => ({ step, mode, destination, type, client }));
   });
   for (const one of publishes) {
     const overlaps = (other: typeof one): boolean =>
@@ -100,98 +92,6 @@ function fileFor({ code, verdict }: PlanState, route: NewRoute): NewFile | null 
   return present === null ? file : null;
 }
 
-function typeOf({ code, findings, subject }: PlanState, step: PublishStep, destination: string): string {
-  const spans = levelsOf(step).map(({ node }) => rangeOf(node));
-  const isOwn = ({ publish }: Finding): boolean => isSameSpan(publish.span, rangeOf(step.call));
-  const isOnPath = ({ publish }: Finding): boolean =>
-    publish.path.every(({ span }) => spans.some((each) => isSameSpan(each, span)));
-  const finding = findings.filter(isOwn).find(isOnPath) ?? findings.find(isOwn);
-  const named =
-    code.context.event !== null && findings.length === 1 && finding !== undefined ? code.context.event : null;
-  const fixed = destination.includes('*') || destination === '' ? null : destination;
-  return (named ?? (finding && findEventName(finding.publish)) ?? fixed ?? subject.name).slice(0, 255);
-}
-
-/** Returns a pattern of the destinations that a publish can have. */
-function destinationOf(code: Code, step: PublishStep): string {
-  const { bus, method, call, client, frame } = step;
-  if (bus === callBusRewriter) return callName(code, step);
-  const path = bus.methods[method];
-  if (path === null || path === undefined) return '*';
-  if (path === 'client') return toPattern(code, clientArgument(code, { node: client, frame }));
-  const host = ts.findAncestor(call, (node) => ts.isCallExpression(node) && code.generatedName(node) === 'captureCall');
-  const given =
-    host !== undefined && ts.isCallExpression(host) && host.arguments[1]
-      ? propertyOf(code, { node: host.arguments[1], frame }, 'args')?.node
-      : undefined;
-  const args = given !== undefined && ts.isArrayLiteralExpression(given) ? given.elements : call.arguments;
-  const at = ([index, ...properties]: typeof path): string => {
-    const node = args[index];
-    const start = node === undefined || args.slice(0, index + 1).some(ts.isSpreadElement) ? null : { node, frame };
-    return toPattern(
-      code,
-      properties.reduce<Bound | null>((value, name) => value && propertyOf(code, value, name), start),
-    );
-  };
-  // The default exchange has no name: there the routing key is the queue.
-  return at(path) === '' ? at([path[0] + 1]) : at(path);
-}
-
-/** Returns the name that a client was made or injected with: `new Queue('mail')`, `@InjectQueue('mail')`. */
-function clientArgument(code: Code, client: Bound): Bound | null {
-  const { node } = follow(code, unwrapCapture(code, client));
-  const maker = injectionsOf(node).find(({ expression }) => expression.getText() === 'InjectQueue') ?? node;
-  const name =
-    ts.isCallOrNewExpression(maker) && /(?:Queue|Bull|createSender)$/.test(maker.expression.getText())
-      ? maker.arguments?.[0]
-      : undefined;
-  return name === undefined ? null : { node: name, frame: null };
-}
-
-function unwrapCapture(code: Code, { node, frame }: Bound): Bound {
-  const isWrapped = ts.isCallExpression(node) && code.generatedName(node) === 'capture';
-  return { node: (isWrapped ? node.arguments[1] : node) ?? node, frame };
-}
-
-type RouteClient = Pick<NewRoute, 'client' | 'findClient' | 'connection'>;
-
 function textOf({ client, findClient, connection }: RouteClient): string {
   return (client ?? findClient)?.text ?? (connection === undefined ? '' : `connection: '${connection}'`);
-}
-
-/** Returns how the relay finds a client that it cannot make itself, or which of its own it has to use. */
-function clientOf(state: PlanState, step: PublishStep): RouteClient {
-  const { code, verdict, span } = state;
-  const isCall = step.bus === callBusRewriter;
-  if (!isCall && step.bus.needsToken !== true) {
-    const { node } = follow(code, unwrapCapture(code, { node: step.client, frame: step.frame }));
-    const connection = askForConnection(state, step, node);
-    return connection === undefined ? {} : { connection };
-  }
-  const written = isCall
-    ? calledObject(code, step)
-    : unwrapCapture(code, { node: step.client, frame: step.frame }).node;
-  const client = isCall ? undefined : tokenOf(code, follow(code, { node: written, frame: step.frame }).node);
-  if (client !== undefined) return { client };
-  const source = findClientSource(code, written, fileOf(span.fn));
-  if (source !== null)
-    return { findClient: isCall && isPlainFunction(step) ? { ...source, text: `({ ${step.method} })` } : source };
-  verdict.refuse(
-    'client-unknown',
-    isCall
-      ? `The relay has to repeat ${describe(step.call)}, and cannot get at ${describe(written)}. Export that object from a module of its own, or let Nest inject it.`
-      : `The relay cannot get at ${describe(written)}. Inject it with '@Inject(token)', where the token is a string or an exported constant.`,
-  );
-  return {};
-}
-
-function tokenOf(code: Code, client: ts.Expression): NewRoute['client'] {
-  const token = injectionsOf(client).find(({ expression }) => expression.getText() === 'Inject')?.arguments[0];
-  if (token === undefined) return undefined;
-  const value = toPattern(code, { node: token, frame: null });
-  if (!value.includes('*')) return { text: `'${value.replace(/['\\]/g, '\\$&')}'` };
-  const name = token.getText().split('.')[0] ?? '';
-  const declaration = findVariable(token, name) ?? topLevel(code, fileOf(token), name);
-  const isExported = declaration !== null && (ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.Export) !== 0;
-  return isExported ? { text: token.getText(), import: { name, file: fileOf(declaration) } } : undefined;
 }

@@ -28,11 +28,12 @@ const EXPORTED_BY = {
   enlist: 'enlist',
   capture: 'capture',
   captureCall: 'capture',
+  sendAs: 'capture',
   noteSend: 'legacy-send',
 } as const;
 
 /** These buses store fields that the `buses/message` of release 0.2.0 does not know. */
-const NEEDS_NEWER_MESSAGE = /^buses\/(?:aws|nestjs-sqs|bull|bullmq|redis|graphql-subscriptions)$/;
+const NEEDS_NEWER_MESSAGE = /^buses\/(?:aws|aws-v2|nestjs-sqs|bull|bullmq|redis|graphql-subscriptions)$/;
 
 /** What the captured form works on. */
 export interface ScopeState extends PlanState {
@@ -96,6 +97,17 @@ export class ScopeEdits implements SpanEdits {
     );
     if (older !== undefined) this.verdict.notes.add(olderCodeNote(older.outbox));
     return older === undefined;
+  }
+
+  /** Refuses if a generated file, of the service or of the node's library, is there and lacks a text. */
+  needNewer(at: ts.Node, stem: string, text: string, name: string): void {
+    const { workspace, service } = this.code.context;
+    for (const owner of new Set([service, this.ownerOf(fileOf(at), true)]))
+      if (readCodeFile(workspace, owner, stem)?.includes(text) === false)
+        this.verdict.refuse(
+          'no-outbox',
+          `The code in '${owner.outbox}' is too old for '${name}'. Run 'outboxify update --write'.`,
+        );
   }
 
   needFunction(at: ts.Node, name: keyof typeof EXPORTED_BY): void {

@@ -39,9 +39,13 @@ export const connectionMakers: readonly ConnectionMaker[] = [
     name: /^(?:Kafka|(?:HighLevel)?Producer)$/,
   },
   { transports: ['nats'], module: packages('nats', '@nats-io/transport-node'), name: /^connect$/ },
-  { transports: ['sqs'], module: packages('@aws-sdk/client-sqs'), name: /^SQS(?:Client)?$/ },
-  { transports: ['sns'], module: packages('@aws-sdk/client-sns'), name: /^SNS(?:Client)?$/ },
-  { transports: ['eventbridge'], module: packages('@aws-sdk/client-eventbridge'), name: /^EventBridge(?:Client)?$/ },
+  { transports: ['sqs'], module: packages('@aws-sdk/client-sqs', 'aws-sdk'), name: /^SQS(?:Client)?$/ },
+  { transports: ['sns'], module: packages('@aws-sdk/client-sns', 'aws-sdk'), name: /^SNS(?:Client)?$/ },
+  {
+    transports: ['eventbridge'],
+    module: packages('@aws-sdk/client-eventbridge', 'aws-sdk'),
+    name: /^EventBridge(?:Client)?$/,
+  },
   { transports: ['service-bus'], module: packages('@azure/service-bus'), name: /^ServiceBusClient$/ },
   { transports: ['pubsub'], module: packages('@google-cloud/pubsub'), name: /^PubSub$/ },
 ];

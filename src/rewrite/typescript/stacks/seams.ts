@@ -67,6 +67,10 @@ export interface BusRewriter {
   readonly needsClient?: boolean;
   /** The relay finds the client by its injection token. */
   readonly needsToken?: boolean;
+  /** What the stand-in for the broker's answer is, if it is never null. A `job` has the id and the name that the real one gets. */
+  readonly answer?: 'job' | 'truthy';
+  /** A publish returns a request, which only its `promise()` sends. */
+  readonly isRequest?: boolean;
   /** The bus keeps nothing for a subscriber that is not connected. */
   readonly isFleeting?: boolean;
 }

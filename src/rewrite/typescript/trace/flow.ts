@@ -1,5 +1,6 @@
 import { ts } from '../../../core/typescript.js';
 import { isAsync, isInside } from '../../../editing/ast.js';
+import { referencedNames } from '../../../editing/scope.js';
 import { methodOf } from './external-calls.js';
 import { ancestorsOf, levelsOf, type Frame, type Level } from './trace.js';
 import { alwaysFails, hasExit, isTail, useOf, type Use } from './uses.js';
@@ -73,8 +74,9 @@ function kindIn(frame: Frame, use: Use): Use['kind'] {
   // The promise is kept in a variable, and awaited only after the span.
   if (frame.statements?.some((statement) => isInside(use.node, statement)) === false) return 'value';
   // `new Promise((resolve, reject) => { query.then(resolve).catch(reject); })`
-  const settles = use.kind === 'discarded' && /\bresolve\b/.test(use.node.getText());
-  return frame.kind === 'executor' && settles && isTail(use.node, frame.fn) ? 'returned' : use.kind;
+  const resolve = frame.fn.parameters[0]?.name.getText() ?? 'resolve';
+  const settles = frame.kind === 'executor' && use.kind === 'discarded' && referencedNames(use.node).has(resolve);
+  return settles && isTail(use.node, frame.fn) ? 'returned' : use.kind;
 }
 
 function swallowingTries(level: Level): readonly Level[] {

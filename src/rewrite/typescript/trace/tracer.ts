@@ -167,6 +167,7 @@ export class Tracer {
     if (name === 'afterCommit') return;
     for (const argument of node.arguments) this.visit(argument, frame);
     if (name === 'withOutbox' && callback !== undefined) this.enter(callback, node, frame, 'scope');
+    if (name === 'sendAs' && callback !== undefined) this.enter(callback, node, frame, 'call');
     if (name === 'captureCall' && callback !== undefined)
       findIn(callback, (each) => ts.isCallExpression(each) && this.visitPublish(each, node, frame));
     // A subscriber's scope can hold a transaction in which a handler calls `store`.

@@ -1,0 +1,79 @@
+import { ts } from '../../../core/typescript.js';
+import { decoratorNames, enclosingFunction, findIn, isAssignment, walk } from '../../../editing/ast.js';
+import { findVariable, isReference } from '../../../editing/scope.js';
+import { NEST_CLASSES } from './client-source.js';
+import type { Frame, PublishStep } from './trace.js';
+
+const FILLS = /^(?:push|unshift|add|set)$/;
+const DRAINS = /^(?:splice|shift|pop|clear|delete)$/;
+
+/** Returns a list or map that outlives the request, that a wrapper fills and drains, and from which a publish takes its messages. */
+export function findBuffer({ call, frame }: PublishStep): ts.Node | null {
+  const seen = new Set<ts.Node>();
+  const search = (root: ts.Node, at: Frame): ts.Node | null => {
+    if (seen.has(root)) return null;
+    seen.add(root);
+    let found: ts.Node | null = null;
+    const visit = (node: ts.Node): void => {
+      if (ts.isPropertyAccessExpression(node) && node.expression.kind === ts.SyntaxKind.ThisKeyword) {
+        const owner = ts.findAncestor(node, ts.isClassLike);
+        if (owner !== undefined && isShared(owner, call) && isBuffer(node.getText(), owner)) found ??= node;
+      } else if (ts.isIdentifier(node) && isReference(node)) found ??= searchVariable(node, at);
+    };
+    visit(root);
+    walk(root, visit);
+    return found;
+  };
+  const searchVariable = (name: ts.Identifier, at: Frame): ts.Node | null => {
+    const declaration = findVariable(name, name.text);
+    const fn = declaration === null ? null : enclosingFunction(declaration);
+    if (declaration === null) return null;
+    if (fn === null) return isBuffer(name.text, name.getSourceFile()) ? name : null;
+    let own: Frame | null = at;
+    while (own !== null && own.fn !== fn) own = own.parent;
+    // The variable of a factory that has returned.
+    if (own === null) return isInRequest(fn, at) || !isBuffer(name.text, fn) ? null : name;
+    const holder = ts.findAncestor(declaration, (each) => ts.isParameter(each) || ts.isVariableDeclaration(each));
+    if (holder === undefined || !ts.isVariableDeclaration(holder))
+      return own.site === null || own.parent === null ? null : searchAll(givenTo(own.site, own), own.parent);
+    const loop = holder.parent.parent;
+    return searchAll([ts.isForOfStatement(loop) ? loop.expression : (holder.initializer ?? [])].flat(), own);
+  };
+  const searchAll = (nodes: readonly ts.Node[], at: Frame): ts.Node | null =>
+    nodes.reduce<ts.Node | null>((found, node) => found ?? search(node, at), null);
+  return searchAll(call.arguments, frame);
+}
+
+function givenTo(site: ts.Expression, { kind }: Frame): readonly ts.Node[] {
+  if (!ts.isCallExpression(site)) return [];
+  return kind === 'call' ? site.arguments : [site.expression];
+}
+
+/** Whether a function is a callback within the frame's own. */
+function isInRequest(fn: ts.Node, frame: Frame): boolean {
+  return fn.pos >= frame.fn.pos && fn.end <= frame.fn.end;
+}
+
+/** An aggregate also collects events, but for one request. */
+function isShared(owner: ts.ClassLikeDeclaration, call: ts.Node): boolean {
+  return (
+    owner === ts.findAncestor(call, ts.isClassLike) || decoratorNames(owner).some((name) => NEST_CLASSES.test(name))
+  );
+}
+
+function isBuffer(text: string, root: ts.Node): boolean {
+  if (!root.getText().includes(`${text}.`)) return false;
+  const has = (test: (node: ts.Node) => boolean): boolean =>
+    findIn(
+      root,
+      (node) =>
+        test(node) && enclosingFunction(node) !== null && !ts.isConstructorDeclaration(enclosingFunction(node) ?? node),
+    ) !== undefined;
+  const calls =
+    (methods: RegExp) =>
+    (node: ts.Node): boolean =>
+      ts.isPropertyAccessExpression(node) && methods.test(node.name.text) && node.expression.getText() === text;
+  const isReset = (node: ts.Node): boolean =>
+    ts.isBinaryExpression(node) && isAssignment(node) && [text, `${text}.length`].includes(node.left.getText());
+  return has(calls(FILLS)) && (has(calls(DRAINS)) || has(isReset));
+}

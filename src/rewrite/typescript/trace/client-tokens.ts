@@ -1,0 +1,171 @@
+import { ts } from '../../../core/typescript.js';
+import { decoratorsOf, isAssignment, unwrap, walk } from '../../../editing/ast.js';
+import { findVariable } from '../../../editing/scope.js';
+import { importOf } from './client-source.js';
+import type { Code } from './code.js';
+import { follow, type Bound } from './constants.js';
+import { findInSources, oncePerService } from './sources.js';
+import type { Frame } from './trace.js';
+
+type Class = ts.ClassLikeDeclaration;
+
+const MAX_DEPTH = 8;
+
+const classesOf = oncePerService((code: Code, _key: null): readonly Class[] =>
+  findInSources(code, /\bclass /, ts.isClassDeclaration),
+);
+
+/**
+ * Returns the argument of `@Inject` behind a field, once for each class that its object may have. It follows the field through
+ * constructors, `super(…)` and `new`. An entry is null where the source does not tell.
+ */
+export function findTokens(code: Code, client: Bound, depth = 0): readonly (ts.Expression | null)[] {
+  const { node, frame } = follow(code, client);
+  const isField = ts.isPropertyAccessExpression(node) && node.expression.kind === ts.SyntaxKind.ThisKeyword;
+  const owner = ts.findAncestor(node, ts.isClassLike);
+  if (!isField || owner === undefined || depth > MAX_DEPTH) return [null];
+  const { known, made } = receiverOf(code, owner, frame);
+  const classes = made === null ? [known, ...subclassesOf(code, known)].filter((each) => !isAbstract(each)) : [known];
+  const tokens = classes.flatMap((each) => {
+    const source = sourceOf(lineageOf(code, each), node.name.text);
+    if (source === null) return [null];
+    if (made === null || !ts.isParameter(source)) return [injectedToken(source)];
+    const given = ts.isNewExpression(made.node) ? argumentFor(made.node, source) : undefined;
+    return given === undefined ? [null] : findTokens(code, { node: given, frame: made.frame }, depth + 1);
+  });
+  return tokens.length === 0 ? [null] : tokens;
+}
+
+/** Returns the most specific class that the calls on the way give `this`, and the `new` that made it, if one of them shows that. */
+function receiverOf(
+  code: Code,
+  owner: Class,
+  start: Frame | null,
+): { readonly known: Class; readonly made: Bound | null } {
+  let known = owner;
+  const narrow = (other: Class | undefined): boolean => {
+    const isBelow = other !== undefined && lineageOf(code, other).includes(known);
+    if (isBelow) known = other;
+    return isBelow;
+  };
+  for (let frame = start; frame !== null && frame.site !== null; frame = frame.parent) {
+    if (ts.isArrowFunction(frame.fn) && !ts.isPropertyDeclaration(frame.fn.parent)) continue;
+    const callee = frame.kind === 'call' && ts.isCallExpression(frame.site) ? unwrap(frame.site.expression) : undefined;
+    if (callee === undefined || !ts.isPropertyAccessExpression(callee)) break;
+    const object = follow(code, { node: callee.expression, frame: frame.parent });
+    const caller = ts.findAncestor(object.node, ts.isClassLike);
+    if (ts.isNewExpression(object.node))
+      return narrow(classNamed(code, object.node.expression)) ? { known, made: object } : { known, made: null };
+    if (/^(?:this|super)$/.test(object.node.getText())) {
+      narrow(caller);
+      continue;
+    }
+    const name = /^this\.(\w+)$/.exec(object.node.getText())?.[1];
+    const type =
+      caller === undefined ? undefined : membersOf(caller).find((each) => each.name.getText() === name)?.type;
+    if (type !== undefined && ts.isTypeReferenceNode(type)) narrow(classNamed(code, type.typeName));
+    break;
+  }
+  return { known, made: null };
+}
+
+type Member = ts.ParameterDeclaration | ts.PropertyDeclaration;
+
+/** Returns what gives a field its value: a property, or a parameter of the constructor that runs first. */
+function sourceOf(lineage: readonly Class[], field: string): Member | null {
+  const assigned = lineage.flatMap((each) => assignmentsTo(each, field));
+  const declared = lineage
+    .flatMap(membersOf)
+    .find((each) => each.name.getText() === field && (ts.isParameter(each) || injectedToken(each) !== null));
+  const [value, other] = assigned;
+  if (other !== undefined) return null;
+  if (value === undefined)
+    return declared !== undefined && ts.isParameter(declared) ? handedDown(lineage, declared) : (declared ?? null);
+  const parameter = parameterOf(value);
+  const isAlways = parameter !== null && value.parent.parent.parent.parent === parameter.parent;
+  return isAlways && (declared === undefined || declared === parameter) ? handedDown(lineage, parameter) : null;
+}
+
+function handedDown(lineage: readonly Class[], start: ts.ParameterDeclaration): ts.ParameterDeclaration | null {
+  const below = lineage.slice(0, lineage.indexOf(start.parent.parent as Class)).reverse();
+  let parameter: ts.ParameterDeclaration | null = start;
+  for (const { body } of below.flatMap(({ members }) => members.filter(ts.isConstructorDeclaration))) {
+    const call = body?.statements
+      .flatMap((each) =>
+        ts.isExpressionStatement(each) && ts.isCallExpression(each.expression) ? each.expression : [],
+      )
+      .find(({ expression }) => expression.kind === ts.SyntaxKind.SuperKeyword);
+    const given: ts.Expression | undefined = call && parameter ? argumentFor(call, parameter) : undefined;
+    parameter = given === undefined ? null : parameterOf(given);
+  }
+  return parameter;
+}
+
+function argumentFor(
+  call: ts.CallExpression | ts.NewExpression,
+  parameter: ts.ParameterDeclaration,
+): ts.Expression | undefined {
+  return call.arguments?.some(ts.isSpreadElement) === false
+    ? call.arguments[parameter.parent.parameters.indexOf(parameter)]
+    : undefined;
+}
+
+function parameterOf(value: ts.Expression): ts.ParameterDeclaration | null {
+  const name = unwrap(value);
+  const declaration = ts.isIdentifier(name) ? findVariable(name, name.text) : null;
+  return declaration !== null && ts.isParameter(declaration) && ts.isConstructorDeclaration(declaration.parent)
+    ? declaration
+    : null;
+}
+
+function assignmentsTo(owner: Class, field: string): readonly ts.Expression[] {
+  const values: ts.Expression[] = [];
+  walk(owner, (node) => {
+    if (ts.isBinaryExpression(node) && isAssignment(node) && node.left.getText() === `this.${field}`)
+      values.push(node.right);
+  });
+  return values;
+}
+
+function membersOf({ members }: Class): readonly Member[] {
+  const parameters = members.filter(ts.isConstructorDeclaration).flatMap((each) => [...each.parameters]);
+  return [
+    ...members.filter(ts.isPropertyDeclaration),
+    ...parameters.filter((each) => ts.isParameterPropertyDeclaration(each, each.parent)),
+  ];
+}
+
+function injectedToken(member: Member): ts.Expression | null {
+  const calls = decoratorsOf(member)
+    .map(({ expression }) => expression)
+    .filter(ts.isCallExpression);
+  return calls.find(({ expression }) => expression.getText() === 'Inject')?.arguments[0] ?? null;
+}
+
+function isAbstract(node: Class): boolean {
+  return (ts.getCombinedModifierFlags(node) & ts.ModifierFlags.Abstract) !== 0;
+}
+
+/** Returns a class and its ancestors in the project, the class first. */
+function lineageOf(code: Code, node: Class, depth = 0): readonly Class[] {
+  const base = node.heritageClauses?.find(({ token }) => token === ts.SyntaxKind.ExtendsKeyword)?.types[0]?.expression;
+  const parent = base === undefined || depth > MAX_DEPTH ? undefined : classNamed(code, base);
+  return parent === undefined ? [node] : [node, ...lineageOf(code, parent, depth + 1)];
+}
+
+function subclassesOf(code: Code, base: Class): readonly Class[] {
+  return classesOf(code, null).filter((each) => each !== base && lineageOf(code, each).includes(base));
+}
+
+/** Behind a barrel file, a class is found if it is the only one of its name. */
+function classNamed(code: Code, name: ts.Node): Class | undefined {
+  if (!ts.isIdentifier(name)) return undefined;
+  const declaredIn = (source: ts.SourceFile | null, text: string): Class | undefined =>
+    source?.statements.filter(ts.isClassDeclaration).find((each) => each.name?.text === text);
+  const imported = importOf(code, name.getSourceFile(), name.text);
+  if (imported === null) return declaredIn(name.getSourceFile(), name.text);
+  const exported = imported.exported === undefined || imported.exported === 'default' ? name.text : imported.exported;
+  const direct = 'file' in imported ? declaredIn(code.project.source(imported.file), exported) : undefined;
+  const [only, other] = classesOf(code, null).filter((each) => each.name?.text === exported);
+  return direct ?? (other === undefined ? only : undefined);
+}

@@ -1,0 +1,307 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { expect, test } from 'vitest';
+import { outboxify } from '../cli/in-process.js';
+import { temporaryProject } from '../project.js';
+
+// What the generated code does at run time is in test/services/publish-shapes.test.ts.
+
+async function project(files: Readonly<Record<string, string>>, packages: readonly string[]) {
+  const dependencies = Object.fromEntries(['knex', 'pg', ...packages].map((name) => [name, '*']));
+  const cwd = temporaryProject({ 'package.json': JSON.stringify({ name: 'library', dependencies }), ...files });
+  const run = async (...args: string[]) => JSON.parse((await outboxify([...args, '--format', 'json'], { cwd })).stdout);
+  await run('init');
+  await run('migration', 'outbox', '--write');
+  const findings = async () => (await run('scan')).findings;
+  return {
+    run,
+    read: (file: string) => readFileSync(path.join(cwd, file), 'utf8'),
+    write: (file: string, text: string) => writeFileSync(path.join(cwd, file), text),
+    rewrite: (name: string, ...flags: string[]) => run('rewrite', name, '--to', 'dual-publish', '--write', ...flags),
+    stages: async () => [...new Set((await findings()).map(({ handler, stage }) => `${handler.name} ${stage}`))],
+    /** For each handler, its refusals and the kinds of its questions. */
+    obstacles: async () =>
+      Object.fromEntries(
+        (await findings()).map(({ handler, rewrite }) => [
+          handler.name.replace(/.*\./, ''),
+          [
+            ...(rewrite?.reasons ?? []).map(({ code }) => code),
+            ...(rewrite?.questions ?? []).map(({ id }) => id.split(':')[0]),
+          ]
+            .filter((each) => each !== 'unanswered')
+            .join(' '),
+        ]),
+      ),
+  };
+}
+
+const save = "await db('loans').insert({ id });";
+
+function script(head: string, handlers: Readonly<Record<string, string>>): Record<string, string> {
+  const functions = Object.entries(handlers).map(
+    ([name, body]) => `exports.${name} = async function ${name}(id, flag) {\n  ${save}\n  ${body}\n};\n`,
+  );
+  return {
+    'src/db.js': "const knex = require('knex');\nexports.db = knex({ client: 'pg' });\n",
+    'src/loans.js': ["const { db } = require('./db');", head, ...functions].join('\n'),
+  };
+}
+
+const nestHead = `import { Inject, Injectable, Logger } from '@nestjs/common';
+import { ClientProxy } from '@nestjs/microservices';
+`;
+const nestPackages = ['@nestjs/common', '@nestjs/core', '@nestjs/microservices', 'typescript'];
+
+function nest(parameters: string, handlers: Readonly<Record<string, string>>, head = ''): Record<string, string> {
+  const methods = Object.entries(handlers).map(
+    ([name, body]) => `  async ${name}(id: number) {\n    ${save}\n    ${body}\n  }\n`,
+  );
+  return {
+    'tsconfig.json': '{ "compilerOptions": { "experimentalDecorators": true } }',
+    'src/db.ts': "import knex from 'knex';\nexport const db = knex({ client: 'pg' });\n",
+    'src/loans.ts': `${nestHead}import { db } from './db';\n${head}
+@Injectable()
+export class Loans {
+  private readonly logger = new Logger();
+  private failures = 0;
+  constructor(${parameters}) {}
+
+${methods.join('\n')}}\n`,
+  };
+}
+
+test('an observer may log and settle a promise, and the scope treats the error as it did', async () => {
+  const emit = (name: string, observer: string): string => `this.bus.emit('${name}', { id }).subscribe(${observer})`;
+  const promised = (name: string, observer: string): string => `new Promise((ok, no) => { ${emit(name, observer)}; })`;
+  const { obstacles, rewrite, read } = await project(
+    nest("@Inject('BUS') private readonly bus: ClientProxy", {
+      logs: `${emit('a', '{ error: (error) => this.logger.error(error.message) }')};`,
+      rejects: `await ${promised('b', '{ next: ok, error: no }')};`,
+      swallows: `await ${promised('c', '{ complete() { ok(1); }, error(error) { console.error(error); ok(0); } }')};`,
+      counts: `${emit('d', '{ error: () => { this.failures += 1; } }')};`,
+      acts: `${emit('e', "{ next: () => fetch('/sent') }")};`,
+      reads: `const answer: any = await ${promised('f', '{ next: ok, error: no }')};\nreturn answer[0].offset;`,
+    }),
+    nestPackages,
+  );
+  const used = 'publish-result-used';
+  expect(await obstacles()).toEqual({ logs: '', rejects: '', swallows: '', counts: used, acts: used, reads: used });
+  for (const name of ['logs', 'rejects', 'swallows']) await rewrite(`Loans.${name}`);
+  expect(read('src/loans.ts').match(/events: \[.*?(?= })/g)).toEqual([
+    "events: [aRoute], send: 'unawaited'",
+    'events: [bRoute]',
+    "events: [cRoute], send: 'caught'",
+  ]);
+});
+
+test('a guarded observable is not replaced by the promise of a deferred block', async () => {
+  const files = nest("@Inject('BUS') private readonly bus: ClientProxy", { guarded: 'this.tell(id).subscribe();' });
+  const tell = "tell(id: number) { if (!this.bus) throw new Error('none'); return this.bus.emit('a', { id }); }";
+  files['src/loans.ts'] = files['src/loans.ts'].replace('async guarded', `${tell}\n  async guarded`);
+  expect(await (await project(files, nestPackages)).obstacles()).toEqual({ guarded: 'publish-result-used' });
+});
+
+test("a job's id may be kept, and any result may be logged", async () => {
+  const add = (options = '{}'): string => `await queue.add('remind', { id }, ${options})`;
+  const { obstacles, rewrite } = await project(
+    script(
+      `const { Queue } = require('bullmq');
+const queue = new Queue('reminders');
+const remind = (id) => queue.add('remind', { id });
+async function remindWithId(id) { const job = await queue.add('remind', { id }); return job.id; }`,
+      {
+        keeps: `const job = ${add()};\nreturn { job: job.id };`,
+        unpacks: 'const { id: job } = await remind(id);\nreturn job;',
+        below: 'return await remindWithId(id);',
+        logs: `const job = ${add()};\nif (job) console.log(\`added \${job.timestamp}\`, { job });`,
+        calls: `const job = ${add()};\nreturn job.getState();`,
+        digs: `const job = ${add()};\nconsole.log(job.queue.name);`,
+        parses: `const job = ${add()};\nreturn Number(job.id);`,
+        repeats: `const job = ${add('{ repeat: { every: 5 } }')};\nreturn job.id;`,
+        unknown: `const job = ${add('flag')};\nreturn job.id;`,
+      },
+    ),
+    ['bullmq'],
+  );
+  const used = 'publish-result-used';
+  expect(await obstacles()).toEqual({
+    ...{ keeps: '', unpacks: '', below: '', logs: '' },
+    ...{ calls: used, digs: used, parses: used, repeats: used, unknown: used },
+  });
+  expect(JSON.stringify(await rewrite('keeps'))).toContain('now a UUID');
+});
+
+const kafka = `const { Kafka } = require('kafkajs');
+const producer = new Kafka({ brokers: [] }).producer();
+async function tell(topic, body) { await producer.send({ topic, messages: [{ value: JSON.stringify(body) }] }); }`;
+
+test('publishes of one type keep their own ways to treat an error, and can be undone', async () => {
+  const lend = 'await tell(process.env.A, { id });\n  tell(process.env.B, { id }).catch(console.error);';
+  const { rewrite, read, run, stages } = await project(script(kafka, { lend }), ['kafkajs']);
+  const before = read('src/loans.js');
+  await rewrite('lend');
+  expect(read('src/loans.js')).toContain("sendAs('unawaited', () => tell(process.env.B, { id })).catch(");
+  expect(await stages()).toEqual(['lend dual-publish']);
+  await run('rewrite', 'lend', '--undo', '--write');
+  expect(read('src/loans.js')).toBe(before);
+});
+
+test('generated code of an earlier release gets no rewrite that it cannot run', async () => {
+  const { rewrite, read, write, obstacles } = await project(
+    script(`${kafka}\nconst AWS = require('aws-sdk');\nconst sns = new AWS.SNS();`, {
+      plain: "await tell('a', { id });",
+      mixed: "await tell('b', { id });\n  void tell('b', { id });",
+      old: "await sns.publish({ TopicArn: 'c', Message: JSON.stringify({ id }) }).promise();",
+    }),
+    ['kafkajs', 'aws-sdk'],
+  );
+  await rewrite('plain');
+  expect(await obstacles()).toMatchObject({ mixed: '', old: '' });
+  write('src/outbox/capture.js', read('src/outbox/capture.js').replaceAll('sendAs', 'other'));
+  write('src/outbox/legacy-send.js', read('src/outbox/legacy-send.js').replaceAll('watchRequest', 'other'));
+  expect(await obstacles()).toMatchObject({ mixed: 'no-outbox', old: 'no-outbox' });
+});
+
+test('each destination or routing key that the source shows gets its route', async () => {
+  const { rewrite, read, stages } = await project(
+    {
+      ...script(
+        `${kafka}
+const names = require('./names');
+const { TOPICS, moving } = require('./names');
+const { Queue } = require('bullmq');
+const queue = new Queue('both');
+let channel;
+require('amqplib').connect('').then(async (link) => { channel = await link.createChannel(); });`,
+        {
+          topics: "let topic = 'loan.due';\n  if (flag) topic = 'loan.' + 'late';\n  await tell(topic, { id });",
+          keys: "channel.publish(names.EXCHANGE, flag ? 'book.lost' : 'book.found', Buffer.from(JSON.stringify({ id })));",
+          frozen: 'await tell(TOPICS.fine, { id });',
+          computed: "let topic = 'loan';\n  topic += flag;\n  await tell(topic, { id });",
+          changed: 'await tell(moving, { id });',
+          transports: "await tell('both', { id });\n  await queue.add('x', { id });",
+        },
+      ),
+      'src/names.js': `exports.EXCHANGE = 'books';
+exports.TOPICS = Object.freeze({ fine: 'fine.set' });
+exports.moving = 'first';
+exports.move = () => { exports.moving = process.env.TOPIC; };`,
+    },
+    ['kafkajs', 'amqplib', 'bullmq'],
+  );
+  const names = ['topics', 'keys', 'frozen', 'computed', 'changed', 'transports'];
+  for (const name of names) await rewrite(name);
+  expect(await stages()).toEqual(names.map((name) => `${name} dual-publish`));
+  const destinations = [...read('src/loans.js').matchAll(/routes\/([\w-]+)/g)].map(
+    ([, stem]) => /destinations: \[(.*)\]/.exec(read(`src/outbox/routes/${stem}.js`))?.[1],
+  );
+  expect(destinations.sort().join(' ')).toBe("'*' '*' 'books' 'books' 'both' 'both' 'fine.set' 'loan.due' 'loan.late'");
+  expect(read('src/loans.js')).toContain('events: [bookLostRoute, bookFoundRoute]');
+});
+
+test('a client is followed through constructors, and asked for where that fails', async () => {
+  const { obstacles, rewrite, read, run } = await project(
+    {
+      ...nest(
+        "private north: North, private south: South, private some: Desk, private kept: Kept, private late: Late, @Inject('OWN') private own: ClientProxy",
+        {
+          north1: "this.north.tell('n', id);",
+          south1: "this.south.tell('s', id);",
+          made: "new Desk(1, this.own).tell('m', id);",
+          field: "this.kept.tell('k', id);",
+          either: "this.some.tell('e', id);",
+          unknown: "this.late.tell('u', id);",
+        },
+        "import { Desk, Kept, Late, North, South } from './desks';",
+      ),
+      'src/desks.ts': `${nestHead}
+export class Desk {
+  constructor(readonly floor: number, protected readonly proxy: ClientProxy) {}
+  tell(name: string, id: number) { this.proxy.emit(name, { id }); }
+}
+abstract class Ground extends Desk { constructor(given: ClientProxy) { super(0, given); } }
+@Injectable() export class North extends Ground { constructor(@Inject('NORTH') bus: ClientProxy) { super(bus); } }
+@Injectable() export class South extends Desk { constructor(@Inject('SOUTH') bus: ClientProxy) { super(2, bus); } }
+@Injectable() export class Kept {
+  private readonly proxy: ClientProxy;
+  constructor(@Inject('KEPT') bus: ClientProxy) { this.proxy = bus; }
+  tell(name: string, id: number) { this.proxy.emit(name, { id }); }
+}
+@Injectable() export class Late {
+  private proxy!: ClientProxy;
+  use(bus: ClientProxy) { this.proxy = bus; }
+  tell(name: string, id: number) { this.proxy.emit(name, { id }); }
+}`,
+    },
+    nestPackages,
+  );
+  expect(await obstacles()).toMatchObject({ either: 'client-unknown', unknown: 'client' });
+  for (const name of ['north1', 'south1', 'made', 'field']) await rewrite(`Loans.${name}`);
+  const tokens = ['n', 's', 'm', 'k'].map((stem) => /client: '(\w+)'/.exec(read(`src/outbox/routes/${stem}.ts`))?.[1]);
+  expect(tokens).toEqual(['NORTH', 'SOUTH', 'OWN', 'KEPT']);
+  const { questions } = await run('rewrite', 'Loans.unknown', '--to', 'dual-publish');
+  await rewrite('Loans.unknown', '--answer', `${questions[0].id}=by-hand`);
+  expect(read('src/outbox/routes/u.ts')).toMatch(/findClient: \(\) => \{\s+throw new Error\('Fill in/);
+});
+
+test('both versions of the AWS SDK are captured, also with the input or the command in a variable', async () => {
+  const input = "{ QueueUrl: 'https://sqs/loans', MessageBody: JSON.stringify({ id }) }";
+  const { obstacles } = await project(
+    script(
+      `const SQS = require('aws-sdk/clients/sqs');
+const { SNSClient, PublishCommand } = require('@aws-sdk/client-sns');
+const sqs = new SQS();
+const sns = new SNSClient();`,
+      {
+        promised: `const input = ${input};\nconst sent = await sqs.sendMessage(input).promise();\nconsole.log(sent.MessageId);`,
+        kept: `const sent = await sqs.sendMessage(${input}).promise();\nreturn sent.MessageId;`,
+        unsent: `await sqs.sendMessage(${input});`,
+        command:
+          "const command = new PublishCommand({ TopicArn: 'a', Message: JSON.stringify({ id }) });\nawait sns.send(command);",
+      },
+    ),
+    ['aws-sdk', '@aws-sdk/client-sns'],
+  );
+  expect(await obstacles()).toEqual({
+    promised: '',
+    kept: 'publish-result-used',
+    unsent: 'publish-options',
+    command: '',
+  });
+});
+
+test('the flush of a buffer that requests share is not captured', async () => {
+  const { obstacles } = await project(
+    script(
+      `${kafka}
+const waiting = [];
+async function flush() { const batch = waiting.splice(0); await producer.send({ topic: 'a', messages: batch }); }
+async function collect(id) { waiting.push({ value: JSON.stringify({ id }) }); if (waiting.length > 9) await flush(); }
+class Batcher {
+  items = [];
+  async add(item) { this.items.push(item); await this.drain(); }
+  async drain() { const taken = this.items; this.items = []; for (const item of taken) await this.send(item); }
+  async send(item) { await producer.send({ topic: 'b', messages: [{ value: JSON.stringify(item) }] }); }
+}
+const batcher = new Batcher();
+class Loan {
+  events = [];
+  open(id) { this.events.push({ id }); }
+  async announce() { for (const event of this.events.splice(0)) await tell('c', event); }
+}`,
+      {
+        variable: 'await collect(id);',
+        field: 'await batcher.add({ id });',
+        own: "const list = [];\nlist.push({ id });\nawait tell('d', list.pop());",
+        aggregate: 'const loan = new Loan();\nloan.open(id);\nawait loan.announce();',
+      },
+    ),
+    ['kafkajs'],
+  );
+  expect(await obstacles()).toEqual({
+    variable: 'publisher-does-more',
+    field: 'publisher-does-more',
+    own: '',
+    aggregate: '',
+  });
+});
