@@ -1,0 +1,121 @@
+// Counts how many broker findings of real repositories get a patch. See "Coverage" in docs/rewrites.md.
+//   npm run build && node bench/coverage.mjs [--sample 8] [--patches <folder>] <checkout>...
+// Of each checkout it draws up to `--sample` broker findings, always the same ones, and runs the commands on a copy:
+// `init`, `migration outbox --write`, and then the rewrite to dual-publish with its verification. Questions get their first choice.
+import { spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
+import { analyse } from '../dist/src/analysis/analyse.js';
+import { isForOutbox } from '../dist/src/core/finding.js';
+import { prepareRewrite } from '../dist/src/rewrite/execute.js';
+import { findingsOfHandler } from '../dist/src/rewrite/planner.js';
+import { completeConfig, readConfig } from '../dist/src/workspace/config.js';
+import { openWorkspace } from '../dist/src/workspace/disk.js';
+import { toPatch } from '../dist/src/workspace/patch.js';
+import { resolveServices, serviceOf } from '../dist/src/workspace/services.js';
+
+const cli = fileURLToPath(new URL('../bin/outboxify.js', import.meta.url));
+const options = { sample: { type: 'string', default: '8' }, patches: { type: 'string' } };
+const { values, positionals: checkouts } = parseArgs({ options, allowPositionals: true });
+const missing = checkouts.find((folder) => !existsSync(folder));
+if (checkouts.length === 0 || missing !== undefined || !/^[1-9]\d*$/.test(values.sample)) {
+  const usage = 'Usage: node bench/coverage.mjs [--sample 8] [--patches <folder>] <checkout>...';
+  console.error(`${missing === undefined ? '' : `There is no folder '${missing}'. `}${usage}`);
+  process.exit(2);
+}
+
+const repositories = [];
+for (const folder of checkouts) {
+  const copy = mkdtempSync(path.join(tmpdir(), 'outboxify-coverage-'));
+  try {
+    cpSync(folder, copy, { recursive: true, verbatimSymlinks: true });
+    const attempts = await measure(copy, path.basename(path.resolve(folder)));
+    if (attempts.length > 0) repositories.push(attempts);
+    else console.log(`no-findings\t${folder}`);
+  } finally {
+    rmSync(copy, { recursive: true, force: true });
+  }
+}
+const refusals = {};
+for (const attempts of repositories)
+  for (const code of new Set(attempts.flatMap(({ codes }) => codes))) refusals[code] = (refusals[code] ?? 0) + 1;
+console.log(
+  JSON.stringify({
+    repositories: repositories.length,
+    findings: repositories.flat().length,
+    automatic: meanShare(['automatic']),
+    withAnswers: meanShare(['automatic', 'asks']),
+    repositoriesByRefusal: Object.fromEntries(Object.entries(refusals).sort(([, a], [, b]) => b - a)),
+  }),
+);
+
+function meanShare(outcomes) {
+  const shares = repositories.map((all) => all.filter(({ outcome }) => outcomes.includes(outcome)).length / all.length);
+  return (shares.reduce((sum, share) => sum + share, 0) / Math.max(shares.length, 1)).toFixed(2);
+}
+
+async function measure(copy, repository) {
+  run(copy, 'init');
+  const before = open(copy);
+  const drawn = draw(before.analysis.result.findings);
+  for (const service of new Set(drawn.map(({ handler }) => serviceOf(before.config.services, handler.file)))) {
+    const migration = ['migration', 'outbox', '--write', ...(service ? ['--service', service.name] : [])];
+    if (run(copy, ...migration).includes('no-migration-tool')) run(copy, ...migration, '--tool', 'sql');
+  }
+  const input = drawn.length === 0 ? before : open(copy);
+  const attempts = [];
+  const byHandler = new Map();
+  for (const { id, handler, publish } of drawn) {
+    const key = `${handler.file}:${handler.line}`;
+    const finding = input.analysis.result.findings.find((each) => each.id === id);
+    if (!byHandler.has(key)) byHandler.set(key, await attempt(input, finding, {}));
+    const result = byHandler.get(key);
+    console.log(`${result.outcome}\t${repository} ${key} (${publish.bus})\t${result.detail}`);
+    attempts.push(result);
+    if (values.patches === undefined || result.changes.length === 0) continue;
+    mkdirSync(values.patches, { recursive: true });
+    const name = `${repository} ${key}`.replace(/[^\w.-]+/g, '_');
+    writeFileSync(path.join(values.patches, `${name}.patch`), toPatch(result.changes));
+  }
+  return attempts;
+}
+
+function run(folder, ...args) {
+  return spawnSync(process.execPath, [cli, ...args, '--cwd', folder, '--format', 'json'], { encoding: 'utf8' }).stdout;
+}
+
+function open(folder) {
+  const draft = readConfig(folder);
+  const workspace = openWorkspace(folder, draft);
+  const base = completeConfig(draft, workspace);
+  const config = { ...base, services: resolveServices(workspace, base) };
+  return { workspace, config, analysis: analyse(workspace, config) };
+}
+
+function draw(findings) {
+  const hash = ({ id }) => createHash('sha256').update(id).digest('hex');
+  return findings
+    .filter((finding) => isForOutbox(finding) && finding.stage === 'legacy')
+    .sort((a, b) => hash(a).localeCompare(hash(b)))
+    .slice(0, Number(values.sample));
+}
+
+async function attempt(input, finding, answers) {
+  if (finding === undefined) return { outcome: 'refused', codes: ['lost-by-set-up'], detail: '', changes: [] };
+  const findings = findingsOfHandler(input.analysis, finding);
+  const { changes, reasons, questions = [] } = await prepareRewrite(input, findings, 'dual-publish', { answers });
+  const kinds = Object.keys(answers).map((id) => id.split(':')[0]);
+  if (changes.length > 0)
+    return { outcome: kinds.length === 0 ? 'automatic' : 'asks', codes: [], detail: kinds.join(' '), changes };
+  const firm = [...new Map(reasons.filter(({ code }) => code !== 'unanswered').map((each) => [each.code, each])).values()];
+  if (firm.length > 0 || questions.length === 0) {
+    const detail = firm.map(({ code, message }) => `${code}: ${message}`).join('\t');
+    return { outcome: 'refused', codes: firm.map(({ code }) => code), detail, changes };
+  }
+  const first = questions.map(({ id, choices }) => [id, choices[0].value]);
+  return attempt(input, finding, { ...answers, ...Object.fromEntries(first) });
+}
