@@ -8,6 +8,7 @@ const earlyReasons = {
   setting: 'it changes a local setting whose name cannot be read',
   statement: 'one of its statements cannot run in a transaction, or may end it',
   connection: 'it also uses a connection or transaction that is not its own',
+  inbox: 'a handler that the subscriber calls commits before its own work has ended',
   idle: "it sent no statement for too long; raise 'idleMs' if it waits for a slow call",
 } as const;
 

@@ -25,6 +25,8 @@ export interface ScopeOptions {
   readonly retry?: boolean;
   /** With a joined pool: how long the work may send no statement before the scope commits early. The default is 5 s. */
   readonly idleMs?: number;
+  /** With a joined pool: if the work throws, what it has written and published so far commits before the error is thrown on. */
+  readonly keep?: boolean;
   /** Set by `withInbox`, whose own level stores no messages: whether its transaction holds a record of the delivery. */
   readonly inbox?: 'recorded' | 'unrecorded';
 }
@@ -60,6 +62,8 @@ export interface Joined {
   readonly isBusy: boolean;
   /** Stores the messages, commits and sends. */
   commit(): Promise<void>;
+  /** Like `commit`, but the next write begins a new transaction. Does nothing inside a transaction of the code's own. */
+  commitSoFar(): Promise<void>;
   /** Never rejects. */
   rollBack(): Promise<void>;
   /** Whether a rollback leaves nothing of the work. */
@@ -161,6 +165,9 @@ export async function withOutbox<T>(options: ScopeOptions, work: () => Promise<T
 /** Scopes whose work has to run again. They stay open and failed: a parallel branch that is still running must not write or send. */
 const abandoned = new WeakSet<Scope>();
 
+/** Scopes that have committed a part of their work, which must not run twice. */
+const unrepeatable = new WeakSet<Scope>();
+
 function createScope(options: ScopeOptions, transaction: ScopeTransaction): Scope {
   const eventIds: EventIds = { received: new Set(), made: new Set(), inHeaders: new Set(), inBodies: new Set() };
   const scope: Scope = { options, transaction, joined: null, deliveries: [], hasCommittedEarly: false, pending: new Set(), eventIds, deferred: [], failure: null, isOpen: true };
@@ -181,9 +188,10 @@ async function runOutermost<T>(scope: Scope, work: () => Promise<T>): Promise<T>
       result = await runIn({ scope, options, parent: null, queue: { last: Promise.resolve() } }, work);
     } catch (error) {
       await joins.afterError?.(scope);
+      if (options.keep === true) await settle(scope).then(() => keepWork(scope, error));
       throw error;
     } finally {
-      while (scope.pending.size > 0) await Promise.allSettled(Array.from(scope.pending));
+      if (scope.pending.size > 0) await settle(scope);
     }
     if (scope.joined !== null && !transaction.hasBegun) {
       await scope.joined.commit();
@@ -197,7 +205,7 @@ async function runOutermost<T>(scope: Scope, work: () => Promise<T>): Promise<T>
       await storeAll(handle, scope.deferred);
     });
   } catch (error) {
-    if (options.retry === true && scope.joined?.isSharing === true && (isConflict(error) || isConflict(scope.failure?.error))) {
+    if (options.retry === true && !unrepeatable.has(scope) && scope.joined?.isSharing === true && (isConflict(error) || isConflict(scope.failure?.error))) {
       abandoned.add(scope);
       fail(scope, error);
       await scope.joined.abandon();
@@ -211,6 +219,30 @@ async function runOutermost<T>(scope: Scope, work: () => Promise<T>): Promise<T>
   await scope.joined?.rollBack();
   await sendAll(scope, scope.deferred, transaction.hasBegun ? (ids) => transaction.noteSent(ids) : null);
   return result;
+}
+
+async function settle({ pending }: Scope): Promise<void> {
+  while (pending.size > 0) await Promise.allSettled(Array.from(pending));
+}
+
+/** Commits after an error of the work, which is the one that its caller has to get. A deadlock is the transaction's own fault. */
+async function keepWork(scope: Scope, cause: unknown): Promise<void> {
+  if (scope.failure === null && !isConflict(cause)) await commitScope(scope).catch((error: unknown) => console.error('outbox: the commit or a send after an error of the work failed.', error));
+}
+
+async function commitScope(scope: Scope): Promise<void> {
+  unrepeatable.add(scope);
+  if (scope.joined !== null) await scope.joined.commitSoFar();
+  else if (!scope.transaction.hasBegun) await outside(() => sendAll(scope, scope.deferred.splice(0), null));
+}
+
+/**
+ * With a joined pool: stores the scope's messages so far, commits and sends them. The next write begins a new transaction, so
+ * a call in between, such as a payment, holds no locks. Outside a scope it does nothing.
+ */
+export async function commitSoFar(): Promise<void> {
+  const frame = openFrame();
+  if (frame !== null) await commitScope(frame.scope);
 }
 
 export async function storeAll(handle: Parameters<typeof insertRows>[0], deferred: readonly Deferred[]): Promise<void> {
@@ -266,6 +298,10 @@ async function join<T>(frame: Frame, work: () => Promise<T>): Promise<T> {
   try {
     return await track(scope, runIn(frame, work));
   } catch (error) {
+    if (frame.options.keep === true && scope.joined !== null && !isConflict(error)) {
+      await keepWork(scope, error);
+      throw error;
+    }
     discard(frame);
     if (scope.transaction.writes > writes) scope.failure ??= { error };
     throw error;

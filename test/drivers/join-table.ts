@@ -52,6 +52,49 @@ export function describeJoin(kit: () => Kit, hasSavepoints: boolean) {
       expect(await state()).toEqual(nothing);
     });
 
+    it('keeps what a failed work has written and published, if it is told to', async () => {
+      const { scope, add, state } = kit();
+      const failing = (id) => () => add(id).then(() => Promise.reject(failure));
+      await expect(scope(failing('a'), { keep: true })).rejects.toBe(failure);
+      await expect(scope(() => scope(failing('b'), { keep: true }))).rejects.toBe(failure);
+      expect(await state()).toEqual({ items: ['a', 'b'], stored: ['a', 'b'], sent: ['a', 'b'] });
+    });
+
+    it.skipIf(!hasSavepoints)('keeps the record of a failed query together with its message', async () => {
+      const { scope, add, state } = kit();
+      const work = async () => {
+        await add('a');
+        await add('seed').catch((error) => add('b').then(() => Promise.reject(error)));
+      };
+      await expect(scope(work, { keep: true, savepoints: true })).rejects.toThrow();
+      expect(await state()).toEqual({ items: ['a', 'b'], stored: ['a', 'b'], sent: ['a', 'b'] });
+    });
+
+    it('commits the work so far, and the rest in a transaction of its own', async () => {
+      const { scope, add, state, runtime } = kit();
+      const work = (first, second, last) => async () => {
+        await add(first);
+        await runtime.commitSoFar();
+        expect((await state()).stored).toContain(first);
+        await add(second);
+        await last();
+      };
+      await expect(scope(work('a', 'x', () => Promise.reject(failure)))).rejects.toBe(failure);
+      await scope(work('b', 'c', ignore));
+      const ids = ['a', 'b', 'c'];
+      expect(await state()).toEqual({ items: ids, stored: ids, sent: ids });
+    });
+
+    it('leaves no record of a delivery whose handler keeps its work and fails', async () => {
+      const { scope, add, queries, runtime, database, state } = kit();
+      vi.spyOn(console, 'warn').mockImplementation(ignore);
+      const options = { consumer: 'billing', message: { eventId: randomUUID() }, database: () => queries.roots[0] };
+      const handler = () => scope(() => add('a').then(() => Promise.reject(failure)), { keep: true });
+      await expect(runtime.withInbox(options, handler)).rejects.toBe(failure);
+      expect(await state()).toEqual({ items: ['a'], stored: ['a'], sent: ['a'] });
+      expect(await database.rows('inbox')).toEqual([]);
+    });
+
     it('sends the messages of work that has not written at either stage, and counts them', async () => {
       const { scope, publish, queries, state, runtime } = kit();
       const before = countOf(runtime, 'unstored_messages', 'no-write');

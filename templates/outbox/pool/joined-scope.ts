@@ -207,6 +207,22 @@ export class JoinedScope implements Joined, Lender {
     await send();
   }
 
+  async commitSoFar(): Promise<void> {
+    const { scope } = this;
+    const commit = async (): Promise<() => Promise<void>> => {
+      const { shared } = this;
+      if (!this.isSharing || this.hasNested) return () => Promise.resolve();
+      // An inbox's record must not commit before the rest of its work.
+      if (scope.deliveries.length > 0) return this.commitEarly('inbox').then(() => () => Promise.resolve());
+      if (scope.failure !== null) throw scope.failure.error;
+      const deferred = scope.deferred.splice(0);
+      if (shared?.hasBegun !== true) return () => sendAll(scope, deferred, null);
+      await shared.commit((handle) => storeAll(handle, deferred)).catch((error: unknown) => Promise.reject(fail(scope, error)));
+      return () => sendAll(scope, deferred, notesIn(shared.pool));
+    };
+    await outside(await this.turns.take(commit, (now) => this.delayToLetGo(now)));
+  }
+
   /** An early commit has taken the inbox's records out, so that a failure of the rest brings the message back. */
   private async finishLate(): Promise<void> {
     await this.sending;
