@@ -9,7 +9,10 @@ export function lostCalls({ file, before, after }: Change): readonly string[] {
   const add = (text: string | null, step: number): void =>
     walk(parse(file, text ?? ''), (node) => {
       const callee = ts.isCallExpression(node) ? nameOf(node.expression) : null;
-      if (callee !== null && ts.isMemberName(callee)) counts.set(callee.text, (counts.get(callee.text) ?? 0) + step);
+      if (callee === null || !ts.isMemberName(callee)) return;
+      // A scope that waits for listeners calls them through `emitAsync`.
+      const name = callee.text === 'emitAsync' ? 'emit' : callee.text;
+      counts.set(name, (counts.get(name) ?? 0) + step);
     });
   add(before, 1);
   add(after, -1);

@@ -6,7 +6,7 @@ import { guarded } from '../../engine/refusal.js';
 import { findTransactionCallers } from '../trace/callers.js';
 import { checkCatches } from '../rules/catch-rules.js';
 import { Code } from '../trace/code.js';
-import { checkThrows, placeExternalCalls } from '../rules/effect-rules.js';
+import { placeExternalCalls } from '../rules/effect-rules.js';
 import { renderOptions, planTransaction, type TransactionNeeds } from './options.js';
 import { capturePublishes } from './publish-rules.js';
 import { planEvents, type ScopeEvent } from './routes.js';
@@ -28,6 +28,8 @@ export const dualPublishScope = {
 
 const ALL_OR_NOTHING =
   'The writes and their events now commit together. An error between the first write and the last publish rolls all of them back, and messages are sent only after the commit.';
+
+const TOGETHER = 'The writes and their events now commit together, and messages are sent only after the commit.';
 
 function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult {
   const verdict = new Verdict(context.answers);
@@ -102,7 +104,11 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
     kind: 'edits',
     edits: edits.finish(),
     newFiles: [...routes.values(), ...edits.supportFiles()],
-    followUps: [ALL_OR_NOTHING, ...verdict.notes, ...bareBodyNotes(code, findings)],
+    followUps: [
+      scopes.some(({ needs }) => needs.keeps) ? TOGETHER : ALL_OR_NOTHING,
+      ...verdict.notes,
+      ...bareBodyNotes(code, findings),
+    ],
     answers: verdict.answered,
   };
 }
@@ -128,7 +134,6 @@ function planScope(state: ScopeState): PlannedScope {
   const { modes, deferred } = capturePublishes(state);
   placeExternalCalls(state, deferred);
   const needs = planTransaction(state);
-  checkThrows(state);
   checkService(state);
   const events = planEvents(state, modes);
   edits.needFunction(span.fn, 'withOutbox');

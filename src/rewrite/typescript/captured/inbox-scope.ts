@@ -7,7 +7,7 @@ import type { CodemodContext, SubscriberCodemod } from '../../engine/codemod.js'
 import { findMessageType } from '../trace/message-type.js';
 import { guarded, refuse } from '../../engine/refusal.js';
 import { Code } from '../trace/code.js';
-import { checkThrows, placeExternalCalls } from '../rules/effect-rules.js';
+import { placeExternalCalls } from '../rules/effect-rules.js';
 import { checkAcknowledgements } from './inbox/acknowledgement.js';
 import { consumerOf } from '../../engine/consumer.js';
 import { findDatabase, writeDatabase } from './inbox/database.js';
@@ -139,7 +139,6 @@ function plan(subscriber: Subscriber, context: CodemodContext): CodemodResult {
   const { modes, deferred } = capturePublishes(state);
   placeExternalCalls(state, deferred);
   const needs = planTransaction(state);
-  checkThrows(state);
   checkService(state);
   const events = planEvents(state, modes);
   const consumer = consumerOf(subscriber, context);

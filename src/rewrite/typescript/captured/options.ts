@@ -3,10 +3,11 @@ import type { ScopeEvent } from './routes.js';
 import { readCodeFile } from '../../../templates/language.js';
 import { writesBefore, type PlanState } from '../rules/plan-state.js';
 import { enlistQueries } from '../rules/query-rules.js';
+import { checkThrows } from '../rules/failure-rules.js';
 import { catchesUnseen, findHooks } from '../rules/hooks.js';
 import { findQueryingValidators } from '../rules/validators.js';
 import { isOnMysql } from '../trace/queries.js';
-import { isQuery } from '../trace/trace.js';
+import { isQuery, levelsOf } from '../trace/trace.js';
 import type { ScopeState } from './scope-edits.js';
 import { checkSharedTransaction, type Remedies } from '../rules/shared-transaction.js';
 
@@ -15,19 +16,24 @@ export interface TransactionNeeds extends Remedies {
   readonly savepoints: boolean;
   /** It waits for a call that may be slow. */
   readonly waits: boolean;
+  /** It commits its work after an error, too. */
+  readonly keeps: boolean;
 }
 
 /** Applies the rules for the queries of a span, which enlist them. */
 export function planTransaction(state: ScopeState): TransactionNeeds {
   const { workspace, service } = state.code.context;
-  const savepoints = enlistQueries(state) || (state.code.isJoined && catchesBelow(state));
-  const { isReadCommitted, retry } = checkSharedTransaction(state);
+  const catches = enlistQueries(state) || (state.code.isJoined && catchesBelow(state));
+  const keeps = checkThrows(state);
+  // Without a savepoint, a query that fails would take the earlier writes with it.
+  const savepoints = catches || (keeps && service.database !== 'mongodb');
+  const { isReadCommitted, retry } = checkSharedTransaction(state, keeps);
   if (isReadCommitted && readCodeFile(workspace, service, 'scope')?.includes('.isolation') === false)
     state.verdict.refuse(
       'no-outbox',
       `The code in '${service.outbox}' is too old to set an isolation level. Run 'outboxify update --write'.`,
     );
-  return { savepoints, isReadCommitted, retry, waits: state.code.isJoined && waitsInside(state) };
+  return { savepoints, isReadCommitted, retry, keeps, waits: state.code.isJoined && waitsInside(state) };
 }
 
 /** A joined pool also sees the errors that hooks, validators and the ORM itself catch. */
@@ -47,18 +53,20 @@ function waitsInside(state: ScopeState): boolean {
       step.kind === 'external' &&
       (step.role === 'other' || step.role === 'timer') &&
       !edits.isDeferred(step.node) &&
+      !edits.followsCommit(levelsOf(step).at(-1)?.node ?? step.node) &&
       (kind === 'subscriber' || writesBefore(state, step).length > 0),
   );
 }
 
 export function renderNeeds(
-  { savepoints, isReadCommitted, retry, waits }: TransactionNeeds,
+  { savepoints, isReadCommitted, retry, waits, keeps }: TransactionNeeds,
   style: TextStyle,
 ): readonly string[] {
   return [
     ...(savepoints ? ['savepoints: true'] : []),
     ...(isReadCommitted ? [`isolation: ${quoted(style, 'read-committed')}`] : []),
     ...(retry ? ['retry: true'] : []),
+    ...(keeps ? ['keep: true'] : []),
     ...(waits ? ['idleMs: 60000'] : []),
   ];
 }

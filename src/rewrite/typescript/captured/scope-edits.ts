@@ -7,12 +7,13 @@ import { findCodeFile, outboxLanguage, readCodeFile } from '../../../templates/l
 import { renderLibraryFiles } from '../../../templates/library.js';
 import type { RouteImport } from '../../../templates/route-file.js';
 import { renderSupportFiles } from '../../../templates/support-files.js';
-import { unwrap } from '../../../editing/ast.js';
+import { statementOf, unwrap } from '../../../editing/ast.js';
 import { EditSet } from '../../../editing/edits.js';
 import { finishEdits, specifierOf } from '../../../editing/imports.js';
 import { addLoads, addRequires, isCommonJs } from '../../../editing/requires.js';
 import { findVariable } from '../../../editing/scope.js';
-import { quoted } from '../../../editing/style.js';
+import { indentAt, quoted } from '../../../editing/style.js';
+import { isEmit } from '../trace/listeners.js';
 import type { Code } from '../trace/code.js';
 import { canImportOutbox, findLibrary, packageOf } from './libraries.js';
 import { describe, fileOf, isPublish, isQuery, rangeOf, type QueryStep, type Step } from '../trace/trace.js';
@@ -25,6 +26,7 @@ const EXPORTED_BY = {
   withOutbox: 'scope',
   waitFor: 'scope',
   afterCommit: 'scope',
+  commitSoFar: 'scope',
   enlist: 'enlist',
   capture: 'capture',
   captureCall: 'capture',
@@ -65,6 +67,7 @@ export class ScopeEdits implements SpanEdits {
   /** Turns `node` into `name(before node after)`. Of two wraps that start at one offset, the outer one must come first. */
   wrap(node: ts.Node, name: keyof typeof EXPORTED_BY, before = '', after = ''): void {
     if (!this.isNew(node, name) || (name === 'enlist' && this.code.isJoined)) return;
+    if (name === 'waitFor' && isEmit(this.code, node)) this.emitAsync(node);
     // The scan looks for the call at the start of its chain, so it takes over parentheses that are there.
     const parentheses = name === 'enlist' || name === 'capture' ? parenthesesAround(node) : null;
     const { file, start, end } = rangeOf(parentheses ?? node);
@@ -75,9 +78,31 @@ export class ScopeEdits implements SpanEdits {
     this.needFunction(node, name);
   }
 
+  /** Only `emitAsync` returns the promises of the listeners. */
+  private emitAsync({ expression }: ts.CallExpression): void {
+    this.set.replace(fileOf(expression), { start: expression.end - 'emit'.length, end: expression.end }, 'emitAsync');
+    this.verdict.notes.add(`${describe(expression)} becomes 'emitAsync', so a mock of the emitter needs that method.`);
+  }
+
   defer(node: ts.Node, mode: SendMode): void {
     const { style } = this.set.open(fileOf(node));
     this.wrap(node, 'afterCommit', '() => ', mode === 'awaited' ? '' : `, ${quoted(style, mode)}`);
+  }
+
+  commitBefore(statement: ts.Node): void {
+    if (!this.isNew(statement, 'commitSoFar')) return;
+    const { file, start } = rangeOf(statement);
+    const { text, style } = this.set.open(file);
+    const at = ts.getLeadingCommentRanges(text, statement.pos)?.[0]?.pos ?? start;
+    const isAlone = /\n[ \t]*$/.test(text.slice(0, at));
+    const end = isAlone ? `${style.semicolon}${style.eol}${indentAt(text, at)}` : '; ';
+    this.set.insert(file, at, `await commitSoFar()${end}`);
+    this.needFunction(statement, 'commitSoFar');
+  }
+
+  /** Whether a node is in a statement that `commitBefore` was given. */
+  followsCommit(node: ts.Node): boolean {
+    return this.wrapped.has(keyOf(statementOf(node)?.statement ?? node, 'commitSoFar'));
   }
 
   isDeferred(node: ts.Node): boolean {

@@ -7,7 +7,8 @@ import type { CodemodContext } from '../../engine/codemod.js';
 import type { RefusalCode } from '../../engine/reasons.js';
 import { refuse } from '../../engine/refusal.js';
 import { Verdict } from '../../engine/verdict.js';
-import { checkThrows, placeExternalCalls } from '../rules/effect-rules.js';
+import { placeExternalCalls } from '../rules/effect-rules.js';
+import { checkThrows } from '../rules/failure-rules.js';
 import type { PlanState, SpanEdits } from '../rules/plan-state.js';
 import { enlistQueries } from '../rules/query-rules.js';
 import { checkRetries } from '../rules/retries.js';
@@ -52,6 +53,7 @@ const REFUSAL_OF_QUESTION: Readonly<Record<string, RefusalCode>> = {
   database: 'several-data-sources',
   external: 'external-await',
   failure: 'catch-in-span',
+  removal: 'publisher-does-more',
   retry: 'subscriber-shape',
   swallowed: 'catch-in-span',
   throw: 'exit-in-span',

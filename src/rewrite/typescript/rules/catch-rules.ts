@@ -1,9 +1,12 @@
 import { ts } from '../../../core/typescript.js';
 import { findIn, isInTry } from '../../../editing/ast.js';
 import { flowOf } from '../trace/flow.js';
-import { handlerQuestionId, type PlanState } from './plan-state.js';
+import { canCommitSoFar, handlerQuestionId, type PlanState } from './plan-state.js';
 import {
+  ancestorsOf,
   describe,
+  isInFrame,
+  isUnder,
   isBeforeThrow,
   isInFailurePath,
   isPublish,
@@ -38,6 +41,7 @@ export function checkCatches(state: PlanState): string | null {
           ],
         );
     }
+  for (const step of steps.filter(isPublish)) askAboutResponse(state, step);
   const writes = steps.filter(isWrite);
   const isGuarded = (write: Step): boolean => catchesOf(write, true).some(({ frame }) => frame.parent === null);
   const [first] = span.statements;
@@ -57,13 +61,39 @@ export function checkCatches(state: PlanState): string | null {
   return null;
 }
 
-/** Refuses a publish that tells of a failure. */
-export function checkAnnouncedFailure({ verdict }: PlanState, step: PublishStep): void {
-  if (isInFailurePath(step) || levelsOf(step).some(isBeforeThrow))
-    verdict.refuse(
+/** Refuses a publish that tells of a failure, unless the scope can keep it. */
+export function checkAnnouncedFailure(state: PlanState, step: PublishStep): void {
+  if ((isInFailurePath(step) || levelsOf(step).some(isBeforeThrow)) && !canCommitSoFar(state))
+    state.verdict.refuse(
       'publish-in-catch',
       `${describe(step.call)} announces a failure, and a rollback would discard it. Publish it after the transaction, in a 'catch' around the write and the other publishes.`,
     );
+}
+
+/** A `catch` that writes or publishes may be what takes a write back after a failed send, whether it throws on or not. */
+function askAboutResponse(state: PlanState, publish: PublishStep): void {
+  const responses = state.steps.filter((step) => (isWrite(step) || isPublish(step)) && isInFailurePath(step));
+  const isAround = (level: Level): boolean =>
+    (level.frame.kind === 'catch' &&
+      level.frame.parent !== null &&
+      level.frame.site !== null &&
+      !isInFrame(publish, level.frame) &&
+      isUnder(publish, { frame: level.frame.parent, node: level.frame.site })) ||
+    ancestorsOf(level).some(
+      (node) => ts.isCatchClause(node) && isUnder(publish, { frame: level.frame, node: node.parent.tryBlock }),
+    );
+  const response = responses.find((step) => levelsOf(step).some(isAround));
+  if (response === undefined || !canCommitSoFar(state)) return;
+  state.verdict.ask(
+    handlerQuestionId(state, 'send'),
+    `${describe(response.node)} no longer runs when the send of ${describe(publish.call)} fails. May the write before it stand?`,
+    [
+      {
+        value: 'go-on',
+        text: 'The message waits in the outbox until the relay sends it. What the catch does today, such as undoing the write or recording a failure, no longer happens. If the catch throws the error on, the caller still gets it.',
+      },
+    ],
+  );
 }
 
 function catchesOf(step: Step, isPromise: boolean): readonly (Level & { readonly node: ts.TryStatement })[] {

@@ -1,10 +1,19 @@
+import type { Choice } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, findIn, isAsync, isInside } from '../../../editing/ast.js';
+import { enclosingFunction, findIn, isAsync, isInside, statementOf } from '../../../editing/ast.js';
 import { assignedNames, findVariable } from '../../../editing/scope.js';
+import { cannotFollow } from '../trace/branches.js';
 import { methodOf } from '../trace/external-calls.js';
 import { flowOf, type Flow } from '../trace/flow.js';
 import { checkEvictions } from './evictions.js';
-import { handlerQuestionId, writesBefore, type PlanState, type SendMode } from './plan-state.js';
+import {
+  callQuestionId,
+  canCommitSoFar,
+  handlerQuestionId,
+  writesBefore,
+  type PlanState,
+  type SendMode,
+} from './plan-state.js';
 import { isUndoneWith, skipsPublish } from './query-rules.js';
 import { findSharedChanges, markMessage, releaseMessage } from './shared-state.js';
 import { identifiersIn } from '../trace/span.js';
@@ -12,7 +21,8 @@ import {
   ancestorsOf,
   describe,
   isInFailurePath,
-  isInFrame,
+  isUnder,
+  sharesLoop,
   isPublish,
   isQuery,
   isWrite,
@@ -28,7 +38,7 @@ export function modeOf({ isUnawaited, swallowers }: Flow): SendMode {
 
 /** A retry passes the last error on. */
 function isRetry(node: ts.Node): boolean {
-  return ts.isCallExpression(node) && !/^(?:then|catch|allSettled)$/.test(methodOf(node));
+  return ts.isCallExpression(node) && !/^(?:then|catch|allSettled|emitAsync)$/.test(methodOf(node));
 }
 
 const AFTER = {
@@ -40,11 +50,19 @@ const INSIDE = {
   text: 'It runs before the commit. A crash or a failure after it undoes the write but not the call, so a retry repeats the call (a second payment or mail), or skips the write if the call has recorded it as done. It cannot see the write, its failure rolls the write back, and the rows stay locked while it runs. If it frees a lock, the next request gets in before the write is visible.',
 };
 
-function insideChoice({ code }: PlanState): typeof INSIDE {
+const COMMIT_BEFORE = {
+  value: 'commit-before',
+  text: 'What was written before the call is committed first, as it is today, and the event commits with the writes after the call. A crash or a failure in between leaves the first writes, and what the call did, without that event.',
+};
+
+function insideChoice({ code }: PlanState, losesEvent: boolean): Choice {
   const last = code.isJoined
     ? 'If it takes more than a minute, the scope commits early.'
     : 'If it queries the database, enough calls at once wait for ever for a second connection.';
-  return { ...INSIDE, text: `${INSIDE.text} ${last}` };
+  const caught = losesEvent
+    ? ' Here its failure is caught, so the write then commits without its event, as it does today.'
+    : '';
+  return { ...INSIDE, text: `${INSIDE.text}${caught} ${last}` };
 }
 
 /** A loader runs a whole batch in the context of its first caller. */
@@ -67,11 +85,7 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
   const marks = checkSharedState(state);
   checkEvictions(state);
   for (const [index, step] of steps.entries()) {
-    if (step.kind === 'external' && step.role === 'queue' && !isInCatch(step))
-      verdict.refuse(
-        'publisher-does-more',
-        `${describe(step.node)} removes messages from the broker, and the relay could not keep its order with the publish. Let the subscriber skip outdated messages instead.`,
-      );
+    if (step.kind === 'external' && step.role === 'queue' && !isInCatch(step)) checkRemoval(state, step);
     if (step.kind !== 'external' || deferred.has(step)) continue;
     if (step.role === 'loader' && state.code.isJoined) {
       if (state.kind === 'subscriber' || writesBefore(state, step).length > 0) askAboutLoader(state, step);
@@ -98,22 +112,78 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
     const mustDefer = step.role === 'answer' || (isAfterPublish && /disconnect|close|quit/i.test(step.node.getText()));
     const isInInbox = state.kind === 'subscriber' && step.role === 'loader';
     if (writesBefore(state, step).length === 0 && !isInInbox && !(mustDefer && isAfterPublish)) continue;
+    const losesEvent = flow.swallowers.length > 0 && skipsPublish(state, step, flow);
     const canStay =
       !mustDefer &&
       step.role !== 'loader' &&
       mark === undefined &&
-      !(flow.swallowers.length > 0 && skipsPublish(state, step, flow)) &&
+      !(losesEvent && state.kind === 'subscriber') &&
       flow.detached.every(({ node }) => node === step.node);
-    const [first, ...rest] = [...(canDefer ? [AFTER] : []), ...(canStay ? [insideChoice(state)] : [])];
+    const boundary = mustDefer ? null : findBoundary(state, step);
+    const [first, ...rest] = [
+      ...(canDefer ? [AFTER] : []),
+      ...(canStay ? [insideChoice(state, losesEvent)] : []),
+      ...(boundary === null ? [] : [COMMIT_BEFORE]),
+    ];
     if (first === undefined) {
       verdict.refuse('external-await', mark === undefined ? misfitMessage(step) : markMessage(mark));
       continue;
     }
     const what = step.role === 'answer' ? 'answers the caller or the broker' : 'may reach outside the process';
-    const text = `${describe(step.node)} runs after a write and ${what}. ${rest.length > 0 ? 'Where should it run?' : `May it run ${first.value === 'after' ? 'after the commit' : 'inside the transaction'}?`}`;
-    if (verdict.ask(handlerQuestionId(state, 'external', step.node), text, [first, ...rest]) === 'after')
-      defer(state, step, flow);
+    const text = `${describe(step.node)} runs after a write and ${what}. ${rest.length > 0 ? 'Where should it run?' : `May it run ${PLACES[first.value] ?? ''}?`}`;
+    const answer = verdict.ask(callQuestionId(state, 'external', step.node, [first, ...rest]), text, [first, ...rest]);
+    if (answer === 'after') defer(state, step, flow);
+    if (answer === 'commit-before' && boundary !== null) state.edits.commitBefore?.(boundary);
   }
+}
+
+const PLACES: Readonly<Record<string, string>> = {
+  after: 'after the commit',
+  inside: 'inside the transaction',
+  'commit-before': 'after a commit of the writes before it',
+};
+
+/** Returns the handler's statement before which the scope can commit, so that a call runs in no transaction. */
+function findBoundary(state: PlanState, step: ExternalStep): ts.Node | null {
+  const { steps, span } = state;
+  const top = levelsOf(step).at(-1) ?? step;
+  const statement = statementOf(top.node)?.statement;
+  if (!canCommitSoFar(state) || state.edits.commitBefore === undefined || statement === undefined) return null;
+  if (enclosingFunction(statement) !== span.fn || !isAsync(span.fn)) return null;
+  const place = { frame: top.frame, node: statement };
+  const later = steps.slice(steps.indexOf(step)).filter((each) => !cannotFollow(step, each));
+  const write = later.find(isWrite);
+  const publish = later.find(isPublish);
+  if (write === undefined || publish === undefined || later.indexOf(publish) < later.indexOf(write)) return null;
+  // A write that is still running, or is part of the code's own transaction, cannot be committed here.
+  const isOpen = (each: Step): boolean =>
+    isUnder(each, place) ||
+    isUndoneWith(state, each, step) ||
+    flowOf(each, true).isUnawaited ||
+    (useOf(each.node).isStarted && useOf(each.node).node.end > statement.pos && !sharesLoop(each, step));
+  return writesBefore(state, step).some(isOpen) ? null : statement;
+}
+
+/** The relay cannot keep the order of a publish and a removal, so only a removal on another branch can stay. */
+function checkRemoval(state: PlanState, step: ExternalStep): void {
+  const { steps, verdict } = state;
+  const isApart = (publish: Step): boolean =>
+    steps.indexOf(publish) < steps.indexOf(step) ? cannotFollow(publish, step) : cannotFollow(step, publish);
+  if (!steps.filter(isPublish).every(isApart))
+    return verdict.refuse(
+      'publisher-does-more',
+      `${describe(step.node)} removes messages from the broker, and the relay could not keep its order with the publish. Let the subscriber skip outdated messages instead.`,
+    );
+  verdict.ask(
+    handlerQuestionId(state, 'removal', step.node),
+    `${describe(step.node)} removes a job that an earlier call may have left for the relay. May that job be added after its removal?`,
+    [
+      {
+        value: 'yes',
+        text: 'A job that the relay has not sent yet is added later, and runs although it was removed. Its subscriber has to check that it is still wanted.',
+      },
+    ],
+  );
 }
 
 function misfitMessage({ node, role }: ExternalStep): string {
@@ -210,35 +280,4 @@ function defer({ edits, steps, verdict }: PlanState, step: ExternalStep, flow: F
     swallowers: flow.swallowers.filter((each) => !use.swallowers.includes(each.node as ts.CallExpression)),
   });
   edits.defer(node, mode);
-}
-
-/** Names of functions that only convert a value. An error there is a fault, not a decision. */
-const CONVERSION = /^(?:to|map|from|serialize|transform|format|build|make|create|get)(?:[A-Z]|$)/;
-
-/** Asks before a deliberate `throw` may undo a write that survives it today. */
-export function checkThrows(state: PlanState): void {
-  const { steps, verdict } = state;
-  const throwing = steps.find((step) => {
-    if (step.kind !== 'throw' || isInFailurePath(step) || flowOf(step, false).swallowers.length > 0) return false;
-    const isHarmless = levelsOf(step).some(({ frame }) => {
-      if (frame.kind !== 'call' || frame.site === null) return false;
-      const inner = steps.filter((each) => isInFrame(each, frame));
-      const converts = !isAsync(frame.fn) && !inner.some(isQuery) && CONVERSION.test(frame.fn.name?.getText() ?? '');
-      return converts || (inner.some(isPublish) && !inner.some(isQuery));
-    });
-    return (
-      !isHarmless && writesBefore(state, step).some((write) => isWrite(write) && !isUndoneWith(state, write, step))
-    );
-  });
-  if (throwing !== undefined)
-    verdict.ask(
-      handlerQuestionId(state, 'throw'),
-      `${describe(throwing.node)} can run after a write, which stays committed today. May it roll that write back?`,
-      [
-        {
-          value: 'roll-back',
-          text: 'A throw after the write undoes the write, and no message is sent. A write that is meant to outlast the error, such as a failed status or a count of attempts, is lost.',
-        },
-      ],
-    );
 }

@@ -1,10 +1,13 @@
 import type { Finding } from '../../../core/finding.js';
-import type { Span } from '../../../core/place.js';
-import type { ts } from '../../../core/typescript.js';
-import type { FunctionNode } from '../../../editing/ast.js';
+import type { Choice } from '../../../core/outcome.js';
+import { isWithin, type Span } from '../../../core/place.js';
+import { ts } from '../../../core/typescript.js';
+import { isFunctionNode, type FunctionNode } from '../../../editing/ast.js';
+import { readCodeFile } from '../../../templates/language.js';
+import { cannotFollow } from '../trace/branches.js';
 import type { Code } from '../trace/code.js';
 import type { Region } from '../trace/span.js';
-import { fileOf, isPublish, isWrite, sharesLoop, type Step, type QueryStep } from '../trace/trace.js';
+import { fileOf, isPublish, isWrite, rangeOf, sharesLoop, type Step, type QueryStep } from '../trace/trace.js';
 import { questionId, type Verdict } from '../../engine/verdict.js';
 
 /** What the rules of one rewrite work on. */
@@ -30,24 +33,63 @@ export interface SpanEdits {
   wrap(node: ts.Node, name: 'enlist' | 'waitFor'): void;
   /** Makes a call wait for the commit. */
   defer(node: ts.Node, mode: SendMode): void;
+  /** Commits the work so far before a statement. Missing in a form that cannot. */
+  commitBefore?(statement: ts.Node): void;
   isEnlisted(step: QueryStep): boolean;
 }
 
 /** Returns the writes that may have run before a step: from the first of them on, the transaction is open. */
 export function writesBefore({ steps }: PlanState, step: Step): readonly Step[] {
   const index = steps.indexOf(step);
-  return steps.filter((each, at) => isWrite(each) && each !== step && (at < index || sharesLoop(each, step)));
+  const mayPrecede = (write: Step, at: number): boolean =>
+    at < index ? !cannotFollow(write, step) : sharesLoop(write, step);
+  return steps.filter((each, at) => isWrite(each) && each !== step && mayPrecede(each, at));
 }
 
 export function publishesAfter({ steps }: PlanState, step: Step): readonly Step[] {
   return steps.slice(steps.indexOf(step) + 1).filter(isPublish);
 }
 
+/** Whether the scope can commit in the middle of its work, or after an error. */
+export function canCommitSoFar({ code, kind }: PlanState): boolean {
+  const { workspace, service } = code.context;
+  return (
+    kind === 'handler' && code.isJoined && readCodeFile(workspace, service, 'scope')?.includes('commitSoFar') === true
+  );
+}
+
 /** The id of a question about this handler, and about one call that it reaches. */
 export function handlerQuestionId({ subject: handler }: PlanState, kind: string, call?: ts.Node): string {
   const file = call === undefined || fileOf(call) === handler.file ? [] : fileOf(call).split('/').slice(-1);
-  const callee = call === undefined ? [] : [call.getText().replace(/^this\.|\([^]*/g, '')];
+  const callee = call === undefined ? [] : [calleeOf(call)];
   return questionId(kind, handler.file, handler.name, ...file, ...callee);
+}
+
+/**
+ * The id of a question about a call, which is the same for every handler that reaches it. An answer for this handler alone comes
+ * first, and that id is used, too, if the common answer is no choice here.
+ */
+export function callQuestionId(state: PlanState, kind: string, call: ts.Node, choices: readonly Choice[]): string {
+  const own = handlerQuestionId(state, kind, call);
+  if (isWithin(rangeOf(call), state.subject.span) || state.verdict.answerTo(own) !== undefined) return own;
+  const holders = ancestorNames(call);
+  const common = questionId(kind, fileOf(call), holders, calleeOf(call));
+  const answer = state.verdict.answerTo(common);
+  return holders !== '' && (answer === undefined || choices.some(({ value }) => value === answer)) ? common : own;
+}
+
+/** Returns the names of the class, function or variable that hold a node, as in `Mailer.send`. */
+function ancestorNames(node: ts.Node): string {
+  const names: string[] = [];
+  for (let each = node.parent; !ts.isSourceFile(each); each = each.parent) {
+    const name = isFunctionNode(each) || ts.isClassLike(each) ? ts.getNameOfDeclaration(each) : undefined;
+    if (name !== undefined) names.unshift(name.getText());
+  }
+  return names.join('.');
+}
+
+function calleeOf(call: ts.Node): string {
+  return call.getText().replace(/^this\.|\([^]*/g, '');
 }
 
 export type SendMode = 'awaited' | 'caught' | 'unawaited';

@@ -1,10 +1,11 @@
 import { transactionsOf, type Write } from '../../../core/finding.js';
+import type { Choice } from '../../../core/outcome.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isAsync, isInside } from '../../../editing/ast.js';
 import { flowOf, type Flow } from '../trace/flow.js';
 import { confirmQuery } from '../trace/inferred-queries.js';
-import { handlerQuestionId, publishesAfter, writesBefore, type PlanState } from './plan-state.js';
+import { canCommitSoFar, handlerQuestionId, publishesAfter, writesBefore, type PlanState } from './plan-state.js';
 import {
   ancestorsOf,
   describe,
@@ -32,7 +33,7 @@ export function enlistQueries(state: PlanState): boolean {
     if (step.action === 'rollback' || (step.action === 'session' && useOf(step.node).kind !== 'awaited')) continue;
     const flow = flowOf(step, true);
     checkAwaited(state, step, flow);
-    if (isInFailurePath(step) && step.action === 'write')
+    if (isInFailurePath(step) && step.action === 'write' && !canCommitSoFar(state))
       verdict.refuse(
         'catch-in-span',
         `${describe(step.node)} runs after a failure or in a 'finally', and would be rolled back with the rest. ${state.kind === 'subscriber' ? "Move it out of the 'catch' or 'finally', or call 'withInbox' by hand inside the 'try'." : "Move the 'try' so that it is around the write and the publish."}`,
@@ -47,23 +48,7 @@ export function enlistQueries(state: PlanState): boolean {
   }
   if (code.isJoined) checkNested(state, caught);
   checkCovered(state);
-  const [first] = fatal;
-  if (first !== undefined && caught.length > 0)
-    verdict.refuse(
-      'catch-in-span',
-      `If ${describe(first.node)} fails, the code goes on without publishing, so the earlier write would commit without its event. Let that error pass.`,
-    );
-  else if (first !== undefined)
-    verdict.ask(
-      handlerQuestionId(state, 'failure'),
-      `If ${describe(first.node)} fails today, the error is caught, the earlier write stays and its event is lost. May that failure fail the whole handler?`,
-      [
-        {
-          value: 'roll-back',
-          text: 'The earlier write is rolled back, and the handler throws the error although it was caught. If no caller handles that, it can end the process.',
-        },
-      ],
-    );
+  if (keepsWrite(state, fatal, caught.length > 0)) caught.push(...fatal);
   const { database } = code.context.service;
   const nested = database === 'mongodb' ? queries.find(({ action }) => action === 'transaction') : undefined;
   if (nested !== undefined)
@@ -84,6 +69,34 @@ export function enlistQueries(state: PlanState): boolean {
     ],
   );
   return false;
+}
+
+const FAIL: Choice = {
+  value: 'roll-back',
+  text: 'The earlier write is rolled back, and the handler throws the error although it was caught. If no caller handles that, it can end the process.',
+};
+const KEEP: Choice = {
+  value: 'keep',
+  text: 'The error stays caught, and the earlier write commits without its event, as it does today.',
+};
+
+/** Asks about queries whose caught error skips a publish. Savepoints are for all queries or none, so beside other caught errors none can roll back. */
+function keepsWrite(state: PlanState, [query]: readonly QueryStep[], hasSavepoints: boolean): boolean {
+  if (query === undefined) return false;
+  const { verdict, kind, code } = state;
+  const { database } = code.context.service;
+  const canKeep = kind === 'handler' && database !== 'mongodb' && query.orm.lacksSavepointsOn !== database;
+  const [first, ...rest] = [...(hasSavepoints ? [] : [FAIL]), ...(canKeep ? [KEEP] : [])];
+  if (first === undefined) {
+    verdict.refuse(
+      'catch-in-span',
+      `If ${describe(query.node)} fails, the code goes on without publishing, so the earlier write would commit without its event. Let that error pass.`,
+    );
+    return false;
+  }
+  const question = first === FAIL ? 'May that failure fail the whole handler?' : 'May that stay so?';
+  const text = `If ${describe(query.node)} fails today, the error is caught, the earlier write stays and its event is lost. ${question}`;
+  return verdict.ask(handlerQuestionId(state, 'failure'), text, [first, ...rest]) === 'keep';
 }
 
 /** Reads that end before the first write stay as they are, and so do queries that are only passed on as a subquery. */

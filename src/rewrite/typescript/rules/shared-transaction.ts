@@ -12,6 +12,7 @@ import {
   toVisibilityQuestion,
   type HazardQuestion,
 } from '../../engine/shared-transaction.js';
+import { meetingOf } from '../trace/branches.js';
 import type { Code } from '../trace/code.js';
 import { isOnMysql } from '../trace/queries.js';
 import { rowChangeOf, tablesReadBy, textOf, type RowChange } from '../trace/row-changes.js';
@@ -24,7 +25,6 @@ import {
   isWrite,
   levelsOf,
   sharesLoop,
-  type Level,
   type QueryStep,
   type Step,
 } from '../trace/trace.js';
@@ -74,12 +74,12 @@ export interface Remedies {
 }
 
 /** Asks about the hazards of a span that have no remedy. */
-export function checkSharedTransaction(state: PlanState): Remedies {
+export function checkSharedTransaction(state: PlanState, keeps = false): Remedies {
   const { code, steps, kind, verdict } = state;
   const ask = ({ kind: id, text, choice }: HazardQuestion): unknown =>
     verdict.ask(handlerQuestionId(state, id), text, [choice]);
   const { deadlock, blindCheck, tiedTimes, staleRead } = findHazards(code, steps, kind === 'subscriber');
-  const retry = (deadlock !== null || mayConflict(state)) && isRepeatable(state);
+  const retry = (deadlock !== null || mayConflict(state)) && !keeps && isRepeatable(state);
   if (retry) verdict.notes.add(code.context.service.database === 'postgresql' ? `${RETRY} ${SLOW_DEADLOCK}` : RETRY);
   else if (deadlock !== null) ask(toDeadlockQuestion(deadlock, kind === 'subscriber'));
   if (blindCheck !== null) ask(blindCheck);
@@ -105,15 +105,6 @@ type FindPair = (test: (one: RowChange, other: RowChange) => boolean) => readonl
 function isNewlyJoined(steps: readonly Step[], first: Step, second: Step): boolean {
   if (first !== second && !areAlternatives(first, second)) return !isUndoneWith({ steps }, first, second);
   return sharesLoop(first, second) && !isUndoneWith({ steps }, first, second);
-}
-
-/** Returns the two nodes of the innermost frame that both steps run in. */
-function meetingOf(first: Level, second: Level): readonly [Level, Level] | null {
-  for (const one of levelsOf(first)) {
-    const other = levelsOf(second).find(({ frame }) => frame === one.frame);
-    if (other !== undefined) return [one, other];
-  }
-  return null;
 }
 
 /** Whether the first step is in a branch that the second cannot follow. Implementations of one call are alternatives, too. */

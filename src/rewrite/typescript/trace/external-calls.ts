@@ -1,6 +1,7 @@
 import type { ResolvedCall } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, isAsync, unwrap } from '../../../editing/ast.js';
+import { enclosingFunction, isAssignment, isAsync, unwrap, walk } from '../../../editing/ast.js';
+import { findVariable } from '../../../editing/scope.js';
 import { isBrokerUpkeep, removesMessages } from '../stacks/buses.js';
 import type { ExternalStep } from './trace.js';
 import { isContinuation, useOf } from './uses.js';
@@ -27,12 +28,14 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   const method = methodOf(node);
   const callee = call?.callee ?? { kind: 'unknown' as const, text };
   if (TIMERS.test(text) || (callee.kind === 'external' && /^(?:node:)?timers/.test(callee.module))) return 'timer';
+  if (node.expression.kind === ts.SyntaxKind.ImportKeyword) return null;
   if (isLogging(node) || GLOBALS.test(text) || isTelemetry(node) || isContinuation(method)) return null;
   if (callee.kind === 'unknown' && callee.isOfLanguage === true) return null;
   // A row whose model the analysis has lost track of.
   if (callee.kind === 'external' && callee.module === 'database' && /^(?:set|get|to[A-Z]\w*)$/.test(method))
     return null;
   if (callee.kind === 'external' && LOCAL_MODULES.test(callee.module)) return null;
+  if (callee.kind === 'unknown' && isOfLocalModule(node.expression, 0)) return null;
   if (/^deleteMessage$/.test(method) && /sqs/i.test(text)) return 'answer';
   if (method === 'send' && /^new DeleteMessageCommand\b/.test(node.arguments[0]?.getText() ?? '')) return 'answer';
   if (callee.kind === 'external' && removesMessages(callee.module, callee.member ?? '')) return 'queue';
@@ -47,6 +50,34 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   if (VALIDATION.test(method)) return null;
   if (kind === 'returned') return mayReturnPromise(node) ? 'other' : null;
   return kind === 'discarded' && isLocalMutation(node, method) ? null : 'other';
+}
+
+/** Packages that can return what they are given, or a function around it. */
+const WRAPPERS =
+  /^(?:node:)?(?:lodash|ramda|underscore|fp-ts|rxjs|util|async|bluebird|p-|promise-|nestjs-|@nestjs|config)/;
+const MAX_ASSIGNMENTS = 4;
+
+/** Whether a value is made from nothing but a package that computes in the process, such as one that `import()` loads. */
+function isOfLocalModule(written: ts.Expression, depth: number): boolean {
+  const node = unwrap(written);
+  if (ts.isAwaitExpression(node) || ts.isPropertyAccessExpression(node)) return isOfLocalModule(node.expression, depth);
+  if (ts.isCallExpression(node)) {
+    const [name] = node.arguments;
+    if (/^(?:import|require)$/.test(node.expression.getText()))
+      return (
+        name !== undefined && ts.isStringLiteralLike(name) && LOCAL_MODULES.test(name.text) && !WRAPPERS.test(name.text)
+      );
+    return isOfLocalModule(node.expression, depth);
+  }
+  const found = ts.isIdentifier(node) && depth < MAX_ASSIGNMENTS ? findVariable(node, node.text) : null;
+  const declaration = found !== null && ts.isBindingElement(found) && !found.initializer ? found.parent.parent : found;
+  if (declaration === null || !ts.isVariableDeclaration(declaration)) return false;
+  const values = declaration.initializer === undefined ? [] : [declaration.initializer];
+  walk(node.getSourceFile(), (each) => {
+    if (ts.isBinaryExpression(each) && isAssignment(each) && each.left.getText() === node.getText())
+      values.push(each.right);
+  });
+  return values.length > 0 && values.every((value) => isOfLocalModule(value, depth + 1));
 }
 
 export function isTelemetry({ expression }: ts.CallExpression): boolean {

@@ -51,7 +51,7 @@ export function flowOf(step: Level, startsAsPromise: boolean): Flow {
     isPromise = isAsync(frame.fn) || (isPromise && kind === 'returned') || !RUNS_AT_ONCE.has(frame.kind);
     if (frame.parent === null || frame.site === null) continue;
     const site = { frame: frame.parent, node: frame.site };
-    if (frame.kind === 'retry') swallowers.push(site);
+    if (frame.kind === 'retry' || frame.kind === 'awaited-listener') swallowers.push(site);
     if (frame.kind === 'for-each' || frame.kind === 'listener') {
       const isTracked = useOf(frame.fn).kind === 'tracked';
       if (isPromise && !isTracked && isForEach(frame.site)) detached.push({ ...site, callback: frame.fn });

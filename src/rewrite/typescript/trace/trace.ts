@@ -30,7 +30,9 @@ export type FrameKind =
   /** The work of an inner `withOutbox`. */
   | 'scope'
   /** A listener of an in-process event. */
-  | 'listener';
+  | 'listener'
+  /** One whose emitter waits for it. Nest logs its error and goes on. */
+  | 'awaited-listener';
 
 export interface Level {
   readonly frame: Frame;

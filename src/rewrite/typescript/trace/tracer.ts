@@ -32,6 +32,7 @@ import {
 import { isRejection, useOf } from './uses.js';
 import { questionId, type Verdict } from '../../engine/verdict.js';
 import { isForOtherDatabase, writesToDynamoDb } from './other-databases.js';
+import { listenerKind } from './listeners.js';
 import { isLoaderCall } from './loaders.js';
 
 /** More calls than this in one span are not followed. */
@@ -164,7 +165,7 @@ export class Tracer {
 
   private visitGenerated(name: string, node: ts.CallExpression, frame: Frame): void {
     const callback = node.arguments.find(isCallback);
-    if (name === 'afterCommit') return;
+    if (name === 'afterCommit' || name === 'commitSoFar') return;
     for (const argument of node.arguments) this.visit(argument, frame);
     if (name === 'withOutbox' && callback !== undefined) this.enter(callback, node, frame, 'scope');
     if (name === 'sendAs' && callback !== undefined) this.enter(callback, node, frame, 'call');
@@ -245,9 +246,7 @@ export class Tracer {
     const inner = this.steps.slice(before);
     const takesCallback = ts.isCallExpression(site) && site.arguments.some(isFunctionNode);
     if (inner.length === 0 && !takesCallback) this.inert.add(fn);
-    const decorator = decoratorsOf(fn).find((each) =>
-      /Transaction|RequestContext|async|nextTick|promisify/.test(each.getText()),
-    );
+    const decorator = decoratorsOf(fn).find(changesRun);
     if (decorator !== undefined && !isAmbient && inner.some((step) => isQuery(step) || isPublish(step)))
       this.verdict.refuse(
         'helper-decorated',
@@ -294,9 +293,10 @@ export class Tracer {
         'bridge',
         `Not all listeners of ${describe(node)} can be followed, and they would run before the commit. Publish to the broker in the handler itself.`,
       );
+    const kind = listenerKind(this.code, node);
     for (const { span: listener } of own.flatMap(({ listeners }) => listeners)) {
       const fn = this.code.functionAt(listener);
-      if (fn !== null) this.enter(fn, node, frame, 'listener');
+      if (fn !== null) this.enter(fn, node, frame, isAsync(fn) ? kind : 'listener');
     }
   }
 
@@ -376,6 +376,13 @@ function isCallable(fn: FunctionNode, frame: Frame): boolean {
   for (let each: Frame | null = frame; each !== null; each = each.parent)
     if (fileOf(each.fn) === fileOf(fn) && isInside(fn, each.fn)) return true;
   return false;
+}
+
+/** The name of an event is no option of its listener. */
+function changesRun({ expression }: ts.Decorator): boolean {
+  const isListener = ts.isCallExpression(expression) && expression.expression.getText() === 'OnEvent';
+  const parts = isListener ? expression.arguments.slice(1) : [expression];
+  return parts.some((part) => /Transaction|RequestContext|async|nextTick|promisify/.test(part.getText()));
 }
 
 function isCallback(node: ts.Expression): node is ts.ArrowFunction | ts.FunctionExpression {

@@ -1,0 +1,44 @@
+import { ts } from '../../../core/typescript.js';
+import { isInside } from '../../../editing/ast.js';
+import { ancestorsOf, levelsOf, sharesLoop, type Level } from './trace.js';
+
+/** Returns the two nodes of the innermost frame that both steps run in. */
+export function meetingOf(first: Level, second: Level): readonly [Level, Level] | null {
+  for (const one of levelsOf(first)) {
+    const other = levelsOf(second).find(({ frame }) => frame === one.frame);
+    if (other !== undefined) return [one, other];
+  }
+  return null;
+}
+
+/** Whether the code shows that one run cannot reach a step after an earlier one. In doubt it can. */
+export function cannotFollow(first: Level, second: Level): boolean {
+  const meeting = meetingOf(first, second);
+  if (meeting === null || sharesLoop(first, second)) return false;
+  const [one, other] = meeting;
+  const around = [one.node, ...ancestorsOf(one)];
+  const isInOtherBranch = (node: ts.Node): boolean =>
+    (ts.isIfStatement(node) && isInside(one.node, node.thenStatement) && isInside(other.node, node.elseStatement)) ||
+    (ts.isConditionalExpression(node) && isInside(one.node, node.whenTrue) && isInside(other.node, node.whenFalse));
+  if (around.some(isInOtherBranch)) return true;
+  // An error or a jump can leave a block before its last statement.
+  const isCaught = (node: ts.Node): boolean => ts.isTryStatement(node) && !isInside(other.node, node.tryBlock);
+  return !around.some(isCaught) && around.some((node) => !isInside(other.node, node) && leaves(node, other.node));
+}
+
+/** Whether every way out of a block goes past a node. */
+function leaves(block: ts.Node, node: ts.Node): boolean {
+  const last = ts.isBlock(block) || ts.isCaseClause(block) ? block.statements.at(-1) : undefined;
+  if (last === undefined) return false;
+  if (ts.isBreakStatement(last)) {
+    const clause = ts.isBlock(block) ? block.parent : block;
+    return (
+      last.label === undefined && ts.isCaseClause(clause) && !isInside(node, clause) && isInside(node, clause.parent)
+    );
+  }
+  return (ts.isReturnStatement(last) || ts.isThrowStatement(last)) && !hasJump(block);
+}
+
+function hasJump(node: ts.Node): boolean {
+  return ts.isBreakOrContinueStatement(node) || node.forEachChild(hasJump) === true;
+}
