@@ -20,6 +20,11 @@ export function isJoined(workspace: Workspace, service: Service): boolean {
   );
 }
 
+/** For a workspace that stands for the project after its set-up. */
+export function assumeJoined(workspace: Workspace, service: Service): void {
+  knownOf(workspace).set(`${service.root} ${service.outbox}`, true);
+}
+
 export function hasJoinCode(workspace: Pick<Workspace, 'read'>, { outbox }: Pick<Service, 'outbox'>): boolean {
   return ['join.ts', 'join.js'].some((name) => workspace.read(joinPath(outbox, name))?.includes('joinPool') === true);
 }

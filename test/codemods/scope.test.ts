@@ -19,7 +19,7 @@ const { announce, cancel, enqueue } = require('./events');
 /** Set-up for the explicit form leaves the pool unjoined, so the captured form enlists each query. */
 const unjoined = ['--form', 'explicit'];
 
-async function service(handlers: Readonly<Record<string, string>>, setUp: readonly string[] = []) {
+async function service(handlers: Readonly<Record<string, string>>, setUp: readonly string[] | null = []) {
   const functions = Object.entries(handlers).map(
     ([name, body]) => `exports.${name} = async function ${name}${body};\n`,
   );
@@ -43,7 +43,7 @@ exports.enqueue = (data) => queue.add('send', data);
     return { code, ...JSON.parse(stdout) };
   };
   await run('init');
-  await run('migration', 'outbox', '--write', ...setUp);
+  if (setUp !== null) await run('migration', 'outbox', '--write', ...setUp);
   const stages = async () => (await run('scan')).findings.map(({ handler, stage }) => `${handler.name} ${stage}`);
   return { cwd, run, stages, file: path.join(cwd, 'src/orders.js') };
 }
@@ -155,6 +155,30 @@ test('a question is listed by scan, checked, and its answer is kept', async () =
   expect(await stages()).toEqual(['place dual-publish']);
 });
 
+test('one answer serves every handler that reaches a call, and an answer for one handler still counts', async () => {
+  const calling = `(order) {\nawait exports.insert(order);\nawait announce(order);\n}`;
+  const { run } = await service({
+    place: calling,
+    renew: calling,
+    copy: calling,
+    insert: `(order) {\n${save}\norder.audit = await axios.post('/audit', order);\n}`,
+  });
+  const rewrite = (name, ...more) => run('rewrite', name, '--to', 'dual-publish', '--write', ...more);
+  const ids = (await run('scan')).findings.flatMap(({ rewrite }) => rewrite.questions.map(({ id }) => id));
+  expect(new Set(ids).size).toBe(1);
+  expect((await rewrite('copy', '--answer', 'external:src/orders.js:copy:axios.post=inside')).outcome).toBe('written');
+  expect((await rewrite('place', '--answer', `${ids[0]}=inside`)).outcome).toBe('written');
+  expect((await rewrite('renew')).outcome).toBe('written');
+});
+
+test('before the set-up, scan judges a handler as it will be once the pool is joined', async () => {
+  const builder = `(order) {\n${save}\nconst query = db('log').where(order);\nawait query;\nawait announce(order);\n}`;
+  const { run } = await service({ place: builder }, null);
+  expect((await run('scan')).findings[0].rewrite).toMatchObject({ possible: true, reasons: [{ code: 'no-outbox' }] });
+  await run('migration', 'outbox', '--write');
+  expect((await run('rewrite', 'place', '--to', 'dual-publish')).outcome).toBe('dry-run');
+});
+
 const ownCommit = (parameters: string, onError: string) => `(${parameters}) {
 const trx = await db.transaction();
 try {
@@ -212,6 +236,27 @@ test.each([true, false])('each hazard gets its question or its reason; joined po
     ],
     marksSent: [`(order) {\nawait announce(order);\n${save}\n}`, 'order'],
     replaces: [between('await cancel(order.id);'), 'publisher-does-more'],
+    cancelsInstead: [
+      `(order) {\n${save}\nif (order.isOpen) await enqueue(order);\nelse await cancel(order.id);\n}`,
+      'removal',
+    ],
+    throwsInstead: [
+      `(order) {\nif (order.isOpen) {\n${save}\n} else throw new Error('closed');\nawait announce(order);\n}`,
+      null,
+    ],
+    throwsAfterCatch: [
+      `(order) {\ntry {\n${save}\nif (order.id) { await db('log').insert(order); return; }\n} catch {}\nif (order.late) throw new Error('late');\nawait announce(order);\n}`,
+      'throw',
+    ],
+    announcesFailure: [
+      `(order) {\n${save}\nif (order.late) { await announce(order); throw new Error('late'); }\n}`,
+      isJoined ? null : 'publish-in-catch',
+    ],
+    loadsLocally: [
+      between("const { customAlphabet } = await import('nanoid');\norder.code = await customAlphabet('01', 4)();"),
+      null,
+    ],
+    loadsClient: [between("const { post } = await import('got');\norder.code = await post('/codes');"), 'external'],
     neverRuns: [between("db('log').insert(order);"), 'write-not-awaited'],
     timer: [between("setTimeout(async () => { await db('log').insert(order); });"), 'write-in-closure'],
     checksAfter: [

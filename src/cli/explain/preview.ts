@@ -33,6 +33,8 @@ export async function createPreview(
   const complete: Config = { ...config, services };
   const withOutbox = await addCode(workspace, complete, 'store');
   const { neededFlags } = await import('../migration/command.js');
+  const { expectJoins } = await import('./future-join.js');
+  const expectJoin = expectJoins({ analysis, workspace, config: complete }, withOutbox);
   const flags = new Map<ServiceConfig, string>();
   const flagsOf = (service: ServiceConfig): string => {
     const found =
@@ -43,8 +45,9 @@ export async function createPreview(
   /** One rewrite takes all findings of a handler. */
   const known = new Map<string, Preview>();
   const previewOf = (finding: Finding): Preview => {
-    const planned = previewRewrite({ analysis, workspace: withOutbox, config: complete }, finding);
     const service = serviceOf(services, finding.handler.file);
+    expectJoin(service);
+    const planned = previewRewrite({ analysis, workspace: withOutbox, config: complete }, finding);
     if (!service) return planned;
     const isOfPhp = isPhp(finding.handler.file);
     const hasCode = isOfPhp
@@ -83,9 +86,12 @@ export async function createInboxPreview(
   const { previewInbox } = await import('../../rewrite/execute.js');
   const services = resolveServices(workspace, config);
   const withInbox = await withGeneratedCode(workspace, { ...config, services });
+  const { expectJoins } = await import('./future-join.js');
+  const expectJoin = expectJoins({ analysis, workspace, config: { ...config, services } }, withInbox);
   return (subscriber) => {
-    const planned = previewInbox({ analysis, workspace: withInbox, config: { ...config, services } }, subscriber);
     const service = serviceOf(services, subscriber.file);
+    expectJoin(service);
+    const planned = previewInbox({ analysis, workspace: withInbox, config: { ...config, services } }, subscriber);
     if (service === null || service.orm === 'doctrine' || findCodeFile(workspace, service, 'inbox') !== null)
       return planned;
     return withCompiler(planned, planCompiler(workspace, service));

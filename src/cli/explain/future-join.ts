@@ -1,0 +1,20 @@
+import type { ServiceConfig } from '../../core/config.js';
+import { planJoin } from '../../join/plan-join.js';
+import type { RewriteInput } from '../../rewrite/engine/context.js';
+import { canJoin } from '../../templates/join.js';
+import { findCodeFile } from '../../templates/language.js';
+import { assumeJoined } from '../../workspace/joins.js';
+import type { Workspace } from '../../workspace/workspace.js';
+
+/** Returns a function that lets the previews of a service count on the join, if its first `migration` is going to make one. */
+export function expectJoins(project: RewriteInput, withCode: Workspace): (service: ServiceConfig | null) => void {
+  const { workspace } = project;
+  const seen = new Set<ServiceConfig>();
+  return (service) => {
+    if (service === null || withCode === workspace || seen.has(service)) return;
+    seen.add(service);
+    const isFirst = ['rows', 'scope'].every((name) => findCodeFile(workspace, service, name) === null);
+    const isWanted = isFirst && service.form !== 'explicit' && canJoin(workspace, service);
+    if (isWanted && typeof planJoin(project, service) !== 'string') assumeJoined(withCode, service);
+  };
+}
