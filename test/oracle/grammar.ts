@@ -17,6 +17,10 @@ export type Statement =
     }
   | { readonly kind: 'read' }
   | { readonly kind: 'return' | 'throw'; readonly isTaken: boolean }
+  /** Leaves the round or the loop, for the first line only. */
+  | { readonly kind: 'continue' | 'break'; readonly isTaken: boolean }
+  /** Returns what a helper computes. */
+  | { readonly kind: 'helper-return'; readonly isTaken: boolean; readonly isAsync: boolean }
   | { readonly kind: 'if'; readonly isTaken: boolean; readonly body: Block }
   | { readonly kind: 'loop'; readonly body: Block }
   /** A function that gets the transaction around it as a parameter. */
@@ -121,10 +125,30 @@ export function generate(seed: number): Program {
     const after = chance(0.5) ? [write()] : [];
     return [{ kind: 'transaction', isManaged: chance(0.6), body: [call, ...after] }];
   };
+  const withExit = (): Block => {
+    const isTaken = chance(0.6);
+    const around = pick('loop', 'loop', 'try', 'if');
+    const exit: Statement =
+      around === 'loop' && chance(0.7)
+        ? { kind: pick('continue', 'continue', 'break'), isTaken }
+        : pick<Statement>({ kind: 'return', isTaken }, { kind: 'helper-return', isTaken, isAsync: chance(0.4) });
+    const work = [
+      ...writes(),
+      exit,
+      publish(),
+      ...pick<Block>([], [{ kind: 'read' }], [{ kind: 'external', id: id() }]),
+    ];
+    const inner = chance(0.25) ? [{ kind: 'try', ending: pick('rethrow', 'finally'), body: work } as const] : work;
+    if (around === 'if') return [{ kind: around, isTaken: true, body: inner }];
+    if (around === 'try') return [{ kind: around, ending: pick('swallow', 'rethrow', 'finally'), body: work }];
+    return all(work).some(({ kind }) => kind === 'loop') ? withExit() : [{ kind: around, body: inner }];
+  };
   const body =
     seed % 12 === 0
       ? inCallersTransaction()
-      : [...filler(), ...pair(), ...(chance(0.15) ? pick(pair, publishes)() : []), ...filler()];
+      : seed % 6 === 5
+        ? [...withExit(), ...filler()]
+        : [...filler(), ...pair(), ...(chance(0.15) ? pick(pair, publishes)() : []), ...filler()];
   return { seed, bus: isPlain ? 'amqp' : pick('amqp', 'kafka', 'kafka'), isMethod: isPlain || chance(0.5), body };
 }
 

@@ -95,6 +95,12 @@ export function render(program: Program, style: Style): Files {
         return publish(each, `{ step: ${id}, about: ${place.written ?? 'null'}, tags: ['new'] }`);
       case 'return':
         return `if (${condition}) ${subscription?.isInline === true ? earlyReturn(subscription, isScoped) : 'return { isEarly: true, seen };'}`;
+      case 'helper-return':
+        if (subscription?.isInline === true) return statement({ ...each, kind: 'return' }, place);
+        return `if (${condition}) return ${each.isAsync ? 'earlyLater' : 'early'}(seen);`;
+      case 'continue':
+      case 'break':
+        return place.isInLoop ? `if (${condition} && line === input.lines[0]) ${each.kind};` : '';
       case 'throw':
         return `if (${condition}) throw new Error('refused');`;
       case 'if':
@@ -173,6 +179,8 @@ export function render(program: Program, style: Style): Files {
   const add = `async add(${id}) {\nawait ${syntax.insert(root, 'id')};\n}`;
   const stores = used({
     'saveItem(': `export async function saveItem(${id}) {\nawait ${syntax.insert(root, 'id')};\n}`,
+    'early(': `export const early = (seen${type('number[]')}) => ({ isEarly: true, seen });`,
+    'earlyLater(': `export const earlyLater = async (seen${type('number[]')}) => ({ isEarly: true, seen });`,
     'saveItemIn(': `${isJavaScript ? '' : `${syntax.own?.type[0] ?? ''}\n`}export async function saveItemIn(tx${type(syntax.own?.type[1] ?? '')}, ${id}) {\nawait ${syntax.own?.insert('id') ?? ''};\n}`,
     itemPort: isJavaScript
       ? `export const itemPort = {\n${add},\n};`
@@ -215,7 +223,7 @@ const sources: Readonly<Record<string, readonly string[]>> = {
   '../db': ['db', 'Item'],
   '../size': ['sizeOf'],
   './events': ['events'],
-  './items': ['itemPort', 'itemStore', 'saveItem', 'saveItemIn'],
+  './items': ['early', 'earlyLater', 'itemPort', 'itemStore', 'saveItem', 'saveItemIn'],
   '../outbox/scope': ['afterCommit', 'waitFor', 'withOutbox'],
   '../outbox/with-inbox': ['withInbox'],
   '../outbox/enlist': ['enlist'],

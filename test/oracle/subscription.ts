@@ -22,7 +22,8 @@ export function earlyReturn({ source }: Subscription, isScoped: boolean): string
 export function renderSubscription({ seed, body }: Program, subscription: Subscription, parts: Parts): string {
   const { source, isInline, acksEarly, nacks } = subscription;
   const { isScoped, database, lastWrite } = parts;
-  const acksInside = source === 'amqp' && (acksEarly || (isInline && all(body).some(({ kind }) => kind === 'return')));
+  const acksInside =
+    source === 'amqp' && (acksEarly || (isInline && all(body).some(({ kind }) => kind.endsWith('return'))));
   const rest = `${acksInside ? `\n${innerAck(isScoped)}` : ''}${acksEarly ? `\n${lastWrite}` : ''}`;
   const plain = parts.work.replace('\n%rest', rest);
   const message = { amqp: 'msg', kafka: '{ message }', bullmq: 'job' }[source];
