@@ -13,7 +13,9 @@ export function prove(input: ProofInput): Proof {
     const errors = after === null ? [] : syntaxErrors(parse(file, after));
     if (errors[0] !== undefined) return failed('syntax-error', `'${file}' would not parse: ${errors[0]}.`);
   }
-  const lost = input.changes.flatMap(lostCalls).find((name) => !mayGo(name, input.promised));
+  const lost = input.changes
+    .flatMap((change) => lostCalls(change).filter((name) => !getsScopeError(name, change)))
+    .find((name) => !mayGo(name, input.promised));
   if (lost !== undefined)
     return failed(
       'call-lost',
@@ -31,6 +33,13 @@ export function prove(input: ProofInput): Proof {
   const difference = compareRewrite(scans, input.promised, 'stay') ?? findUnjoinedCall(scans, input.promised);
   if (difference !== null) return { ...failed('scan-differs', difference), analysis };
   return { problems: [], analysis, typesChecked: types !== null };
+}
+
+/** In callback style, the calls that pass on an error become one call after the scope. */
+function getsScopeError(callback: string, { before, after }: ProofInput['changes'][number]): boolean {
+  const count = (text: string | null): number =>
+    text?.replace(/\(error\) =>/g, 'error =>').split(`error => ${callback}(error)`).length ?? 0;
+  return count(after) > count(before);
 }
 
 /** The legacy publish goes with all that served it; equal acknowledgements of several branches become one. */

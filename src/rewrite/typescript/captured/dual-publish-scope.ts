@@ -14,6 +14,7 @@ import { ScopeEdits, type ScopeState } from './scope-edits.js';
 import { checkOutbox, checkService } from '../rules/service-rules.js';
 import { renderSnippet } from './snippet.js';
 import { anchorsOf, covers, findSpan } from '../trace/span.js';
+import { toSyncSpan, traceSpan } from '../trace/sync-span.js';
 import { describe, fileOf } from '../trace/trace.js';
 import { Tracer } from '../trace/tracer.js';
 import { Verdict } from '../../engine/verdict.js';
@@ -49,11 +50,11 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   const callers = code.isJoined ? [] : findTransactionCallers(code, findings);
   const hosts = callers.length > 0 || fn === null ? callers : [{ fn, anchors: anchorsOf(fn, findings) }];
   const scopes = hosts.flatMap(({ fn: host, anchors }) => {
-    const span = findSpan(code, host, anchors);
-    if (span === null) return [];
+    const found = findSpan(code, host, anchors);
+    if (found === null) return [];
+    const span = toSyncSpan(code, found, anchors);
     checkMovable(span, verdict);
-    const root = { parent: null, site: null, kind: 'root', fn: span.fn, statements: span.statements } as const;
-    const steps = new Tracer(code, findings, verdict).trace(root);
+    const steps = traceSpan(() => new Tracer(code, findings, verdict), span);
     const kind = callers.length > 0 ? 'caller' : 'handler';
     return { span, ...planScope({ code, subject: handler, findings, host, kind, span, steps, verdict, edits }) };
   });

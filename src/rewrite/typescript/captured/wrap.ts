@@ -11,10 +11,11 @@ import {
 } from '../../../editing/ast.js';
 import { findDirectives } from '../../../editing/directives.js';
 import { parse, type EditSet } from '../../../editing/edits.js';
-import { assignedNames, declaredNames, findVariable } from '../../../editing/scope.js';
+import { assignedNames, declaredNames, findVariable, freeName, takenNames } from '../../../editing/scope.js';
 import { indentAt, type TextStyle } from '../../../editing/style.js';
 import { alwaysExits, findExits, type Exit } from '../trace/exits.js';
 import { covers, endsFunction, hasNext, identifiersIn, type StatementSpan } from '../trace/span.js';
+import type { CallbackWork } from '../trace/sync-span.js';
 import { describe, fileOf, rangeOf } from '../trace/trace.js';
 import { isTail } from '../trace/uses.js';
 import { questionId, type Verdict } from '../../engine/verdict.js';
@@ -26,7 +27,11 @@ export function checkMovable(span: StatementSpan, verdict: Verdict, canMakeAsync
   const isOwn = (node: ts.Node): boolean => enclosingFunction(node) === fn;
   const each = (test: (node: ts.Node) => boolean): readonly ts.Node[] =>
     statements.flatMap((statement) => findIn(statement, (node) => isOwn(node) && test(node)) ?? []);
-  if (!isAsync(fn) && !canMakeAsync && !returnsItsWork(span))
+  if (span.chain !== undefined || span.callbacks !== undefined)
+    verdict.notes.add(
+      `An error that ${describe(statements[0])} throws at once now goes ${span.chain === undefined ? 'to the callback' : 'down the chain of promises'}, like a later one.`,
+    );
+  else if (!isAsync(fn) && !canMakeAsync && !returnsItsWork(span))
     verdict.refuse(
       'not-async',
       `The function around ${describe(statements[0])} is not async, so it cannot await a transaction. Make it async, and await its writes.`,
@@ -35,7 +40,7 @@ export function checkMovable(span: StatementSpan, verdict: Verdict, canMakeAsync
     verdict.notes.add(
       `An error that ${describe(statements[0])} or the code after it throws now rejects the returned promise.`,
     );
-  checkExits(span, verdict);
+  if (span.callbacks === undefined) checkExits(span, verdict);
   for (const node of each((inner) => isHoisted(inner) && isUsedOutside(span, inner)))
     verdict.refuse(
       'declaration-in-span',
@@ -128,6 +133,7 @@ function isUsedOutside(span: StatementSpan, declaration: ts.Node): boolean {
 
 /** Moves the span into a callback, for which `toCall` gives the call. The variables that later code uses are returned from it. */
 export function wrapSpan(edits: EditSet, span: StatementSpan, toCall: (work: string) => string): void {
+  if (span.chain !== undefined) return wrapExpression(edits, span.chain, toCall);
   const { fn, list, statements } = span;
   const file = fileOf(fn);
   const { text, style } = edits.open(file);
@@ -148,6 +154,7 @@ export function wrapSpan(edits: EditSet, span: StatementSpan, toCall: (work: str
       : handOverExits(edits, span, { names, keyword });
   const indent = indentAt(text, range.start);
   const line = `${style.eol}${indent}`;
+  const promise = span.callbacks === undefined ? null : settleByCallback(edits, fn, span.callbacks);
   const directives = findDirectives(text, statements[0]);
   const body = [
     ...directives.map(({ pos, end }) => text.slice(pos, end)),
@@ -156,13 +163,36 @@ export function wrapSpan(edits: EditSet, span: StatementSpan, toCall: (work: str
   ];
   // Without semicolons, the end of the line is what ends a statement.
   const semicolon = /^[ \t]*[^\s}]/.test(text.slice(range.end)) ? ';' : style.semicolon;
-  const scope = `${head}${toCall(`async () => ${toBlock(body.join(line), indent, style)}`)}`;
+  const block = toBlock(body.join(line), indent, style);
+  const scope =
+    promise === null
+      ? `${head}${toCall(`async () => ${block}`)}`
+      : `${toCall(`() => ${promise.start} => ${block})`)}${promise.end}`;
   edits.drop(file, range);
   edits.replace(
     file,
     { start: directives[0]?.pos ?? range.start, end: range.end },
     `${[scope, ...after].join(`${style.semicolon}${line}`)}${semicolon}`,
   );
+}
+
+/** Makes the calls of a function's callback settle a promise. The callback itself is called after the scope. */
+function settleByCallback(
+  edits: EditSet,
+  fn: FunctionNode,
+  { name, failures, successes }: CallbackWork,
+): { readonly start: string; readonly end: string } {
+  const file = fileOf(fn);
+  const taken = takenNames(fn);
+  const resolve = freeName(['resolve', 'resolveScope'], taken);
+  const reject = freeName(['reject', 'rejectScope'], taken);
+  const answer = freeName(['answer', 'scopeAnswer'], taken);
+  for (const { expression } of failures) edits.replace(file, rangeOf(expression), reject);
+  for (const call of successes) edits.replace(file, rangeOf(call), `${resolve}(() => ${call.getText()})`);
+  return {
+    start: `new Promise${/\.[cm]?tsx?$/.test(file) ? '<() => void>' : ''}((${resolve}, ${reject})`,
+    end: `.then((${answer}) => ${answer}(), (error) => ${name}(error))`,
+  };
 }
 
 function handOverResult({ fn, statements, isReturned }: StatementSpan, { names, keyword }: Results): Handover {

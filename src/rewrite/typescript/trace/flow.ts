@@ -33,7 +33,7 @@ export function flowOf(step: Level, startsAsPromise: boolean): Flow {
   let hasResult = true;
   for (const level of levelsOf(step)) {
     const { frame } = level;
-    const use = useOf(level.node);
+    const use = endAt(frame.chain, useOf(level.node));
     const kind = kindIn(frame, use);
     if (hasResult) {
       const rest = kind === 'awaited' && use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
@@ -69,6 +69,12 @@ function isForEach(site: ts.Expression): boolean {
 }
 
 const RUNS_AT_ONCE: ReadonlySet<Frame['kind']> = new Set(['call', 'map', 'for-each', 'listener']);
+
+/** What follows the returned part of a chain gets the result or the error of the whole scope. */
+function endAt(chain: ts.Node | undefined, use: Use): Use {
+  if (chain === undefined || !isInside(chain, use.node)) return use;
+  return { ...use, kind: 'returned', node: chain, swallowers: use.swallowers.filter((each) => isInside(each, chain)) };
+}
 
 function kindIn(frame: Frame, use: Use): Use['kind'] {
   // The promise is kept in a variable, and awaited only after the span.

@@ -19,6 +19,7 @@ import type { Code } from './code.js';
 import { alwaysExits, findExits, returnsPromise, targetOf, type Exit } from './exits.js';
 import { findNarrowings, isNarrowable } from './narrowing.js';
 import { findChain, isInvocation, sessionOf } from './queries.js';
+import type { CallbackWork } from './sync-span.js';
 import { fileOf, rangeOf } from './trace.js';
 import { isTail } from './uses.js';
 
@@ -37,6 +38,10 @@ export interface StatementSpan extends Region {
   readonly exits?: readonly Exit[];
   /** The `return` statements whose value may be a promise that they do not await. */
   readonly promises?: readonly Exit[];
+  /** In a function that is not async: the part of a chain of promises that becomes the work. */
+  readonly chain?: ts.Expression;
+  /** In a function in callback style: the work, up to each call of the callback. */
+  readonly callbacks?: CallbackWork;
 }
 
 /** Returns the smallest span around some nodes of a function that can move into a callback. */

@@ -13,6 +13,8 @@ export interface Frame {
   readonly kind: FrameKind;
   /** For the root: the statements of the span. */
   readonly statements?: readonly ts.Node[];
+  /** For the root: the start of a chain of promises, which the work returns. */
+  readonly chain?: ts.Node;
 }
 
 export type FrameKind =

@@ -1,0 +1,147 @@
+/** Spans of functions that are not async: a chain of promises that nobody awaits, and callback style. */
+import { CALLBACK_PARAMETER } from '../../../analysis/heuristics/control-flow.js';
+import { ts } from '../../../core/typescript.js';
+import { hasEffect, isAsync, isFunctionNode, isInside, unwrap, type FunctionNode } from '../../../editing/ast.js';
+import { findVariable, referencedNames } from '../../../editing/scope.js';
+import type { Code } from './code.js';
+import { findExits } from './exits.js';
+import { methodOf } from './external-calls.js';
+import { hasNext, type StatementSpan } from './span.js';
+import type { Frame, Step } from './trace.js';
+import type { Tracer } from './tracer.js';
+
+/** Code that reports its result to a callback, once on every path. */
+export interface CallbackWork {
+  /** The name of that callback. */
+  readonly name: string;
+  /** What runs, in order. A `failure` is a deliberate call of the callback with an error. */
+  readonly parts: readonly (Frame | { readonly failure: ts.Node; readonly frame: Frame })[];
+  readonly failures: readonly ts.CallExpression[];
+  readonly successes: readonly ts.CallExpression[];
+}
+
+/** Returns the span with what a scope needs to know of it, if its function is not async and has one of the two shapes. */
+export function toSyncSpan(code: Code, span: StatementSpan, anchors: readonly ts.Node[]): StatementSpan {
+  if (isAsync(span.fn)) return span;
+  const chain = findDiscardedChain(span, anchors);
+  if (chain !== null) return { ...span, chain };
+  const [first] = span.statements;
+  const statements = [first, ...span.list.statements.filter(({ pos }) => pos >= first.end)] as const;
+  // Only a joined pool ends a transaction whose callback has thrown, and so never calls back.
+  const canWait = code.isJoined && span.list === span.fn.body && !hasNext(span.fn);
+  const callbacks = canWait ? readCallbackWork(code, span.fn, statements) : null;
+  return callbacks === null ? span : { ...span, statements, isReturned: true, callbacks };
+}
+
+/** Lists what a span does. */
+export function traceSpan(
+  newTracer: () => Tracer,
+  { fn, statements, chain, callbacks }: StatementSpan,
+): readonly Step[] {
+  if (chain !== undefined) return newTracer().trace({ ...rootOf(fn, [chain]), chain });
+  return (callbacks?.parts ?? [rootOf(fn, statements)]).flatMap((part): readonly Step[] =>
+    'failure' in part ? [{ kind: 'throw', node: part.failure, frame: part.frame }] : newTracer().trace(part),
+  );
+}
+
+function rootOf(fn: FunctionNode, statements: readonly ts.Node[]): Frame {
+  return { parent: null, site: null, kind: 'root', fn, statements };
+}
+
+/** In `save().then(publish).then(answer).catch(next);`, returns the calls up to the last write or publish. */
+function findDiscardedChain({ statements }: StatementSpan, anchors: readonly ts.Node[]): ts.Expression | null {
+  const [statement] = statements;
+  if (statements.length > 1 || !ts.isExpressionStatement(statement)) return null;
+  const links: ts.CallExpression[] = [];
+  let node = ts.isVoidExpression(statement.expression) ? statement.expression.expression : statement.expression;
+  while (ts.isCallExpression(node) && ts.isPropertyAccessExpression(node.expression)) {
+    const link = node;
+    const method = methodOf(link);
+    // The scope's promise has none of the additions of Bluebird, such as a `catch` for one type of error.
+    const isNative = /^(?:then|catch|finally)$/.test(method) && (method === 'then' || link.arguments.length === 1);
+    if (!isNative || !anchors.every((anchor) => isInside(anchor, link))) break;
+    links.push(link);
+    node = node.expression.expression;
+  }
+  const found = links.pop();
+  // A failed commit must not become an unhandled rejection.
+  const isHandled = links.some((link) => methodOf(link) === 'catch' || link.arguments.length === 2);
+  return found !== undefined && methodOf(found) === 'then' && isHandled ? found : null;
+}
+
+function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.Statement[]): CallbackWork | null {
+  const name = fn.parameters.at(-1)?.name.getText() ?? '';
+  const parts: CallbackWork['parts'][number][] = [];
+  const [failures, successes]: [ts.CallExpression[], ts.CallExpression[]] = [[], []];
+  const isPlain = (host: FunctionNode, node: ts.Node): boolean =>
+    !referencedNames(node).has(name) && findExits(host, [node]).length === 0;
+
+  /** `passed` is the error of the step before, which only goes on. */
+  const readAnswer = (host: FunctionNode, call: ts.CallExpression, passed: string | null): boolean => {
+    const [error, ...results] = call.arguments;
+    if (call.expression.getText() !== name || findVariable(call, name)?.parent !== fn) return false;
+    if (error === undefined || /^(?:null|undefined)$/.test(error.getText()))
+      return !results.some(hasEffect) && successes.push(call) > 0;
+    const isPassed = error.getText() === passed;
+    if (results.length > 0 || !(isPassed || ts.isNewExpression(error))) return false;
+    if (!isPassed) parts.push({ failure: call, frame: rootOf(host, [call]) });
+    return failures.push(call) > 0;
+  };
+
+  const readStep = (host: FunctionNode, call: ts.CallExpression): boolean => {
+    const [work, next, given] = [findCallbackified(code, call), call.arguments.at(-1), call.arguments.slice(0, -1)];
+    if (work?.body === undefined || next === undefined || !isFunctionNode(next) || isAsync(next)) return false;
+    if (!ts.isBlock(next.body) || !given.every((each) => isPlain(host, each))) return false;
+    const error = next.parameters[0]?.name.getText() ?? null;
+    const [guard] = next.body.statements;
+    if (guard === undefined || !ts.isIfStatement(guard) || guard.expression.getText() !== error) return false;
+    const passes = findGuardedCall(guard);
+    parts.push(rootOf(host, given), rootOf(work, [work.body]));
+    return (
+      passes?.arguments[0]?.getText() === error &&
+      readAnswer(next, passes, error) &&
+      readBlock(next, next.body.statements.slice(1))
+    );
+  };
+
+  const readBlock = (host: FunctionNode, block: readonly ts.Statement[]): boolean => {
+    const isRead = block.slice(0, -1).every((statement) => {
+      if (isPlain(host, statement)) return parts.push(rootOf(host, [statement])) > 0;
+      if (!ts.isIfStatement(statement) || !isPlain(host, statement.expression)) return false;
+      parts.push(rootOf(host, [statement.expression]));
+      const call = findGuardedCall(statement);
+      return call !== null && readAnswer(host, call, null);
+    });
+    const last = callOf(block.at(-1));
+    return isRead && last !== null && (readAnswer(host, last, null) || readStep(host, last));
+  };
+
+  const isWork = CALLBACK_PARAMETER.test(name) && readBlock(fn, statements);
+  return isWork ? { name, parts, failures, successes } : null;
+}
+
+function callOf(statement: ts.Statement | undefined): ts.CallExpression | null {
+  const hasValue = statement !== undefined && (ts.isExpressionStatement(statement) || ts.isReturnStatement(statement));
+  const value = hasValue ? statement.expression : undefined;
+  return value !== undefined && ts.isCallExpression(value) ? value : null;
+}
+
+/** Returns the call of `if (…) return call();` or `if (…) { call(); return; }`. */
+function findGuardedCall({ thenStatement, elseStatement }: ts.IfStatement): ts.CallExpression | null {
+  const [first, ...rest] = ts.isBlock(thenStatement) ? thenStatement.statements : [thenStatement];
+  if (first === undefined || elseStatement !== undefined) return null;
+  const end = rest.map((each) => each.getText().replace(/;$/, '')).join();
+  return end === (ts.isReturnStatement(first) ? '' : 'return') ? callOf(first) : null;
+}
+
+/** Returns the async function behind `const save = callbackify(saveAsync)`. It calls back once, when its work is done. */
+function findCallbackified(code: Code, call: ts.CallExpression): FunctionNode | null {
+  const callee = code.resolved(call)?.callee;
+  const [only, ...others] = callee?.kind === 'project' ? callee.functions : [];
+  const fn = only === undefined || others.length > 0 ? null : code.functionAt(only.span);
+  const name = unwrap(call.expression);
+  const made = ts.isIdentifier(name) ? findVariable(name, name.text)?.initializer : undefined;
+  const isCallbackified = made !== undefined && ts.isCallExpression(made) && methodOf(made) === 'callbackify';
+  const isSimple = fn?.parameters.every(({ initializer }) => initializer === undefined || !hasEffect(initializer));
+  return fn !== null && isAsync(fn) && isCallbackified && isSimple === true ? fn : null;
+}
