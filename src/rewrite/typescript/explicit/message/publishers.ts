@@ -56,7 +56,8 @@ export function asWritten(call: ts.CallExpression): WrittenCall {
   if (around === undefined || !ts.isCallExpression(around) || around.expression.getText() !== 'captureCall')
     return { node: call, args: call.arguments };
   const [, options] = around.arguments;
-  const fields = options !== undefined && ts.isObjectLiteralExpression(options) ? options.properties : [];
+  const fields: readonly ts.ObjectLiteralElementLike[] =
+    options !== undefined && ts.isObjectLiteralExpression(options) ? options.properties : [];
   const args = fields.filter(ts.isPropertyAssignment).find(({ name }) => name.getText() === 'args')?.initializer;
   return { node: around, args: args !== undefined && ts.isArrayLiteralExpression(args) ? args.elements : [] };
 }
