@@ -305,3 +305,18 @@ class Loan {
     aggregate: '',
   });
 });
+
+test.each([
+  ['once', '', ''],
+  ['twice', 'exports.cache = connect(process.env.CACHE);', 'connection'],
+])('a factory that chooses between Redis and its cluster, called %s', async (_, other, expected) => {
+  const head = `const Redis = require('ioredis');
+function connect(url) {
+  if (process.env.CLUSTERED) return new Redis.Cluster(url.split(','), { host: 'seed' });
+  return new Redis(url);
+}
+const redis = connect(process.env.EVENTS);
+${other}`;
+  const files = script(head, { lend: "await redis.publish('loans', JSON.stringify({ id }));" });
+  expect(await (await project(files, ['ioredis'])).obstacles()).toEqual({ lend: expected });
+});

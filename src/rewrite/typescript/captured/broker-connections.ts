@@ -1,6 +1,6 @@
 import { ts } from '../../../core/typescript.js';
 import { connectionVariable } from '../../../templates/connections.js';
-import { isFunctionNode, walk } from '../../../editing/ast.js';
+import { enclosingFunction, isAssignment, isFunctionNode, walk } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { connectionMakers, type ConnectionMaker } from '../stacks/connections.js';
 import type { Code } from '../trace/code.js';
@@ -81,8 +81,26 @@ export const findConnections = oncePerService((code, transport: string): readonl
         connectedBy(code, maker, call).map((address) => [address, call] as const),
       ),
     );
-  return [...new Map(found).values()];
+  const calls = found.map(([, call]) => call);
+  return [...new Map(found.filter(([, call]) => !calls.some((other) => isClusterFor(code, call, other)))).values()];
 });
+
+/** Whether code that runs once, at start-up, makes a Redis cluster in place of another client. */
+function isClusterFor(code: Code, cluster: ts.CallExpression | ts.NewExpression, other: ts.Node): boolean {
+  const fn = enclosingFunction(cluster);
+  const isCluster = (node: ts.Node): boolean =>
+    ts.isCallOrNewExpression(node) && node.expression.getText().endsWith('Cluster');
+  if (!isCluster(cluster) || isCluster(other) || enclosingFunction(other) !== fn || isRepeated(cluster)) return false;
+  const targetOf = ({ parent }: ts.Node): unknown => {
+    if (ts.isReturnStatement(parent)) return fn;
+    if (ts.isConditionalExpression(parent)) return parent;
+    const name = ts.isBinaryExpression(parent) && isAssignment(parent) ? parent.left : null;
+    return name !== null && ts.isIdentifier(name) ? findVariable(name, name.text) : null;
+  };
+  if (targetOf(cluster) === null || targetOf(cluster) !== targetOf(other)) return false;
+  const [caller, second] = fn === null ? [cluster] : code.callersOf(fn);
+  return caller !== undefined && second === undefined && enclosingFunction(caller) === null && !isRepeated(caller);
+}
 
 /** Returns the addresses to which a call connects, or nothing if it is no call of this maker. */
 function connectedBy(
