@@ -408,3 +408,21 @@ test('the codemod runs under jscodeshift once the wrapper and the route exist', 
   execFileSync(process.execPath, [command, '--no-babel', '--run-in-band', '-t', transform, file]);
   expect(await stages()).toEqual(['place dual-publish', 'renew dual-publish']);
 });
+
+test.each([
+  ['', ['bike', 'boat']],
+  ["queues.ferry = new Queue('ferry');", ['*']],
+])('a route allows the queues of a table whose entries are fixed: %s', async (change, destinations) => {
+  const { cwd, run, file } = await service({
+    place: `(order) {\n${save}\nawait queues[order.way].add('go', order);\n}`,
+  });
+  const table = "const { Queue } = require('bullmq');\nconst queues = { a: new Queue('bike'), b: new Queue('boat') };";
+  writeFileSync(file, `${table}\n${change}\n${readFileSync(file, 'utf8')}`);
+  expect((await run('rewrite', 'place', '--to', 'dual-publish', '--write')).outcome).toBe('written');
+  const allowed = [...readTree(path.join(cwd, 'src/outbox/routes')).values()].flatMap((text) => {
+    const module = { exports: {} };
+    runInNewContext(text, { module, exports: module.exports, require: () => ({}) });
+    return Object.values(module.exports).flatMap((route) => route.destinations);
+  });
+  expect(allowed.sort()).toEqual(destinations);
+});

@@ -1,12 +1,13 @@
 import { findEventName, type Finding } from '../../../core/finding.js';
 import { isSameSpan } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
+import { findIn, isAssignment } from '../../../editing/ast.js';
 import { callBusRewriter } from '../stacks/buses.js';
 import type { ArgumentPath } from '../stacks/seams.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { fieldOf, followFurther, toPatterns } from '../trace/alternatives.js';
 import type { Code } from '../trace/code.js';
-import { injectionsOf, propertyOf, type Bound } from '../trace/constants.js';
+import { follow, injectionsOf, propertyOf, type Bound } from '../trace/constants.js';
 import { endsOf } from '../trace/origins.js';
 import { callName } from '../trace/package-publish.js';
 import { levelsOf, rangeOf, type PublishStep } from '../trace/trace.js';
@@ -59,7 +60,8 @@ function destinationsOf(code: Code, step: PublishStep): readonly string[] {
   if (bus === callBusRewriter) return [callName(code, step)];
   const path = bus.methods[method];
   if (path === null || path === undefined) return ['*'];
-  if (path === 'client') return toPatterns(code, clientArgument(code, { node: client, frame }));
+  if (path === 'client')
+    return clientsOf(code, { node: client, frame }).flatMap((each) => toPatterns(code, clientArgument(code, each)));
   // The default exchange has no name: there the routing key is the queue.
   return valuesAt(code, step, path).flatMap((name) => (name === '' ? valuesAt(code, step, [path[0] + 1]) : name));
 }
@@ -77,6 +79,27 @@ function valuesAt(code: Code, { call, frame }: PublishStep, [index, ...propertie
     code,
     properties.reduce<Bound | null>((value, name) => value && fieldOf(code, value, name), start),
   );
+}
+
+/** Returns each client of a table such as `queues[name]`, if the source fixes its entries. Otherwise returns the client itself. */
+function clientsOf(code: Code, client: Bound): readonly Bound[] {
+  const { node, frame } = followFurther(code, unwrapCapture(code, client));
+  if (!ts.isElementAccessExpression(node) || !ts.isIdentifier(node.expression)) return [client];
+  const table = follow(code, { node: node.expression, frame });
+  if (!ts.isObjectLiteralExpression(table.node) || !ts.isVariableDeclaration(table.node.parent)) return [client];
+  const { name, parent: list } = table.node.parent;
+  const mayChange = (use: ts.Node): boolean =>
+    ts.isIdentifier(use) &&
+    use !== name &&
+    use.text === name.getText() &&
+    (!(ts.isElementAccessExpression(use.parent) || ts.isPropertyAccessExpression(use.parent)) ||
+      (ts.isBinaryExpression(use.parent.parent) && isAssignment(use.parent.parent)));
+  const isExported = ts.isVariableStatement(list.parent) && list.parent.modifiers !== undefined;
+  const entries = table.node.properties.map((each) =>
+    ts.isPropertyAssignment(each) ? each.initializer : ts.isShorthandPropertyAssignment(each) ? each.name : null,
+  );
+  if (isExported || entries.length === 0 || findIn(name.getSourceFile(), mayChange) !== undefined) return [client];
+  return entries.map((entry) => (entry === null ? client : { node: entry, frame: table.frame }));
 }
 
 /** Returns the name that a client was made or injected with: `new Queue('mail')`, `@InjectQueue('mail')`. */
