@@ -23,6 +23,9 @@ function verdictOf({ reasons = [], questions = [] }: { reasons?: { code: string 
     .join(' ');
 }
 
+/** Set-up joins only a service that has no scope yet. */
+const unjoined = { 'src/outbox/rows.ts': 'export {};' };
+
 const broker = `import { Queue, Worker } from 'bullmq';\nconst queue = new Queue('mail');\n`;
 
 /** A service with a handler for each piece of work. Returns the verdict of each. */
@@ -91,7 +94,7 @@ describe('Prisma', () => {
     expect((await run('scan')).findings.map(({ rewrite }) => verdictOf(rewrite))).toEqual([verdict]);
   });
 
-  test('an extension that opens a transaction is refused where it is used', async () => {
+  test('without a join, an extension that opens a transaction is refused where it is used', async () => {
     const setup = `${head}import { forTenant } from './tenant';
 export const db = new PrismaClient();
 export const other = db.$extends(forTenant());`;
@@ -108,7 +111,9 @@ export class Orders {
   constructor(private readonly prisma: PrismaClient) {}
   async place(order) { await this.prisma.order.create({ data: order }); await queue.add('placed', { id: order.id }); }
 }`;
-    expect(await verdicts(['@prisma/client'], setup, work, { ...files, 'src/class.ts': injected })).toEqual({
+    const more = { ...files, 'src/class.ts': injected };
+    expect(Object.values(await verdicts(['@prisma/client'], setup, work, more))).toEqual(['', '', '']);
+    expect(await verdicts(['@prisma/client'], setup, work, { ...more, ...unjoined })).toEqual({
       extended: 'database? hook',
       plain: 'database?',
       'Orders.place': 'database? extension?',
@@ -211,7 +216,9 @@ export const Line = mongoose.model('Line', lines);`;
       series: 'await other.create(order);',
       capped: 'await new all.Line(order).save();',
     };
-    expect(await verdicts(['mongoose'], setup, work)).toEqual({
+    // A joined scope repeats a first write that conflicts.
+    expect(await verdicts(['mongoose'], setup, work)).toMatchObject({ saveFound: '', update: '' });
+    expect(await verdicts(['mongoose'], setup, work, unjoined)).toEqual({
       insert: '',
       saveNew: '',
       saveFound: 'conflict?',
