@@ -1,5 +1,5 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
+import { createRequire, isBuiltin } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import current from 'typescript';
@@ -17,7 +17,6 @@ afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 const require = createRequire(import.meta.url);
 const oldest = require('typescript-4.1') as typeof current;
-const nodeTypes = require.resolve('types-node-16/index.d.ts');
 
 const joinedStacks = [
   ['typeorm', 'postgresql'],
@@ -61,6 +60,7 @@ function compile(ts: typeof current, style: CodeStyle): string[] {
     experimentalDecorators: true,
     types: [],
   };
+  const nodeTypes = require.resolve(`types-node-${style.hasNode14Types === true ? 14 : 16}/index.d.ts`);
   const host = ts.createCompilerHost(options);
   host.resolveModuleNames = (names, from) =>
     names.map((name) =>
@@ -69,7 +69,9 @@ function compile(ts: typeof current, style: CodeStyle): string[] {
   const program = ts.createProgram([nodeTypes, ...files], options, host);
   return [...new Set(files)].flatMap((file) => {
     const source = program.getSourceFile(file);
-    const usesPackage = /from '(?!node:|\.)/.test(source?.text ?? '');
+    const usesPackage = [...(source?.text ?? '').matchAll(/from '([^.'][^']*)'/g)].some(
+      ([, name = '']) => !isBuiltin(name),
+    );
     return [...program.getSyntacticDiagnostics(source), ...program.getSemanticDiagnostics(source)]
       .filter(({ code }) => !usesPackage || !untypedPackageErrors.includes(code))
       .filter(({ messageText }) => !usesPackage || style.widensNulls !== true || !isAboutUnknown(messageText))
@@ -95,6 +97,10 @@ it('generates code that TypeScript 4.1 accepts', () => {
 
 it('generates code that compiles with noImplicitAny and without strictNullChecks', () => {
   expect(compile(current, { ...style, widensNulls: true })).toEqual([]);
+});
+
+it('generates code that TypeScript 4.1 accepts with the typings of Node 14', () => {
+  expect(compile(oldest, { ...style, typescript: [4, 1], hasNode14Types: true })).toEqual([]);
 });
 
 it("generates code that today's TypeScript accepts with the typings of Node 16", () => {
