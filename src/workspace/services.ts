@@ -306,7 +306,7 @@ export function sourceFolder(workspace: Workspace, root: string): string {
   const inside = named
     .filter((folder): folder is string => typeof folder === 'string' && /^[\w./-]+$/.test(folder))
     .map((folder) => joinPath(root, folder))
-    .filter((folder) => folder !== root && folder !== '.' && !folder.startsWith('..'));
+    .filter((folder) => folder !== root && folder !== '.' && !folder.startsWith('..') && isInFolder(folder, root));
   const found = [...(project?.source ? [project.source] : []), ...inside].find(
     (folder) => filesIn(workspace, folder).length > 0,
   );

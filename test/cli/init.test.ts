@@ -154,3 +154,14 @@ describe('the database', () => {
     expect(guessed.filter((field) => field === 'database')).toEqual(fields);
   });
 });
+
+test('the outbox stays in its service, although the tsconfig includes a folder above that', async () => {
+  const { cwd } = await init({
+    'package.json': JSON.stringify({ name: 'pottery', workspaces: ['apps/*'] }),
+    'apps/kiln/package.json': manifest('kiln', 'knex', 'pg', 'amqplib'),
+    'apps/kiln/tsconfig.json': JSON.stringify({ include: ['.', '../../test'] }),
+    'apps/kiln/src/main.ts': 'export {};\n',
+  });
+  const { services } = JSON.parse(readFileSync(path.join(cwd, 'outboxify.json'), 'utf8'));
+  expect(services.map(({ outbox }) => outbox)).toEqual(['apps/kiln/src/outbox']);
+});
