@@ -101,8 +101,10 @@ describe('migration in TypeScript', () => {
       'src/main.ts': 'export {};\n',
     });
 
-  it('stops before writing for the target ES5', async () => {
-    const cwd = project({ target: 'es5' });
+  it('stops before writing for a target ES5 that it cannot raise', async () => {
+    const cwd = project({});
+    const tsconfig = { extends: '@company/not-installed', compilerOptions: { target: 'es5' } };
+    writeFileSync(path.join(cwd, 'tsconfig.json'), JSON.stringify(tsconfig));
     await expect(runAll(cwd, 'migration outbox --write')).rejects.toThrow('Set "target": "ES2017"');
     expect(existsSync(path.join(cwd, 'src/outbox'))).toBe(false);
   });
