@@ -217,7 +217,11 @@ export class JoinedScope implements Joined, Lender {
       if (scope.failure !== null) throw scope.failure.error;
       const deferred = scope.deferred.splice(0);
       if (shared?.hasBegun !== true) return () => sendAll(scope, deferred, null);
-      await shared.commit((handle) => storeAll(handle, deferred)).catch((error: unknown) => Promise.reject(fail(scope, error)));
+      try {
+        await shared.commit((handle) => storeAll(handle, deferred));
+      } catch (error) {
+        throw fail(scope, error);
+      }
       return () => sendAll(scope, deferred, notesIn(shared.pool));
     };
     await outside(await this.turns.take(commit, (now) => this.delayToLetGo(now)));
