@@ -127,7 +127,12 @@ export interface Finding {
   readonly writes: readonly Write[];
   readonly witness: readonly WitnessStep[];
   readonly stage: Stage;
+  /** Missing if its scope commits all or nothing, and without a scope. */
+  readonly partialCommits?: readonly PartialCommit[];
 }
+
+/** How a scope can commit a write without its event: after an error, or in the middle of its work. */
+export type PartialCommit = 'keep' | 'commit-so-far';
 
 /** A publish that was looked at and is no finding. */
 export interface SafePublish extends Place {
@@ -137,6 +142,8 @@ export interface SafePublish extends Place {
   readonly heuristic?: HeuristicId;
   /** Pattern, exchange, event class or message type; null when the code does not tell. */
   readonly destination: string | null;
+  /** As of a finding, at outbox-only. */
+  readonly partialCommits?: readonly PartialCommit[];
   /** The function around it. Internal. */
   readonly handler: Handler | null;
   /** Internal. */

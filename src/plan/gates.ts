@@ -119,13 +119,16 @@ function outboxTableReasons(service: string, facts: ProjectFacts): readonly Reas
 }
 
 /** A copy that comes through the relay must find an inbox everywhere. */
-export function inboxes({ subscribers }: Pick<HandlerState, 'subscribers'>, facts: ProjectFacts): Gate {
+export function inboxes(
+  { subscribers, events }: Pick<HandlerState, 'subscribers'> & Partial<Pick<HandlerState, 'events'>>,
+  facts: ProjectFacts,
+): Gate {
   const open = subscribers.filter((subscriber) => !bearsCopies(subscriber));
   const idless = facts.missingIds.filter(({ subscriber, isStored }) => isStored && subscribers.includes(subscriber));
   const reasons = open.map((subscriber) =>
     gateReason(
       'subscriber-without-inbox',
-      `${describeSubscriber(subscriber)} ${subscriber.destination === null ? 'may subscribe to the event' : `subscribes to '${subscriber.destination}'`} and has no inbox: ${inboxRemedy(subscriber, facts.subscribers)}.`,
+      `${describeSubscriber(subscriber)} ${subscriber.destination === null ? 'may subscribe to the event' : `subscribes to '${subscriber.destination}'`} and has no inbox: ${inboxRemedy(subscriber, facts.subscribers)}.${blockedEvents(subscriber, events, facts)}`,
     ),
   );
   return {
@@ -133,6 +136,25 @@ export function inboxes({ subscribers }: Pick<HandlerState, 'subscribers'>, fact
     title: 'inbox of every subscriber',
     reasons: [...reasons, ...idless.map(toMissingIdReason)],
   };
+}
+
+const namedEvents = 3;
+
+/** Names the events that wait for a subscriber, unless its destination has done so. Without `events`, those of every handler count. */
+function blockedEvents(
+  subscriber: Subscriber,
+  events: readonly string[] | undefined,
+  { handlers }: ProjectFacts,
+): string {
+  const all = [
+    ...new Set(events ?? handlers.flatMap((each) => (each.subscribers.includes(subscriber) ? each.events : []))),
+  ];
+  if (all.length === 0 || all.some((event) => event === subscriber.destination)) return '';
+  const names = all
+    .slice(0, namedEvents)
+    .map((event) => `'${event}'`)
+    .join(', ');
+  return ` It blocks the ${all.length === 1 ? 'route' : 'routes'} of ${names}${all.length > namedEvents ? ` and ${all.length - namedEvents} more` : ''}.`;
 }
 
 /** `'Mail.onPlaced' (src/mail.ts:9)`, with the scan file if it is in another repository. */

@@ -6,6 +6,7 @@ import {
   type Finding,
   type FindingKind,
   type Handler,
+  type PartialCommit,
   type SafePublish,
   type Stage,
   type Subscriber,
@@ -33,6 +34,8 @@ export interface HandlerState {
   /** Whether it waits for every publish. */
   readonly awaited: boolean;
   readonly findings: readonly Finding[];
+  /** How its scopes can commit a write without its event. */
+  readonly partialCommits: readonly PartialCommit[];
   /** How it is named on the command line. */
   readonly subject: string;
   /** How people call it: its name, with the file where the name is not enough. */
@@ -98,6 +101,7 @@ function toState({ handler, findings, stores }: Group, { result, services, named
     findings,
     service: serviceOf(services, file)?.name ?? '',
     stage: stageOf(findings),
+    partialCommits: [...new Set([...findings, ...stores].flatMap(({ partialCommits = [] }) => partialCommits))],
     kind: kindOf(findings),
     subscribers: subscribersOf(
       { names: destinations, goesToExchange: findings.some(goesToExchange) },

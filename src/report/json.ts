@@ -78,7 +78,7 @@ export function renderJson(result: ScanResult, options: JsonOptions): string {
 
 /** One finding in the published shape; `explain --format json` prints it, too. */
 export function toJsonFinding(finding: Finding, rewrite: RewriteVerdict): object {
-  const { id, kind, severity, confidence, handler, publish, writes, witness, stage } = finding;
+  const { id, kind, severity, confidence, handler, publish, writes, witness, stage, partialCommits } = finding;
   return {
     id,
     kind,
@@ -104,6 +104,7 @@ export function toJsonFinding(finding: Finding, rewrite: RewriteVerdict): object
     })),
     witness: witness.map(({ step, file, line, text }) => ({ step, file, line, text })),
     stage,
+    ...(partialCommits === undefined ? {} : { partialCommits }),
     rewrite: {
       possible: rewrite.possible,
       reasons: rewrite.reasons.map(({ code, message }) => ({ code, message })),
@@ -112,8 +113,16 @@ export function toJsonFinding(finding: Finding, rewrite: RewriteVerdict): object
   };
 }
 
-export function toJsonSafe({ file, line, bus, destination, reason, heuristic }: SafePublish): object {
-  return { file, line, bus, destination, reason, ...(heuristic === undefined ? {} : { heuristic }) };
+export function toJsonSafe({ file, line, bus, destination, reason, heuristic, partialCommits }: SafePublish): object {
+  return {
+    file,
+    line,
+    bus,
+    destination,
+    reason,
+    ...(heuristic === undefined ? {} : { heuristic }),
+    ...(partialCommits === undefined ? {} : { partialCommits }),
+  };
 }
 
 export function toJsonSubscriber({

@@ -2,18 +2,20 @@ import { shellWord } from '../core/invocation.js';
 import type { ScanResult } from '../core/report.js';
 import { stackSentence, type StacksSeen } from '../core/stacks.js';
 import { count } from './figures.js';
+import { partialCommitSentence } from './partial-commits.js';
 
 /** How many of one kind are named; the rest is counted. */
 const shown = 5;
 
-/** What a reader has to know before the figures mean anything: what was not read, and what belongs to others. One sentence each. */
+/** What a reader has to know before the figures mean anything: what was not read, what belongs to others, and what a scope leaves open. One sentence each. */
 export function remarksOf({
+  findings,
   unread,
   beside,
   stacks,
   safe,
   unresolved,
-}: Pick<ScanResult, 'unread' | 'beside' | 'stacks' | 'safe' | 'unresolved'>): readonly string[] {
+}: Pick<ScanResult, 'findings' | 'unread' | 'beside' | 'stacks' | 'safe' | 'unresolved'>): readonly string[] {
   const remarks = stackRemarks(stacks, safe.length + unresolved.length > 0);
   const imports = unread.slice(0, shown).map(({ file, line, hint }) => `${file}:${line}: ${hint}`);
   remarks.push(...imports);
@@ -26,7 +28,18 @@ export function remarksOf({
       `${count(beside.findings, 'dual write')} in imported code outside this folder ${beside.findings === 1 ? 'is' : 'are'} not shown here: outboxify scan --cwd ${shellWord(beside.root)}`,
     );
   }
-  return remarks;
+  return [...remarks, ...partialCommitRemarks({ findings, safe })];
+}
+
+function partialCommitRemarks({ findings, safe }: Pick<ScanResult, 'findings' | 'safe'>): readonly string[] {
+  const sentences = new Set(
+    [...findings, ...safe].flatMap(({ handler, partialCommits }) =>
+      handler === null || partialCommits === undefined ? [] : partialCommitSentence(handler, partialCommits),
+    ),
+  );
+  const rest = sentences.size - shown;
+  const more = rest > 0 ? [`So can ${count(rest, 'more handler')}: see 'partialCommits' in --format json.`] : [];
+  return [...[...sentences].slice(0, shown), ...more];
 }
 
 function stackRemarks({ hasOrm, unsupported, supported }: StacksSeen, hasPublish: boolean): string[] {

@@ -2,6 +2,7 @@ import {
   OUTBOX,
   transactionsOf,
   type Finding,
+  type PartialCommit,
   type Publish,
   type SafePublish,
   type StoredEvent,
@@ -32,16 +33,28 @@ export function applyScopes(all: readonly Finding[], calls: ScopeCalls, joinsAtP
       continue;
     }
     const { handler, publish, witness } = finding;
+    const partialCommits = findPartialCommits(finding, scope, calls);
+    const partial = partialCommits.length === 0 ? {} : { partialCommits };
     const place = { file: scope.span.file, line: scope.line };
     stored.push(...scope.events.map(({ type }) => ({ ...place, type, callers: [handler.span] })));
     if (scope.stage === 'outbox-only') {
       const { span, file, line } = publish.path[0] ?? publish;
       const own = scope.events.find(({ type }) => type === publish.destination) ?? scope.events[0];
-      safe.push({ file, line, span, handler, bus: OUTBOX, reason: 'outbox-store', destination: own?.type ?? null });
+      safe.push({
+        file,
+        line,
+        span,
+        handler,
+        bus: OUTBOX,
+        reason: 'outbox-store',
+        destination: own?.type ?? null,
+        ...partial,
+      });
       continue;
     }
     findings.push({
       ...finding,
+      ...partial,
       kind: 'lost-event',
       stage: 'dual-publish',
       severity: 'warning',
@@ -51,6 +64,15 @@ export function applyScopes(all: readonly Finding[], calls: ScopeCalls, joinsAtP
     });
   }
   return { findings, safe, stored };
+}
+
+function findPartialCommits({ publish }: Finding, scope: ScopeCall, { keeping, commits }: ScopeCalls): PartialCommit[] {
+  const isAround = (outer: Span): boolean =>
+    [scope, publish, ...publish.path].some(({ span }) => isWithin(span, outer));
+  const found: PartialCommit[] = [];
+  if ([...keeping.values()].some(isAround)) found.push('keep');
+  if ([...commits.values()].some((call) => isWithin(call, scope.span))) found.push('commit-so-far');
+  return found;
 }
 
 function scopeOf(

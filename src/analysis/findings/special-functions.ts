@@ -15,8 +15,7 @@ const GENERATED = [
   { file: 'scope', name: 'withOutbox', kind: 'with-outbox' },
   { file: 'with-inbox', name: 'withInbox', kind: 'with-inbox' },
   { file: 'scope', name: 'waitFor', kind: 'wait-for' },
-  // The owner has agreed that the writes before it stand without an event, so it is a call without an effect.
-  { file: 'scope', name: 'commitSoFar', kind: 'wait-for' },
+  { file: 'scope', name: 'commitSoFar', kind: 'commit-so-far' },
   { file: 'scope', name: 'afterCommit', kind: 'after-commit' },
   { file: 'enlist', name: 'enlist', kind: 'enlist' },
   { file: 'join', name: 'joinPool', kind: 'join-pool' },

@@ -303,5 +303,6 @@ export type ScopeFunction =
   | 'capture-call'
   | 'note-send'
   | 'wait-for'
+  | 'commit-so-far'
   | 'send-as'
   | 'after-commit';

@@ -54,7 +54,7 @@ export function withoutInbox(
     : '';
   const what =
     subscriber.destination === null
-      ? 'and the code does not show what it subscribes to'
+      ? `and the code does not show what it subscribes to, so it may match ${events}`
       : `and subscribes to '${subscriber.destination}', which matches ${events}`;
   const [beside] = /^\.\.(?:\/\.\.)*/.exec(subscriber.file) ?? [];
   return {

@@ -15,6 +15,7 @@ import type { HandlerState } from '../../plan/handlers.js';
 import { describeMissingId } from '../../plan/missing-ids.js';
 import { noStep, nextSteps, type Progress } from '../../plan/next.js';
 import { toJsonSubscriber } from '../../report/json.js';
+import { partialCommitSentence } from '../../report/partial-commits.js';
 import { pad, printable, type TextStyle } from '../../report/text.js';
 import { version } from '../../workspace/package.js';
 import { commandLine } from '../../wizard/question.js';
@@ -79,6 +80,9 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
     ...[...distinctRoutes(service.missingRoutes), ...service.unconfirmedRoutes].map(({ message }) =>
       line('warning', printable(message)),
     ),
+    ...service.handlers
+      .filter(({ partialCommits }) => partialCommits.length > 0)
+      .map((handler) => line('note', printable(partialCommitSentence(handler, handler.partialCommits)))),
     ...(service.subscribers.length === 0
       ? []
       : [
@@ -226,6 +230,7 @@ export function toJsonStatus(progress: Progress): object {
       stage: handler.stage,
       kind: handler.kind,
       events: handler.events,
+      ...(handler.partialCommits.length === 0 ? {} : { partialCommits: handler.partialCommits }),
       gates: nextGates(handler, facts).map(({ id, reasons }) => ({ id, met: reasons.length === 0, reasons })),
     })),
     next: nextSteps(progress).map(({ id, title, targets }) => ({

@@ -20,6 +20,10 @@ export interface ScopeCalls {
   readonly scopes: Map<string, ScopeCall>;
   /** Calls of `withInbox`. */
   readonly inboxes: Map<string, Span>;
+  /** Calls of `withOutbox` and `withInbox` that may have `keep: true`. */
+  readonly keeping: Map<string, Span>;
+  /** Calls of `commitSoFar`. */
+  readonly commits: Map<string, Span>;
   readonly enlisted: Map<string, Span>;
   /** Calls of `capture` and `captureCall`. */
   readonly captured: Map<string, Span>;
@@ -30,6 +34,8 @@ export interface ScopeCalls {
 export const scopeCallsOf = modelState<ScopeCalls>(() => ({
   scopes: new Map(),
   inboxes: new Map(),
+  keeping: new Map(),
+  commits: new Map(),
   enlisted: new Map(),
   captured: new Map(),
   sending: null,
@@ -37,7 +43,7 @@ export const scopeCallsOf = modelState<ScopeCalls>(() => ({
 
 export function callScopeFunction(state: InterpreterState, frame: Frame, kind: ScopeFunction, call: Call): Value {
   const span = spanOf(frame.file, call.fact);
-  const { scopes, enlisted, captured } = scopeCallsOf(state);
+  const { scopes, keeping, commits, enlisted, captured } = scopeCallsOf(state);
   const [first = UNKNOWN, second = UNKNOWN, third = UNKNOWN] = call.args;
   const run = (callback: Value, values: readonly Value[]): Value =>
     union(
@@ -45,7 +51,11 @@ export function callScopeFunction(state: InterpreterState, frame: Frame, kind: S
         fn.kind === 'function' ? runInPlace(state, frame, fn, call, values) : UNKNOWN,
       ),
     );
+  if ((kind === 'with-outbox' || kind === 'with-inbox') && mayKeep(first)) keeping.set(spanKey(span), span);
   switch (kind) {
+    case 'commit-so-far':
+      commits.set(spanKey(span), span);
+      return UNKNOWN;
     case 'with-outbox': {
       const events = itemsOf(fieldOf(first, 'events')).map((route) => ({
         type: textOf(fieldOf(route, 'type')),
@@ -104,6 +114,11 @@ export function withCapturedArguments(
     return call;
   const isForwarded = fact.args.every((arg) => arg.kind === 'spread' && arg.of.kind === 'name');
   return isForwarded ? { ...call, fact: { ...fact, args: sending.args } } : call;
+}
+
+function mayKeep(options: Value): boolean {
+  const keep = options.kind === 'object' ? options.fields.get('keep') : undefined;
+  return keep !== undefined && !(keep.kind === 'boolean' && !keep.value);
 }
 
 function fieldOf(value: Value, name: string): Value {
