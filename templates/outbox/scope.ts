@@ -29,6 +29,8 @@ export interface ScopeOptions {
   readonly keep?: boolean;
   /** Set by `withInbox`, whose own level stores no messages: whether its transaction holds a record of the delivery. */
   readonly inbox?: 'recorded' | 'unrecorded';
+  /** Set by `withInbox`. */
+  readonly record?: 'before' | 'last';
 }
 
 /** A send or another call that waits for the commit. */
@@ -76,6 +78,14 @@ export interface Joined {
 export interface RecordedDelivery {
   readonly id: string;
   readonly consumer: string;
+  /** Whether the open transaction has the record. */
+  isHeld: boolean;
+  /** Its work has thrown, so it is not recorded, whatever else commits. */
+  hasFailed: boolean;
+  /** A copy of the message was processed between two commits of the work. */
+  isOvertaken: boolean;
+  /** Begins the scope's next transaction with it. Fails the scope if it is overtaken. */
+  resume(): Promise<void>;
   /** Writes it by itself. */
   recordAgain(): Promise<unknown>;
 }
@@ -116,7 +126,9 @@ export interface Queue {
 export const frames = new AsyncLocalStorage<Frame>();
 
 /** Set by `joinPool`. `afterStore` is called after each commit of stored messages, and `afterError` when a work has failed. */
-export const joins: { isActive: boolean; afterStore?(): void; afterError?(scope: Scope): Promise<void> } = { isActive: false };
+export const joins: { isActive: boolean; afterStore?(): void; afterError?(scope: Scope): Promise<void> } = {
+  isActive: false,
+};
 
 /** What shared libraries forward to, as they cannot import this folder. Each file adds its functions when it is loaded. */
 export const runtime: Record<string, unknown> = { waitFor, afterCommit, eventIds: () => openFrame()?.scope.eventIds };
@@ -158,7 +170,8 @@ export async function withOutbox<T>(options: ScopeOptions, work: () => Promise<T
   const outer = openFrame();
   if (outer !== null) return join({ ...outer, options: joinedOptions(outer.options, options), parent: outer }, work);
   let scope: Scope;
-  const attempt = (): Promise<T> => runOutermost((scope = createScope(options, new ScopeTransaction(options.isolation))), work);
+  const attempt = (): Promise<T> =>
+    runOutermost((scope = createScope(options, new ScopeTransaction(options.isolation))), work);
   return options.retry === true ? repeat(attempt, () => abandoned.has(scope)) : attempt();
 }
 
@@ -170,7 +183,18 @@ const unrepeatable = new WeakSet<Scope>();
 
 function createScope(options: ScopeOptions, transaction: ScopeTransaction): Scope {
   const eventIds: EventIds = { received: new Set(), made: new Set(), inHeaders: new Set(), inBodies: new Set() };
-  const scope: Scope = { options, transaction, joined: null, deliveries: [], hasCommittedEarly: false, pending: new Set(), eventIds, deferred: [], failure: null, isOpen: true };
+  const scope: Scope = {
+    options,
+    transaction,
+    joined: null,
+    deliveries: [],
+    hasCommittedEarly: false,
+    pending: new Set(),
+    eventIds,
+    deferred: [],
+    failure: null,
+    isOpen: true,
+  };
   if (options.idleMs !== undefined) scope.idleMs = options.idleMs;
   return scope;
 }
@@ -205,7 +229,12 @@ async function runOutermost<T>(scope: Scope, work: () => Promise<T>): Promise<T>
       await storeAll(handle, scope.deferred);
     });
   } catch (error) {
-    if (options.retry === true && !unrepeatable.has(scope) && scope.joined?.isSharing === true && (isConflict(error) || isConflict(scope.failure?.error))) {
+    if (
+      options.retry === true &&
+      !unrepeatable.has(scope) &&
+      scope.joined?.isSharing === true &&
+      (isConflict(error) || isConflict(scope.failure?.error))
+    ) {
       abandoned.add(scope);
       fail(scope, error);
       await scope.joined.abandon();
@@ -227,7 +256,10 @@ async function settle({ pending }: Scope): Promise<void> {
 
 /** Commits after an error of the work, which is the one that its caller has to get. A deadlock is the transaction's own fault. */
 async function keepWork(scope: Scope, cause: unknown): Promise<void> {
-  if (scope.failure === null && !isConflict(cause)) await commitScope(scope).catch((error: unknown) => console.error('outbox: the commit or a send after an error of the work failed.', error));
+  if (scope.failure === null && !isConflict(cause))
+    await commitScope(scope).catch((error: unknown) =>
+      console.error('outbox: the commit or a send after an error of the work failed.', error),
+    );
 }
 
 async function commitScope(scope: Scope): Promise<void> {
@@ -257,14 +289,26 @@ type NoteSent = (ids: readonly string[]) => void;
 export async function sendAll(scope: Scope, deferred: readonly Deferred[], noteSent: NoteSent | null): Promise<void> {
   const { inbox } = scope.options;
   const isStored = noteSent !== null;
-  if (!isStored) reportUnstored(nameOf(scope), scope.hasCommittedEarly ? 'early-commit' : 'no-write', deferred.flatMap(({ rows }) => rows).length);
+  if (!isStored)
+    reportUnstored(
+      nameOf(scope),
+      scope.hasCommittedEarly ? 'early-commit' : 'no-write',
+      deferred.flatMap(({ rows }) => rows).length,
+    );
   else if (deferred.some(({ rows }) => rows.length > 0)) joins.afterStore?.();
-  const isRelayed = ({ rows, frame }: Deferred): boolean => isStored && rows.length > 0 && frame.options.stage === 'outbox-only';
+  const isRelayed = ({ rows, frame }: Deferred): boolean =>
+    isStored && rows.length > 0 && frame.options.stage === 'outbox-only';
   // A subscriber's error brings the message back. That repairs nothing once the delivery is recorded, or the event stored.
   const isSettled = ({ rows, mode }: Deferred): boolean =>
-    mode === 'awaited' && isStored && inbox !== undefined && (rows.length > 0 || (inbox === 'recorded' && !scope.hasCommittedEarly));
+    mode === 'awaited' &&
+    isStored &&
+    inbox !== undefined &&
+    (rows.length > 0 || (inbox === 'recorded' && !scope.hasCommittedEarly));
   const due = deferred.filter((each) => !isRelayed(each));
-  await runAll(due.map((each) => (isSettled(each) ? { ...each, mode: 'caught' } : each)), noteSent);
+  await runAll(
+    due.map((each) => (isSettled(each) ? { ...each, mode: 'caught' } : each)),
+    noteSent,
+  );
 }
 
 /** Names a scope in logs and metrics. */
@@ -283,14 +327,21 @@ const batchSize = 200;
 
 /** A row whose send will be noted says so from the start: after a crash, the cut-over then knows that it was not sent. */
 function rowsOf({ rows, reportsSend, frame }: Deferred): readonly OutboxRow[] {
-  return reportsSend === true && frame.options.stage === 'dual-publish' ? rows.map((row) => ({ ...row, note: notConfirmed })) : rows;
+  return reportsSend === true && frame.options.stage === 'dual-publish'
+    ? rows.map((row) => ({ ...row, note: notConfirmed }))
+    : rows;
 }
 
 function joinedOptions(outer: ScopeOptions, inner: ScopeOptions): ScopeOptions {
   return { ...inner, savepoints: inner.savepoints === true || outer.savepoints === true };
 }
 
-/** If an inner scope fails after a write, the outer one cannot commit: that write would lack its event. */
+/** A level that keeps its work has to outlast the errors of those inside it, or it could not record them. */
+function isKept(frame: Frame | null): boolean {
+  return frame !== null && (frame.options.keep === true || isKept(frame.parent));
+}
+
+/** If an inner scope fails after a write that is not kept, the outer one cannot commit: that write would lack its event. */
 async function join<T>(frame: Frame, work: () => Promise<T>): Promise<T> {
   const { scope } = frame;
   const { writes } = scope.transaction;
@@ -298,8 +349,9 @@ async function join<T>(frame: Frame, work: () => Promise<T>): Promise<T> {
   try {
     return await track(scope, runIn(frame, work));
   } catch (error) {
-    if (frame.options.keep === true && scope.joined !== null && !isConflict(error)) {
-      await keepWork(scope, error);
+    if (isKept(frame) && !scope.transaction.hasBegun && joins.isActive && !isConflict(error)) {
+      // A rollback of the outermost level must not take this work along.
+      if (frame.options.keep === true && scope.options.keep !== true) await keepWork(scope, error);
       throw error;
     }
     discard(frame);

@@ -6,7 +6,16 @@ import { countDelivery } from './inbox-metrics.js';
 import { messageIdOf } from './message-id.js';
 import { recordDelivery } from './rows.js';
 import { ScopeTransaction } from './scope-transaction.js';
-import { afterCommit, frames, openFrame, runScope, runtime, withOutbox, type ScopeOptions } from './scope.js';
+import {
+  afterCommit,
+  frames,
+  openFrame,
+  runScope,
+  runtime,
+  withOutbox,
+  type RecordedDelivery,
+  type ScopeOptions,
+} from './scope.js';
 
 export interface InboxOptions {
   /** Names the subscriber. Each has its own record; keep the name when you move or rename the code. */
@@ -25,8 +34,13 @@ export interface InboxOptions {
   readonly retry?: boolean;
   /** With a joined pool: how long the work may send no statement before it commits early. The default is 5 s. */
   readonly idleMs?: number;
-  /** Commits the record before the work, which then runs at most once. For effects outside the database, such as mail. */
-  readonly record?: 'before';
+  /** With a joined pool: if the work throws, what it has written and published so far commits without the record, so a redelivery runs all of it again. */
+  readonly keep?: boolean;
+  /**
+   * `before` commits the record before the work, which then runs at most once: for effects outside the database, such as mail.
+   * `last` is for work that calls `commitSoFar`: what follows the last such call runs once, and a copy can repeat what precedes it.
+   */
+  readonly record?: 'before' | 'last';
   /** Runs in place of the work, after the duplicate is counted. For an acknowledgement that is part of the work. */
   readonly onDuplicate?: () => unknown;
 }
@@ -39,9 +53,17 @@ export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>
   const scope: ScopeOptions = { ...options, stage: 'dual-publish', events: [], inbox: 'unrecorded' };
   const id = messageIdOf(options.message);
   if (id === null) return withOutbox(scope, work);
-  const run = (): Promise<T> => {
-    openFrame()?.scope.eventIds.received.add(id);
-    return work();
+  let recorded: RecordedDelivery | undefined;
+  const run = async (): Promise<T> => {
+    const open = openFrame()?.scope;
+    open?.eventIds.received.add(id);
+    recorded = open?.deliveries.find((each) => each.id === id && each.consumer === options.consumer && !each.hasFailed);
+    try {
+      return await work();
+    } catch (error) {
+      if (recorded !== undefined) recorded.hasFailed = true;
+      throw error;
+    }
   };
   const delivery = { id, options, owner: (await ownerOf(options)).owner };
   if (options.record !== 'before' && openFrame() !== null) return withOutbox(scope, () => joinWith(delivery, run));
@@ -49,6 +71,10 @@ export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>
     const { isFirst, result } = await withOutbox({ ...scope, inbox: 'recorded' }, async () => {
       const answer = await recordThroughPool(delivery);
       return { isFirst: answer, result: answer === true ? await run() : undefined };
+    }).catch((error: unknown) => {
+      if (recorded?.isOvertaken !== true) throw error;
+      countDelivery(options.consumer, false);
+      return { isFirst: false, result: undefined };
     });
     if (isFirst === false) await options.onDuplicate?.();
     if (isFirst !== null) return result;
@@ -70,9 +96,13 @@ interface Delivery {
 }
 
 /** An older `rows` file takes no type. */
-const recordWithType: (transaction: Transaction, id: string, consumer: string, type?: string) => Promise<boolean> = recordDelivery;
+const recordWithType: (transaction: Transaction, id: string, consumer: string, type?: string) => Promise<boolean> =
+  recordDelivery;
 
-async function record({ id, options: { consumer, type }, owner }: Delivery, transaction: ScopeTransaction): Promise<boolean> {
+async function record(
+  { id, options: { consumer, type }, owner }: Delivery,
+  transaction: ScopeTransaction,
+): Promise<boolean> {
   const { handle } = await transaction.open(owner);
   const isFirst = await recordWithType(handle, id, consumer, type?.slice(0, 255));
   countDelivery(consumer, isFirst);
@@ -104,21 +134,36 @@ function mayBeJoined({ owner }: Delivery): boolean {
 
 async function recordThroughPool({ id, options: { consumer, type }, owner }: Delivery): Promise<boolean | null> {
   const recordInScope = runtime['recordInScope'] as RecordInScope;
-  const isFirst = await recordInScope({ id, consumer, owner }, (handle) => recordWithType(handle, id, consumer, type?.slice(0, 255)));
+  const isFirst = await recordInScope({ id, consumer, owner }, (handle) =>
+    recordWithType(handle, id, consumer, type?.slice(0, 255)),
+  );
   if (isFirst !== null) countDelivery(consumer, isFirst);
   return isFirst;
 }
 
-/** Records the delivery in the transaction of the scope around it. If the work fails, that scope cannot commit. */
+/** Records the delivery in the transaction of the scope around it. If the work fails, that scope cannot commit the record. */
 async function joinWith<T>(delivery: Delivery, work: () => Promise<T>): Promise<T | undefined> {
   const { consumer, onDuplicate } = delivery.options;
+  // The record of a failed attempt is still in the transaction, and would make this one pass for a duplicate.
+  const failed = openFrame()?.scope.deliveries.find(
+    (each) => each.id === delivery.id && each.consumer === consumer && each.hasFailed && each.isHeld,
+  );
+  if (failed !== undefined) {
+    failed.hasFailed = false;
+    return work();
+  }
   const throughPool = mayBeJoined(delivery) ? await recordThroughPool(delivery) : null;
-  const isFirst = throughPool ?? await inOwnTurn(async (transaction) => {
-    // This write is counted already.
-    const isBegunOnPool = !transaction.hasBegun && transaction.writes > 1;
-    if (isBegunOnPool || !transaction.accepts(delivery.owner)) throw new Error(`The inbox of '${consumer}' is in another database than the scope around it. Call the subscriber outside that scope.`);
-    return record(delivery, transaction);
-  });
+  const isFirst =
+    throughPool ??
+    (await inOwnTurn(async (transaction) => {
+      // This write is counted already.
+      const isBegunOnPool = !transaction.hasBegun && transaction.writes > 1;
+      if (isBegunOnPool || !transaction.accepts(delivery.owner))
+        throw new Error(
+          `The inbox of '${consumer}' is in another database than the scope around it. Call the subscriber outside that scope.`,
+        );
+      return record(delivery, transaction);
+    }));
   if (isFirst) return work();
   if (onDuplicate !== undefined) afterCommit(onDuplicate);
   return undefined;
@@ -129,7 +174,9 @@ async function ownerOf({ consumer, database }: InboxOptions): Promise<{ readonly
   const given = database();
   const owner = poolOf(given) ?? (given instanceof Promise || !isRoot(given) ? poolOf(await given) : null);
   if (owner !== null) return { owner };
-  throw new TypeError(`The inbox of '${consumer}' cannot begin a transaction on what 'database' returned. Return the pool, client, repository or model that the work writes to, not a transaction or a mock.`);
+  throw new TypeError(
+    `The inbox of '${consumer}' cannot begin a transaction on what 'database' returned. Return the pool, client, repository or model that the work writes to, not a transaction or a mock.`,
+  );
 }
 
 function isObject(value: unknown): value is object {

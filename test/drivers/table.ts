@@ -5,6 +5,7 @@ import type { Bus } from '../../templates/outbox/capture.js';
 import type { ScopeOptions } from '../../templates/outbox/scope.js';
 import { describeInbox, type Kit } from './inbox-table.js';
 import { describeJoin } from './join-table.js';
+import { describePartialInbox } from './partial-inbox-table.js';
 import { describeNotes } from './note-table.js';
 import { joined, placeRuntime, type Runtime } from './runtime.js';
 import { createDatabase, type Engine, type TestDatabase } from './server.js';
@@ -349,6 +350,7 @@ export function describeDriver(
       describeInbox(kit, hasSavepoints);
       describeNotes(kit, bus);
       if (isJoined) describeJoin(kit, hasSavepoints);
+      if (isJoined) describePartialInbox(kit);
 
       // MikroORM 7 does not return a connection to the pool if its ROLLBACK fails.
       it.skipIf(engine === 'mongodb' || stack.tool === 'mikro-orm-7')(

@@ -38,6 +38,11 @@ export function findScopedWrites(
     (site.style === 'query-runner' &&
       enlisted.some(({ file, start }) => file === site.span.file && start < site.span.start));
 
+  const holdsInbox = (body: readonly Node[]): boolean =>
+    body.some((node) =>
+      node.kind === 'write' || node.kind === 'call' ? isInside(node.span) : childrenOf(node).some(holdsInbox),
+    );
+
   const visitAll = (body: readonly Node[], isScoped: boolean): void => {
     const seen = getOrMake(visited, body, () => new Set<boolean>());
     if (seen.has(isScoped)) return;
@@ -60,6 +65,11 @@ export function findScopedWrites(
     } else if (node.kind === 'call') {
       hasInbox ||= inboxes.some((inbox) => isWithin(inbox, node.callee.span));
       if (node.isOwnBus !== true) visitAll(node.body, isScoped || isInside(node.span));
+    } else if (node.kind === 'try') {
+      visitAll(node.block, isScoped);
+      // A duplicate does not fail, so it never gets to the `catch` around an inbox.
+      visitAll(node.handler ?? [], isScoped || holdsInbox(node.block));
+      visitAll(node.finalizer, isScoped);
     } else for (const body of childrenOf(node)) visitAll(body, isScoped);
   };
 

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { UsageError } from '../../core/errors.js';
 import type { ExitCode } from '../../core/exit-code.js';
 import { bearsCopies, type Subscriber } from '../../core/finding.js';
@@ -5,6 +6,7 @@ import { nearestNames } from '../../core/nearest.js';
 import { isAt, isSameFunction, onePerFunction, subscriberSubject } from '../../core/subject.js';
 import { serviceFacts, type ProjectFacts } from '../../plan/facts.js';
 import { describeMissingId, findMissingIds } from '../../plan/missing-ids.js';
+import { rankAmongNamesakes } from '../../rewrite/engine/consumer.js';
 import { prepareInbox } from '../../rewrite/execute.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import { analyseProject } from '../analyse.js';
@@ -70,11 +72,20 @@ function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, 
     result.subscribers.filter(
       (each) => each.file === file && each.name === subscriber.name && each.destination === destination,
     );
+  // Callbacks of one function with computed destinations would share an undo record.
+  const rank = rankAmongNamesakes(subscriber, analysis.result.subscribers);
+  const id =
+    rank === null
+      ? null
+      : createHash('sha256')
+          .update(`${file} ${subscriber.name} ${destination ?? ''} ${rank}`)
+          .digest('hex')
+          .slice(0, 12);
   return {
     name,
     label: isAt(name, subscriber) ? subscriber.name : name,
     service,
-    about: { name: subscriber.name, file, destination, stage: 'inbox', id: null },
+    about: { name: subscriber.name, file, destination, stage: 'inbox', id },
     subject: `inbox: ${subscriber.name}${destination === null ? '' : ` (${destination})`}`,
     async prepare() {
       const wishes = { answers, ...(idempotent === undefined ? {} : { idempotent }) };
@@ -96,7 +107,7 @@ function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, 
     sections(prepared, quote) {
       const table = serviceFacts(projectFacts(context, analysis), service)?.inbox;
       // The rewrite moves lines, so an undo cannot go by them.
-      const undoName = isAt(name, subscriber) ? `${file}#${destination ?? subscriber.name}` : name;
+      const undoName = id ?? (isAt(name, subscriber) ? `${file}#${destination ?? subscriber.name}` : name);
       const destinations = analysis.result.subscribers
         .filter((each) => isSameFunction(each, subscriber))
         .flatMap((each) => each.destination ?? []);

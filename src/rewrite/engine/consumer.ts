@@ -1,17 +1,31 @@
 import type { Subscriber } from '../../core/finding.js';
 import type { CodemodContext } from './codemod.js';
 
-/** Returns the name of a subscriber in the inbox table: the shortest that no other subscriber of its service would get. */
-export function consumerOf(subscriber: Subscriber, { service, analysis }: CodemodContext): string | null {
+/**
+ * Returns the name of a subscriber in the inbox table: the shortest that no other subscriber of its service would get.
+ * `labelOf` tells apart the callbacks of one function whose destinations are computed.
+ */
+export function consumerOf(
+  subscriber: Subscriber,
+  { service, analysis }: CodemodContext,
+  labelOf: (each: Subscriber) => string | null = () => null,
+): string | null {
   const prefix = service.root === '.' ? '' : `${service.root}/`;
-  const namesOf = ({ name, destination, file }: Subscriber): readonly (string | null)[] => {
+  const namesOf = (each: Subscriber): readonly (string | null)[] => {
+    const { name, destination, file } = each;
+    const label = file === subscriber.file ? labelOf(each) : null;
     const own =
       /^[\w$.]+$/.test(name) && !/^(?:each(?:Message|Batch)|(?:handle|process)Message|callback)$/.test(name)
         ? name
         : null;
     const place = file.slice(prefix.length).replace(/^src\/|\.\w+$/g, '');
     const source = destination?.replace(/['"`$\\\s]/g, '') ?? null;
-    return [own, source && [own, source].filter(Boolean).join('.'), [place, own ?? source].filter(Boolean).join('.')];
+    return [
+      own,
+      source && [own, source].filter(Boolean).join('.'),
+      [place, own ?? source].filter(Boolean).join('.'),
+      label && `${place}.${label}`,
+    ];
   };
   const others = analysis.result.subscribers
     .filter(
@@ -20,4 +34,14 @@ export function consumerOf(subscriber: Subscriber, { service, analysis }: Codemo
     .flatMap(namesOf);
   const name = namesOf(subscriber).find((each) => each !== null && each !== '' && !others.includes(each));
   return name === undefined ? null : `${service.name}.${name ?? ''}`.slice(0, 255);
+}
+
+/** Returns the position of a subscriber among those of its file with the same name and destination, or null if it is the only one. */
+export function rankAmongNamesakes(
+  { file, name, destination, span }: Subscriber,
+  all: readonly Subscriber[],
+): number | null {
+  const namesakes = all.filter((each) => each.file === file && each.name === name && each.destination === destination);
+  const starts = [...new Set(namesakes.map((each) => each.span.start))];
+  return starts.length > 1 ? starts.filter((start) => start < span.start).length : null;
 }

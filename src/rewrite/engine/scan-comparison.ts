@@ -3,6 +3,7 @@ import type { Analysis } from '../../analysis/analysis.js';
 import { bearsCopies, isForOutbox, type Finding, type Stage, type Subscriber } from '../../core/finding.js';
 import { isWithin } from '../../core/place.js';
 import type { Promised } from './proof.js';
+import { rankAmongNamesakes } from './consumer.js';
 import type { UndoRecord } from './undo-records.js';
 
 /**
@@ -43,8 +44,12 @@ export function compareRewrite(scans: Scans, promised: Promised, others: Others)
 export function compareUndo(scans: Scans, record: UndoRecord, others: Others): string | null {
   const isInbox = record.stage === 'inbox';
   const isOwn = (subscriber: Subscriber): boolean => isInbox && isSame(subscriber, record);
-  const guarded = scans.after.result.subscribers.find((each) => isOwn(each) && each.inbox);
-  if (guarded !== undefined)
+  const guardedIn = ({ result }: Analysis): readonly Subscriber[] =>
+    result.subscribers.filter((each) => isOwn(each) && each.inbox);
+  const functionsIn = (scan: Analysis): number => new Set(guardedIn(scan).map(({ span }) => span.start)).size;
+  const [guarded] = guardedIn(scans.after);
+  // The callbacks of one function have its name, and the others keep their inboxes.
+  if (guarded !== undefined && functionsIn(scans.after) !== functionsIn(scans.before) - 1)
     return `'${record.name}' would still be behind its inbox (${guarded.file}:${guarded.line}).`;
   const isFinal = record.stage === 'outbox-only';
   // A handler that follows another one's scope keeps that one's stage.
@@ -76,11 +81,15 @@ function compareInbox(scans: Scans, subscriber: Subscriber, others: Others): str
 }
 
 /** Returns a test for the subscriptions of one function, which may subscribe to several events. */
-export function subscriptionsOf({ before }: Scans, subscriber: Subscriber): (other: Subscriber) => boolean {
+export function subscriptionsOf({ before, after }: Scans, subscriber: Subscriber): (other: Subscriber) => boolean {
   const twins = before.result.subscribers.filter(
     ({ file, span }) => file === subscriber.file && span.start === subscriber.span.start,
   );
-  return (other) => isSame(other, subscriber) && twins.some(({ destination }) => destination === other.destination);
+  const rankOf = (each: Subscriber): number =>
+    rankAmongNamesakes(each, (after.result.subscribers.includes(each) ? after : before).result.subscribers) ?? 0;
+  return (other) =>
+    isSame(other, subscriber) &&
+    twins.some((twin) => twin.destination === other.destination && rankOf(twin) === rankOf(other));
 }
 
 function isSame(one: Named, other: Named): boolean {

@@ -2,7 +2,7 @@ import { setImmediate, setTimeout } from 'node:timers';
 import { isCopyAtOnce, repeat } from '../conflicts.js';
 import type { Transaction } from '../database.js';
 import { driver } from '../driver.js';
-import { fail, joins, openFrame, runtime, type Scope } from '../scope.js';
+import { fail, joins, openFrame, runtime, type RecordedDelivery, type Scope } from '../scope.js';
 import { limits } from './pool.js';
 
 type Write = (transaction: Transaction) => Promise<void>;
@@ -37,7 +37,27 @@ export function activate(transact: Transact = throughOrm): void {
     });
     const recordAgain = (): Promise<unknown> =>
       repeat(async () => await driver.transaction(owner, write), isCopyAtOnce);
-    if (isJoined && isFirst) scope.deliveries.push({ id, consumer, recordAgain });
+    const hold: Write = async (transaction) => {
+      delivery.isHeld = await record(transaction);
+      delivery.isOvertaken = !delivery.isHeld;
+    };
+    const resume = async (): Promise<void> => {
+      await repeat(() => transact(owner, hold, scope), canRepeat).catch((error: unknown) => {
+        throw fail(scope, error);
+      });
+      if (delivery.isOvertaken)
+        throw fail(scope, new Error(`'${consumer}' has processed a copy of this message meanwhile.`));
+    };
+    const delivery: RecordedDelivery = {
+      id,
+      consumer,
+      isHeld: true,
+      hasFailed: false,
+      isOvertaken: false,
+      resume,
+      recordAgain,
+    };
+    if (isJoined && isFirst) scope.deliveries.push(delivery);
     return isJoined ? isFirst : null;
   };
 }

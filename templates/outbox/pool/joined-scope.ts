@@ -11,6 +11,7 @@ import {
   storeAll,
   type Deferred,
   type Joined,
+  type RecordedDelivery,
   type Scope,
 } from '../scope.js';
 import { noteSent } from '../send-notes.js';
@@ -209,29 +210,36 @@ export class JoinedScope implements Joined, Lender {
 
   async commitSoFar(): Promise<void> {
     const { scope } = this;
+    const interrupted: RecordedDelivery[] = [];
     const commit = async (): Promise<() => Promise<void>> => {
       const { shared } = this;
       if (!this.isSharing || this.hasNested) return () => Promise.resolve();
       // An inbox's record must not commit before the rest of its work.
-      if (scope.deliveries.length > 0) return this.commitEarly('inbox').then(() => () => Promise.resolve());
+      const running = scope.deliveries.filter(({ isHeld, hasFailed }) => isHeld && !hasFailed);
+      const canResume = scope.options.record === 'last' && scope.deliveries.length === 1;
+      if (running.length > 0 && !canResume) return this.commitEarly('inbox').then(() => () => Promise.resolve());
       if (scope.failure !== null) throw scope.failure.error;
       const deferred = scope.deferred.splice(0);
       if (shared?.hasBegun !== true) return () => sendAll(scope, deferred, null);
       try {
-        await shared.commit((handle) => storeAll(handle, deferred));
+        await shared.commit((handle) => forget(handle, scope.deliveries).then(() => storeAll(handle, deferred)));
       } catch (error) {
         throw fail(scope, error);
       }
+      interrupted.push(...running);
       return () => sendAll(scope, deferred, notesIn(shared.pool));
     };
-    await outside(await this.turns.take(commit, (now) => this.delayToLetGo(now)));
+    await outside(await this.turns.take(commit, (now) => this.delayToLetGo(now))).finally(() =>
+      interrupted[0]?.resume(),
+    );
   }
 
   /** An early commit has taken the inbox's records out, so that a failure of the rest brings the message back. */
   private async finishLate(): Promise<void> {
     await this.sending;
     if (this.rival?.isOpen !== true)
-      for (const delivery of this.scope.deliveries) await outside(() => delivery.recordAgain());
+      for (const delivery of this.scope.deliveries)
+        if (!delivery.hasFailed) await outside(() => delivery.recordAgain());
   }
 
   /** Stores the messages and ends the transaction. Returns what sends them. */
@@ -240,7 +248,10 @@ export class JoinedScope implements Joined, Lender {
     if (scope.failure !== null) throw scope.failure.error;
     const deferred = scope.deferred.splice(0);
     const store = async (handle: Handle): Promise<void> => {
-      if (isEarly) for (const { id, consumer } of scope.deliveries) await forgetDelivery(handle, id, consumer);
+      await forget(
+        handle,
+        scope.deliveries.filter(({ hasFailed }) => isEarly || hasFailed),
+      );
       await storeAll(handle, deferred);
     };
     const pool = outer?.pool ?? (this.hasBegun ? shared?.pool : undefined);
@@ -286,6 +297,14 @@ export class JoinedScope implements Joined, Lender {
     this.isOver = true;
     if (this.shared?.isBroken !== true) (heir ?? Array.from(this.leases)[0])?.inherit();
     this.shared?.release();
+  }
+}
+
+/** Takes records out of a transaction that commits only a part of their work. */
+async function forget(handle: Handle, deliveries: readonly RecordedDelivery[]): Promise<void> {
+  for (const delivery of deliveries.filter(({ isHeld }) => isHeld)) {
+    await forgetDelivery(handle, delivery.id, delivery.consumer);
+    delivery.isHeld = false;
   }
 }
 

@@ -15,10 +15,11 @@ import { askAboutEffect, markIdempotent } from './inbox/idempotent.js';
 import { findDelivery } from './inbox/message.js';
 import { markOtherWrites } from './inbox/other-database.js';
 import { checkRetries } from '../rules/retries.js';
-import { checkSwallowedWork } from '../rules/swallowed-work.js';
-import { findVaryingPart } from './inbox/subscriptions.js';
+import { checkFailures, findAnsweringCatch, standsIn } from './inbox/failures.js';
+import { checkResult } from './inbox/result.js';
+import { findVaryingPart, subscriptionLabel } from './inbox/subscriptions.js';
 import { findWork, isWork } from './inbox/work.js';
-import { renderOptions, planTransaction, renderNeeds } from './options.js';
+import { followsCommit, renderOptions, planTransaction, renderNeeds } from './options.js';
 import { handlerQuestionId } from '../rules/plan-state.js';
 import { capturePublishes } from './publish-rules.js';
 import { planEvents } from './routes.js';
@@ -39,8 +40,10 @@ export const inboxScope = {
   plan: (subscriber, context) => guarded(() => plan(subscriber, context)),
 } as const satisfies SubscriberCodemod;
 
-const ONCE =
-  'The work and its inbox record now commit together, and a duplicate skips the work. An error in the work rolls all of its writes back.';
+const ONCE = 'The work and its inbox record now commit together, and a duplicate skips the work.';
+const ALL_OR_NOTHING = `${ONCE} An error in the work rolls all of its writes back.`;
+const LAST_PART =
+  "What follows the last 'commitSoFar' now commits together with the inbox record, and a later duplicate skips the work.";
 
 const NO_DATABASE = 'It cannot get at the database. Export the connection from a module of its own.';
 const NO_WORK = 'No effect was found in it.';
@@ -73,10 +76,15 @@ function plan(subscriber: Subscriber, context: CodemodContext): CodemodResult {
   const body = delivery?.body ?? host.body;
   const fn = body === host.body ? host : (enclosingFunction(body) ?? host);
   const whole: Region = { fn, statements: ts.isBlock(body) ? body.statements : [body], isReturned: !ts.isBlock(body) };
-  const { steps: survey, otherWrites } = trace(code, whole, [], new Verdict(context.answers));
+  const { steps: all, otherWrites } = trace(code, whole, [], new Verdict(context.answers));
+  const around = findAnsweringCatch(code, all);
+  const survey = all.filter((step) => !standsIn(step, around));
   const work = ts.isBlock(body) ? findWork(code, fn, body, survey) : null;
   const span = work ?? whole;
-  const findings = findingsIn(code, survey, subscriber);
+  const findings = findingsIn(code, survey, subscriber).filter(
+    ({ publish }) =>
+      around === undefined || ![publish, ...publish.path].some((each) => isWithin(each.span, rangeOf(around))),
+  );
   const { steps } = trace(code, span, findings, subscriber.writes ? verdict : scratch);
   const state: ScopeState = {
     code,
@@ -133,15 +141,16 @@ function plan(subscriber: Subscriber, context: CodemodContext): CodemodResult {
       `${describe(ambient)} opens a transaction around the inbox, whose record could not be part of it. Move it to a function that the subscriber calls.`,
     );
   checkRetries(state);
-  checkSwallowedWork(state);
+  const isKept = checkFailures(state, subscriber, around);
+  const resultType = checkResult(state, subscriber);
   markOtherWrites(state, otherWrites, effect !== null);
   const onDuplicate = checkAcknowledgements(state, subscriber);
   const { modes, deferred } = capturePublishes(state);
   placeExternalCalls(state, deferred);
-  const needs = planTransaction(state);
+  const needs = planTransaction(state, isKept);
   checkService(state);
   const events = planEvents(state, modes);
-  const consumer = consumerOf(subscriber, context);
+  const consumer = consumerOf(subscriber, context, (each) => subscriptionLabel(code.functionAt(each.span)));
   if (consumer === null)
     verdict.refuse(
       'subscriber-shape',
@@ -172,6 +181,7 @@ function plan(subscriber: Subscriber, context: CodemodContext): CodemodResult {
 
   const { style } = edits.set.open(fileOf(span.fn));
   const type = findMessageType(subscriber, host, context);
+  const hasParts = steps.some((step) => followsCommit(state, step));
   const options = [
     `consumer: ${quoted(style, consumer ?? '')}`,
     delivery.message === 'message' ? 'message' : `message: ${delivery.message}`,
@@ -179,11 +189,14 @@ function plan(subscriber: Subscriber, context: CodemodContext): CodemodResult {
     ...(type === null ? [] : [`type: ${quoted(style, type)}`]),
     ...renderNeeds(needs, style),
     ...(effect === 'record-before' ? [`record: ${quoted(style, 'before')}`] : []),
+    ...(hasParts ? [`record: ${quoted(style, 'last')}`] : []),
     ...(onDuplicate === null ? [] : [`onDuplicate: () => ${onDuplicate}`]),
   ];
   const withEvents = (inner: string): string => `() => withOutbox(${renderOptions(events, null, style)}, ${inner})`;
-  const toCall = (inner: string): string =>
-    `withInbox({ ${options.join(', ')} }, ${events.length > 0 ? withEvents(inner) : inner})`;
+  const toCall = (inner: string): string => {
+    const list = `{ ${options.join(', ')} }, ${events.length > 0 ? withEvents(inner) : inner}`;
+    return resultType === null ? `withInbox(${list})` : `(withInbox<${resultType}>(${list}) as Promise<${resultType}>)`;
+  };
   if (work === null) wrapExpression(edits.set, body, toCall);
   else wrapSpan(edits.set, work, toCall);
   if (work !== null) makeAsync(edits.set, work.fn);
@@ -193,7 +206,7 @@ function plan(subscriber: Subscriber, context: CodemodContext): CodemodResult {
     kind: 'edits',
     edits: edits.finish(),
     newFiles: [...events.flatMap((each) => each.file ?? []), ...edits.supportFiles()],
-    followUps: [ONCE, ...verdict.notes],
+    followUps: [hasParts ? LAST_PART : needs.keeps ? ONCE : ALL_OR_NOTHING, ...verdict.notes],
     answers: verdict.answered,
   };
 }

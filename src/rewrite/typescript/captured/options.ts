@@ -7,7 +7,7 @@ import { checkThrows } from '../rules/failure-rules.js';
 import { catchesUnseen, findHooks } from '../rules/hooks.js';
 import { findQueryingValidators } from '../rules/validators.js';
 import { isOnMysql } from '../trace/queries.js';
-import { isQuery, levelsOf } from '../trace/trace.js';
+import { isQuery, levelsOf, type Step } from '../trace/trace.js';
 import type { ScopeState } from './scope-edits.js';
 import { checkSharedTransaction, type Remedies } from '../rules/shared-transaction.js';
 
@@ -20,11 +20,11 @@ export interface TransactionNeeds extends Remedies {
   readonly keeps: boolean;
 }
 
-/** Applies the rules for the queries of a span, which enlist them. */
-export function planTransaction(state: ScopeState): TransactionNeeds {
+/** Applies the rules for the queries of a span, which enlist them. `isKept`: another rule has decided that it keeps its work. */
+export function planTransaction(state: ScopeState, isKept = false): TransactionNeeds {
   const { workspace, service } = state.code.context;
   const catches = enlistQueries(state) || (state.code.isJoined && catchesBelow(state));
-  const keeps = checkThrows(state);
+  const keeps = isKept || checkThrows(state);
   // Without a savepoint, a query that fails would take the earlier writes with it.
   const savepoints = catches || (keeps && service.database !== 'mongodb');
   const { isReadCommitted, retry } = checkSharedTransaction(state, keeps);
@@ -53,9 +53,12 @@ function waitsInside(state: ScopeState): boolean {
       step.kind === 'external' &&
       (step.role === 'other' || step.role === 'timer') &&
       !edits.isDeferred(step.node) &&
-      !edits.followsCommit(levelsOf(step).at(-1)?.node ?? step.node) &&
-      (kind === 'subscriber' || writesBefore(state, step).length > 0),
+      (kind === 'subscriber' || (!followsCommit(state, step) && writesBefore(state, step).length > 0)),
   );
+}
+
+export function followsCommit({ edits }: ScopeState, step: Step): boolean {
+  return edits.followsCommit(levelsOf(step).at(-1)?.node ?? step.node);
 }
 
 export function renderNeeds(

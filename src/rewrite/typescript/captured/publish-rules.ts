@@ -2,6 +2,7 @@ import { isSameSpan, isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isAsync, isFunctionNode, isStatementList, statementOf } from '../../../editing/ast.js';
 import { callBusRewriter } from '../stacks/buses.js';
+import { isLeftAlone } from '../rules/failure-rules.js';
 import { checkAnnouncedFailure } from '../rules/catch-rules.js';
 import { modeOf } from '../rules/effect-rules.js';
 import { flowOf, type Flow } from '../trace/flow.js';
@@ -10,7 +11,6 @@ import { asksForClient, findSendBlock, writeSendBlock, type SendBlock } from './
 import {
   ancestorsOf,
   describe,
-  isBeforeThrow,
   isPublish,
   isQuery,
   isUnder,
@@ -47,10 +47,7 @@ export function capturePublishes(state: ScopeState): Captured {
   const stored: PublishStep[] = [];
   const blocks = new Map<PublishStep, SendBlock | null>();
   for (const step of publishes) {
-    // The rollback that follows lets a redelivery announce the failure again, so the inbox can leave such a publish alone.
-    const isAlone = !step.isCaptured && publishes.every((other) => other.call !== step.call || isBeforeThrow(other));
-    if (state.kind === 'subscriber' && isAlone && isBeforeThrow(step) && flowOf(step, false).swallowers.length === 0)
-      continue;
+    if (isLeftAlone(state, step)) continue;
     const isCall = step.bus === callBusRewriter;
     const block = step.isCaptured || isCall ? null : blockOf(state, step);
     const statements = block === null ? [] : [...block.moved, ...block.statements];

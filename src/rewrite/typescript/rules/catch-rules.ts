@@ -24,7 +24,7 @@ import { isLogging } from '../trace/external-calls.js';
  * the callback that has to get an error of the scope, or null.
  */
 export function checkCatches(state: PlanState): string | null {
-  const { steps, span, verdict } = state;
+  const { steps, verdict } = state;
   for (const step of steps.filter(isPublish))
     for (const { node, frame } of catchesOf(step, step.bus.isAsync).filter(({ node }) => doesMoreThanLog(node))) {
       const text = `The 'catch' around ${describe(step.call)} no longer runs when the send fails`;
@@ -42,12 +42,18 @@ export function checkCatches(state: PlanState): string | null {
         );
     }
   for (const step of steps.filter(isPublish)) askAboutResponse(state, step);
-  const writes = steps.filter(isWrite);
+  return checkCommitError(state);
+}
+
+/** Asks who gets an error of the commit, if a `catch` inside the span takes all others. Returns `next` if that can. */
+export function checkCommitError(state: PlanState): string | null {
+  const { steps, span, verdict, kind } = state;
+  const writes = steps.filter((step) => isWrite(step) && !(kind === 'subscriber' && isInFailurePath(step)));
   const isGuarded = (write: Step): boolean => catchesOf(write, true).some(({ frame }) => frame.parent === null);
   const [first] = span.statements;
   if (writes.length === 0 || !writes.every(isGuarded) || first === undefined || isInTry(first)) return null;
   const hasNext = span.fn.parameters.some(({ name }) => name.getText() === 'next');
-  if (hasNext && isTail(span.statements.at(-1) ?? first, span.fn)) return 'next';
+  if (hasNext && kind !== 'subscriber' && isTail(span.statements.at(-1) ?? first, span.fn)) return 'next';
   verdict.ask(
     handlerQuestionId(state, 'commit'),
     `Today a 'catch' takes every failed write of ${describe(first)}. The commit now follows that 'catch'. Is an error that this function throws handled?`,
@@ -71,7 +77,7 @@ export function checkAnnouncedFailure(state: PlanState, step: PublishStep): void
 }
 
 /** A `catch` that writes or publishes may be what takes a write back after a failed send, whether it throws on or not. */
-function askAboutResponse(state: PlanState, publish: PublishStep): void {
+export function askAboutResponse(state: PlanState, publish: PublishStep): void {
   const responses = state.steps.filter((step) => (isWrite(step) || isPublish(step)) && isInFailurePath(step));
   const isAround = (level: Level): boolean =>
     (level.frame.kind === 'catch' &&
@@ -90,7 +96,7 @@ function askAboutResponse(state: PlanState, publish: PublishStep): void {
     [
       {
         value: 'go-on',
-        text: 'The message waits in the outbox until the relay sends it. What the catch does today, such as undoing the write or recording a failure, no longer happens. If the catch throws the error on, the caller still gets it.',
+        text: `The message waits in the outbox until the relay sends it. What the catch does today, such as undoing the write or recording a failure, no longer happens. ${state.kind === 'subscriber' ? 'The error is logged, and the delivery counts as processed.' : 'If the catch throws the error on, the caller still gets it.'}`,
       },
     ],
   );

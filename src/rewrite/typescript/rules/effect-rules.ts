@@ -5,6 +5,7 @@ import { assignedNames, findVariable } from '../../../editing/scope.js';
 import { cannotFollow } from '../trace/branches.js';
 import { methodOf } from '../trace/external-calls.js';
 import { flowOf, type Flow } from '../trace/flow.js';
+import { canStopAt, COMMIT_BEFORE_IN_INBOX } from './inbox-commits.js';
 import { checkEvictions } from './evictions.js';
 import {
   callQuestionId,
@@ -117,13 +118,12 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
       !mustDefer &&
       step.role !== 'loader' &&
       mark === undefined &&
-      !(losesEvent && state.kind === 'subscriber') &&
       flow.detached.every(({ node }) => node === step.node);
     const boundary = mustDefer ? null : findBoundary(state, step);
     const [first, ...rest] = [
       ...(canDefer ? [AFTER] : []),
       ...(canStay ? [insideChoice(state, losesEvent)] : []),
-      ...(boundary === null ? [] : [COMMIT_BEFORE]),
+      ...(boundary === null ? [] : [state.kind === 'subscriber' ? COMMIT_BEFORE_IN_INBOX : COMMIT_BEFORE]),
     ];
     if (first === undefined) {
       verdict.refuse('external-await', mark === undefined ? misfitMessage(step) : markMessage(mark));
@@ -154,7 +154,10 @@ function findBoundary(state: PlanState, step: ExternalStep): ts.Node | null {
   const later = steps.slice(steps.indexOf(step)).filter((each) => !cannotFollow(step, each));
   const write = later.find(isWrite);
   const publish = later.find(isPublish);
-  if (write === undefined || publish === undefined || later.indexOf(publish) < later.indexOf(write)) return null;
+  if (write === undefined || (publish !== undefined && later.indexOf(publish) < later.indexOf(write))) return null;
+  // The event must not depend on a write whose failure it survives today.
+  if (flowOf(write, true).isUnawaited) return null;
+  if (state.kind === 'subscriber' ? !canStopAt(state, statement) : publish === undefined) return null;
   // A write that is still running, or is part of the code's own transaction, cannot be committed here.
   const isOpen = (each: Step): boolean =>
     isUnder(each, place) ||

@@ -14,6 +14,7 @@ import {
   isQuery,
   isWrite,
   levelsOf,
+  type PublishStep,
   type Step,
 } from '../trace/trace.js';
 import { isRejection } from '../trace/uses.js';
@@ -32,11 +33,32 @@ const KEEP: Choice = {
   text: 'After an error the scope commits what was written and published so far, and throws it on. As today, an error between a write and its publish leaves that write without its event. Only if the transaction itself has failed, as after a lost connection, a deadlock or an error of the MongoDB server, is everything rolled back.',
 };
 
+export function keepChoice({ kind }: PlanState): Choice {
+  const again =
+    'The delivery is not recorded then, so a redelivery or a copy of the message repeats those writes and messages.';
+  return kind === 'subscriber' ? { ...KEEP, text: `${KEEP.text} ${again}` } : KEEP;
+}
+
+/** Returns a write or publish that has to outlast an error, if the scope can keep it. */
+export function findFailureRecord(state: PlanState): Step | undefined {
+  const isKept = (step: Step): boolean => (isPublish(step) ? !isLeftAlone(state, step) : isWrite(step));
+  return canCommitSoFar(state) ? state.steps.find((step) => isKept(step) && precedesError(step)) : undefined;
+}
+
+/** A redelivery announces a failure again, so an inbox need not capture that publish, unless it keeps a write before it. */
+export function isLeftAlone(state: PlanState, step: PublishStep): boolean {
+  if (state.kind !== 'subscriber' || step.isCaptured || !isBeforeThrow(step)) return false;
+  const uses = state.steps.filter((other) => isPublish(other) && other.call === step.call);
+  if (!uses.every(isBeforeThrow) || flowOf(step, false).swallowers.length > 0) return false;
+  return !canCommitSoFar(state) || uses.every((each) => writesBefore(state, each).length === 0);
+}
+
 /** Returns whether the scope keeps its work after an error. Asks before a deliberate `throw` may undo a write that survives it today. */
 export function checkThrows(state: PlanState): boolean {
   const { steps, verdict } = state;
   const canKeep = canCommitSoFar(state);
-  const record = canKeep ? steps.find((step) => (isWrite(step) || isPublish(step)) && precedesError(step)) : undefined;
+  const record = findFailureRecord(state);
+  const keep = keepChoice(state);
   const throws = steps.filter((step) => undoesWrite(state, step));
   const isBeforePublish = (step: Step): boolean =>
     publishesAfter(state, step).some((publish) => !isInFailurePath(publish)) && !followsPublish(state, step);
@@ -44,11 +66,11 @@ export function checkThrows(state: PlanState): boolean {
   if (throwing === undefined) {
     if (record !== undefined)
       verdict.notes.add(
-        `${describe(record.node)} has to outlast an error, so the scope has 'keep: true'. ${KEEP.text}`,
+        `${describe(record.node)} has to outlast an error, so the scope has 'keep: true'. ${keep.text}`,
       );
     return record !== undefined;
   }
-  const [first = KEEP, ...rest] = [...(record === undefined ? [ROLL_BACK] : []), ...(canKeep ? [KEEP] : [])];
+  const [first = keep, ...rest] = [...(record === undefined ? [ROLL_BACK] : []), ...(canKeep ? [keep] : [])];
   const question =
     record === undefined
       ? 'May it roll that write back?'

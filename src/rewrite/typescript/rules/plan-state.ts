@@ -51,10 +51,16 @@ export function publishesAfter({ steps }: PlanState, step: Step): readonly Step[
 }
 
 /** Whether the scope can commit in the middle of its work, or after an error. */
-export function canCommitSoFar({ code, kind }: PlanState): boolean {
+export function canCommitSoFar({ code, kind }: Pick<PlanState, 'code' | 'kind'>): boolean {
   const { workspace, service } = code.context;
+  const has = (name: string, text: string): boolean | undefined =>
+    readCodeFile(workspace, service, name)?.includes(text);
+  if (kind === 'caller' || !code.isJoined || has('scope', 'commitSoFar') !== true) return false;
+  // Older code would commit the record of a delivery together with a part of its work.
   return (
-    kind === 'handler' && code.isJoined && readCodeFile(workspace, service, 'scope')?.includes('commitSoFar') === true
+    kind === 'handler' ||
+    (has('scope', 'isKept') === true &&
+      ['with-inbox', 'pool/joined-scope'].every((name) => has(name, 'hasFailed') ?? true))
   );
 }
 
@@ -69,13 +75,31 @@ export function handlerQuestionId({ subject: handler }: PlanState, kind: string,
  * The id of a question about a call, which is the same for every handler that reaches it. An answer for this handler alone comes
  * first, and that id is used, too, if the common answer is no choice here.
  */
-export function callQuestionId(state: PlanState, kind: string, call: ts.Node, choices: readonly Choice[]): string {
+function findCallId(state: PlanState, kind: string, call: ts.Node, choices: readonly Choice[]): string {
   const own = handlerQuestionId(state, kind, call);
-  if (isWithin(rangeOf(call), state.subject.span) || state.verdict.answerTo(own) !== undefined) return own;
   const holders = ancestorNames(call);
+  const isOwnCall = (node: ts.Node): boolean => isWithin(rangeOf(node), state.subject.span);
+  if (isOwnCall(call) || holders === '') return own;
   const common = questionId(kind, fileOf(call), holders, calleeOf(call));
-  const answer = state.verdict.answerTo(common);
-  return holders !== '' && (answer === undefined || choices.some(({ value }) => value === answer)) ? common : own;
+  const { verdict, steps } = state;
+  const fits = (id: string): boolean => choices.some(({ value }) => value === verdict.answerTo(id));
+  // Then that answer is about the handler's own call of the same function.
+  const isTaken = steps.some(
+    (step) => step.kind === 'external' && isOwnCall(step.node) && handlerQuestionId(state, kind, step.node) === own,
+  );
+  if (verdict.answerTo(own) !== undefined && (!isTaken || (fits(own) && !fits(common)))) return own;
+  return verdict.answerTo(common) === undefined || fits(common) || common in verdict.answered ? common : own;
+}
+
+/** Two calls of one function share their question. The one for which that answer is no choice gets a question of its own. */
+export function callQuestionId(state: PlanState, kind: string, call: ts.Node, choices: readonly Choice[]): string {
+  const id = findCallId(state, kind, call, choices);
+  const values = choices.map(({ value }) => value);
+  const answer = state.verdict.answered[id];
+  const isRepeat =
+    state.steps.filter(({ node }) => node === call).length > 1 && (answer === 'after' || values.includes('after'));
+  // One call cannot both stay and wait for the commit.
+  return answer === undefined || values.includes(answer) || isRepeat ? id : `${id}:${values.join('.')}`;
 }
 
 /** Returns the names of the class, function or variable that hold a node, as in `Mailer.send`. */

@@ -85,7 +85,7 @@ function keepsWrite(state: PlanState, [query]: readonly QueryStep[], hasSavepoin
   if (query === undefined) return false;
   const { verdict, kind, code } = state;
   const { database } = code.context.service;
-  const canKeep = kind === 'handler' && database !== 'mongodb' && query.orm.lacksSavepointsOn !== database;
+  const canKeep = kind !== 'caller' && database !== 'mongodb' && query.orm.lacksSavepointsOn !== database;
   const [first, ...rest] = [...(hasSavepoints ? [] : [FAIL]), ...(canKeep ? [KEEP] : [])];
   if (first === undefined) {
     verdict.refuse(

@@ -1,12 +1,18 @@
 import { ts } from '../../../core/typescript.js';
 import { findIn, isInside } from '../../../editing/ast.js';
 import { describe, isQuery, isWrite, sharesLoop, type Step } from '../trace/trace.js';
-import { handlerQuestionId, writesBefore, type PlanState } from './plan-state.js';
+import { findFailureRecord, keepChoice } from './failure-rules.js';
+import { canCommitSoFar, handlerQuestionId, writesBefore, type PlanState } from './plan-state.js';
 import { isUndoneWith } from './query-rules.js';
 
-/** A subscriber that catches an error and goes on is not given its message again, so nothing repeats what was rolled back. */
-export function checkSwallowedWork(state: PlanState): void {
+/**
+ * A subscriber that catches an error and goes on is not given its message again, so nothing repeats what was rolled back.
+ * Returns whether the owner wants that work kept.
+ */
+export function checkSwallowedWork(state: PlanState): boolean {
   const { span, steps, verdict } = state;
+  const canKeep = canCommitSoFar(state);
+  if (findFailureRecord(state) !== undefined) return false;
   const [first = span.fn] = span.statements;
   const swallows = (node: ts.Node): node is ts.TryStatement =>
     ts.isTryStatement(node) &&
@@ -14,13 +20,13 @@ export function checkSwallowedWork(state: PlanState): void {
     node.catchClause !== undefined &&
     findIn(node.catchClause, rejectsMessage) === undefined;
   const clause = ts.findAncestor(first, swallows)?.catchClause;
-  if (clause === undefined || !isInside(clause, span.fn)) return;
+  if (clause === undefined || !isInside(clause, span.fn)) return false;
   const later = steps.filter(mayFail).find((query) => {
     const earlier = [...writesBefore(state, query), ...(isWrite(query) && sharesLoop(query, query) ? [query] : [])];
     return earlier.some((each) => !isUndoneWith(state, each, query));
   });
-  if (later === undefined) return;
-  verdict.ask(
+  if (later === undefined) return false;
+  const answer = verdict.ask(
     handlerQuestionId(state, 'swallowed'),
     `If ${describe(later.node)} fails today, the writes before it stay, and ${describe(clause)} goes on as if the message were done. May that failure undo them?`,
     [
@@ -28,8 +34,10 @@ export function checkSwallowedWork(state: PlanState): void {
         value: 'roll-back',
         text: "All writes are rolled back, and the message does not come again. A 'catch' that throws, or rejects the message, would have it repeated.",
       },
+      ...(canKeep ? [keepChoice(state)] : []),
     ],
   );
+  return answer === 'keep';
 }
 
 /** Whether a step can fail while the database is well: a write, or a read that insists on a row. */

@@ -33,6 +33,7 @@ import { isRejection, useOf } from './uses.js';
 import { questionId, type Verdict } from '../../engine/verdict.js';
 import { isForOtherDatabase, writesToDynamoDb } from './other-databases.js';
 import { listenerKind } from './listeners.js';
+import { roleInSubscriber } from './subscriber-answers.js';
 import { isLoaderCall } from './loaders.js';
 
 /** More calls than this in one span are not followed. */
@@ -309,7 +310,7 @@ export class Tracer {
   }
 
   private visitForeign(node: ts.CallExpression, call: ResolvedCall | undefined, frame: Frame): void {
-    const role = externalRole(node, call);
+    const role = this.isSubscriber ? roleInSubscriber(externalRole(node, call), node, frame) : externalRole(node, call);
     const before = this.steps.length;
     for (const [index, given] of node.arguments.map(unwrap).entries()) {
       const [tracked] = this.code.generatedName(given) === 'waitFor' ? (given as ts.CallExpression).arguments : [];

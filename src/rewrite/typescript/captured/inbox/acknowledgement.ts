@@ -54,23 +54,6 @@ export function checkAcknowledgements(state: PlanState, subscriber: Subscriber):
     );
   const via = subscriber.via === undefined ? null : code.callAt(subscriber.via);
   const use = via === null ? null : useOf(via);
-  const isRead = use !== null && (use.isRead || (use.kind === 'awaited' ? useOf(use.node).kind : use.kind) === 'value');
-  const promised = span.fn.type?.getText().replace(/^Promise<([^]*)>$/, '$1') ?? 'void';
-  const givesValue = span.statements.some(
-    (each) =>
-      !ts.isStatement(each) || findIn(each, (node) => ts.isReturnStatement(node) && node.expression !== undefined),
-  );
-  if (
-    span.isReturned &&
-    givesValue &&
-    (isRead ||
-      (subscriber.bus === 'aws-sqs' && /return message/.test(span.fn.getText())) ||
-      !/\b(?:void|any|unknown|undefined)\b/.test(promised))
-  )
-    verdict.refuse(
-      'subscriber-result-used',
-      `The result of '${subscriber.name}' comes from its work, and a duplicate has none. Return it after the work, or declare the result as 'Promise<void>'.`,
-    );
   if (via !== null && use?.kind === 'discarded')
     verdict.notes.add(
       `${describe(via)} does not await the subscriber, so it cannot acknowledge after the commit, and a crash still loses the message. Await it.`,

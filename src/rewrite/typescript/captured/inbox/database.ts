@@ -14,6 +14,7 @@ import { isLoaded, sourcesOf } from '../../trace/sources.js';
 import { identifiersIn } from '../../trace/span.js';
 import { fileOf, isQuery, isWrite, type QueryStep } from '../../trace/trace.js';
 import type { ScopeState } from '../scope-edits.js';
+import { toPoolSteps } from './pool-roots.js';
 
 export interface DatabaseSource extends ClientSource {
   /** A constant that its file has to export first. */
@@ -25,9 +26,22 @@ export interface DatabaseSource extends ClientSource {
  * inbox has to be asked before any of the work runs.
  */
 export function findDatabase(state: ScopeState): DatabaseSource | null {
-  const { code, steps } = state;
+  const queries = state.steps.filter(isQuery);
+  const direct = queries.filter(({ enlistment }) => enlistment === 'needed' || enlistment === 'present');
+  return (
+    findBehind(state, direct) ??
+    (state.code.isJoined
+      ? findBehind(
+          state,
+          queries.flatMap((step) => toPoolSteps(state.code, step)),
+        )
+      : null)
+  );
+}
+
+function findBehind(state: ScopeState, queries: readonly QueryStep[]): DatabaseSource | null {
+  const { code } = state;
   const orm = ormRewriters.find(({ id }) => id === code.context.service.orm);
-  const queries = steps.filter(isQuery).filter(({ enlistment }) => enlistment === 'needed' || enlistment === 'present');
   const roots = [...queries.filter(isWrite), ...queries].map((step) => rootOf(state, step));
   const inPlace = roots.find((root) => isVisible(state, root));
   if (inPlace !== undefined) return { text: inPlace.getText(), imports: [] };

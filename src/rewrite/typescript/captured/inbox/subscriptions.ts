@@ -72,3 +72,11 @@ function isRepeated(node: ts.Node): boolean {
 function isIterationCallback({ parent }: FunctionNode): boolean {
   return ts.isCallExpression(parent) && /^(?:forEach|each|map|flatMap)$/.test(methodOf(parent));
 }
+
+/** Returns how the source names what a callback is subscribed to: the first argument of that call, or else its receiver. */
+export function subscriptionLabel(fn: FunctionNode | null): string | null {
+  const call = ts.findAncestor(fn?.parent, (node) => (ts.isStatement(node) ? 'quit' : ts.isCallOrNewExpression(node)));
+  if (call === undefined || !ts.isCallOrNewExpression(call)) return null;
+  const texts = [call.arguments?.[0], call.expression].map((node) => node?.getText().replace(/^this\./, '') ?? '');
+  return texts.find((text) => /^[a-z_][\w.]*$/i.test(text)) ?? null;
+}

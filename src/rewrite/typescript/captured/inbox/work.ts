@@ -1,9 +1,11 @@
+import { isWithin, type Span } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, isInside, type FunctionNode } from '../../../../editing/ast.js';
 import { assignedNames, declaredNames } from '../../../../editing/scope.js';
+import { canCommitSoFar } from '../../rules/plan-state.js';
 import type { Code } from '../../trace/code.js';
 import { findClosedSpan, identifiersIn, type StatementSpan } from '../../trace/span.js';
-import { isInFailurePath, isPublish, isQuery, isWrite, levelsOf, type Step } from '../../trace/trace.js';
+import { isInFailurePath, isPublish, isQuery, isWrite, levelsOf, rangeOf, type Step } from '../../trace/trace.js';
 
 /** Whether a duplicate has to skip a step. A read counts, as it may throw or branch on what the first delivery wrote. */
 export function isWork(step: Step): boolean {
@@ -13,9 +15,24 @@ export function isWork(step: Step): boolean {
   );
 }
 
+/** Whether a step publishes in a `catch` about a write of the work, and the scope could keep the two together. */
+function announcesKeptWrite(code: Code, steps: readonly Step[], step: Step): boolean {
+  if (!isPublish(step) || !isInFailurePath(step) || !steps.slice(0, steps.indexOf(step)).some(isWrite)) return false;
+  const ranges = levelsOf(step).map(({ node }) => rangeOf(node));
+  const isOnPath = ({ span }: { readonly span: Span }): boolean => ranges.some((range) => isWithin(span, range));
+  return (
+    canCommitSoFar({ code, kind: 'subscriber' }) &&
+    code.context.analysis.result.findings.some(({ publish }) => [publish, ...publish.path].every(isOnPath))
+  );
+}
+
 /** Returns the statements that a duplicate skips: the work, and all that uses what the work has computed. */
 export function findWork(code: Code, fn: FunctionNode, body: ts.Block, steps: readonly Step[]): StatementSpan | null {
-  const anchors = new Set(steps.filter(isWork).flatMap((step) => outermostNode(step, fn)));
+  const anchors = new Set(
+    steps
+      .filter((step) => isWork(step) || announcesKeptWrite(code, steps, step))
+      .flatMap((step) => outermostNode(step, fn)),
+  );
   for (;;) {
     const span = findClosedSpan(code, fn, [...anchors]);
     if (span === null) return null;

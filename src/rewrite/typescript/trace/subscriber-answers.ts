@@ -1,0 +1,21 @@
+import { ts } from '../../../core/typescript.js';
+import { findVariable } from '../../../editing/scope.js';
+import { methodOf } from './external-calls.js';
+import { levelsOf, type ExternalStep, type Frame } from './trace.js';
+
+type Role = ExternalStep['role'] | null;
+
+/** Below a subscriber, `response.buffer()` or a helper's own `done()` is no answer to the broker, whatever its name suggests. */
+export function roleInSubscriber(role: Role, node: ts.CallExpression, frame: Frame): Role {
+  if (role !== 'answer') return role;
+  const { expression } = node;
+  const owner = ts.isIdentifier(expression) ? findVariable(expression, expression.text)?.parent.parent : undefined;
+  if (owner !== undefined && ts.isNewExpression(owner) && owner.expression.getText() === 'Promise') return null;
+  const { parameters } = (levelsOf({ node, frame }).at(-1) ?? { frame }).frame.fn;
+  const takesOnlyMessage = parameters.length <= 1 && parameters.every(({ name }) => ts.isIdentifier(name));
+  const isResponse = /^(?:res|response)\.(?!n?ac?k|reject|term)/.test(expression.getText());
+  const isCallback = ts.isIdentifier(expression)
+    ? /^(?:done|next|callback|cb)$/.test(expression.text)
+    : methodOf(node) === 'next';
+  return frame.parent !== null && (isResponse || (isCallback && takesOnlyMessage)) ? 'other' : role;
+}
