@@ -8,6 +8,8 @@ import { createHost } from './host.js';
 import { orms, type OrmName, type OrmSyntax } from './orms.js';
 import { baseFiles, byHand, byTool, filesOf, type Rewrite } from './project.js';
 import { folderOf, type Files } from './render.js';
+import { shapesOf } from './shapes.js';
+import { toTold } from './told.js';
 
 export { generate, orms };
 
@@ -45,6 +47,9 @@ export interface Report {
   readonly codemods: string[];
   /** The reason for each other program. */
   readonly refusals: string[];
+  /** The shapes and answers of the rewritten programs, and the shapes of the others. */
+  readonly covered: string[];
+  readonly uncovered: string[];
   readonly failures: Failure[];
 }
 
@@ -78,6 +83,7 @@ export async function runBatch(batch: Batch): Promise<Report> {
 
   const check = async (program: Program, rewrite: Rewrite): Promise<Failure | null> => {
     if ('refusal' in rewrite) return null;
+    const told = batch.ignoresAnswers === true ? toTold({}) : toTold(rewrite.answers, rewrite.notes);
     const before = filesOf(program, setting);
     const changes = Object.entries(rewrite.changes).map(([file, text]) => [file, sabotage(text)] as const);
     const after = Object.fromEntries(changes.filter(([file]) => file.startsWith(`${folderOf(program)}/`)));
@@ -87,7 +93,9 @@ export async function runBatch(batch: Batch): Promise<Report> {
       const rewritten = await host.listen(files, program).catch(String);
       const isAtMostOnce = Object.values(after).some((text) => text.includes("record: 'before'"));
       const difference =
-        typeof rewritten === 'string' ? rewritten : await compareSubscribers({ old, rewritten }, isAtMostOnce);
+        typeof rewritten === 'string'
+          ? rewritten
+          : await compareSubscribers(program, { old, rewritten }, isAtMostOnce, told);
       return difference === null ? null : { program, difference, before, after };
     }
     if (program.contentions !== undefined) {
@@ -95,11 +103,7 @@ export async function runBatch(batch: Batch): Promise<Report> {
         old: await host.loadForMany({ ...base, ...before }, program, 1),
         rewritten: await host.loadForMany(files, program, 2),
       };
-      const difference = await compareContended(
-        database,
-        handlers,
-        batch.ignoresAnswers === true ? {} : rewrite.answers,
-      );
+      const difference = await compareContended(database, handlers, told, program.subscription === undefined ? 1 : 2);
       return difference === null ? null : { program, difference, before, after };
     }
     const old = host.load({ ...base, ...before }, program);
@@ -110,12 +114,12 @@ export async function runBatch(batch: Batch): Promise<Report> {
       return { program, difference: String(error), before, after };
     }
     // This answer says that a caught failure may fail the handler, as it does without savepoints.
-    const mayFail = Object.keys(rewrite.answers).some((id) => id.startsWith('failure:'));
+    const mayFail = told.answered('failure', 'roll-back');
     const hasSavepoints = allowances.hasSavepoints && !mayFail;
     // This note says that a send follows the commit of a caller, who cannot get its error any more.
     const logsSendErrors = rewrite.notes?.some((note) => note.includes('A send that fails is then logged')) === true;
     const keepsSendErrors = allowances.keepsSendErrors && !logsSendErrors;
-    const difference = await compare(program, { old, rewritten }, { hasSavepoints, keepsSendErrors });
+    const difference = await compare(program, { old, rewritten }, { hasSavepoints, keepsSendErrors, told });
     return difference === null ? null : { program, difference, before, after };
   };
   const shrunk = async (failure: Failure): Promise<Failure> => {
@@ -128,13 +132,20 @@ export async function runBatch(batch: Batch): Promise<Report> {
     return failure;
   };
 
-  const report: Report = { codemods: [], refusals: [], failures: [] };
+  const report: Report = { codemods: [], refusals: [], covered: [], uncovered: [], failures: [] };
   try {
     const rewriteOf = rewriter(setting, intact, programs);
     for (const program of programs) {
       const rewrite = rewriteOf(program);
       if ('refusal' in rewrite) report.refusals.push(rewrite.refusal);
       else report.codemods.push(rewrite.codemod);
+      if ('refusal' in rewrite)
+        report.uncovered.push(...shapesOf(program, setting.syntax).map((shape) => `${shape}/${rewrite.refusal}`));
+      else
+        report.covered.push(
+          ...shapesOf(program, setting.syntax),
+          ...new Set(Object.entries(rewrite.answers).map(([id, value]) => `${id.split(':')[0]}=${value}`)),
+        );
       const failure = await check(program, rewrite);
       if (failure === null) continue;
       const smallest = report.failures.length < shrink ? await shrunk(failure) : failure;

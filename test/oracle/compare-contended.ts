@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { TestDatabase } from '../drivers/server.js';
 import { schema } from './contention.js';
 import type { Ending } from './host.js';
+import type { Told } from './told.js';
 
 /** More than any ORM's pool has connections, so a request that needs a second one stalls the others. */
 const requests = Array.from({ length: 16 }, (_, request) => ({
@@ -14,6 +15,8 @@ const requests = Array.from({ length: 16 }, (_, request) => ({
 /** What holds after all requests, in whatever order they ran. */
 export interface Totals {
   readonly errors: readonly string[];
+  /** How many requests the handler itself has turned down. They are not among the errors. */
+  readonly refused: number;
   readonly results: readonly string[];
   readonly counts: Readonly<Record<string, number>>;
   /** How many rows of one request share their time. */
@@ -34,21 +37,47 @@ interface Runs {
   readonly rewritten: Totals;
   /** Whether the owner has answered a question of this kind. It allows only the difference that it names. */
   wasAsked(kind: string): boolean;
+  readonly told: Told;
+  /** How often the rewritten code gets each request. */
+  readonly copies: number;
 }
+
+const refusal = 'Error: refused';
+
+function summarize(endings: readonly Ending[]): Pick<Totals, 'errors' | 'results' | 'refused'> {
+  const errors = endings.flatMap(({ error }) => error ?? []);
+  return {
+    errors: errors.filter((error) => error !== refusal),
+    refused: errors.filter((error) => error === refusal).length,
+    results: endings.flatMap(({ result }) => result ?? []),
+  };
+}
+
+const isInParts = ({ told }: Runs): boolean => told.answered('external', 'commit-before');
+/** A copy repeats what has committed without the record, and so inserts the request's own row again. */
+const mayRepeat = (runs: Runs): boolean =>
+  runs.copies > 1 && (isInParts(runs) || (runs.told.keeps && runs.old.refused > 0));
 
 /** Each rule returns true if it is broken. */
 const rules = {
   stalled: ({ rewritten }: Runs) => rewritten.errors.includes('Error: stalled'),
-  'new-error': ({ rewritten, wasAsked }: Runs) =>
-    rewritten.errors.some(
+  'new-error': (runs: Runs) =>
+    runs.rewritten.errors.some(
       (error) =>
-        !(wasAsked('deadlock') && /deadlock/i.test(error)) && !(wasAsked('conflict') && /write ?conflict/i.test(error)),
+        !(mayRepeat(runs) && /duplicate|unique/i.test(error)) &&
+        !(runs.wasAsked('deadlock') && /deadlock/i.test(error)) &&
+        !(runs.wasAsked('conflict') && /write ?conflict/i.test(error)),
     ),
-  'write-without-row': ({ rewritten: { counts, stored, results } }: Runs) =>
-    counts['items'] !== stored || stored !== results.length,
+  'write-without-row': (runs: Runs) => {
+    const { counts, stored, results, refused, errors } = runs.rewritten;
+    const mayLack = isInParts(runs) ? refused + errors.length : runs.told.keeps ? refused : 0;
+    return counts['items'] < stored || counts['items'] > stored + mayLack || stored !== results.length;
+  },
   'other-result': ({ old, rewritten }: Runs) => rewritten.results.some((result) => !old.results.includes(result)),
-  'other-rows': ({ old, rewritten }: Runs) =>
-    rewritten.errors.length === 0 && !isDeepStrictEqual(old.counts, rewritten.counts),
+  'other-rows': ({ old, rewritten, told }: Runs) =>
+    !(old.refused > 0 && told.answered('throw', 'roll-back')) &&
+    rewritten.errors.every((error) => /duplicate|unique/i.test(error)) &&
+    !isDeepStrictEqual(old.counts, rewritten.counts),
   'tied-times': ({ old, rewritten, wasAsked }: Runs) => rewritten.ties > old.ties && !wasAsked('time'),
 };
 
@@ -56,14 +85,16 @@ const rules = {
 export async function compareContended(
   database: TestDatabase,
   handlers: { readonly old: RunAtOnce; readonly rewritten: RunAtOnce },
-  answers: Readonly<Record<string, string>>,
+  told: Told,
+  copies: number,
 ): Promise<ContendedDifference | null> {
   const totalsOf = database.engine === 'mongodb' ? totalsOfDocuments : totalsOfRows;
   const old = await totalsOf(database, handlers.old);
   if (old.errors.length > 0) throw new Error(`The program fails before any rewrite: ${old.errors[0]}`);
   const rewritten = await totalsOf(database, handlers.rewritten);
-  const wasAsked = (kind: string): boolean => Object.keys(answers).some((id) => id.startsWith(`${kind}:`));
-  const rule = Object.keys(rules).find((name) => rules[name]({ old, rewritten, wasAsked }));
+  const rule = Object.keys(rules).find((name) =>
+    rules[name]({ old, rewritten, told, copies, wasAsked: told.answered }),
+  );
   return rule === undefined ? null : { rule, old, rewritten };
 }
 
@@ -74,8 +105,7 @@ async function totalsOfDocuments({ collection, reset, rows }: TestDatabase, run:
   const endings = await run(requests);
   const accounts = await collection('accounts').find().toArray();
   return {
-    errors: endings.flatMap(({ error }) => error ?? []),
-    results: endings.flatMap(({ result }) => result ?? []),
+    ...summarize(endings),
     counts: {
       items: (await rows('items')).length - 1,
       parts: (await rows('parts')).length,
@@ -101,8 +131,7 @@ async function totalsOfRows({ query, reset }: TestDatabase, run: RunAtOnce): Pro
   };
   for (const table of [...tables, 'parts']) counts[table] = await numberOf(`SELECT count(*) AS n FROM ${table}`);
   return {
-    errors: endings.flatMap(({ error }) => error ?? []),
-    results: endings.flatMap(({ result }) => result ?? []),
+    ...summarize(endings),
     counts,
     ties: counts['states'] - (await query('SELECT DISTINCT request, made_at FROM states')).length,
     stored: await numberOf('SELECT count(*) AS n FROM outbox'),

@@ -1,5 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
+import { all, type Program } from './grammar.js';
 import type { Answer, Attempt, Consume, Consumption } from './queue.js';
+import type { Told } from './told.js';
 
 export interface SubscriberDifference {
   readonly rule: keyof typeof rules;
@@ -18,18 +20,41 @@ interface Runs {
   readonly rewritten: Consumption;
   /** The user has chosen to lose the work of a failed delivery. */
   readonly isAtMostOnce: boolean;
+  readonly told: Told;
+  /** Whether two deliveries run at once, and whether the work always throws, even if a `catch` takes that. */
+  readonly isAtOnce: boolean;
+  readonly throws: boolean;
 }
 
 const isAcknowledged = (answer: Answer | undefined): boolean => isDeepStrictEqual(answer?.calls, ['ack']);
 const succeeds = ({ answers }: Consumption): boolean => isAcknowledged(answers[0]);
-const hasRepeats = (steps: readonly string[]): boolean => new Set(steps).size < steps.length;
 const isCalm = ({ fault, undisturbed }: Runs): boolean => fault === null && succeeds(undisturbed);
+const countOf = (steps: readonly string[], step: string): number => steps.filter((each) => each === step).length;
+const mayOverlap = ({ told, isAtOnce }: Runs): boolean => isAtOnce && told.answered('external', 'commit-before');
+
+/** Returns how many deliveries may have committed a step without their record, as the owner was told. */
+function partsOf(runs: Runs, step?: string): number {
+  const { told, fault, rewritten, undisturbed } = runs;
+  const isInParts = told.answered('external', 'commit-before');
+  const isLast = step !== undefined && [undisturbed.tried.at(-1), undisturbed.lastSent].includes(step);
+  if ((told.keeps || isInParts) && (!succeeds(undisturbed) || runs.throws)) return rewritten.answers.length - 1;
+  if (mayOverlap(runs) && !isLast) return rewritten.answers.length - 1;
+  return told.keeps && fault !== null && fault.kind !== 'ack' ? 1 : 0;
+}
+
+function differ(runs: Runs, kind: 'sent' | 'external'): boolean {
+  const steps = runs.rewritten[kind];
+  return !isDeepStrictEqual(runs.undisturbed[kind], partsOf(runs) > 0 ? [...new Set(steps)] : steps);
+}
 
 /** Each rule returns true if it is broken. */
 const rules = {
   stalled: ({ rewritten }: Runs) => rewritten.answers.some(({ error }) => error === 'Error: stalled'),
   'leaked-transaction': ({ rewritten }: Runs) => rewritten.openTransactions > 0,
-  'effect-twice': ({ rewritten }: Runs) => hasRepeats(rewritten.items) || hasRepeats(rewritten.stored),
+  'effect-twice': (runs: Runs) =>
+    [runs.rewritten.items, runs.rewritten.stored].some((steps) =>
+      steps.some((step) => countOf(steps, step) > 1 + partsOf(runs, step)),
+    ),
   'ack-before-commit': ({ rewritten }: Runs) => rewritten.answers.some(({ isEarly }) => isEarly),
   'answered-twice': ({ rewritten }: Runs) => rewritten.answers.some(({ calls }) => calls.length > 1),
   /** Only the delivery with the fault may fail, unless the old subscriber fails on this message anyway. */
@@ -44,11 +69,22 @@ const rules = {
     if (isAtMostOnce && !isCalm(runs)) return false;
     const isOvercome = succeeds(old) && succeeds(rewritten);
     const allowed = [undisturbed.items, ...(succeeds(undisturbed) ? [] : [[]]), ...(isOvercome ? [old.items] : [])];
+    if (partsOf(runs) > 0 || (runs.told.keeps && runs.fault !== null))
+      return !allowed.some((items) => items.every((step) => rewritten.items.includes(step)));
     return !allowed.some((items) => isDeepStrictEqual(items, rewritten.items));
   },
-  'other-messages': (runs: Runs) => isCalm(runs) && !isDeepStrictEqual(runs.undisturbed.sent, runs.rewritten.sent),
-  'other-external-calls': (runs: Runs) =>
-    isCalm(runs) && !isDeepStrictEqual(runs.undisturbed.external, runs.rewritten.external),
+  /** With `keep`, a failed delivery and its redelivery leave what they left before. */
+  'work-not-kept': ({ told, fault, old, undisturbed, rewritten }: Runs) => {
+    const due = [...old.items, ...undisturbed.items];
+    return (
+      told.keeps &&
+      fault?.kind === 'step' &&
+      !succeeds(old) &&
+      due.some((step) => countOf(rewritten.items, step) < countOf(due, step))
+    );
+  },
+  'other-messages': (runs: Runs) => isCalm(runs) && differ(runs, 'sent'),
+  'other-external-calls': (runs: Runs) => isCalm(runs) && differ(runs, 'external'),
   /** A redelivery does not send again, so a message that the old subscriber sent has to be sent or stored. */
   'lost-message': ({ fault, undisturbed, old, rewritten, isAtMostOnce }: Runs) => {
     if (isAtMostOnce || succeeds(old) || !succeeds(undisturbed)) return false;
@@ -60,10 +96,13 @@ const rules = {
 
 /** Delivers a message twice, twice at once, and with a failure at each step and then twice again. Returns the first difference. */
 export async function compareSubscribers(
+  program: Program,
   subscribers: { readonly old: Consume; readonly rewritten: Consume },
   isAtMostOnce: boolean,
+  told: Told,
 ): Promise<SubscriberDifference | null> {
   const undisturbed = await subscribers.old([[null]]);
+  const throws = all(program.body).some((each) => each.kind === 'throw' && each.isTaken);
   const faults: Attempt[] = [
     ...undisturbed.tried.flatMap((id) => [{ kind: 'write', id } as const, { kind: 'step', id } as const]),
     ...undisturbed.sent.map((id) => ({ kind: 'publish', id }) as const),
@@ -80,7 +119,16 @@ export async function compareSubscribers(
     const fault = rounds[0]?.[0] ?? null;
     const old = fault === null ? undisturbed : await subscribers.old([[fault]]);
     const rewritten = await subscribers.rewritten(rounds);
-    const runs = { fault, undisturbed, old, rewritten, isAtMostOnce };
+    const runs = {
+      fault,
+      undisturbed,
+      old,
+      rewritten,
+      isAtMostOnce,
+      told,
+      throws,
+      isAtOnce: rounds.some(({ length }) => length > 1),
+    };
     const rule = (Object.keys(rules) as (keyof typeof rules)[]).find((name) => rules[name](runs));
     if (rule !== undefined) return { rule, rounds, old, rewritten };
   }

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { all, type Program } from './grammar.js';
 import type { Outcome } from './host.js';
 import type { Fault, Message } from './recorder.js';
+import type { Told } from './told.js';
 
 export interface Difference {
   readonly rule: keyof typeof rules;
@@ -17,6 +18,7 @@ export interface Allowances {
   readonly hasSavepoints: boolean;
   /** Whether a failed send has to reach the caller exactly if it did before. */
   readonly keepsSendErrors: boolean;
+  readonly told: Told;
 }
 
 interface Runs extends Allowances {
@@ -28,6 +30,8 @@ interface Runs extends Allowances {
   /** Work that is not awaited makes the order, and what a read sees, a matter of timing. */
   readonly hasRace: boolean;
   readonly hasUnawaitedWrite: boolean;
+  /** The steps in a `catch` or `finally`. */
+  readonly responses: readonly string[];
 }
 
 const isSame = (one: Message, other: Message): boolean =>
@@ -35,6 +39,10 @@ const isSame = (one: Message, other: Message): boolean =>
 const isAmong = (message: Message, others: readonly Message[]): boolean => others.some((each) => isSame(message, each));
 const isCalm = ({ fault, old }: Runs): boolean => fault === null && old.error === null;
 const isCommitted = ({ body }: Message, { items }: Outcome): boolean => items.includes(String(body['about']));
+/** The call that fails now follows the commit, where no `catch` of the span sees it. */
+const isMoved = ({ fault, told }: Runs): boolean =>
+  (fault?.kind === 'publish' && told.answered('send')) ||
+  (fault?.kind === 'external' && told.answered('external', 'after'));
 
 /** Each rule returns true if it is broken. */
 const rules = {
@@ -62,9 +70,20 @@ const rules = {
     [...rewritten.sent, ...rewritten.stored].some(
       (each) => each.body['about'] !== null && !isCommitted(each, rewritten),
     ),
-  'write-without-row': ({ old, rewritten, undisturbed }: Runs) => {
-    const due = [...old.sent, ...rewritten.sent, ...(rewritten.error === null ? [] : undisturbed.sent)];
+  'write-without-row': (runs: Runs) => {
+    const { old, rewritten, undisturbed, told, fault } = runs;
+    const isKept = told.keeps && (fault?.kind === 'write' || fault?.kind === 'external');
+    const reached = isMoved(runs) ? old.sent.filter((each) => isAmong(each, undisturbed.sent)) : old.sent;
+    const due = [...reached, ...rewritten.sent, ...(rewritten.error === null || isKept ? [] : undisturbed.sent)];
     return due.some((each) => isCommitted(each, rewritten) && !isAmong(each, rewritten.stored));
+  },
+  'work-not-kept': (runs: Runs) => {
+    const { fault, old, rewritten, told, hasSavepoints, hasUnawaitedWrite, responses } = runs;
+    const hasFailedTransaction =
+      fault?.kind === 'outbox' || (fault?.kind === 'write' && (!hasSavepoints || hasUnawaitedWrite));
+    if (hasFailedTransaction || isMoved(runs) || fault?.kind === 'publish') return false;
+    const due = old.items.filter((id) => told.keeps || responses.includes(id.replace(/-.*/, '')));
+    return due.some((id) => !rewritten.items.includes(id));
   },
   'sent-with-another-id': ({ rewritten: { sent, stored } }: Runs) =>
     sent.some((each) => stored.some((row) => isSame(each, row) && each.id !== row.id)),
@@ -102,7 +121,12 @@ export async function compare(
     { kind: 'outbox' },
   ];
   const statements = all(program.body);
-  const hasUnawaitedWrite = statements.some(({ kind }) => kind === 'unawaited-write' || kind === 'for-each-write');
+  const hasUnawaitedWrite = statements.some(({ kind }) =>
+    ['unawaited-write', 'for-each-write', 'background-write'].includes(kind),
+  );
+  const responses = statements
+    .flatMap((each) => (each.kind === 'try' && each.response) || [])
+    .flatMap((each) => ('id' in each ? each.id : []));
   const hasRace = statements.some((each) => each.kind === 'publish' && !each.isAwaited);
   // PostgreSQL rolled such a transaction back without an error. A rewrite may report it.
   const swallowsInTransaction = statements.some(
@@ -113,7 +137,17 @@ export async function compare(
   for (const fault of faults) {
     const old = fault === null || fault.kind === 'outbox' ? undisturbed : await handlers.old(fault);
     const rewritten = await handlers.rewritten(fault);
-    const runs = { ...allowances, hasSavepoints, fault, undisturbed, old, rewritten, hasRace, hasUnawaitedWrite };
+    const runs = {
+      ...allowances,
+      hasSavepoints,
+      fault,
+      undisturbed,
+      old,
+      rewritten,
+      hasRace,
+      hasUnawaitedWrite,
+      responses,
+    };
     const rule = (Object.keys(rules) as (keyof typeof rules)[]).find((name) => rules[name](runs));
     if (rule !== undefined) return { rule, fault, old, rewritten };
   }

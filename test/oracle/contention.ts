@@ -135,6 +135,21 @@ const Part = db.define('part', { id: { type: 'varchar(64)', primaryKey: true, va
   },
 };
 
+const touch = (context: Context): string =>
+  pieces[MONGODB.includes(context.syntax.orm) ? 'document-counter' : 'counter'].body(context);
+
+/** What gives the owner a choice. Each comes last, so that the rows before it are taken by then. See shapes.ts. */
+const endings: Record<Contention, Piece> = {
+  payment: {
+    body: (context) =>
+      `const paid = await fetch('https://partner.invalid/' + input.id);\nseen.push(paid.ok);\n${touch(context)}`,
+  },
+  check: { body: () => "if (input.request % 4 === 3) throw new Error('refused');" },
+  'failure-record': {
+    body: (context) => `try {\n${endings.check.body(context)}\n} catch (error) {\n${touch(context)}\nthrow error;\n}`,
+  },
+};
+
 export const contendedOrms = ['pg', 'mysql2', 'knex', 'sequelize', 'typeorm', 'prisma', ...MONGODB] as const;
 
 export function contentionsOf(orm: OrmId, isJoined = false): Contention[] {
@@ -178,7 +193,7 @@ export function renderContended(program: Program, { syntax, isJavaScript }: Styl
     return await place${program.seed}(job.data);
   });
 }`;
-  const own = (program.contentions ?? []).map((name) => pieces[name]);
+  const own = (program.contentions ?? []).map((name) => pieces[name] ?? endings[name]);
   const loader = isJavaScript ? "const DataLoader = require('dataloader');" : "import DataLoader from 'dataloader';";
   const text = `${program.contentions?.some((name) => name.endsWith('loader')) ? loader : ''}
 ${program.subscription === undefined ? '' : "import { Worker } from 'bullmq';"}

@@ -2,16 +2,25 @@ import { createHash } from 'node:crypto';
 
 export type WritePath = 'direct' | 'helper' | 'port' | 'base-class';
 export type PublishPath = 'direct' | 'forwarding' | 'enriching' | 'connecting' | 'swallowing';
+/** See shapes.ts. */
+export type WriteShape =
+  'builder' | 'generator' | 'registry' | 'hook' | 'wrapper' | 'context' | 'query-callback' | 'promise-list';
+export type PublishShape = 'named' | 'job' | 'logged' | 'buffering' | 'registry' | 'hook';
 export type Block = readonly Statement[];
 
 /** One statement of a handler. A condition is data of the request, so the tool cannot know it. */
 export type Statement =
-  | { readonly kind: 'write'; readonly id: string; readonly path: WritePath }
-  | { readonly kind: 'unawaited-write' | 'for-each-write' | 'parallel-writes' | 'external'; readonly id: string }
+  | { readonly kind: 'write'; readonly id: string; readonly path: WritePath; readonly shape?: WriteShape }
+  | {
+      readonly kind:
+        'unawaited-write' | 'for-each-write' | 'parallel-writes' | 'background-write' | 'external' | 'payment';
+      readonly id: string;
+    }
   | {
       readonly kind: 'publish';
       readonly id: string;
       readonly path: PublishPath;
+      readonly shape?: PublishShape;
       readonly isAwaited: boolean;
       readonly isMutated: boolean;
     }
@@ -25,7 +34,13 @@ export type Statement =
   | { readonly kind: 'loop'; readonly body: Block }
   /** A function that gets the transaction around it as a parameter. */
   | { readonly kind: 'call'; readonly body: Block }
-  | { readonly kind: 'try'; readonly ending: 'swallow' | 'rethrow' | 'finally'; readonly body: Block }
+  /** `response` is what the `catch` or `finally` does besides logging. */
+  | {
+      readonly kind: 'try';
+      readonly ending: 'swallow' | 'rethrow' | 'finally';
+      readonly body: Block;
+      readonly response?: Block;
+    }
   | { readonly kind: 'transaction'; readonly isManaged: boolean; readonly body: Block };
 
 export interface Program {
@@ -34,6 +49,10 @@ export interface Program {
   /** A method of a class, or a function of a module. */
   readonly isMethod: boolean;
   readonly body: Block;
+  /** For a handler that is not async. Its body has no nested blocks. */
+  readonly style?: 'returned-chain' | 'caught-chain' | 'callback';
+  /** Seeds the answers to the tool's questions. Without it, each gets its first choice. */
+  readonly answerSeed?: number;
   /** Makes the program a subscriber. */
   readonly subscription?: Subscription;
   /** Makes it a handler for many requests at once. See contention.ts. */
@@ -47,6 +66,8 @@ export interface Subscription {
   /** For amqplib: whether a last write follows the acknowledgement, and whether an error is answered by `nack`. */
   readonly acksEarly: boolean;
   readonly nacks: boolean;
+  /** Whether a write precedes the `nack`. */
+  readonly recordsFailure?: boolean;
 }
 
 /** Like `generate`. Half of the subscribers only write. */
@@ -154,7 +175,11 @@ export function generate(seed: number): Program {
 
 /** Returns the statements of a block at every depth. */
 export function all(block: Block): Statement[] {
-  return block.flatMap((each) => [each, ...('body' in each ? all(each.body) : [])]);
+  return block.flatMap((each) => [
+    each,
+    ...('body' in each ? all(each.body) : []),
+    ...all((each.kind === 'try' && each.response) || []),
+  ]);
 }
 
 /** Returns the blocks that are one step simpler: a statement is removed, unwrapped or made direct. */
@@ -162,6 +187,9 @@ export function simplifications(block: Block): Block[] {
   return block.flatMap((each, at) => {
     const replacements: Block[] = [[]];
     if ('body' in each) replacements.push(each.body, ...simplifications(each.body).map((body) => [{ ...each, body }]));
+    if (each.kind === 'try')
+      replacements.push(...simplifications(each.response ?? []).map((response) => [{ ...each, response }]));
+    if ('shape' in each && each.shape !== undefined) replacements.push([{ ...each, shape: undefined }]);
     if ('path' in each && each.path !== 'direct') replacements.push([{ ...each, path: 'direct' }]);
     return replacements.map((middle) => [...block.slice(0, at), ...middle, ...block.slice(at + 1)]);
   });

@@ -3,6 +3,7 @@ import { rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { compileFunction } from 'node:vm';
 import { generateClient } from '../drivers/prisma-client.js';
 import { createFolder, toCommonJs } from '../drivers/runtime.js';
@@ -83,7 +84,7 @@ export async function createHost(
 
   const loadPackage = (name: string): unknown => {
     if (name.startsWith('@nestjs/')) return decorators;
-    if (name === 'bullmq') return { Worker: queue.Worker };
+    if (name === 'bullmq') return { Worker: queue.Worker, Queue: recorder.Queue };
     if (name === '@prisma/client') return requirePackage(generateClient(prisma, setting.engine));
     return name.startsWith('@prisma/') ? createRequire(path.join(prisma, 'package.json'))(name) : requirePackage(name);
   };
@@ -126,6 +127,8 @@ export async function createHost(
     const client = queue.clients[program.bus === 'amqp' ? 'channel' : 'producer'];
     const dependencies = setting.syntax.orm === 'typeorm' ? [orm.db.getRepository(orm.Item), orm.db, client] : [];
     const holder = Orders === undefined ? exported : new Orders(...dependencies);
+    if (program.style === 'callback' || program.style === 'caught-chain')
+      return () => promisify(holder[`place${program.seed}`] as (request: object, callback: () => void) => void)(input);
     return (given = input) =>
       (
         holder[`${program.subscription === undefined ? 'place' : 'listen'}${program.seed}`] as (
@@ -166,6 +169,8 @@ export async function createHost(
         const early = record.unseen.filter((id) => stored.some((each) => each.id === id));
         return {
           ...ending,
+          // An id that the handler has kept equals the old one only if the job was sent with it.
+          result: ending.result?.replace(/[\da-f-]{36}/g, (id) => record.jobs.get(id) ?? id) ?? null,
           items,
           stored,
           early,

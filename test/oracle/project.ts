@@ -15,7 +15,7 @@ import { toChanges } from '../../src/rewrite/engine/proof.js';
 import { itemModels } from '../drivers/prisma-client.js';
 import type { Engine } from '../drivers/server.js';
 import { renderContended } from './contention.js';
-import type { Program } from './grammar.js';
+import { createRandom, type Program } from './grammar.js';
 import type { OrmSyntax } from './orms.js';
 import { folderOf, render, toFile, type Files } from './render.js';
 
@@ -34,7 +34,7 @@ export type Rewrite =
       readonly answers: Readonly<Record<string, string>>;
       readonly notes?: readonly string[];
     }
-  | { readonly refusal: string };
+  | { readonly refusal: string; readonly message?: string };
 
 /** Returns a function that rewrites each of the programs. */
 export type Rewriter = (setting: Setting, base: Files, programs: readonly Program[]) => (program: Program) => Rewrite;
@@ -59,7 +59,7 @@ export function baseFiles({ syntax, engine, isJavaScript, isJoined }: Setting, h
     'amqplib',
     'kafkajs',
     'dataloader',
-    ...(hasInbox ? ['bullmq'] : []),
+    'bullmq',
     ...(isJavaScript ? [] : ['typescript']),
   ];
   const size =
@@ -124,8 +124,8 @@ export const byTool: Rewriter = (setting, base, programs) => {
 
 /** What a result may hold besides edits. */
 interface Obstacles {
-  readonly reason?: { readonly code: string };
-  readonly reasons?: readonly { readonly code: string }[];
+  readonly reason?: { readonly code: string; readonly message: string };
+  readonly reasons?: readonly { readonly code: string; readonly message: string }[];
   readonly questions?: readonly { readonly id: string; readonly choices: readonly { readonly value: string }[] }[];
 }
 
@@ -143,7 +143,7 @@ function planOnce(input: RewriteInput, program: Program, answers: Readonly<Recor
     : planRewrite(findings, 'dual-publish', contextFor(input, findings[0].handler.file, wishes));
 }
 
-/** Answers each question with its first choice. */
+/** Answers each question with its first choice, or as the program's `answerSeed` says. */
 function plan(input: RewriteInput, program: Program, answers: Readonly<Record<string, string>>): Rewrite {
   const planned = planOnce(input, program, answers);
   if (planned === null) return { refusal: 'no-finding' };
@@ -162,11 +162,25 @@ function plan(input: RewriteInput, program: Program, answers: Readonly<Record<st
   // The only choice would be untrue of a loader that requests share.
   if (program.contentions?.includes('loader') && open.some(({ id }) => id.startsWith('loader:')))
     return { refusal: 'unanswered' };
-  if (open.length === 0 || reasons.length > 0) return { refusal: (reasons[0] ?? reason)?.code ?? 'unanswered' };
+  if (open.length === 0 || reasons.length > 0)
+    return {
+      refusal: (reasons[0] ?? reason)?.code ?? 'unanswered',
+      message: (reasons[0] ?? reason)?.message ?? questions[0]?.id,
+    };
   return plan(input, program, {
     ...answers,
-    ...Object.fromEntries(open.map(({ id, choices }) => [id, choices[0]?.value ?? ''])),
+    ...Object.fromEntries(
+      open.map(({ id, choices }) => [id, choices[choiceOf(program, id, choices.length)]?.value ?? '']),
+    ),
   });
+}
+
+/** Depends only on the kind of the question, so that a program keeps its answers while it is shrunk. */
+function choiceOf({ answerSeed }: Program, id: string, count: number): number {
+  const [kind = ''] = id.split(':');
+  // These ask for a fact, and only the first choice is true of the generated code.
+  if (answerSeed === undefined || ['effect', 'model', 'connection'].includes(kind)) return 0;
+  return Math.floor(createRandom(answerSeed + 1 / (2 + kind.length))() * count);
 }
 
 /** Puts each whole handler in a scope, without the tool. This tests the run time on programs that the tool refuses. */

@@ -22,6 +22,7 @@ export interface Consumption {
   readonly tried: readonly string[];
   readonly items: readonly string[];
   readonly sent: readonly string[];
+  readonly lastSent: unknown;
   readonly stored: readonly string[];
   readonly external: readonly string[];
   readonly openTransactions: number;
@@ -130,6 +131,7 @@ export function createQueue(database: TestDatabase, recorder: Recorder, input: o
           tried,
           items: ids.map((id) => id.replace(/#.*/, '')).sort(),
           sent: recording.sent.map(({ body }) => String(body['step'])).sort(),
+          lastSent: recording.sent.at(-1)?.body['step'],
           stored: (await database.rows('outbox')).map(stepOf).sort(),
           external: [...recording.external].sort(),
           openTransactions: await database.openTransactions(),

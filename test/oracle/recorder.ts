@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import type { Row, TestDatabase } from '../drivers/server.js';
 
 /** A write fails by a duplicate key, the outbox by a constraint. The other two are calls that throw. */
@@ -17,11 +18,14 @@ export interface Recording {
   readonly external: string[];
   /** The ids of messages that had no committed row when they were sent. */
   readonly unseen: string[];
+  /** The step of each job, by the id that the queue gave it. */
+  readonly jobs: Map<string, string>;
 }
 
 /** Stands in for the brokers and for `fetch`. */
 export interface Recorder {
   readonly clients: Record<string, unknown>;
+  readonly Queue: unknown;
   fetch(url: string): Promise<unknown>;
   start(fault: Fault | null): Recording;
   /** Changes the fault, and goes on with the same recording. */
@@ -32,7 +36,7 @@ export interface Recorder {
 }
 
 export function createRecorder(database: TestDatabase): Recorder {
-  let recording: Recording = { sent: [], external: [], unseen: [] };
+  let recording: Recording = { sent: [], external: [], unseen: [], jobs: new Map() };
   let fault: Fault | null = null;
   const pending: Promise<unknown>[] = [];
   const track = <T>(work: Promise<T>): Promise<T> => {
@@ -79,6 +83,14 @@ export function createRecorder(database: TestDatabase): Recorder {
       connection: { createChannel: async () => createClient(true) },
       kafka: { producer: () => createClient(false) },
     },
+    Queue: class {
+      constructor(readonly name: string) {}
+      async add(name: string, data: Row, { jobId = randomUUID() } = {}): Promise<object> {
+        recording.jobs.set(jobId, String(data['step']));
+        await record(`${this.name} ${name}`, JSON.stringify(data));
+        return { id: jobId, name, data };
+      }
+    },
     async fetch(url) {
       const id = url.slice(url.lastIndexOf('/') + 1);
       recording.external.push(id);
@@ -87,7 +99,7 @@ export function createRecorder(database: TestDatabase): Recorder {
     },
     start(next) {
       fault = next;
-      return (recording = { sent: [], external: [], unseen: [] });
+      return (recording = { sent: [], external: [], unseen: [], jobs: new Map() });
     },
     setFault: (next) => void (fault = next),
     track,

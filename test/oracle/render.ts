@@ -1,5 +1,6 @@
 import { all, type Block, type Program, type Statement } from './grammar.js';
 import type { OrmSyntax, Root } from './orms.js';
+import { renderPublish, renderSync, renderWrite, type Shaped } from './render-shapes.js';
 import { earlyReturn, renderSubscription } from './subscription.js';
 
 export type Files = Readonly<Record<string, string>>;
@@ -42,9 +43,15 @@ export function render(program: Program, style: Style): Files {
     `${isScoped ? `capture(${bus}Bus, ${on})` : on}.${method}(${argumentsOf(body)})`;
 
   const called: string[] = [];
-  const block = (statements: Block, start: Place): string => {
+  const tops = new Set<string>();
+  const shaped = (found: Shaped | null | undefined): string | undefined => {
+    if (found?.top !== undefined) tops.add(`${found.top}\n\n`);
+    return found?.text;
+  };
+  const block = (statements: Block, start: Place): string => linesOf(statements, start).join('\n');
+  const linesOf = (statements: Block, start: Place): string[] => {
     let place = start;
-    const lines = statements.map((each) => {
+    return statements.map((each) => {
       const text = statement(each, place);
       const isCertain =
         each.kind === 'transaction' && !all(each.body).some(({ kind }) => kind !== 'write' && kind !== 'read');
@@ -53,7 +60,6 @@ export function render(program: Program, style: Style): Files {
       if (write?.kind === 'write') place = { ...place, written: idOf(write.id, place) };
       return text;
     });
-    return lines.join('\n');
   };
   const insert = (id: string, place: Place): string => {
     if (place.isInTransaction && syntax.own !== undefined) return syntax.own.insert(id);
@@ -63,7 +69,25 @@ export function render(program: Program, style: Style): Files {
     const name = 'id' in each ? idOf(each.id, place) : '';
     const id = each.kind.includes('write') ? rowOf(name) : name;
     const condition = 'isTaken' in each && each.isTaken ? 'input.isUrgent' : 'input.isGift';
+    const message = `{ step: ${id}, about: ${place.written ?? 'null'}, tags: ['new'] }`;
+    const special =
+      each.kind === 'write'
+        ? shaped(each.shape && renderWrite(each.shape, each.id, id, syntax))
+        : each.kind === 'publish'
+          ? shaped(
+              each.shape &&
+                renderPublish(each.shape, { ...each, message, step: each.id, send: send(client, 'message') }, syntax),
+            )
+          : undefined;
+    if (special !== undefined) return special;
     switch (each.kind) {
+      case 'payment':
+        return `const ${each.id} = await fetch('https://partner.invalid/' + ${id}, { method: 'POST' });\nseen.push(Number(${each.id}.ok));`;
+      case 'background-write':
+        tops.add(
+          "async function audit(id) {\nawait fetch('https://partner.invalid/audit');\nawait saveItem(id);\n}\n\n",
+        );
+        return `void audit(${id}).catch((error) => console.error(error));`;
       case 'write':
         if (each.path === 'direct') return `await ${insert(id, place)};`;
         if (place.isInTransaction) return `await saveItemIn(tx, ${id});`;
@@ -92,7 +116,7 @@ export function render(program: Program, style: Style): Files {
       case 'external':
         return `await fetch('https://partner.invalid/' + ${id}, { method: 'POST' });`;
       case 'publish':
-        return publish(each, `{ step: ${id}, about: ${place.written ?? 'null'}, tags: ['new'] }`);
+        return publish(each, message);
       case 'return':
         return `if (${condition}) ${subscription?.isInline === true ? earlyReturn(subscription, isScoped) : 'return { isEarly: true, seen };'}`;
       case 'helper-return':
@@ -108,7 +132,7 @@ export function render(program: Program, style: Style): Files {
       case 'loop':
         return `for (const line of input.lines) {\n${block(each.body, { ...place, isInLoop: true })}\n}`;
       case 'try':
-        return `try {\n${block(each.body, place)}\n} ${endings[each.ending]}`;
+        return `try {\n${block(each.body, place)}\n} ${endings[each.ending].replace('\n', () => (each.response ? `\n${block(each.response, place)}\n` : '\n'))}`;
       case 'transaction':
         return transaction(each, place);
     }
@@ -151,14 +175,19 @@ export function render(program: Program, style: Style): Files {
     const parts = {
       work: subscription.isInline ? inline : `await ${isMethod ? 'this.' : ''}place${seed}(input);\n%rest`,
       lastWrite: `await ${insert(rowOf("'last'"), start)};`,
+      failureWrite: `await ${insert(rowOf("'failed'"), start)};`,
       database: isInjected ? 'this.items' : syntax.orm === 'mongodb' ? 'Item' : 'db',
     };
     functions.push(`listen${seed}() {\n${renderSubscription(program, subscription, { ...parts, isScoped })}\n}`);
   }
   const members = functions.map((text) => `${isMethod ? 'async' : 'export async function'} ${text}`).join('\n\n');
-  const handler = isMethod
-    ? `${isInjected ? '@Injectable()\n' : ''}export class Orders${seed} {\n${isInjected ? injection : ''}${members}${others}\n}`
-    : `${members}${others}`;
+  const declaration =
+    program.style !== undefined
+      ? renderSync(program, linesOf(program.body, start))
+      : isMethod
+        ? `${isInjected ? '@Injectable()\n' : ''}export class Orders${seed} {\n${isInjected ? injection : ''}${members}${others}\n}`
+        : `${members}${others}`;
+  const handler = [...tops, declaration].join('');
 
   const [id, message] = [`id${type('string')}`, `message${type('{ step: string; tags: string[] }')}`];
   const [open, close] =
@@ -215,7 +244,9 @@ const sources: Readonly<Record<string, readonly string[]>> = {
   '@nestjs/common': ['Injectable'],
   '@nestjs/typeorm': ['InjectRepository'],
   amqplib: ['Channel'],
-  bullmq: ['Worker'],
+  bullmq: ['Queue', 'Worker'],
+  'node:async_hooks': ['AsyncLocalStorage'],
+  'node:util': ['callbackify'],
   kafkajs: ['Producer'],
   typeorm: ['DataSource', 'Repository'],
   '../broker': ['channel', 'connection', 'consumer', 'kafka', 'producer'],

@@ -4,6 +4,7 @@ export interface Parts {
   /** The statements, with `%rest` where an early acknowledgement and the last write go. */
   readonly work: string;
   readonly lastWrite: string;
+  readonly failureWrite: string;
   /** An expression for `database` of `withInbox`. */
   readonly database: string;
   /** Writes the subscriber as a person would give it an inbox. */
@@ -39,7 +40,7 @@ export function renderSubscription({ seed, body }: Program, subscription: Subscr
   }
   const handling = `const input = JSON.parse(msg.content.toString());\n${work}${acksInside ? '' : `\n${ack};`}`;
   const guarded = nacks
-    ? `try {\n${handling}\n} catch (error) {\nconsole.error(error);\nchannel.nack(msg);\n}`
+    ? `try {\n${handling}\n} catch (error) {\nconsole.error(error);\n${subscription.recordsFailure ? `${parts.failureWrite}\n` : ''}channel.nack(msg);\n}`
     : handling;
   return `await channel.consume('orders-${seed}', async (msg) => {\nif (msg === null) return;\n${guarded}\n});`;
 }

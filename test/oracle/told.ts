@@ -1,0 +1,15 @@
+/** What the questions and notes of a rewrite have told the owner. Each allows only the difference that it names. */
+export interface Told {
+  /** After an error, the work so far commits: a write may lack its event, and a redelivery repeats it. */
+  readonly keeps: boolean;
+  /** Whether a question of this kind was answered, with this choice if one is given. */
+  answered(kind: string, choice?: string): boolean;
+}
+
+export function toTold(answers: Readonly<Record<string, string>>, notes: readonly string[] = []): Told {
+  const answered: Told['answered'] = (kind, choice) =>
+    Object.entries(answers).some(([id, value]) => id.startsWith(`${kind}:`) && value === (choice ?? value));
+  const keeps =
+    answered('throw', 'keep') || answered('swallowed', 'keep') || notes.some((note) => note.includes("'keep: true'"));
+  return { keeps, answered };
+}
