@@ -1,7 +1,9 @@
 // Counts how many broker findings of real repositories get a patch. See "Coverage" in docs/rewrites.md.
 //   npm run build && node bench/coverage.mjs [--sample 8] [--patches <folder>] <checkout>...
 // Of each checkout it draws up to `--sample` broker findings, always the same ones, and runs the commands on a copy:
-// `init`, `migration outbox --write`, and then the rewrite to dual-publish with its verification. Questions get their first choice.
+// `migration outbox --write`, and then the rewrite to dual-publish with its verification. Questions get their first choice.
+// If set-up asks for the database, it gets the one that the checkout's settings name, and the service's patches count as 'asks'.
+// 'broken-promise' means that `scan` offered a rewrite which the commands then refused.
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -10,7 +12,9 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { analyse } from '../dist/src/analysis/analyse.js';
+import { createPreview } from '../dist/src/cli/explain/preview.js';
 import { isForOutbox } from '../dist/src/core/finding.js';
+import { withHandlerPackages } from '../dist/src/rewrite/engine/handler-packages.js';
 import { prepareRewrite } from '../dist/src/rewrite/execute.js';
 import { findingsOfHandler } from '../dist/src/rewrite/planner.js';
 import { completeConfig, readConfig } from '../dist/src/workspace/config.js';
@@ -36,6 +40,10 @@ for (const folder of checkouts) {
     const attempts = await measure(copy, path.basename(path.resolve(folder)));
     if (attempts.length > 0) repositories.push(attempts);
     else console.log(`no-findings\t${folder}`);
+  } catch (error) {
+    // A repository in which the tool crashes counts as one without a patch.
+    console.log(`crash\t${folder}\t${error.stack}`);
+    repositories.push([{ outcome: 'refused', codes: ['crash'] }]);
   } finally {
     rmSync(copy, { recursive: true, force: true });
   }
@@ -59,21 +67,24 @@ function meanShare(outcomes) {
 }
 
 async function measure(copy, repository) {
-  run(copy, 'init');
-  const before = open(copy);
-  const drawn = draw(before.analysis.result.findings);
-  for (const service of new Set(drawn.map(({ handler }) => serviceOf(before.config.services, handler.file)))) {
-    const migration = ['migration', 'outbox', '--write', ...(service ? ['--service', service.name] : [])];
-    if (run(copy, ...migration).includes('no-migration-tool')) run(copy, ...migration, '--tool', 'sql');
-  }
-  const input = drawn.length === 0 ? before : open(copy);
+  // `init` would only write down these services, at the price of one more analysis.
+  const { drawn, promised, workspace, services } = await scan(copy);
+  if (drawn.length === 0) return [];
+  const needed = new Set(drawn.map(({ handler }) => serviceOf(services, handler.file)));
+  const setUps = new Map([...needed].map((service) => [service, setUp(workspace, service)]));
+  const input = open(copy);
   const attempts = [];
   const byHandler = new Map();
   for (const { id, handler, publish } of drawn) {
     const key = `${handler.file}:${handler.line}`;
     const finding = input.analysis.result.findings.find((each) => each.id === id);
     if (!byHandler.has(key)) byHandler.set(key, await attempt(input, finding, {}));
-    const result = byHandler.get(key);
+    const result = { ...byHandler.get(key) };
+    const { wasAsked, refusal } = setUps.get(serviceOf(services, handler.file));
+    if (result.outcome === 'automatic' && wasAsked) Object.assign(result, { outcome: 'asks', detail: 'init' });
+    if (result.outcome === 'refused' && refusal !== '') result.detail += `\tmigration: ${refusal}`;
+    if (result.outcome === 'refused' && promised.has(id))
+      Object.assign(result, { outcome: 'broken-promise', codes: ['broken-promise', ...result.codes] });
     console.log(`${result.outcome}\t${repository} ${key} (${publish.bus})\t${result.detail}`);
     attempts.push(result);
     if (values.patches === undefined || result.changes.length === 0) continue;
@@ -84,8 +95,42 @@ async function measure(copy, repository) {
   return attempts;
 }
 
+/** Returns what `scan` says of the drawn findings. The analysis is not kept, because a second one follows. */
+async function scan(copy) {
+  const { workspace, config, analysis } = open(copy);
+  const drawn = draw(analysis.result.findings);
+  if (drawn.length === 0) return { drawn };
+  const preview = await createPreview(analysis, { workspace, config });
+  const isOffer = ({ possible, reasons, questions = [] }) => possible || (reasons.length === 0 && questions.length > 0);
+  const promised = new Set(drawn.filter((finding) => isOffer(preview(finding))).map(({ id }) => id));
+  return { drawn, promised, workspace, services: withHandlerPackages(workspace, config.services, analysis) };
+}
+
+/** Runs `migration outbox`, again with each flag that it asks for. */
+function setUp(workspace, service, flags = []) {
+  const named = service === null ? [] : ['--service', service.name];
+  const { outcome, reasons = [] } = JSON.parse(run(workspace.root, 'migration', 'outbox', '--write', ...named, ...flags) || '{}');
+  const [{ code = '', message = '' } = {}] = outcome === 'refused' ? reasons : [];
+  const [flag, value] =
+    code === 'unknown-database'
+      ? ['--database', findDatabase(workspace, service)]
+      : ['--tool', /migration-tool/.test(code) ? /--tool ([\w-]+)/.exec(message)?.[1] : undefined];
+  if (value !== undefined && !flags.includes(flag)) return setUp(workspace, service, [...flags, flag, value]);
+  return { wasAsked: flags.includes('--database'), refusal: message };
+}
+
+/** Returns the one database that the checkout's images and addresses name, if there is one. */
+function findDatabase(workspace, service) {
+  const names = workspace
+    .files()
+    .filter((file) => /\.ya?ml$|(?:^|\/)\.env[\w.-]*$/.test(file))
+    .flatMap((file) => (workspace.read(file) ?? '').match(/(?<=image: *\S*)(?:postgres|mysql|mariadb)|(?:postgres|mysql|mariadb)(?=(?:ql)?:\/\/)/g) ?? []);
+  if (service?.database === 'mysql') return names.includes('mariadb') ? 'mariadb' : 'mysql';
+  return new Set(names).size === 1 ? names[0].replace('postgres', 'postgresql') : undefined;
+}
+
 function run(folder, ...args) {
-  return spawnSync(process.execPath, [cli, ...args, '--cwd', folder, '--format', 'json'], { encoding: 'utf8' }).stdout;
+  return spawnSync(process.execPath, [cli, ...args, '--cwd', folder, '--format', 'json'], { encoding: 'utf8', maxBuffer: 2 ** 28 }).stdout;
 }
 
 function open(folder) {

@@ -1,6 +1,6 @@
 import type { ServiceConfig, TablesConfig } from '../core/config.js';
 import type { NewFile } from '../core/outcome.js';
-import { formatChanges } from '../editing/format.js';
+import { formatChanges, formatNewChanges } from '../editing/format.js';
 import { planJoin } from '../join/plan-join.js';
 import { removeEnlist } from '../join/remove-enlist.js';
 import { renderJoinFiles } from '../templates/join.js';
@@ -11,12 +11,13 @@ import type { Change } from '../workspace/sink.js';
 import { overlay, type Workspace } from '../workspace/workspace.js';
 import { analyseProject } from './analyse.js';
 import type { CommandContext } from './context.js';
+import { recordLibraries } from './update/libraries.js';
 
 type Context = Pick<CommandContext, 'workspace' | 'config' | 'out'>;
 
 /** What joining the pool of a service adds. */
 export interface Join {
-  /** Of the service's own code. Empty if the call has to be written by hand, or is there. */
+  /** Of the service's own code, and of the library that makes its pool. Empty if the call has to be written by hand, or is there. */
   readonly changes: readonly Change[];
   /** `joinPool` and what it imports, be they there or not. */
   readonly code: readonly NewFile[];
@@ -31,9 +32,16 @@ export async function prepareJoin(context: Context, service: ServiceConfig, tabl
   if (isJoined(overlay(workspace, new Map(code.map(({ file, content }) => [file, content]))), service))
     return { changes: [], code, obstacle: null };
   const planned = planJoin({ ...context, analysis: await analyseProject(context) }, service);
-  return typeof planned === 'string'
-    ? { changes: [], code, obstacle: planned }
-    : { changes: await formatChanges(workspace, planned), code, obstacle: null };
+  if (typeof planned === 'string') return { changes: [], code, obstacle: planned };
+  const added = await formatNewChanges(
+    workspace,
+    planned.libraryFiles().map(({ file, content }) => ({ file, before: null, after: content })),
+  );
+  return {
+    changes: [...(await formatChanges(workspace, planned.changes)), ...added, ...recordLibraries(context, added)],
+    code: planned.sharedPool === null ? code : renderJoinFiles(workspace, service, tables, planned.sharedPool),
+    obstacle: null,
+  };
 }
 
 /** Takes `enlist` out of a service's own code. A shared library keeps it for its other services. */

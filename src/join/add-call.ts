@@ -4,12 +4,14 @@ import { refuseEdit } from '../editing/refusal.js';
 import { indentAt, quoted } from '../editing/style.js';
 import { keyOf } from '../rewrite/typescript/trace/origins.js';
 import { describe, fileOf } from '../rewrite/typescript/trace/trace.js';
-import type { Site, Token } from './sites.js';
+import type { Token } from '../rewrite/typescript/trace/pool-makers.js';
+import type { Site } from './sites.js';
 
 /** Passes the pool of a site to `joinPool`. The caller imports that. */
 export function addCall(edits: EditSet, site: Site): void {
   if (site.kind === 'class') return addToConstructor(edits, site.node);
   if (site.kind === 'module') return addProvider(edits, site.node, site.token);
+  if (site.kind === 'promise') return edits.insert(fileOf(site.node), site.node.end, '.then(joinPool)');
   edits.insert(fileOf(site.node), site.node.getStart(), 'joinPool(');
   edits.insert(fileOf(site.node), site.node.end, ')');
 }
@@ -47,19 +49,28 @@ function parametersOf(owner: ts.ClassLikeDeclaration): { readonly parameters: st
 }
 
 /** Nest makes all providers before the application starts, so the pool is joined before the first request. */
-function addProvider(edits: EditSet, forRoot: ts.CallExpression, token: Token): void {
+function addProvider(edits: EditSet, forRoot: ts.Expression, token: Token): void {
   const file = fileOf(forRoot);
   const { text, style } = edits.open(file);
-  const imports = ts.findAncestor(forRoot, (node) => ts.isPropertyAssignment(node) && keyOf(node) === 'imports');
+  const imports = ts.findAncestor(
+    forRoot,
+    (node) => ts.isPropertyAssignment(node) && /^(?:imports|providers)$/.test(keyOf(node)),
+  );
   const metadata = imports?.parent;
-  if (imports === undefined || metadata === undefined || !ts.isObjectLiteralExpression(metadata))
-    refuseEdit('helper-unresolved', `${describe(forRoot)} is not in the 'imports' of a module`);
   const provider = `{ provide: ${quoted(style, 'OUTBOX_POOL')}, inject: [${token.text}], useFactory: joinPool }`;
+  edits.need(file, token.text.replace(/\(.*/, ''), token.package);
+  if (imports === undefined || metadata === undefined || !ts.isObjectLiteralExpression(metadata)) {
+    // The `forRoot` of Nest's own packages returns a module that only imports another, so no provider is overwritten.
+    if (!token.package.startsWith('@nestjs/'))
+      refuseEdit('helper-unresolved', `${describe(forRoot)} is not in the 'imports' of a module`);
+    const [open, close] = ts.isArrowFunction(forRoot.parent) ? ['({', '})'] : ['{', '}'];
+    edits.insert(file, forRoot.getStart(), `${open} ...`);
+    return edits.insert(file, forRoot.end, `, providers: [${provider}] ${close}`);
+  }
   const gapBefore = (node: ts.Node): string =>
     text.slice(node.pos, node.getStart()).includes('\n') ? `${style.eol}${indentAt(text, node.getStart())}` : ' ';
   const providers = metadata.properties.find((each) => keyOf(each) === 'providers');
   const list = providers !== undefined && ts.isPropertyAssignment(providers) ? providers.initializer : undefined;
-  edits.need(file, token.text.replace('()', ''), token.package);
   if (providers === undefined) return edits.insert(file, imports.end, `,${gapBefore(imports)}providers: [${provider}]`);
   if (list === undefined) return edits.insert(file, providers.end, `: [...providers, ${provider}]`);
   if (!ts.isArrayLiteralExpression(list))

@@ -1,5 +1,6 @@
 import type { Analysis } from '../analysis/analysis.js';
 import type { Config, ServiceConfig } from '../core/config.js';
+import type { NewFile } from '../core/outcome.js';
 import { contextFor } from '../rewrite/engine/context.js';
 import { toChanges } from '../rewrite/engine/proof.js';
 import { guarded } from '../rewrite/engine/refusal.js';
@@ -10,6 +11,11 @@ import type { Change } from '../workspace/sink.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { addCall } from './add-call.js';
 import { findSites } from './sites.js';
+import { findSharing, findSitesOfRunner } from './sharing.js';
+import { isInFolder } from '../workspace/paths.js';
+import { canImportOutbox } from '../rewrite/typescript/captured/libraries.js';
+import { fileOf } from '../rewrite/typescript/trace/trace.js';
+import { findScopes } from '../rewrite/typescript/trace/other-scopes.js';
 
 interface Project {
   readonly workspace: Workspace;
@@ -17,22 +23,42 @@ interface Project {
   readonly analysis: Analysis;
 }
 
-/** Returns the edits of a service's own code that join its pool, or why there are none. */
-export function planJoin(project: Project, service: ServiceConfig): readonly Change[] | string {
+/** What joins the pool of a service. */
+export interface JoinPlan {
+  /** Of the project's own code. */
+  readonly changes: readonly Change[];
+  /** Generated files for the library that makes the pool. */
+  readonly libraryFiles: () => readonly NewFile[];
+  /** The name of the pool, if other packages use it too. */
+  readonly sharedPool: string | null;
+}
+
+/** Returns the edits that join a service's pool, or why there are none. */
+export function planJoin(project: Project, service: ServiceConfig): JoinPlan | string {
+  if (service.orm === null) return 'its ORM has no pool that can be joined';
   const code = new Code({ ...contextFor(project, service.outbox, {}), service });
-  const sites = findSites(code);
+  const own = findSites(code);
+  const sites = own.length === 0 ? findSitesOfRunner(code) : own;
   if (typeof sites === 'string') return sites;
+  const sharing = findSharing(code, sites);
+  if (typeof sharing === 'string') return sharing;
   const verdict = new Verdict({});
   const edits = new ScopeEdits(code, verdict);
   const result = guarded(() => {
-    for (const site of sites) {
+    for (const site of sharing.open) {
+      const isOwn = canImportOutbox(project.workspace, service, fileOf(site.node));
       addCall(edits.set, site);
-      edits.need(site.node, 'joinPool', 'join');
+      edits.need(site.node, 'joinPool', isOwn && sharing.pool !== null ? 'join-shared' : 'join');
     }
+    if (sharing.pool !== null) for (const scope of findScopes(code)) edits.load(scope, 'join-shared');
     return { kind: 'edits', edits: edits.finish(), followUps: [] };
   });
   const [reason] = result.kind === 'skip' ? [result.reason] : verdict.reasons;
-  return result.kind === 'edits' && reason === undefined
-    ? toChanges(project.workspace, result.edits)
-    : (reason?.message.replace(/\.$/, '') ?? '');
+  if (result.kind !== 'edits' || reason !== undefined) return reason?.message.replace(/\.$/, '') ?? '';
+  return {
+    changes: toChanges(project.workspace, result.edits),
+    libraryFiles: () =>
+      sharing.pool === null ? [] : edits.supportFiles().filter(({ file }) => !isInFolder(file, service.outbox)),
+    sharedPool: sharing.pool,
+  };
 }

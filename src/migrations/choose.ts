@@ -12,6 +12,9 @@ import type { Workspace } from '../workspace/workspace.js';
 import { migrationsIn } from './existing.js';
 import { migrationTools } from './registry.js';
 import type { FoundTool, MigrationTool, ToolProject } from './tool.js';
+import { librariesOf } from '../workspace/prisma.js';
+import { hasOwnConnection } from '../workspace/standalone.js';
+import { sourceFolder } from '../workspace/services.js';
 
 /** The tool that a service's migrations are for. */
 export interface ChosenTool {
@@ -19,11 +22,24 @@ export interface ChosenTool {
   readonly found: FoundTool;
 }
 
-/** What the tools look at. */
-export function toolProject(
-  workspace: Workspace,
-  { root, outbox }: Pick<ServiceConfig, 'root' | 'outbox'>,
-): ToolProject {
+/** What the tools look at: the service, or the library that has both its connection and its migrations. */
+export function toolProject(workspace: Workspace, service: Pick<ServiceConfig, 'root' | 'outbox'>): ToolProject {
+  const own = projectAt(workspace, service);
+  const libraries = librariesOf(workspace, service.root).filter((root) => root !== service.root);
+  // TypeORM's folder is found through its data source, wherever that is.
+  const hasMigrations = (project: ToolProject): boolean =>
+    migrationTools.some(
+      (tool) => (project === own || tool.id !== 'typeorm') && (tool.find(project)?.files.length ?? 0) > 0,
+    );
+  if (libraries.length === 0 || hasOwnConnection(workspace, service.root) || hasMigrations(own)) return own;
+  const [library = own, other] = libraries
+    .filter((root) => hasOwnConnection(workspace, root))
+    .map((root) => projectAt(workspace, { root, outbox: joinPath(sourceFolder(workspace, root), 'outbox') }))
+    .filter(hasMigrations);
+  return other === undefined ? library : own;
+}
+
+function projectAt(workspace: Workspace, { root, outbox }: Pick<ServiceConfig, 'root' | 'outbox'>): ToolProject {
   const own = workspace.files().filter((file) => isInFolder(file, root) && /\.[cm]?[jt]sx?$/.test(file));
   return {
     workspace,

@@ -12,6 +12,7 @@ import {
 } from './compiler-settings.js';
 import { templateVersion } from './downlevel.js';
 import { outboxLanguage, type Language } from './language.js';
+import { findRange } from '../workspace/ranges.js';
 
 /** What generated code takes over from the code around it. */
 export interface CodeStyle {
@@ -59,7 +60,7 @@ export function codeStyleOf(
   const common = {
     quotes: count.double > count.single ? ('double' as const) : ('single' as const),
     ...librariesOf(workspace, prefix),
-    ...(declaredVersion(workspace, root, 'postgres') === null ? {} : { hasPostgresJs: true }),
+    ...(findRange(workspace, root, 'postgres') === null ? {} : { hasPostgresJs: true }),
     ...(language === 'ts' ? oldTypeScriptOf(workspace, root) : {}),
     ...(language === 'ts' && widensNulls(workspace, root) ? { widensNulls: true } : {}),
   };

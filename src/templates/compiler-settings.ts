@@ -5,6 +5,7 @@ import { parseLooseJson, toObject, toStrings } from '../workspace/json.js';
 import { foldersUp, joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { outboxLanguage } from './language.js';
+import { librariesOf } from '../workspace/prisma.js';
 
 /** Major and minor version. */
 export type Version = readonly [number, number];
@@ -21,6 +22,14 @@ export function declaredVersion(workspace: Workspace, root: string, name: string
     if (range !== undefined) return toVersion(range);
   }
   return null;
+}
+
+/** Like `declaredVersion`, but also looks in the workspace libraries that a package depends on. */
+export function inheritedVersion(workspace: Workspace, root: string, name: string): Version | null {
+  const declaring = [root, ...librariesOf(workspace, root)].find(
+    (each) => declaredVersion(workspace, each, name) !== null,
+  );
+  return declaring === undefined ? null : declaredVersion(workspace, declaring, name);
 }
 
 export function installedVersion(workspace: Workspace, root: string, name: string): Version | null {
@@ -130,7 +139,7 @@ const oldestDrivers = { mongoose: 6, mongodb: 4 } as const;
 /** With version 3 of MongoDB's driver, neither a session nor a collection leads to its client, so no write would join a scope. */
 export function findOldDriver(workspace: Workspace, { root, orm }: Pick<ServiceConfig, 'root' | 'orm'>): Reason[] {
   if (orm !== 'mongoose' && orm !== 'mongodb') return [];
-  const [major = Infinity] = installedVersion(workspace, root, orm) ?? declaredVersion(workspace, root, orm) ?? [];
+  const [major = Infinity] = installedVersion(workspace, root, orm) ?? inheritedVersion(workspace, root, orm) ?? [];
   if (major >= oldestDrivers[orm]) return [];
   const message = `The generated code needs ${orm} ${oldestDrivers[orm]} or later, and '${root}' has version ${major}. Raise '${orm}' in package.json and install it.`;
   return [{ code: 'database-unsupported', message }];

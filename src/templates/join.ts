@@ -2,21 +2,36 @@ import type { ServiceConfig, TablesConfig } from '../core/config.js';
 import type { NewFile } from '../core/outcome.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { codeStyleOf } from './code-style.js';
-import { declaredVersion } from './compiler-settings.js';
+import { inheritedVersion } from './compiler-settings.js';
 import { inLanguage } from './javascript/convert.js';
 import { placeWithImports } from './place.js';
 import { hasScopeFor } from './variants.js';
+import { sharedPoolOf } from '../workspace/shared-pools.js';
 
 /** Whether `joinPool` is written for a service's stack. MikroORM 7 no longer runs on Knex. */
 export function canJoin(workspace: Workspace, service: ServiceConfig): boolean {
   const { orm, database, root } = service;
   if (!hasScopeFor(service) || database === null || database === 'sqlite') return false;
   if ((database === 'mongodb') !== (orm === 'mongoose' || orm === 'mongodb')) return false;
-  return orm !== 'mikro-orm' || (declaredVersion(workspace, root, '@mikro-orm/core')?.[0] ?? 7) < 7;
+  return orm !== 'mikro-orm' || (inheritedVersion(workspace, root, '@mikro-orm/core')?.[0] ?? 7) < 7;
 }
 
 /** Returns `joinPool` and all that it imports. With it come the files that scopes load, so that they are of one version. */
-export function renderJoinFiles(workspace: Workspace, service: ServiceConfig, tables: TablesConfig): NewFile[] {
+export function renderJoinFiles(
+  workspace: Workspace,
+  service: ServiceConfig,
+  tables: TablesConfig,
+  pool = sharedPoolOf(workspace, service),
+): NewFile[] {
   const style = codeStyleOf(workspace, service);
-  return inLanguage(placeWithImports({ service, tables, style }, ['join.ts', 'enlist.ts']), style);
+  const files = placeWithImports({ service, tables, style }, [
+    'join.ts',
+    'enlist.ts',
+    ...(pool === null ? [] : ['join-shared.ts']),
+  ]);
+  return inLanguage(pool === null ? files : withPoolName(files, pool), style);
+}
+
+export function withPoolName(files: readonly NewFile[], pool: string): NewFile[] {
+  return files.map(({ file, content }) => ({ file, content: content.replace('example-pool', () => pool) }));
 }

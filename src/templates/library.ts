@@ -7,6 +7,8 @@ import { codeStyleOf } from './code-style.js';
 import { hasTemplate, readTemplate } from './files.js';
 import { inLanguage } from './javascript/convert.js';
 import { adapt, importsOf, placeTemplate } from './place.js';
+import { withPoolName } from './join.js';
+import { sharedPoolOf } from '../workspace/shared-pools.js';
 
 /** Returns the named files of a shared library's outbox folder and what they import, except those that it has. */
 export function renderLibraryFiles(
@@ -30,7 +32,7 @@ export function renderPresentLibrary(workspace: Workspace, library: ServiceConfi
 
 /** A library gets these files as a service does. The others forward to the service. */
 function isCopied(name: string): boolean {
-  return name.startsWith('buses/') || name === 'legacy-send.ts';
+  return name.startsWith('buses/') || name === 'legacy-send.ts' || name === 'pool-registry.ts';
 }
 
 function placeLibraryFiles(
@@ -43,6 +45,8 @@ function placeLibraryFiles(
   const files: NewFile[] = [];
   // The loop also visits the names that it adds.
   const targets = new Set(names);
+  // By this file a library's folder is recognised.
+  if (targets.has('join.ts')) targets.add('service-scope.ts');
   for (const target of targets) {
     const placed = hasTemplate(`outbox/library/${target}`)
       ? { file: joinPath(library.outbox, target), content: adapt(forwarder(target), style) }
@@ -50,7 +54,7 @@ function placeLibraryFiles(
     files.push(placed);
     for (const name of importsOf(target, placed.content)) targets.add(name);
   }
-  return inLanguage(files, style);
+  return inLanguage(withPoolName(files, sharedPoolOf(workspace, library) ?? library.root), style);
 }
 
 /** The bus files take their types from `capture.ts`, so the library's gets a copy of the service's types. */

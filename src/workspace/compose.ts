@@ -3,7 +3,7 @@ import type { Workspace } from './workspace.js';
 
 /** Tells MariaDB from MySQL by the images in the Compose files nearest to a folder. Null if they have neither, or both. */
 export function composedDatabase(workspace: Workspace, root: string): 'mysql' | 'mariadb' | null {
-  const files = workspace.files().filter((file) => /(?:^|\/)(?:docker-)?compose[\w.-]*\.ya?ml$/.test(file));
+  const files = composeFiles(workspace);
   for (let folder = root; ; folder = joinPath(folder, '..')) {
     const [image, other] = new Set(
       files
@@ -18,4 +18,21 @@ export function composedDatabase(workspace: Workspace, root: string): 'mysql' | 
     if (image !== undefined && other === undefined) return image === 'mariadb' ? 'mariadb' : 'mysql';
     if (other !== undefined || folder === '.' || folder.startsWith('..')) return null;
   }
+}
+
+function composeFiles(workspace: Workspace): readonly string[] {
+  return workspace.files().filter((file) => /(?:^|\/)(?:docker-)?compose[\w.-]*\.ya?ml$/.test(file));
+}
+
+/** Whether the project's Compose files start MongoDB, and every time as a member of a replica set. */
+export function composesReplicaSet(workspace: Workspace): boolean {
+  const servers = composeFiles(workspace)
+    .map((file) => (workspace.read(file) ?? '').replace(/(?:^|\s)#.*$/gm, ''))
+    .flatMap((text) => text.split(new RegExp(`^${/^services:\s*\n( +)/m.exec(text)?.[1] ?? '  '}(?=\\S)`, 'm')))
+    .filter((service) => /\bimage\s*:\s*['"]?(?:[\w.-]+\/)*mongo(?:db(?:-community-server)?)?(?![\w/-])/.test(service));
+  // A second container often only initiates the set.
+  return (
+    servers.length > 0 &&
+    servers.every((service) => /--replSet\b|MONGODB_REPLICA_SET_MODE|\brs\.initiate\(/.test(service))
+  );
 }

@@ -1,5 +1,5 @@
 import type { ServiceConfig, TablesConfig } from '../core/config.js';
-import { editJson } from './json.js';
+import { editJson, parseLooseJson, toObject } from './json.js';
 import type { Change } from './sink.js';
 
 /** What a command was told, and the next ones have to know. */
@@ -36,9 +36,10 @@ function withFields(
       (edited, [field, value]) => editJson(edited, ['services', index, field], value),
       text,
     );
-  return editJson(
-    text,
-    ['services'],
-    among.map((each) => ({ name: each.name, root: each.root, ...(each.name === name ? fields : {}) })),
-  );
+  const { services } = toObject(parseLooseJson(text));
+  const written: readonly unknown[] = Array.isArray(services) ? services : [];
+  const added = among
+    .filter((each) => !configured.includes(each.name))
+    .map((each) => ({ name: each.name, root: each.root, ...(each.name === name ? fields : {}) }));
+  return editJson(text, ['services'], [...written, ...added]);
 }

@@ -1,12 +1,15 @@
 import type { ServiceConfig } from '../core/config.js';
 import { getOrMake, oncePerObject } from '../core/memo.js';
 import { isInFolder, isOfTests, joinPath } from './paths.js';
-import type { Workspace } from './workspace.js';
+import { filesIn, type Workspace } from './workspace.js';
+import { libraryOutboxes } from './library-outboxes.js';
+import { sharedPoolOf } from './shared-pools.js';
 
 type Service = Pick<ServiceConfig, 'root' | 'outbox'>;
 
 /** A call of `joinPool`, or a provider of Nest that names it, outside a comment. */
-const JOIN = /^(?!\s*(?:\/\/|\/?\*))(?:(?!\/\/).)*(?:\bjoinPool\(|\buseFactory:\s*joinPool\b)/m;
+const JOIN =
+  /^(?!\s*(?:\/\/|\/?\*))(?:(?!\/\/).)*(?:(?<!function |host\.)\bjoinPool\(|\.then\(joinPool\)|\buseFactory:\s*joinPool\b)/m;
 const SCOPE = /^(?!\s*(?:\/\/|\/?\*)).*\bwith(?:Out|In)box\(/m;
 
 const knownOf = oncePerObject((_: Workspace) => new Map<string, boolean>());
@@ -16,8 +19,17 @@ export function isJoined(workspace: Workspace, service: Service): boolean {
   return getOrMake(
     knownOf(workspace),
     `${service.root} ${service.outbox}`,
-    () => hasJoinCode(workspace, service) && findUse(workspace, service, JOIN) !== null,
+    () => hasJoinCode(workspace, service) && callsJoin(workspace, service),
   );
+}
+
+function callsJoin(workspace: Workspace, service: Service): boolean {
+  const pool = sharedPoolOf(workspace, service);
+  // Until a package has its own set-up, a call in it serves only the services that import it.
+  const isForOthers = libraryOutboxes(workspace).some((outbox) => sharedPoolOf(workspace, { outbox }) === service.root);
+  if (pool === null) return !isForOthers && findUse(workspace, service, JOIN) !== null;
+  // A command that runs inside one package does not list the files of the others.
+  return filesIn(workspace, pool).length === 0 || findUse(workspace, { ...service, root: pool }, JOIN) !== null;
 }
 
 /** For a workspace that stands for the project after its set-up. */

@@ -28,7 +28,9 @@ function datasourcesFor(workspace: Workspace, root: string): readonly string[] {
   const schemas = filesIn(workspace, '.').filter((file) => file.endsWith('.prisma'));
   const among = (isNear: (file: string) => boolean): readonly string[] =>
     schemas.filter(isNear).flatMap((file) => datasourceIn(workspace.read(file) ?? '') ?? []);
-  let found = among((file) => isInFolder(file, root));
+  // A service may hold other schemas as data.
+  let found = among((file) => isInFolder(file, joinPath(root, 'prisma')) || generatesInto(workspace, file, root));
+  if (found.length === 0) found = among((file) => isInFolder(file, root));
   if (found.length === 0) {
     const libraries = librariesOf(workspace, root);
     found = among((file) => !isOfTests(file) && libraries.some((library) => isInFolder(file, library)));
@@ -39,6 +41,14 @@ function datasourcesFor(workspace: Workspace, root: string): readonly string[] {
     folder = above;
   }
   return found;
+}
+
+/** Whether a schema outside a folder has its client generated into that folder. */
+export function generatesInto(workspace: Workspace, schema: string, root: string): boolean {
+  const outputs = isInFolder(schema, root)
+    ? []
+    : (workspace.read(schema) ?? '').matchAll(/^\s*output\s*=\s*"([^"]+)"/gm);
+  return [...outputs].some(([, output = '']) => isInFolder(joinPath(schema, '..', output), root));
 }
 
 /** Returns the folders of the project's packages that a service depends on, directly or through others. */

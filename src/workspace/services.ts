@@ -24,6 +24,7 @@ import {
   type Detected,
 } from './storage.js';
 import { filesIn, type Workspace } from './workspace.js';
+import { libraryOutboxes } from './library-outboxes.js';
 
 /** The services of a project: as configured, else as detected. Never empty. */
 export function resolveServices(workspace: Workspace, config: Config): readonly ServiceConfig[] {
@@ -50,7 +51,7 @@ export function completeServices(
   partial: readonly PartialServiceConfig[],
 ): readonly ServiceConfig[] {
   if (partial.length === 0) return [];
-  const manifests = manifestsOf(workspace);
+  const manifests = inheritingManifests(workspace);
   return partial.map((service) => {
     const { root, name } = service;
     const found = describe(workspace, { root, name, manifest: manifestOf(manifests, root) }, service.orm);
@@ -87,7 +88,8 @@ function outboxOf(workspace: Workspace, root: string): string {
   const source = sourceFolder(workspace, root);
   if (isDoctrineProject(workspace, root)) return phpOutboxFolder(workspace, root);
   const isSettled = source !== root || filesIn(workspace, joinPath(root, 'outbox')).length > 0;
-  return joinPath((isSettled ? null : entryFolder(workspace, root)) ?? source, 'outbox');
+  const usual = joinPath((isSettled ? null : entryFolder(workspace, root)) ?? source, 'outbox');
+  return libraryOutboxes(workspace).includes(usual) ? joinPath(usual, '../own-outbox') : usual;
 }
 
 /** Doctrine is the service's ORM unless a package.json beside it has one. */
@@ -113,12 +115,16 @@ function entryFolder(workspace: Workspace, root: string): string | null {
   return filesIn(workspace, joinPath(root, top)).length > 0 ? joinPath(root, top) : null;
 }
 
-function findCandidates(workspace: Workspace): readonly Candidate[] {
+function inheritingManifests(workspace: Workspace): readonly Manifest[] {
   const declared = manifestsOf(workspace);
   const byName = new Map(
     [...declared, ...findManifestsBeside(workspace)].reverse().map((manifest) => [manifest.name, manifest]),
   );
-  const manifests = declared.map((manifest) => withLibraries(manifest, byName));
+  return declared.map((manifest) => withLibraries(manifest, byName));
+}
+
+function findCandidates(workspace: Workspace): readonly Candidate[] {
+  const manifests = inheritingManifests(workspace);
   const own = manifests.filter(
     (manifest) =>
       manifest.root !== '.' &&
@@ -131,7 +137,12 @@ function findCandidates(workspace: Workspace): readonly Candidate[] {
     const projects = findNestProjects(workspace).filter(
       (project) => !own.some((manifest) => manifest.root === project.root),
     );
-    if (projects.length > 0) found.push(...projects.map((project) => candidate(project.root, root, project.name)));
+    const withOwn = (folder: string): Manifest => ({
+      ...root,
+      dependencies: new Set([...root.dependencies, ...manifestOf(manifests, folder).dependencies]),
+    });
+    if (projects.length > 0)
+      found.push(...projects.map((project) => candidate(project.root, withOwn(project.root), project.name)));
     else if (found.length === 0 || hasSource(workspace, '.')) found.push(candidate('.', root, root.name));
   }
   if (found.length === 0) found.push(candidate('.', root, root.name));
@@ -143,7 +154,20 @@ export function serviceIn(workspace: Workspace, named: string): ServiceConfig | 
   const manifest = manifestsOf(workspace).find(
     ({ name, root }) => root !== '.' && (root === named || name === named || name?.replace(/^[^/]+\//, '') === named),
   );
-  return manifest === undefined ? null : describe(workspace, candidate(manifest.root, manifest, manifest.name));
+  const root =
+    manifest?.root ??
+    workspace
+      .files()
+      .filter((file) => /\/(?:project|tsconfig(?:\.lib)?)\.json$/.test(file))
+      .map((file) => joinPath(file, '..'))
+      .find((folder) => folder === named || folder.endsWith(`/${named}`));
+  return root === undefined ? null : serviceAt(workspace, root);
+}
+
+/** Describes the package or project in a folder as a service. */
+export function serviceAt(workspace: Workspace, root: string): ServiceConfig {
+  const manifest = manifestOf(inheritingManifests(workspace), root);
+  return describe(workspace, candidate(root, manifest, manifest.root === root ? manifest.name : null));
 }
 
 /** One for each folder: what package.json and composer.json ask for together. */
@@ -214,7 +238,7 @@ function describe(
   { root, name, manifest }: Candidate,
   configured?: ServiceConfig['orm'],
 ): ServiceConfig {
-  const { dependencies } = manifest;
+  const dependencies = dependenciesOf(workspace, manifest);
   const source = sourceFolder(workspace, root);
   const orm = configured ?? detectOrm(workspace, { root, outbox: outboxOf(workspace, root) }, dependencies);
   const connection = orm === 'typeorm' ? detectConnection(workspace, root).value : null;
@@ -239,6 +263,25 @@ function describe(
     outbox: outboxOf(workspace, root),
     databaseUrlEnv: variable ?? findDatabaseVariable(workspace, root) ?? 'DATABASE_URL',
   };
+}
+
+/** A package that names no ORM may get it from its `devDependencies`, if it is bundled, or from the root of the monorepo. */
+function dependenciesOf(workspace: Workspace, { root, dependencies }: Manifest): ReadonlySet<string> {
+  const hasOrm = (names: Iterable<string>): boolean =>
+    [...names].some((name) => Object.values(ormPackages).flat().includes(name));
+  if (root === '.' || hasOrm(dependencies)) return dependencies;
+  const { devDependencies } = toObject(parseLooseJson(workspace.read(joinPath(root, 'package.json')) ?? ''));
+  const manifests = inheritingManifests(workspace);
+  const sources = [
+    ...manifests.filter(({ name }) => name !== null && name in toObject(devDependencies)),
+    manifestOf(manifests, '.'),
+  ];
+  const inherited = sources.map((each) => each.dependencies).find(hasOrm) ?? [];
+  const buses = Object.values({ ...busPackages, ...phpBusPackages }).flat();
+  return new Set([
+    ...dependencies,
+    ...[...inherited].filter((name) => !buses.includes(name) && !ormPackages.doctrine.includes(name)),
+  ]);
 }
 
 function detectDatabase(

@@ -11,11 +11,15 @@ const opensDatabase =
 export function isStandalone(workspace: Workspace, root: string): boolean {
   const { scripts } = toObject(parseLooseJson(workspace.read(joinPath(root, 'package.json')) ?? ''));
   const { start } = toObject(scripts);
-  return (
-    typeof start === 'string' &&
-    runsCode.test(start) &&
-    filesIn(workspace, root).some(
-      (file) => /\.[cm]?[jt]s$/.test(file) && !isOfTests(file) && opensDatabase.test(workspace.read(file) ?? ''),
-    )
+  return typeof start === 'string' && runsCode.test(start) && hasOwnConnection(workspace, root);
+}
+
+export function hasOwnConnection(workspace: Workspace, root: string): boolean {
+  return filesIn(workspace, root).some(
+    (file) =>
+      /\.[cm]?[jt]s$/.test(file) &&
+      !isOfTests(file) &&
+      !/outbox\/(?:relay\/|test-database)/.test(file) &&
+      opensDatabase.test(workspace.read(file) ?? ''),
   );
 }

@@ -81,7 +81,7 @@ export function databaseByDrivers(
     filesIn(workspace, root)
       .filter((file) => /\.(?:[cm]?[jt]s|json)$/.test(file) && !isOfTests(file))
       .flatMap((file) => [
-        ...(workspace.read(file) ?? '').matchAll(/\b(?:client|dialect)['"]?\s*:\s*['"`]([\w-]+)['"`]/g),
+        ...(workspace.read(file) ?? '').matchAll(/\b(?:client|dialect)['"]?\s*:\s*['"`]([\w-]+)['"`]/gi),
       ])
       .flatMap(([, name = '']) => drivers[name] ?? databaseTypes[name] ?? []),
   );

@@ -100,6 +100,8 @@ export interface Scope {
   /** The longest that one of its levels asks for. */
   idleMs?: number;
   hasCommittedEarly: boolean;
+  /** Set once it has committed a part of its work, which must not run twice. */
+  isUnrepeatable?: boolean;
   readonly pending: Set<Promise<unknown>>;
   readonly eventIds: EventIds;
   deferred: Deferred[];
@@ -178,9 +180,6 @@ export async function withOutbox<T>(options: ScopeOptions, work: () => Promise<T
 /** Scopes whose work has to run again. They stay open and failed: a parallel branch that is still running must not write or send. */
 const abandoned = new WeakSet<Scope>();
 
-/** Scopes that have committed a part of their work, which must not run twice. */
-const unrepeatable = new WeakSet<Scope>();
-
 function createScope(options: ScopeOptions, transaction: ScopeTransaction): Scope {
   const eventIds: EventIds = { received: new Set(), made: new Set(), inHeaders: new Set(), inBodies: new Set() };
   const scope: Scope = {
@@ -231,7 +230,7 @@ async function runOutermost<T>(scope: Scope, work: () => Promise<T>): Promise<T>
   } catch (error) {
     if (
       options.retry === true &&
-      !unrepeatable.has(scope) &&
+      scope.isUnrepeatable !== true &&
       scope.joined?.isSharing === true &&
       (isConflict(error) || isConflict(scope.failure?.error))
     ) {
@@ -263,7 +262,7 @@ async function keepWork(scope: Scope, cause: unknown): Promise<void> {
 }
 
 async function commitScope(scope: Scope): Promise<void> {
-  unrepeatable.add(scope);
+  scope.isUnrepeatable = true;
   if (scope.joined !== null) await scope.joined.commitSoFar();
   else if (!scope.transaction.hasBegun) await outside(() => sendAll(scope, scope.deferred.splice(0), null));
 }

@@ -116,10 +116,10 @@ describe('the first set-up', () => {
   });
 
   it.each([
-    ['two pools', `${pool}export const reports = new Pool({ database: 'reports' });\n`, 'it makes several pools'],
+    ['two pools', `${pool}export const db = new Pool({ database: 'other' });\n`, 'it makes several pools'],
     [
       'a factory that runs twice',
-      "import { Pool } from 'pg';\nconst open = (database) => new Pool({ database });\nexport const pool = open('a'), other = open('b');\n",
+      "import { Pool } from 'pg';\nconst open = (database) => new Pool({ database });\nexport const pool = open('a'), db = open('b');\n",
       'it makes several pools',
     ],
     [
@@ -166,8 +166,8 @@ describe('a service whose pool is not joined', () => {
 
   it('is named by check and by update, until update --join has taken the calls of enlist out', async () => {
     const service = project(['pg'], {
-      'src/db.ts': `${pool}export const reports = new Pool({ database: 'reports' });\n`,
-      'src/orders.ts': handler,
+      'src/db.ts': `${pool}export const db = new Pool({ database: 'other' });\nexport const current = process.env.OTHER ? db : pool;\n`,
+      'src/orders.ts': handler.replace('{ pool }', '{ current as pool }'),
     });
     await service.setUp();
     await service.run('rewrite', 'place', '--to', 'dual-publish', '--answer', 'database:orders:pool=yes', '--write');

@@ -19,6 +19,7 @@ const GENERATED = [
   { file: 'scope', name: 'afterCommit', kind: 'after-commit' },
   { file: 'enlist', name: 'enlist', kind: 'enlist' },
   { file: 'join', name: 'joinPool', kind: 'join-pool' },
+  { file: 'join-shared', name: 'joinPool', kind: 'join-pool' },
   { file: 'capture', name: 'capture', kind: 'capture' },
   { file: 'capture', name: 'captureCall', kind: 'capture-call' },
   { file: 'capture', name: 'sendAs', kind: 'send-as' },
@@ -27,7 +28,7 @@ const GENERATED = [
 
 /** The generated files behind the scopes. The analysis has a model of what they do, and they hold no handler. */
 const SCOPE_RUNTIME =
-  /^(?:enlist|capture|scope|scope-[\w-]+|join|pool\/[\w-]+|conflicts|with-inbox|driver|driver-types|legacy-send|send-notes|buses\/[\w-]+)\.[jt]s$/;
+  /^(?:enlist|capture|scope|scope-[\w-]+|join|join-shared|pool-registry|pool\/[\w-]+|conflicts|with-inbox|driver|driver-types|legacy-send|send-notes|buses\/[\w-]+)\.[jt]s$/;
 
 interface Project {
   readonly program: Program;

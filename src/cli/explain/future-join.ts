@@ -5,6 +5,7 @@ import { canJoin } from '../../templates/join.js';
 import { findCodeFile } from '../../templates/language.js';
 import { assumeJoined } from '../../workspace/joins.js';
 import type { Workspace } from '../../workspace/workspace.js';
+import { assumeSharedPool } from '../../workspace/shared-pools.js';
 
 /** Returns a function that lets the previews of a service count on the join, if its first `migration` is going to make one. */
 export function expectJoins(project: RewriteInput, withCode: Workspace): (service: ServiceConfig | null) => void {
@@ -15,6 +16,9 @@ export function expectJoins(project: RewriteInput, withCode: Workspace): (servic
     seen.add(service);
     const isFirst = ['rows', 'scope'].every((name) => findCodeFile(workspace, service, name) === null);
     const isWanted = isFirst && service.form !== 'explicit' && canJoin(workspace, service);
-    if (isWanted && typeof planJoin(project, service) !== 'string') assumeJoined(withCode, service);
+    const plan = isWanted ? planJoin(project, service) : null;
+    if (plan === null || typeof plan === 'string') return;
+    assumeJoined(withCode, service);
+    if (plan.sharedPool !== null) assumeSharedPool(withCode, service, plan.sharedPool);
   };
 }

@@ -10,6 +10,7 @@ import { hasCodeFor } from '../../templates/variants.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import { overlay, type Workspace } from '../../workspace/workspace.js';
 import type { CommandContext } from '../context.js';
+import { withHandlerPackages } from '../../rewrite/engine/handler-packages.js';
 
 /** What the next rewrite of a finding's handler would do. */
 export interface Preview extends RewriteVerdict {
@@ -29,7 +30,7 @@ export async function createPreview(
 ): Promise<PreviewOf> {
   const { previewRewrite } = await import('../../rewrite/execute.js');
   const { isPhp } = await import('../../rewrite/engine/languages.js');
-  const services = resolveServices(workspace, config);
+  const services = withHandlerPackages(workspace, resolveServices(workspace, config), analysis);
   const complete: Config = { ...config, services };
   const withOutbox = await addCode(workspace, complete, 'store');
   const { neededFlags } = await import('../migration/command.js');
@@ -84,7 +85,7 @@ export async function createInboxPreview(
   { workspace, config }: Pick<CommandContext, 'workspace' | 'config'>,
 ): Promise<(subscriber: Subscriber) => RewriteVerdict> {
   const { previewInbox } = await import('../../rewrite/execute.js');
-  const services = resolveServices(workspace, config);
+  const services = withHandlerPackages(workspace, resolveServices(workspace, config), analysis);
   const withInbox = await withGeneratedCode(workspace, { ...config, services });
   const { expectJoins } = await import('./future-join.js');
   const expectJoin = expectJoins({ analysis, workspace, config: { ...config, services } }, withInbox);

@@ -10,7 +10,7 @@ import { printable } from '../../report/text.js';
 import { configFileName, defaultConfig, readConfig } from '../../workspace/config.js';
 import { openWorkspace } from '../../workspace/disk.js';
 import { brokenManifests } from '../../workspace/manifests.js';
-import { detectServices, findGuesses, type Guess } from '../../workspace/services.js';
+import { detectServices, findGuesses, serviceAt, type Guess } from '../../workspace/services.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { assertProject, isPhpProject, isProject } from '../context.js';
 import { withExemptions } from '../exemptions.js';
@@ -20,6 +20,8 @@ import type { InitOptions } from '../options.js';
 import { createUi, type Ui } from '../ui.js';
 import { databaseNotes, withDatabases } from './database.js';
 import { messengerNotes } from './messenger.js';
+import { withHandlerPackages } from '../../rewrite/engine/handler-packages.js';
+import { generatedFile } from '../../workspace/generated.js';
 
 /** `outboxify init`: detects, and writes `outboxify.json`. With `--force`, services are detected anew and the rest is kept. */
 export async function runInit(options: InitOptions): Promise<ExitCode> {
@@ -40,7 +42,10 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
   assertManifest(workspace);
   if (isPhpProject(workspace)) await loadPhpParser();
   const canAsk = out.isTerminal && options.format !== 'json';
-  const detected = await withDatabases(workspace, detectServices(workspace), {
+  const { analyse } = await import('../../analysis/analyse.js');
+  const applications = withSetUp(workspace, detectServices(workspace), kept.services);
+  const analysis = analyse(workspace, { ...kept, services: applications });
+  const detected = await withDatabases(workspace, withHandlerPackages(workspace, applications, analysis), {
     given: options.database,
     earlier: kept.services,
     asker: canAsk ? (await import('../../wizard/ask.js')).terminalAsker : null,
@@ -55,8 +60,7 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
     },
   ]);
   await saveChanges({ cwd: root, out }, { ...options, write: true }, changes, initSummary(file));
-  const { analyse } = await import('../../analysis/analyse.js');
-  const { unresolved, stacks } = analyse(openWorkspace(root, config), config).result;
+  const { unresolved, stacks } = analysis.result;
   const guesses = findGuesses(workspace);
   if (options.format === 'json') {
     out.print(JSON.stringify({ file, config, unresolved, guesses }, null, 2));
@@ -69,6 +73,18 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
   suggestWrappers(unresolved, { out, file });
   out.print(isProject(workspace) ? 'Next: outboxify scan' : 'Next: outboxify migration outbox');
   return exitCode.ok;
+}
+
+/** A library that has generated code stays a service, although its dependencies do not make it one. */
+function withSetUp(
+  workspace: Workspace,
+  detected: readonly ServiceConfig[],
+  earlier: readonly Pick<ServiceConfig, 'root'>[],
+): readonly ServiceConfig[] {
+  const others = earlier
+    .filter(({ root }) => detected.every((each) => each.root !== root))
+    .map(({ root }) => serviceAt(workspace, root));
+  return [...detected, ...others.filter((service) => workspace.read(generatedFile(service)) !== null)];
 }
 
 /** Without the root's manifest nothing would be found, and a configuration that says so would be kept. */

@@ -31,6 +31,7 @@ import { withJoin } from './join.js';
 import { planMigration, type MigrationPlan, type MigrationRequest } from './plan.js';
 import { checkSymfonyCode } from './symfony.js';
 import { withSlots } from './route-slots.js';
+import { withOrmDependency } from './orm-dependency.js';
 
 /** `outboxify migration outbox|inbox`. The clock is a parameter: the time is part of the migration's name. */
 export async function runMigration(options: MigrationOptions, clock: () => number = Date.now): Promise<ExitCode> {
@@ -63,7 +64,7 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
     isUpgrade: options.upgrade === true,
   };
   const planned = options.tests === false ? planMigration(request) : withTests(request, planMigration(request));
-  const plan = await withJoin(context, request, planned);
+  const plan = withOrmDependency(request, await withJoin(context, request, planned));
   const toKeep = Object.keys(flagged).length === 0 ? {} : differing(tables, context.config.tables);
   const code = await withExistingCode(
     request,
@@ -92,10 +93,13 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
     ...(options.database === undefined || options.database === service.database ? {} : { database: options.database }),
     ...(options.form === undefined || options.form === chosen.form ? {} : { form: options.form }),
   };
-  const among = [...new Set([...resolveServices(context.workspace, context.config), chosen])];
+  const listed = resolveServices(context.workspace, context.config);
+  const among = [...new Set([...listed, chosen])];
+  // A scan recognises the generated code only of a service that it knows.
+  const isKnown = listed.includes(chosen) || plan.code.length === 0;
   const kept = keepAnswers(context, {
     tables: toKeep,
-    service: Object.keys(fields).length === 0 ? null : { name: service.name, fields, among },
+    service: isKnown && Object.keys(fields).length === 0 ? null : { name: service.name, fields, among },
   });
   const records =
     options.write === true && code.generated !== null

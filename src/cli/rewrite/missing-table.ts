@@ -1,6 +1,7 @@
 import type { Reason } from '../../core/outcome.js';
-import { resolveServices, serviceOf } from '../../workspace/services.js';
+import { resolveServices, serviceAt, serviceOf } from '../../workspace/services.js';
 import type { CommandContext } from '../context.js';
+import { findOwnRoot } from '../../rewrite/engine/handler-packages.js';
 
 const plainAdvice = /Run 'outboxify migration (outbox|inbox) --write'\./;
 
@@ -13,7 +14,8 @@ export async function withMigrationFlags(
   const role = plainAdvice.exec(reason.message)?.[1];
   if (role !== 'outbox' && role !== 'inbox') return reason;
   const services = resolveServices(workspace, config);
-  const service = serviceOf(services, file) ?? services[0];
+  const root = findOwnRoot(workspace, services, file);
+  const service = root === null ? (serviceOf(services, file) ?? services[0]) : serviceAt(workspace, root);
   if (service === undefined) return reason;
   const { migrationAdvice } = await import('../migration/command.js');
   const advice = migrationAdvice({ workspace, config, service, role, tool: null, database: null });

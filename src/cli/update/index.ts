@@ -18,6 +18,7 @@ import { findDeploySteps, withDeploySteps } from './deploy-steps.js';
 import { withJoin } from './join.js';
 import { generatedLibraries } from './libraries.js';
 import { planUpdate } from './plan.js';
+import { chain, withChanges } from '../join.js';
 
 /** `outboxify update`: the generated code of each service and shared library, merged with the templates of this version. */
 export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
@@ -30,17 +31,30 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
   ];
   const moved = movedRecords(context);
   const plans = [];
+  let planned: readonly Change[] = [];
   for (const { service, generated } of services) {
-    const plan = await planUpdate(context, service, generated);
-    plans.push({ service, ...(options.join === true ? await withJoin(context, service, plan) : plan) });
+    // Two services may join the pool of one library, so each sees what the earlier ones did.
+    const current =
+      options.join === true && planned.length > 0
+        ? { ...context, workspace: withChanges(workspace, planned) }
+        : context;
+    const updated = await planUpdate(context, service, generated);
+    const plan = options.join === true ? await withJoin(current, service, updated) : updated;
+    plans.push({ service, ...plan });
+    planned = chain(planned, plan.changes);
   }
-  const offers = options.join === true ? [] : services.flatMap(({ service }) => joinProblems(workspace, service));
+  const offers =
+    options.join === true
+      ? []
+      : services
+          .filter(({ service }) => !libraryOutboxes(workspace).includes(service.outbox))
+          .flatMap(({ service }) => joinProblems(workspace, service));
   // The records come last: of an update that is cut off, the next one knows what it still has to do.
   const records =
     options.write === true
       ? plans.map(({ service, generated }): Change => writeGenerated(workspace, service, generated))
       : [];
-  const all = await withExemptions(context, [...plans.flatMap(({ changes }) => changes), ...records]);
+  const all = await withExemptions(context, chain(planned, records));
   const steps = plans.flatMap(({ service, changes }) => findDeploySteps(workspace, service, changes));
   const outcome = {
     ...(await saveChanges(context, options, all, withDeploySteps(updateSummary(), steps))),

@@ -2,7 +2,7 @@ import path from 'node:path';
 import type { Dialect } from '../../schema/tables.js';
 import { parseLooseJson, toObject } from '../../workspace/json.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
-import { datasourceIn, librariesOf, providerIn } from '../../workspace/prisma.js';
+import { datasourceIn, generatesInto, librariesOf, providerIn } from '../../workspace/prisma.js';
 import { firstFile } from '../script.js';
 import type { MigrationSource, ToolProject } from '../tool.js';
 
@@ -39,7 +39,10 @@ export function readSchemas(project: ToolProject): readonly PrismaSchema[] {
   const named = mains.filter(({ file }) => configured.schema !== null && isInFolder(file, configured.schema));
   const libraries = librariesOf(workspace, root);
   const imported = mains.filter(({ file }) => libraries.some((library) => isInFolder(file, library)));
-  return ([named, own, imported].find((schemas) => schemas.length > 0) ?? mains).map((main) => {
+  const usual = mains.filter(
+    ({ file }) => isInFolder(file, joinPath(root, 'prisma')) || generatesInto(workspace, file, root),
+  );
+  return ([named, usual, own, imported].find((schemas) => schemas.length > 0) ?? mains).map((main) => {
     const folder =
       configured.schema !== null && isInFolder(main.file, configured.schema) && configured.schema !== main.file
         ? configured.schema

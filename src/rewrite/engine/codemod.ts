@@ -13,6 +13,8 @@ export interface CodemodContext {
   readonly analysis: Analysis;
   /** The service that the handler or subscriber belongs to. */
   readonly service: ServiceConfig;
+  /** All services of the project. */
+  readonly services: readonly ServiceConfig[];
   /** Name of the event, when the user gives one. */
   readonly event: string | null;
   /** What is not met yet of the gate before outbox-only. */

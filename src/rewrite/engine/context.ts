@@ -6,6 +6,7 @@ import { readKeptAnswers } from '../../workspace/answers.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { CodemodContext, RewriteForm } from './codemod.js';
+import { withHandlerPackages } from './handler-packages.js';
 
 /** What all rewrites work on. */
 export interface RewriteInput {
@@ -40,13 +41,14 @@ export function contextFor(
   file: string,
   wishes: RewriteWishes,
 ): CodemodContext {
-  const services = resolveServices(workspace, config);
+  const services = withHandlerPackages(workspace, resolveServices(workspace, config), analysis);
   const service = serviceOf(services, file) ?? services[0];
   if (service === undefined) throw new Error('a project has at least one service');
   return {
     workspace,
     analysis,
     service,
+    services,
     form: wishes.form ?? null,
     idempotent: wishes.idempotent ?? null,
     tables: config.tables,

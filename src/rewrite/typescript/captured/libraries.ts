@@ -8,7 +8,7 @@ import { resolveServices, sourceFolder } from '../../../workspace/services.js';
 import { filesIn, isBeside, type Workspace } from '../../../workspace/workspace.js';
 
 /** Files that make their folder a package or a project of a monorepo. */
-const PROJECT_FILES = ['package.json', 'project.json', 'tsconfig.lib.json', 'tsconfig.json'];
+export const PROJECT_FILES = ['package.json', 'project.json', 'tsconfig.lib.json', 'tsconfig.json'];
 
 /** Whether a file may import the service's outbox. An outbox that is configured outside its service is meant to be shared. */
 export function canImportOutbox(workspace: Workspace, { root, outbox }: ServiceConfig, file: string): boolean {
@@ -20,7 +20,12 @@ export function canImportOutbox(workspace: Workspace, { root, outbox }: ServiceC
 }
 
 /** Returns the shared library around a file, as the service with the library's `root` and `outbox`; or why it cannot be edited. */
-export function findLibrary(workspace: Workspace, service: ServiceConfig, file: string): ServiceConfig | string {
+export function findLibrary(
+  workspace: Workspace,
+  service: ServiceConfig,
+  file: string,
+  services = resolveServices(workspace, defaultConfig),
+): ServiceConfig | string {
   if (isBeside(file)) return `'${file}' is outside this project. Run the rewrite in the root of the monorepo.`;
   const folders = foldersAround(file).filter((folder) => !isInFolder(service.root, folder));
   const exists = (path: string): boolean => workspace.read(path) !== null;
@@ -32,7 +37,7 @@ export function findLibrary(workspace: Workspace, service: ServiceConfig, file: 
   const named = sourceFolder(workspace, root);
   const source = isInFolder(file, named) ? named : root;
   // Another service needs the usual name for its own outbox.
-  const isService = resolveServices(workspace, defaultConfig).some((other) => other.root === root);
+  const isService = services.some((other) => other.outbox === joinPath(source, 'outbox'));
   const outbox = (isService ? ['outbox-scope'] : ['outbox', 'outbox-scope'])
     .map((name) => joinPath(source, name))
     .find(

@@ -20,6 +20,10 @@ import { describe, fileOf, isPublish, isQuery, rangeOf, type QueryStep, type Ste
 import type { Verdict } from '../../engine/verdict.js';
 import { olderCodeNote } from './send-notes.js';
 import type { PlanState, SendMode, SpanEdits } from '../rules/plan-state.js';
+import { getOrMake } from '../../../core/memo.js';
+import { isInFolder } from '../../../workspace/paths.js';
+import { sharedPoolOf } from '../../../workspace/shared-pools.js';
+import { importOf } from '../trace/client-source.js';
 
 /** The generated file that exports each function. */
 const EXPORTED_BY = {
@@ -48,8 +52,8 @@ export class ScopeEdits implements SpanEdits {
   private readonly wrapped = new Set<string>();
   /** The generated files that are imported, by their folder. */
   private readonly used = new Map<string, { readonly owner: ServiceConfig; readonly stems: Set<string> }>();
-  /** For each file, a function with a scope that reaches a shared library. */
-  private readonly loaders = new Map<string, ts.Node>();
+  /** For each file, the specifiers of generated files that it has to load even if it uses none of their names. */
+  private readonly loads = new Map<string, Set<string>>();
 
   constructor(
     private readonly code: Code,
@@ -145,7 +149,18 @@ export class ScopeEdits implements SpanEdits {
     if (declared !== null && !declared.parent.parent.getText().includes(`/${stem}`))
       this.verdict.refuse('name-taken', `${describe(declared.name)} hides the generated '${name}'. Rename it.`);
     const isForwarded = !/^with(?:Out|In)box$/.test(name) && !stem.startsWith('routes/');
+    const { workspace, service } = this.code.context;
+    if (!isForwarded && sharedPoolOf(workspace, service) !== null) this.load(at, 'join-shared');
     const owner = this.ownerOf(fileOf(at), isForwarded);
+    // A library with scopes of its own has two generated folders, and either one's function serves both.
+    const present = isForwarded ? importOf(this.code, at.getSourceFile(), name) : null;
+    if (
+      present !== null &&
+      'file' in present &&
+      this.code.isGenerated(present.file) &&
+      !isInFolder(present.file, owner.outbox)
+    )
+      return;
     const used = this.used.get(owner.outbox) ?? { owner, stems: new Set() };
     this.used.set(owner.outbox, used);
     used.stems.add(stem);
@@ -190,7 +205,8 @@ export class ScopeEdits implements SpanEdits {
       .map(({ node }) => fileOf(node));
     const shared = [...new Set(files)].filter((file) => !canImportOutbox(workspace, service, file));
     if (shared.length === 0) return;
-    this.loaders.set(fileOf(handler), handler);
+    if (sharedPoolOf(workspace, service) === null) this.load(handler, 'capture');
+    if (!this.code.isJoined) this.load(handler, 'enlist');
     // An earlier rewrite may have edited the library, for a service that gets it in another way.
     for (const file of shared) if (workspace.read(file)?.includes('/outbox') === true) this.ownerOf(file, true);
     if (readCodeFile(workspace, service, 'scope')?.includes('outboxify.runtime') === false)
@@ -215,7 +231,7 @@ export class ScopeEdits implements SpanEdits {
   }
 
   finish(): readonly Edit[] {
-    const loads = [...this.loaders].map(([file, loader]) => [file, this.missingLoads(loader)] as const);
+    const loads = [...this.loads.keys()].map((file) => [file, this.missingLoads(file)] as const);
     for (const [file, needed] of this.set.imports) {
       if (!isCommonJs(this.set.open(file).source)) continue;
       addRequires(this.set, file, needed);
@@ -226,11 +242,14 @@ export class ScopeEdits implements SpanEdits {
     return this.set.all();
   }
 
-  private missingLoads(at: ts.Node): readonly string[] {
-    const needed = this.set.imports.get(fileOf(at)) ?? [];
-    return ['capture', ...(this.code.isJoined ? [] : ['enlist'])]
-      .map((stem) => this.specifier(at, this.code.context.service, stem))
-      .filter((specifier) => !needed.some(({ module }) => module === specifier));
+  /** Makes the file of a node load a generated file of the service. */
+  load(at: ts.Node, stem: string): void {
+    getOrMake(this.loads, fileOf(at), () => new Set()).add(this.specifier(at, this.code.context.service, stem));
+  }
+
+  private missingLoads(file: string): readonly string[] {
+    const needed = this.set.imports.get(file) ?? [];
+    return [...(this.loads.get(file) ?? [])].filter((specifier) => !needed.some(({ module }) => module === specifier));
   }
 
   /** Returns the service, or the library whose generated folder a file imports from. */
@@ -238,7 +257,7 @@ export class ScopeEdits implements SpanEdits {
     const { workspace, service } = this.code.context;
     if (canImportOutbox(workspace, service, file)) return service;
     const library = isForwarded
-      ? findLibrary(workspace, service, file)
+      ? findLibrary(workspace, service, file, this.code.context.services)
       : `The handler in '${file}' would have to import '${service.outbox}', which belongs to another package or service. Move the handler into the service, or set 'outbox' of the service in outboxify.json to a folder that both can import.`;
     if (typeof library === 'string') {
       this.verdict.refuse('shared-library', library);

@@ -10,6 +10,7 @@ import { isRepeatable } from './repeatable.js';
 import { findInSources, oncePerService, sourcesOf } from '../trace/sources.js';
 import { describe, isWrite, rangeOf, sharesLoop, type QueryStep } from '../trace/trace.js';
 import { questionId } from '../../engine/verdict.js';
+import { composesReplicaSet } from '../../../workspace/compose.js';
 
 const TRANSACTION = 'The writes run in a MongoDB transaction, which needs a replica set.';
 
@@ -56,6 +57,10 @@ export function mayConflict({ code, steps }: PlanState): boolean {
 
 /** A service that opens transactions already, or names a replica set in its source, cannot run on a standalone server. */
 function hasReplicaSet(code: Code): boolean {
+  // Tests on mongodb-memory-server get a standalone server by default, whatever Compose starts.
+  const { workspace, service } = code.context;
+  if (composesReplicaSet(workspace) && code.project.dependency(service.root, 'mongodb-memory-server') === null)
+    return true;
   return sourcesOf(code).some(({ text }) =>
     /^(?!\s*(?:\/\/|\/?\*)).*(?:[sS]ession\.(?:start|with)Transaction\(|[?&]replicaSet=\w)/m.test(text),
   );

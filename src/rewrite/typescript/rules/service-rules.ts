@@ -7,18 +7,26 @@ import { findIn } from '../../../editing/ast.js';
 import { ormRewriters } from '../stacks/orms.js';
 import type { OrmRewriter } from '../stacks/seams.js';
 import { checkClients, listOf, namesOf } from './client-rules.js';
+import type { Code } from '../trace/code.js';
 import { injectionsOf } from '../trace/constants.js';
 import { checkHooks } from './hooks.js';
 import { checkMongodb } from './mongodb-rules.js';
 import type { PlanState } from './plan-state.js';
 import { findClients, findPools } from '../trace/pools.js';
 import { sourcesOf } from '../trace/sources.js';
-import { describe, isQuery, isWrite, type QueryStep } from '../trace/trace.js';
+import { describe, fileOf, isQuery, isWrite, type QueryStep } from '../trace/trace.js';
 import { questionId, type Verdict } from '../../engine/verdict.js';
 import { checkValidators } from './validators.js';
+import { sharedPoolOf } from '../../../workspace/shared-pools.js';
+import { choosePool } from '../trace/pool-choice.js';
+import { areOnJoinedPool, checkForeignScopes } from './pool-rules.js';
 
 /** Checks that all queries of the span go to the one database that holds the outbox, and that nothing else joins them unseen. */
-export function checkService(state: PlanState): void {
+export function checkService(given: PlanState): void {
+  checkForeignScopes(given);
+  // The library that makes the pool also has its settings, models and hooks.
+  const isShared = sharedPoolOf(given.code.context.workspace, given.code.context.service) !== null;
+  const state = isShared ? { ...given, code: given.code.withLibraries() } : given;
   const { code, steps, verdict } = state;
   const { service } = code.context;
   const queries = steps.filter(isQuery);
@@ -72,7 +80,8 @@ export function checkOutbox({ workspace, service }: CodemodContext, verdict: Ver
     );
 }
 
-function checkConnections({ code, verdict }: PlanState, orm: OrmRewriter, queries: readonly QueryStep[]): void {
+function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly QueryStep[]): void {
+  const { code, verdict } = state;
   const nameOf = ({ root }: QueryStep): string | undefined => {
     const field = findIn(root, (node) => ts.isPropertyAccessExpression(node) && node.expression.getText() === 'this');
     const [injection] = field === undefined ? [] : injectionsOf(field as ts.Expression);
@@ -86,9 +95,7 @@ function checkConnections({ code, verdict }: PlanState, orm: OrmRewriter, querie
       'several-data-sources',
       `The handler uses the connections ${one ?? ''} and ${other}, and one transaction cannot span both. Use one of them between the write and the publish.`,
     );
-  // The extensions of a joined Prisma client are joined with it.
-  const pools =
-    code.isJoined && orm.clientClass !== undefined ? findClients(code, orm.clientClass) : findPools(code, orm);
+  const pools = code.isJoined ? filesOfPools(code, orm) : findPools(code, orm);
   if (
     code.isJoined &&
     one !== undefined &&
@@ -104,6 +111,15 @@ function checkConnections({ code, verdict }: PlanState, orm: OrmRewriter, querie
       `The handler uses the connection ${one}, and only the default one is joined. Store the event by hand, in an outbox of that database.`,
     );
   if (names.every((name) => name === 'default') || (pools.length < 2 && (one ?? 'default') === 'default')) return;
+  if (
+    code.isJoined &&
+    (one ?? 'default') === 'default' &&
+    areOnJoinedPool(
+      state,
+      queries.filter((step) => nameOf(step) === undefined),
+    )
+  )
+    return;
   verdict.ask(
     questionId('database', code.context.service.name, one ?? namesOf(queries).join('+').replaceAll('this.', '')),
     `The service has several connections (${[...new Set(pools)].join(', ')}). Do the queries on ${listOf(queries)} all use ${code.isJoined ? 'the joined pool' : 'one connection pool'}, for the database that holds the outbox?`,
@@ -114,4 +130,15 @@ function checkConnections({ code, verdict }: PlanState, orm: OrmRewriter, querie
       },
     ],
   );
+}
+
+function filesOfPools(code: Code, orm: OrmRewriter): readonly string[] {
+  const { chosen, others, isSingle } = choosePool(code);
+  const made = [...chosen, ...(isSingle ? [] : chosen), ...others].map(({ at }) => fileOf(at));
+  // The extensions of a joined Prisma client are joined with it.
+  return made.length > 1
+    ? made
+    : orm.clientClass === undefined
+      ? findPools(code, orm)
+      : findClients(code, orm.clientClass);
 }

@@ -10,6 +10,7 @@ import type { CodemodContext } from '../../engine/codemod.js';
 import { findCall, findFunction, type FunctionNode } from '../../../editing/ast.js';
 import { projectOf, type Project } from '../../../editing/project.js';
 import { rangeOf } from './trace.js';
+import { outboxesOnSamePool } from '../../../workspace/shared-pools.js';
 
 const keyOf = ({ file, start, end }: Span): string => `${file}:${start}:${end}`;
 
@@ -35,9 +36,15 @@ export class Code {
   constructor(
     readonly context: CodemodContext,
     hasScope = false,
+    /** Whether the service's sources include the files that they import from the rest of the repository. */
+    readonly hasLibraries = false,
   ) {
     this.isJoined = hasScope && isJoined(context.workspace, context.service);
     this.project = projectOf(context.workspace);
+  }
+
+  withLibraries(service = this.context.service): Code {
+    return new Code({ ...this.context, service }, this.isJoined, true);
   }
 
   resolved(node: ts.Node): ResolvedCall | undefined {
@@ -74,6 +81,8 @@ export class Code {
 
   isGenerated(file: string): boolean {
     const { service, workspace } = this.context;
-    return [service.outbox, ...libraryOutboxes(workspace)].some((folder) => file.startsWith(`${folder}/`));
+    return [service.outbox, ...libraryOutboxes(workspace), ...outboxesOnSamePool(workspace, service)].some((folder) =>
+      file.startsWith(`${folder}/`),
+    );
   }
 }

@@ -102,6 +102,8 @@ export function packageExportOf(
   callee: ts.Expression,
 ): { readonly module: string; readonly name: string } | null {
   const node = unwrap(callee);
+  const [joined] = ts.isCallExpression(node) && node.expression.getText() === 'joinPool' ? node.arguments : [];
+  if (joined !== undefined) return packageExportOf(code, joined);
   if (ts.isPropertyAccessExpression(node)) {
     const object = packageExportOf(code, node.expression);
     return object === null ? null : { module: object.module, name: node.name.text };
@@ -122,7 +124,10 @@ function valuesOfName(code: Code, name: string, at: ts.Node, depth: number): rea
   const declaration = findVariable(at, name);
   const isLocal = declaration !== null && ts.findAncestor(declaration, isFunctionNode) !== undefined;
   const imported = isLocal ? null : importOf(code, source, name);
-  if (imported !== null && 'package' in imported) return [];
+  if (imported !== null && 'package' in imported) {
+    const file = code.hasLibraries ? code.project.resolve(imported.package, fileOf(source)) : null;
+    return file === null || code.isGenerated(file) ? [] : exportsOf(code, file, imported.exported ?? name, depth + 1);
+  }
   if (imported !== null && imported.file !== fileOf(source))
     return code.isGenerated(imported.file) ? [] : exportsOf(code, imported.file, imported.exported ?? name, depth + 1);
   if (declaration === null)

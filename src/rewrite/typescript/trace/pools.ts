@@ -128,6 +128,7 @@ export function countRuns(code: Code, node: ts.Node, depth = 0): number {
   const fn = enclosingFunction(node);
   const owner = ts.findAncestor(node, ts.isClassLike);
   if (isRepeated(node)) return 2;
+  if (owner !== undefined && isOfSingleton(node, owner)) return 1;
   if (owner !== undefined && (fn === null || ts.isConstructorDeclaration(fn)))
     return countInstances(code, owner, depth + 1);
   if (fn === null) return 1;
@@ -136,6 +137,18 @@ export function countRuns(code: Code, node: ts.Node, depth = 0): number {
     return owner !== undefined && kept.startsWith('this.') ? countInstances(code, owner, depth + 1) : 1;
   const callers = code.callersOf(fn).filter((call) => sourcesOf(code).some(({ file }) => file === fileOf(call)));
   return Math.max(1, sum(callers.slice(0, 2).map((call) => countRuns(code, call, depth + 1))));
+}
+
+/** Whether a node stands under `if (!Class.instance)`. */
+function isOfSingleton(node: ts.Node, { name }: ts.ClassLikeDeclaration): boolean {
+  const guard = ts.findAncestor(node, ts.isIfStatement);
+  const [, field, owner] = /^!((\w+)\.\w+)$/.exec(guard?.expression.getText() ?? '') ?? [];
+  return (
+    field !== undefined &&
+    owner === name?.text &&
+    isInside(node, guard?.thenStatement) &&
+    guard?.getText().includes(`${field} =`) === true
+  );
 }
 
 /** Whether a node runs for each element of a list. A `while` or a counting loop around a connection is a retry. */
@@ -161,7 +174,7 @@ function keptBy(fn: FunctionNode): string | null {
 }
 
 /** A class that no code constructs is made once, by dependency injection. */
-function countInstances(code: Code, owner: ts.ClassLikeDeclaration, depth: number): number {
+export function countInstances(code: Code, owner: ts.ClassLikeDeclaration, depth: number): number {
   if (depth > MAX_DEPTH) return 1;
   const subclasses = usesOf(code, owner, ts.isClassLike, baseOf).map((each) => countInstances(code, each, depth + 1));
   return Math.max(

@@ -1,4 +1,4 @@
-import { oncePerObject } from '../../../core/memo.js';
+import { getOrMake, oncePerObject } from '../../../core/memo.js';
 import type { ts } from '../../../core/typescript.js';
 import { isInFolder } from '../../../workspace/paths.js';
 import { walk } from '../../../editing/ast.js';
@@ -8,22 +8,49 @@ import type { Code } from './code.js';
 /** Files that only a migration tool, a seed or a script loads. */
 const TOOLING = /(?:^|[/.-])(?:migrat\w*|seed\w*|scripts?|cli|ormconfig|knexfile|tools?)(?:[/.-]|$)/i;
 
+const SPECIFIER = /(?:from |require\(|import[( ])['"]([^'"]+)['"]/g;
+
 export interface Source {
   readonly file: string;
   readonly text: string;
 }
 
-const textsOf = oncePerObject((project: Project) =>
-  project.workspace
-    .files()
-    .filter((file) => isSource(file) && !isTestFile(file) && !TOOLING.test(file))
-    .map((file) => ({ file, text: project.workspace.read(file) ?? '' })),
+const textsOf = oncePerObject(
+  (project: Project) =>
+    new Map(
+      project.workspace
+        .files()
+        .filter((file) => isSource(file) && !isTestFile(file))
+        .map((file) => [file, { file, text: project.workspace.read(file) ?? '' }]),
+    ),
 );
 
-export function sourcesOf(code: Code): readonly Source[] {
-  return textsOf(code.project).filter(
-    ({ file }) => isInFolder(file, code.context.service.root) && !code.isGenerated(file),
+const knownImports = oncePerObject((_: Project) => new Map<string, readonly string[]>());
+
+/** Returns the files of the project that a source loads at run time. */
+function importsOf(project: Project, { file, text }: Source): readonly string[] {
+  return getOrMake(knownImports(project), file, () =>
+    [...text.replace(/^(?:im|ex)port type [^'"=;]*['"].*/gm, '').matchAll(SPECIFIER)].flatMap(
+      ([, specifier = '']) => project.resolve(specifier, file) ?? [],
+    ),
   );
+}
+
+const findSources = oncePerService((code, _: null): readonly Source[] => {
+  const { root } = code.context.service;
+  const texts = textsOf(code.project);
+  const counts = ({ file }: Source): boolean =>
+    !code.isGenerated(file) && !TOOLING.test(root !== '.' && isInFolder(file, root) ? file.slice(root.length) : file);
+  const found = new Set([...texts.values()].filter((each) => isInFolder(each.file, root) && counts(each)));
+  // The loop also visits the files that it adds.
+  for (const source of code.hasLibraries && root !== '.' ? found : [])
+    for (const each of importsOf(code.project, source).flatMap((file) => texts.get(file) ?? []))
+      if (!found.has(each) && counts(each)) found.add(each);
+  return [...found];
+});
+
+export function sourcesOf(code: Code): readonly Source[] {
+  return findSources(code, null);
 }
 
 /** A file that only exports a connection, and that no source file imports, configures the migration tool. */
@@ -47,13 +74,12 @@ function stemOf(file: string): string {
 }
 
 export function isImported(code: Code, file: string): boolean {
+  if (!isInFolder(file, code.context.service.root)) return sourcesOf(code).some((each) => each.file === file);
   const stem = stemOf(file);
   return sourcesOf(code).some(
     ({ file: from, text }) =>
       text.includes(stem) &&
-      [...text.matchAll(/(?:from |require\(|import[( ])['"]([^'"]+)['"]/g)].some(
-        ([, specifier = '']) => code.project.resolve(specifier, from) === file,
-      ),
+      [...text.matchAll(SPECIFIER)].some(([, specifier = '']) => code.project.resolve(specifier, from) === file),
   );
 }
 
@@ -75,7 +101,7 @@ export function findInSources<Found extends ts.Node>(
 export function oncePerService<Key, Fact>(find: (code: Code, key: Key) => Fact): (code: Code, key: Key) => Fact {
   const factsOf = oncePerObject((_: Project) => new Map<string, Map<Key, Fact>>());
   return (code, key) => {
-    const { name } = code.context.service;
+    const name = `${code.context.service.name} ${String(code.hasLibraries)}`;
     const facts = factsOf(code.project).get(name) ?? new Map<Key, Fact>();
     factsOf(code.project).set(name, facts);
     const fact = facts.get(key) ?? find(code, key);

@@ -1,0 +1,26 @@
+import { editJson } from '../../workspace/json.js';
+import { joinPath } from '../../workspace/paths.js';
+import { findRange } from '../../workspace/ranges.js';
+import { ormPackages } from '../../workspace/stacks.js';
+import { chain, withChanges } from '../join.js';
+import type { MigrationPlan, MigrationRequest } from './plan.js';
+
+/** The generated code imports the ORM. Under pnpm and Yarn's PnP, that fails if only a library of the service declares it. */
+export function withOrmDependency(
+  { workspace, service: { orm, root } }: MigrationRequest,
+  plan: MigrationPlan,
+): MigrationPlan {
+  const [name] = orm === null ? [] : ormPackages[orm];
+  const file = joinPath(root, 'package.json');
+  const declared = name === undefined ? null : findRange(workspace, root, name);
+  if (name === undefined || declared?.isInherited !== true || plan.changes.length === 0) return plan;
+  const before = withChanges(workspace, plan.changes).read(file);
+  const imports = new RegExp(`(?:from |require\\()['"]${name}['"/]`);
+  if (before === null || !plan.code.some(({ content }) => imports.test(content))) return plan;
+  const message = `The generated code imports '${name}', so '${file}' now asks for the version that its library has. Install the dependencies again.`;
+  return {
+    ...plan,
+    changes: chain(plan.changes, [{ file, before, after: editJson(before, ['dependencies', name], declared.range) }]),
+    followUps: [...plan.followUps, { code: 'dependency-added', message }],
+  };
+}

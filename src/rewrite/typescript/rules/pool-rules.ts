@@ -1,0 +1,70 @@
+import { ts } from '../../../core/typescript.js';
+import { enclosingFunction, findIn, isInside } from '../../../editing/ast.js';
+import { joinCommand } from '../../../plan/join-problems.js';
+import { Code } from '../trace/code.js';
+import { originOf } from '../trace/origins.js';
+import { findScopes, pathsTo } from '../trace/other-scopes.js';
+import { choosePool, namesReplica } from '../trace/pool-choice.js';
+import type { PoolInstance } from '../trace/pool-instances.js';
+import { oncePerService, sourcesOf } from '../trace/sources.js';
+import { describe, fileOf, type QueryStep } from '../trace/trace.js';
+import { rootOf } from './client-rules.js';
+import type { PlanState } from './plan-state.js';
+
+/** Whether the source shows that all these queries use the joined pool. */
+export function areOnJoinedPool({ code, span }: PlanState, queries: readonly QueryStep[]): boolean {
+  const { chosen, others, isSingle, isProven } = choosePool(code);
+  // `useDb` leads to another database without a pool of its own.
+  if (chosen.length === 0 || !isSingle || sourcesOf(code).some(({ text }) => text.includes('.useDb('))) return false;
+  if (others.length === 0) return true;
+  const callers = pathsTo(code, span.statements[0] ?? span.fn);
+  const isApart = ({ at, name, lifetime }: PoolInstance): boolean =>
+    namesReplica(name) ||
+    ((lifetime === 'call' || (lifetime === 'unknown' && isProven && !isHandedOn(at, name))) &&
+      !callers.has(enclosingFunction(at) ?? at));
+  return queries.every((step) => {
+    const root = rootOf(code, step);
+    const { nodes, isComplete } = originOf(code.withLibraries(), root);
+    if (namesReplica(root.getText()) || others.some(({ at }) => nodes.has(at))) return false;
+    return others.every(isApart) || (isComplete && chosen.some(({ at }) => nodes.has(at)));
+  });
+}
+
+/** Whether a pool goes into an object or a collection, from which any code could take it. */
+function isHandedOn(at: ts.Node, name: string): boolean {
+  const keeps = ({ parent }: ts.Node): boolean =>
+    ts.isNewExpression(parent) ||
+    ts.isObjectLiteralElement(parent) ||
+    (ts.isCallExpression(parent) &&
+      /\.(?:set|push|decorate|register\w*|to\w*Value)$/.test(parent.expression.getText()));
+  if (keeps(at) || !/^\w*$/.test(name)) return true;
+  return (
+    findIn(enclosingFunction(at) ?? at, (node) => ts.isIdentifier(node) && node.text === name && keeps(node)) !==
+    undefined
+  );
+}
+
+/** The scopes of other services that do not share this one's run time, each with the calls that lead to it. */
+const findForeignScopes = oncePerService((code, _: null) =>
+  code.context.services
+    .filter(({ outbox, orm }) => orm === code.context.service.orm && !code.isGenerated(`${outbox}/`))
+    .flatMap((service) => findScopes(new Code({ ...code.context, service })))
+    .map((scope) => ({ scope, paths: [...pathsTo(code, scope)] })),
+);
+
+/** A scope inside one of another generated folder would commit by itself, and could wait for the other's locks. */
+export function checkForeignScopes({ code, span, verdict }: PlanState): void {
+  const { service } = code.context;
+  const foreign = findForeignScopes(code, null);
+  const own = foreign.length === 0 ? [] : [...pathsTo(code, span.statements[0] ?? span.fn)];
+  const leadsFrom = (paths: readonly ts.Node[], outer: ts.Node): boolean =>
+    paths.some((node) => fileOf(node) === fileOf(outer) && isInside(node, outer));
+  const met = foreign.find(
+    ({ scope, paths }) => leadsFrom(own, scope) || span.statements.some((statement) => leadsFrom(paths, statement)),
+  );
+  if (met !== undefined)
+    verdict.refuse(
+      'shared-library',
+      `This scope would run inside or around ${describe(met.scope.expression)}, whose package shares no joined pool with '${service.name}'. Make the pool in a library that both import and run '${joinCommand(service)}', or store the event by hand.`,
+    );
+}

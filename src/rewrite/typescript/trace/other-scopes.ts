@@ -1,0 +1,27 @@
+import { ts } from '../../../core/typescript.js';
+import { enclosingFunction } from '../../../editing/ast.js';
+import { serviceOf } from '../../../workspace/services.js';
+import type { Code } from './code.js';
+import { findInSources } from './sources.js';
+import { fileOf } from './trace.js';
+
+/** Returns the calls of `withOutbox` and `withInbox` in a service's own code. */
+export function findScopes(code: Code): readonly ts.CallExpression[] {
+  const { service, services } = code.context;
+  return findInSources(code, /\bwith(?:Out|In)box\(/, ts.isCallExpression).filter(
+    (call) =>
+      /^with(?:Out|In)box$/.test(call.expression.getText()) &&
+      (serviceOf(services, fileOf(call)) ?? service).root === service.root,
+  );
+}
+
+/** Returns a node, the functions around it, and every call that leads to one of those. */
+export function pathsTo(code: Code, node: ts.Node): ReadonlySet<ts.Node> {
+  const found = new Set([node]);
+  // The loop also visits the nodes that it adds.
+  for (const each of found) {
+    const fn = enclosingFunction(each);
+    if (fn !== null && !found.has(fn)) for (const next of [fn, ...code.callersOf(fn)]) found.add(next);
+  }
+  return found;
+}

@@ -1,0 +1,168 @@
+import { ts } from '../../../core/typescript.js';
+import { enclosingFunction, findIn } from '../../../editing/ast.js';
+import { isInFolder } from '../../../workspace/paths.js';
+import { importOf } from './client-source.js';
+import type { Code } from './code.js';
+import { bare, keyOf, originOf } from './origins.js';
+import { areAlternatives, findInstances, type PoolInstance } from './pool-instances.js';
+import { hasOwnName, nameOf, tokenOf } from './pool-makers.js';
+import { baseOf, countInstances, countRuns, findsRepeats, isRepeated } from './pools.js';
+import { findInSources, oncePerService } from './sources.js';
+import { fileOf } from './trace.js';
+
+const MAX_WRITES = 20;
+
+/** Which of a service's pools leads to the database with the outbox. */
+export interface PoolChoice {
+  /** Empty if the source does not tell. */
+  readonly chosen: readonly PoolInstance[];
+  readonly others: readonly PoolInstance[];
+  /** Whether the chosen ones are a single pool in each process. */
+  readonly isSingle: boolean;
+  /** Whether the service's writes or models are seen to use it. Otherwise it was chosen by its name or place. */
+  readonly isProven: boolean;
+}
+
+const REPLICA = /\b(?:replicas?|slaves?|read(?:er|only)?(?! write)|ro|follower)\b/;
+const SIDE =
+  /\b(?:analytics?|reports?|reporting|warehouse|metrics|logs?|locks?|health|sessions?|legacy|external|test)\b/;
+const USUAL =
+  /^(?:(?:this|app|main|primary|master|writer?|default|db|database|pg|pool|client|connection|instance|service|data source|prisma|knex|sequelize) ?)+$/;
+
+function wordsOf(name: string): string {
+  return name
+    .replace(/([a-z\d])([A-Z])/g, '$1 $2')
+    .replace(/[\W_]+/g, ' ')
+    .trim()
+    .toLowerCase();
+}
+
+export function namesReplica(name: string): boolean {
+  return REPLICA.test(wordsOf(name));
+}
+
+export function choosePool(code: Code): PoolChoice {
+  return choose(code.withLibraries(), null);
+}
+
+const choose = oncePerService((code, _: null): PoolChoice => {
+  const all = findInstances(code);
+  const isOneGroup = ([first, ...rest]: readonly PoolInstance[]): boolean =>
+    first !== undefined && rest.every((each) => isSamePool(code, first, each) || isAlike(first, each));
+  const written = isOneGroup(all) ? all : findWritten(code, all);
+  const isUsed = (each: PoolInstance): boolean => written.includes(each) || hasModels(code, each);
+  const preferences: readonly ((each: PoolInstance) => boolean)[] = [
+    (each) => isPassedToJoin(each) && isInFolder(fileOf(each.at), code.context.service.root),
+    ({ name, lifetime }) => lifetime !== 'call' && !namesReplica(name),
+    (each) => written.includes(each),
+    ({ name, maker }) => !SIDE.test(wordsOf(name)) && !hasOwnName(maker),
+    ({ maker }) => tokenOf(code, maker) !== null,
+    isUsed,
+    ({ lifetime }) => lifetime === 'process',
+    ({ at }) => isInFolder(fileOf(at), code.context.service.root),
+    ({ name }) => USUAL.test(wordsOf(name)),
+  ];
+  const best = preferences.reduce(
+    (left, test) => (isOneGroup(left) || !left.some(test) ? left : left.filter(test)),
+    all,
+  );
+  const isClear = isOneGroup(best) && !best.some(({ at }) => isRepeated(at) || hasManyObjects(code, at));
+  const chosen = isClear
+    ? all.filter((each) => best.some((one) => isSamePool(code, one, each) || isAlike(one, each)))
+    : [];
+  const isSingle = chosen.every(
+    (one) =>
+      (defaultOf(code, one) !== null || countRuns(code, one.at) === 1) &&
+      chosen.every((other) => isSamePool(code, one, other)),
+  );
+  return { chosen, others: all.filter((each) => !chosen.includes(each)), isSingle, isProven: chosen.some(isUsed) };
+});
+
+/** A client class of which the service makes several objects, each with its own address. */
+function hasManyObjects(code: Code, node: ts.Node): boolean {
+  return ts.isClassLike(node) && countInstances(code, node, 0) > 1 && !hasPlainOptions(node);
+}
+
+function isPassedToJoin({ maker, at }: PoolInstance): boolean {
+  return isJoinedAt(maker) || isJoinedAt(at);
+}
+
+export function isJoinedAt(node: ts.Node): boolean {
+  if (ts.isClassLike(node)) return node.getText().includes('joinPool(this)');
+  const { parent } = node;
+  if (ts.isPropertyAccessExpression(parent)) return parent.parent.getText().endsWith('.then(joinPool)');
+  return bare(parent) === bare(node) && (ts.isCallExpression(parent) || isJoinedAt(parent));
+}
+
+function isSamePool(code: Code, one: PoolInstance, other: PoolInstance): boolean {
+  if (one.at === other.at || areAlternatives(one.at, other.at)) return true;
+  if (defaultOf(code, one) !== null) return defaultOf(code, one) === defaultOf(code, other);
+  return one.at.getText() === other.at.getText() && [one.at, other.at].some(findsRepeats(code));
+}
+
+/** Pools that probably lead to one database, such as those that a server and its worker open in the same way. */
+function isAlike(one: PoolInstance, other: PoolInstance): boolean {
+  if (namesReplica(one.name) !== namesReplica(other.name)) return false;
+  const [mine, theirs] = [one, other].map(({ at }) => enclosingFunction(at) ?? at.getSourceFile());
+  const isSameText = one.at.getText() === other.at.getText();
+  return (
+    mine !== theirs &&
+    (one.maker === other.maker ? isSameText || one.name === other.name : isSameText && one.name === other.name)
+  );
+}
+
+/** Names the pool if a process has only one of its kind, however often the maker runs. */
+function defaultOf(code: Code, { maker }: PoolInstance): string | null {
+  if (tokenOf(code, maker) !== null) return hasOwnName(maker) ? null : 'nest';
+  const name = nameOf(code, maker);
+  if (name === 'mongoose:connect') return name;
+  if (!name.endsWith(':PrismaClient') || ts.isIdentifier(maker) || !hasPlainOptions(maker)) return null;
+  // The clients of one schema and address share a scope's transaction.
+  const [base = ''] = (ts.isClassLike(maker) ? baseOf(maker) : maker.expression)?.getText().split('.') ?? [];
+  const imported = importOf(code, maker.getSourceFile(), base);
+  return imported === null ? `${fileOf(maker)} ${base}` : 'file' in imported ? imported.file : imported.package;
+}
+
+/** Whether a Prisma client takes its address from its schema. */
+function hasPlainOptions(maker: ts.Node): boolean {
+  const call = ts.isClassLike(maker)
+    ? findIn(maker, (node) => ts.isCallExpression(node) && node.expression.getText() === 'super')
+    : maker;
+  if (call === undefined) return ts.isClassLike(maker) && ts.getDecorators(maker) !== undefined;
+  return (
+    ts.isCallOrNewExpression(call) &&
+    (call.arguments ?? []).every(
+      (options) =>
+        ts.isObjectLiteralExpression(options) &&
+        options.properties.every((each) => /^(?:log|errorFormat|transactionOptions)$/.test(keyOf(each))),
+    )
+  );
+}
+
+/** Returns the pools that at least half of the handlers' writes come from. */
+function findWritten(code: Code, all: readonly PoolInstance[]): readonly PoolInstance[] {
+  const { analysis, service } = code.context;
+  const spans = analysis.result.findings
+    .filter(({ handler }) => isInFolder(handler.file, service.root))
+    .flatMap(({ writes }) => writes.slice(0, 2).map(({ span }) => span));
+  const calls = new Set(spans.slice(0, all.length === 0 ? 0 : MAX_WRITES).flatMap((span) => code.callAt(span) ?? []));
+  const origins = [...calls].map(({ expression }) => originOf(code, expression).nodes);
+  return all.filter(({ at }) => origins.filter((nodes) => nodes.has(at)).length >= Math.max(1, origins.length / 2));
+}
+
+/** What Objection's models are bound to. */
+const findBound = oncePerService((code, _: null) =>
+  findInSources(code, /Model\.knex\(\w/, ts.isCallExpression)
+    .filter(({ expression }) => expression.getText().endsWith('Model.knex'))
+    .flatMap((call) => call.arguments.map((each) => originOf(code, each).nodes)),
+);
+
+function hasModels(code: Code, { maker, at }: PoolInstance): boolean {
+  if (tokenOf(code, maker) !== null) return !hasOwnName(maker);
+  return (
+    nameOf(code, maker) === 'mongoose:connect' ||
+    /(?:^|\/)models\/index\.\w+$/.test(fileOf(at)) ||
+    (!ts.isClassLike(at) && /\b(?:models|entities)\b/.test(at.getText())) ||
+    findBound(code, null).some((nodes) => nodes.has(at))
+  );
+}

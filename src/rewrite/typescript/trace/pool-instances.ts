@@ -1,0 +1,111 @@
+import { ts } from '../../../core/typescript.js';
+import { enclosingFunction, findIn, isAssignment, isInside, type FunctionNode } from '../../../editing/ast.js';
+import { findVariable } from '../../../editing/scope.js';
+import type { Code } from './code.js';
+import { bare } from './origins.js';
+import { findMakers, isRun, tokenOf, type Maker } from './pool-makers.js';
+import { isRepeated } from './pools.js';
+import { sourcesOf } from './sources.js';
+import { fileOf } from './trace.js';
+
+const MAX_DEPTH = 4;
+
+/** A pool, followed from its maker through the factories that return it. */
+export interface PoolInstance {
+  readonly maker: Maker;
+  /** The maker, or the call of the outermost factory. */
+  readonly at: ts.Node;
+  /** Of the variable, field or class that holds it. */
+  readonly name: string;
+  /** `process`: a module, field or container holds it. `call`: the function that gets it closes it, or drops it. */
+  readonly lifetime: 'process' | 'call' | 'unknown';
+}
+
+export function findInstances(code: Code): readonly PoolInstance[] {
+  return findMakers(code).flatMap((maker) => instancesAt(code, maker, maker, 0));
+}
+
+function instancesAt(code: Code, maker: Maker, at: ts.Node, depth: number): readonly PoolInstance[] {
+  if (ts.isClassLike(at)) return [{ maker, at, name: at.name?.text ?? '', lifetime: 'process' }];
+  if (tokenOf(code, at) !== null) return [{ maker, at, name: '', lifetime: 'process' }];
+  const fn = enclosingFunction(at);
+  const value = valueAround(at);
+  const target = targetOf(value);
+  const name = target?.getText() ?? '';
+  const only = (lifetime: PoolInstance['lifetime']): readonly PoolInstance[] => [{ maker, at, name, lifetime }];
+  if (
+    fn === null ||
+    isOutside(target, fn) ||
+    /^(?:async )?useFactory\b/.test((ts.isPropertyAssignment(fn.parent) ? fn.parent : fn).getText())
+  )
+    return only('process');
+  const isIt = (node: ts.Node | undefined): boolean =>
+    node !== undefined && (node === value || bare(node).getText() === name);
+  const has = (test: (node: ts.Node) => boolean): boolean =>
+    findIn(fn, (node) => test(node) && enclosingFunction(node) === fn) !== undefined;
+  if (has((node) => ts.isBinaryExpression(node) && isAssignment(node) && isIt(node.right) && isOutside(node.left, fn)))
+    return only('process');
+  if (!isRepeated(at) && (fn.body === value || has((node) => ts.isReturnStatement(node) && isIt(node.expression)))) {
+    const callers = code
+      .callersOf(fn)
+      .filter((call) => isRun(code, call) && sourcesOf(code).some(({ file }) => file === fileOf(call)));
+    return callers.length === 0 || depth >= MAX_DEPTH
+      ? only('unknown')
+      : callers.flatMap((call) => instancesAt(code, maker, call, depth + 1));
+  }
+  // A pool that is closed only after an error otherwise lives on.
+  const isClosed = has(
+    (node) =>
+      ts.isPropertyAccessExpression(node) &&
+      /^(?:end|close|destroy|\$?disconnect)$/.test(node.name.text) &&
+      isIt(node.expression) &&
+      ts.findAncestor(node, ts.isCatchClause) === undefined,
+  );
+  return only(isClosed ? 'call' : 'unknown');
+}
+
+/** Returns the expression that stands for a pool: `cached ?? pool.$extends(…)`, or the ORM's object around it. */
+function valueAround(node: ts.Node): ts.Node {
+  const { parent } = node;
+  const isOption = ts.isPropertyAssignment(parent) && /^(?:pool|dialect|postgres)$/.test(parent.name.getText());
+  if (isOption && ts.isNewExpression(parent.parent.parent)) return valueAround(parent.parent.parent);
+  if (ts.isPropertyAccessExpression(parent) && ts.isCallExpression(parent.parent)) return valueAround(parent.parent);
+  const passes =
+    bare(parent) === bare(node) ||
+    ts.isConditionalExpression(parent) ||
+    (ts.isBinaryExpression(parent) && !isAssignment(parent));
+  return passes ? valueAround(parent) : node;
+}
+
+function targetOf({ parent }: ts.Node): ts.Node | null {
+  if (ts.isBinaryExpression(parent)) return parent.left;
+  return ts.isVariableDeclaration(parent) || ts.isPropertyDeclaration(parent) || ts.isPropertyAssignment(parent)
+    ? parent.name
+    : null;
+}
+
+/** Whether an assignment's target outlives a call of the function. */
+function isOutside(target: ts.Node | null, fn: FunctionNode): boolean {
+  if (target === null || !ts.isBinaryExpression(target.parent) || ts.isElementAccessExpression(target)) return false;
+  const declaration = findVariable(target, target.getText().split('.')[0] ?? '');
+  return declaration === null || !isInside(declaration, fn);
+}
+
+/** Whether only one of two places runs: they are the branches of one condition, or assign one variable. */
+export function areAlternatives(one: ts.Node, other: ts.Node): boolean {
+  const [mine, theirs] = [one, other]
+    .map(valueAround)
+    .map(({ parent }) => (ts.isBinaryExpression(parent) ? parent.left.getText() : null));
+  if (fileOf(one) !== fileOf(other)) return false;
+  // A dynamic module of Nest is set up by one of its methods.
+  const methods = [one, other].map((node) => ts.findAncestor(node, ts.isMethodDeclaration)?.name.getText()).sort();
+  if (/^(forRoot|register) \1Async$/.test(methods.join(' '))) return true;
+  const branchesOf = (node: ts.Node): readonly (ts.Node | undefined)[] =>
+    ts.isIfStatement(node)
+      ? [node.thenStatement, node.elseStatement]
+      : ts.isConditionalExpression(node)
+        ? [node.whenTrue, node.whenFalse]
+        : [];
+  const parts = (node: ts.Node): boolean => isInside(one, branchesOf(node)[0]) && isInside(other, branchesOf(node)[1]);
+  return ts.findAncestor(one, parts) !== undefined || (mine !== null && mine === theirs);
+}

@@ -1,0 +1,162 @@
+import { posix } from 'node:path';
+import type { OrmId } from '../../../core/config.js';
+import { ts } from '../../../core/typescript.js';
+import type { Code } from './code.js';
+import { packageExportOf } from './origins.js';
+import { baseOf, isOfNestModule } from './pools.js';
+import { findInSources, isImported } from './sources.js';
+import { fileOf } from './trace.js';
+import { importOf } from './client-source.js';
+
+/** By what Nest gives a pool. */
+export interface Token {
+  readonly text: string;
+  readonly package: string;
+}
+
+/** Each matches `package:export` of a callee. */
+interface Makers {
+  readonly mention: RegExp;
+  readonly value: RegExp;
+  /** Those that return a promise of it. */
+  readonly promise?: RegExp;
+  readonly modules?: readonly NestModule[];
+}
+
+interface NestModule {
+  readonly name: string;
+  readonly token: Token;
+}
+
+const DRIVERS = /^pg:Pool$|^mysql2(?:\/promise)?:createPool(?:Cluster)?$|^postgres:default$/;
+const drivers: Makers = { mention: /Pool|postgres/, value: DRIVERS };
+const ofNest = (name: string, text: string, from: string): NestModule => ({ name, token: { text, package: from } });
+
+const makersByOrm: Readonly<Partial<Record<OrmId, Makers>>> = {
+  typeorm: {
+    mention: /DataSource|TypeOrmModule|createConnection/,
+    promise: /^typeorm:createConnection$/,
+    value: /^typeorm:DataSource$/,
+    modules: [ofNest('TypeOrmModule', 'getDataSourceToken()', '@nestjs/typeorm')],
+  },
+  sequelize: {
+    mention: /Sequelize/,
+    value: /^sequelize(?:-typescript)?:(?:Sequelize|default)$/,
+    modules: [ofNest('SequelizeModule', 'getConnectionToken()', '@nestjs/sequelize')],
+  },
+  knex: {
+    mention: /knex|nestjs-objection/,
+    value: /^knex:(?:[kK]nex|default)$/,
+    modules: [
+      ofNest('KnexModule', 'getConnectionToken()', 'nest-knexjs'),
+      ofNest('KnexModule', "getKnexConnectionToken('')", 'nestjs-knex'),
+      ofNest('ObjectionModule', 'KNEX_CONNECTION', '@willsoto/nestjs-objection'),
+    ],
+  },
+  'mikro-orm': {
+    mention: /MikroO/,
+    value: /^@mikro-orm\/\w+:initSync$/,
+    promise: /^@mikro-orm\/\w+:init$/,
+    modules: [ofNest('MikroOrmModule', 'MikroORM', '@mikro-orm/core')],
+  },
+  mongoose: {
+    mention: /[mM]ongoose/,
+    value: /^mongoose:(?:createConnection|connect)$/,
+    modules: [ofNest('MongooseModule', 'getConnectionToken()', '@nestjs/mongoose')],
+  },
+  mongodb: { mention: /mongodb/, value: /^mongodb:MongoClient$/, promise: /^mongodb:connect$/ },
+  prisma: {
+    mention: /PrismaClient|nestjs-prisma/,
+    value: /:PrismaClient$/,
+    modules: ['PrismaModule', 'PrismaService'].map((name) => ofNest(name, 'PrismaService', 'nestjs-prisma')),
+  },
+  drizzle: {
+    mention: /drizzle-orm\//,
+    value: /^drizzle-orm\/(?:node-postgres|postgres-js|mysql2):drizzle$/,
+  },
+  kysely: drivers,
+  pg: drivers,
+  mysql2: drivers,
+};
+
+/** A place that makes a pool. An identifier is a Nest module or provider that is listed without options. */
+export type Maker = ts.CallExpression | ts.NewExpression | ts.ClassLikeDeclaration | ts.Identifier;
+
+/** Folders and files that no running service loads, besides its tests and scripts. */
+const NOT_RUN =
+  /(?:^|[/.-])(?:testing|test-?(?:utils?|helpers?|setup)|fixtures?|mocks?|examples?|bench\w*|e2e|cypress|playwright|jest|vitest)[/.-]/i;
+
+export function isRun({ context: { service } }: Code, node: ts.Node): boolean {
+  return !NOT_RUN.test(posix.relative(service.root, fileOf(node)));
+}
+
+function makersOf({ context: { service } }: Code): Makers | undefined {
+  return service.orm === null ? undefined : makersByOrm[service.orm];
+}
+
+export function findMakers(code: Code): readonly Maker[] {
+  const makers = makersOf(code);
+  if (makers === undefined) return [];
+  const isCandidate = (node: ts.Node): node is Maker =>
+    ts.isCallOrNewExpression(node) ||
+    ts.isClassLike(node) ||
+    (ts.isIdentifier(node) &&
+      /^Prisma(?:Module|Service)$/.test(node.text) &&
+      ts.isArrayLiteralExpression(node.parent) &&
+      /^(?:imports|providers)\b/.test(node.parent.parent.getText()));
+  return findInSources(code, makers.mention, isCandidate)
+    .filter((node) => {
+      const name = nameOf(code, node);
+      return tokenOf(code, node) !== null || makers.value.test(name) || makers.promise?.test(name) === true;
+    })
+    .filter((node) => isRun(code, node) && !isForTool(code, fileOf(node)) && !isOfNestModule(code, node));
+}
+
+export function returnsPromise(code: Code, node: Maker): boolean {
+  return makersOf(code)?.promise?.test(nameOf(code, node)) === true;
+}
+
+/** Any other file that nothing imports may be the entry of a process, whose scopes need the join, too. */
+function isForTool(code: Code, file: string): boolean {
+  return /(?:data-?source|config)[^/]*$/i.test(file) && !isImported(code, file);
+}
+
+/** Returns `package:export` of the callee or base class. */
+export function nameOf(code: Code, node: Maker): string {
+  if (ts.isIdentifier(node)) return '';
+  const callee = ts.isClassLike(node) ? baseOf(node) : node.expression;
+  // Prisma's client is generated anywhere, and often not in the repository.
+  if (callee === undefined || /(?:^|\.)PrismaClient$/.test(callee.getText()))
+    return callee === undefined ? '' : ':PrismaClient';
+  if (ts.isIdentifier(callee) && importOf(code, node.getSourceFile(), callee.text)?.exported === 'PrismaClient')
+    return ':PrismaClient';
+  const isMember = ts.isPropertyAccessExpression(callee) && ts.isCallOrNewExpression(callee.expression);
+  const isOfResult = isMember && !/^require\(|^joinPool\(\w+\)$/.test(callee.expression.getText());
+  const found = isOfResult ? null : packageExportOf(code, callee);
+  return found === null || node.getText().match(/^require\([^()]*\)$/) !== null ? '' : `${found.module}:${found.name}`;
+}
+
+/** Returns null unless the node sets up a Nest module of the ORM. */
+export function tokenOf(code: Code, node: ts.Node): Token | null {
+  const callee = ts.isCallExpression(node) ? node.expression : node;
+  const isSetUp = ts.isPropertyAccessExpression(callee) && /^(?:forRoot|register)(?:Async)?$/.test(callee.name.text);
+  const module = isSetUp ? callee.expression : node;
+  if (!ts.isIdentifier(module)) return null;
+  const found = makersOf(code)?.modules?.find(
+    ({ name, token }) =>
+      name === module.text &&
+      (name === 'MikroOrmModule' || packageExportOf(code, module)?.module.startsWith(token.package)),
+  );
+  return found?.token ?? null;
+}
+
+/** A connection with a name has another token. */
+export function hasOwnName(node: ts.Node): boolean {
+  const given = ts.isCallExpression(node) ? [...node.arguments] : [];
+  if (node.getText().startsWith('KnexModule') && given.length > 1) return true;
+  return given
+    .filter(ts.isObjectLiteralExpression)
+    .some(({ properties }) =>
+      properties.some((each) => /^(?:connection|context)?[nN]ame\b(?!: ['"]default['"])/.test(each.getText())),
+    );
+}
