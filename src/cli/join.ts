@@ -1,5 +1,5 @@
 import type { ServiceConfig, TablesConfig } from '../core/config.js';
-import type { NewFile } from '../core/outcome.js';
+import type { NewFile, Reason } from '../core/outcome.js';
 import { formatChanges, formatNewChanges } from '../editing/format.js';
 import { planJoin } from '../join/plan-join.js';
 import { removeEnlist } from '../join/remove-enlist.js';
@@ -23,6 +23,7 @@ export interface Join {
   readonly code: readonly NewFile[];
   /** Why the call has to be written by hand; null if it is there after the changes. */
   readonly obstacle: string | null;
+  readonly notes?: readonly Reason[];
 }
 
 export async function prepareJoin(context: Context, service: ServiceConfig, tables: TablesConfig): Promise<Join> {
@@ -41,6 +42,7 @@ export async function prepareJoin(context: Context, service: ServiceConfig, tabl
     changes: [...(await formatChanges(workspace, planned.changes)), ...added, ...recordLibraries(context, added)],
     code: planned.sharedPool === null ? code : renderJoinFiles(workspace, service, tables, planned.sharedPool),
     obstacle: null,
+    notes: planned.notes,
   };
 }
 

@@ -1,6 +1,6 @@
 import type { Analysis } from '../analysis/analysis.js';
 import type { Config, ServiceConfig } from '../core/config.js';
-import type { NewFile } from '../core/outcome.js';
+import type { NewFile, Reason } from '../core/outcome.js';
 import { contextFor } from '../rewrite/engine/context.js';
 import { toChanges } from '../rewrite/engine/proof.js';
 import { guarded } from '../rewrite/engine/refusal.js';
@@ -14,8 +14,9 @@ import { findSites } from './sites.js';
 import { findSharing, findSitesOfRunner } from './sharing.js';
 import { isInFolder } from '../workspace/paths.js';
 import { canImportOutbox } from '../rewrite/typescript/captured/libraries.js';
-import { fileOf } from '../rewrite/typescript/trace/trace.js';
+import { describe, fileOf } from '../rewrite/typescript/trace/trace.js';
 import { findScopes } from '../rewrite/typescript/trace/other-scopes.js';
+import { choosePool } from '../rewrite/typescript/trace/pool-choice.js';
 
 interface Project {
   readonly workspace: Workspace;
@@ -31,6 +32,7 @@ export interface JoinPlan {
   readonly libraryFiles: () => readonly NewFile[];
   /** The name of the pool, if other packages use it too. */
   readonly sharedPool: string | null;
+  readonly notes: readonly Reason[];
 }
 
 /** Returns the edits that join a service's pool, or why there are none. */
@@ -60,5 +62,26 @@ export function planJoin(project: Project, service: ServiceConfig): JoinPlan | s
     libraryFiles: () =>
       sharing.pool === null ? [] : edits.supportFiles().filter(({ file }) => !isInFolder(file, service.outbox)),
     sharedPool: sharing.pool,
+    notes: notesOn(code, sharing.pool),
   };
+}
+
+function notesOn(code: Code, sharedPool: string | null): readonly Reason[] {
+  const { name, root } = code.context.service;
+  const {
+    chosen: [first],
+    others,
+  } = choosePool(code);
+  const notes: Reason[] = [];
+  if (first !== undefined && others.length > 0)
+    notes.push({
+      code: 'pool-chosen',
+      message: `'${name}' makes several pools, and ${describe(first.at)} is joined. Run the migration on its database, or move 'joinPool' to the right pool.`,
+    });
+  if (sharedPool !== null && sharedPool !== root)
+    notes.push({
+      code: 'pool-shared',
+      message: `'${name}' gets its pool from '${sharedPool}'. Rebuild that package, and create each table only once in their database.`,
+    });
+  return notes;
 }

@@ -19,7 +19,7 @@ export async function withJoin(
   const generated = new Set(plan.code.map(({ file }) => file));
   const edited = plan.changes.filter(({ file }) => !generated.has(file));
   const context = { workspace: withChanges(workspace, edited), config, out };
-  const { changes, code, obstacle } = await prepareJoin(context, service, config.tables);
+  const { changes, code, obstacle, notes = [] } = await prepareJoin(context, service, config.tables);
   const more = code.filter(({ file }) => !generated.has(file));
   const taken = more.find(({ file }) => workspace.read(file) !== null);
   if (obstacle !== null || taken !== undefined) {
@@ -28,5 +28,10 @@ export async function withJoin(
     return { ...plan, followUps: [...plan.followUps, { code: 'pool-not-joined', message }] };
   }
   const added = more.map(({ file, content }) => ({ file, before: null, after: content }));
-  return { ...plan, changes: chain([...plan.changes, ...added], changes), code: [...plan.code, ...more] };
+  return {
+    ...plan,
+    changes: chain([...plan.changes, ...added], changes),
+    code: [...plan.code, ...more],
+    followUps: [...plan.followUps, ...notes],
+  };
 }

@@ -32,7 +32,7 @@ export async function withJoin(context: CommandContext, given: ServiceConfig, pl
       `'${older}' in '${service.outbox}' is not that of this version. Move it away, run this again, and copy your edits.`,
     );
   const { tables } = plan.generated;
-  const { changes, code, obstacle } = await prepareJoin({ ...context, workspace }, service, tables);
+  const { changes, code, obstacle, notes = [] } = await prepareJoin({ ...context, workspace }, service, tables);
   const missing = code.filter(({ file }) => workspace.read(file) === null);
   const added = await formatNewChanges(
     workspace,
@@ -55,7 +55,7 @@ export async function withJoin(context: CommandContext, given: ServiceConfig, pl
           .concat([...plan.generated.files]),
       ),
     },
-    reasons: [...plan.reasons, ...(obstacle === null ? done : [toJoinByHand(service, obstacle)])],
+    reasons: [...plan.reasons, ...notes, ...(obstacle === null ? done : [toJoinByHand(service, obstacle)])],
   };
 }
 

@@ -13,9 +13,10 @@ import type { PlanState } from './plan-state.js';
 
 /** Whether the source shows that all these queries use the joined pool. */
 export function areOnJoinedPool({ code, span }: PlanState, queries: readonly QueryStep[]): boolean {
-  const { chosen, others, isSingle, isProven } = choosePool(code);
+  const { chosen, others, isSingle, isProven, hasRival } = choosePool(code);
   // `useDb` leads to another database without a pool of its own.
-  if (chosen.length === 0 || !isSingle || sourcesOf(code).some(({ text }) => text.includes('.useDb('))) return false;
+  if (chosen.length === 0 || !isSingle || hasRival || sourcesOf(code).some(({ text }) => text.includes('.useDb(')))
+    return false;
   if (others.length === 0) return true;
   const callers = pathsTo(code, span.statements[0] ?? span.fn);
   const isApart = ({ at, name, lifetime }: PoolInstance): boolean =>

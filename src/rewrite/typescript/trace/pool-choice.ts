@@ -21,6 +21,8 @@ export interface PoolChoice {
   readonly isSingle: boolean;
   /** Whether the service's writes or models are seen to use it. Otherwise it was chosen by its name or place. */
   readonly isProven: boolean;
+  /** Whether another pool also looks like the main one, so that the migration may create the outbox there. */
+  readonly hasRival: boolean;
 }
 
 const REPLICA = /\b(?:replicas?|slaves?|read(?:er|only)?(?! write)|ro|follower)\b/;
@@ -75,7 +77,9 @@ const choose = oncePerService((code, _: null): PoolChoice => {
       (defaultOf(code, one) !== null || countRuns(code, one.at) === 1) &&
       chosen.every((other) => isSamePool(code, one, other)),
   );
-  return { chosen, others: all.filter((each) => !chosen.includes(each)), isSingle, isProven: chosen.some(isUsed) };
+  const others = all.filter((each) => !chosen.includes(each));
+  const hasRival = others.some(({ name, lifetime }) => lifetime === 'process' && USUAL.test(wordsOf(name)));
+  return { chosen, others, hasRival, isSingle, isProven: chosen.some(isUsed) };
 });
 
 /** A client class of which the service makes several objects, each with its own address. */

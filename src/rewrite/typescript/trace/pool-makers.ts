@@ -6,7 +6,6 @@ import { packageExportOf } from './origins.js';
 import { baseOf, isOfNestModule } from './pools.js';
 import { findInSources, isImported } from './sources.js';
 import { fileOf } from './trace.js';
-import { importOf } from './client-source.js';
 
 /** By what Nest gives a pool. */
 export interface Token {
@@ -28,6 +27,7 @@ interface NestModule {
   readonly token: Token;
 }
 
+const PRISMA_ALIAS = /\bPrismaClient\s*(?:as\s|:)\s*([\w$]+)/g;
 const DRIVERS = /^pg:Pool$|^mysql2(?:\/promise)?:createPool(?:Cluster)?$|^postgres:default$/;
 const drivers: Makers = { mention: /Pool|postgres/, value: DRIVERS };
 const ofNest = (name: string, text: string, from: string): NestModule => ({ name, token: { text, package: from } });
@@ -128,7 +128,10 @@ export function nameOf(code: Code, node: Maker): string {
   // Prisma's client is generated anywhere, and often not in the repository.
   if (callee === undefined || /(?:^|\.)PrismaClient$/.test(callee.getText()))
     return callee === undefined ? '' : ':PrismaClient';
-  if (ts.isIdentifier(callee) && importOf(code, node.getSourceFile(), callee.text)?.exported === 'PrismaClient')
+  if (
+    ts.isIdentifier(callee) &&
+    [...node.getSourceFile().text.matchAll(PRISMA_ALIAS)].some(([, alias]) => alias === callee.text)
+  )
     return ':PrismaClient';
   const isMember = ts.isPropertyAccessExpression(callee) && ts.isCallOrNewExpression(callee.expression);
   const isOfResult = isMember && !/^require\(|^joinPool\(\w+\)$/.test(callee.expression.getText());
