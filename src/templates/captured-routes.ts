@@ -37,7 +37,7 @@ export function readRouteFiles(workspace: Workspace, { outbox }: Pick<ServiceCon
     .flatMap((file) => routesIn(file, workspace.read(file) ?? ''));
 }
 
-function routesIn(file: string, text: string): readonly RouteFile[] {
+export function routesIn(file: string, text: string): readonly RouteFile[] {
   const source = ts.createSourceFile(file, text, ts.ScriptTarget.Latest, true);
   const listed: readonly string[] =
     /^(?:module\.exports =|export) \{([^}]*)\}/m.exec(text)?.[1]?.match(/[\w$]+/g) ?? [];

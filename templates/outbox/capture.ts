@@ -72,10 +72,12 @@ export function captureCall<Args extends unknown[] | [], Result>(bus: Bus, call:
   return result as Result;
 }
 
-/** Sets the mode for the sends of one call, where the scope's `send` cannot tell them from others of their type. */
-export function sendAs<T>(send: SendMode, call: () => T): T {
+/** Sets the mode for the sends of one call, and their routes if given, where the scope cannot tell them from others to their destination. */
+export function sendAs<T>(send: SendMode, call: () => T, ownRoutes: readonly CapturedRoute[] = []): T {
   const frame = frames.getStore();
-  return frame === undefined ? call() : frames.run({ ...frame, options: { ...frame.options, send }, parent: frame }, call);
+  if (frame === undefined) return call();
+  const events = ownRoutes.length > 0 ? ownRoutes : frame.options.events;
+  return frames.run({ ...frame, options: { ...frame.options, send, events }, parent: frame }, call);
 }
 
 Object.assign(runtime, { capture, captureCall });
@@ -161,7 +163,10 @@ function postpone(frame: Frame, bus: Bus, call: ClientCall, send: Send): unknown
 /** A message that no route allows is stored all the same. The relay then marks it as failed, and it can be retried. */
 function routeOf(routes: readonly CapturedRoute[], { destination, name }: Delivery): CapturedRoute | undefined {
   const allowing = routes.filter((route) => allows(route, destination));
-  return allowing.find(({ type }) => type === name) ?? allowing.find(({ type }) => type === destination) ?? allowing[0];
+  // A type has a suffix if its event's name has another route.
+  const named = (wanted: string | undefined): CapturedRoute | undefined =>
+    allowing.find(({ type }) => type === wanted) ?? allowing.find(({ type }) => type.replace(/\.[^.]*$/, '') === wanted);
+  return named(name) ?? named(destination) ?? allowing[0];
 }
 
 function modeOf({ options: { send = 'awaited' } }: Frame, type: string): SendMode {

@@ -1,74 +1,7 @@
-import { readFileSync, writeFileSync } from 'node:fs';
-import path from 'node:path';
 import { expect, test } from 'vitest';
-import { outboxify } from '../cli/in-process.js';
-import { temporaryProject } from '../project.js';
+import { kafka, nest, nestHead, nestPackages, project, script } from './publish-kit.js';
 
 // What the generated code does at run time is in test/services/publish-shapes.test.ts.
-
-async function project(files: Readonly<Record<string, string>>, packages: readonly string[]) {
-  const dependencies = Object.fromEntries(['knex', 'pg', ...packages].map((name) => [name, '*']));
-  const cwd = temporaryProject({ 'package.json': JSON.stringify({ name: 'library', dependencies }), ...files });
-  const run = async (...args: string[]) => JSON.parse((await outboxify([...args, '--format', 'json'], { cwd })).stdout);
-  await run('init');
-  await run('migration', 'outbox', '--write');
-  const findings = async () => (await run('scan')).findings;
-  return {
-    run,
-    read: (file: string) => readFileSync(path.join(cwd, file), 'utf8'),
-    write: (file: string, text: string) => writeFileSync(path.join(cwd, file), text),
-    rewrite: (name: string, ...flags: string[]) => run('rewrite', name, '--to', 'dual-publish', '--write', ...flags),
-    stages: async () => [...new Set((await findings()).map(({ handler, stage }) => `${handler.name} ${stage}`))],
-    /** For each handler, its refusals and the kinds of its questions. */
-    obstacles: async () =>
-      Object.fromEntries(
-        (await findings()).map(({ handler, rewrite }) => [
-          handler.name.replace(/.*\./, ''),
-          [
-            ...(rewrite?.reasons ?? []).map(({ code }) => code),
-            ...(rewrite?.questions ?? []).map(({ id }) => id.split(':')[0]),
-          ]
-            .filter((each) => each !== 'unanswered')
-            .join(' '),
-        ]),
-      ),
-  };
-}
-
-const save = "await db('loans').insert({ id });";
-
-function script(head: string, handlers: Readonly<Record<string, string>>): Record<string, string> {
-  const functions = Object.entries(handlers).map(
-    ([name, body]) => `exports.${name} = async function ${name}(id, flag) {\n  ${save}\n  ${body}\n};\n`,
-  );
-  return {
-    'src/db.js': "const knex = require('knex');\nexports.db = knex({ client: 'pg' });\n",
-    'src/loans.js': ["const { db } = require('./db');", head, ...functions].join('\n'),
-  };
-}
-
-const nestHead = `import { Inject, Injectable, Logger } from '@nestjs/common';
-import { ClientProxy } from '@nestjs/microservices';
-`;
-const nestPackages = ['@nestjs/common', '@nestjs/core', '@nestjs/microservices', 'typescript'];
-
-function nest(parameters: string, handlers: Readonly<Record<string, string>>, head = ''): Record<string, string> {
-  const methods = Object.entries(handlers).map(
-    ([name, body]) => `  async ${name}(id: number) {\n    ${save}\n    ${body}\n  }\n`,
-  );
-  return {
-    'tsconfig.json': '{ "compilerOptions": { "experimentalDecorators": true } }',
-    'src/db.ts': "import knex from 'knex';\nexport const db = knex({ client: 'pg' });\n",
-    'src/loans.ts': `${nestHead}import { db } from './db';\n${head}
-@Injectable()
-export class Loans {
-  private readonly logger = new Logger();
-  private failures = 0;
-  constructor(${parameters}) {}
-
-${methods.join('\n')}}\n`,
-  };
-}
 
 test('an observer may log and settle a promise, and the scope treats the error as it did', async () => {
   const emit = (name: string, observer: string): string => `this.bus.emit('${name}', { id }).subscribe(${observer})`;
@@ -130,10 +63,6 @@ async function remindWithId(id) { const job = await queue.add('remind', { id });
   });
   expect(JSON.stringify(await rewrite('keeps'))).toContain('now a UUID');
 });
-
-const kafka = `const { Kafka } = require('kafkajs');
-const producer = new Kafka({ brokers: [] }).producer();
-async function tell(topic, body) { await producer.send({ topic, messages: [{ value: JSON.stringify(body) }] }); }`;
 
 test('publishes of one type keep their own ways to treat an error, and can be undone', async () => {
   const lend = 'await tell(process.env.A, { id });\n  tell(process.env.B, { id }).catch(console.error);';

@@ -81,8 +81,12 @@ function scopeOf(
   joinsAtPool: JoinsAtPool,
 ): ScopeCall | undefined {
   if (calls.scopes.size === 0) return undefined;
+  // A wrapper may be captured at its entry.
   const isCaptured = [...calls.captured.values()].some(
-    (span) => beginsWith(publish.span, span) || isWithin(publish.span, span),
+    (span) =>
+      beginsWith(publish.span, span) ||
+      isWithin(publish.span, span) ||
+      publish.path.some((site) => beginsWith(site.span, span) || isWithin(site.span, span)),
   );
   const isJoined = (write: Write): boolean =>
     joinsAtPool(handler.file, write) ||

@@ -6,7 +6,7 @@ const connectionFault = /\bE(?:CONN|PIPE|TIMEDOUT|NOTFOUND|HOST|NET|AI_)|connect
 
 /**
  * Repeats a captured call on the client that the route's `findClient` returns. A message counts as sent when that call has
- * resolved. An error counts as an outage if it names the connection, and as a failed attempt otherwise.
+ * resolved, or has called back. An error counts as an outage if it names the connection, and as a failed attempt otherwise.
  */
 export class CallPublisher implements Publisher {
   private readonly find: FindDependency;
@@ -34,14 +34,14 @@ export class CallPublisher implements Publisher {
 
   async publishCaptured(route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
     const { destination } = message.delivery;
-    const { args, bodyAt } = optionsOf(message.delivery);
+    const { args, bodyAt, hasCallback } = optionsOf(message.delivery);
     if (!Array.isArray(args)) throw new TypeError("its delivery has no list of 'args'");
     const given = args.map((each: unknown, at) => (at === bodyAt ? valueOf(message) : each));
     const client = await this.clientOf(route);
     const method: unknown = Reflect.get(client, destination.slice(destination.lastIndexOf('.') + 1));
     if (typeof method !== 'function') throw new TypeError(`the client has no method for '${destination}'`);
     try {
-      await Reflect.apply(method, client, given);
+      await (hasCallback === true ? untilCallback((done) => Reflect.apply(method, client, [...given, done])) : Reflect.apply(method, client, given));
     } catch (error) {
       const reason = reasonOf(error);
       throw connectionFault.test(reason) ? new BrokerFault(reason) : error;
@@ -66,4 +66,10 @@ export class CallPublisher implements Publisher {
       throw new BrokerFault(`'findClient' of the route '${type}' failed: ${reasonOf(error)}. If the service connects this client when it starts, do the same there.`);
     }
   }
+}
+
+function untilCallback(call: (done: (error: unknown) => void) => unknown): Promise<void> {
+  return new Promise<void>((resolve, reject) => {
+    call((error) => (error === null || error === undefined ? resolve() : reject(new Error(reasonOf(error)))));
+  });
 }

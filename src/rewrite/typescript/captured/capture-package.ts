@@ -1,6 +1,7 @@
 import { ts } from '../../../core/typescript.js';
 import { isFunctionNode } from '../../../editing/ast.js';
-import { quoted } from '../../../editing/style.js';
+import { quoted, type TextStyle } from '../../../editing/style.js';
+import type { RepeatedClient } from '../stacks/repeated-clients.js';
 import type { Code } from '../trace/code.js';
 import { toPattern } from '../trace/constants.js';
 import { describe, fileOf, rangeOf, type PublishStep } from '../trace/trace.js';
@@ -11,32 +12,29 @@ import type { ScopeState } from './scope-edits.js';
 /** Parameters that say where a message goes. */
 const DESTINATION = /(?:topic|subject|queue|channel|exchange|pattern|type|name|key)\w*$/i;
 
+/** What may follow the message. */
+const OPTIONS = /^[\w.]*(?:options|opts|headers|attributes|delay|priority)$/i;
+
 /** Asks whether the relay may repeat a call, and wraps it. */
-export function capturePackagePublish({ code, verdict, edits }: ScopeState, step: PublishStep): void {
-  const { call, client, method } = step;
+export function capturePackagePublish(state: ScopeState, step: PublishStep): void {
+  const { code, verdict, edits } = state;
+  const { call, client, method, repeated } = step;
   if (step.isCaptured) return;
-  const bodyAt = findBody(code, step);
+  const bodyAt = repeated?.at === 'client' ? repeated.client.bodyAt : findBody(code, step);
   const body = call.arguments[bodyAt];
   if (body === undefined)
     return verdict.refuse(
       'by-name',
-      `${describe(call)} publishes through a package that no adapter knows, and it is not clear which argument is the message. Pass it one object, besides a destination and constants.`,
+      `${describe(call)} ${repeated === undefined ? 'publishes through a package that no adapter knows' : 'can be captured only as a whole'}, and it is not clear which argument is the message. Pass it one object, besides a destination and constants.`,
     );
   const name = callName(code, step);
-  const callee = code.resolved(call)?.callee;
-  verdict.ask(
-    questionId('package', callee?.kind === 'external' ? callee.module : name, method),
-    `No adapter knows ${describe(call)}. Does it only publish its ${ordinal(bodyAt)}argument as JSON, pass an added field 'eventId' on to subscribers, and resolve once the broker has the message?`,
-    [
-      {
-        value: 'yes',
-        text: "The arguments are stored, and the relay repeats the call with the message as plain JSON. If the client has to be connected first, do that in the route's 'findClient'. If the package hides a failure, the event counts as sent and is lost; if it drops 'eventId', subscribers process it twice.",
-      },
-    ],
-  );
+  askToRepeat(state, step, bodyAt);
   if (!edits.isNew(call, 'send')) return;
   const { style } = edits.set.open(fileOf(call));
-  const bus = `callBus(${quoted(style, name)}${bodyAt === 0 ? '' : `, ${bodyAt}`}), `;
+  const shape = repeated?.at === 'client' ? renderShape(repeated.client, style) : '';
+  if (shape !== '')
+    for (const stem of ['buses/call', 'relay/call-publisher']) edits.needNewer(call, stem, 'hasCallback', name);
+  const bus = `callBus(${quoted(style, name)}${bodyAt === 0 && shape === '' ? '' : `, ${bodyAt}`}${shape}), `;
   if (isPlainFunction(step)) {
     const { file, start, end } = rangeOf(call);
     const head = `captureCall(${bus}{ method: ${quoted(style, method)}, args: [`;
@@ -49,6 +47,65 @@ export function capturePackagePublish({ code, verdict, edits }: ScopeState, step
     edits.needFunction(call, 'captureCall');
   } else edits.wrap(client, 'capture', bus);
   edits.need(call, 'callBus', 'buses/call');
+}
+
+/** Returns the last argument of `callBus` with its comma, if the client needs one. */
+function renderShape({ idIn, hasCallback, hasHandle }: RepeatedClient, style: TextStyle): string {
+  const fields = [
+    ...(idIn === undefined ? [] : [`idIn: ${idIn === false ? 'false' : quoted(style, idIn)}`]),
+    ...(hasCallback === true ? ['hasCallback: true'] : []),
+    ...(hasHandle === true ? ['result: {}'] : []),
+  ];
+  return fields.length === 0 ? '' : `, { ${fields.join(', ')} }`;
+}
+
+const REPEATS =
+  "The arguments are stored, and the relay repeats the call with the message as plain JSON: a Date or an ObjectId arrives as text, and a delay counts from the relay's call. The relay runs no start-up code, so connect or start the client in the route's 'findClient'.";
+
+function askToRepeat({ code, verdict }: ScopeState, step: PublishStep, bodyAt: number): void {
+  const { call, method, repeated } = step;
+  const callee = code.resolved(call)?.callee;
+  const owner = callee?.kind === 'external' ? callee.module : callName(code, step);
+  if (repeated?.at === 'client') {
+    const { idIn, caveat = '' } = repeated.client;
+    const copies =
+      idIn === false
+        ? ''
+        : "A message that is one JSON object gains 'eventId'. outboxify may neither find its subscribers nor give them an inbox, so they have to drop the copy themselves. ";
+    return void verdict.ask(
+      questionId('repeat', owner, method),
+      `The relay has no publisher for ${describe(call)}, and would repeat that call. Can its subscribers take each message twice, as they will while both the service and the relay send?`,
+      [{ value: 'yes', text: `${REPEATS} ${copies}${caveat}`.trim() }],
+    );
+  }
+  if (repeated?.at === 'entry') {
+    const { holdsBack } = repeated;
+    const file = callee?.kind === 'project' ? callee.functions[0]?.file : undefined;
+    const loss =
+      holdsBack === null
+        ? 'If it hides a failure or does not wait for the broker, the event is lost.'
+        : `Here the message may then still wait in ${describe(holdsBack)}: events are lost if that send fails, never runs in the relay, or the process ends first. Make the function wait for the broker before outbox-only.`;
+    return void verdict.ask(
+      questionId('entry', file ?? owner, method),
+      `${describe(call)} can be captured only as a whole. Does it do nothing but publish its ${ordinal(bodyAt)}argument as JSON, with an added field 'eventId' and nothing else of the request? And may an event count as sent once the call has resolved${holdsBack === null ? '' : ', although the broker may not have it yet'}?`,
+      [
+        {
+          value: 'yes',
+          text: `${REPEATS} A row counts as sent when the function has resolved. ${loss} If it drops 'eventId', subscribers process the event twice.`,
+        },
+      ],
+    );
+  }
+  verdict.ask(
+    questionId('package', owner, method),
+    `No adapter knows ${describe(call)}. Does it only publish its ${ordinal(bodyAt)}argument as JSON, pass an added field 'eventId' on to subscribers, and resolve once the broker has the message?`,
+    [
+      {
+        value: 'yes',
+        text: "The arguments are stored, and the relay repeats the call with the message as plain JSON. If the client has to be connected first, do that in the route's 'findClient'. If the package hides a failure, the event counts as sent and is lost; if it drops 'eventId', subscribers process it twice.",
+      },
+    ],
+  );
 }
 
 function ordinal(index: number): string {
@@ -66,7 +123,8 @@ function findBody(code: Code, { call, frame }: PublishStep): number {
       node.properties.every((each) => ts.isPropertyAssignment(each) && isConstant(each.initializer)));
   const isDestination = (node: ts.Expression): boolean =>
     (ts.isIdentifier(node) || ts.isPropertyAccessExpression(node)) && DESTINATION.test(node.getText());
-  const [only, other] = call.arguments.filter((each) => !isConstant(each) && !isDestination(each));
+  const [only, ...rest] = call.arguments.filter((each) => !isConstant(each) && !isDestination(each));
+  const other = rest.find((each) => !OPTIONS.test(each.getText()));
   if (call.arguments.length === 1) return 0;
   return only === undefined || other !== undefined ? -1 : call.arguments.indexOf(only);
 }

@@ -79,15 +79,6 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   const routes = new Map(
     scopes.flatMap(({ events }) => events.flatMap(({ file }) => (file === null ? [] : [[file.file, file] as const]))),
   );
-  if (
-    scopes.some(({ events }) =>
-      events.some(({ file }) => file !== null && routes.get(file.file)?.content !== file.content),
-    )
-  )
-    verdict.refuse(
-      'route-conflict',
-      `The callers of '${handler.name}' send one event to different destinations. Store it by hand.`,
-    );
   if (verdict.reasons.length === 0) checkOutbox(context, verdict);
   if (verdict.reasons.length > 0 || verdict.questions.length > 0) return blocked();
   const { workspace, service } = context;

@@ -19,19 +19,8 @@ export interface PublishedEvent {
   readonly destinations: readonly string[];
 }
 
-/** Returns the events of a scope's publishes. A type belongs to one transport, so a second one gets its name appended. */
-export function findEvents(state: PlanState, steps: readonly PublishStep[]): readonly PublishedEvent[] {
-  const events = steps.flatMap((step) => eventsOf(state, step));
-  return events.map((event) => {
-    const { transport } = event.step.bus;
-    const first = events.find(({ type }) => type === event.type) ?? event;
-    const isAlone = events.every((other) => other.step.bus.transport !== transport || other.type === event.type);
-    const isSecond = first.step.bus.transport !== transport && isAlone;
-    return { ...event, type: `${event.type.slice(0, isSecond ? 235 : 255)}${isSecond ? `.${transport}` : ''}` };
-  });
-}
-
-function eventsOf({ code, findings, subject }: PlanState, step: PublishStep): readonly PublishedEvent[] {
+/** Returns the events that a publish can have, under the names that the source gives them. */
+export function eventsOf({ code, findings, subject }: PlanState, step: PublishStep): readonly PublishedEvent[] {
   const destinations = destinationsOf(code, step);
   const spans = levelsOf(step).map(({ node }) => rangeOf(node));
   const own = findings.filter(({ publish }) => isSameSpan(publish.span, rangeOf(step.call)));

@@ -1,20 +1,19 @@
 import { isSameSpan, isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
-import { findIn, isAsync, isFunctionNode, isStatementList, statementOf } from '../../../editing/ast.js';
+import { findIn, isAsync, isInside, statementOf } from '../../../editing/ast.js';
 import { callBusRewriter } from '../stacks/buses.js';
 import { isLeftAlone } from '../rules/failure-rules.js';
 import { checkAnnouncedFailure } from '../rules/catch-rules.js';
 import { modeOf } from '../rules/effect-rules.js';
 import { flowOf, type Flow } from '../trace/flow.js';
-import { handlerQuestionId, type SendMode } from '../rules/plan-state.js';
-import { asksForClient, findSendBlock, writeSendBlock, type SendBlock } from './send-block.js';
+import type { SendMode } from '../rules/plan-state.js';
+import { findSendBlock, writeSendBlock, type SendBlock } from './send-block.js';
 import {
   ancestorsOf,
   describe,
   isPublish,
   isQuery,
   isUnder,
-  isWrite,
   levelsOf,
   rangeOf,
   receiverOf,
@@ -23,11 +22,16 @@ import {
   type PublishStep,
   type Step,
 } from '../trace/trace.js';
-import { hasExit, useOf } from '../trace/uses.js';
+import { useOf } from '../trace/uses.js';
 import { capturePackagePublish } from './capture-package.js';
+import { passesThrough } from '../trace/repeated-calls.js';
+import { isPlainFunction } from '../trace/package-publish.js';
 import { findBuffer } from '../trace/buffers.js';
-import type { ResultUses } from '../trace/results.js';
-import { checkResult, JOB_ID_CHANGES } from './result-rules.js';
+import { checkResult, findResultUses, refuseResult } from './result-rules.js';
+import { noteSecrets } from './secrets.js';
+import { callbackOf, checkCallback } from './send-callbacks.js';
+import { checkGuard, keepOptionalChain } from './send-guards.js';
+import { askForLaterWrite } from './send-order.js';
 import { separateModes } from './send-modes.js';
 import type { ScopeState } from './scope-edits.js';
 
@@ -54,8 +58,9 @@ export function capturePublishes(state: ScopeState): Captured {
     for (const each of steps)
       if (statements.some((node) => isUnder(each, { frame: step.frame, node }))) deferred.add(each);
     const flow = flowOfSend(step, block);
-    const hasStandIn = block === null && step.node === step.call && !isCall && !isStoredByHandler(state, step);
-    const uses = checkResult(state, step, flow, hasStandIn);
+    // The stand-in of a message that the handler stores itself has another id than the one that is sent.
+    if (flow.reader !== null && isStoredByHandler(state, step)) refuseResult(state, step, flow.reader.node);
+    const uses = checkResult(state, step, flow, block !== null);
     checkPublish(state, step, block);
     if (state.kind === 'caller' && !levelsOf(step).some(({ node }) => isWithin(rangeOf(node), state.subject.span)))
       verdict.refuse(
@@ -63,17 +68,18 @@ export function capturePublishes(state: ScopeState): Captured {
         `The caller's transaction also reaches ${describe(step.call)}, which belongs to another handler. Move both publishes into the function that opens the transaction.`,
       );
     waitForLateCapture(state, step, flow, deferred);
-    if (step.bus.isAsync || block !== null) askForLaterWrite(state, step, flow, uses);
+    if (step.bus.isAsync || block !== null || callbackOf(step) !== undefined) askForLaterWrite(state, step, flow, uses);
     const isScoped = levelsOf(step).some(({ frame }) => frame.kind === 'scope');
     if (!isScoped && isStoredByHandler(state, step)) stored.push(step);
     else if (!isScoped) modes.set(step, uses?.swallowsError === true && !flow.isUnawaited ? 'caught' : modeOf(flow));
     blocks.set(step, block);
   }
   // Of two wraps that start at one offset, the outer one must come first.
-  const scopeModes = separateModes(state, modes, (step) => blocks.get(step) !== null || step.bus === callBusRewriter);
+  const scopeModes = separateModes(state, modes, (step) => blocks.get(step) !== null || isPlainFunction(step));
   for (const [step, block] of blocks) {
     const isCall = step.bus === callBusRewriter;
     if (isCall) capturePackagePublish(state, step);
+    if (block === null && !step.isCaptured) keepOptionalChain(state, step);
     if (isCall || step.isCaptured || !edits.isNew(step.call, 'send')) continue;
     if (step.bus.isRequest === true) edits.needNewer(step.call, 'legacy-send', 'watchRequest', step.bus.name);
     if (block === null) edits.wrap(receiverOf(step), 'capture', `${step.bus.name}, `);
@@ -87,10 +93,12 @@ export function capturePublishes(state: ScopeState): Captured {
       `The event of ${describe(stored[0].call)} is stored by its handler, and another one here is not. Bring the other handler to dual-publish first.`,
     );
   for (const { publish } of findings)
-    if (!publishes.some(({ call }) => isSameSpan(rangeOf(call), publish.span)))
+    if (!publishes.some(({ call }) => isSameSpan(rangeOf(call), publish.span) || passesThrough(publish, call)))
       verdict.refuse(
         'no-codemod',
-        `The publish to '${publish.bus}' (${publish.file}:${publish.line}) is not a call that can be captured. Store the event by hand, with 'store' beside the write; 'outboxify relay --transport <name>' writes what publishes it.`,
+        publish.isCommand
+          ? `The call of '${publish.bus}' (${publish.file}:${publish.line}) is a request: its receiver replies, and gets no inbox that would drop the relay's copy. Make it an event on both sides, such as 'emit' with '@EventPattern', and run this again.`
+          : `The publish to '${publish.bus}' (${publish.file}:${publish.line}) is not a call that can be captured. Store the event by hand, with 'store' beside the write; 'outboxify relay --transport <name>' writes what publishes it.`,
       );
   return { modes: scopeModes, deferred };
 }
@@ -98,12 +106,20 @@ export function capturePublishes(state: ScopeState): Captured {
 /** Statements that only pass a part of the result on to a caller who reads it have to stay, and get the stand-in. */
 function blockOf(state: ScopeState, step: PublishStep): SendBlock | null {
   const block = findSendBlock(state, step);
-  if (block === null || block.moved.length > 0 || block.statements[0] !== statementOf(step.call)?.statement)
-    return block;
+  if (block === null) return null;
+  // Without a block the caller gets the function's own result, and the set-up is placed like any other call.
+  if (flowOfSend(step, block).reader !== null && needsOwnResult(state, step, block)) return null;
+  if (block.moved.length > 0 || block.statements[0] !== statementOf(step.call)?.statement) return block;
   const hasUpkeep = state.steps.some(
     (each) => each.kind === 'external' && block.statements.some((node) => isUnder(each, { frame: step.frame, node })),
   );
   return hasUpkeep || flowOfSend(step, block).reader === null ? block : null;
+}
+
+function needsOwnResult({ code }: ScopeState, step: PublishStep, { statements }: SendBlock): boolean {
+  const { needs, escapes } = findResultUses(code, step, true);
+  const returnsOther = (node: ts.Node): boolean => ts.isReturnStatement(node) && !isInside(step.call, node);
+  return needs.length > 0 || (escapes.length > 0 && statements.some((each) => findIn(each, returnsOther)));
 }
 
 /** A subscriber may call a handler that has the explicit form. Its send only has to wait for the commit. */
@@ -143,25 +159,15 @@ function checkPublish(state: ScopeState, step: PublishStep, block: SendBlock | n
   if (buffer !== null)
     verdict.refuse(
       'publisher-does-more',
-      `${describe(call)} sends what waits in ${describe(buffer)}. That holds the messages of other requests, which a rollback would discard, while this one's may stay behind unstored. Publish this event without the buffer: the relay sends in batches.`,
+      `${describe(call)} sends what waits in ${describe(buffer)}. That holds the messages of other requests, which a rollback would discard, while this one's may stay behind unstored. Publish this event without the buffer, or through a function that takes it as plain data and only buffers it.`,
     );
   if (bus.isRequest === true) checkRequest(state, step);
   checkAnnouncedFailure(state, step);
-  if (
-    call.arguments.some(isFunctionNode) ||
-    findIn(client, ts.isOptionalChain) !== undefined ||
-    client.kind === ts.SyntaxKind.SuperKeyword
-  )
-    verdict.refuse(
-      'publish-options',
-      `${describe(call)} takes a callback, or is made on 'super' or an optional chain. Await a plain call on the client.`,
-    );
-  const guard = block === null && !step.isCaptured ? clientGuard(step) : undefined;
-  if (guard !== undefined)
-    verdict.refuse(
-      'publisher-does-more',
-      `${describe(guard)} skips the publish while the client is not connected, so the write would commit without its event. Build the message before that check.`,
-    );
+  if (client.kind === ts.SyntaxKind.SuperKeyword)
+    verdict.refuse('publish-options', `${describe(call)} is made on 'super'. Make the call on a client.`);
+  checkCallback(state, step);
+  if (block === null && step.node === call) checkGuard(state, step);
+  noteSecrets(state, step);
   // Only a callback's rollback is seen at run time, and drops what was captured in it.
   const commit = steps
     .slice(steps.indexOf(step))
@@ -201,41 +207,6 @@ function checkRequest({ verdict }: ScopeState, { call, bus }: PublishStep): void
   verdict.notes.add(
     `The relay sends with '@aws-sdk/client-${bus.transport}', which has to be installed. It does not see 'AWS.config': give it region and credentials in the environment.`,
   );
-}
-
-/** A write that follows an awaited publish may record that the broker has the message. */
-function askForLaterWrite(
-  state: ScopeState,
-  step: PublishStep,
-  { isUnawaited, detached: [left] }: Flow,
-  uses: ResultUses | null,
-): void {
-  const waits = (write: Step): boolean => !isUnawaited || (left !== undefined && isUnder(write, left));
-  const write = state.steps.slice(state.steps.indexOf(step)).filter(isWrite).find(waits);
-  if (write === undefined) return;
-  state.verdict.ask(
-    handlerQuestionId(state, 'order'),
-    `${describe(write.node)} runs only after the broker has answered ${describe(step.call)}. May it commit before the message is sent?`,
-    [
-      {
-        value: 'commit-first',
-        text: `The write commits even if the broker is down. The message then waits in the outbox until the relay sends it, so a row can say that it is sent before it is.${uses?.ids[0] === undefined ? '' : ` ${JOB_ID_CHANGES}`}`,
-      },
-    ],
-  );
-}
-
-/** Returns a condition around or before a publish that silently skips it, depending on the client's state. */
-function clientGuard(step: PublishStep): ts.Node | undefined {
-  const { call } = step;
-  const ancestors = [call, ...ancestorsOf(step)];
-  const earlier = ancestors
-    .filter(isStatementList)
-    .flatMap(({ statements }) => statements.filter((each) => each.end <= call.pos && hasExit(each)));
-  return [...ancestors, ...earlier]
-    .filter(ts.isIfStatement)
-    .map(({ expression }) => expression)
-    .find((condition) => asksForClient(step, condition));
 }
 
 /** A publisher that nobody awaits captures in time if it does not pause first. Otherwise the scope has to wait for it. */

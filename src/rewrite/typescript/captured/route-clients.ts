@@ -56,8 +56,9 @@ export function clientOf(state: PlanState, step: PublishStep): RouteClient {
   return {};
 }
 
-/** A client that depends on a parameter or a local variable may differ from one request to the next. */
+/** A client that depends on a parameter or a local variable may differ from one request to the next, unless that only holds it. */
 function isLongLived(client: ts.Expression): boolean {
+  if (/^[\w$]+(?:[?!]?\.[\w$]+)+$/.test(client.getText())) return true;
   const isGlobal = (name: ts.Identifier): boolean =>
     enclosingFunction(findVariable(name, name.text) ?? name.getSourceFile()) === null;
   return identifiersIn(unwrap(client)).every(isGlobal) && findIn(client, ts.isElementAccessExpression) === undefined;

@@ -1,13 +1,16 @@
 import { groupBy } from '../../../core/group.js';
+import { getOrMake, oncePerObject } from '../../../core/memo.js';
 import type { NewFile } from '../../../core/outcome.js';
+import { routesIn } from '../../../templates/captured-routes.js';
 import { readCodeFile } from '../../../templates/language.js';
 import { renderRouteFile, type NewRoute } from '../../../templates/route-file.js';
 import { readRoutes } from '../../../templates/routes.js';
+import type { Verdict } from '../../engine/verdict.js';
 import type { PlanState, SendMode } from '../rules/plan-state.js';
-import { findEvents } from './event-types.js';
+import { eventsOf } from './event-types.js';
 import { clientOf, type RouteClient } from './route-clients.js';
 import { checkSnsStructure } from './sns-structure.js';
-import { describe, type PublishStep } from '../trace/trace.js';
+import type { PublishStep } from '../trace/trace.js';
 
 /** An event of the scope: its route, and how today's code treats its publish. */
 export interface ScopeEvent {
@@ -17,81 +20,167 @@ export interface ScopeEvent {
   readonly file: NewFile | null;
 }
 
-/** Returns one event for each message type that the span publishes. */
+/** A route, and the publishes whose messages take it. */
+export interface RoutedPublishes extends Omit<ScopeEvent, 'mode'> {
+  readonly steps: readonly PublishStep[];
+}
+
+type Address = Omit<NewRoute, 'name' | 'stem'>;
+
+const routesByScope = new WeakMap<PlanState['steps'], readonly RoutedPublishes[]>();
+/** The new route files of one rewrite, which can have several scopes. */
+const plannedFiles = oncePerObject<Verdict, Map<string, string>>(() => new Map());
+
+/** Returns one event for each route of the span. `separateModes` has given the publishes of a route one mode. */
 export function planEvents(state: PlanState, modes: ReadonlyMap<PublishStep, SendMode>): readonly ScopeEvent[] {
-  const { verdict } = state;
-  const publishes = findEvents(state, [...modes.keys()]).flatMap(({ step, type, destinations }) => {
-    checkSnsStructure(state, step);
-    const [mode, client] = [modes.get(step) ?? 'awaited', clientOf(state, step)];
-    return destinations.map((destination) => ({ step, mode, destination, type, client }));
-  });
-  for (const one of publishes) {
-    const overlaps = (other: typeof one): boolean =>
-      other.type === one.type ||
-      other.destination === one.destination ||
-      [one, other].some(({ destination }) => destination.includes('*'));
-    const rival = publishes.find(
-      (other) =>
-        (other.type === one.type && (other.mode !== one.mode || other.step.bus.transport !== one.step.bus.transport)) ||
-        (other.step.bus.transport === one.step.bus.transport &&
-          overlaps(other) &&
-          textOf(other.client) !== textOf(one.client)),
-    );
-    if (rival !== undefined && publishes.indexOf(rival) > publishes.indexOf(one))
-      verdict.refuse(
-        'route-conflict',
-        `${describe(one.step.call)} and ${describe(rival.step.call)} cannot be told apart at run time, yet differ in their client or in how their errors are treated. Publish them in the same way.`,
+  return planRoutes(state, [...modes.keys()]).map(({ route, file, steps: [step] }) => ({
+    route,
+    file,
+    mode: (step && modes.get(step)) ?? 'awaited',
+  }));
+}
+
+/** Returns one route for each event name, transport and client of a scope's publishes. */
+export function planRoutes(state: PlanState, steps: readonly PublishStep[]): readonly RoutedPublishes[] {
+  return getOrMake(routesByScope, state.steps, () => {
+    const events = steps.flatMap((step) => {
+      checkSnsStructure(state, step);
+      const client = clientOf(state, step);
+      return eventsOf(state, step).map((event) => ({ ...event, client, transport: step.bus.transport }));
+    });
+    const groups = groupBy(events, ({ type, transport, client }) => JSON.stringify([type, transport, textOf(client)]));
+    const taken = new Set<string>();
+    return [...groups.values()].flatMap((group) => {
+      const [first] = group;
+      if (first === undefined) return [];
+      const all = [...new Set(group.flatMap(({ destinations }) => destinations))];
+      const { type, transport, client } = first;
+      const placed = placeRoute(
+        state,
+        { type, transport, destinations: all.includes('*') ? ['*'] : all, ...client },
+        taken,
       );
+      taken.add(placed.route.name);
+      return { ...placed, steps: group.map(({ step }) => step) };
+    });
+  });
+}
+
+/** Whether a message could take either route, although they lead to different clients. */
+export function areRivals(one: NewRoute, other: NewRoute): boolean {
+  const startOf = (pattern: string): string => pattern.split('*')[0] ?? '';
+  const covers = (pattern: string, name: string): boolean =>
+    pattern === name || (pattern.includes('*') && startOf(name).startsWith(startOf(pattern)));
+  return (
+    one.transport === other.transport &&
+    textOf(one) !== textOf(other) &&
+    one.destinations.some((first) =>
+      other.destinations.some((second) => covers(first, second) || covers(second, first)),
+    )
+  );
+}
+
+/** A type has one route. Where the event's name is taken by another, the type gets a suffix, which no message shows. */
+function placeRoute(
+  { code, verdict }: PlanState,
+  address: Address,
+  taken: ReadonlySet<string>,
+): Omit<ScopeEvent, 'mode'> {
+  const { workspace, service, event } = code.context;
+  const listed = readRoutes(readCodeFile(workspace, service, 'routes') ?? '') ?? [];
+  for (let attempt = 0; ; attempt += 1) {
+    const route = toRoute(
+      address,
+      attempt === 0 ? '' : `.${qualifierOf(address)}${attempt === 1 ? '' : `-${attempt}`}`,
+    );
+    const file = renderRouteFile(workspace, service, route);
+    const present = plannedFiles(verdict).get(file.file) ?? workspace.read(file.file);
+    const isListed = listed.some(({ type }) => type === route.type);
+    if (taken.has(route.name)) continue;
+    if (isListed || (present !== null && !fits(route, file, present))) {
+      if (route.type === event)
+        verdict.refuse(
+          'route-conflict',
+          `'${event}' has another route already, in '${isListed ? 'routes.ts' : file.file}'. Give '--event' another name.`,
+        );
+      continue;
+    }
+    if (attempt > 0)
+      verdict.notes.add(
+        `'${address.type}' has another route, so these rows get the type '${route.type}'. The messages keep their names.`,
+      );
+    if (present !== null) return { route, file: null };
+    if (route.destinations.includes('*'))
+      verdict.notes.add(
+        `${file.file}: the destination is computed at run time, so the route allows any. Narrow 'destinations' if you can.`,
+      );
+    plannedFiles(verdict).set(file.file, file.content);
+    return { route, file };
   }
-  return [...groupBy(publishes, ({ type }) => type)].flatMap(([type, [first, ...rest]]) => {
-    if (first === undefined) return [];
-    const all = [...new Set([first, ...rest].map(({ destination }) => destination))];
-    const words = type
+}
+
+function qualifierOf({ type, transport, destinations, client, connection }: Address): string {
+  const names = [client?.text, connection, ...destinations.filter((each) => each !== type), transport];
+  return (
+    names
+      .map((name) =>
+        wordsOf(name ?? '')
+          .slice(-3)
+          .join('-')
+          .slice(0, 30),
+      )
+      .find((name) => name !== '') ?? transport
+  );
+}
+
+function toRoute(address: Address, suffix: string): NewRoute {
+  const own = wordsOf(address.type.slice(0, 255));
+  const base = own.length === 0 ? ['event'] : own;
+  const camel = [...base, ...wordsOf(suffix)]
+    .map((word, index) => (index === 0 ? word : word.charAt(0).toUpperCase() + word.slice(1)))
+    .join('');
+  return {
+    ...address,
+    name: `${/^\d/.test(camel) ? 'event' : ''}${camel}Route`,
+    stem: [base.join('-').slice(0, 100), ...wordsOf(suffix)].join('-'),
+    type: `${address.type.slice(0, 255 - suffix.length)}${suffix}`,
+  };
+}
+
+function wordsOf(text: string): readonly string[] {
+  return (
+    text
       .replace(/([a-z\d])([A-Z])/g, '$1 $2')
       .toLowerCase()
-      .match(/[a-z\d]+/g) ?? ['event'];
-    const camel = words
-      .map((word, index) => (index === 0 ? word : word.charAt(0).toUpperCase() + word.slice(1)))
-      .join('');
-    const route: NewRoute = {
-      name: `${/^\d/.test(camel) ? 'event' : ''}${camel}Route`,
-      stem: words.join('-').slice(0, 100),
-      type,
-      transport: first.step.bus.transport,
-      destinations: all.includes('*') ? ['*'] : all,
-      ...first.client,
-    };
-    return { route, mode: first.mode, file: fileFor(state, route) };
-  });
-}
-
-function fileFor({ code, verdict }: PlanState, route: NewRoute): NewFile | null {
-  const { workspace, service } = code.context;
-  const file = renderRouteFile(workspace, service, route);
-  const present = workspace.read(file.file);
-  const has = (value: string): boolean => [`'${value}'`, `"${value}"`].some((text) => present?.includes(text));
-  const isListed = readRoutes(readCodeFile(workspace, service, 'routes') ?? '')?.some(
-    ({ type }) => type === route.type,
+      .match(/[a-z\d]+/g) ?? []
   );
-  const bare = (text: string): string => text.replace(/['",\s]/g, '');
-  const fits =
-    has(route.type) &&
-    has(route.transport) &&
-    bare(present ?? '').includes(bare(textOf(route))) &&
-    (route.connection !== undefined || !/^\s*connection:/m.test(present ?? '')) &&
-    (has('*') || route.destinations.every(has));
-  if (isListed === true || (present !== null && !fits))
-    verdict.refuse(
-      'route-conflict',
-      `'${route.type}' has another route already, in ${isListed === true ? "'routes.ts'" : `'${file.file}'`}. Give this event a name of its own with '--event <name>'.`,
-    );
-  if (present === null && route.destinations.includes('*'))
-    verdict.notes.add(
-      `${file.file}: the destination is computed at run time, so the route allows any. Narrow 'destinations' if you can.`,
-    );
-  return present === null ? file : null;
 }
 
+function fits(route: NewRoute, { file, content }: NewFile, text: string): boolean {
+  const bare = (source: string): string => source.replace(/['",;\s]/g, '');
+  const present = routesIn(file, text).find(({ name }) => name === route.name);
+  const client = (route.client ?? route.findClient)?.text;
+  // The whole expression has to match: 'BUS' is not 'BUS_2'.
+  const hasClient =
+    client === undefined ||
+    ['client:', 'return', '=>'].some((start) =>
+      bare(text)
+        .split(`${start}${bare(client)}`)
+        .slice(1)
+        .some((rest) => /^(?:\}|options:)/.test(rest)),
+    );
+  return (
+    present?.type === route.type &&
+    present.transport === route.transport &&
+    present.connection === route.connection &&
+    hasClient &&
+    (content.match(/(?<=(?:from |require\()['"])[^'"]+/g) ?? []).every((specifier) => text.includes(specifier)) &&
+    (present.destinations.includes('*') || route.destinations.every((each) => present.destinations.includes(each)))
+  );
+}
+
+/** Two files can give one name to different clients. */
 function textOf({ client, findClient, connection }: RouteClient): string {
-  return (client ?? findClient)?.text ?? (connection === undefined ? '' : `connection: '${connection}'`);
+  const imports = findClient?.imports ?? (client?.import === undefined ? [] : [client.import]);
+  return JSON.stringify([(client ?? findClient)?.text, imports.map((each) => ('file' in each ? each.file : each.package)), connection]);
 }

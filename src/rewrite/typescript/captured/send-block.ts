@@ -130,7 +130,8 @@ function blockAt(state: ScopeState, step: PublishStep, { statement, list }: Plac
     .filter((each) => !moved.includes(each));
   const isSound =
     canHoist &&
-    (hasClient || step.bus.needsClient !== true) &&
+    ((hasClient && !mayLackClient(step, statement)) || step.bus.needsClient !== true) &&
+    !ts.isOptionalChain(step.client) &&
     isUnconditional(step, isLifted ? (statementOf(step.call)?.statement ?? statement) : statement) &&
     (!isReturned || (step.frame.parent !== null && isTail(all.at(-1) ?? statement, step.frame.fn))) &&
     all.every((each) =>
@@ -140,6 +141,12 @@ function blockAt(state: ScopeState, step: PublishStep, { statement, list }: Plac
     !list.statements.some((each) => each.pos >= (all.at(-1) ?? statement).end && mentions(each)) &&
     !all.some((each) => [...assignedNames(each)].some((name) => isUsedLater(step, name, all)));
   return isSound ? { moved, statements: [statement, ...tail], isReturned, hasClient } : null;
+}
+
+function mayLackClient(step: PublishStep, statement: ts.Statement): boolean {
+  const isCheck = (node: ts.Node): boolean =>
+    ts.isIfStatement(node) && isInside(step.call, node) && asksForClient(step, node.expression);
+  return ts.isOptionalChain(step.call) || findIn(statement, isCheck) !== undefined;
 }
 
 /** Set-up that is not a call on the client itself may be what creates it. */

@@ -1,40 +1,110 @@
-import { groupBy } from '../../../core/group.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn } from '../../../editing/ast.js';
 import { assignedNames } from '../../../editing/scope.js';
 import { isJavaScript } from '../../engine/languages.js';
 import { quoted } from '../../../editing/style.js';
-import type { SendMode } from '../rules/plan-state.js';
-import { fileOf, isUnder, levelsOf, type Level, type PublishStep } from '../trace/trace.js';
-import { findEvents } from './event-types.js';
+import { handlerQuestionId, type SendMode } from '../rules/plan-state.js';
+import { describe, fileOf, isUnder, levelsOf, type Level, type PublishStep } from '../trace/trace.js';
+import { areRivals, planRoutes, type RoutedPublishes } from './routes.js';
 import type { ScopeState } from './scope-edits.js';
 
 /**
- * The scope has one mode for each message type. Where two publishes of a type differ, the handler's call for one of them goes into
- * `sendAs`. Returns the modes that are left for the scope. A publish that `isMoved` has no call of its own to wrap.
+ * The scope tells messages apart by their destination. Where two publishes to one destination differ in their mode or their client,
+ * the handler's calls go into `sendAs`. Returns the modes that are left for the scope. A publish that `isMoved` has no call of its
+ * own to wrap.
  */
 export function separateModes(
   state: ScopeState,
   given: ReadonlyMap<PublishStep, SendMode>,
   isMoved: (step: PublishStep) => boolean,
 ): ReadonlyMap<PublishStep, SendMode> {
-  const { edits } = state;
+  const routes = planRoutes(state, [...given.keys()]);
+  const canWrap = (step: PublishStep): boolean => {
+    const top = topOf(step);
+    const isUniform = [...given].every(([other, mode]) => mode === given.get(step) || !isUnder(other, top));
+    return isUniform && !(top === step && isMoved(step)) && fitsInCallback(top);
+  };
+  for (const step of given.keys()) {
+    const own = routes.filter(({ steps }) => steps.some((each) => isUnder(each, topOf(step))));
+    const rivals = routes.filter((other) =>
+      own.some((one) => one.steps.includes(step) && areRivals(one.route, other.route)),
+    );
+    const rival = rivals[0]?.steps[0];
+    if (rival === undefined) continue;
+    if (canWrap(step) && !rivals.some((each) => own.includes(each))) wrap(state, step, given.get(step), own);
+    else {
+      state.verdict.refuse(
+        'route-conflict',
+        `${describe(step.call)} and ${describe(rival.call)} cannot be told apart at run time, yet differ in their client. Give each a plain call of its own in the handler.`,
+      );
+      break;
+    }
+  }
   const modes = new Map(given);
-  for (const events of groupBy(findEvents(state, [...given.keys()]), ({ type }) => type).values()) {
-    const all = events.map(({ step }) => given.get(step));
-    const usual = all.includes('awaited') ? 'awaited' : all[0];
-    for (const { step } of events) {
-      const mode = given.get(step);
-      const top = levelsOf(step).at(-1) ?? step;
-      if (mode === undefined || usual === undefined || mode === usual || (top === step && isMoved(step))) continue;
-      const isUniform = [...given].every(([other, its]) => its === mode || !isUnder(other, top));
-      if (!isUniform || !fitsInCallback(top)) continue;
-      edits.needNewer(top.node, 'capture', 'function sendAs', 'sendAs');
-      edits.wrap(top.node, 'sendAs', `${quoted(edits.set.open(fileOf(top.node)).style, mode)}, () => `);
+  for (const steps of joinOverlapping(routes.map((route) => route.steps))) {
+    const fixed = steps.filter((step) => !canWrap(step));
+    const all = (fixed.length > 0 ? fixed : steps).flatMap((step) => given.get(step) ?? []);
+    const [first] = fixed;
+    const other = fixed.find((step) => given.get(step) !== all[0]);
+    const usual =
+      first && other ? askForMode(state, first) : all.includes('awaited') ? 'awaited' : (all[0] ?? 'awaited');
+    for (const step of steps) {
+      if (given.get(step) !== usual && canWrap(step)) wrap(state, step, given.get(step), []);
       modes.set(step, usual);
     }
   }
   return modes;
+}
+
+/** A publish with several routes has one mode for all of them. */
+function joinOverlapping<T>(lists: readonly (readonly T[])[]): readonly (readonly T[])[] {
+  return lists.reduce<readonly (readonly T[])[]>((joined, list) => {
+    const touched = joined.filter((other) => other.some((each) => list.includes(each)));
+    return [...joined.filter((other) => !touched.includes(other)), [...new Set([...touched.flat(), ...list])]];
+  }, []);
+}
+
+function topOf(step: PublishStep): Level {
+  return levelsOf(step).at(-1) ?? step;
+}
+
+function wrap(
+  { edits }: ScopeState,
+  step: PublishStep,
+  mode: SendMode | undefined,
+  routes: readonly RoutedPublishes[],
+): void {
+  const { node } = topOf(step);
+  const names = routes.map(({ route }) => route.name).join(', ');
+  edits.needNewer(node, 'capture', names === '' ? 'function sendAs' : 'ownRoutes', 'sendAs');
+  edits.wrap(
+    node,
+    'sendAs',
+    `${quoted(edits.set.open(fileOf(node)).style, mode ?? 'awaited')}, () => `,
+    names === '' ? '' : `, [${names}]`,
+  );
+}
+
+function askForMode(state: ScopeState, { call }: PublishStep): SendMode {
+  const answer = state.verdict.ask(
+    handlerQuestionId(state, 'send-mode'),
+    `Messages like that of ${describe(call)} are published on several paths, which differ in whether they wait for the send or catch its error. The scope cannot tell them apart. How should it treat all of them?`,
+    [
+      {
+        value: 'log',
+        text: 'The handler waits for each send, also where it did not. A failure is logged and no longer reaches the caller; the message waits in the outbox until the relay sends it.',
+      },
+      {
+        value: 'throw',
+        text: 'The handler waits for each send, and throws a failure after the commit, also one that is caught or ignored today.',
+      },
+      {
+        value: 'background',
+        text: 'The handler waits for no send. A failure is logged; the message waits in the outbox until the relay sends it.',
+      },
+    ],
+  );
+  return answer === 'log' ? 'caught' : answer === 'throw' ? 'awaited' : 'unawaited';
 }
 
 /** In a callback, TypeScript forgets what a condition has shown about a property or a variable that can change. */

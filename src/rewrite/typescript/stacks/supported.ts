@@ -2,6 +2,7 @@ import { adapters } from '../../../adapters/registry.js';
 import { OUTBOX, type Finding, type Publish, type Subscriber, type Write } from '../../../core/finding.js';
 import { capturedBuses } from './buses.js';
 import { ormRewriters } from './orms.js';
+import { repeatedBuses } from './repeated-clients.js';
 import { isJavaScript, isPhp } from '../../engine/languages.js';
 
 /** Buses that adapters know, and the explicit codemods don't. */
@@ -25,7 +26,11 @@ export function isOfPackage({ bus, transport }: Publish): boolean {
 /** Whether codemods exist for the language and the libraries of a finding. Whether one can prove its rewrite, only a preview tells. */
 export function hasCodemod({ handler, publish, writes }: Finding): boolean {
   if (isPhp(handler.file)) return publish.bus !== OUTBOX && publish.transport !== 'same-database';
-  const isCapturable = capturedBuses.has(publish.bus) || isOfPackage(publish) || publish.route.transport !== 'unknown';
+  const isCapturable =
+    capturedBuses.has(publish.bus) ||
+    repeatedBuses.test(publish.bus) ||
+    isOfPackage(publish) ||
+    publish.route.transport !== 'unknown';
   const isEnlistable = ({ orm }: Write): boolean =>
     ormRewriters.some(({ id, modules }) => [id, ...modules].some((name) => name.replace(/2$/, '') === orm));
   return isCapturable && writes.every(isEnlistable);

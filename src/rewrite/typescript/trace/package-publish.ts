@@ -6,26 +6,43 @@ import { callBusRewriter } from '../stacks/buses.js';
 import { isOfPackage } from '../stacks/supported.js';
 import type { Code } from './code.js';
 import { follow } from './constants.js';
-import { rangeOf, type Frame, type PublishStep } from './trace.js';
+import { findEntry, repeatedClientOf, type TraceQuietly } from './repeated-calls.js';
+import { rangeOf, type PublishStep } from './trace.js';
 
-/** Returns the step of a call that publishes through a package that no adapter knows, or null for any other call. */
+/** Returns the step of a call that the relay has to repeat, or null for any other call. */
 export function findPackagePublish(
   code: Code,
   findings: readonly Finding[],
-  call: ts.CallExpression,
-  frame: Frame,
+  { call, frame }: Pick<PublishStep, 'call' | 'frame'>,
+  trace: TraceQuietly,
 ): PublishStep | null {
   const resolved = code.resolved(call);
   const isSameCallee = ({ publish }: Finding): boolean =>
     isOfPackage(publish) &&
     (isSameSpan(publish.span, rangeOf(call)) ||
       (resolved?.callee.kind === 'external' && resolved.callee.module === publish.bus));
-  if (resolved?.effects.publish !== true || resolved.effects.write || !findings.some(isSameCallee)) return null;
+  if (resolved?.effects.publish !== true || resolved.effects.write) return null;
   const callee = unwrap(call.expression);
   if (!ts.isPropertyAccessExpression(callee) && !ts.isIdentifier(callee)) return null;
   const [client, method] = ts.isIdentifier(callee) ? [callee, callee.text] : [callee.expression, callee.name.text];
   const isCaptured = code.generatedName(unwrap(client)) === 'capture';
-  return { kind: 'publish', node: call, call, client, method, bus: callBusRewriter, isCaptured, frame };
+  const step = { kind: 'publish', node: call, call, client, method, bus: callBusRewriter, isCaptured, frame } as const;
+  if (findings.some(isSameCallee)) return step;
+  // A call that an earlier rewrite has captured needs its route in every scope that reaches it.
+  const isRepeated = [unwrap(client), call.parent.parent].some((node) => capturesWithCallBus(code, node, call));
+  // So does one that the rewrite of another handler will capture.
+  const all = findings.length === 0 ? [] : code.context.analysis.result.findings;
+  const known = repeatedClientOf(code, call, frame);
+  if (known !== undefined && (isRepeated || all.some(({ publish }) => isSameSpan(publish.span, rangeOf(call)))))
+    return { ...step, repeated: { at: 'client', client: known } };
+  if (isRepeated) return step;
+  const repeated = findEntry(code, all, call, trace);
+  return repeated === null ? null : { ...step, repeated };
+}
+
+function capturesWithCallBus(code: Code, node: ts.Node, call: ts.Node): boolean {
+  if (!ts.isCallExpression(node) || node.arguments[0]?.getText().startsWith('callBus(') !== true) return false;
+  return code.generatedName(node) === (node === call.parent.parent ? 'captureCall' : 'capture');
 }
 
 /** Returns the object that a publish is made on, without its `capture`. For a plain function, the function. */

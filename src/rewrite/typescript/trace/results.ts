@@ -1,155 +1,266 @@
+import { getOrMake } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, isFunctionNode, unwrap } from '../../../editing/ast.js';
+import { decoratorNames, enclosingFunction, isFunctionNode } from '../../../editing/ast.js';
+import { isTestFile } from '../../../editing/project.js';
 import { findVariable } from '../../../editing/scope.js';
-import { isLogging } from './external-calls.js';
+import type { StandIn } from '../stacks/stand-ins.js';
+import type { Code } from './code.js';
+import { isLogging, isTelemetry, methodOf } from './external-calls.js';
+import { isFollowed, isNothing, observerOf, onlyReports, settlerOf } from './observers.js';
 import { identifiersIn } from './span.js';
-import type { Frame, PublishStep } from './trace.js';
-import { isTail } from './uses.js';
+import { fileOf, type Frame, type FrameKind } from './trace.js';
 
-/** What code does with the result of a publish, where the stand-in of `capture` can serve it. */
+/** What code does with the result of a publish. */
 export interface ResultUses {
   /** A log line shows the result. */
   isLogged: boolean;
+  /** The handler returns it. */
+  isReturned: boolean;
   /** An observer has an `error` callback. */
   observesError: boolean;
   /** That callback does not pass the error on. */
   swallowsError: boolean;
   /** Where the code keeps the id of a job. */
   readonly ids: ts.Node[];
+  /** Uses of which only the owner can say whether the stand-in serves them. */
+  readonly escapes: ts.Node[];
+  /** Uses that need the broker's own answer. */
+  readonly needs: ts.Node[];
 }
 
-/** Returns the uses of a publish's result, or null if one of them needs the broker's own answer. */
-export function findResultUses({ call, frame, bus }: PublishStep): ResultUses | null {
-  const uses: ResultUses = { isLogged: false, observesError: false, swallowsError: false, ids: [] };
+/** How a value holds the result. A promise of a value counts as that value. */
+export interface Held {
+  /** The number of arrays around it. */
+  readonly lists: number;
+  /** `container`: it is somewhere inside. */
+  readonly as: 'answer' | 'observable' | 'container';
+}
 
-  const isPendingServed = (node: ts.Node, at: Frame): boolean => {
+export const ANSWER: Held = { lists: 0, as: 'answer' };
+const CONTAINER: Held = { lists: 0, as: 'container' };
+
+const JOB_METHODS = /^(?:finished|waitUntilFinished|getState|isCompleted|isFailed|promote|changeDelay|updateProgress)$/;
+/** Nest drops what these entry points return. */
+const IGNORES_RESULT = /^(?:EventPattern|OnEvent|Cron|Interval|Timeout)$/;
+const ANSWERS_CLIENT =
+  /^(?:Get|Post|Put|Patch|Delete|All|Query|Mutation|MessagePattern|SubscribeMessage|Grpc\w+|RabbitRPC)$/;
+/** Operators of RxJS that pass one immediate value through. */
+const PASSING_OPERATORS = /^(?:timeout|retry|retryWhen|catchError|take|first|defaultIfEmpty)\(/;
+const MAX_VISITS = 2_000;
+
+/** Follows the result of a publish through variables, lists, callbacks, functions and their callers. */
+export class ResultWalk {
+  readonly uses: ResultUses = {
+    isLogged: false,
+    isReturned: false,
+    observesError: false,
+    swallowsError: false,
+    ids: [],
+    escapes: [],
+    needs: [],
+  };
+  private readonly seen = new Map<ts.Node, Set<string>>();
+  private visits = 0;
+
+  constructor(
+    private readonly code: Code,
+    private readonly standIn: StandIn,
+  ) {}
+
+  follow(node: ts.Node, at: Frame, held: Held): void {
     const { parent } = node;
-    if (isWrapping(parent)) return isPendingServed(parent, at);
-    if (ts.isAwaitExpression(parent)) return isAnswerServed(parent, at);
-    if (ts.isCallExpression(parent) && /^(?:last|first)ValueFrom$/.test(parent.expression.getText()))
-      return isPendingServed(parent, at);
-    const next = parent.parent;
-    if (!ts.isPropertyAccessExpression(parent) || !ts.isCallExpression(next) || next.expression !== parent)
-      return isDropped(node) || isServedAbove(node, at);
-    const method = parent.name.text;
-    if (method === 'subscribe') return isObserverServed(next, at);
-    if (method === 'then' && !isNothing(next.arguments[0]))
-      return isFollowed(next, at) && isCallbackServed(next.arguments[0], at);
-    return /^(?:then|catch|finally|toPromise|promise)$/.test(method) && isPendingServed(next, at);
-  };
-
-  const isServedAbove = (node: ts.Node, at: Frame): boolean => {
-    const isReturned =
-      ts.isReturnStatement(node.parent) || (ts.isArrowFunction(node.parent) && node.parent.body === node);
-    return isReturned && enclosingFunction(node) === at.fn && at.kind === 'call' && isSiteServed(at);
-  };
-
-  const isSiteServed = ({ site, parent }: Frame): boolean =>
-    site !== null && parent !== null && isPendingServed(site, parent);
-
-  const resolves = (node: ts.Node, at: Frame): boolean => settlerOf(node, at) === 'resolve';
-
-  const isCallbackServed = (given: ts.Node | undefined, at: Frame): boolean => {
-    if (given === undefined || isNothing(given)) return true;
-    if (resolves(given, at)) return isSiteServed(at);
-    if (!isFunctionNode(given)) return false;
-    const [parameter] = given.parameters;
-    return parameter === undefined || (!parameter.dotDotDotToken && isBindingServed(parameter, at));
-  };
-
-  const isObserverServed = (subscribe: ts.CallExpression, at: Frame): boolean => {
-    const observer = observerOf(subscribe);
-    if (observer === null || !isFollowed(subscribe, at)) return false;
-    if (!isDropped(subscribe) && !(subscribe.parent === at.fn && /^(?:executor|for-each)$/.test(at.kind))) return false;
-    const { next, error, complete } = observer;
-    if (![next, error, complete].every((each) => each === undefined || onlyReports(each, at))) return false;
-    if (error !== undefined && !isNothing(error)) {
-      uses.observesError = true;
-      uses.swallowsError ||= identifiersIn(error).every((name) => settlerOf(name, at) !== 'reject');
+    const seen = getOrMake(this.seen, node, () => new Set<string>());
+    const key = `${held.as} ${held.lists} ${at.site?.end ?? ''}`;
+    if (seen.has(key) || isDropped(node)) return;
+    seen.add(key);
+    if ((this.visits += 1) > MAX_VISITS || held.lists > 4) return this.escape(node);
+    if (isPassedOn(node)) return this.follow(parent, at, held);
+    if (isInLog(node)) return this.log();
+    if (isTested(node)) return this.test(node, held);
+    if (ts.isVariableDeclaration(parent)) return this.bind(parent, at, held);
+    if (ts.isBinaryExpression(parent) && isAssigned(node)) {
+      this.store(parent.left, at, held);
+      return this.follow(parent, at, held);
     }
-    return isCallbackServed(next, at);
-  };
+    if (ts.isReturnStatement(parent) || ts.isArrowFunction(parent)) return this.followReturn(node, at, held);
+    if (ts.isArrayLiteralExpression(parent)) return this.follow(parent, at, { ...held, lists: held.lists + 1 });
+    if (ts.isSpreadElement(parent) && held.lists > 0) return this.follow(parent, at, elementOf(held));
+    if (ts.isObjectLiteralElement(parent)) return this.follow(parent.parent, at, CONTAINER);
+    if (ts.isForOfStatement(parent) && held.lists > 0 && ts.isVariableDeclarationList(parent.initializer))
+      return parent.initializer.declarations.forEach((each) => this.bind(each, at, elementOf(held)));
+    if (ts.isCallExpression(parent) && parent.expression !== node) return this.followArgument(node, parent, at, held);
+    if (ts.isPropertyAccessExpression(parent)) return this.followMember(parent, at, held);
+    if (ts.isElementAccessExpression(parent) && parent.expression === node)
+      return held.lists > 0 ? this.follow(parent, at, elementOf(held)) : this.read('', parent, at, held);
+    this.escape(node);
+  }
 
-  const isBindingServed = (declaration: ts.VariableDeclaration | ts.ParameterDeclaration, at: Frame): boolean => {
+  bind(declaration: ts.VariableDeclaration | ts.ParameterDeclaration | ts.BindingElement, at: Frame, held: Held): void {
     const { name } = declaration;
-    if (ts.isIdentifier(name)) return referencesOf(declaration, name.text).every((each) => isAnswerServed(each, at));
-    return (
-      ts.isObjectBindingPattern(name) &&
-      name.elements.every((each) => !each.dotDotDotToken && isKnown((each.propertyName ?? each.name).getText(), each))
-    );
-  };
-
-  const isKnown = (field: string, node: ts.Node): boolean => {
-    if (bus.answer !== 'job' || !call.expression.getText().endsWith('.add')) return false;
-    if (field === 'id') uses.ids.push(node);
-    return field === 'name' || (field === 'id' && !isTakenForNumber(node));
-  };
-
-  const isAnswerServed = (node: ts.Node, at: Frame): boolean => {
-    const { parent } = node;
-    if (isWrapping(parent)) return isAnswerServed(parent, at);
-    if (isDropped(node)) return true;
-    if (isInLog(node)) return (uses.isLogged = true);
-    if (ts.isVariableDeclaration(parent)) return isBindingServed(parent, at);
-    if (ts.isCallExpression(parent) && resolves(parent.expression, at)) return isSiteServed(at);
-    if (isAssigned(node) && ts.isBinaryExpression(parent) && ts.isIdentifier(parent.left)) {
-      const declaration = findVariable(parent.left, parent.left.text);
-      const isLocal =
-        declaration !== null && ts.isVariableDeclaration(declaration) && enclosingFunction(declaration) === at.fn;
-      return isLocal && !ts.isIdentifier(node) && isDropped(parent) && isBindingServed(declaration, at);
+    if (ts.isIdentifier(name))
+      return referencesOf(declaration, name.text).forEach((each) => this.follow(each, at, held));
+    for (const element of [...name.elements].filter(ts.isBindingElement)) {
+      if (element.dotDotDotToken || held.as === 'container') this.bind(element, at, CONTAINER);
+      else if (ts.isObjectBindingPattern(name))
+        this.read((element.propertyName ?? element.name).getText(), element, at, held);
+      else if (held.lists === 0) this.need(element);
+      else if (this.mayHold(declaration, element)) this.bind(element, at, elementOf(held));
     }
-    if (bus.answer !== undefined && isTested(node)) return true;
-    if (bus.answer === undefined || !ts.isPropertyAccessExpression(parent)) return isServedAbove(node, at);
-    if (isInLog(parent)) return (uses.isLogged = true);
-    return isKnown(parent.name.text, parent);
-  };
+  }
 
-  return (bus.isAsync ? isPendingServed : isAnswerServed)(call, frame) ? uses : null;
+  /** In `const [user, job] = await Promise.all([find(), add()])`, only `job` does. */
+  private mayHold({ initializer }: { readonly initializer?: ts.Expression }, element: ts.BindingElement): boolean {
+    const all = initializer !== undefined && ts.isAwaitExpression(initializer) ? initializer.expression : undefined;
+    const [list] = all !== undefined && ts.isCallExpression(all) && methodOf(all) === 'all' ? all.arguments : [];
+    if (list === undefined || !ts.isArrayLiteralExpression(list) || list.elements.some(ts.isSpreadElement)) return true;
+    const own = list.elements[element.parent.elements.indexOf(element)];
+    return own !== undefined && this.seen.has(own);
+  }
+
+  private store(target: ts.Expression, at: Frame, held: Held): void {
+    const declaration = ts.isIdentifier(target) ? findVariable(target, target.text) : null;
+    if (declaration !== null && ts.isVariableDeclaration(declaration) && enclosingFunction(declaration) !== null)
+      this.bind(declaration, at, held);
+    else this.escape(target);
+  }
+
+  private test(node: ts.Node, held: Held): void {
+    if (held.lists > 0 || held.as !== 'answer') return;
+    if (this.standIn.kind === 'nothing') this.need(node);
+    if (this.standIn.kind === 'invented') this.escape(node);
+  }
+
+  private followReturn(node: ts.Node, at: Frame, held: Held): void {
+    let own: Frame | null = at;
+    while (own !== null && own.fn !== enclosingFunction(node)) own = own.parent;
+    if (own?.kind !== 'executor') this.leave(own ?? rootAt(node, at), node, held);
+  }
+
+  /** Follows what a frame's function returns, or its executor resolves to. */
+  leave(frame: Frame, node: ts.Node, held: Held): void {
+    const { fn, kind, site, parent } = frame;
+    if (kind === 'listener' || kind === 'awaited-listener') return;
+    const host = ts.isCallExpression(fn.parent) && kind !== 'call' ? methodOf(fn.parent) : '';
+    if (/^(?:forEach|finally|subscribe|setTimeout|setImmediate|nextTick)$/.test(host)) return;
+    const outer = /map/i.test(host) ? { ...held, lists: held.lists + 1 } : held;
+    if (site !== null && parent !== null) return this.follow(site, parent, outer);
+    if (/^(?:map|then|catch|withOutbox|withInbox|sendAs|\$?transaction)$/.test(host))
+      return this.follow(fn.parent, rootAt(fn.parent, frame), outer);
+    this.uses.isReturned = true;
+    const decorators = decoratorNames(fn);
+    const callers = this.code.callersOf(fn).filter((call) => !isTestFile(fileOf(call)));
+    const isUnknown = callers.length === 0 && !decorators.some((name) => IGNORES_RESULT.test(name));
+    if (isUnknown || decorators.some((name) => ANSWERS_CLIENT.test(name))) this.escape(node);
+    for (const call of callers) this.follow(call, rootAt(call, frame), held);
+  }
+
+  private followArgument(node: ts.Node, call: ts.CallExpression, at: Frame, held: Held): void {
+    const { expression: callee } = call;
+    const text = callee.getText();
+    if (settlerOf(callee, at) === 'resolve') return this.leave(at, node, held);
+    if (/^(?:last|first)ValueFrom$/.test(methodOf(call)))
+      return held.as === 'observable' ? this.follow(call, at, ANSWER) : this.need(node);
+    if (/^waitFor$|(?:Promise|Bluebird)\.(?:all|resolve)$/.test(text)) return this.follow(call, at, held);
+    if (/Promise\.(?:allSettled|race|any)$/.test(text)) return this.follow(call, at, CONTAINER);
+    if (isTelemetry(call)) return this.log();
+    const resolved = this.code.resolved(call)?.callee;
+    if (resolved?.kind !== 'project')
+      return ts.isPropertyAccessExpression(callee) && callee.name.text === 'push'
+        ? this.store(callee.expression, at, { ...held, lists: held.lists + 1 })
+        : this.escape(node);
+    for (const { span } of resolved.functions) {
+      const fn = this.code.functionAt(span);
+      const parameter = fn?.parameters[call.arguments.findIndex((each) => each === node)];
+      if (fn === null || parameter === undefined || parameter.dotDotDotToken || call.arguments.some(ts.isSpreadElement))
+        this.escape(node);
+      else this.bind(parameter, { parent: at, site: call, kind: 'call', fn }, held);
+    }
+  }
+
+  private followMember(member: ts.PropertyAccessExpression, at: Frame, held: Held): void {
+    const name = member.name.text;
+    const call = callOf(member);
+    if (call === null) return this.read(name, member, at, held);
+    const [first] = call.arguments;
+    if (name === 'then' && !isNothing(first))
+      return isFollowed(call, at) ? this.passTo(first, call, 'then', at, held) : this.need(call);
+    if (/^(?:then|catch|finally|promise)$/.test(name)) return this.follow(call, at, held);
+    if (held.lists > 0) return this.followListMethod(call, at, held);
+    if (held.as === 'container') return JOB_METHODS.test(name) ? this.need(call) : this.escape(call);
+    if (held.as !== 'observable') return this.need(call);
+    if (name === 'toPromise') return this.follow(call, at, ANSWER);
+    if (name === 'subscribe') return this.observe(call, at);
+    if (name !== 'pipe' || !call.arguments.every((each) => PASSING_OPERATORS.test(each.getText())))
+      return this.need(call);
+    this.escape(call);
+    this.follow(call, at, held);
+  }
+
+  private followListMethod(call: ts.CallExpression, at: Frame, held: Held): void {
+    const name = methodOf(call);
+    if (name === 'push') return;
+    if (name === 'flat') return this.follow(call, at, { ...held, lists: Math.max(1, held.lists - 1) });
+    if (!/^(?:map|forEach|filter|some|every)$/.test(name)) return this.escape(call);
+    if (call.arguments[0]?.getText() === 'Boolean') this.test(call, elementOf(held));
+    else this.passTo(call.arguments[0], call, 'map', at, elementOf(held));
+    if (name === 'filter') this.follow(call, at, held);
+  }
+
+  private passTo(fn: ts.Node | undefined, site: ts.CallExpression, kind: FrameKind, at: Frame, held: Held): void {
+    if (fn === undefined || isNothing(fn)) return;
+    if (settlerOf(fn, at) === 'resolve') return this.leave(at, fn, held);
+    if (!isFunctionNode(fn)) return /^console\.\w+$/.test(fn.getText()) ? this.log() : this.escape(fn);
+    const [parameter] = fn.parameters;
+    // In an executor the frame stays, so that its `resolve` is recognised.
+    const frame = at.kind === 'executor' ? at : { parent: at, site, kind, fn };
+    if (parameter !== undefined) this.bind(parameter, frame, parameter.dotDotDotToken ? CONTAINER : held);
+  }
+
+  private observe(subscribe: ts.CallExpression, at: Frame): void {
+    const observer = observerOf(subscribe);
+    if (observer === null || !isFollowed(subscribe, at)) return this.need(subscribe);
+    if (!isDropped(subscribe) && !(subscribe.parent === at.fn && /^(?:executor|for-each)$/.test(at.kind)))
+      this.escape(subscribe);
+    const { next, error, complete } = observer;
+    if (![next, complete].every((each) => each === undefined || onlyReports(each, at))) return this.need(subscribe);
+    if (error !== undefined && !isNothing(error)) {
+      if (!onlyReports(error, at)) this.escape(error);
+      this.uses.observesError = true;
+      this.uses.swallowsError ||= identifiersIn(error).every((name) => settlerOf(name, at) !== 'reject');
+    }
+    this.passTo(next, subscribe, 'for-each', at, ANSWER);
+  }
+
+  private read(name: string, field: ts.Node, at: Frame, held: Held): void {
+    const { kind, fields } = this.standIn;
+    if (held.lists > 0) return name === 'length' ? undefined : this.need(field);
+    if (held.as === 'container') {
+      this.escape(field);
+      return this.follow(field, at, held);
+    }
+    if (kind === 'nothing' && !ts.isOptionalChain(field)) return this.need(field);
+    if (isSafelyLogged(field)) return this.log();
+    if (kind === 'job' && /^(?:name|data|opts)$/.test(name)) return;
+    if (kind === 'job' && name === 'id' && !isTakenForNumber(field)) return void this.uses.ids.push(field);
+    if (fields?.test(name) === true) this.escape(field);
+    else this.need(field);
+  }
+
+  private log(): void {
+    this.uses.isLogged = true;
+  }
+
+  private escape(node: ts.Node): void {
+    this.uses.escapes.push(node);
+  }
+
+  private need(node: ts.Node): void {
+    this.uses.needs.push(node);
+  }
 }
 
-type Observer = Readonly<Record<'next' | 'error' | 'complete', ts.Node | undefined>>;
-
-function observerOf({ arguments: [first, error, complete] }: ts.CallExpression): Observer | null {
-  if (first === undefined || !ts.isObjectLiteralExpression(first)) return { next: first, error, complete };
-  if (first.properties.some(({ name }) => !/^(?:next|error|complete)$/.test(name?.getText() ?? ''))) return null;
-  const callback = (name: string): ts.Node | undefined => {
-    const member = first.properties.find((each) => each.name?.getText() === name);
-    return member !== undefined && ts.isPropertyAssignment(member) ? unwrap(member.initializer) : member;
-  };
-  return { next: callback('next'), error: callback('error'), complete: callback('complete') };
-}
-
-/** Whether a callback does nothing but log, and settle the promise of an executor. */
-function onlyReports(callback: ts.Node, at: Frame): boolean {
-  if (!isFunctionNode(callback))
-    return isNothing(callback) || settlerOf(callback, at) !== null || /^console\.\w+$/.test(callback.getText());
-  const isPlain = (argument: ts.Node): boolean =>
-    (!ts.isCallExpression(argument) ||
-      /^(?:JSON\.stringify|String)$|\.toString$/.test(argument.expression.getText())) &&
-    argument.forEachChild((child) => !isPlain(child)) !== true;
-  const reports = (node: ts.Node | undefined): boolean => {
-    if (node === undefined || isNothing(node)) return true;
-    if (ts.isBlock(node)) return node.statements.every(reports);
-    if (ts.isExpressionStatement(node) || ts.isReturnStatement(node)) return reports(node.expression);
-    if (!ts.isCallExpression(node)) return false;
-    return (isLogging(node) || settlerOf(node.expression, at) !== null) && node.arguments.every(isPlain);
-  };
-  return reports(callback.body);
-}
-
-/** Whether `flowOf` sees that a continuation settles the promise of its executor, if it does. */
-function isFollowed(continuation: ts.CallExpression, at: Frame): boolean {
-  const names = identifiersIn(continuation).map((name) => settlerOf(name, at));
-  if (names.every((name) => name === null)) return true;
-  const isObserver = continuation.expression.getText().endsWith('subscribe');
-  const isNamed = isObserver || (at.fn.parameters[1]?.name.getText() ?? 'reject') === 'reject';
-  return isNamed && names.includes('resolve') && isTail(continuation, at.fn);
-}
-
-/** Returns which parameter of the frame's `new Promise` a node names. */
-function settlerOf(node: ts.Node, { kind, fn }: Frame): 'resolve' | 'reject' | null {
-  const declaration = kind === 'executor' && ts.isIdentifier(node) ? findVariable(node, node.text) : null;
-  return declaration === fn.parameters[0] ? 'resolve' : declaration === fn.parameters[1] ? 'reject' : null;
+function elementOf(held: Held): Held {
+  return { ...held, lists: held.lists - 1 };
 }
 
 /** Returns where a variable is read. */
@@ -173,18 +284,51 @@ function isWrapping(node: ts.Node): boolean {
   return ts.isParenthesizedExpression(node) || ts.isAsExpression(node) || ts.isNonNullExpression(node);
 }
 
-function isDropped({ parent }: ts.Node): boolean {
-  return ts.isExpressionStatement(parent) || ts.isVoidExpression(parent);
+/** Whether the expression around a node can have that node's value. */
+function isPassedOn(node: ts.Node): boolean {
+  const { parent } = node;
+  if (ts.isConditionalExpression(parent)) return parent.condition !== node;
+  if (!ts.isBinaryExpression(parent)) return isWrapping(parent) || ts.isAwaitExpression(parent);
+  const operator = parent.operatorToken.getText();
+  return operator === '??' || operator === '||' || (operator === '&&' && parent.right === node);
 }
 
-function isNothing(node: ts.Node | undefined): boolean {
-  return node === undefined || /^(?:undefined|null)$/.test(node.getText());
+/** Whether a field that may be missing goes into a log line without an error on the way. */
+function isSafelyLogged(field: ts.Node): boolean {
+  const { parent } = field;
+  const isGuarded =
+    ts.isOptionalChain(parent) && !ts.isNonNullExpression(parent) && parent.questionDotToken !== undefined;
+  return isGuarded ? isSafelyLogged(parent) : isInLog(field);
+}
+
+function callOf(callee: ts.Node): ts.CallExpression | null {
+  return ts.isCallExpression(callee.parent) && callee.parent.expression === callee ? callee.parent : null;
+}
+
+function rootAt(node: ts.Node, fallback: Frame): Frame {
+  return { parent: null, site: null, kind: 'root', fn: enclosingFunction(node) ?? fallback.fn };
+}
+
+function isDropped({ parent }: ts.Node): boolean {
+  return ts.isExpressionStatement(parent) || ts.isVoidExpression(parent);
 }
 
 function isTested(node: ts.Node): boolean {
   const { parent } = node;
   if (ts.isPrefixUnaryExpression(parent)) return parent.operator === ts.SyntaxKind.ExclamationToken;
-  return ts.isIfStatement(parent) || (ts.isConditionalExpression(parent) && parent.condition === node);
+  if (ts.isCallExpression(parent)) return parent.expression.getText() === 'Boolean';
+  if (ts.isBinaryExpression(parent))
+    return (
+      parent.left === node &&
+      /^(?:&& |[!=]==? (?:null|undefined|true|false)$|instanceof Error$)/.test(
+        `${parent.operatorToken.getText()} ${parent.right.getText()}`,
+      )
+    );
+  return (
+    ts.isIfStatement(parent) ||
+    ts.isWhileStatement(parent) ||
+    (ts.isConditionalExpression(parent) && parent.condition === node)
+  );
 }
 
 function isTakenForNumber({ parent }: ts.Node): boolean {

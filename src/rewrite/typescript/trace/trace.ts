@@ -1,6 +1,7 @@
 import type { Span } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { lineOf, statementOf, unwrap, type FunctionNode } from '../../../editing/ast.js';
+import type { Repeated } from '../stacks/repeated-clients.js';
 import type { BusRewriter, OrmRewriter } from '../stacks/seams.js';
 
 /** One activation on the way from the span down to a step. */
@@ -65,6 +66,8 @@ export interface PublishStep extends Level {
   readonly method: string;
   readonly bus: BusRewriter;
   readonly isCaptured: boolean;
+  /** What is known of a call that the relay repeats. Missing for a package that no adapter knows. */
+  readonly repeated?: Repeated;
 }
 
 /** A call that reaches outside the process, or of which that cannot be ruled out. */

@@ -30,7 +30,7 @@ import {
   type Step,
 } from './trace.js';
 import { isRejection, useOf } from './uses.js';
-import { questionId, type Verdict } from '../../engine/verdict.js';
+import { questionId, Verdict } from '../../engine/verdict.js';
 import { isForOtherDatabase, writesToDynamoDb } from './other-databases.js';
 import { listenerKind } from './listeners.js';
 import { roleInSubscriber } from './subscriber-answers.js';
@@ -182,7 +182,9 @@ export class Tracer {
 
   /** Returns whether `call` is a publish that can be captured. */
   private visitPublish(call: ts.CallExpression, node: ts.CallExpression, frame: Frame): boolean {
-    const ofPackage = findPackagePublish(this.code, this.findings, call, frame);
+    const ofPackage = findPackagePublish(this.code, this.findings, { call, frame }, (root) =>
+      new Tracer(this.code, [], new Verdict({})).trace(root),
+    );
     if (ofPackage !== null) {
       this.steps.push({ ...ofPackage, node, isCaptured: node !== call || ofPackage.isCaptured });
       return true;

@@ -1,0 +1,52 @@
+import { ts } from '../../../core/typescript.js';
+import { isFunctionNode } from '../../../editing/ast.js';
+import type { PlanState } from '../rules/plan-state.js';
+import { followFurther } from '../trace/alternatives.js';
+import type { Code } from '../trace/code.js';
+import { describe, type Frame, type PublishStep } from '../trace/trace.js';
+
+const SECRET =
+  /(?:^|_)(?:pass(?:word|wd|phrase)(?:_hash)?|secret|credentials?|authorization|jwt|otp|(?<!(?:page|next|continuation|lock)_)token|(?:api|access|secret|private|signing|encryption)_?key|(?:reset|verification|magic|invite|activation)_(?:code|link|url))$/;
+const MAX_NODES = 2_000;
+
+/** A broker forgets a message soon. The outbox keeps it, where other people and the backups can read it. */
+export function noteSecrets({ code, verdict }: PlanState, step: PublishStep): void {
+  const names = findNames(code, step).filter((name) =>
+    SECRET.test(
+      name
+        .replace(/([a-z\d])-?([A-Z])/g, '$1_$2')
+        .replaceAll('-', '_')
+        .toLowerCase(),
+    ),
+  );
+  if (names.length > 0)
+    verdict.notes.add(
+      `The message of ${describe(step.call)} appears to hold a secret (${names.map((name) => `'${name}'`).join(', ')}). It is now stored unencrypted in the outbox table, and so in backups and replicas, until its row is purged. Send an id instead, or restrict who can read that table.`,
+    );
+}
+
+/** Returns the names of the fields and variables from which the arguments of a publish are built. */
+function findNames(code: Code, { node: host, call, frame: start }: PublishStep): readonly string[] {
+  const names = new Set<string>();
+  const seen = new Set<ts.Node>();
+  const visit = (node: ts.Node, frame: Frame | null): void => {
+    if (seen.has(node) || seen.size > MAX_NODES || ts.isTypeNode(node)) return;
+    seen.add(node);
+    if (ts.isPropertyAssignment(node)) {
+      if (host !== call && node.name.getText() === 'client') return;
+      names.add(node.name.getText().replace(/['"]/g, ''));
+      visit(node.initializer, frame);
+    } else if (ts.isIdentifier(node) || ts.isPropertyAccessExpression(node)) {
+      names.add(ts.isIdentifier(node) ? node.text : node.name.text);
+      const value = followFurther(code, { node, frame });
+      visit(value.node, value.frame);
+    } else if (ts.isCallOrNewExpression(node)) {
+      // The arguments of a query that only reads are no part of its result.
+      const effects = code.resolved(node)?.effects;
+      if (effects?.read !== true || effects.write) node.arguments?.forEach((each) => visit(each, frame));
+    } else if (isFunctionNode(node)) visit(node.body ?? node, frame);
+    else node.forEachChild((child) => visit(child, frame));
+  };
+  for (const argument of host === call ? call.arguments : host.arguments.slice(1, 2)) visit(argument, start);
+  return [...names];
+}

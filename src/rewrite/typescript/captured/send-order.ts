@@ -1,0 +1,78 @@
+import { ts } from '../../../core/typescript.js';
+import { findIn, isAssignment, isFunctionNode, isInside } from '../../../editing/ast.js';
+import { handlerQuestionId, type PlanState } from '../rules/plan-state.js';
+import { cannotFollow } from '../trace/branches.js';
+import { isLogging, methodOf } from '../trace/external-calls.js';
+import type { Flow } from '../trace/flow.js';
+import type { ResultUses } from '../trace/results.js';
+import {
+  describe,
+  isInFrame,
+  isUnder,
+  isWrite,
+  levelsOf,
+  type Level,
+  type PublishStep,
+  type Step,
+} from '../trace/trace.js';
+import { hasExit, useOf } from '../trace/uses.js';
+import { JOB_ID_CHANGES } from './result-rules.js';
+import { callbackOf } from './send-callbacks.js';
+
+/** A write that follows an awaited publish may record that the broker has the message. */
+export function askForLaterWrite(
+  state: PlanState,
+  step: PublishStep,
+  { isUnawaited, detached: [left], lost, reader, swallowers }: Flow,
+  uses: ResultUses | null,
+): void {
+  // A promise that cannot be followed may well be awaited, and so may a callback.
+  const mayWait = !isUnawaited || (lost !== null && reader !== null) || callbackOf(step) !== undefined;
+  const waits = (write: Step): boolean => mayWait || (left !== undefined && isUnder(write, left));
+  const dependsOnSend = (write: Step): boolean =>
+    waits(write) &&
+    !cannotFollow(step, write) &&
+    (reader !== null || !swallowers.some((swallower) => hidesOutcome(swallower, step, write)));
+  const write = state.steps.slice(state.steps.indexOf(step)).filter(isWrite).find(dependsOnSend);
+  if (write === undefined) return;
+  state.verdict.ask(
+    handlerQuestionId(state, 'order'),
+    `${describe(write.node)} runs only after the broker has answered ${describe(step.call)}. May it commit before the message is sent?`,
+    [
+      {
+        value: 'commit-first',
+        text: `The write commits even if the broker is down. The message then waits in the outbox until the relay sends it, so a row can say that it is sent before it is.${uses?.ids[0] === undefined ? '' : ` ${JOB_ID_CHANGES}`}`,
+      },
+    ],
+  );
+}
+
+/** Whether a write runs in the same way after a failed send, so that it cannot be a record of that send. */
+function hidesOutcome(swallower: Level, step: PublishStep, write: Step): boolean {
+  const { node, frame } = swallower;
+  const isCatch = ts.isCallExpression(node) && methodOf(node) === 'catch' && node.arguments.every(isFunctionNode);
+  if (isUnder(write, swallower) || !(ts.isTryStatement(node) || isCatch)) return false;
+  const levels = levelsOf(step);
+  const inner = levels.slice(0, levels.findIndex((level) => level.frame === frame) + 1);
+  const staysSilent = inner.every((level) => !leavesTrace(level.frame === frame ? node : level.frame.fn, level.node));
+  if (!staysSilent) return false;
+  return isCatch || !hasExit(node) || (!isInFrame(write, frame) && frame.site !== null && isIgnored(frame.site));
+}
+
+/** Whether code around or after a call does more than log, and so may pass on how that call has ended. */
+function leavesTrace(root: ts.Node, call: ts.Node): boolean {
+  const isInLog = (node: ts.Node): boolean =>
+    ts.findAncestor(node, (each) => ts.isCallExpression(each) && isLogging(each)) !== undefined;
+  const acts = (node: ts.Node): boolean =>
+    node.end >= call.end &&
+    (isAssignment(node) ||
+      ts.isPostfixUnaryExpression(node) ||
+      ts.isThrowStatement(node) ||
+      (ts.isCallExpression(node) && !isInside(call, node) && !isInLog(node)));
+  return findIn(root, acts) !== undefined;
+}
+
+function isIgnored(call: ts.Node): boolean {
+  const { kind, node, isRead } = useOf(call);
+  return !isRead && kind === 'awaited' && useOf(node).kind === 'discarded';
+}

@@ -1,0 +1,109 @@
+/** Publishes that no bus can capture, but that the relay can repeat: at the client, or at the entry of the project's wrapper. */
+import { isForOutbox, type Finding, type Publish } from '../../../core/finding.js';
+import { isSameSpan } from '../../../core/place.js';
+import { ts } from '../../../core/typescript.js';
+import { findIn, isFunctionNode, type FunctionNode } from '../../../editing/ast.js';
+import { bindingNames } from '../../../editing/scope.js';
+import { findBusRewriter } from '../stacks/buses.js';
+import { findRepeatedClient, type Repeated, type RepeatedClient } from '../stacks/repeated-clients.js';
+import { isOfPackage } from '../stacks/supported.js';
+import { toPatterns } from './alternatives.js';
+import { findBuffer } from './buffers.js';
+import type { Code } from './code.js';
+import { methodOf } from './external-calls.js';
+import { fileOf, isPublish, isQuery, levelsOf, rangeOf, type Frame, type PublishStep, type Step } from './trace.js';
+
+/** Traces a function's body without refusing or asking. */
+export type TraceQuietly = (root: Frame) => readonly Step[];
+
+/** Returns the entry of the table for a call of a client, if a row can hold its arguments. */
+export function repeatedClientOf(code: Code, call: ts.CallExpression, frame: Frame | null): RepeatedClient | undefined {
+  const client = findRepeatedClient(clientTypeOf(code, call), methodOf(call));
+  const [first] = call.arguments;
+  if (client === undefined || first === undefined || call.arguments.some(ts.isSpreadElement)) return undefined;
+  const body = call.arguments[client.bodyAt];
+  // pg-boss takes a connection among its options, and Moleculer a context.
+  const hasLiveOption = call.arguments
+    .slice(client.bodyAt + 1)
+    .some((each) => /\b(?:db|parentCtx)\s*[:,}]/.test(each.getText()));
+  const lacksName = client.needsName === true && toPatterns(code, { node: first, frame }).includes('*');
+  return body === undefined || isFunctionNode(body) || hasLiveOption || lacksName ? undefined : client;
+}
+
+function clientTypeOf(code: Code, call: ts.CallExpression): string {
+  const callee = code.resolved(call)?.callee;
+  return callee?.kind === 'external' ? `${callee.module}:${callee.type ?? ''}` : '';
+}
+
+/** Tells whether a call enters a wrapper that only publishes, and whose own call of the broker cannot be captured. */
+export function findEntry(
+  code: Code,
+  findings: readonly Finding[],
+  call: ts.CallExpression,
+  trace: TraceQuietly,
+): Repeated | null {
+  const resolved = code.resolved(call);
+  if (resolved?.callee.kind !== 'project' || resolved.effects.read || call.arguments.length === 0) return null;
+  const publishes = findings
+    .filter(isForOutbox)
+    .flatMap(({ publish }) => (passesThrough(publish, call) ? publish : []));
+  const [only, other] = resolved.callee.functions;
+  const fn = only === undefined || other !== undefined || publishes.length === 0 ? null : code.functionAt(only.span);
+  if (fn?.body === undefined || publishes.some(({ isCommand }) => isCommand) || callsItsArguments(fn)) return null;
+  const sends = publishes.flatMap((publish) => (isOfPackage(publish) ? [] : (code.callAt(publish.span) ?? [])));
+  const isBeyondCapture = (send: ts.CallExpression): boolean =>
+    fileOf(send) === fileOf(fn) && (lacksBus(code, send) || connectionAround(send) !== null);
+  const [send] = sends.every(isBeyondCapture) ? sends : [];
+  if (send === undefined && !/\.(?:push|unshift|add|set)\(/.test(fn.getText())) return null;
+  const steps = trace({ parent: null, site: null, kind: 'root', fn, statements: [fn.body] });
+  if (steps.some(isQuery)) return null;
+  const inner = steps.filter(isPublish);
+  if (send !== undefined && inner.every((step) => sends.includes(step.call)))
+    return { at: 'entry', holdsBack: connectionAround(send) ?? (isLeftRunning(code, send) ? send : null) };
+  const buffers = inner.map(filledBuffer);
+  return buffers[0] === undefined || buffers.includes(null) ? null : { at: 'entry', holdsBack: buffers[0] };
+}
+
+export function passesThrough({ path }: Publish, call: ts.Node): boolean {
+  return path.some(({ span }) => isSameSpan(span, rangeOf(call)));
+}
+
+function lacksBus(code: Code, send: ts.CallExpression): boolean {
+  const type = clientTypeOf(code, send);
+  return (
+    type !== '' &&
+    findBusRewriter(type, methodOf(send)) === undefined &&
+    repeatedClientOf(code, send, null) === undefined
+  );
+}
+
+/** Returns the call in whose callback a send waits for its connection. */
+function connectionAround(send: ts.Node): ts.Node | null {
+  const isOpener = (node: ts.Node): boolean =>
+    ts.isCallExpression(node) &&
+    (/^(?:connect|create(?:Confirm)?Channel)$/.test(methodOf(node)) ||
+      (/^(?:on|once)$/.test(methodOf(node)) && /^.(?:ready|connect).$/.test(node.arguments[0]?.getText() ?? '')));
+  return ts.findAncestor(send, (node) => isFunctionNode(node) && isOpener(node.parent))?.parent ?? null;
+}
+
+function isLeftRunning(code: Code, send: ts.CallExpression): boolean {
+  return /^(?:write|enqueueEvents?)$/.test(methodOf(send)) || code.resolved(send)?.awaited !== true;
+}
+
+/** A function that only flushes is no entry. */
+function filledBuffer(step: PublishStep): ts.Node | null {
+  const buffer = findBuffer(step);
+  const entry = levelsOf(step).at(-1)?.frame.fn.getText() ?? '';
+  const fills = (method: string): boolean => entry.includes(`${buffer?.getText() ?? ''}.${method}(`);
+  return ['push', 'unshift', 'add', 'set'].some(fills) ? buffer : null;
+}
+
+/** An argument that comes back from a row has only the methods of JSON values. */
+function callsItsArguments(fn: FunctionNode): boolean {
+  const names = fn.parameters.flatMap(({ name }) => bindingNames(name));
+  const isOnArgument = (node: ts.Node): boolean =>
+    ts.isCallExpression(node) &&
+    names.includes(/^[\w$]+/.exec(node.getText())?.[0] ?? '') &&
+    !/^(?:toString|map|forEach|filter|join|slice|includes|trim|to(?:Lower|Upper)Case)$/.test(methodOf(node));
+  return findIn(fn, isOnArgument) !== undefined;
+}

@@ -1,0 +1,157 @@
+import { expect, test } from 'vitest';
+import { kafka, nest, nestPackages, project, save, script } from './publish-kit.js';
+
+// What the generated code does at run time is in test/services/repeated-calls.test.ts.
+
+const used = 'publish-result-used';
+const bullmq = `const { Queue } = require('bullmq');
+const queue = new Queue('reminders');
+const remind = (id) => queue.add('remind', { id });`;
+
+test('a result is followed through lists, helpers and callers, and asked about where it escapes', async () => {
+  const head = `${bullmq}
+const idOf = (job) => job.id;
+const finish = (job) => job.waitUntilFinished();
+exports.callers = [async () => { await exports.unread(1); }, async () => finish(await exports.waited(1)),
+  async () => (await exports.boxed(1)).job.finished()];`;
+  const { obstacles, agree } = await project(
+    script(head, {
+      unread: 'return remind(id);',
+      waited: 'return remind(id);',
+      boxed: 'return { job: await remind(id) };',
+      escapes: 'return remind(id);',
+      listed: 'const jobs = await Promise.all(flag.map((each) => remind(each)));\nreturn jobs.map((job) => job.id);',
+      paired: "const [row, job] = await Promise.all([db('loans').first(), remind(id)]);\nreturn row.due + job.name;",
+      bulk: "const jobs = await queue.addBulk([{ name: 'a', data: { id } }]);\nreturn jobs.length;",
+      passed: 'const job = await remind(id);\nreturn job !== null && idOf(job) + job.data.id;',
+    }),
+    ['bullmq'],
+  );
+  expect(await obstacles()).toEqual({
+    ...{ unread: '', listed: '', paired: '', bulk: '', passed: '' },
+    ...{ waited: used, boxed: used, escapes: 'result' },
+  });
+  expect(await agree('escapes')).toContain("'id', 'name', 'data' and 'opts', and no methods");
+});
+
+test('a confirm callback, a guard and an optional client are captured', async () => {
+  const send = (rest = ''): string => `sendToQueue('loans', Buffer.from(JSON.stringify({ id }))${rest})`;
+  const head = `${bullmq}
+let channel;
+const link = {};
+require('amqplib').connect('').then(async (made) => { link.channel = channel = await made.createConfirmChannel(); });
+async function maybe(id) { if (queue) { await queue.add('remind', { id }); } }`;
+  const { obstacles, agree, read, stages } = await project(
+    script(head, {
+      logs: `channel.${send(', {}, (error) => { if (error) console.error(error); }')};`,
+      confirms: `await new Promise((ok, no) => { channel.${send(', {}, (error) => (error ? no(error) : ok())')}; });`,
+      acts: `channel.${send(", {}, () => fetch('/sent')")};`,
+      optional: `link?.channel.${send()};`,
+      guarded: 'await maybe(id);',
+    }),
+    ['amqplib', 'bullmq'],
+  );
+  expect(await obstacles()).toEqual({ logs: '', confirms: 'confirm', acts: 'publish-options', optional: '', guarded: 'skip' });
+  for (const name of ['optional', 'confirms']) await agree(name);
+  expect(read('src/loans.js')).toContain('capture(amqpBus, link?.channel)?.sendToQueue(');
+  expect(await stages()).toContain('confirms dual-publish');
+});
+
+test('a later write is asked about only if it can depend on the send', async () => {
+  const head = `${bullmq}
+async function attempt(id) { try { await remind(id); return true; } catch (error) { console.error(error); return false; } }`;
+  const { obstacles } = await project(
+    script(head, {
+      branch: `if (flag) await remind(id);\nelse { ${save} await remind(id); }`,
+      ignored: `await attempt(id);\n${save}`,
+      tested: `if (await attempt(id)) ${save}`,
+      flagged: `try { await remind(id); flag = true; } catch (error) { console.error(error); }\nif (flag) ${save}`,
+    }),
+    ['bullmq'],
+  );
+  expect(await obstacles()).toEqual({ branch: '', ignored: '', tested: 'order', flagged: 'order' });
+});
+
+test('handlers that share the name of an event get a route each, and a secret is named', async () => {
+  const head = `${bullmq}\n${kafka}
+const mails = new Queue('mails');
+async function twice(id) { await tell('x', { id }); await tell('x', { id }).catch(console.error); }`;
+  const { obstacles, agree, read, stages } = await project(
+    script(head, {
+      first: 'await remind(id);',
+      second: "await mails.add('remind', { id, tokenCount: 1 });",
+      third: "await tell('remind', { id, login: { apiKey: flag } });",
+      mixed: 'await twice(id);',
+    }),
+    ['bullmq', 'kafkajs'],
+  );
+  expect(await obstacles()).toMatchObject({ mixed: 'send-mode' });
+  await agree('first');
+  expect(await agree('second')).not.toContain('secret');
+  expect(await agree('third')).toContain("a secret ('apiKey')");
+  await agree('mixed');
+  expect((await stages()).join()).not.toContain('legacy');
+  expect(read('src/loans.js').match(/(?<=events: ).*?(?= })/g)).toEqual([
+    '[remindRoute]',
+    '[remindMailsRoute]',
+    '[remindKafkaRoute]',
+    "[xRoute], send: 'caught'",
+  ]);
+});
+
+test('one event goes to two clients on a route each', async () => {
+  const { agree, read, run } = await project(
+    nest("@Inject('BUS') private bus: ClientProxy, @Inject('BUS_2') private other: ClientProxy", {
+      one: "this.other.emit('lent', { id });",
+      both: "this.bus.emit('lent', { id });\n    this.other.emit('lent', { id });",
+    }),
+    nestPackages,
+  );
+  await agree('Loans.one');
+  const before = read('src/loans.ts');
+  await agree('Loans.both');
+  expect(read('src/loans.ts').match(/sendAs\(.*/g)).toEqual([
+    "sendAs('unawaited', () => capture(nestBus, this.bus).emit('lent', { id }), [lentBusRoute]);",
+    "sendAs('unawaited', () => capture(nestBus, this.other).emit('lent', { id }), [lentRoute]);",
+  ]);
+  await run('rewrite', 'Loans.both', '--undo', '--write');
+  expect(read('src/loans.ts')).toBe(before);
+});
+
+test('a client without a bus is repeated, and a wrapper around any other is captured at its entry', async () => {
+  const { obstacles, agree, read, stages } = await project(
+    {
+      ...script("const { inngest, boss, stream, connects, asks } = require('./bus');\nconst { tasks } = require('@trigger.dev/sdk/v3');", {
+        sends: "const sent = await inngest.send({ name: 'lent', data: { id } });\nconsole.log(sent.ids);",
+        keeps: "const run = await tasks.trigger('lent', { id });\nreturn run.id;",
+        queues: "await boss.send('lent', { id });",
+        streams: 'stream({ id });',
+        opens: "connects('loans', { id });",
+        entity: 'asks(flag);',
+      }),
+      'src/bus.js': `const { Inngest } = require('inngest');
+const PgBoss = require('pg-boss');
+const Kafka = require('node-rdkafka');
+const amqp = require('amqplib/callback_api');
+const out = Kafka.Producer.createWriteStream({}, {}, { topic: 'loans' });
+exports.inngest = new Inngest({});
+exports.boss = new PgBoss('');
+exports.stream = (event) => { out.write(Buffer.from(JSON.stringify(event))); };
+exports.asks = (loan) => { out.write(loan.encode()); };
+exports.connects = (queue, event) => {
+  amqp.connect('', (error, link) => {
+    link.createChannel((error, channel) => { channel.sendToQueue(queue, Buffer.from(JSON.stringify(event))); });
+  });
+};`,
+    },
+    ['inngest', 'pg-boss', '@trigger.dev/sdk', 'node-rdkafka', 'amqplib'],
+  );
+  expect(await obstacles()).toEqual({
+    ...{ sends: 'repeat', keeps: `${used} repeat`, queues: 'repeat', streams: 'entry', opens: 'entry' },
+    entity: expect.stringContaining('no-codemod'),
+  });
+  await agree('sends');
+  expect(read('src/loans.js')).toContain("callBus('inngest.send', 0, { idIn: 'data', result: {} })");
+  expect(await agree('opens')).toContain('events are lost if');
+  expect(await stages()).toEqual(expect.arrayContaining(['sends dual-publish', 'opens dual-publish']));
+});
