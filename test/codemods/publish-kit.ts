@@ -57,7 +57,11 @@ import { ClientProxy } from '@nestjs/microservices';
 `;
 export const nestPackages = ['@nestjs/common', '@nestjs/core', '@nestjs/microservices', 'typescript'];
 
-export function nest(parameters: string, handlers: Readonly<Record<string, string>>, head = ''): Record<string, string> {
+export function nest(
+  parameters: string,
+  handlers: Readonly<Record<string, string>>,
+  head = '',
+): Record<string, string> {
   const methods = Object.entries(handlers).map(
     ([name, body]) => `  async ${name}(id: number) {\n    ${save}\n    ${body}\n  }\n`,
   );
@@ -78,4 +82,3 @@ ${methods.join('\n')}}\n`,
 export const kafka = `const { Kafka } = require('kafkajs');
 const producer = new Kafka({ brokers: [] }).producer();
 async function tell(topic, body) { await producer.send({ topic, messages: [{ value: JSON.stringify(body) }] }); }`;
-

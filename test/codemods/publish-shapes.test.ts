@@ -18,7 +18,7 @@ test('an observer may log and settle a promise, and the scope treats the error a
     nestPackages,
   );
   const used = 'publish-result-used';
-  expect(await obstacles()).toEqual({ logs: '', rejects: '', swallows: '', counts: used, acts: used, reads: used });
+  expect(await obstacles()).toEqual({ logs: '', rejects: '', swallows: '', counts: 'result', acts: used, reads: used });
   for (const name of ['logs', 'rejects', 'swallows']) await rewrite(`Loans.${name}`);
   expect(read('src/loans.ts').match(/events: \[.*?(?= })/g)).toEqual([
     "events: [aRoute], send: 'unawaited'",
@@ -31,7 +31,9 @@ test('a guarded observable is not replaced by the promise of a deferred block', 
   const files = nest("@Inject('BUS') private readonly bus: ClientProxy", { guarded: 'this.tell(id).subscribe();' });
   const tell = "tell(id: number) { if (!this.bus) throw new Error('none'); return this.bus.emit('a', { id }); }";
   files['src/loans.ts'] = files['src/loans.ts'].replace('async guarded', `${tell}\n  async guarded`);
-  expect(await (await project(files, nestPackages)).obstacles()).toEqual({ guarded: 'publish-result-used' });
+  const { agree, read } = await project(files, nestPackages);
+  await agree('Loans.guarded');
+  expect(read('src/loans.ts')).toContain('return capture(nestBus, this.bus).emit(');
 });
 
 test("a job's id may be kept, and any result may be logged", async () => {
@@ -59,7 +61,7 @@ async function remindWithId(id) { const job = await queue.add('remind', { id });
   const used = 'publish-result-used';
   expect(await obstacles()).toEqual({
     ...{ keeps: '', unpacks: '', below: '', logs: '' },
-    ...{ calls: used, digs: used, parses: used, repeats: used, unknown: used },
+    ...{ calls: used, digs: used, parses: used, repeats: used, unknown: 'result' },
   });
   expect(JSON.stringify(await rewrite('keeps'))).toContain('now a UUID');
 });
@@ -193,7 +195,7 @@ const sns = new SNSClient();`,
   );
   expect(await obstacles()).toEqual({
     promised: '',
-    kept: 'publish-result-used',
+    kept: 'result',
     unsent: 'publish-options',
     command: '',
   });
@@ -220,6 +222,7 @@ class Loan {
 }`,
       {
         variable: 'await collect(id);',
+        flushes: 'await flush();',
         field: 'await batcher.add({ id });',
         own: "const list = [];\nlist.push({ id });\nawait tell('d', list.pop());",
         aggregate: 'const loan = new Loan();\nloan.open(id);\nawait loan.announce();',
@@ -228,8 +231,9 @@ class Loan {
     ['kafkajs'],
   );
   expect(await obstacles()).toEqual({
-    variable: 'publisher-does-more',
-    field: 'publisher-does-more',
+    variable: 'client-unknown entry',
+    field: 'client entry',
+    flushes: 'publisher-does-more',
     own: '',
     aggregate: '',
   });

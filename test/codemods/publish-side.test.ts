@@ -21,7 +21,7 @@ exports.callers = [async () => { await exports.unread(1); }, async () => finish(
       boxed: 'return { job: await remind(id) };',
       escapes: 'return remind(id);',
       listed: 'const jobs = await Promise.all(flag.map((each) => remind(each)));\nreturn jobs.map((job) => job.id);',
-      paired: "const [row, job] = await Promise.all([db('loans').first(), remind(id)]);\nreturn row.due + job.name;",
+      paired: "const [row, job] = await Promise.all([db('books').first(), remind(id)]);\nreturn row.due + job.name;",
       bulk: "const jobs = await queue.addBulk([{ name: 'a', data: { id } }]);\nreturn jobs.length;",
       passed: 'const job = await remind(id);\nreturn job !== null && idOf(job) + job.data.id;',
     }),
@@ -51,7 +51,13 @@ async function maybe(id) { if (queue) { await queue.add('remind', { id }); } }`;
     }),
     ['amqplib', 'bullmq'],
   );
-  expect(await obstacles()).toEqual({ logs: '', confirms: 'confirm', acts: 'publish-options', optional: '', guarded: 'skip' });
+  expect(await obstacles()).toEqual({
+    logs: '',
+    confirms: 'confirm',
+    acts: 'publish-options',
+    optional: '',
+    guarded: 'skip',
+  });
   for (const name of ['optional', 'confirms']) await agree(name);
   expect(read('src/loans.js')).toContain('capture(amqpBus, link?.channel)?.sendToQueue(');
   expect(await stages()).toContain('confirms dual-publish');
@@ -72,15 +78,28 @@ async function attempt(id) { try { await remind(id); return true; } catch (error
   expect(await obstacles()).toEqual({ branch: '', ignored: '', tested: 'order', flagged: 'order' });
 });
 
+test('a job may be removed before its replacement is added, but only ahead of the commit', async () => {
+  const { run, obstacles } = await project(
+    script(bullmq, {
+      replaces: 'await queue.remove(id);\nawait remind(id);',
+      follows: 'await remind(id);\nawait queue.remove(id);\nawait remind(id);',
+    }),
+    ['bullmq'],
+  );
+  expect((await obstacles()).follows).toContain('publisher-does-more');
+  const { questions } = await run('rewrite', 'replaces', '--to', 'dual-publish');
+  expect(questions.map(({ choices }) => choices.map(({ value }) => value))).toEqual([['yes'], ['inside']]);
+});
+
 test('handlers that share the name of an event get a route each, and a secret is named', async () => {
   const head = `${bullmq}\n${kafka}
-const mails = new Queue('mails');
+const mails = new Queue('Reminders');
 async function twice(id) { await tell('x', { id }); await tell('x', { id }).catch(console.error); }`;
   const { obstacles, agree, read, stages } = await project(
     script(head, {
       first: 'await remind(id);',
       second: "await mails.add('remind', { id, tokenCount: 1 });",
-      third: "await tell('remind', { id, login: { apiKey: flag } });",
+      third: "await tell('reminders', { id, login: { apiKey: flag } });",
       mixed: 'await twice(id);',
     }),
     ['bullmq', 'kafkajs'],
@@ -92,15 +111,15 @@ async function twice(id) { await tell('x', { id }); await tell('x', { id }).catc
   await agree('mixed');
   expect((await stages()).join()).not.toContain('legacy');
   expect(read('src/loans.js').match(/(?<=events: ).*?(?= })/g)).toEqual([
-    '[remindRoute]',
-    '[remindMailsRoute]',
-    '[remindKafkaRoute]',
+    '[remindersRoute]',
+    '[remindersBullmqRoute]',
+    '[remindersKafkaRoute]',
     "[xRoute], send: 'caught'",
   ]);
 });
 
 test('one event goes to two clients on a route each', async () => {
-  const { agree, read, run } = await project(
+  const { agree, read, write, run } = await project(
     nest("@Inject('BUS') private bus: ClientProxy, @Inject('BUS_2') private other: ClientProxy", {
       one: "this.other.emit('lent', { id });",
       both: "this.bus.emit('lent', { id });\n    this.other.emit('lent', { id });",
@@ -116,19 +135,24 @@ test('one event goes to two clients on a route each', async () => {
   ]);
   await run('rewrite', 'Loans.both', '--undo', '--write');
   expect(read('src/loans.ts')).toBe(before);
+  write('src/outbox/capture.ts', read('src/outbox/capture.ts').replaceAll('ownRoutes', 'other'));
+  expect(await agree('Loans.both')).toContain('too old');
 });
 
 test('a client without a bus is repeated, and a wrapper around any other is captured at its entry', async () => {
   const { obstacles, agree, read, stages } = await project(
     {
-      ...script("const { inngest, boss, stream, connects, asks } = require('./bus');\nconst { tasks } = require('@trigger.dev/sdk/v3');", {
-        sends: "const sent = await inngest.send({ name: 'lent', data: { id } });\nconsole.log(sent.ids);",
-        keeps: "const run = await tasks.trigger('lent', { id });\nreturn run.id;",
-        queues: "await boss.send('lent', { id });",
-        streams: 'stream({ id });',
-        opens: "connects('loans', { id });",
-        entity: 'asks(flag);',
-      }),
+      ...script(
+        "const { inngest, boss, stream, connects, asks } = require('./bus');\nconst { tasks } = require('@trigger.dev/sdk/v3');",
+        {
+          sends: "const sent = await inngest.send({ name: 'lent', data: { id } });\nconsole.log(sent.ids);",
+          keeps: "const run = await tasks.trigger('lent', { id });\nreturn run.id;",
+          queues: "await boss.send('lent', { id });",
+          streams: 'stream({ id });',
+          opens: "connects('loans', { id });",
+          entity: 'asks(flag);',
+        },
+      ),
       'src/bus.js': `const { Inngest } = require('inngest');
 const PgBoss = require('pg-boss');
 const Kafka = require('node-rdkafka');

@@ -235,7 +235,7 @@ test.each([true, false])('each hazard gets its question or its reason; joined po
       'order',
     ],
     marksSent: [`(order) {\nawait announce(order);\n${save}\n}`, 'order'],
-    replaces: [between('await cancel(order.id);'), 'publisher-does-more'],
+    replaces: [between('await cancel(order.id);'), 'removal'],
     cancelsInstead: [
       `(order) {\n${save}\nif (order.isOpen) await enqueue(order);\nelse await cancel(order.id);\n}`,
       'removal',
@@ -281,7 +281,7 @@ test.each([true, false])('each hazard gets its question or its reason; joined po
     ],
     readsJob: [
       `(order) {\n${save}\nconst job = await enqueue(order);\nconsole.log(order[job.id]);\nreturn job;\n}`,
-      'publish-result-used',
+      'result',
     ],
     isolated: [
       "(order) {\nawait db.transaction(async (trx) => { await trx('orders').insert(order); }, { isolationLevel: 'serializable' });\nawait announce(order);\n}",
@@ -391,7 +391,7 @@ test('a call is not deferred if it may change what the span uses, or if its vari
 
 test('a refusal has all of its reasons and a snippet, and touches no file', async () => {
   const { cwd, run } = await service({
-    place: `(order) {\n${save}\nawait db('log').truncate();\nreturn await enqueue(order);\n}`,
+    place: `(order) {\n${save}\nawait db('log').truncate();\nreturn (await enqueue(order)).timestamp;\n}`,
   });
   const before = readTree(cwd);
   const { reasons, snippet } = await run('rewrite', 'place', '--to', 'dual-publish', '--write');

@@ -46,8 +46,10 @@ export function checkResult(state: PlanState, step: PublishStep, flow: Flow, isI
   const uses = findResultUses(code, step, isInBlock);
   const call = describe(step.call);
   const { text, kind } = standInFor(step, isInBlock);
-  if (uses.needs[0] !== undefined) {
-    refuseResult(state, step, uses.needs[0]);
+  const repeats = step.call.arguments.slice(1).some((each) => /\brepeat: \{/.test(each.getText()));
+  const need = uses.needs[0] ?? (repeats ? uses.ids[0] : undefined);
+  if (need !== undefined) {
+    refuseResult(state, step, need);
     return null;
   }
   const isIdUnsure = kind === 'job' && uses.ids.length + uses.escapes.length > 0 && mayChooseId(code, step);

@@ -86,7 +86,8 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
   const marks = checkSharedState(state);
   checkEvictions(state);
   for (const [index, step] of steps.entries()) {
-    if (step.kind === 'external' && step.role === 'queue' && !isInCatch(step)) checkRemoval(state, step);
+    if (step.kind === 'external' && step.role === 'queue' && !isInCatch(step))
+      checkRemoval(state, step, deferred.has(step));
     if (step.kind !== 'external' || deferred.has(step)) continue;
     if (step.role === 'loader' && state.code.isJoined) {
       if (state.kind === 'subscriber' || writesBefore(state, step).length > 0) askAboutLoader(state, step);
@@ -99,6 +100,7 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
     // What a `finally` does today after an error, too, would no longer happen then.
     const canDefer =
       isDeferrable(step) &&
+      !isReplacement(state, step) &&
       ((step.role !== 'other' && step.role !== 'loader') || !(sharesState(state, step) || isInFailurePath(step)));
     const mark = marks.get(step);
     if (step.role === 'broker' && canDefer && (isAfterPublish || isOnClient(steps, step))) {
@@ -167,11 +169,19 @@ function findBoundary(state: PlanState, step: ExternalStep): ts.Node | null {
   return writesBefore(state, step).some(isOpen) ? null : statement;
 }
 
-/** The relay cannot keep the order of a publish and a removal, so only a removal on another branch can stay. */
-function checkRemoval(state: PlanState, step: ExternalStep): void {
+/** A removal that a publish follows has to run before the commit, or it could hit the job that the relay has added. */
+function isReplacement({ steps }: PlanState, step: ExternalStep): boolean {
+  const follows = (each: Step): boolean => isPublish(each) && !cannotFollow(step, each);
+  return step.role === 'queue' && steps.slice(steps.indexOf(step)).some(follows);
+}
+
+/** The relay cannot keep the order of a publish and a removal, so only a removal before it or on another branch can stay. */
+function checkRemoval(state: PlanState, step: ExternalStep, isDeferred: boolean): void {
   const { steps, verdict } = state;
   const isApart = (publish: Step): boolean =>
-    steps.indexOf(publish) < steps.indexOf(step) ? cannotFollow(publish, step) : cannotFollow(step, publish);
+    steps.indexOf(publish) < steps.indexOf(step)
+      ? cannotFollow(publish, step)
+      : cannotFollow(step, publish) || (!isDeferred && !sharesLoop(step, publish));
   if (!steps.filter(isPublish).every(isApart))
     return verdict.refuse(
       'publisher-does-more',
@@ -183,7 +193,7 @@ function checkRemoval(state: PlanState, step: ExternalStep): void {
     [
       {
         value: 'yes',
-        text: 'A job that the relay has not sent yet is added later, and runs although it was removed. Its subscriber has to check that it is still wanted.',
+        text: `A job that the relay has not sent yet is added later, and runs although it was removed. Its subscriber has to check that it is still wanted.${isReplacement(state, step) ? ' If its replacement has the same id, the queue keeps the old job and drops the new one. A rollback does not bring a removed job back.' : ''}`,
       },
     ],
   );
