@@ -258,7 +258,10 @@ test.each([true, false])('each hazard gets its question or its reason; joined po
     ],
     loadsClient: [between("const { post } = await import('got');\norder.code = await post('/codes');"), 'external'],
     neverRuns: [between("db('log').insert(order);"), 'write-not-awaited'],
-    timer: [between("setTimeout(async () => { await db('log').insert(order); });"), 'write-in-closure'],
+    timer: [
+      between("setTimeout(async () => { await db('log').insert(order); });"),
+      isJoined ? 'background' : 'write-in-closure',
+    ],
     checksAfter: [
       between("await db('seats').insert(order);\norder.n = await db('seats').where({ seat: order.seat }).count();"),
       'visibility',
@@ -303,6 +306,22 @@ test.each([true, false])('each hazard gets its question or its reason; joined po
     ],
     setsSession: [between(`await db.raw("SELECT set_config('app.user', ?, false)", [order.id]);`), 'query-unsupported'],
     ...(isJoined && {
+      settledByTimer: [
+        between(
+          "await new Promise((resolve) => { setTimeout(async () => { await db('log').insert(order); resolve(); }); });",
+        ),
+        'write-in-closure',
+      ],
+      publishedByTimer: [
+        "(order) {\nawait db('log').insert(order);\nsetTimeout(() => announce(order));\n}",
+        'write-in-closure',
+      ],
+      keptInField: [between("this.last = (async () => { await db('log').insert(order); })();"), 'write-not-awaited'],
+      awaitsList: [between("await order.lines.map(async (line) => { await db('log').insert(line); });"), 'unawaited'],
+      recursive: [
+        "(order) {\nconst add = async (line) => {\nif (line.isBad) throw new Error('bad');\nawait db('log').insert(line);\nif (line.next) await add(line.next);\n};\nawait add(order);\nawait announce(order);\n}",
+        'throw',
+      ],
       independent: [
         between(
           "await db.transaction(async (one) => {\nawait one('log').insert(order);\nawait db.transaction((other) => other('notes').insert(order));\n});",
@@ -356,7 +375,8 @@ test.each([
   ['queries', 'await Audit.create({});', [], false],
   ['catches the error of a query', 'await Audit.create({}).catch(() => {});', [], true],
   ['calls out', "await fetch('https://cache.example');", ['hook'], false],
-  ['publishes', "await queue.add('saved', {});", ['hook'], false],
+  ['publishes', "await queue.add('saved', {});", ['hook-publish'], false],
+  ['publishes what has changed', "await queue.add('saved', this.changed());", ['hook'], false],
 ])('on a joined pool, a hook that %s', async (_, body, verdicts, hasSavepoints) => {
   const cwd = temporaryProject({
     'package.json': JSON.stringify({ name: 'orders', dependencies: { sequelize: '6', pg: '8', bullmq: '5' } }),

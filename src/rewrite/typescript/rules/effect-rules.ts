@@ -1,7 +1,8 @@
 import type { Choice } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isAsync, isInside, statementOf } from '../../../editing/ast.js';
-import { assignedNames, findVariable } from '../../../editing/scope.js';
+import { assignedNames, findVariable, referencedNames } from '../../../editing/scope.js';
+import { backgroundCalls } from '../trace/background.js';
 import { cannotFollow } from '../trace/branches.js';
 import { methodOf } from '../trace/external-calls.js';
 import { flowOf, type Flow } from '../trace/flow.js';
@@ -56,14 +57,15 @@ const COMMIT_BEFORE = {
   text: 'What was written before the call is committed first, as it is today, and the event commits with the writes after the call. A crash or a failure in between leaves the first writes, and what the call did, without that event.',
 };
 
-function insideChoice({ code }: PlanState, losesEvent: boolean): Choice {
+function insideChoice({ code }: PlanState, losesEvent: boolean, isNewWait: boolean): Choice {
   const last = code.isJoined
     ? 'If it takes more than a minute, the scope commits early.'
     : 'If it queries the database, enough calls at once wait for ever for a second connection.';
   const caught = losesEvent
     ? ' Here its failure is caught, so the write then commits without its event, as it does today.'
     : '';
-  return { ...INSIDE, text: `${INSIDE.text}${caught} ${last}` };
+  const wait = isNewWait ? ' The handler does not wait for it today, and now answers only when it is done.' : '';
+  return { ...INSIDE, text: `${INSIDE.text}${caught}${wait} ${last}` };
 }
 
 /** A loader runs a whole batch in the context of its first caller. */
@@ -80,6 +82,23 @@ function askAboutLoader(state: PlanState, { node }: ExternalStep): void {
   );
 }
 
+/** Work with queries that nothing waits for would run partly inside the transaction and partly after it. */
+function placeBackgroundWork(state: PlanState, step: ExternalStep): void {
+  const { verdict } = state;
+  if (!isDeferrable(step) || readsChangingVariable(step) || isInFailurePath(step))
+    return verdict.refuse(
+      'write-not-awaited',
+      `Nothing waits for ${describe(step.node)}, and it cannot be started after the commit. Await it, or move it after the publish.`,
+    );
+  const text = `${AFTER.text} What it writes and publishes does not commit with the event, and a crash can lose it, as it can today. If the handler waits for it in another way, such as for an event, it waits for ever.`;
+  verdict.ask(
+    callQuestionId(state, 'background', step.node, [AFTER]),
+    `${describe(step.node)} starts work with queries or remote calls, and nothing waits for it. May it start after the commit?`,
+    [{ ...AFTER, text }],
+  );
+  state.edits.defer(step.node, 'unawaited');
+}
+
 /** Decides where each external call runs. `deferred` holds those that a send's block has taken along. */
 export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>): void {
   const { steps, verdict } = state;
@@ -89,6 +108,10 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
     if (step.kind === 'external' && step.role === 'queue' && !isInCatch(step))
       checkRemoval(state, step, deferred.has(step));
     if (step.kind !== 'external' || deferred.has(step)) continue;
+    if (step.role === 'background') {
+      placeBackgroundWork(state, step);
+      continue;
+    }
     if (step.role === 'loader' && state.code.isJoined) {
       if (state.kind === 'subscriber' || writesBefore(state, step).length > 0) askAboutLoader(state, step);
       continue;
@@ -112,19 +135,22 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
       continue;
     }
     // Closing the connection, or acknowledging a message, must not overtake the commit and the send.
-    const mustDefer = step.role === 'answer' || (isAfterPublish && /disconnect|close|quit/i.test(step.node.getText()));
+    const mustDefer =
+      step.role === 'answer' ||
+      (isAfterPublish && /disconnect|close|quit/i.test(step.node.getText().replace(/\([^]*\)$/, '')));
     const isInInbox = state.kind === 'subscriber' && step.role === 'loader';
     if (writesBefore(state, step).length === 0 && !isInInbox && !(mustDefer && isAfterPublish)) continue;
     const losesEvent = flow.swallowers.length > 0 && skipsPublish(state, step, flow);
+    const isNewWait = flow.detached.some(({ node }) => node !== step.node);
     const canStay =
       !mustDefer &&
       step.role !== 'loader' &&
       mark === undefined &&
-      flow.detached.every(({ node }) => node === step.node);
+      (!isNewWait || (state.code.isJoined && step.role !== 'timer'));
     const boundary = mustDefer ? null : findBoundary(state, step);
     const [first, ...rest] = [
       ...(canDefer ? [AFTER] : []),
-      ...(canStay ? [insideChoice(state, losesEvent)] : []),
+      ...(canStay ? [insideChoice(state, losesEvent, isNewWait)] : []),
       ...(boundary === null ? [] : [state.kind === 'subscriber' ? COMMIT_BEFORE_IN_INBOX : COMMIT_BEFORE]),
     ];
     if (first === undefined) {
@@ -211,6 +237,7 @@ function checkSharedState({ code, span, steps, verdict }: PlanState): ReadonlyMa
     code,
     span.statements,
     new Set(steps.filter(isWrite).map(({ node }) => node)),
+    backgroundCalls(steps),
   );
   if (release !== null) verdict.refuse('lock-in-span', releaseMessage(release));
   const found = new Map<Step, ts.Node>();
@@ -236,24 +263,47 @@ function isInCatch(step: Step): boolean {
 }
 
 /** A call can wait if nothing reads its result and a callback can evaluate its arguments. */
-function isDeferrable({ node }: ExternalStep): boolean {
+function isDeferrable({ node, role, frame }: ExternalStep): boolean {
   const use = useOf(node);
   const statement = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
-  const isAnswer = statement === 'returned' && /^(?:res|response|reply)\./.test(node.getText());
-  const isPlain = ts.isCallExpression(node) && !use.isRead && findIn(node, ts.isAwaitExpression) === undefined;
-  return isPlain && (statement === 'discarded' || isAnswer);
+  const isAnswer =
+    statement === 'returned' &&
+    (/^(?:res|response|reply)\./.test(node.getText()) ||
+      (role === 'answer' && frame.parent === null && frame.fn.parameters[1]?.name.getText() === 'res'));
+  const pauses = (each: ts.Node): boolean =>
+    ts.isAwaitExpression(each) && enclosingFunction(each) === enclosingFunction(node);
+  const isPlain = ts.isCallExpression(node) && !use.isRead && findIn(node, pauses) === undefined;
+  // The commit would wait for the promise that the call settles.
+  const settles = levelsOf({ frame, node }).some(
+    (level) =>
+      level.frame.kind === 'executor' &&
+      referencedNames(level.node).has(level.frame.fn.parameters[0]?.name.getText() ?? ''),
+  );
+  return isPlain && !settles && (statement === 'discarded' || isAnswer);
 }
 
-/** Whether a call may change an object that the span goes on to use, or reads a variable that has changed by the commit. */
-function sharesState({ span }: PlanState, { node, frame }: ExternalStep): boolean {
-  const names = identifiersIn(node).flatMap((name) => {
+function localsIn(node: ts.Node): readonly { readonly name: ts.Identifier; readonly declaration: ts.Node }[] {
+  return identifiersIn(node).flatMap((name) => {
     const declaration = findVariable(name, name.text);
     return declaration !== null && enclosingFunction(declaration) !== null ? [{ name, declaration }] : [];
   });
+}
+
+/** Whether a call reads a variable that may have changed by the commit. */
+function readsChangingVariable({ node, frame }: ExternalStep): boolean {
   const assigned = assignedNames(frame.fn);
   const isPerRound = (declaration: ts.Node): boolean =>
     ts.isForStatement(declaration.parent.parent) && (declaration.parent.flags & ts.NodeFlags.Let) !== 0;
-  if (names.some(({ name, declaration }) => assigned.has(name.text) && !isPerRound(declaration))) return true;
+  return localsIn(node).some(
+    ({ name, declaration }) => assigned.has(name.text) && !isPerRound(declaration) && !isInside(declaration, node),
+  );
+}
+
+/** Whether a call may change an object that the span goes on to use, or reads a variable that has changed by the commit. */
+function sharesState({ span }: PlanState, step: ExternalStep): boolean {
+  if (readsChangingVariable(step)) return true;
+  const { node, frame } = step;
+  const names = localsIn(node);
   const receiver = names.find(({ name }) => name.getStart() === node.getStart())?.name.text;
   const region = frame.parent === null ? span.statements : [frame.fn];
   // In a loop, what stands before the call also runs after it.

@@ -7,8 +7,9 @@ import type { OrmRewriter } from '../stacks/seams.js';
 import { methodOf } from '../trace/external-calls.js';
 import { flowOf } from '../trace/flow.js';
 import { findInSources, oncePerService, sourcesOf, type Source } from '../trace/sources.js';
-import { describe, fileOf, isQuery, rangeOf, type Step } from '../trace/trace.js';
+import { describe, fileOf, isQuery, levelsOf, rangeOf, type Step } from '../trace/trace.js';
 import { Tracer } from '../trace/tracer.js';
+import { deferHookPublishes } from './hook-publishes.js';
 import type { PlanState } from './plan-state.js';
 
 /** Returns the entity hooks that the writes of a span may run. */
@@ -33,7 +34,8 @@ export function findHooks({ code, findings, kind }: PlanState, { hooks }: OrmRew
 /** A hook runs during the write, so before the commit. Without a joined pool its own queries would use another connection. */
 export function checkHooks(state: PlanState, orm: OrmRewriter): void {
   const { code, verdict } = state;
-  for (const hook of findHooks(state, orm)) {
+  const hooks = findHooks(state, orm);
+  for (const hook of hooks) {
     const joins = code.isJoined || /\btransaction\b|\bevent\.(?:manager|queryRunner)|\bsession\b/.test(hook.getText());
     const isInTheWay = code.context.analysis
       .callsIn(rangeOf(hook))
@@ -41,13 +43,15 @@ export function checkHooks(state: PlanState, orm: OrmRewriter): void {
         ({ span, effects: { read, write, publish } }) =>
           isWithin(span, rangeOf(hook)) && (publish || ((read || write) && !joins)),
       );
-    if (isInTheWay)
+    if (isInTheWay && !(code.isJoined && deferHookPublishes(state, hook, hooks)))
       verdict.refuse(
         'hook',
         `The hook ${describe(hook)} ${code.isJoined ? 'publishes' : 'publishes or queries by itself'}, and would do so before the commit. Move that work into the handler.`,
       );
     else if (code.isJoined && hookNames(hook).some((name) => /^\$?after|^post/i.test(name))) {
-      const external = stepsOf(state, hook).find(({ kind }) => kind === 'external');
+      const external = stepsOf(state, hook).find(
+        (step) => step.kind === 'external' && !levelsOf(step).some(({ node }) => code.resolved(node)?.effects.publish),
+      );
       if (external !== undefined)
         askAboutHook(state, external.node, 'is in a hook that follows a write, and may reach outside the process');
     }

@@ -3,7 +3,10 @@ import type { Choice } from '../../../core/outcome.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isAsync, isInside } from '../../../editing/ast.js';
+import { referencedNames } from '../../../editing/scope.js';
+import { backgroundCalls, isDeferredAlready, leadsTo } from '../trace/background.js';
 import { flowOf, type Flow } from '../trace/flow.js';
+import { parameterOf } from '../trace/function-values.js';
 import { confirmQuery } from '../trace/inferred-queries.js';
 import { canCommitSoFar, handlerQuestionId, publishesAfter, writesBefore, type PlanState } from './plan-state.js';
 import {
@@ -43,6 +46,7 @@ export function enlistQueries(state: PlanState): boolean {
   }
   for (const step of queries) {
     checkHandle(state, step, caught.includes(step));
+    if (step.locksTable === true) askAboutTableLock(state, step);
     if (step.isInferred === true) confirmQuery(code, verdict, step);
     if (step.enlistment === 'needed') edits.wrap(step.root, 'enlist');
   }
@@ -69,6 +73,18 @@ export function enlistQueries(state: PlanState): boolean {
     ],
   );
   return false;
+}
+
+function askAboutTableLock(state: PlanState, { node }: QueryStep): void {
+  const hold = {
+    value: 'hold',
+    text: 'Whoever needs the table waits until the scope has committed. If one of them holds a row that this work needs later, the two deadlock and one fails.',
+  };
+  state.verdict.ask(
+    handlerQuestionId(state, 'table-lock', node),
+    `${describe(node)} locks a table until its own transaction ends. May the lock last until the last publish?`,
+    [hold],
+  );
 }
 
 const FAIL: Choice = {
@@ -123,6 +139,11 @@ function checkAwaited(state: PlanState, step: QueryStep, { lost, detached }: Flo
   const use = useOf(step.node);
   const isIdle = step.isLazy && !use.isStarted;
   if (code.isJoined && isIdle && isRunLater(state, step)) return;
+  if (code.isJoined && isIdle && lost !== null && isStillBuilder(step, lost)) {
+    // A read takes part wherever it is run. A write has to be run at the end of the chain.
+    const end = { frame: lost.frame, node: chainEndOf(lost.node) };
+    if (step.action === 'read' || !flowOf(end, true).isUnawaited) return;
+  }
   if (lost !== null || (isIdle && use.kind === 'discarded'))
     return verdict.refuse(
       'write-not-awaited',
@@ -139,7 +160,7 @@ function checkAwaited(state: PlanState, step: QueryStep, { lost, detached }: Flo
   for (const { node, callback } of detached) {
     verdict.ask(
       handlerQuestionId(state, 'unawaited', node),
-      `${describe(node)} uses the database and is not awaited. May the handler wait for it?`,
+      `${describe(node)} uses the database and is not awaited${useOf(node).kind === 'discarded' ? '' : ' where it stands'}. May the handler wait for it?`,
       [
         {
           value: 'wait',
@@ -149,6 +170,22 @@ function checkAwaited(state: PlanState, step: QueryStep, { lost, detached }: Flo
     );
     edits.wrap(callback ?? node, 'waitFor');
   }
+}
+
+/** Whether nothing has started a lazy query on its way up to a level. To return it from an async function does. */
+function isStillBuilder(step: QueryStep, { frame }: Level): boolean {
+  const levels = levelsOf(step);
+  const at = levels.findIndex((level) => level.frame === frame);
+  return levels
+    .slice(0, at + 1)
+    .every((level) => !useOf(level.node).isStarted && (level.frame === frame || !isAsync(level.frame.fn)));
+}
+
+function chainEndOf(start: ts.Node): ts.Node {
+  const { parent } = start;
+  const goesOn =
+    ts.isPropertyAccessExpression(parent) && ts.isCallExpression(parent.parent) && parent.parent.expression === parent;
+  return goesOn ? chainEndOf(parent.parent) : start;
 }
 
 /** Whether a query is built up in a variable whose own step follows. */
@@ -165,7 +202,10 @@ function checkNested({ steps, verdict }: PlanState, caught: readonly QueryStep[]
   const ownOf = (step: Step): Level | undefined => levelsOf(step).find(({ frame }) => frame.kind === 'transaction');
   const inner = steps
     .filter(isQuery)
-    .find((step) => step.action === 'transaction' && step.enlistment === 'needed' && ownOf(step) !== undefined);
+    .find(
+      (step) =>
+        step.action === 'transaction' && step.enlistment === 'needed' && ownOf(step) !== undefined && !isFallback(step),
+    );
   if (inner !== undefined)
     verdict.refuse(
       'mixed-transactions',
@@ -184,6 +224,18 @@ function checkNested({ steps, verdict }: PlanState, caught: readonly QueryStep[]
       'catch-in-span',
       `${describe(publish.node)} is in a transaction whose failure is caught, beside parallel queries, so its message would outlive a rollback. Publish after that transaction.`,
     );
+}
+
+/** In `outer ? work(outer) : db.transaction(work)`, a call that passes its transaction opens none. */
+function isFallback({ frame: { fn, site } }: QueryStep): boolean {
+  const given = site !== null && ts.isCallExpression(site) ? site.arguments : [];
+  const outer =
+    fn.parameters[given.findIndex((each) => /(?:^|\.)(?:tx|trx|txn|t|transaction|manager)$/.test(each.getText()))];
+  const passesOn = (node: ts.Node): boolean =>
+    ts.isCallExpression(node) &&
+    parameterOf(node.expression) !== null &&
+    node.arguments[0]?.getText() === outer?.name.getText();
+  return outer !== undefined && findIn(fn, passesOn) !== undefined;
 }
 
 /** Whether swallowing the failure of a step can leave an earlier write without its event. */
@@ -264,7 +316,10 @@ function checkCovered({ findings, steps, verdict, span, host, kind, code }: Plan
   const runs = findings.flatMap(({ writes }) =>
     writes.flatMap((write) => transactionsOf(write).map((transaction) => ({ ...write, transaction }))),
   );
-  for (const write of runs) {
+  const background = backgroundCalls(steps);
+  const followsCommit = (write: Write): boolean =>
+    steps.some(isWrite) && (background.some((call) => leadsTo(call, write)) || isDeferredAlready(code, write));
+  for (const write of runs.filter((each) => !followsCommit(each))) {
     const { transaction, file, line, orm } = write;
     const own = queries.filter(({ node }) => isWithin(write.span, rangeOf(node)));
     if (own.length === 0 && verdict.reasons.length === 0)
@@ -272,7 +327,12 @@ function checkCovered({ findings, steps, verdict, span, host, kind, code }: Plan
         'no-codemod',
         `The write through '${orm}' (${file}:${line}) cannot be put into a transaction. Store the event by hand, with 'store' in the transaction of the write.`,
       );
-    if (own.some((step) => transaction === null && levelsOf(step).some(({ frame }) => frame.kind === 'transaction')))
+    // A function of a repository is reached on several ways, and the scan tells of one of them.
+    const isOnWay = (step: Step): boolean =>
+      levelsOf(step).some(({ node }) => isWithin((write.path[0] ?? write).span, rangeOf(node)));
+    const bypasses = (step: Step): boolean =>
+      levelsOf(step).some(({ frame }) => frame.kind === 'transaction') && !/\.transacting\(/.test(step.node.getText());
+    if (transaction === null && own.filter((step) => isOnWay(step) || !passesHandle(step)).some(bypasses))
       verdict.refuse(
         'mixed-transactions',
         `The write at ${file}:${line} bypasses the transaction around it and survives its rollback today. Move it out of that transaction's callback.`,
@@ -312,6 +372,13 @@ function checkCovered({ findings, steps, verdict, span, host, kind, code }: Plan
       'transaction-handed-in',
       `Callers can pass their own transaction as ${describe(given)}, and the publish cannot wait for its commit. Move the publish to those callers, after their transactions, or call 'store' with it by hand.`,
     );
+}
+
+/** Whether the call in a transaction's callback that leads to a step is given that transaction. */
+function passesHandle(step: Step): boolean {
+  const level = levelsOf(step).find(({ frame }) => frame.kind === 'transaction');
+  const handle = level?.frame.fn.parameters[0]?.name.getText();
+  return level !== undefined && handle !== undefined && referencedNames(level.node).has(handle);
 }
 
 const OUTER =

@@ -39,15 +39,16 @@ const WRITE: Event = { kind: 'write' };
 const CALLBACK_WRITE: Event = { kind: 'write' };
 const MAX_DEPTH = 12;
 
-/** Looks through the nodes of a function that will run in one transaction, and through what they call. `writes` adds to those that the scan knows. */
+/** Looks through the nodes of a function that will run in one transaction, and through what they call. `writes` adds to those that the scan knows, and `deferred` calls run after the commit. */
 export function findSharedChanges(
   code: Code,
   roots: readonly ts.Node[],
   writes: ReadonlySet<ts.Node> = new Set(),
+  deferred: readonly ts.Node[] = [],
 ): SharedChanges {
   const [first] = roots;
   if (first === undefined) return { release: null, marks: [], markingCalls: [] };
-  const reader = new EventReader(code, writes);
+  const reader = new EventReader(code, writes, deferred);
   const host = enclosingFunction(first);
   const isShared = (event: Event): boolean =>
     event.kind !== 'access' || event.access.owner === null || event.access.owner !== host;
@@ -101,6 +102,7 @@ class EventReader {
   constructor(
     private readonly code: Code,
     private readonly writes: ReadonlySet<ts.Node>,
+    private readonly deferred: readonly ts.Node[],
   ) {}
 
   read(nodes: readonly ts.Node[]): readonly Event[] {
@@ -118,6 +120,8 @@ class EventReader {
   private visit(node: ts.Node, events: Event[]): void {
     if (ts.isFunctionDeclaration(node) || ts.isClassLike(node) || ts.isTypeNode(node)) return;
     if (isFunctionNode(node) && ts.isVariableDeclaration(node.parent)) return;
+    if (this.deferred.includes(node) || (ts.isCallExpression(node) && this.code.generatedName(node) === 'afterCommit'))
+      return;
     if (ts.isBlock(node)) return this.visitAll(node.statements, events);
     const start = events.length;
     node.forEachChild((child) => this.visit(child, events));

@@ -22,8 +22,20 @@ export function callbackKind(node: ts.CallExpression, call: ResolvedCall | undef
   if (method === 'startActiveSpan' || CONTEXTS.test(`${module ?? ''}:${method}`)) return 'call';
   // Libraries have functions of these names that call back later.
   if (module !== null && !/^(?:lodash|underscore|ramda)/.test(module)) return null;
-  if (method === 'map' || method === 'flatMap') return 'map';
+  if (method === 'map' || method === 'flatMap' || node.expression.getText() === 'Array.from') return 'map';
   return ITERATORS.test(method) ? 'for-each' : null;
+}
+
+/** Whether a method of a list calls its callback at once, so that `waitFor` can wrap that callback. */
+export function isIteration(site: ts.Expression): boolean {
+  return ts.isCallExpression(site) && /^(?:forEach|filter|find|some|every|reduce)$/.test(methodOf(site));
+}
+
+/** Whether a call returns the list of its callback's promises, as opposed to one promise for them all. */
+export function returnsList(site: ts.Expression): boolean {
+  if (!ts.isCallExpression(site)) return false;
+  const isOfList = /^(?:map|flatMap)$/.test(methodOf(site)) && site.arguments.length === 1;
+  return isOfList || /^(?:Array\.from|(?:_|lodash)\.(?:map|flatMap))$/.test(site.expression.getText());
 }
 
 /** Functions whose promise settles when those of their callbacks have. They keep nothing between two calls. */

@@ -8,7 +8,7 @@ import { isContinuation, useOf } from './uses.js';
 
 /** Packages that compute in the process, or only log and measure. */
 const LOCAL_MODULES =
-  /^(?:node:)?(?:lodash.*|ramda|underscore|fp-ts.*|rxjs.*|uuid|nanoid|ulid|cuid|@paralleldrive\/cuid2|date-fns.*|dayjs|moment.*|luxon|bcrypt(?:js)?|argon2|crypto(?:-js)?|jsonwebtoken|jose|joi|@hapi\/joi|zod|yup|ajv|class-validator|class-transformer|@automapper\/.*|ts-mapper|slugify|decimal\.js|big\.js|bignumber\.js|assert|path|url|util|buffer|querystring|perf_hooks|async_hooks|nestjs-cls|config|winston|pino|nestjs-pino|bunyan|debug|prom-client|@opentelemetry\/.*|@sentry\/.*|@nestjs\/(?:common|config|jwt)|bluebird|async-retry|p-retry|promise-retry|p-map)$/;
+  /^(?:node:)?(?:lodash.*|ramda|underscore|fp-ts.*|rxjs.*|uuid|nanoid|ulid|cuid|@paralleldrive\/cuid2|date-fns.*|dayjs|moment.*|luxon|bcrypt(?:js)?|argon2|crypto(?:-js)?|jsonwebtoken|jose|joi|@hapi\/joi|zod|yup|ajv|class-validator|class-transformer|@automapper\/.*|ts-mapper|slugify|ms|semver|qs|validator|pluralize|change-case|mime(?:-types)?|otplib|qrcode|handlebars|mustache|ejs|pug|mjml|marked|markdown-it|sanitize-html|cheerio|html-to-text|@react-email\/.*|react-email|react-dom\/server|js-yaml|yaml|zlib|valibot|(?:tiny-)?invariant|@node-rs\/(?:argon2|bcrypt)|decimal\.js|big\.js|bignumber\.js|assert|path|url|util|buffer|querystring|perf_hooks|async_hooks|nestjs-cls|config|winston|pino|nestjs-pino|bunyan|debug|prom-client|@opentelemetry\/.*|@sentry\/.*|@nestjs\/(?:common|config|jwt)|bluebird|async-retry|p-retry|promise-retry|p-map)$/;
 const GLOBALS =
   /^(?:JSON|Object|Array|Math|Number|String|Boolean|BigInt|Date|Buffer|Promise|Reflect|Symbol|Intl|console|parseInt|parseFloat|isNaN|structuredClone|encodeURI(?:Component)?|decodeURI(?:Component)?|clearTimeout|resolve|reject|require|super)\b/;
 const TIMERS = /^(?:setTimeout|setImmediate|setInterval|queueMicrotask|process\.nextTick)$/;
@@ -43,13 +43,22 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   const isUpkeep = callee.kind === 'external' && isBrokerUpkeep(callee.module, callee.type, callee.member ?? '');
   if (kind === 'value' && !isStarted) return text === 'fetch' ? 'other' : null;
   if (isUpkeep) return 'broker';
-  const isResponse = RESPONSES.test(text) && !(/^\w+\.\w+\./.test(text) && MUTATORS.test(method));
+  const isResponse =
+    RESPONSES.test(text) && !isAwaitedResult(node) && !(/^\w+\.\w+\./.test(text) && MUTATORS.test(method));
   const readsBody = /^(?:json|text)$/.test(method) && node.arguments.length === 0;
-  if (ANSWER_METHODS.test(method) || (isResponse && kind !== 'awaited' && !readsBody)) return 'answer';
+  const isOfIterator = method === 'next' && text !== method;
+  if ((ANSWER_METHODS.test(method) && !isOfIterator) || (isResponse && kind !== 'awaited' && !readsBody))
+    return 'answer';
   if (callee.kind === 'external' || isStarted) return 'other';
   if (VALIDATION.test(method)) return null;
   if (kind === 'returned') return mayReturnPromise(node) ? 'other' : null;
   return kind === 'discarded' && isLocalMutation(node, method) ? null : 'other';
+}
+
+/** In `const response = await client.get()`, that is no response to this request. */
+function isAwaitedResult(call: ts.CallExpression): boolean {
+  const initializer = findVariable(call, /^\w*/.exec(call.getText())?.[0] ?? '')?.initializer;
+  return initializer !== undefined && ts.isAwaitExpression(unwrap(initializer));
 }
 
 /** Packages that can return what they are given, or a function around it. */

@@ -1,6 +1,7 @@
 import { ts } from '../../../core/typescript.js';
-import { isAsync, isInside } from '../../../editing/ast.js';
+import { isAssignment, isAsync, isInside } from '../../../editing/ast.js';
 import { referencedNames } from '../../../editing/scope.js';
+import { isIteration, returnsList } from './callbacks.js';
 import { methodOf } from './external-calls.js';
 import { ancestorsOf, levelsOf, type Frame, type Level } from './trace.js';
 import { alwaysFails, hasExit, isTail, useOf, type Use } from './uses.js';
@@ -11,7 +12,7 @@ export interface Detached extends Level {
 
 /** What becomes of a step's promise, error and result on the way up to the span. */
 export interface Flow {
-  /** Calls whose promise nobody awaits. `waitFor` can wrap each of them, or for `forEach` its callback. */
+  /** Calls whose promise nobody awaits. `waitFor` can wrap each of them, or for `forEach` and `map` its callback. */
   readonly detached: readonly Detached[];
   /** Where the promise is dropped or passed on in a way that cannot be followed. */
   readonly lost: Level | null;
@@ -31,6 +32,8 @@ export function flowOf(step: Level, startsAsPromise: boolean): Flow {
   let isUnawaited = false;
   let isPromise = startsAsPromise;
   let hasResult = true;
+  /** The promise is that of running work. `waitFor` would start a lazy query. */
+  let isRunning = 'isLazy' in step && step.isLazy === false;
   for (const level of levelsOf(step)) {
     const { frame } = level;
     const use = endAt(frame.chain, useOf(level.node));
@@ -43,8 +46,10 @@ export function flowOf(step: Level, startsAsPromise: boolean): Flow {
     if (isPromise) swallowers.push(...use.swallowers.map((node) => ({ frame, node })));
     if (!isPromise || kind === 'awaited')
       swallowers.push(...swallowingTries({ frame, node: isPromise ? use.node : level.node }));
-    if (isPromise && kind === 'discarded') detached.push(level);
-    if (isPromise && kind === 'value') lost ??= level;
+    const canWait = isRunning && !isKeptInField(use.node);
+    if (isPromise && (kind === 'discarded' || (kind === 'value' && canWait))) detached.push(level);
+    else if (isPromise && kind === 'value') lost ??= level;
+    isRunning = frame.fn.asteriskToken === undefined && (isRunning || isAsync(frame.fn));
     const isLeft = isPromise && kind !== 'awaited' && kind !== 'returned';
     isUnawaited ||= isLeft;
     // Past the place where it is left, an error no longer reaches anybody.
@@ -52,15 +57,40 @@ export function flowOf(step: Level, startsAsPromise: boolean): Flow {
     if (frame.parent === null || frame.site === null) continue;
     const site = { frame: frame.parent, node: frame.site };
     if (frame.kind === 'retry' || frame.kind === 'awaited-listener') swallowers.push(site);
-    if (frame.kind === 'for-each' || frame.kind === 'listener') {
-      const isTracked = useOf(frame.fn).kind === 'tracked';
-      if (isPromise && !isTracked && isForEach(frame.site)) detached.push({ ...site, callback: frame.fn });
+    const isList = frame.kind === 'map' && returnsList(frame.site);
+    const isLooseList = isList && isRunning && !isGathered(site);
+    if (frame.kind === 'for-each' || frame.kind === 'listener' || isLooseList) {
+      const callback = frame.argument ?? frame.fn;
+      const isTracked = useOf(callback).kind === 'tracked';
+      const canTrack = isLooseList || isForEach(frame.site) || (isRunning && isIteration(frame.site));
+      if (isLooseList && hasResult && useOf(frame.site).kind !== 'discarded') reader ??= site;
+      if (isPromise && !isTracked && canTrack) detached.push({ ...site, callback });
       else if (isPromise && !isTracked) lost ??= site;
       isUnawaited ||= isPromise || frame.kind === 'listener';
       isPromise = hasResult = false;
     }
   }
   return { detached, lost, isUnawaited, swallowers, reader };
+}
+
+/** Other requests can get at such a promise. */
+function isKeptInField({ parent }: ts.Node): boolean {
+  if (ts.isCallExpression(parent))
+    return /^(?:set|add)$/.test(methodOf(parent)) || /^this\.\w+\.push\(/.test(parent.getText());
+  return ts.isBinaryExpression(parent) && isAssignment(parent) && !ts.isIdentifier(parent.left);
+}
+
+/** Whether a list of promises goes to `Promise.all` or the like, and that is awaited or returned. An `await` of the list waits for nothing. */
+function isGathered({ frame, node }: Level): boolean {
+  const use = useOf(node);
+  const kind = kindIn(frame, endAt(frame.chain, use));
+  if (use.isStarted) return kind === 'awaited' || kind === 'returned' || kind === 'tracked';
+  return (
+    kind === 'returned' &&
+    frame.parent !== null &&
+    frame.site !== null &&
+    isGathered({ frame: frame.parent, node: frame.site })
+  );
 }
 
 /** `forEach` calls its callback at once and ignores the result, so `waitFor` can wrap that callback. */

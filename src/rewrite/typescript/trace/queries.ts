@@ -8,7 +8,9 @@ import type { OrmRewriter } from '../stacks/seams.js';
 import type { Code } from './code.js';
 import { methodOf } from './external-calls.js';
 import { endsOf, propertiesOf } from './origins.js';
-import { describe, type QueryStep } from './trace.js';
+import { callbackOfQuery, settlesPromise } from './query-callbacks.js';
+import { describe, type Frame, type QueryStep } from './trace.js';
+import { hasTransactionOptions } from './transaction-options.js';
 import { isContinuation, useOf } from './uses.js';
 import type { Verdict } from '../../engine/verdict.js';
 
@@ -60,12 +62,19 @@ export function findChain(code: Code, node: Invocation): Chain | null {
   const index = links.findIndex(({ type }) => type !== null);
   const [first, ...rest] = index < 0 ? [] : links.slice(index);
   const orm = first?.call?.callee.kind === 'external' ? findOrmRewriter(first.call.callee.module) : undefined;
-  if (first === undefined || orm === undefined) return null;
+  if (first === undefined || orm === undefined || searchesRows(first)) return null;
   const callee = calleeOf(first.node);
   // `this.knex('orders')` calls the client itself.
   const isMethod = first.call?.receiver != null && first.call.receiver.span.end < callee.end;
   const receiver = isMethod && ts.isPropertyAccessExpression(callee) ? callee.expression : callee;
   return { node, orm, receiver, links: [{ ...first, method: isMethod ? first.method : '' }, ...rest] };
+}
+
+/** The analysis gives a list of rows the type of its model, but `rows.find((row) => …)` is no query. */
+function searchesRows({ node, method }: Link): boolean {
+  const [test, other] = argumentsOf(node);
+  const isPredicate = test !== undefined && isFunctionNode(test) && test.parameters.length === 1;
+  return method === 'find' && isPredicate && other === undefined && useOf(node).kind === 'value';
 }
 
 function toLink(code: Code, node: Invocation): Link {
@@ -88,7 +97,7 @@ const RESTORED = /\bSET\s+LOCAL\b|\bset_config\s*\(\s*'[\w.]+'(?![^)]*false)|_ad
 const TRANSACTION_CONTROL = /^[\s`'"]*(BEGIN|START TRANSACTION|COMMIT|ROLLBACK)\b/i;
 
 /** Returns what a chain does with the database, or null if it only builds something. Refuses what cannot take part. */
-export function readQuery(code: Code, chain: Chain, verdict: Verdict): Omit<QueryStep, 'frame'> | null {
+export function readQuery(code: Code, chain: Chain, frame: Frame, verdict: Verdict): Omit<QueryStep, 'frame'> | null {
   const { node, orm, links, receiver } = chain;
   const type = links[0].type ?? '';
   const isSession = orm.sessions?.test(type) === true;
@@ -105,7 +114,8 @@ export function readQuery(code: Code, chain: Chain, verdict: Verdict): Omit<Quer
   if (
     unsupported !== undefined ||
     (action !== null &&
-      (links.some((link) => hasUnsupportedSql(code, link) || truncates(code, link)) || changesSchema(code, chain)))
+      (links.some((link) => (hasUnsupportedSql(code, link) && !locksTable(code, link)) || truncates(code, link)) ||
+        changesSchema(code, chain)))
   ) {
     verdict.refuse(
       'query-unsupported',
@@ -114,7 +124,9 @@ export function readQuery(code: Code, chain: Chain, verdict: Verdict): Omit<Quer
     return null;
   }
   if (action === null) return null;
-  if (action === 'transaction' && links.some(hasTransactionOptions))
+  const hasOptions = ({ method, node: call }: Link): boolean =>
+    /transaction/i.test(method) && hasTransactionOptions(code, method, argumentsOf(call), frame);
+  if (action === 'transaction' && links.some(hasOptions))
     verdict.refuse(
       'transaction-shape',
       `${describe(node)} sets options, such as an isolation level, that a savepoint cannot have. Call 'store' inside this transaction by hand.`,
@@ -123,13 +135,23 @@ export function readQuery(code: Code, chain: Chain, verdict: Verdict): Omit<Quer
   const passesCallback = given.some((each) => ts.isIdentifier(each) && CALLBACK_PARAMETER.test(each.text));
   const hasCallback =
     !isLazy && given.some(isFunctionNode) && (action === 'session' || useOf(node).kind === 'discarded');
-  if (action !== 'transaction' && (passesCallback || hasCallback))
+  const callback = callbackOfQuery(code, chain);
+  const isWaitedFor = callback !== null && (frame.chain === node || settlesPromise(callback, frame));
+  if (action !== 'transaction' && (passesCallback || hasCallback) && !isWaitedFor)
     verdict.refuse(
       'write-in-closure',
       `${describe(node)} reports its result to a callback. Await its promise instead.`,
     );
   const root = rootOf(chain) ?? receiver;
-  const step = { kind: 'query', node, orm, action, root, isLazy } as const;
+  const step = {
+    kind: 'query',
+    node,
+    orm,
+    action,
+    root,
+    isLazy,
+    locksTable: links.some((link) => locksTable(code, link)),
+  } as const;
   if (isSession) return { ...step, enlistment: 'session' };
   if (code.generatedName(unwrap(root)) === 'enlist') return { ...step, enlistment: 'present' };
   if (isHandle(code, root)) return { ...step, enlistment: 'handle' };
@@ -198,6 +220,13 @@ function hasUnsupportedSql(code: Code, { node, method }: Link): boolean {
   return texts.some((text) => NOT_IN_TRANSACTION.test(code.isJoined ? text.replace(RESTORED, '') : text));
 }
 
+/** PostgreSQL holds such a lock until the scope's commit. MySQL would commit before it. */
+function locksTable(code: Code, { node }: Link): boolean {
+  const [statement] = argumentsOf(node);
+  const isLock = /^(?:sql)?[\s`'"]*LOCK\s+TABLE\s[^;]*[\s;`'"]*$/i.test(statement?.getText() ?? '');
+  return isLock && code.isJoined && code.context.service.database === 'postgresql';
+}
+
 /** Returns the source text of a statement, also from a constant, a tagged template, `sql.raw(…)` or a query's options. */
 export function sqlOf(code: Code, statement: ts.Node, depth = 0): readonly string[] {
   const inner = (depth > 3 ? [] : endsOf(code, statement)).flatMap((end): readonly string[] => {
@@ -234,16 +263,6 @@ function changesSchema(code: Code, { links }: Chain): boolean {
 
 export function isOnMysql({ context }: Code): boolean {
   return context.service.database === 'mysql' || context.service.database === 'mariadb';
-}
-
-function hasTransactionOptions({ node, method }: Link): boolean {
-  if (!/transaction/i.test(method)) return false;
-  return argumentsOf(node).some((argument, index) => {
-    if (ts.isObjectLiteralExpression(argument))
-      return argument.properties.some(({ name }) => !/^(?:timeout|maxWait)$/.test(name?.getText() ?? ''));
-    const isWork = isFunctionNode(argument) || ts.isArrayLiteralExpression(argument);
-    return !isWork && (index > 0 || argumentsOf(node).length > 1 || !method.startsWith('$'));
-  });
 }
 
 /** Returns the expression that `enlist` has to wrap, or null if there is none. */

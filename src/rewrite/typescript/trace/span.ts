@@ -21,7 +21,7 @@ import { findNarrowings, isNarrowable } from './narrowing.js';
 import { findChain, isInvocation, sessionOf } from './queries.js';
 import type { CallbackWork } from './sync-span.js';
 import { fileOf, rangeOf } from './trace.js';
-import { isTail } from './uses.js';
+import { isTail, useOf } from './uses.js';
 
 /** The code that becomes the work of a scope: statements, or the expression that is an arrow function's body. */
 export interface Region {
@@ -94,12 +94,21 @@ function growSpan(
   for (;;) {
     const span = spanAround(code, [...anchors], handler);
     if (span === null) return null;
-    const more = [...(span.isReturned ? withExits(span) : []), ...requiredWith(code, span)].filter(
-      (node) => !covers(span, node) && !anchors.has(node),
-    );
+    const more = [
+      ...(span.isReturned ? withExits(span) : []),
+      ...requiredWith(code, span),
+      ...nodes.flatMap((node) => laterAwaitsOf(node, span)),
+    ].filter((node) => !covers(span, node) && !anchors.has(node));
     if (more.length === 0) return span;
     for (const node of more) anchors.add(node);
   }
+}
+
+/** Returns where the promise of a call, or a list with it, is awaited after it has been kept in a variable. */
+function laterAwaitsOf(anchor: ts.Node, { fn }: StatementSpan): readonly ts.Node[] {
+  const call = ts.findAncestor(anchor, (each) => ts.isCallExpression(each) && enclosingFunction(each) === fn);
+  const use = call === undefined ? null : useOf(call);
+  return use?.kind === 'awaited' || (use?.kind === 'returned' && use.isStarted) ? [use.node] : [];
 }
 
 export function covers({ statements }: StatementSpan, node: ts.Node): boolean {

@@ -6,6 +6,8 @@ import { findVariable, referencedNames } from '../../../editing/scope.js';
 import type { Code } from './code.js';
 import { findExits } from './exits.js';
 import { methodOf } from './external-calls.js';
+import { findChain } from './queries.js';
+import { callbackOfQuery } from './query-callbacks.js';
 import { hasNext, type StatementSpan } from './span.js';
 import type { Frame, Step } from './trace.js';
 import type { Tracer } from './tracer.js';
@@ -90,13 +92,18 @@ function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.
 
   const readStep = (host: FunctionNode, call: ts.CallExpression): boolean => {
     const [work, next, given] = [findCallbackified(code, call), call.arguments.at(-1), call.arguments.slice(0, -1)];
-    if (work?.body === undefined || next === undefined || !isFunctionNode(next) || isAsync(next)) return false;
+    const query = findChain(code, call);
+    const own =
+      query !== null && callbackOfQuery(code, query) !== null
+        ? [{ ...rootOf(host, [call]), chain: call }]
+        : work?.body && [rootOf(host, given), rootOf(work, [work.body])];
+    if (own === undefined || next === undefined || !isFunctionNode(next) || isAsync(next)) return false;
     if (!ts.isBlock(next.body) || !given.every((each) => isPlain(host, each))) return false;
     const error = next.parameters[0]?.name.getText() ?? null;
     const [guard] = next.body.statements;
     if (guard === undefined || !ts.isIfStatement(guard) || guard.expression.getText() !== error) return false;
     const passes = findGuardedCall(guard);
-    parts.push(rootOf(host, given), rootOf(work, [work.body]));
+    parts.push(...own);
     return (
       passes?.arguments[0]?.getText() === error &&
       readAnswer(next, passes, error) &&

@@ -12,6 +12,10 @@ export interface Frame {
   /** The call in the parent frame that runs `fn`. Null for the root. */
   readonly site: ts.Expression | null;
   readonly kind: FrameKind;
+  /** For a callback: the argument of `site` that stands for `fn`. */
+  readonly argument?: ts.Expression;
+  /** Set when `fn` turns out to call itself, so that its steps repeat as in a loop. */
+  isRecursive?: boolean;
   /** For the root: the statements of the span. */
   readonly statements?: readonly ts.Node[];
   /** For the root: the start of a chain of promises, which the work returns. */
@@ -55,6 +59,8 @@ export interface QueryStep extends Level {
   readonly isLazy: boolean;
   /** Only the name of its method says that it is a query. */
   readonly isInferred?: boolean;
+  /** It is PostgreSQL's `LOCK TABLE`. */
+  readonly locksTable?: boolean;
 }
 
 export interface PublishStep extends Level {
@@ -76,9 +82,9 @@ export interface ExternalStep extends Level {
   readonly node: ts.Expression;
   /**
    * `broker` connects or disconnects. `queue` removes messages. `answer` acknowledges a message or answers a request. `loader`
-   * has a package run queries of the project, on a connection of their own.
+   * has a package run queries of the project, on a connection of their own. `background` starts queries that nothing waits for.
    */
-  readonly role: 'broker' | 'queue' | 'answer' | 'loader' | 'timer' | 'other';
+  readonly role: 'broker' | 'queue' | 'answer' | 'loader' | 'background' | 'timer' | 'other';
 }
 
 export interface MarkStep extends Level {
@@ -155,7 +161,8 @@ export function isInFailurePath(step: Level): boolean {
 export function sharesLoop(one: Level, other: Level): boolean {
   return levelsOf(one).some(
     (level) =>
-      (['map', 'for-each', 'retry'].includes(level.frame.kind) && isInFrame(other, level.frame)) ||
+      ((['map', 'for-each', 'retry'].includes(level.frame.kind) || level.frame.isRecursive === true) &&
+        isInFrame(other, level.frame)) ||
       ancestorsOf(level).some(
         (node) => ts.isIterationStatement(node, false) && isUnder(other, { frame: level.frame, node }),
       ),

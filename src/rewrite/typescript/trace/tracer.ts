@@ -12,10 +12,14 @@ import {
 } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { findBusRewriter } from '../stacks/buses.js';
+import { isBackgroundWork, isBesideEvents } from './background.js';
 import { awaitedCallback, callbackKind } from './callbacks.js';
 import type { Code } from './code.js';
 import { externalRole, methodOf } from './external-calls.js';
+import { calleesOf, functionsOf, parameterOf, wrappedFunctionsOf } from './function-values.js';
+import { callbackOfQuery, settlesPromise } from './query-callbacks.js';
 import { inferQuery } from './inferred-queries.js';
+import { calledBy } from './origins.js';
 import { findPackagePublish } from './package-publish.js';
 import { argumentsOf, findChain, isInvocation, readQuery, type Chain } from './queries.js';
 import {
@@ -45,6 +49,8 @@ export class Tracer {
   readonly otherWrites: ts.Node[] = [];
   private steps: Step[] = [];
   private calls = 0;
+  /** Counts the calls whose steps depend on the way that leads to them. */
+  private contextual = 0;
   /** Functions in which nothing was found. */
   private readonly inert = new Set<FunctionNode>();
 
@@ -62,7 +68,7 @@ export class Tracer {
 
   private visit(node: ts.Node, frame: Frame): void {
     if (ts.isFunctionLike(node) || ts.isClassLike(node) || ts.isTypeNode(node)) return;
-    if (isInvocation(node)) return this.visitCall(node, frame);
+    if (isInvocation(node)) return this.visitStart(node, frame);
     if (ts.isNewExpression(node) && node.expression.getText().endsWith('Promise')) {
       for (const executor of node.arguments?.filter(isCallback) ?? []) this.enter(executor, node, frame, 'executor');
       return;
@@ -70,9 +76,31 @@ export class Tracer {
     node.forEachChild((child) => this.visit(child, frame));
     if (ts.isThrowStatement(node)) this.steps.push({ kind: 'throw', node, frame });
     if (ts.isAwaitExpression(node)) this.visitAwait(node, frame);
-    if (ts.isYieldExpression(node)) this.verdict.refuse('generator', `${describe(node)} would pause the transaction.`);
-    if (ts.isForOfStatement(node) && node.awaitModifier !== undefined)
+    if (ts.isYieldExpression(node) && frame.parent === null)
+      this.verdict.refuse('generator', `${describe(node)} would pause the transaction.`);
+    if (ts.isForOfStatement(node) && node.awaitModifier !== undefined && !this.isOwnGenerator(node.expression))
       this.steps.push({ kind: 'external', role: 'other', node: node.expression, frame });
+  }
+
+  private isOwnGenerator(node: ts.Node): boolean {
+    const functions = calledBy(this.code, node).filter(isFunctionNode);
+    return functions.length > 0 && functions.every(({ asteriskToken }) => asteriskToken !== undefined);
+  }
+
+  /** A call that starts work in the background is one step. It will run outside the scope, so nothing in it is an obstacle. */
+  private visitStart(node: ts.CallExpression | ts.TaggedTemplateExpression, frame: Frame): void {
+    const { reasons, questions } = this.verdict;
+    const before = { steps: this.steps.length, reasons: reasons.length, questions: questions.length };
+    this.visitCall(node, frame);
+    const inner = this.steps.slice(before.steps);
+    if (!this.code.isJoined || this.calls >= MAX_CALLS || inner.some((step) => step.frame === frame && isQuery(step)))
+      return;
+    if (!isBackgroundWork(this.code, { frame, node }, inner, reasons.length > before.reasons)) return;
+    const isFirstWrite = inner.some(isWrite) && !this.steps.slice(0, before.steps).some(isWrite);
+    if (isFirstWrite || !isBesideEvents(node, this.findings)) return;
+    reasons.splice(before.reasons);
+    questions.splice(before.questions);
+    this.steps.splice(before.steps, inner.length, { kind: 'external', role: 'background', node, frame });
   }
 
   /** A promise that was made elsewhere can be anything, unless a call in this frame made it. */
@@ -137,17 +165,40 @@ export class Tracer {
 
   private visitQuery(chain: Chain, frame: Frame): void {
     const given = chain.links.flatMap(({ node }) => argumentsOf(node));
-    const query = readQuery(this.code, chain, this.verdict);
+    // The run time defers Sequelize's hook until the real commit.
+    if (this.code.isJoined && chain.links[0].method === 'afterCommit' && isBesideEvents(chain.node, this.findings))
+      return;
+    const query = readQuery(this.code, chain, frame, this.verdict);
     const isBatch = query?.action === 'transaction';
     this.visit(chain.receiver, frame);
     if (!isBatch) for (const argument of given) this.visit(argument, frame);
     if (query !== null) this.steps.push({ ...query, frame });
     if (isBatch) for (const argument of given) this.visit(argument, frame);
     const before = this.steps.length;
-    for (const callback of given.map(unwrap).filter(isCallback))
+    const reported = callbackOfQuery(this.code, chain);
+    // In a function in callback style, the statements of the callback are traced by themselves.
+    if (reported !== null && frame.chain === chain.node) return;
+    if (reported !== null && settlesPromise(reported, frame)) return this.visitSettling(reported, chain.node, frame);
+    for (const callback of isBatch
+      ? given.flatMap((each) => this.callbacksOf(each, frame))
+      : given.map(unwrap).filter(isCallback))
       this.enter(callback, chain.node, frame, isBatch ? 'transaction' : 'for-each');
     // Any other callback of a query only builds a part of it.
     if (!isBatch) this.steps.push(...this.steps.splice(before).filter((step) => isPublish(step) || isWrite(step)));
+  }
+
+  /** To reject with the query's own error is no deliberate throw. */
+  private visitSettling(callback: FunctionNode, query: ts.Expression, frame: Frame): void {
+    const before = this.steps.length;
+    this.enter(callback, query, frame, 'then');
+    const passed = `reject(${callback.parameters[0]?.name.getText() ?? ''})`;
+    this.steps.push(...this.steps.splice(before).filter(({ node }) => node.getText() !== passed));
+  }
+
+  /** Without a join, the queries of a function that is passed by name could not be told from those of a transaction. */
+  private callbacksOf(argument: ts.Expression, frame: Frame): readonly FunctionNode[] {
+    if (parameterOf(argument) !== null) this.contextual += 1;
+    return this.code.isJoined ? functionsOf(this.code, argument, frame) : [unwrap(argument)].filter(isCallback);
   }
 
   private visitOtherDatabase({ node, receiver, links }: Chain, frame: Frame): void {
@@ -213,7 +264,10 @@ export class Tracer {
   private visitFunctions(refs: readonly FunctionRef[], node: ts.CallExpression, frame: Frame): void {
     const before = this.steps.length;
     const functions = refs.flatMap(({ span }) => this.code.functionAt(span) ?? []);
-    for (const fn of functions) if (isCallable(fn, frame)) this.enter(fn, node, frame, 'call');
+    const callees = calleesOf(this.code, node, frame, functions);
+    const isGiven = parameterOf(node.expression) !== null;
+    if (isGiven || callees.length < functions.length) this.contextual += 1;
+    for (const fn of callees) this.enter(fn, node, frame, 'call');
     this.collapse(before, node, frame);
   }
 
@@ -222,6 +276,7 @@ export class Tracer {
     const inner = this.steps.slice(before);
     const roles = inner.flatMap((step) => (step.kind === 'external' ? step.role : []));
     if (inner.some((step) => isQuery(step) || isPublish(step)) || roles.length === 0) return;
+    if (roles.includes('background')) return;
     // A value that is returned and used at once is no promise.
     const { kind, isStarted } = useOf(node);
     const isPlainValue = (step: Step): boolean =>
@@ -236,19 +291,30 @@ export class Tracer {
     this.steps.splice(before, inner.length, { kind: 'external', role, node, frame });
   }
 
-  private enter(fn: FunctionNode, site: ts.Expression, parent: Frame, kind: FrameKind): void {
+  private enter(fn: FunctionNode, site: ts.Expression, parent: Frame, kind: FrameKind, argument?: ts.Expression): void {
     if (fn.body === undefined || this.inert.has(fn)) return;
-    for (let each: Frame | null = parent; each !== null; each = each.parent) if (each.fn === fn) return;
-    const before = this.steps.length;
+    const takesCallback = ts.isCallExpression(site) && site.arguments.some(isFunctionNode);
+    for (let each: Frame | null = parent; each !== null; each = each.parent) {
+      // A wrapper that runs again with another callback is no recursion.
+      if (each.fn !== fn || (takesCallback && each.site !== site)) continue;
+      each.isRecursive = true;
+      this.contextual += 1;
+      return;
+    }
+    const [before, contextual] = [this.steps.length, this.contextual];
     // A joined pool makes a savepoint of an ambient transaction without options.
     const isAmbient = this.code.isJoined && decoratorsOf(fn).some((each) => each.getText() === '@Transactional()');
-    const frame = { parent, fn, site, kind: isAmbient ? 'transaction' : kind };
+    const frame = { parent, fn, site, kind: isAmbient ? 'transaction' : kind, ...(argument && { argument }) };
     if (kind === 'then' || kind === 'catch') this.steps.push({ kind: 'await', node: fn.body, frame });
     for (const { initializer } of fn.parameters) if (initializer !== undefined) this.visit(initializer, frame);
     this.visit(fn.body, frame);
     const inner = this.steps.slice(before);
-    const takesCallback = ts.isCallExpression(site) && site.arguments.some(isFunctionNode);
-    if (inner.length === 0 && !takesCallback) this.inert.add(fn);
+    if (inner.length === 0 && this.contextual === contextual) this.inert.add(fn);
+    if (fn.asteriskToken !== undefined && !isAsync(fn) && inner.some((step) => isQuery(step) || isPublish(step)))
+      this.verdict.refuse(
+        'generator',
+        `${describe(site)} runs a generator that yields its promises. Make it async, and await them.`,
+      );
     const decorator = decoratorsOf(fn).find(changesRun);
     if (decorator !== undefined && !isAmbient && inner.some((step) => isQuery(step) || isPublish(step)))
       this.verdict.refuse(
@@ -314,10 +380,15 @@ export class Tracer {
   private visitForeign(node: ts.CallExpression, call: ResolvedCall | undefined, frame: Frame): void {
     const role = this.isSubscriber ? roleInSubscriber(externalRole(node, call), node, frame) : externalRole(node, call);
     const before = this.steps.length;
-    for (const [index, given] of node.arguments.map(unwrap).entries()) {
+    const hasEffects = call !== undefined && (call.effects.read || call.effects.write || call.effects.publish);
+    const callbacks = node.arguments.map(unwrap).flatMap((given, index) => {
       const [tracked] = this.code.generatedName(given) === 'waitFor' ? (given as ts.CallExpression).arguments : [];
-      const argument = tracked ?? given;
-      if (!isFunctionNode(argument)) continue;
+      const written = tracked ?? given;
+      const mayRun = hasEffects || isFunctionNode(written) || callbackKind(node, call, index) !== null;
+      return (mayRun ? this.callbacksOf(written, frame) : []).map((argument) => ({ index, written, argument }));
+    });
+    if (hasEffects && callbacks.length === 0 && this.visitWrapped(node, call, frame)) return;
+    for (const { index, written, argument } of callbacks) {
       const isAmbient =
         this.code.isJoined &&
         call?.effects.transaction === true &&
@@ -325,20 +396,42 @@ export class Tracer {
         !this.opensTransaction(argument);
       const kind = isAmbient ? 'transaction' : callbackKind(node, call, index);
       const awaited = kind === null && this.code.isJoined ? awaitedCallback(node, call) : null;
-      this.enter(argument, node, frame, kind ?? (awaited === null ? 'for-each' : 'map'));
+      this.enter(argument, node, frame, kind ?? (awaited === null ? 'for-each' : 'map'), written);
       const hasWork = this.steps.slice(before).some((step) => isQuery(step) || isPublish(step));
       if (isAmbient || (hasWork && awaited === 'awaited')) return;
       if (hasWork && awaited === 'unknown') return this.askAboutCallback(node);
-      if (kind === null && hasWork)
+      const onlyReads = !this.steps.slice(before).some((step) => isWrite(step) || isPublish(step));
+      // What `memoize(() => read())` returns is judged where it is called.
+      if (
+        kind === null &&
+        this.code.isJoined &&
+        onlyReads &&
+        /memo|once|cache|lazy/i.test(methodOf(node)) &&
+        role === null
+      )
+        this.steps.splice(before);
+      else if (kind === null && hasWork)
         this.verdict.refuse(
           'write-in-closure',
           `${describe(node)} is passed a callback that queries or publishes, and may run it after the transaction ends. Move that work out of the callback.`,
         );
     }
-    if (role === null || (node.arguments.some(isFunctionNode) && callbackKind(node, call, 0) !== null)) return;
+    if (role === null || (callbacks.length > 0 && callbackKind(node, call, 0) !== null)) return;
     const isLoader = role === 'other' && isLoaderCall(this.code, node);
     this.steps.push({ kind: 'external', role: isLoader ? 'loader' : role, node, frame });
     this.collapse(before, node, frame);
+  }
+
+  /** Follows an awaited call of a function that a package has wrapped. One that only reads counts as a loader. */
+  private visitWrapped(node: ts.CallExpression, { effects }: ResolvedCall, frame: Frame): boolean {
+    const isAwaited = this.code.isJoined && /^(?:awaited|returned)$/.test(useOf(node).kind);
+    const functions = isAwaited ? wrappedFunctionsOf(this.code, node) : [];
+    if (functions.length === 0) return false;
+    if (effects.write || effects.publish) {
+      for (const fn of functions) this.enter(fn, node, frame, 'map');
+      this.askAboutCallback(node);
+    } else this.steps.push({ kind: 'external', role: 'loader', node, frame });
+    return true;
   }
 
   private askAboutCallback(node: ts.CallExpression): void {
@@ -358,7 +451,11 @@ export class Tracer {
   private checkComplete(node: ts.CallExpression, call: ResolvedCall | undefined, steps: readonly Step[]): void {
     if (call === undefined || this.verdict.reasons.length > 0) return;
     const { read, write, publish } = call.effects;
-    const lacksQuery = (read || write) && !steps.some(isQuery);
+    // The calls in a callback that was traced have had their own check.
+    if (node.arguments.some(isFunctionNode) && callbackKind(node, call, 0) !== null) return;
+    // A read takes part through a joined pool, and the owner is asked about the call that makes it.
+    const isAsked = this.code.isJoined && steps.some(({ kind }) => kind === 'external');
+    const lacksQuery = (write || (read && !isAsked)) && !steps.some(isQuery);
     const lacksPublish = publish && steps.length === 0 && useOf(node).kind !== 'value';
     const isOwn = this.findings.some((each) =>
       [each.publish, ...each.writes].some(({ span }) => isSameSpan(span, rangeOf(node))),
@@ -370,15 +467,6 @@ export class Tracer {
       `${describe(node)} ${lacksQuery ? 'uses the database' : 'publishes'} in a way that cannot be followed. Call the function directly.`,
     );
   }
-}
-
-/** The analysis lists every callback that a function is ever given. Only those given on the way here can run. */
-function isCallable(fn: FunctionNode, frame: Frame): boolean {
-  if (!ts.isCallExpression(fn.parent) || !fn.parent.arguments.includes(fn as ts.Expression)) return true;
-  if (ts.findAncestor(fn.parent, isFunctionNode) === undefined) return true;
-  for (let each: Frame | null = frame; each !== null; each = each.parent)
-    if (fileOf(each.fn) === fileOf(fn) && isInside(fn, each.fn)) return true;
-  return false;
 }
 
 /** The name of an event is no option of its listener. */

@@ -1,6 +1,6 @@
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isFunctionNode, unwrap, walk } from '../../../editing/ast.js';
-import { isReference } from '../../../editing/scope.js';
+import { findVariable, isReference } from '../../../editing/scope.js';
 
 /** What the code does with the value of an expression. */
 export interface Use {
@@ -47,6 +47,7 @@ export function useOf(start: ts.Node): Use {
       isStarted = true;
       node = next;
     } else if (ts.isAwaitExpression(parent)) return use('awaited', parent);
+    else if (isIterated(node)) return { ...use('awaited', node), isRead: true };
     else if (ts.isReturnStatement(parent) || (ts.isArrowFunction(parent) && parent.body === node))
       return use('returned', node);
     else if (ts.isExpressionStatement(parent) || ts.isVoidExpression(parent)) return use('discarded', node);
@@ -56,6 +57,13 @@ export function useOf(start: ts.Node): Use {
       node = later;
     }
   }
+}
+
+/** `for await (… of node)` and `yield* node` wait for each step of a generator. */
+function isIterated(node: ts.Node): boolean {
+  const { parent } = node;
+  if (ts.isYieldExpression(parent)) return parent.asteriskToken !== undefined;
+  return ts.isForOfStatement(parent) && parent.awaitModifier !== undefined && parent.expression === node;
 }
 
 function continuationOf(node: ts.Node): { readonly call: ts.CallExpression; readonly name: string } | null {
@@ -95,14 +103,19 @@ function pushedInto(push: ts.CallExpression): ts.Node | null {
   return reference !== null && useOf(reference).isStarted ? reference : null;
 }
 
-/** Returns the single use of a variable after a node, pushes aside. */
+/** Returns the single use of a variable after a node, pushes and its length aside. */
 function onlyReference(name: ts.Node, after: ts.Node): ts.Identifier | null {
   const fn = enclosingFunction(after);
   if (!ts.isIdentifier(name) || fn === null) return null;
   const references: ts.Identifier[] = [];
   walk(fn, (node) => {
-    const isSame = ts.isIdentifier(node) && node.text === name.text && node.pos >= after.end && isReference(node);
-    if (isSame && !/\.push$/.test(node.parent.getText())) references.push(node);
+    const isSame =
+      ts.isIdentifier(node) &&
+      node.text === name.text &&
+      node.pos >= after.end &&
+      isReference(node) &&
+      findVariable(node, name.text) === findVariable(name, name.text);
+    if (isSame && !/\.(?:push|length)$/.test(node.parent.getText())) references.push(node);
   });
   const [only] = references;
   return only !== undefined && references.length === 1 && enclosingFunction(only) === fn ? only : null;

@@ -1,0 +1,80 @@
+/** What an entity hook publishes would now leave before the commit. The hook stays a dual write, and its call waits for the commit. */
+import { isWithin } from '../../../core/place.js';
+import { ts } from '../../../core/typescript.js';
+import { enclosingFunction, findIn, isFunctionNode, walk, type FunctionNode } from '../../../editing/ast.js';
+import { assignedNames, referencedNames } from '../../../editing/scope.js';
+import { questionId } from '../../engine/verdict.js';
+import { methodOf } from '../trace/external-calls.js';
+import { flowOf } from '../trace/flow.js';
+import { calledBy } from '../trace/origins.js';
+import { describe, fileOf, rangeOf } from '../trace/trace.js';
+import { useOf } from '../trace/uses.js';
+import { modeOf } from './effect-rules.js';
+import type { PlanState } from './plan-state.js';
+
+/** What a hook is told about its write, and the ORM resets afterwards. */
+const CHANGE_TRACKING =
+  /\b(?:changed|previous|_previousDataValues|isNewRecord|isModified|modifiedPaths|isNew|changeSet|databaseEntity)\b/;
+const HANDLES = /\b(?:transaction|trx|manager|queryRunner|session|em|options|opts?|\w*[cC]ontext|ctx|event|args)\b/;
+
+const AFTER = {
+  value: 'after',
+  text: "In a scope it runs after the commit, and not after a rollback. It sees the row's object as it is by then, and its failure undoes nothing. Its message is not stored, so a crash can lose it, as it can today.",
+};
+
+/** Defers the publishing calls of a hook. Returns false, without an edit, if one of them cannot wait. */
+export function deferHookPublishes(state: PlanState, hook: FunctionNode, hooks: readonly ts.Node[]): boolean {
+  const { code, verdict, edits } = state;
+  const calls = publishingCalls(state, hook).filter((call) => {
+    const callees = calledBy(code, call);
+    const isHook = callees.length > 0 && callees.every((fn) => hooks.includes(fn));
+    return methodOf(call) !== 'afterCommit' && !isHook;
+  });
+  if (!calls.every((call) => canWait(state, hook, call))) return false;
+  for (const call of calls) {
+    verdict.ask(
+      questionId('hook-publish', code.context.service.name, fileOf(call), /[\w$.]*/.exec(call.getText())?.[0] ?? ''),
+      `${describe(call)} publishes from a hook that the writes may run. May it wait for their commit?`,
+      [AFTER],
+    );
+    const frame = { parent: null, site: null, kind: 'root', fn: hook } as const;
+    edits.defer(call, modeOf(flowOf({ frame, node: call }, true)));
+  }
+  return true;
+}
+
+/** Returns the outermost calls of a function itself that lead to a publish. */
+function publishingCalls({ code }: PlanState, hook: FunctionNode): readonly ts.CallExpression[] {
+  const publishes = code.context.analysis.callsIn(rangeOf(hook)).filter(({ effects }) => effects.publish);
+  const calls: ts.CallExpression[] = [];
+  walk(hook, (node) => {
+    if (!ts.isCallExpression(node)) return !isFunctionNode(node);
+    if (publishes.some(({ span }) => isWithin(span, rangeOf(node)))) calls.push(node);
+    return false;
+  });
+  return calls;
+}
+
+function canWait({ code }: PlanState, hook: FunctionNode, call: ts.CallExpression): boolean {
+  const use = useOf(call);
+  const end = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
+  const pauses = findIn(call, (node) => ts.isAwaitExpression(node) && enclosingFunction(node) === hook) !== undefined;
+  const names = referencedNames(call);
+  const isChanged = [...assignedNames(hook)].some((name) => names.has(name));
+  // The write waits for a hook's `next`, and the commit for the write.
+  const continues = ['next', 'done', 'query'].some((name) => names.has(name));
+  if ((end !== 'discarded' && end !== 'returned') || pauses || isChanged || continues) return false;
+  // In a transaction of its caller, the hook makes this very call after the commit.
+  if (hook.getText().includes(`.afterCommit(${call.expression.getText()})`)) return true;
+  const callees = calledBy(code, call);
+  const closures = callees.filter((fn) => isWithin(rangeOf(fn), rangeOf(hook)));
+  const effects = code.resolved(call)?.effects;
+  const queries = effects?.read === true || effects?.write === true;
+  // TypeORM clears the id of a removed entity.
+  const isOfRemoval = code.context.service.orm === 'typeorm' && /(?:before|after)Remove/i.test(hook.getText());
+  return (
+    !isOfRemoval &&
+    ![call, ...callees].some((node) => CHANGE_TRACKING.test(node.getText())) &&
+    !(queries && [call, ...closures].some((node) => HANDLES.test(node.getText())))
+  );
+}

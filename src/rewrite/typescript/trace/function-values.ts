@@ -1,0 +1,104 @@
+/** Which functions a callee or an argument stands for in one activation. */
+import { ts } from '../../../core/typescript.js';
+import { isFunctionNode, isInside, unwrap, type FunctionNode } from '../../../editing/ast.js';
+import { assignedNames, findVariable } from '../../../editing/scope.js';
+import type { Code } from './code.js';
+import { follow } from './constants.js';
+import { methodOf } from './external-calls.js';
+import { calledBy, endsOf } from './origins.js';
+import { fileOf, type Frame } from './trace.js';
+
+/** Returns the functions behind a literal, a name, a parameter or `method.bind(this)`. */
+export function functionsOf(code: Code, given: ts.Expression, frame: Frame): readonly FunctionNode[] {
+  const { node } = follow(code, { node: given, frame });
+  if (ts.isCallExpression(node) && methodOf(node) === 'bind' && ts.isPropertyAccessExpression(node.expression))
+    return endsOf(code, node.expression.expression).filter(isFunctionNode);
+  return endsOf(code, node)
+    .filter(isFunctionNode)
+    .filter((fn) => !ts.isGetAccessor(fn));
+}
+
+export function parameterOf(given: ts.Expression): ts.ParameterDeclaration | null {
+  const node = unwrap(given);
+  const declaration = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
+  return declaration !== null && ts.isParameter(declaration) ? declaration : null;
+}
+
+/** Whether an expression is a parameter without a default that the call on the way here leaves out. */
+export function isOmitted(code: Code, given: ts.Expression, frame: Frame): boolean {
+  const { node, frame: holder } = follow(code, { node: given, frame });
+  const parameter = parameterOf(node);
+  if (parameter === null) return /^(?:undefined|null)$/.test(node.getText());
+  const { fn, site, kind } = holder ?? frame;
+  if (fn !== parameter.parent || kind !== 'call' || site === null || !ts.isCallExpression(site)) return false;
+  return (
+    parameter.initializer === undefined &&
+    !assignedNames(fn).has(node.getText()) &&
+    !site.arguments.some(ts.isSpreadElement) &&
+    site.arguments.length <= fn.parameters.indexOf(parameter)
+  );
+}
+
+/** Narrows the functions that the analysis lists for a call, over all its callers, to those that run on the way here. */
+export function calleesOf(
+  code: Code,
+  call: ts.CallExpression,
+  frame: Frame,
+  listed: readonly FunctionNode[],
+): readonly FunctionNode[] {
+  const { expression } = call;
+  if (parameterOf(expression) !== null) {
+    if (isSkipped(code, call, frame)) return [];
+    const bound = functionsOf(code, expression, frame);
+    if (bound.length > 0 || isOmitted(code, expression, frame)) return bound;
+  }
+  return comesFromCaller(code, expression, frame) ? listed.filter((fn) => isGivenOnTheWay(fn, frame)) : listed;
+}
+
+/** In `outer ? work(outer) : db.transaction(work)`, the first call is not made for a caller without a transaction. */
+function isSkipped(code: Code, call: ts.CallExpression, frame: Frame): boolean {
+  const [outer] = call.arguments;
+  const isGuard = (node: ts.Node): boolean =>
+    ts.isIfStatement(node)
+      ? isInside(call, node.thenStatement) && node.expression.getText() === outer?.getText()
+      : ts.isConditionalExpression(node) &&
+        isInside(call, node.whenTrue) &&
+        node.condition.getText() === outer?.getText();
+  return outer !== undefined && isOmitted(code, outer, frame) && ts.findAncestor(call, isGuard) !== undefined;
+}
+
+/** Whether a call runs callbacks that other code has registered before. */
+export function callsListeners(code: Code, call: ts.CallExpression, frame: Frame): boolean {
+  const isRegistered = (fn: ts.Node): boolean => isFunctionNode(fn) && !isGivenOnTheWay(fn, frame);
+  return calledBy(code, call).some(isRegistered) && !comesFromCaller(code, call.expression, frame);
+}
+
+/** Any other callee, such as an element of a list of listeners, may be each function that was ever put there. */
+function comesFromCaller(code: Code, callee: ts.Expression, frame: Frame): boolean {
+  let base = follow(code, { node: callee, frame }).node;
+  while (ts.isPropertyAccessExpression(base) || ts.isElementAccessExpression(base)) base = unwrap(base.expression);
+  const declaration = ts.isIdentifier(base) ? findVariable(base, base.text) : null;
+  const holder =
+    declaration && ts.findAncestor(declaration, (each) => ts.isParameter(each) || ts.isVariableDeclaration(each));
+  if (!holder || !ts.isParameter(holder)) return false;
+  for (let each: Frame | null = frame; each !== null; each = each.parent)
+    if (each.fn === holder.parent) return each.kind === 'call';
+  // The parameter of a function that has returned, such as one that wraps methods.
+  return true;
+}
+
+function isGivenOnTheWay(fn: FunctionNode, frame: Frame): boolean {
+  if (!ts.isCallExpression(fn.parent) || !fn.parent.arguments.includes(fn as ts.Expression)) return true;
+  if (ts.findAncestor(fn.parent, isFunctionNode) === undefined) return true;
+  for (let each: Frame | null = frame; each !== null; each = each.parent)
+    if (fileOf(each.fn) === fileOf(fn) && isInside(fn, each.fn)) return true;
+  return false;
+}
+
+/** Returns the functions inside the callee of `const load = memoize(async () => …); load()`. */
+export function wrappedFunctionsOf(code: Code, { expression }: ts.CallExpression): readonly FunctionNode[] {
+  return endsOf(code, expression)
+    .filter(ts.isCallExpression)
+    .flatMap((made) => made.arguments.flatMap((argument) => endsOf(code, argument)))
+    .filter(isFunctionNode);
+}

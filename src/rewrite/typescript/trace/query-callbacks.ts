@@ -1,0 +1,29 @@
+import { ts } from '../../../core/typescript.js';
+import { findIn, isFunctionNode, type FunctionNode } from '../../../editing/ast.js';
+import { referencedNames } from '../../../editing/scope.js';
+import type { Code } from './code.js';
+import type { Chain } from './queries.js';
+import type { Frame } from './trace.js';
+import { alwaysFails, isRejection, isTail } from './uses.js';
+
+/** Returns the callback of `pool.query(sql, callback)`. A joined pool of pg or mysql2 runs it in its caller's scope. */
+export function callbackOfQuery(code: Code, { node, orm, links }: Chain): FunctionNode | null {
+  const last = ts.isCallExpression(node) ? node.arguments.at(-1) : undefined;
+  const isOnPool = /^(?:pg|mysql2)$/.test(orm.id) && links.length === 1 && links[0].type === 'Pool';
+  const isServed = code.isJoined && isOnPool && /^(?:query|execute)$/.test(links[0].method);
+  return isServed && last !== undefined && isFunctionNode(last) ? last : null;
+}
+
+/** Whether a query's callback settles the promise whose executor makes the query, and rejects it on every error. */
+export function settlesPromise(callback: FunctionNode, { kind, fn }: Frame): boolean {
+  const error = callback.parameters[0]?.name.getText();
+  const rejects = (node: ts.Node): boolean =>
+    (ts.isIfStatement(node) && node.expression.getText() === error && alwaysFails(node.thenStatement)) ||
+    (ts.isConditionalExpression(node) && node.condition.getText() === error && isRejection(node.whenTrue));
+  return (
+    kind === 'executor' &&
+    isTail(callback.parent, fn) &&
+    referencedNames(callback).has(fn.parameters[0]?.name.getText() ?? '') &&
+    findIn(callback, rejects) !== undefined
+  );
+}

@@ -1,0 +1,38 @@
+import { ts } from '../../../core/typescript.js';
+import { isFunctionNode } from '../../../editing/ast.js';
+import type { Code } from './code.js';
+import { follow } from './constants.js';
+import { functionsOf, isOmitted, parameterOf } from './function-values.js';
+import type { Frame } from './trace.js';
+
+/** Whether the arguments of a call that opens a transaction ask for something that a savepoint cannot have. */
+export function hasTransactionOptions(
+  code: Code,
+  method: string,
+  given: readonly ts.Expression[],
+  frame: Frame,
+): boolean {
+  const isDefaultLevel = (node: ts.Node): boolean =>
+    code.isJoined &&
+    code.context.service.database === 'postgresql' &&
+    /^(?:isolationLevel:\s*)?[\w.'"]*read[ _]?committed['"]?$/i.test(node.getText());
+  return given.some((written, index) => {
+    const argument = code.isJoined ? follow(code, { node: written, frame }).node : written;
+    if (ts.isObjectLiteralExpression(argument))
+      return argument.properties.some(
+        (each) => !/^(?:timeout|maxWait)$/.test(each.name?.getText() ?? '') && !isDefaultLevel(each),
+      );
+    if (isFunctionNode(argument) || ts.isArrayLiteralExpression(argument) || isDefaultLevel(argument)) return false;
+    if (code.isJoined && (isOmitted(code, written, frame) || isWork(code, written, frame))) return false;
+    return index > 0 || !method.startsWith('$') || (given.length > 1 && !code.isJoined);
+  });
+}
+
+/** In an overload such as `transaction(outer, work)`, the parameter that holds the work in the other one is no option. */
+function isWork(code: Code, argument: ts.Expression, frame: Frame): boolean {
+  if (functionsOf(code, argument, frame).length > 0) return true;
+  const { site } = frame;
+  const hasOtherWork = site !== null && ts.isCallExpression(site) && site.arguments.some(isFunctionNode);
+  const parameter = parameterOf(argument)?.getText() ?? '';
+  return hasOtherWork && /=>|callback/i.test(parameter) && !/option|level|config/i.test(parameter);
+}

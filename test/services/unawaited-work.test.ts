@@ -1,0 +1,233 @@
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, symlinkSync } from 'node:fs';
+import path from 'node:path';
+import { expect, test } from 'vitest';
+import { outboxify } from '../cli/in-process.js';
+import { repository } from '../drivers/runtime.js';
+import { createDatabase } from '../drivers/server.js';
+import { temporaryProject } from '../project.js';
+import { service } from './service.js';
+
+// Each handler runs twelve times at once on a pool of three: as it was, rewritten, and rewritten with an outbox that rejects its row.
+
+const [postgres, redis] = await Promise.all([service('postgres'), service('redis')]);
+
+const head = `const { Queue } = require('bullmq');
+const queue = new Queue(process.env.QUEUE, { connection: { url: process.env.REDIS_URL } });
+const tell = (id) => queue.add('added', { id });
+`;
+
+const main = `const { close, queue, ...handlers } = require('./src/handlers');
+const call = (handler, id) => (handler.length > 1 ? require('node:util').promisify(handler) : handler)(id);
+(async () => {
+  const calls = Object.entries(handlers).flatMap(([name, handler]) => Array.from({ length: 12 }, (_, n) => call(handler, name + n)));
+  const failed = (await Promise.allSettled(calls)).filter(({ status }) => status === 'rejected').length;
+  while ((await queue.count()) < Number(process.env.JOBS)) await new Promise((resolve) => setTimeout(resolve, 10));
+  console.log(JSON.stringify({ failed, sent: (await queue.getJobs()).map(({ data }) => data.id).sort() }));
+  await queue.obliterate();
+  await Promise.all([queue.close(), close()]);
+})();
+`;
+
+const onKnex = `const knex = require('knex');
+const db = knex({ client: 'pg', connection: process.env.DATABASE_URL, pool: { min: 0, max: 3 } });
+const add = async (id) => void (await db('items').insert({ id }));
+const inTransaction = (outer, work) => (outer ? work(outer) : db.transaction(work));
+const find = async (narrow) => await narrow(db('items')).first();
+const running = [];
+const listeners = [];
+const listen = (listener) => listeners.push(listener);
+function start() {
+  listen((id) => {
+    running.push(add(id + '-heard'));
+  });
+}
+start();
+async function* pages(id) {
+  yield await db('items').where({ id });
+}
+async function addSlowly(id) {
+  await db.raw('SELECT pg_sleep(0.002)');
+  await add(id);
+}
+async function audit(id) {
+  const done = new Promise((resolve) => setTimeout(resolve, 1)).then(() => add(id + '-audited'));
+  running.push(done);
+  await done;
+}
+
+async function wrapped(id) {
+  await inTransaction(null, async (trx) => {
+    await inTransaction(trx, (inner) => inner('items').insert({ id }));
+  });
+  await tell(id);
+}
+async function built(id) {
+  await add(id);
+  const item = await find((query) => query.where({ id }));
+  await tell(item.id);
+}
+async function paged(id) {
+  await add(id);
+  for await (const [item] of pages(id)) await tell(item.id);
+}
+async function listed(id) {
+  const writes = [];
+  writes.push(add(id));
+  await tell(id);
+  if (writes.length > 0) await Promise.all(writes);
+}
+async function named(id) {
+  await Promise.all([id, id + '-copy'].map(add));
+  await tell(id);
+}
+async function loose(id) {
+  await add(id);
+  const copies = [id + '-copy'].map(async (copy) => addSlowly(copy));
+  await tell(id);
+  running.push(...copies);
+}
+async function kept(id) {
+  await add(id);
+  const copy = addSlowly(id + '-copy');
+  await tell(id);
+  if (id.length > 5) await copy;
+  else running.push(copy);
+}
+async function background(id) {
+  await add(id);
+  audit(id).catch(console.error);
+  await tell(id);
+}
+async function heard(id) {
+  await add(id);
+  for (const listener of listeners) listener(id);
+  await tell(id);
+}
+const close = () => Promise.allSettled(running).then(() => db.destroy());
+`;
+
+const onPg = `const { Pool } = require('pg');
+const pool = new Pool({ connectionString: process.env.DATABASE_URL, max: 3 });
+const add = (id) =>
+  new Promise((resolve, reject) => {
+    pool.query('INSERT INTO items (id) VALUES ($1)', [id], (error, result) => {
+      if (error) return reject(error);
+      resolve(result);
+    });
+  });
+
+async function promised(id) {
+  await add(id);
+  await tell(id);
+}
+function calledBack(id, callback) {
+  pool.query('INSERT INTO items (id) VALUES ($1)', [id], (error) => {
+    if (error) return callback(error);
+    tell(id);
+    callback(null, id);
+  });
+}
+async function locked(id) {
+  const client = await pool.connect();
+  try {
+    await client.query('BEGIN');
+    await client.query('LOCK TABLE items IN EXCLUSIVE MODE');
+    await client.query('INSERT INTO items (id) VALUES ($1)', [id]);
+    await client.query('COMMIT');
+  } finally {
+    client.release();
+  }
+  await tell(id);
+}
+const close = () => pool.end();
+`;
+
+const onSequelize = `const { Sequelize, DataTypes } = require('sequelize');
+const db = new Sequelize(process.env.DATABASE_URL, { logging: false, pool: { max: 3 } });
+const Item = db.define('Item', { id: { type: DataTypes.TEXT, primaryKey: true } }, { tableName: 'items', timestamps: false });
+Item.addHook('afterCreate', async (item) => {
+  await queue.add('hooked', { id: item.id + '-hooked' });
+});
+
+async function create(id) {
+  await Item.create({ id });
+  await tell(id);
+}
+const close = () => db.close();
+`;
+
+const projects = [
+  {
+    orm: 'knex',
+    source: onKnex,
+    jobs: 9,
+    questions: {
+      wrapped: [],
+      built: [],
+      paged: [],
+      listed: [],
+      named: [],
+      loose: ['unawaited'],
+      kept: ['unawaited'],
+      background: ['background'],
+      heard: ['background'],
+    },
+  },
+  { orm: 'pg', source: onPg, jobs: 3, questions: { promised: [], calledBack: [], locked: ['table-lock'] } },
+  { orm: 'sequelize', source: onSequelize, jobs: 2, questions: { create: ['hook-publish'] } },
+];
+
+test.skipIf(!postgres.available || !redis.available).each(projects)(
+  'on $orm, work that is passed on or not awaited commits with the event, or follows the commit',
+  async ({ orm, source, jobs, questions }) => {
+    const names = Object.keys(questions);
+    const dependencies = { [orm]: '*', pg: '8', bullmq: '5' };
+    const cwd = temporaryProject({
+      'package.json': JSON.stringify({ name: 'items', dependencies }),
+      'src/handlers.js': `${head}${source}module.exports = { close, queue, ${names.join(', ')} };\n`,
+    });
+    mkdirSync(path.join(cwd, 'node_modules'));
+    for (const name of Object.keys(dependencies))
+      symlinkSync(path.join(repository, 'node_modules', name), path.join(cwd, 'node_modules', name));
+    const run = async (...args) => JSON.parse((await outboxify([...args, '--format', 'json'], { cwd })).stdout);
+    const database = await createDatabase('postgresql', postgres.url);
+    const outcome = async (expectedJobs) => {
+      const env = { DATABASE_URL: database.url, REDIS_URL: redis.url, QUEUE: path.basename(cwd), JOBS: expectedJobs };
+      const printed = execFileSync(process.execPath, ['-e', main], { cwd, env, stdio: 'pipe', timeout: 60_000 });
+      const items = (await database.rows('items')).map(({ id }) => id).sort();
+      const stored = (await database.rows('outbox')).map(({ payload }) => payload.id).sort();
+      await database.reset();
+      return { ...JSON.parse(String(printed)), items, stored };
+    };
+    try {
+      await database.reset();
+      const before = await outcome(jobs * 12);
+      expect(before.failed).toBe(0);
+      await run('init');
+      await run('migration', 'outbox', '--tool', 'sql', '--write');
+      for (const name of names) {
+        const rewrite = (...more) => run('rewrite', name, '--to', 'dual-publish', '--write', ...more);
+        const first = await rewrite();
+        const asked = first.questions ?? [];
+        expect
+          .soft(
+            asked.map(({ id }) => id.split(':')[0]),
+            name,
+          )
+          .toEqual(questions[name]);
+        const answers = asked.flatMap(({ id, choices }) => ['--answer', `${id}=${choices[0].value}`]);
+        expect.soft((asked.length === 0 ? first : await rewrite(...answers)).reasons, name).toEqual([]);
+      }
+      expect(await outcome(jobs * 12)).toEqual({ ...before, stored: before.sent.filter((id) => !id.includes('-')) });
+      expect(await database.withoutOutbox(() => outcome(0))).toEqual({
+        failed: names.length * 12,
+        sent: [],
+        items: ['seed'],
+        stored: [],
+      });
+    } finally {
+      await database.drop();
+    }
+  },
+);
