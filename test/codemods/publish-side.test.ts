@@ -34,6 +34,22 @@ exports.callers = [async () => { await exports.unread(1); }, async () => finish(
   expect(await agree('escapes')).toContain("'id', 'name', 'data' and 'opts', and no methods");
 });
 
+test("a wrapper's work with its job stays outside the send, whichever handler comes first", async () => {
+  const head = `${bullmq}
+async function logged(id) { const job = await queue.add('a', { id }); console.log(job.id); return job; }
+async function finished(id) { const job = await queue.add('a', { id }); await job.waitUntilFinished(); }`;
+  const { obstacles, agree } = await project(
+    script(head, {
+      ignores: 'await logged(id);',
+      keeps: 'return (await logged(id)).id;',
+      waits: 'await finished(id);',
+    }),
+    ['bullmq'],
+  );
+  await agree('ignores');
+  expect(await obstacles()).toMatchObject({ keeps: '', waits: expect.stringContaining(used) });
+});
+
 test('a confirm callback, a guard and an optional client are captured', async () => {
   const send = (rest = ''): string => `sendToQueue('loans', Buffer.from(JSON.stringify({ id }))${rest})`;
   const head = `${bullmq}
@@ -47,6 +63,7 @@ async function maybe(id) { if (queue) { await queue.add('remind', { id }); } }`;
       confirms: `await new Promise((ok, no) => { channel.${send(', {}, (error) => (error ? no(error) : ok())')}; });`,
       acts: `channel.${send(", {}, () => fetch('/sent')")};`,
       optional: `link?.channel.${send()};`,
+      drains: `if (!channel.${send()}) await new Promise((ok) => channel.once('drain', ok));`,
       guarded: 'await maybe(id);',
     }),
     ['amqplib', 'bullmq'],
@@ -57,6 +74,7 @@ async function maybe(id) { if (queue) { await queue.add('remind', { id }); } }`;
     acts: 'publish-options',
     optional: '',
     guarded: 'skip',
+    drains: '',
   });
   for (const name of ['optional', 'confirms']) await agree(name);
   expect(read('src/loans.js')).toContain('capture(amqpBus, link?.channel)?.sendToQueue(');
@@ -119,13 +137,15 @@ async function twice(id) { await tell('x', { id }); await tell('x', { id }).catc
 });
 
 test('one event goes to two clients on a route each', async () => {
-  const { agree, read, write, run } = await project(
+  const { agree, obstacles, read, write, run } = await project(
     nest("@Inject('BUS') private bus: ClientProxy, @Inject('BUS_2') private other: ClientProxy", {
       one: "this.other.emit('lent', { id });",
+      piped: "await this.bus.emit('due', { id }).pipe(timeout(5)).toPromise();",
       both: "this.bus.emit('lent', { id });\n    this.other.emit('lent', { id });",
     }),
     nestPackages,
   );
+  expect(await obstacles()).toMatchObject({ piped: 'result' });
   await agree('Loans.one');
   const before = read('src/loans.ts');
   await agree('Loans.both');

@@ -111,7 +111,7 @@ it.skipIf(!database.available || !redis.available)(
     const relay = spawn(process.execPath, ['src/outbox/relay/main.js'], { cwd, env, stdio: 'ignore' });
     onTestFinished(() => void relay.kill('SIGKILL'));
     await vi.waitFor(async () => expect(await arrived()).toEqual([...legacy, ...legacy].sort()), { timeout: 30_000 });
-    const unsent = 'SELECT id FROM outbox WHERE published_at IS NULL';
+    const unsent = "SELECT id FROM outbox WHERE status <> 'sent'";
     await vi.waitFor(async () => expect(await query(database.url, unsent)).toEqual([]), { timeout: 30_000 });
   },
 );

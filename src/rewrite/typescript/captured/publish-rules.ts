@@ -1,13 +1,12 @@
 import { isSameSpan, isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
-import { findIn, isAsync, isInside, statementOf } from '../../../editing/ast.js';
 import { callBusRewriter } from '../stacks/buses.js';
 import { isLeftAlone } from '../rules/failure-rules.js';
 import { checkAnnouncedFailure } from '../rules/catch-rules.js';
 import { modeOf } from '../rules/effect-rules.js';
 import { flowOf, type Flow } from '../trace/flow.js';
 import type { SendMode } from '../rules/plan-state.js';
-import { findSendBlock, writeSendBlock, type SendBlock } from './send-block.js';
+import { writeSendBlock, type SendBlock } from './send-block.js';
 import {
   ancestorsOf,
   describe,
@@ -22,14 +21,14 @@ import {
   type PublishStep,
   type Step,
 } from '../trace/trace.js';
-import { useOf } from '../trace/uses.js';
 import { capturePackagePublish } from './capture-package.js';
 import { passesThrough } from '../trace/repeated-calls.js';
 import { isPlainFunction } from '../trace/package-publish.js';
 import { findBuffer } from '../trace/buffers.js';
-import { checkResult, findResultUses, refuseResult } from './result-rules.js';
+import { checkResult, refuseResult } from './result-rules.js';
 import { noteSecrets } from './secrets.js';
 import { callbackOf, checkCallback } from './send-callbacks.js';
+import { blockOf, flowOfSend, isPartOfSend } from './send-extent.js';
 import { checkGuard, keepOptionalChain } from './send-guards.js';
 import { askForLaterWrite } from './send-order.js';
 import { separateModes } from './send-modes.js';
@@ -56,7 +55,8 @@ export function capturePublishes(state: ScopeState): Captured {
     const block = step.isCaptured || isCall ? null : blockOf(state, step);
     const statements = block === null ? [] : [...block.moved, ...block.statements];
     for (const each of steps)
-      if (statements.some((node) => isUnder(each, { frame: step.frame, node }))) deferred.add(each);
+      if (isPartOfSend(each, step) || statements.some((node) => isUnder(each, { frame: step.frame, node })))
+        deferred.add(each);
     const flow = flowOfSend(step, block);
     // The stand-in of a message that the handler stores itself has another id than the one that is sent.
     if (flow.reader !== null && isStoredByHandler(state, step)) refuseResult(state, step, flow.reader.node);
@@ -103,25 +103,6 @@ export function capturePublishes(state: ScopeState): Captured {
   return { modes: scopeModes, deferred };
 }
 
-/** Statements that only pass a part of the result on to a caller who reads it have to stay, and get the stand-in. */
-function blockOf(state: ScopeState, step: PublishStep): SendBlock | null {
-  const block = findSendBlock(state, step);
-  if (block === null) return null;
-  // Without a block the caller gets the function's own result, and the set-up is placed like any other call.
-  if (flowOfSend(step, block).reader !== null && needsOwnResult(state, step, block)) return null;
-  if (block.moved.length > 0 || block.statements[0] !== statementOf(step.call)?.statement) return block;
-  const hasUpkeep = state.steps.some(
-    (each) => each.kind === 'external' && block.statements.some((node) => isUnder(each, { frame: step.frame, node })),
-  );
-  return hasUpkeep || flowOfSend(step, block).reader === null ? block : null;
-}
-
-function needsOwnResult({ code }: ScopeState, step: PublishStep, { statements }: SendBlock): boolean {
-  const { needs, escapes } = findResultUses(code, step, true);
-  const returnsOther = (node: ts.Node): boolean => ts.isReturnStatement(node) && !isInside(step.call, node);
-  return needs.length > 0 || (escapes.length > 0 && statements.some((each) => findIn(each, returnsOther)));
-}
-
 /** A subscriber may call a handler that has the explicit form. Its send only has to wait for the commit. */
 function isStoredByHandler({ findings }: ScopeState, step: PublishStep): boolean {
   const spans = levelsOf(step).map(({ node }) => rangeOf(node));
@@ -130,26 +111,6 @@ function isStoredByHandler({ findings }: ScopeState, step: PublishStep): boolean
       stage === 'dual-publish' &&
       [publish, ...publish.path].every(({ span }) => spans.some((each) => isSameSpan(each, span))),
   );
-}
-
-/** A block is awaited or returned in place of its statements. What happens inside it does not change. */
-function flowOfSend(step: PublishStep, block: SendBlock | null): Flow {
-  if (block === null) return flowOf(step, step.node === step.call ? step.bus.isAsync : isAsync(step.frame.fn));
-  const flow = flowOf({ frame: step.frame, node: block.statements[0] }, false);
-  const { site, parent } = step.frame;
-  const returnsValue = block.statements.some((each) =>
-    findIn(each, (node) => ts.isReturnStatement(node) && node.expression !== undefined),
-  );
-  const above = returnsValue && site !== null && parent !== null ? flowOf({ frame: parent, node: site }, true) : null;
-  // `captureCall` gives a promise, also where the block returns an observable.
-  const isSubscribed =
-    above !== null &&
-    step.bus.transport === 'nest' &&
-    !isAsync(step.frame.fn) &&
-    levelsOf(step)
-      .slice(1)
-      .some(({ node }) => useOf(node).isStarted);
-  return { ...flow, reader: above?.reader ?? (isSubscribed ? step : null) };
 }
 
 function checkPublish(state: ScopeState, step: PublishStep, block: SendBlock | null): void {

@@ -1,5 +1,5 @@
 import { ts } from '../../../core/typescript.js';
-import { isStatementList, unwrap } from '../../../editing/ast.js';
+import { isInside, isStatementList, unwrap } from '../../../editing/ast.js';
 import { questionId } from '../../engine/verdict.js';
 import { ancestorsOf, describe, fileOf, type PublishStep } from '../trace/trace.js';
 import { hasExit } from '../trace/uses.js';
@@ -45,5 +45,5 @@ function clientGuard(step: PublishStep): ts.Node | undefined {
   return [...ancestors, ...earlier]
     .filter(ts.isIfStatement)
     .map(({ expression }) => expression)
-    .find((condition) => asksForClient(step, condition));
+    .find((condition) => !isInside(call, condition) && asksForClient(step, condition));
 }
