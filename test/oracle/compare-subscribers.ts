@@ -56,7 +56,11 @@ const rules = {
       steps.some((step) => countOf(steps, step) > 1 + partsOf(runs, step)),
     ),
   'ack-before-commit': ({ rewritten }: Runs) => rewritten.answers.some(({ isEarly }) => isEarly),
-  'answered-twice': ({ rewritten }: Runs) => rewritten.answers.some(({ calls }) => calls.length > 1),
+  /** With `keep`, an acknowledgement before the error stands, as it did. */
+  'answered-twice': ({ rewritten, old, told }: Runs) =>
+    rewritten.answers.some(
+      ({ calls }, at) => calls.length > 1 && !(told.keeps && isDeepStrictEqual(calls, old.answers[at]?.calls)),
+    ),
   /** Only the delivery with the fault may fail, unless the old subscriber fails on this message anyway. */
   'not-acknowledged': ({ fault, undisturbed, rewritten }: Runs) =>
     (succeeds(undisturbed) || succeeds(rewritten)) &&

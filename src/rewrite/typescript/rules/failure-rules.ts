@@ -35,7 +35,7 @@ const KEEP: Choice = {
 
 export function keepChoice({ kind }: PlanState): Choice {
   const again =
-    'The delivery is not recorded then, so a redelivery or a copy of the message repeats those writes and messages.';
+    'The delivery is not recorded then, so a redelivery or a copy of the message repeats those writes and messages. An acknowledgement before the error is still sent.';
   return kind === 'subscriber' ? { ...KEEP, text: `${KEEP.text} ${again}` } : KEEP;
 }
 
