@@ -98,9 +98,9 @@ export function baseFiles({ syntax, engine, isJavaScript, isJoined }: Setting, h
   if (!isJoined) return files;
   const project = { workspace, config: defaultConfig, analysis: analyse(workspace, defaultConfig) };
   const withCode = memoryWorkspace({ ...files });
-  const changes = planJoin({ ...project, workspace: withCode }, service);
-  if (typeof changes === 'string') throw new Error(`The pool is not joined: ${changes}`);
-  for (const { file, after } of changes) files[file] = after ?? '';
+  const join = planJoin({ ...project, workspace: withCode }, service);
+  if (typeof join === 'string') throw new Error(`The pool is not joined: ${join}`);
+  for (const { file, after } of join.changes) files[file] = after ?? '';
   for (const { file, content } of renderJoinFiles(withCode, { ...service, database: engine }, defaultConfig.tables))
     files[file] = content;
   return files;
