@@ -27,7 +27,8 @@ export function planTransaction(state: ScopeState, isKept = false): TransactionN
   const keeps = isKept || checkThrows(state);
   // Without a savepoint, a query that fails would take the earlier writes with it.
   const savepoints = catches || (keeps && service.database !== 'mongodb');
-  const { isReadCommitted, retry } = checkSharedTransaction(state, keeps);
+  // Behind a savepoint, a `catch` could keep the record of a deadlock. On MongoDB, a conflict always fails the whole scope.
+  const { isReadCommitted, retry } = checkSharedTransaction(state, keeps && service.database !== 'mongodb');
   if (isReadCommitted && readCodeFile(workspace, service, 'scope')?.includes('.isolation') === false)
     state.verdict.refuse(
       'no-outbox',
