@@ -24,6 +24,8 @@ interface Runs {
   /** Whether two deliveries run at once, and whether the work always throws, even if a `catch` takes that. */
   readonly isAtOnce: boolean;
   readonly throws: boolean;
+  /** The steps that nothing waits for. */
+  readonly background: readonly string[];
 }
 
 const isAcknowledged = (answer: Answer | undefined): boolean => isDeepStrictEqual(answer?.calls, ['ack']);
@@ -71,6 +73,13 @@ const rules = {
   'other-rows': (runs: Runs) => {
     const { undisturbed, old, rewritten, isAtMostOnce } = runs;
     if (isAtMostOnce && !isCalm(runs)) return false;
+    // The argument that fails is now computed after the commit.
+    const lost = runs.fault?.kind === 'step' && runs.told.answered('background') ? runs.fault.id : '';
+    if (runs.background.includes(lost))
+      return !isDeepStrictEqual(
+        undisturbed.items.filter((step) => step !== lost),
+        rewritten.items,
+      );
     const isOvercome = succeeds(old) && succeeds(rewritten);
     const allowed = [undisturbed.items, ...(succeeds(undisturbed) ? [] : [[]]), ...(isOvercome ? [old.items] : [])];
     if (partsOf(runs) > 0 || (runs.told.keeps && runs.fault !== null))
@@ -78,7 +87,8 @@ const rules = {
     return !allowed.some((items) => isDeepStrictEqual(items, rewritten.items));
   },
   /** With `keep`, a failed delivery and its redelivery leave what they left before. */
-  'work-not-kept': ({ told, fault, old, undisturbed, rewritten }: Runs) => {
+  'work-not-kept': ({ told, fault, old, undisturbed, rewritten, background }: Runs) => {
+    if (fault?.kind === 'step' && told.answered('background') && background.includes(fault.id)) return false;
     const due = [...old.items, ...undisturbed.items];
     return (
       told.keeps &&
@@ -107,6 +117,7 @@ export async function compareSubscribers(
 ): Promise<SubscriberDifference | null> {
   const undisturbed = await subscribers.old([[null]]);
   const throws = all(program.body).some((each) => each.kind === 'throw' && each.isTaken);
+  const background = all(program.body).flatMap((each) => (each.kind === 'background-write' ? each.id : []));
   const faults: Attempt[] = [
     ...undisturbed.tried.flatMap((id) => [{ kind: 'write', id } as const, { kind: 'step', id } as const]),
     ...undisturbed.sent.map((id) => ({ kind: 'publish', id }) as const),
@@ -131,6 +142,7 @@ export async function compareSubscribers(
       isAtMostOnce,
       told,
       throws,
+      background,
       isAtOnce: rounds.some(({ length }) => length > 1),
     };
     const rule = (Object.keys(rules) as (keyof typeof rules)[]).find((name) => rules[name](runs));

@@ -188,12 +188,19 @@ export function renderContended(program: Program, { syntax, isJavaScript }: Styl
   const isMongoose = syntax.orm === 'mongoose';
   const account =
     "const Account = db.model('Account' + Math.random(), new Schema({ _id: Number, amount: Number }), 'accounts');";
+  const own = (program.contentions ?? []).map((name) => pieces[name] ?? endings[name]);
+  const work = `const seen = [];
+  await ${syntax.insert((root) => root, 'input.id')};
+${own.map((each) => each.body(context).replace(/^/gm, '  ')).join('\n')}
+  channel.publish('items', 'item.added', Buffer.from(JSON.stringify({ step: input.id })));
+  return seen;`;
+  // A subscriber can commit only before a statement of its own.
+  const isInline = program.subscription !== undefined && program.contentions?.includes('payment');
   const listener = `export async function listen${program.seed}() {
   new Worker('orders-${program.seed}', async (job) => {
-    return await place${program.seed}(job.data);
+    ${isInline ? `const input = job.data;\n${work}` : `return await place${program.seed}(job.data);`}
   });
 }`;
-  const own = (program.contentions ?? []).map((name) => pieces[name] ?? endings[name]);
   const loader = isJavaScript ? "const DataLoader = require('dataloader');" : "import DataLoader from 'dataloader';";
   const text = `${program.contentions?.some((name) => name.endsWith('loader')) ? loader : ''}
 ${program.subscription === undefined ? '' : "import { Worker } from 'bullmq';"}
@@ -206,11 +213,7 @@ ${isMongoose ? account : ''}
 ${own.map((each) => each.top?.(context) ?? '').join('\n')}
 
 export async function place${program.seed}(input) {
-  const seen = [];
-  await ${syntax.insert((root) => root, 'input.id')};
-${own.map((each) => each.body(context).replace(/^/gm, '  ')).join('\n')}
-  channel.publish('items', 'item.added', Buffer.from(JSON.stringify({ step: input.id })));
-  return seen;
+  ${isInline ? '' : work}
 }
 ${program.subscription === undefined ? '' : listener}
 `;

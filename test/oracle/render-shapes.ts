@@ -97,10 +97,7 @@ export function renderPublish(
         text: finish(`sendLogged(${message})`),
       };
     case 'buffering':
-      return {
-        top: `const buffer = [];\nasync function flush() {\nfor (const message of buffer.splice(0)) await ${send};\n}\nexport async function enqueue(message) {\nbuffer.push(message);\nif (buffer.length >= 1) await flush();\n}`,
-        text: finish(`enqueue(${message})`),
-      };
+      return { text: finish(`events.buffering(${message})`) };
     case 'registry':
       return { top: registry('notify', 'events.forwarding(value)'), text: finish(`notify(${message})`) };
     case 'hook':

@@ -203,6 +203,7 @@ export function render(program: Program, style: Style): Files {
     'events.forwarding': `async forwarding(${message}) {\nawait ${send(client, 'message')};\n}`,
     'events.enriching': `async enriching(${message}) {\nconst envelope = { ...message, source: 'orders', version: 2 };\nawait ${send(client, 'envelope')};\n}`,
     'events.connecting': `async connecting(${message}) {\n${connecting}\n}`,
+    'events.buffering': `buffer${type('{ step: string }[]')} = [];\n\nasync buffering(${message}) {\nthis.buffer.push(message);\nif (this.buffer.length >= 1) await this.flush();\n}\n\nasync flush() {\nfor (const message of this.buffer.splice(0)) await ${send(client, 'message')};\n}`,
     'events.swallowing': `async swallowing(${message}) {\ntry {\nawait ${send(client, 'message')};\n} catch (error) {\nconsole.error(error);\n}\n}`,
   });
   const add = `async add(${id}) {\nawait ${syntax.insert(root, 'id')};\n}`;

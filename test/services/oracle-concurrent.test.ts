@@ -3,8 +3,8 @@ import { ruleOf, runBatch } from '../oracle/campaign.js';
 import { asSubscriber, contended, contentionsOf } from '../oracle/contention.js';
 import { service } from './service.js';
 
-const [postgresql, mariadb] = await Promise.all([service('postgres'), service('mariadb')]);
-const servers = { postgresql, mariadb };
+const [postgresql, mariadb, mongodb] = await Promise.all([service('postgres'), service('mariadb'), service('mongodb')]);
+const servers = { postgresql, mariadb, mongodb };
 
 const run = (orm, engine, names, more = {}) =>
   runBatch({
@@ -76,5 +76,24 @@ describe.skipIf(!postgresql.available || !mariadb.available)('the same with a jo
   ])('fails without %s', async (_, orm, engine, name, remedy, replacement, rule) => {
     const sabotage = (text) => text.replace(remedy, replacement);
     expect((await run(orm, engine, [name], { isJoined, sabotage })).failures.map(ruleOf)).toEqual([rule]);
+  });
+});
+
+describe.skipIf(!mongodb.available || !mariadb.available)('a scope that commits a part of its work', () => {
+  it.each([
+    ['mongodb', 'mongodb', 'failure-record', 'throw=keep'],
+    ['mysql2', 'mariadb', 'payment', 'external=commit-before'],
+  ])('has no new errors with %s on %s: %s', async (orm, engine, name, answer) => {
+    const program = { ...contended(1, name), answerSeed: 6 };
+    const report = await run(orm, engine, [], {
+      isJoined: true,
+      programs: [
+        asSubscriber({ ...program, answerSeed: undefined }),
+        { ...program, seed: 2 },
+        asSubscriber({ ...program, seed: 3 }),
+      ],
+    });
+    expect(summaryOf(report)).toEqual([]);
+    expect(report.covered).toContain(answer);
   });
 });

@@ -90,7 +90,7 @@ function placeBackgroundWork(state: PlanState, step: ExternalStep): void {
       'write-not-awaited',
       `Nothing waits for ${describe(step.node)}, and it cannot be started after the commit. Await it, or move it after the publish.`,
     );
-  const text = `${AFTER.text} What it writes and publishes does not commit with the event, and a crash can lose it, as it can today. If the handler waits for it in another way, such as for an event, it waits for ever.`;
+  const text = `${AFTER.text} Its arguments are computed then, too, and an error in them is only logged. What it writes and publishes does not commit with the event, and a crash can lose it, as it can today. If the handler waits for it in another way, such as for an event, it waits for ever.`;
   verdict.ask(
     callQuestionId(state, 'background', step.node, [AFTER]),
     `${describe(step.node)} starts work with queries or remote calls, and nothing waits for it. May it start after the commit?`,

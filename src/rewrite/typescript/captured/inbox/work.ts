@@ -50,11 +50,20 @@ export function findWork(code: Code, fn: FunctionNode, body: ts.Block, steps: re
       (name) =>
         name.pos >= end &&
         !anchors.has(name) &&
-        (assigned.has(name.text) || (declared.has(name.text) && isInside(name, span.list))),
+        (assigned.has(name.text) ||
+          ((declared.has(name.text) || returnsFilled(name, span)) && isInside(name, span.list))),
     );
     if (users.length === 0) return span;
     for (const name of users) anchors.add(name);
   }
+}
+
+/** Whether a name is returned after the work has filled its object. A duplicate would pass an empty one off as the result. */
+function returnsFilled(name: ts.Identifier, { statements }: StatementSpan): boolean {
+  const fills = ({ text, parent }: ts.Identifier): boolean =>
+    text === name.text &&
+    /^[\w$]+(?:\.(?:push|add|set)\(|(?:\.\w+|\[.*?\]) ?(?:\+\+|\+?=[^=]))/.test(parent.parent.getText());
+  return ts.findAncestor(name, ts.isReturnStatement) !== undefined && statements.flatMap(identifiersIn).some(fills);
 }
 
 /** Returns the node of the subscriber's own code that leads to a step, not looking into its callbacks. */
