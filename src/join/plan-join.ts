@@ -81,7 +81,7 @@ function notesOn(code: Code, sharedPool: string | null): readonly Reason[] {
   if (sharedPool !== null && sharedPool !== root)
     notes.push({
       code: 'pool-shared',
-      message: `'${name}' gets its pool from '${sharedPool}'. Rebuild that package, and create each table only once in their database.`,
+      message: `'${name}' gets its pool from '${sharedPool}'. Rebuild that package. Services on one database share its tables, so create those only once.`,
     });
   return notes;
 }

@@ -1,4 +1,3 @@
-import type { ServiceConfig } from '../core/config.js';
 import { canImportOutbox, findLibrary } from '../rewrite/typescript/captured/libraries.js';
 import { importOf } from '../rewrite/typescript/trace/client-source.js';
 import type { Code } from '../rewrite/typescript/trace/code.js';
@@ -6,9 +5,9 @@ import { isJoinedAt } from '../rewrite/typescript/trace/pool-choice.js';
 import { sourcesOf } from '../rewrite/typescript/trace/sources.js';
 import { describe, fileOf } from '../rewrite/typescript/trace/trace.js';
 import { joinPath } from '../workspace/paths.js';
-import { serviceOf } from '../workspace/services.js';
 import { sharedPoolOf } from '../workspace/shared-pools.js';
 import { findSites, type Site } from './sites.js';
+import { findRunners, loads, peersOf } from '../rewrite/typescript/trace/peers.js';
 
 interface Sharing {
   /** Null if the service has its pool to itself. */
@@ -19,6 +18,14 @@ interface Sharing {
 
 /** Tells whether other packages use the pool of these sites, or returns why they cannot share it. */
 export function findSharing(code: Code, sites: readonly Site[]): Sharing | string {
+  const { workspace, service } = code.context;
+  const sharing = toSharing(code, sites);
+  const own = sites.filter(({ node }) => canImportOutbox(workspace, service, fileOf(node)));
+  // The service's own call joins a default connection for its libraries too. Each Prisma client needs its own.
+  return typeof sharing === 'string' && own.length > 0 && service.orm !== 'prisma' ? toSharing(code, own) : sharing;
+}
+
+function toSharing(code: Code, sites: readonly Site[]): Sharing | string {
   const { workspace, service, services } = code.context;
   const pools = new Set<string>();
   for (const { node } of sites) {
@@ -56,22 +63,10 @@ function hasPartner(code: Code, sites: readonly Site[]): boolean {
 
 /** A library that makes no pool gets it from the application that runs it. */
 export function findSitesOfRunner(code: Code): readonly Site[] | string {
-  const found = peersOf(code)
-    .filter((peer) => loads(peer, code.context.service))
+  const found = findRunners(code, null)
     .map(findSites)
     .filter((sites) => sites.length > 0);
   const [first = 'the place where it makes its pool was not found'] = found;
   const keyOf = (sites: readonly Site[] | string): unknown => (typeof sites === 'string' ? sites : sites[0]?.node);
   return new Set(found.map(keyOf)).size > 1 ? 'the applications that run it each make a pool of their own' : first;
-}
-
-function peersOf(code: Code): readonly Code[] {
-  const { service, services } = code.context;
-  return services
-    .filter(({ root, orm, outbox }) => root !== service.root && outbox !== service.outbox && orm === service.orm)
-    .map((peer) => code.withLibraries(peer));
-}
-
-function loads(code: Code, { root }: ServiceConfig): boolean {
-  return sourcesOf(code.withLibraries()).some(({ file }) => serviceOf(code.context.services, file)?.root === root);
 }

@@ -17,6 +17,7 @@ import { findInSources } from '../rewrite/typescript/trace/sources.js';
 import { describe, fileOf } from '../rewrite/typescript/trace/trace.js';
 import { outboxLanguage } from '../templates/language.js';
 import { isInFolder } from '../workspace/paths.js';
+import { forOldTypeorm, hasOldTypeorm } from '../templates/old-typeorm.js';
 
 /** Where a service makes its pool. */
 export type Site =
@@ -73,7 +74,10 @@ function findModelSites(code: Code): readonly Site[] {
 function toSite(code: Code, node: Maker): Site | null {
   if (ts.isClassLike(node)) return nameOf(code, node) === 'postgres:default' ? null : { kind: 'class', node };
   const token = tokenOf(code, node);
-  if (token !== null) return hasOwnName(node) ? null : { kind: 'module', node, token };
+  if (token !== null) {
+    const text = hasOldTypeorm(code.context.workspace, code.context.service) ? forOldTypeorm(token.text) : token.text;
+    return hasOwnName(node) ? null : { kind: 'module', node, token: { ...token, text } };
+  }
   if (returnsPromise(code, node)) return toPromiseSite(node);
   if (!ts.isCallExpression(node) || nameOf(code, node) !== 'mongoose:connect') return { kind: 'value', node };
   return ts.isPropertyAccessExpression(node.expression)

@@ -5,6 +5,7 @@ import type { Workspace } from '../workspace/workspace.js';
 import {
   declaredVersion,
   findTsconfig,
+  inheritedVersion,
   installedVersion,
   isBefore,
   lockedVersion,
@@ -13,6 +14,7 @@ import {
 import { templateVersion } from './downlevel.js';
 import { outboxLanguage, type Language } from './language.js';
 import { findRange } from '../workspace/ranges.js';
+import { hasOldTypeorm } from './old-typeorm.js';
 
 /** What generated code takes over from the code around it. */
 export interface CodeStyle {
@@ -35,6 +37,8 @@ export interface CodeStyle {
   readonly metrics?: 'prom-client' | 'opentelemetry';
   /** What it traces with. */
   readonly tracing?: 'opentelemetry';
+  /** Whether TypeORM is older than 0.3. */
+  readonly hasOldTypeorm?: boolean;
   /** Whether it depends on Postgres.js. */
   readonly hasPostgresJs?: boolean;
 }
@@ -60,6 +64,7 @@ export function codeStyleOf(
   const common = {
     quotes: count.double > count.single ? ('double' as const) : ('single' as const),
     ...librariesOf(workspace, prefix),
+    ...(hasOldTypeorm(workspace, service) ? { hasOldTypeorm: true } : {}),
     ...(findRange(workspace, root, 'postgres') === null ? {} : { hasPostgresJs: true }),
     ...(language === 'ts' ? oldTypeScriptOf(workspace, root) : {}),
     ...(language === 'ts' && widensNulls(workspace, root) ? { widensNulls: true } : {}),
@@ -82,7 +87,8 @@ function oldTypeScriptOf(
   root: string,
 ): Pick<CodeStyle, 'typescript' | 'hasOldNodeTypes' | 'hasNode14Types' | 'hasMongoose6'> {
   const versionOf = (name: string): Version | null =>
-    declaredVersion(workspace, root, name) ?? installedVersion(workspace, root, name);
+    (name === 'mongoose' ? inheritedVersion : declaredVersion)(workspace, root, name) ??
+    installedVersion(workspace, root, name);
   const typescript = versionOf('typescript');
   // Many services get these typings only through another package.
   const node = versionOf('@types/node') ?? lockedVersion(workspace, root, '@types/node');

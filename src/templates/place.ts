@@ -21,6 +21,7 @@ import { onlyPublishers, publisherFiles, settingsIn, type RelayTransport } from 
 import { onlyRouteTypes } from './route-types.js';
 import { withTraceContext } from './trace-context.js';
 import { hasScopeFor, relayDriver, variantOf } from './variants.js';
+import { forOldTypeorm } from './old-typeorm.js';
 
 /** Where a shipped template file goes, relative to the outbox directory of the service. */
 export interface TemplateFile {
@@ -302,7 +303,8 @@ function fillTables(text: string, tables: TablesConfig): string {
 
 /** Takes over import extension and quotes of the code around. Code with `.ts` imports gets only syntax that Node can strip. */
 export function adapt(text: string, style: CodeStyle): string {
-  const imports = text.replaceAll(/(from '\.{1,2}\/[^'\n]+)\.js'/g, `$1${style.importExtension}'`);
+  const worded = style.hasOldTypeorm === true ? forOldTypeorm(text) : text;
+  const imports = worded.replaceAll(/(from '\.{1,2}\/[^'\n]+)\.js'/g, `$1${style.importExtension}'`);
   const annotated = style.widensNulls === true ? withTypedNulls(imports) : imports;
   const typed = style.hasMongoose6 === true ? importDriverTypes(annotated) : annotated;
   const declared = style.hasOldNodeTypes === true ? importGlobals(typed) : typed;

@@ -3,6 +3,9 @@ import { parseLooseJson, toObject } from './json.js';
 import { isInFolder, isOfTests, joinPath } from './paths.js';
 import { ormPackages } from './stacks.js';
 import { filesIn, type Workspace } from './workspace.js';
+import { librariesOf } from './prisma.js';
+
+const MIGRATION = /(?:^|\/)(?:migrat(?:e|ions?)|seed(?:er)?s?|knexfile)[/.]/;
 
 const sqlDrivers: readonly OrmId[] = ['pg', 'mysql2'];
 
@@ -20,7 +23,7 @@ const standsOn: Readonly<Partial<Record<OrmId, readonly OrmId[]>>> = {
 
 /**
  * Returns the ORM or driver that a service writes through. An ORM comes before its driver. Of several that remain, it is
- * the one that the service's outbox was generated for, else the one that most of its source files import.
+ * the one that the service's outbox was generated for, else the one that most of its source files import, or of its libraries'.
  */
 export function detectOrm(
   workspace: Workspace,
@@ -29,15 +32,33 @@ export function detectOrm(
 ): OrmId | null {
   const declared = ormIds.filter((id) => ormPackages[id].some((name) => dependencies.has(name)));
   const candidates = declared.filter((id) => !declared.some((orm) => standsOn[orm]?.includes(id)));
-  if (candidates.length < 2) return candidates[0] ?? null;
+  // Knex often only runs the migrations of a service that queries through the driver.
+  const drivers = candidates.join() === 'knex' ? declared.filter((id) => id !== 'knex') : [];
+  if (candidates.length + drivers.length < 2) return candidates[0] ?? null;
   const record = toObject(parseLooseJson(workspace.read(joinPath(outbox, '.generated.json')) ?? ''));
-  const recorded = candidates.find((id) => id === record['orm']);
+  const recorded = [...candidates, ...drivers].find((id) => id === record['orm']);
   if (recorded !== undefined) return recorded;
-  const imports = filesIn(workspace, root)
-    .filter((file) => /\.[cm]?[jt]sx?$/.test(file) && !isOfTests(file) && !isInFolder(file, outbox))
-    .map((file) => importsIn(workspace.read(file) ?? ''));
-  const counts = candidates.map((id) => imports.filter((names) => names.some((name) => isOf(id, name))).length);
-  return candidates[counts.indexOf(Math.max(...counts))] ?? null;
+  const mostImported = (ids: readonly OrmId[], folders: readonly string[]): OrmId | undefined => {
+    const imports = folders
+      .flatMap((folder) => filesIn(workspace, folder))
+      .filter(
+        (file) =>
+          /\.[cm]?[jt]sx?$/.test(file) && !isOfTests(file) && !isInFolder(file, outbox) && !MIGRATION.test(file),
+      )
+      .map((file) => importsIn(workspace.read(file) ?? ''));
+    const counts = ids.map((id) => imports.filter((names) => names.some((name) => isOf(id, name))).length);
+    return ids[counts.indexOf(Math.max(1, ...counts))];
+  };
+  return (
+    mostImported(candidates, [root]) ??
+    mostImported(
+      candidates,
+      librariesOf(workspace, root).filter((each) => each !== root),
+    ) ??
+    mostImported(drivers, [root]) ??
+    candidates[0] ??
+    null
+  );
 }
 
 function importsIn(text: string): readonly string[] {
@@ -48,5 +69,6 @@ function importsIn(text: string): readonly string[] {
 function isOf(id: OrmId, specifier: string): boolean {
   // Prisma's client may be generated into the project.
   if (id === 'prisma' && /\bprisma\b/.test(specifier)) return true;
+  if (id === 'knex' && /knex(?!file)|objection|bookshelf/.test(specifier)) return true;
   return ormPackages[id].some((name) => specifier === name || specifier.startsWith(`${name}/`));
 }

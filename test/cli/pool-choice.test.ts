@@ -178,7 +178,9 @@ describe('in a monorepo', () => {
   it('a scope is refused around one that shares no pool with it', async () => {
     const project = open({ ...handedIn, ...application('admin') });
     expect(project.joins(2)).toContain('each make a pool of their own');
-    expect(await rewrite(project, 'stock', 'reserve')).toMatchObject({ reasons: [], outcome: 'written' });
+    const id = 'database:stock:applications';
+    expect(await rewrite(project, 'stock', 'reserve')).toMatchObject({ questions: [{ id }] });
+    await project.run('rewrite', 'reserve', '--to', 'dual-publish', '--answer', `${id}=yes`, '--write');
     expect((await rewrite(project, 'shop', 'shop')).reasons).toContainEqual(
       expect.objectContaining({ code: 'shared-library' }),
     );
@@ -192,4 +194,25 @@ it.each([
 ])('reads a replica set from Compose: %j', (rest, expected) => {
   const { workspace } = open({ 'compose.yml': `services:\n  db:\n    image: mongo:7\n${rest}` });
   expect(composesReplicaSet(workspace)).toBe(expected);
+});
+
+it('takes the driver for the ORM of a service in which Knex only migrates', () => {
+  const { services } = open({
+    'package.json': manifest('orders', 'knex', 'pg'),
+    'migrations/1_orders.ts': "import type { Knex } from 'knex';\n",
+    'src/db.ts': `import { Pool } from 'pg';\n${east}\n`,
+  });
+  expect(services).toMatchObject([{ orm: 'pg' }]);
+});
+
+it('sets TypeORM 0.2 up in its own words', async () => {
+  const { run } = open({
+    'package.json': JSON.stringify({ dependencies: { typeorm: '^0.2.41', pg: '*' } }),
+    'tsconfig.json': '{}',
+    'src/main.ts':
+      "import { TypeOrmModule } from '@nestjs/typeorm';\n@Module({ imports: [TypeOrmModule.forRoot()] }) class App {}\n",
+  });
+  const { patch } = await run('migration', 'outbox');
+  expect(patch).toContain('inject: [getConnectionToken()]');
+  expect(patch).not.toMatch(/import .*DataSource/);
 });

@@ -66,10 +66,16 @@ export function toCommonJs(text: string): string {
 const compiled = new Map<string, string>();
 
 /** The files are those that a JavaScript service gets. */
-export function placeRuntime(orm: OrmId, database: Engine, tool?: InstalledTool, hasPostgresJs = false): Runtime {
+export function placeRuntime(
+  orm: OrmId,
+  database: Engine,
+  tool?: InstalledTool,
+  hasPostgresJs = false,
+  hasOldTypeorm = false,
+): Runtime {
   const folder = createFolder(tool);
   const service = { orm, database, outbox: '.', databaseUrlEnv: 'DATABASE_URL' } as ServiceConfig;
-  const style = { importExtension: '', quotes: 'single', language: 'cjs', hasPostgresJs } as const;
+  const style = { importExtension: '', quotes: 'single', language: 'cjs', hasPostgresJs, hasOldTypeorm } as const;
   const names = ['scope.ts', 'enlist.ts', 'capture.ts', 'with-inbox.ts', 'join.ts'];
   mkdirSync(path.join(folder, 'pool'));
   for (const { file, content } of placeWithImports({ service, tables: defaultTables, style }, names)) {

@@ -63,7 +63,7 @@ export function describeDriver(
         expect(await state()).toEqual({ items: ids, stored: ids, sent: ids });
 
       beforeAll(async () => {
-        const placed = placeRuntime(stack.orm, engine, stack.tool, stack.hasPostgresJs);
+        const placed = placeRuntime(stack.orm, engine, stack.tool, stack.hasPostgresJs, stack.name === 'typeorm-0.2');
         runtime = isJoined ? joined(placed) : placed;
         runtime.limits['openMs'] = 100;
         database = await createDatabase(engine, server.url);

@@ -361,7 +361,7 @@ describe('the entity', () => {
 
   it('has no names of keys before TypeORM 0.3, whose ormconfig.json is read', () => {
     const old = {
-      'package.json': manifest.replace('^0.3.0', '^0.2.45'),
+      'package.json': manifest.replace('^0.3.0', '^0.2.30'),
       'src/data-source.ts': '',
       'ormconfig.json':
         '{ "type": "postgres", "entities": ["dist/**/*.entity.js"], "migrations": ["dist/db/migrations/*.js"] }',

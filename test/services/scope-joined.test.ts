@@ -22,7 +22,16 @@ const [postgres, mysql, mariadb, mongo, client] = await Promise.all([
 ]);
 const prismas = client.available ? [prisma(client.url)] : [];
 const everywhere = [typeorm(), knex, sequelize, drizzle(), kysely(), ...prismas];
-const onPostgres = [pg, objection, typeorm('typeorm-1'), mikroOrm(5), mikroOrm(6), drizzle(true), kysely(true)];
+const onPostgres = [
+  pg,
+  objection,
+  typeorm('typeorm-0.2'),
+  typeorm('typeorm-1'),
+  mikroOrm(5),
+  mikroOrm(6),
+  drizzle(true),
+  kysely(true),
+];
 
 for (const stack of [...everywhere, ...onPostgres]) describeDriver(stack, 'postgresql', postgres, 'joinPool');
 for (const stack of [...everywhere, mysql2]) describeDriver(stack, 'mariadb', mariadb, 'joinPool');

@@ -80,7 +80,7 @@ export function renderStandalone(
 /** `joinPool`, the scopes of outbox and inbox, and all that they import. */
 export function renderJoin(stack: Pick<ServiceConfig, 'orm' | 'database'>, style: CodeStyle): NewFile[] {
   const target = { service: { ...service, ...stack }, tables: defaultTables, style };
-  return placeWithImports(target, ['join.ts', 'enlist.ts', 'capture.ts', 'with-inbox.ts']);
+  return placeWithImports(target, ['join.ts', 'join-shared.ts', 'enlist.ts', 'capture.ts', 'with-inbox.ts']);
 }
 
 /** The tests of outbox and inbox that a service with Vitest gets. */

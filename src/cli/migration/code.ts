@@ -2,8 +2,6 @@ import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
 import { shellWord } from '../../core/invocation.js';
 import type { NewFile, Reason } from '../../core/outcome.js';
-import type { ToolProject } from '../../migrations/tool.js';
-import { isBefore03 } from '../../migrations/typeorm/version.js';
 import { codeStyleOf } from '../../templates/code-style.js';
 import { findCodeFile } from '../../templates/language.js';
 import { isShared, renderInboxFiles, renderOutboxFiles } from '../../templates/place.js';
@@ -15,17 +13,16 @@ import { joinPath } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { MigrationRequest } from './plan.js';
+import { isTypeormTooOld, oldestTypeorm } from '../../templates/old-typeorm.js';
 
 /** The code that stores events or turns copies away, or why the table comes without it. */
 export function codeBeside(
   { workspace, config: { tables }, service, role }: MigrationRequest,
   {
     dialect,
-    project,
     hasDelivery,
   }: {
     readonly dialect: NonNullable<ServiceConfig['database']>;
-    readonly project: ToolProject;
     readonly hasDelivery: boolean;
   },
 ): readonly NewFile[] | Reason {
@@ -37,8 +34,8 @@ export function codeBeside(
           (tables.partitions == null ? null : 'it is not written for a partitioned outbox'))
         : !hasCodeFor(service)
           ? `it is not written for ${service.orm} yet`
-          : service.orm === 'typeorm' && isBefore03(project)
-            ? 'it is written for TypeORM 0.3 and later'
+          : isTypeormTooOld(workspace, service)
+            ? `it is written for TypeORM ${oldestTypeorm} and later. Raise 'typeorm' in package.json, and run this again`
             : null;
   if (why !== null) {
     return { code: 'table-only', message: `This is the table without the code that works with the ${role}: ${why}.` };

@@ -97,7 +97,7 @@ export function planCollection(request: MigrationRequest): MigrationPlan {
           : writeMigrateMongo(creation, found, project),
       ];
 
-  const code = codeBeside(request, { dialect: 'mongodb', project, hasDelivery: isUpgrade || !hasOlderCode(request) });
+  const code = codeBeside(request, { dialect: 'mongodb', hasDelivery: isUpgrade || !hasOlderCode(request) });
   // Outbox and inbox have to be where the service's own collections are.
   const [database, other] = databasesOf(request);
   const inDatabase = (text: string): string =>

@@ -88,7 +88,7 @@ export function planMigration(request: MigrationRequest): MigrationPlan {
   const hasColumn = [present, inMigrations].some((table) => hasDeliveryColumn(table, tables[role], found.files));
   const hasDelivery = isUpgrade || (!isOlder && (!isMade || hasColumn || hasScope(workspace, service)));
 
-  const code = codeBeside(request, { dialect, project, hasDelivery });
+  const code = codeBeside(request, { dialect, hasDelivery });
   const files = 'code' in code ? [] : toNewChanges(code);
   const beside = { code: 'code' in code ? [] : code, database: dialect };
   const isNew = ({ file, before }: Change): boolean => before !== null || workspace.read(file) === null;

@@ -7,6 +7,7 @@ import { resolveServices, serviceOf } from '../../workspace/services.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { CodemodContext, RewriteForm } from './codemod.js';
 import { withHandlerPackages } from './handler-packages.js';
+import { hasOldTypeorm } from '../../templates/old-typeorm.js';
 
 /** What all rewrites work on. */
 export interface RewriteInput {
@@ -49,7 +50,8 @@ export function contextFor(
     analysis,
     service,
     services,
-    form: wishes.form ?? null,
+    // The explicit form calls `withRepository`.
+    form: service.orm === 'typeorm' && hasOldTypeorm(workspace, service) ? 'captured' : (wishes.form ?? null),
     idempotent: wishes.idempotent ?? null,
     tables: config.tables,
     answers: { ...keptAnswersOf(workspace), ...config.answers, ...wishes.answers },

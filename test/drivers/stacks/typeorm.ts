@@ -7,30 +7,35 @@ export function typeorm(name = 'typeorm'): Stack {
     name,
     orm: 'typeorm',
     async connect({ enlist, join, load }, { engine, url }) {
-      const { BaseEntity, DataSource, EntitySchema, Repository } = load<typeof TypeOrm>(name);
+      const { BaseEntity, Connection, DataSource, EntitySchema, Repository } = load<typeof TypeOrm>(name);
       class Item extends BaseEntity {
         declare id: string;
         declare amount: number;
       }
       const columns = { id: { type: String, primary: true }, amount: { type: Number, default: 0 } };
       const entities = [new EntitySchema<Item>({ name: 'Item', target: Item, tableName: 'items', columns })];
-      const type = engine === 'postgresql' ? 'postgres' : (engine as 'mysql');
-      const source = await join(
-        new DataSource({
-          type,
-          url,
-          entities,
-          poolSize: 1,
-        } as TypeOrm.DataSourceOptions),
-      ).initialize();
+      const isOld = DataSource === undefined;
+      // With 'mariadb', 0.2 never releases the connection on which it asks for the version.
+      const type = engine === 'postgresql' ? 'postgres' : isOld ? 'mysql' : (engine as 'mysql');
+      const options = { type, url, entities, poolSize: 1 } as TypeOrm.DataSourceOptions;
+      const source = isOld
+        ? join(
+            await new Connection({
+              ...options,
+              extra: type === 'postgres' ? { max: 1 } : { connectionLimit: 1 },
+            }).connect(),
+          )
+        : await join(new DataSource(options)).initialize();
+      if (isOld) Reflect.set(Item, 'usedConnection', source);
       const items = source.getRepository(Item);
       class Items extends Repository<Item> {
         constructor(dataSource: TypeOrm.DataSource) {
           super(Item, dataSource.createEntityManager());
+          if (isOld) Object.assign(this, { manager: dataSource.manager, metadata: items.metadata });
         }
 
         async findOrAdd(id: string): Promise<unknown> {
-          return (await enlist(this).findOneBy({ id })) ?? enlist(this).save({ id });
+          return (await enlist(this).findOne({ where: { id } })) ?? enlist(this).save({ id });
         }
       }
       const runnerForm = async (work: (runner: TypeOrm.QueryRunner) => Promise<unknown>): Promise<void> => {
@@ -73,7 +78,7 @@ export function typeorm(name = 'typeorm'): Stack {
           'active record': async () => {
             const item = await enlist(Item.create({ id: 'b' })).save();
             await enlist(item).reload();
-            return [item, await enlist(await enlist(Item).findOneByOrFail({ id: 'seed' })).remove()];
+            return [item, await enlist(await enlist(Item).findOneOrFail({ where: { id: 'seed' } })).remove()];
           },
           'runner without a transaction': () => runnerForm((runner) => runner.manager.save(Item, { id: 'b' })),
           "caller's runner": () =>
@@ -85,7 +90,7 @@ export function typeorm(name = 'typeorm'): Stack {
         },
         refused: { 'COMMIT or ROLLBACK on a pool': () => enlist(source).query('COMMIT') },
         roots: [source, source.manager, items, Item],
-        close: () => source.destroy(),
+        close: () => (isOld ? source.close() : source.destroy()),
       };
     },
   };

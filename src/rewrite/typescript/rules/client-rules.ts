@@ -232,7 +232,9 @@ function checkGlobalManager(state: PlanState, queries: readonly QueryStep[]): vo
   const { code, verdict } = state;
   const sources = sourcesOf(code);
   const allowing = sources.find(({ text }) =>
-    /^(?!\s*\/\/).*(?:\ballowGlobalContext\b(?!['"]?\s*:\s*false\b)|MIKRO_ORM_ALLOW_GLOBAL_CONTEXT)/m.test(text),
+    /^(?!\s*\/\/).*(?:\ballowGlobalContext\b(?!['"]?\s*:\s*(?:false\b|process\.env\.NODE_ENV === ['"]test['"]\s*(?:[,}]|$)))|MIKRO_ORM_ALLOW_GLOBAL_CONTEXT)/m.test(
+      text,
+    ),
   );
   const isFork = (node: ts.Node): boolean => ts.isCallExpression(node) && methodOf(node) === 'fork';
   const shared = queries.filter(

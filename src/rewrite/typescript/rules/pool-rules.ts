@@ -10,6 +10,12 @@ import { oncePerService, sourcesOf } from '../trace/sources.js';
 import { describe, fileOf, type QueryStep } from '../trace/trace.js';
 import { rootOf } from './client-rules.js';
 import type { PlanState } from './plan-state.js';
+import { findRunners } from '../trace/peers.js';
+import { questionId } from '../../engine/verdict.js';
+import { defaultConfig } from '../../../workspace/config.js';
+import { resolveServices } from '../../../workspace/services.js';
+import { sharedPoolOf } from '../../../workspace/shared-pools.js';
+import { filesIn } from '../../../workspace/workspace.js';
 
 /** Whether the source shows that all these queries use the joined pool. */
 export function areOnJoinedPool({ code, span }: PlanState, queries: readonly QueryStep[]): boolean {
@@ -67,5 +73,37 @@ export function checkForeignScopes({ code, span, verdict }: PlanState): void {
     verdict.refuse(
       'shared-library',
       `This scope would run inside or around ${describe(met.scope.expression)}, whose package shares no joined pool with '${service.name}'. Make the pool in a library that both import and run '${joinCommand(service)}', or store the event by hand.`,
+    );
+}
+
+/** A library's rows land in the database of whichever application runs it, and its relay reads only one. */
+export function checkRunners({ code, verdict }: PlanState): void {
+  const { workspace, service } = code.context;
+  const isApplication = resolveServices(workspace, defaultConfig).some(({ root }) => root === service.root);
+  const runners = isApplication
+    ? []
+    : findRunners(code, null).filter((runner) => findRunners(runner, null).length === 0);
+  if (runners.length < 2) return;
+  const names = runners.map(({ context }) => `'${context.service.name}'`).join(', ');
+  const needs = `Each database in which '${service.name}' writes needs the tables, and a relay of '${service.name}' for its events.`;
+  const pool = sharedPoolOf(workspace, service);
+  // A library that has both the pool and the schema gives every application the tables.
+  if (
+    pool !== null &&
+    filesIn(workspace, pool).some(
+      (file) => /\.prisma$|\/(?:migrations?|drizzle)\//.test(file) && !/outbox|inbox/i.test(file),
+    )
+  )
+    verdict.notes.add(`${names} run this code. ${needs}`);
+  else
+    verdict.ask(
+      questionId('database', service.name, 'applications'),
+      `${names} import '${service.name}'. Do all that run this code use one database?`,
+      [
+        {
+          value: 'yes',
+          text: `${needs} Without the tables every call fails, and without the relay no stored event is sent.`,
+        },
+      ],
     );
 }

@@ -19,11 +19,13 @@ import { questionId, type Verdict } from '../../engine/verdict.js';
 import { checkValidators } from './validators.js';
 import { sharedPoolOf } from '../../../workspace/shared-pools.js';
 import { choosePool } from '../trace/pool-choice.js';
-import { areOnJoinedPool, checkForeignScopes } from './pool-rules.js';
+import { areOnJoinedPool, checkForeignScopes, checkRunners } from './pool-rules.js';
+import { isTypeormTooOld, oldestTypeorm } from '../../../templates/old-typeorm.js';
 
 /** Checks that all queries of the span go to the one database that holds the outbox, and that nothing else joins them unseen. */
 export function checkService(given: PlanState): void {
   checkForeignScopes(given);
+  checkRunners(given);
   // The library that makes the pool also has its settings, models and hooks.
   const isShared = sharedPoolOf(given.code.context.workspace, given.code.context.service) !== null;
   const state = isShared ? { ...given, code: given.code.withLibraries() } : given;
@@ -39,7 +41,11 @@ export function checkService(given: PlanState): void {
       'several-data-sources',
       `${describe(foreign.node)} goes through ${foreign.orm.id}, and the outbox of '${service.name}' through ${service.orm ?? 'no known ORM'}. One transaction cannot span both. If that is wrong, set 'orm' of the service in outboxify.json.`,
     );
-  const limited = sourcesOf(code).find(({ text }) => orm.withoutTransactions?.test(text));
+  const limited = sourcesOf(code).find(
+    ({ text }) =>
+      orm.withoutTransactions?.test(text) === true &&
+      (service.database === null || /typeorm|\b(?:entities|synchronize)\b/i.test(text)),
+  );
   if (limited !== undefined)
     verdict.refuse(
       'database-unsupported',
@@ -52,6 +58,11 @@ export function checkService(given: PlanState): void {
     );
   for (const { message } of findOldDriver(code.context.workspace, service))
     verdict.refuse('database-unsupported', message);
+  if (isTypeormTooOld(code.context.workspace, service))
+    verdict.refuse(
+      'database-unsupported',
+      `The generated code needs typeorm ${oldestTypeorm} or later. Raise 'typeorm' in package.json and install it.`,
+    );
   const ambient = orm.ambient === undefined ? undefined : sourcesOf(code).find(({ text }) => orm.ambient?.test(text));
   if (ambient !== undefined && !code.isJoined)
     verdict.refuse(

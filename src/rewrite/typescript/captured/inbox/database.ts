@@ -15,6 +15,7 @@ import { identifiersIn } from '../../trace/span.js';
 import { fileOf, isQuery, isWrite, type QueryStep } from '../../trace/trace.js';
 import type { ScopeState } from '../scope-edits.js';
 import { toPoolSteps } from './pool-roots.js';
+import { forService } from '../../../../templates/old-typeorm.js';
 
 export interface DatabaseSource extends ClientSource {
   /** A constant that its file has to export first. */
@@ -213,7 +214,11 @@ function ofService({ code, host }: ScopeState, orm: OrmRewriter): readonly Clien
   });
   const global =
     orm.global !== undefined && sources.some(({ text }) => orm.global?.connects.test(text)) ? [orm.global.source] : [];
-  return [...(isProvided ? [provider.source] : []), ...(exported.length === 1 ? exported : []), ...global];
+  return [
+    ...(isProvided ? [forService(code.context, provider.source)] : []),
+    ...(exported.length === 1 ? exported : []),
+    ...global,
+  ];
 }
 
 /** Returns the value of `export default …` or `module.exports = …`, or of the constant that it names. */
