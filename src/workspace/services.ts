@@ -25,6 +25,7 @@ import {
 } from './storage.js';
 import { filesIn, type Workspace } from './workspace.js';
 import { libraryOutboxes } from './library-outboxes.js';
+import { oncePerObject } from '../core/memo.js';
 
 /** The services of a project: as configured, else as detected. Never empty. */
 export function resolveServices(workspace: Workspace, config: Config): readonly ServiceConfig[] {
@@ -76,6 +77,11 @@ export function detectServices(workspace: Workspace): readonly ServiceConfig[] {
     .sort((a, b) => (a.root < b.root ? -1 : 1));
 }
 
+/** The roots of the services that their dependencies show. Libraries with handlers are not among them. */
+export const applicationRoots = oncePerObject((workspace: Workspace) =>
+  findCandidates(workspace).map(({ root }) => root),
+);
+
 /** The `outbox` of each service. Unlike `resolveServices`, it reads none of their code. */
 export function outboxFolders(workspace: Workspace, { services }: Config): readonly string[] {
   return services.length > 0
@@ -115,13 +121,13 @@ function entryFolder(workspace: Workspace, root: string): string | null {
   return filesIn(workspace, joinPath(root, top)).length > 0 ? joinPath(root, top) : null;
 }
 
-function inheritingManifests(workspace: Workspace): readonly Manifest[] {
+const inheritingManifests = oncePerObject((workspace: Workspace): readonly Manifest[] => {
   const declared = manifestsOf(workspace);
   const byName = new Map(
     [...declared, ...findManifestsBeside(workspace)].reverse().map((manifest) => [manifest.name, manifest]),
   );
   return declared.map((manifest) => withLibraries(manifest, byName));
-}
+});
 
 function findCandidates(workspace: Workspace): readonly Candidate[] {
   const manifests = inheritingManifests(workspace);

@@ -51,6 +51,10 @@ export async function place(id, amount) {
   await db('items').insert({ id, amount });
   await announce('placed', id);
 }
+export async function cancel(id) {
+  await db('items').where({ id }).delete();
+  await announce('cancelled', id);
+}
 `,
   'node_modules/kafkajs/index.js':
     'exports.Kafka = class { producer() { return { send: async ({ topic }) => console.log(topic) }; } };\n',
@@ -70,7 +74,7 @@ it.skipIf(!postgres.available)(
     const cwd = temporaryProject(files);
     const run = async (...args: string[]) =>
       JSON.parse((await outboxify([...args, '--format', 'json'], { cwd })).stdout);
-    expect((await run('scan')).findings.map(({ rewrite }) => rewrite.possible)).toEqual([true, true]);
+    expect((await run('scan')).findings.map(({ rewrite }) => rewrite.possible)).toEqual([true, true, true]);
     expect((await run('rewrite', 'reserve', '--to', 'dual-publish')).reasons[0].message).toContain('--service stock');
     for (const [name, handler] of [
       ['shop', 'place'],
@@ -103,7 +107,13 @@ it.skipIf(!postgres.available)(
         'reserved',
       ]);
     }
+    await run('rewrite', 'cancel', '--to', 'dual-publish', '--write');
     expect(await run('rewrite', 'place', '--undo', '--write')).toMatchObject({ outcome: 'written' });
-    expect((await run('scan')).findings.map(({ stage }) => stage).sort()).toEqual(['dual-publish', 'legacy']);
+    expect((await run('scan')).findings.map(({ stage }) => stage).sort()).toEqual([
+      'dual-publish',
+      'dual-publish',
+      'legacy',
+    ]);
+    expect(readFileSync(path.join(cwd, 'packages/shop/src/index.js'), 'utf8')).toContain('/join-shared');
   },
 );

@@ -12,8 +12,7 @@ import { rootOf } from './client-rules.js';
 import type { PlanState } from './plan-state.js';
 import { findRunners } from '../trace/peers.js';
 import { questionId } from '../../engine/verdict.js';
-import { defaultConfig } from '../../../workspace/config.js';
-import { resolveServices } from '../../../workspace/services.js';
+import { applicationRoots } from '../../../workspace/services.js';
 import { sharedPoolOf } from '../../../workspace/shared-pools.js';
 import { filesIn } from '../../../workspace/workspace.js';
 
@@ -79,7 +78,7 @@ export function checkForeignScopes({ code, span, verdict }: PlanState): void {
 /** A library's rows land in the database of whichever application runs it, and its relay reads only one. */
 export function checkRunners({ code, verdict }: PlanState): void {
   const { workspace, service } = code.context;
-  const isApplication = resolveServices(workspace, defaultConfig).some(({ root }) => root === service.root);
+  const isApplication = code.context.services.length < 3 || applicationRoots(workspace).includes(service.root);
   const runners = isApplication
     ? []
     : findRunners(code, null).filter((runner) => findRunners(runner, null).length === 0);

@@ -80,7 +80,8 @@ export function revert(undo: FileUndo, now: string, hunks: readonly Hunk[], need
   if (located.length < hunks.length) throw changedSince(undo.file, 'the lines of the rewrite have been edited');
   const code = withoutRoutes(undo, applyHunks(bodyOf(undo.file, now), located), needs);
   const hasScope = /\bwith(?:Out|In)box\(/.test(code);
-  const isLoader = (text: string): boolean => /^(?:import |require\()['"].*\/(?:capture|enlist)\b/m.test(text);
+  const isLoader = (text: string): boolean =>
+    /^(?:import |require\()['"].*\/(?:capture|enlist|join-shared)\b/m.test(text);
   const text = undoImports(undo, code, hasScope && (needs.hasLibrary || isLoader(code))).replace(
     /(\bconst routes = \{)\r?\n\}/,
     '$1}',

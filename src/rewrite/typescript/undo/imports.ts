@@ -95,7 +95,7 @@ export function undoImports(versions: Versions, text: string, loadsOutbox: boole
   const edits = importsOf(parse(file, restored)).flatMap((each) => {
     if (
       loadsOutbox &&
-      /\/(?:capture|enlist)(?:\.[jt]s)?$/.test(each.module) &&
+      /\/(?:capture|enlist|join-shared)(?:\.[jt]s)?$/.test(each.module) &&
       (each.names.length === 0 || !ts.isImportDeclaration(each.node))
     )
       return [];
