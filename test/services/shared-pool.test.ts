@@ -86,6 +86,7 @@ it.skipIf(!postgres.available)(
         reasons: [],
       });
     }
+    await run('rewrite', 'cancel', '--to', 'dual-publish', '--write');
     expect(readdirSync(path.join(cwd, 'packages/db/migrations'))).toHaveLength(2);
     expect(readFileSync(path.join(cwd, 'packages/db/src/index.js'), 'utf8').match(/joinPool\(/g)).toHaveLength(1);
     expect(await run('update')).toMatchObject({ outcome: 'nothing-to-do', reasons: [] });
@@ -107,7 +108,6 @@ it.skipIf(!postgres.available)(
         'reserved',
       ]);
     }
-    await run('rewrite', 'cancel', '--to', 'dual-publish', '--write');
     expect(await run('rewrite', 'place', '--undo', '--write')).toMatchObject({ outcome: 'written' });
     expect((await run('scan')).findings.map(({ stage }) => stage).sort()).toEqual([
       'dual-publish',
