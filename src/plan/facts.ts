@@ -18,6 +18,7 @@ import { handlersOf, type HandlerState } from './handlers.js';
 import { findMissingIds, type MissingId } from './missing-ids.js';
 import { findMissingRoutes, type MissingRoute } from './missing-routes.js';
 import { findUnconfirmedRoutes, type UnconfirmedRoute } from './unconfirmed-routes.js';
+import { withHandlerPackages } from '../rewrite/engine/handler-packages.js';
 
 /** What the code of a service shows of one table. */
 export interface TableFacts {
@@ -90,7 +91,7 @@ export function factsOf({
   migrationFlags,
   now,
 }: FactsInput): ProjectFacts {
-  const services = resolveServices(workspace, config);
+  const services = withHandlerPackages(workspace, resolveServices(workspace, config), { result });
   const handlers = handlersOf({ ...result, subscribers: [...result.subscribers, ...externalSubscribers] }, services);
   return {
     services: services.map((service) => ({

@@ -19,7 +19,7 @@ export function hasOwnConnection(workspace: Workspace, root: string): boolean {
     (file) =>
       /\.[cm]?[jt]s$/.test(file) &&
       !isOfTests(file) &&
-      !/outbox\/(?:relay\/|test-database)/.test(file) &&
+      !/[/-]outbox\//.test(file) &&
       opensDatabase.test(workspace.read(file) ?? ''),
   );
 }

@@ -74,7 +74,7 @@ export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>
     }).catch((error: unknown) => {
       if (recorded?.isOvertaken !== true) throw error;
       countDelivery(options.consumer, false);
-      return { isFirst: false, result: undefined };
+      return { isFirst: false, result: undefined as T | undefined };
     });
     if (isFirst === false) await options.onDuplicate?.();
     if (isFirst !== null) return result;

@@ -87,7 +87,8 @@ it.skipIf(!postgres.available)(
       });
     }
     await run('rewrite', 'cancel', '--to', 'dual-publish', '--write');
-    expect(readdirSync(path.join(cwd, 'packages/db/migrations'))).toHaveLength(2);
+    await run('migration', 'inbox', '--service', 'stock', '--write');
+    expect(readdirSync(path.join(cwd, 'packages/db/migrations'))).toHaveLength(3);
     expect(readFileSync(path.join(cwd, 'packages/db/src/index.js'), 'utf8').match(/joinPool\(/g)).toHaveLength(1);
     expect(await run('update')).toMatchObject({ outcome: 'nothing-to-do', reasons: [] });
     expect((await run('check')).problems).toEqual([]);

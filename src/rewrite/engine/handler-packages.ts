@@ -10,15 +10,19 @@ import { isPhp } from './languages.js';
 
 type Services = readonly ServiceConfig[];
 
-const knownOf = oncePerObject((_: Analysis) => new Map<Services, Services>());
+const knownOf = oncePerObject((_: Analysis['result']) => new Map<Services, Services>());
 
 /**
  * Adds each package that has a handler or subscriber and cannot import the outbox of a service: a library, or an application
  * whose dependencies name no broker. It gets its own generated code and routes, whichever application runs it.
  */
-export function withHandlerPackages(workspace: Workspace, given: Services, analysis: Analysis): Services {
-  return getOrMake(knownOf(analysis), given, () => {
-    const { findings, subscribers } = analysis.result;
+export function withHandlerPackages(
+  workspace: Workspace,
+  given: Services,
+  { result }: Pick<Analysis, 'result'>,
+): Services {
+  return getOrMake(knownOf(result), given, () => {
+    const { findings, subscribers } = result;
     const places = [
       ...findings.filter(isForOutbox).map(({ handler }) => handler),
       ...subscribers.filter(({ writes }) => writes),
