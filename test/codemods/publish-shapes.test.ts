@@ -211,6 +211,7 @@ async function collect(id) { waiting.push({ value: JSON.stringify({ id }) }); if
 class Batcher {
   items = [];
   async add(item) { this.items.push(item); await this.drain(); }
+  later(item) { this.items.push(item); setTimeout(() => this.drain(), 9); }
   async drain() { const taken = this.items; this.items = []; for (const item of taken) await this.send(item); }
   async send(item) { await producer.send({ topic: 'b', messages: [{ value: JSON.stringify(item) }] }); }
 }
@@ -223,6 +224,7 @@ class Loan {
       {
         variable: 'await collect(id);',
         flushes: 'await flush();',
+        timed: 'batcher.later({ id });',
         field: 'await batcher.add({ id });',
         own: "const list = [];\nlist.push({ id });\nawait tell('d', list.pop());",
         aggregate: 'const loan = new Loan();\nloan.open(id);\nawait loan.announce();',
@@ -233,6 +235,7 @@ class Loan {
   expect(await obstacles()).toEqual({
     variable: 'client-unknown entry',
     field: 'client entry',
+    timed: 'client entry',
     flushes: 'publisher-does-more',
     own: '',
     aggregate: '',

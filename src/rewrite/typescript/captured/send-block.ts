@@ -143,9 +143,13 @@ function blockAt(state: ScopeState, step: PublishStep, { statement, list }: Plac
   return isSound ? { moved, statements: [statement, ...tail], isReturned, hasClient } : null;
 }
 
+/** A check that calls a method, as `link.isConnected()` does, shows that the objects are there. */
 function mayLackClient(step: PublishStep, statement: ts.Statement): boolean {
   const isCheck = (node: ts.Node): boolean =>
-    ts.isIfStatement(node) && isInside(step.call, node) && asksForClient(step, node.expression);
+    ts.isIfStatement(node) &&
+    isInside(step.call, node) &&
+    !/^(?:this\.)?(?!this\.)\w+\.\w+\(\)$/.test(node.expression.getText()) &&
+    asksForClient(step, node.expression);
   return ts.isOptionalChain(step.call) || findIn(statement, isCheck) !== undefined;
 }
 

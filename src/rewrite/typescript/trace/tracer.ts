@@ -14,7 +14,7 @@ import { findVariable } from '../../../editing/scope.js';
 import { findBusRewriter } from '../stacks/buses.js';
 import { isBackgroundWork, isBesideEvents } from './background.js';
 import { awaitedCallback, callbackKind } from './callbacks.js';
-import type { Code } from './code.js';
+import { Code } from './code.js';
 import { externalRole, methodOf } from './external-calls.js';
 import { calleesOf, functionsOf, parameterOf, wrappedFunctionsOf } from './function-values.js';
 import { callbackOfQuery, settlesPromise } from './query-callbacks.js';
@@ -233,8 +233,9 @@ export class Tracer {
 
   /** Returns whether `call` is a publish that can be captured. */
   private visitPublish(call: ts.CallExpression, node: ts.CallExpression, frame: Frame): boolean {
+    // Without the join, a wrapper's flush by a timer is traced instead of being set aside as background work.
     const ofPackage = findPackagePublish(this.code, this.findings, { call, frame }, (root) =>
-      new Tracer(this.code, [], new Verdict({})).trace(root),
+      new Tracer(new Code(this.code.context), [], new Verdict({})).trace(root),
     );
     if (ofPackage !== null) {
       this.steps.push({ ...ofPackage, node, isCaptured: node !== call || ofPackage.isCaptured });
