@@ -88,6 +88,12 @@ describe('of several pools', () => {
     expect(await questions()).toEqual(['database']);
   });
 
+  it('a query is a question if the owner has joined another one', async () => {
+    expect(await withPools(`${east}\n${west}\n[west].forEach((pool) => joinPool(pool));`).questions()).toEqual([
+      'database',
+    ]);
+  });
+
   it('those of shards are left alone', () => {
     expect(withPools('export const all = hosts.map((host) => new Pool({ host }));').joins()).toContain('several pools');
   });

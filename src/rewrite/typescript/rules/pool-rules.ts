@@ -4,7 +4,7 @@ import { joinCommand } from '../../../plan/join-problems.js';
 import { Code } from '../trace/code.js';
 import { originOf } from '../trace/origins.js';
 import { findScopes, pathsTo } from '../trace/other-scopes.js';
-import { choosePool, namesReplica } from '../trace/pool-choice.js';
+import { choosePool, isPassedToJoin, namesReplica } from '../trace/pool-choice.js';
 import type { PoolInstance } from '../trace/pool-instances.js';
 import { oncePerService, sourcesOf } from '../trace/sources.js';
 import { describe, fileOf, type QueryStep } from '../trace/trace.js';
@@ -23,6 +23,8 @@ export function areOnJoinedPool({ code, span }: PlanState, queries: readonly Que
   if (chosen.length === 0 || !isSingle || hasRival || sourcesOf(code).some(({ text }) => text.includes('.useDb(')))
     return false;
   if (others.length === 0) return true;
+  // A call that was written by hand may join any of them.
+  if (!chosen.some(isPassedToJoin) && sourcesOf(code).some(({ text }) => text.includes('joinPool('))) return false;
   const callers = pathsTo(code, span.statements[0] ?? span.fn);
   const isApart = ({ at, name, lifetime }: PoolInstance): boolean =>
     namesReplica(name) ||

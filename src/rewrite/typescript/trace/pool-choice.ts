@@ -87,8 +87,13 @@ function hasManyObjects(code: Code, node: ts.Node): boolean {
   return ts.isClassLike(node) && countInstances(code, node, 0) > 1 && !hasPlainOptions(node);
 }
 
-function isPassedToJoin({ maker, at }: PoolInstance): boolean {
-  return isJoinedAt(maker) || isJoinedAt(at);
+export function isPassedToJoin({ maker, at, name }: PoolInstance): boolean {
+  return (
+    at.getText().startsWith('joinPool(') ||
+    at.getSourceFile().text.includes(`joinPool(${name})`) ||
+    isJoinedAt(maker) ||
+    isJoinedAt(at)
+  );
 }
 
 export function isJoinedAt(node: ts.Node): boolean {
