@@ -13,7 +13,7 @@ import { addCall } from './add-call.js';
 import { findSites } from './sites.js';
 import { findSharing, findSitesOfRunner } from './sharing.js';
 import { isInFolder } from '../workspace/paths.js';
-import { canImportOutbox } from '../rewrite/typescript/captured/libraries.js';
+import { canImportOutbox } from '../workspace/libraries.js';
 import { describe, fileOf } from '../rewrite/typescript/trace/trace.js';
 import { findScopes } from '../rewrite/typescript/trace/other-scopes.js';
 import { choosePool } from '../rewrite/typescript/trace/pool-choice.js';

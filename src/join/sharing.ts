@@ -1,4 +1,4 @@
-import { canImportOutbox, findLibrary } from '../rewrite/typescript/captured/libraries.js';
+import { canImportOutbox, findLibrary } from '../workspace/libraries.js';
 import { importOf } from '../rewrite/typescript/trace/client-source.js';
 import type { Code } from '../rewrite/typescript/trace/code.js';
 import { isJoinedAt } from '../rewrite/typescript/trace/pool-choice.js';

@@ -4,7 +4,7 @@ import type { Analysis } from '../../src/analysis/analysis.js';
 import type { Finding, Subscriber } from '../../src/core/finding.js';
 import { loadPhpParser } from '../../src/frontends/php/parse.js';
 import { prepareInbox, prepareRewrite, previewInbox, previewRewrite } from '../../src/rewrite/execute.js';
-import { findLibrary } from '../../src/rewrite/typescript/captured/libraries.js';
+import { findLibrary } from '../../src/workspace/libraries.js';
 import { completeConfig, readConfig } from '../../src/workspace/config.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { resolveServices } from '../../src/workspace/services.js';

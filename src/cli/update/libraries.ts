@@ -1,6 +1,6 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
-import { findLibrary } from '../../rewrite/typescript/captured/libraries.js';
+import { findLibrary } from '../../workspace/libraries.js';
 import { generatedFile, readGenerated, writeGenerated, type GeneratedCode } from '../../workspace/generated.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';

@@ -5,7 +5,7 @@ import { getOrMake, oncePerObject } from '../../core/memo.js';
 import { foldersUp, isInFolder, joinPath } from '../../workspace/paths.js';
 import { serviceAt, serviceOf } from '../../workspace/services.js';
 import { isBeside, type Workspace } from '../../workspace/workspace.js';
-import { canImportOutbox, PROJECT_FILES } from '../typescript/captured/libraries.js';
+import { canImportOutbox, PROJECT_FILES } from '../../workspace/libraries.js';
 import { isPhp } from './languages.js';
 
 type Services = readonly ServiceConfig[];

@@ -15,7 +15,7 @@ import { findVariable } from '../../../editing/scope.js';
 import { indentAt, quoted } from '../../../editing/style.js';
 import { isEmit } from '../trace/listeners.js';
 import type { Code } from '../trace/code.js';
-import { canImportOutbox, findLibrary, packageOf } from './libraries.js';
+import { canImportOutbox, findLibrary, packageOf } from '../../../workspace/libraries.js';
 import { describe, fileOf, isPublish, isQuery, rangeOf, type QueryStep, type Step } from '../trace/trace.js';
 import type { Verdict } from '../../engine/verdict.js';
 import { olderCodeNote } from './send-notes.js';

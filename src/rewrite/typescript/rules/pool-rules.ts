@@ -1,6 +1,5 @@
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isInside } from '../../../editing/ast.js';
-import { joinCommand } from '../../../plan/join-problems.js';
 import { Code } from '../trace/code.js';
 import { originOf } from '../trace/origins.js';
 import { findScopes, pathsTo } from '../trace/other-scopes.js';
@@ -73,7 +72,7 @@ export function checkForeignScopes({ code, span, verdict }: PlanState): void {
   if (met !== undefined)
     verdict.refuse(
       'shared-library',
-      `This scope would run inside or around ${describe(met.scope.expression)}, whose package shares no joined pool with '${service.name}'. Make the pool in a library that both import and run '${joinCommand(service)}', or store the event by hand.`,
+      `This scope would run inside or around ${describe(met.scope.expression)}, whose package shares no joined pool with '${service.name}'. Make the pool in a library that both import and run 'outboxify update --join --write', or store the event by hand.`,
     );
 }
 

@@ -3,7 +3,7 @@ import type { Edit } from '../../../../core/edit.js';
 import { ts } from '../../../../core/typescript.js';
 import { readCodeFile } from '../../../../templates/language.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
-import { canImportOutbox } from '../../captured/libraries.js';
+import { canImportOutbox } from '../../../../workspace/libraries.js';
 import { findCall, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
 import type { EditSet } from '../../../../editing/edits.js';
 import { specifierOf } from '../../../../editing/imports.js';

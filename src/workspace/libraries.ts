@@ -1,11 +1,11 @@
-import type { ServiceConfig } from '../../../core/config.js';
-import { defaultConfig } from '../../../workspace/config.js';
-import { parseLooseJson, toObject } from '../../../workspace/json.js';
-import { libraryOutboxes } from '../../../workspace/library-outboxes.js';
-import { findManifests, type Manifest } from '../../../workspace/manifests.js';
-import { foldersUp, isInFolder, joinPath } from '../../../workspace/paths.js';
-import { resolveServices, sourceFolder } from '../../../workspace/services.js';
-import { filesIn, isBeside, type Workspace } from '../../../workspace/workspace.js';
+import type { ServiceConfig } from '../core/config.js';
+import { defaultConfig } from './config.js';
+import { parseLooseJson, toObject } from './json.js';
+import { libraryOutboxes } from './library-outboxes.js';
+import { findManifests, type Manifest } from './manifests.js';
+import { foldersUp, isInFolder, joinPath } from './paths.js';
+import { resolveServices, sourceFolder } from './services.js';
+import { filesIn, isBeside, type Workspace } from './workspace.js';
 
 /** Files that make their folder a package or a project of a monorepo. */
 export const PROJECT_FILES = ['package.json', 'project.json', 'tsconfig.lib.json', 'tsconfig.json'];
