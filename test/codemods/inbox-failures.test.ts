@@ -140,3 +140,20 @@ export class Bills {
     /database: \(\) => this\.knex[^]*afterCommit/,
   );
 });
+
+test('a factory of subscribers gets no inbox unasked if one of its uses is in a static field', async () => {
+  const { run } = await service(`const requests = new (require('node:async_hooks').AsyncLocalStorage)();
+const inRequest = (work) => requests.run({}, work);
+function logged(handle) {
+  return async (job: Job) => {
+    await inRequest(async () => await handle(job));
+  };
+}
+new Worker('bills', logged(async () => { ${save} }));
+export class Refunds {
+  static worker = new Worker('refunds', logged(async () => { ${save} await fetch('https://bank.invalid'); }));
+}`);
+  expect((await run('inbox', 'bills')).reasons).toMatchObject([
+    { message: expect.stringContaining('the inbox would run it, too') },
+  ]);
+});

@@ -17,7 +17,7 @@ import { markOtherWrites } from './inbox/other-database.js';
 import { checkRetries } from '../rules/retries.js';
 import { checkFailures, findAnsweringCatch, standsIn } from './inbox/failures.js';
 import { checkResult } from './inbox/result.js';
-import { findVaryingPart, subscriptionLabel } from './inbox/subscriptions.js';
+import { findUnreadUse, findVaryingPart, subscriptionLabel } from './inbox/subscriptions.js';
 import { findWork, isWork } from './inbox/work.js';
 import { followsCommit, renderOptions, planTransaction, renderNeeds } from './options.js';
 import { handlerQuestionId } from '../rules/plan-state.js';
@@ -121,6 +121,12 @@ function plan(subscriber: Subscriber, context: CodemodContext): CodemodResult {
           text: "A message whose 'eventId' has been seen before is skipped. If two different messages can share that value, the second is lost.",
         },
       ],
+    );
+  const unread = findUnreadUse(code, host);
+  if (unread !== undefined)
+    verdict.refuse(
+      'subscriber-shape',
+      `${describe(unread)} gives '${name}' work that cannot be followed, and the inbox would run it, too. Make that call in a function, or at the top of its module.`,
     );
   const varying = findVaryingPart(code, host);
   if (varying !== null)
