@@ -75,7 +75,7 @@ const rules = {
     if (isAtMostOnce && !isCalm(runs)) return false;
     // The argument that fails is now computed after the commit.
     const lost = runs.fault?.kind === 'step' && runs.told.answered('background') ? runs.fault.id : '';
-    if (runs.background.includes(lost))
+    if (runs.background.includes(lost) && succeeds(undisturbed))
       return !isDeepStrictEqual(
         undisturbed.items.filter((step) => step !== lost),
         rewritten.items,
