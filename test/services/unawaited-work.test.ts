@@ -104,6 +104,13 @@ async function heard(id) {
   for (const listener of listeners) listener(id);
   await tell(id);
 }
+const chained = (id) => add(id).then(() => tell(id)).then(() => id);
+const to = (promise) => promise.then((value) => [null, value], (error) => [error]);
+async function caught(id) {
+  await add(id);
+  await to(db('items').insert({ id: 'seed' }));
+  await tell(id);
+}
 const close = () => Promise.allSettled(running).then(() => db.destroy());
 `;
 
@@ -161,13 +168,15 @@ const projects = [
   {
     orm: 'knex',
     source: onKnex,
-    jobs: 9,
+    jobs: 11,
     questions: {
       wrapped: [],
       built: [],
       paged: [],
       listed: [],
       named: [],
+      chained: [],
+      caught: [],
       loose: ['unawaited'],
       kept: ['unawaited'],
       background: ['background'],

@@ -14,7 +14,7 @@ import { ScopeEdits, type ScopeState } from './scope-edits.js';
 import { checkOutbox, checkService } from '../rules/service-rules.js';
 import { renderSnippet } from './snippet.js';
 import { anchorsOf, covers, findSpan } from '../trace/span.js';
-import { toSyncSpan, traceSpan } from '../trace/sync-span.js';
+import { findExpressionSpan, toSyncSpan, traceSpan } from '../trace/sync-span.js';
 import { describe, fileOf } from '../trace/trace.js';
 import { Tracer } from '../trace/tracer.js';
 import { Verdict } from '../../engine/verdict.js';
@@ -51,9 +51,9 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   const hosts = callers.length > 0 || fn === null ? callers : [{ fn, anchors: anchorsOf(fn, findings) }];
   const scopes = hosts.flatMap(({ fn: host, anchors }) => {
     const found = findSpan(code, host, anchors);
-    if (found === null) return [];
-    const span = toSyncSpan(code, found, anchors);
-    checkMovable(span, verdict);
+    const span = found === null ? findExpressionSpan(host, anchors) : toSyncSpan(code, found, anchors);
+    if (span === null) return [];
+    if ('list' in span) checkMovable(span, verdict);
     const steps = traceSpan(() => new Tracer(code, findings, verdict), span);
     const kind = callers.length > 0 ? 'caller' : 'handler';
     return { span, ...planScope({ code, subject: handler, findings, host, kind, span, steps, verdict, edits }) };
@@ -68,7 +68,9 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
       scopes
         .slice(0, at)
         .some(
-          (other) => other.span.statements.some((each) => covers(span, each)) || covers(other.span, span.statements[0]),
+          (other) =>
+            other.span.statements.some((each) => covers(span, each)) ||
+            span.statements.some((each) => covers(other.span, each)),
         ),
     )
   )

@@ -15,7 +15,7 @@ import { assignedNames, declaredNames, findVariable, freeName, takenNames } from
 import { indentAt, type TextStyle } from '../../../editing/style.js';
 import { alwaysExits, findExits, type Exit } from '../trace/exits.js';
 import { covers, endsFunction, hasNext, identifiersIn, type StatementSpan } from '../trace/span.js';
-import type { CallbackWork } from '../trace/sync-span.js';
+import type { CallbackWork, ExpressionSpan } from '../trace/sync-span.js';
 import { describe, fileOf, rangeOf } from '../trace/trace.js';
 import { isTail } from '../trace/uses.js';
 import { questionId, type Verdict } from '../../engine/verdict.js';
@@ -132,7 +132,8 @@ function isUsedOutside(span: StatementSpan, declaration: ts.Node): boolean {
 }
 
 /** Moves the span into a callback, for which `toCall` gives the call. The variables that later code uses are returned from it. */
-export function wrapSpan(edits: EditSet, span: StatementSpan, toCall: (work: string) => string): void {
+export function wrapSpan(edits: EditSet, span: StatementSpan | ExpressionSpan, toCall: (work: string) => string): void {
+  if (!('list' in span)) return wrapExpression(edits, span.chain, toCall);
   if (span.chain !== undefined) return wrapExpression(edits, span.chain, toCall);
   const { fn, list, statements } = span;
   const file = fileOf(fn);

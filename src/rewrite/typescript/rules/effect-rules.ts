@@ -1,6 +1,6 @@
 import type { Choice } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, findIn, isAsync, isInside, statementOf } from '../../../editing/ast.js';
+import { enclosingFunction, findIn, isAsync, isFunctionNode, isInside, statementOf } from '../../../editing/ast.js';
 import { assignedNames, findVariable, referencedNames } from '../../../editing/scope.js';
 import { backgroundCalls } from '../trace/background.js';
 import { cannotFollow } from '../trace/branches.js';
@@ -22,6 +22,7 @@ import { identifiersIn } from '../trace/span.js';
 import {
   ancestorsOf,
   describe,
+  isBeforeThrow,
   isInFailurePath,
   isUnder,
   sharesLoop,
@@ -40,7 +41,11 @@ export function modeOf({ isUnawaited, swallowers }: Flow): SendMode {
 
 /** A retry passes the last error on. */
 function isRetry(node: ts.Node): boolean {
-  return ts.isCallExpression(node) && !/^(?:then|catch|allSettled|emitAsync)$/.test(methodOf(node));
+  return (
+    ts.isCallExpression(node) &&
+    node.arguments.some(isFunctionNode) &&
+    !/^(?:then|catch|allSettled|emitAsync|fromPromise)$/.test(methodOf(node))
+  );
 }
 
 const AFTER = {
@@ -68,6 +73,18 @@ function insideChoice({ code }: PlanState, losesEvent: boolean, isNewWait: boole
   return { ...INSIDE, text: `${INSIDE.text}${caught}${wait} ${last}` };
 }
 
+function findLaterWrite(steps: readonly Step[], step: Step): Step | undefined {
+  return steps.slice(steps.indexOf(step)).find((each) => isWrite(each) && !cannotFollow(step, each));
+}
+
+/** A later write may record that the call has succeeded, or delete what it has saved elsewhere. */
+function afterWriteChoice({ node }: Step): Choice {
+  return {
+    ...AFTER,
+    text: `${AFTER.text} Today ${describe(node)} runs only if the call has succeeded, and would then commit before it.`,
+  };
+}
+
 /** A loader runs a whole batch in the context of its first caller. */
 function askAboutLoader(state: PlanState, { node }: ExternalStep): void {
   state.verdict.ask(
@@ -85,7 +102,11 @@ function askAboutLoader(state: PlanState, { node }: ExternalStep): void {
 /** Work with queries that nothing waits for would run partly inside the transaction and partly after it. */
 function placeBackgroundWork(state: PlanState, step: ExternalStep): void {
   const { verdict } = state;
-  if (!isDeferrable(step) || readsChangingVariable(step) || isInFailurePath(step))
+  if (
+    !isDeferrable(step) ||
+    readsChangingVariable(step) ||
+    (isInFailurePath(step) && (!isInCatch(step) || levelsOf(step).some(isBeforeThrow)))
+  )
     return verdict.refuse(
       'write-not-awaited',
       `Nothing waits for ${describe(step.node)}, and it cannot be started after the commit. Await it, or move it after the publish.`,
@@ -148,10 +169,12 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
       mark === undefined &&
       (!isNewWait || (state.code.isJoined && step.role !== 'timer'));
     const boundary = mustDefer ? null : findBoundary(state, step);
+    const dependent = modeOf(flow) === 'awaited' ? findLaterWrite(steps, step) : undefined;
     const [first, ...rest] = [
-      ...(canDefer ? [AFTER] : []),
+      ...(canDefer && dependent === undefined ? [AFTER] : []),
       ...(canStay ? [insideChoice(state, losesEvent, isNewWait)] : []),
       ...(boundary === null ? [] : [state.kind === 'subscriber' ? COMMIT_BEFORE_IN_INBOX : COMMIT_BEFORE]),
+      ...(canDefer && dependent !== undefined ? [afterWriteChoice(dependent)] : []),
     ];
     if (first === undefined) {
       verdict.refuse('external-await', mark === undefined ? misfitMessage(step) : markMessage(mark));

@@ -78,11 +78,11 @@ export function enlistQueries(state: PlanState): boolean {
 function askAboutTableLock(state: PlanState, { node }: QueryStep): void {
   const hold = {
     value: 'hold',
-    text: 'Whoever needs the table waits until the scope has committed. If one of them holds a row that this work needs later, the two deadlock and one fails.',
+    text: 'Whoever needs that lock waits until the scope has committed. If one of them holds a row that this work needs later, the two deadlock and one fails.',
   };
   state.verdict.ask(
     handlerQuestionId(state, 'table-lock', node),
-    `${describe(node)} locks a table until its own transaction ends. May the lock last until the last publish?`,
+    `${describe(node)} locks a table or view until its own transaction ends. May the lock last until the last publish?`,
     [hold],
   );
 }

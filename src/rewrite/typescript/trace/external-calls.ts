@@ -8,7 +8,7 @@ import { isContinuation, useOf } from './uses.js';
 
 /** Packages that compute in the process, or only log and measure. */
 const LOCAL_MODULES =
-  /^(?:node:)?(?:lodash.*|ramda|underscore|fp-ts.*|rxjs.*|uuid|nanoid|ulid|cuid|@paralleldrive\/cuid2|date-fns.*|dayjs|moment.*|luxon|bcrypt(?:js)?|argon2|crypto(?:-js)?|jsonwebtoken|jose|joi|@hapi\/joi|zod|yup|ajv|class-validator|class-transformer|@automapper\/.*|ts-mapper|slugify|ms|semver|qs|validator|pluralize|change-case|mime(?:-types)?|otplib|qrcode|handlebars|mustache|ejs|pug|mjml|marked|markdown-it|sanitize-html|cheerio|html-to-text|@react-email\/.*|react-email|react-dom\/server|js-yaml|yaml|zlib|valibot|(?:tiny-)?invariant|@node-rs\/(?:argon2|bcrypt)|decimal\.js|big\.js|bignumber\.js|assert|path|url|util|buffer|querystring|perf_hooks|async_hooks|nestjs-cls|config|winston|pino|nestjs-pino|bunyan|debug|prom-client|@opentelemetry\/.*|@sentry\/.*|@nestjs\/(?:common|config|jwt)|bluebird|async-retry|p-retry|promise-retry|p-map)$/;
+  /^(?:node:)?(?:lodash.*|ramda|underscore|fp-ts.*|rxjs.*|uuid|nanoid|ulid|cuid|@paralleldrive\/cuid2|date-fns.*|dayjs|moment.*|luxon|bcrypt(?:js)?|argon2|crypto(?:-js)?|jsonwebtoken|jose|joi|@hapi\/joi|zod|yup|ajv|class-validator|class-transformer|@automapper\/.*|ts-mapper|slugify|ms|semver|qs|validator|pluralize|change-case|mime(?:-types)?|otplib|qrcode|handlebars|mustache|ejs|pug|mjml|marked|markdown-it|sanitize-html|cheerio|html-to-text|@react-email\/.*|react-email|react-dom\/server|js-yaml|yaml|zlib|valibot|neverthrow|ts-results(?:-es)?|oxide\.ts|await-to-js|@attio\/fetchable|(?:tiny-)?invariant|@node-rs\/(?:argon2|bcrypt)|decimal\.js|big\.js|bignumber\.js|assert|path|url|util|buffer|querystring|perf_hooks|async_hooks|nestjs-cls|config|winston|pino|nestjs-pino|bunyan|debug|prom-client|@opentelemetry\/.*|@sentry\/.*|@nestjs\/(?:common|config|jwt)|bluebird|async-retry|p-retry|promise-retry|p-map)$/;
 const GLOBALS =
   /^(?:JSON|Object|Array|Math|Number|String|Boolean|BigInt|Date|Buffer|Promise|Reflect|Symbol|Intl|console|parseInt|parseFloat|isNaN|structuredClone|encodeURI(?:Component)?|decodeURI(?:Component)?|clearTimeout|resolve|reject|require|super)\b/;
 const TIMERS = /^(?:setTimeout|setImmediate|setInterval|queueMicrotask|process\.nextTick)$/;
@@ -46,6 +46,8 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   const isResponse =
     RESPONSES.test(text) && !isAwaitedResult(node) && !(/^\w+\.\w+\./.test(text) && MUTATORS.test(method));
   const readsBody = /^(?:json|text)$/.test(method) && node.arguments.length === 0;
+  // The owner is asked about the request.
+  if (readsBody && isAwaitedResult(node) && /^\w+\.\w+$/.test(text)) return null;
   const isOfIterator = method === 'next' && text !== method;
   if ((ANSWER_METHODS.test(method) && !isOfIterator) || (isResponse && kind !== 'awaited' && !readsBody))
     return 'answer';

@@ -223,7 +223,9 @@ function hasUnsupportedSql(code: Code, { node, method }: Link): boolean {
 /** PostgreSQL holds such a lock until the scope's commit. MySQL would commit before it. */
 function locksTable(code: Code, { node }: Link): boolean {
   const [statement] = argumentsOf(node);
-  const isLock = /^(?:sql)?[\s`'"]*LOCK\s+TABLE\s[^;]*[\s;`'"]*$/i.test(statement?.getText() ?? '');
+  const isLock = /^(?:sql)?[\s`'"]*(?:LOCK\s+TABLE|REFRESH\s+MATERIALIZED\s+VIEW)\s[^;]*[\s;`'"]*$/i.test(
+    statement?.getText() ?? '',
+  );
   return isLock && code.isJoined && code.context.service.database === 'postgresql';
 }
 

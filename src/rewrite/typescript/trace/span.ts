@@ -111,7 +111,7 @@ function laterAwaitsOf(anchor: ts.Node, { fn }: StatementSpan): readonly ts.Node
   return use?.kind === 'awaited' || (use?.kind === 'returned' && use.isStarted) ? [use.node] : [];
 }
 
-export function covers({ statements }: StatementSpan, node: ts.Node): boolean {
+export function covers({ statements }: Region, node: ts.Node): boolean {
   return statements.some((statement) => isInside(node, statement));
 }
 

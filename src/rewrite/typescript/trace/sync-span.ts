@@ -8,7 +8,7 @@ import { findExits } from './exits.js';
 import { methodOf } from './external-calls.js';
 import { findChain } from './queries.js';
 import { callbackOfQuery } from './query-callbacks.js';
-import { hasNext, type StatementSpan } from './span.js';
+import { hasNext, type Region, type StatementSpan } from './span.js';
 import type { Frame, Step } from './trace.js';
 import type { Tracer } from './tracer.js';
 
@@ -35,10 +35,23 @@ export function toSyncSpan(code: Code, span: StatementSpan, anchors: readonly ts
   return callbacks === null ? span : { ...span, statements, isReturned: true, callbacks };
 }
 
+/** The body of an arrow function without braces. */
+export interface ExpressionSpan extends Region {
+  readonly chain: ts.Expression;
+  readonly callbacks?: undefined;
+}
+
+/** In `(order) => save(order).then(publish).catch(report)`, returns the calls up to the last write or publish. */
+export function findExpressionSpan(fn: FunctionNode, anchors: readonly ts.Node[]): ExpressionSpan | null {
+  if (fn.body === undefined || ts.isBlock(fn.body) || anchors.length === 0) return null;
+  const chain = linksAround(fn.body, anchors).at(-1) ?? (isAsync(fn) ? fn.body : null);
+  return chain === null ? null : { fn, statements: [chain], isReturned: true, chain };
+}
+
 /** Lists what a span does. */
 export function traceSpan(
   newTracer: () => Tracer,
-  { fn, statements, chain, callbacks }: StatementSpan,
+  { fn, statements, chain, callbacks }: StatementSpan | ExpressionSpan,
 ): readonly Step[] {
   if (chain !== undefined) return newTracer().trace({ ...rootOf(fn, [chain]), chain });
   return (callbacks?.parts ?? [rootOf(fn, statements)]).flatMap((part): readonly Step[] =>
@@ -54,8 +67,18 @@ function rootOf(fn: FunctionNode, statements: readonly ts.Node[]): Frame {
 function findDiscardedChain({ statements }: StatementSpan, anchors: readonly ts.Node[]): ts.Expression | null {
   const [statement] = statements;
   if (statements.length > 1 || !ts.isExpressionStatement(statement)) return null;
+  const { expression } = statement;
+  const links = linksAround(ts.isVoidExpression(expression) ? expression.expression : expression, anchors);
+  const found = links.pop();
+  // A failed commit must not become an unhandled rejection.
+  const isHandled = links.some((link) => methodOf(link) === 'catch' || link.arguments.length === 2);
+  return found !== undefined && methodOf(found) === 'then' && isHandled ? found : null;
+}
+
+/** Returns the continuations that hold all anchors, outermost first. */
+function linksAround(chain: ts.Expression, anchors: readonly ts.Node[]): ts.CallExpression[] {
   const links: ts.CallExpression[] = [];
-  let node = ts.isVoidExpression(statement.expression) ? statement.expression.expression : statement.expression;
+  let node = chain;
   while (ts.isCallExpression(node) && ts.isPropertyAccessExpression(node.expression)) {
     const link = node;
     const method = methodOf(link);
@@ -65,10 +88,7 @@ function findDiscardedChain({ statements }: StatementSpan, anchors: readonly ts.
     links.push(link);
     node = node.expression.expression;
   }
-  const found = links.pop();
-  // A failed commit must not become an unhandled rejection.
-  const isHandled = links.some((link) => methodOf(link) === 'catch' || link.arguments.length === 2);
-  return found !== undefined && methodOf(found) === 'then' && isHandled ? found : null;
+  return links;
 }
 
 function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.Statement[]): CallbackWork | null {

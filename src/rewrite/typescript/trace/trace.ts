@@ -59,7 +59,7 @@ export interface QueryStep extends Level {
   readonly isLazy: boolean;
   /** Only the name of its method says that it is a query. */
   readonly isInferred?: boolean;
-  /** It is PostgreSQL's `LOCK TABLE`. */
+  /** It is PostgreSQL's `LOCK TABLE` or `REFRESH MATERIALIZED VIEW`. */
   readonly locksTable?: boolean;
 }
 

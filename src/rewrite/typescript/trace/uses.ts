@@ -17,6 +17,8 @@ export interface Use {
 }
 
 const COMBINATORS = /^(?:(?:this\.)?Promise|Bluebird)\.(?:all|allSettled|resolve)$|\.\$transaction$/;
+/** Functions that wait for a promise and resolve to its value or its error. */
+const CATCHERS = /^(?:(?:ResultAsync\.)?fromPromise|to|tryCatch|safeAwait|catchError)$/;
 const OBSERVERS = /^(?:lastValueFrom|firstValueFrom)$/;
 
 /** Follows a promise outwards, through casts, continuations, `Promise.all` and one variable. */
@@ -41,9 +43,10 @@ export function useOf(start: ts.Node): Use {
       if (callee === 'waitFor') return use('tracked', parent);
       if (callee === 'resolve') return use('returned', parent);
       const holder = callee.endsWith('.push') ? pushedInto(parent) : null;
-      const next = holder ?? (COMBINATORS.test(callee) || OBSERVERS.test(callee) ? parent : null);
+      const catches = CATCHERS.test(callee) && parent.arguments[0] === node && ts.isAwaitExpression(parent.parent);
+      const next = holder ?? (catches || COMBINATORS.test(callee) || OBSERVERS.test(callee) ? parent : null);
       if (next === null) return use('value', node);
-      if (callee.endsWith('allSettled')) swallowers.push(parent);
+      if (catches || callee.endsWith('allSettled')) swallowers.push(parent);
       isStarted = true;
       node = next;
     } else if (ts.isAwaitExpression(parent)) return use('awaited', parent);
