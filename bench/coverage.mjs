@@ -4,25 +4,20 @@
 // `migration outbox --write`, and then the rewrite to dual-publish with its verification. Questions get their first choice.
 // If set-up asks for the database, it gets the one that the checkout's settings name, and the service's patches count as 'asks'.
 // 'broken-promise' means that `scan` offered a rewrite which the commands then refused.
-import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { analyse } from '../dist/src/analysis/analyse.js';
 import { createPreview } from '../dist/src/cli/explain/preview.js';
 import { isForOutbox } from '../dist/src/core/finding.js';
 import { withHandlerPackages } from '../dist/src/rewrite/engine/handler-packages.js';
 import { prepareRewrite } from '../dist/src/rewrite/execute.js';
 import { findingsOfHandler } from '../dist/src/rewrite/planner.js';
-import { completeConfig, readConfig } from '../dist/src/workspace/config.js';
-import { openWorkspace } from '../dist/src/workspace/disk.js';
 import { toPatch } from '../dist/src/workspace/patch.js';
-import { resolveServices, serviceOf } from '../dist/src/workspace/services.js';
+import { serviceOf } from '../dist/src/workspace/services.js';
+import { open, setUp } from './set-up.mjs';
 
-const cli = fileURLToPath(new URL('../bin/outboxify.js', import.meta.url));
 const options = { sample: { type: 'string', default: '8' }, patches: { type: 'string' } };
 const { values, positionals: checkouts } = parseArgs({ options, allowPositionals: true });
 const missing = checkouts.find((folder) => !existsSync(folder));
@@ -71,7 +66,7 @@ async function measure(copy, repository) {
   const { drawn, promised, workspace, services } = await scan(copy);
   if (drawn.length === 0) return [];
   const needed = new Set(drawn.map(({ handler }) => serviceOf(services, handler.file)));
-  const setUps = new Map([...needed].map((service) => [service, setUp(workspace, service)]));
+  const setUps = new Map([...needed].map((service) => [service, setUp(workspace, service, 'outbox')]));
   const input = open(copy);
   const attempts = [];
   const byHandler = new Map();
@@ -104,41 +99,6 @@ async function scan(copy) {
   const isOffer = ({ possible, reasons, questions = [] }) => possible || (reasons.length === 0 && questions.length > 0);
   const promised = new Set(drawn.filter((finding) => isOffer(preview(finding))).map(({ id }) => id));
   return { drawn, promised, workspace, services: withHandlerPackages(workspace, config.services, analysis) };
-}
-
-/** Runs `migration outbox`, again with each flag that it asks for. */
-function setUp(workspace, service, flags = []) {
-  const named = service === null ? [] : ['--service', service.name];
-  const { outcome, reasons = [] } = JSON.parse(run(workspace.root, 'migration', 'outbox', '--write', ...named, ...flags) || '{}');
-  const [{ code = '', message = '' } = {}] = outcome === 'refused' ? reasons : [];
-  const [flag, value] =
-    code === 'unknown-database'
-      ? ['--database', findDatabase(workspace, service)]
-      : ['--tool', /migration-tool/.test(code) ? /--tool ([\w-]+)/.exec(message)?.[1] : undefined];
-  if (value !== undefined && !flags.includes(flag)) return setUp(workspace, service, [...flags, flag, value]);
-  return { wasAsked: flags.includes('--database'), refusal: message };
-}
-
-/** Returns the one database that the checkout's images and addresses name, if there is one. */
-function findDatabase(workspace, service) {
-  const names = workspace
-    .files()
-    .filter((file) => /\.ya?ml$|(?:^|\/)\.env[\w.-]*$/.test(file))
-    .flatMap((file) => (workspace.read(file) ?? '').match(/(?<=image: *\S*)(?:postgres|mysql|mariadb)|(?:postgres|mysql|mariadb)(?=(?:ql)?:\/\/)/g) ?? []);
-  if (service?.database === 'mysql') return names.includes('mariadb') ? 'mariadb' : 'mysql';
-  return new Set(names).size === 1 ? names[0].replace('postgres', 'postgresql') : undefined;
-}
-
-function run(folder, ...args) {
-  return spawnSync(process.execPath, [cli, ...args, '--cwd', folder, '--format', 'json'], { encoding: 'utf8', maxBuffer: 2 ** 28 }).stdout;
-}
-
-function open(folder) {
-  const draft = readConfig(folder);
-  const workspace = openWorkspace(folder, draft);
-  const base = completeConfig(draft, workspace);
-  const config = { ...base, services: resolveServices(workspace, base) };
-  return { workspace, config, analysis: analyse(workspace, config) };
 }
 
 function draw(findings) {

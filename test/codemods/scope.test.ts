@@ -371,6 +371,30 @@ test('work that can deadlock is repeated only if it has no other effect, and a s
   ]);
 });
 
+test('only the hooks of the written model and operation are asked about, until one of them writes', async () => {
+  const model = (name, hooks) => `class ${name} extends Model {\n${hooks}\n}\n`;
+  const handler = (name, write) =>
+    `exports.${name} = async function ${name}(row) {\nawait ${write};\nawait queue.add('${name}', row);\n};\n`;
+  const cwd = temporaryProject({
+    'package.json': JSON.stringify({
+      name: 'orders',
+      dependencies: { objection: '3', knex: '3', pg: '8', bullmq: '5' },
+    }),
+    'src/orders.js': [
+      "const { Queue } = require('bullmq');\nconst { Model } = require('objection');\nconst knex = require('knex');\n",
+      "Model.knex(knex({ client: 'pg' }));\nconst queue = new Queue('mail');\n",
+      model('Audit', "async $afterInsert() { await fetch('https://audit.example'); }"),
+      model('Order', 'async $afterUpdate() { await Audit.query().insert({}); }'),
+      handler('place', 'Order.query().insert(row)'),
+      handler('change', 'Order.query().patch(row)'),
+      handler('audit', 'Audit.query().insert(row)'),
+    ].join(''),
+  });
+  const { findings } = JSON.parse((await outboxify(['scan', '--format', 'json'], { cwd })).stdout);
+  const asked = findings.map(({ handler, rewrite }) => [handler.name, rewrite.questions?.length ?? 0]);
+  expect(Object.fromEntries(asked)).toEqual({ place: 0, change: 1, audit: 1 });
+});
+
 test.each([
   ['queries', 'await Audit.create({});', [], false],
   ['catches the error of a query', 'await Audit.create({}).catch(() => {});', [], true],

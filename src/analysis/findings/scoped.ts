@@ -95,7 +95,12 @@ function scopeOf(
   const scopes = [...calls.scopes.values()].filter(({ events }) => events.length > 0);
   const holds = (scope: ScopeCall, effect: Publish | Write): boolean =>
     [effect, ...effect.path].some(({ span }) => isWithin(span, scope.span));
-  const holdsAll = (scope: ScopeCall): boolean => [publish, ...writes].every((effect) => holds(scope, effect));
+  // The walk does not see that such an exit skips the writes after the scope.
+  const isSkipped = (scope: ScopeCall, write: Write): boolean => scope.handsOverExit && write.order === 'after';
+  const holdsAll = (scope: ScopeCall): boolean =>
+    holds(scope, publish) &&
+    writes.some((write) => holds(scope, write)) &&
+    writes.every((write) => holds(scope, write) || isSkipped(scope, write));
   // A scope that lists no events is joined by that of a helper, which stores the message.
   const joining = [...calls.scopes.values()].some(holdsAll) ? scopes.find((scope) => holds(scope, publish)) : undefined;
   const own = scopes.find(holdsAll) ?? joining;

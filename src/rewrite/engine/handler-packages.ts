@@ -3,7 +3,7 @@ import type { ServiceConfig } from '../../core/config.js';
 import { isForOutbox } from '../../core/finding.js';
 import { getOrMake, oncePerObject } from '../../core/memo.js';
 import { foldersUp, isInFolder, joinPath } from '../../workspace/paths.js';
-import { serviceAt, serviceOf } from '../../workspace/services.js';
+import { serviceAt, serviceIn, serviceOf } from '../../workspace/services.js';
 import { isBeside, type Workspace } from '../../workspace/workspace.js';
 import { canImportOutbox, PROJECT_FILES } from '../../workspace/libraries.js';
 import { isPhp } from './languages.js';
@@ -35,7 +35,8 @@ export function withHandlerPackages(
       .map((root) => serviceAt(workspace, root))
       .filter(({ orm }) => orm !== null);
     const isTaken = (service: ServiceConfig): boolean =>
-      [...given, ...added].some((other) => other !== service && other.name === service.name);
+      [...given, ...added].some((other) => other !== service && other.name === service.name) ||
+      serviceIn(workspace, service.name)?.root !== service.root;
     return added.length === 0
       ? given
       : [...given, ...added.map((each) => (isTaken(each) ? { ...each, name: each.root } : each))];

@@ -14,6 +14,8 @@ export interface ScopeCall {
   /** Null if it is computed. */
   readonly stage: string | null;
   readonly events: readonly { readonly type: string | null; readonly transport: string | null }[];
+  /** Its work returns the name of a `return`, `break` or `continue`, which is taken after the scope. */
+  readonly handsOverExit: boolean;
 }
 
 export interface ScopeCalls {
@@ -61,8 +63,13 @@ export function callScopeFunction(state: InterpreterState, frame: Frame, kind: S
         type: textOf(fieldOf(route, 'type')),
         transport: textOf(fieldOf(route, 'transport')),
       }));
-      scopes.set(spanKey(span), { span, line: call.fact.line, stage: textOf(fieldOf(first, 'stage')), events });
-      return run(second, []);
+      const scope = { span, line: call.fact.line, stage: textOf(fieldOf(first, 'stage')), events };
+      // An outer scope comes before those inside it.
+      scopes.set(spanKey(span), scopes.get(spanKey(span)) ?? { ...scope, handsOverExit: false });
+      const result = run(second, []);
+      const handsOverExit = scopes.get(spanKey(span))?.handsOverExit === true || namesExit(result);
+      scopes.set(spanKey(span), { ...scope, handsOverExit });
+      return result;
     }
     case 'with-inbox':
       scopeCallsOf(state).inboxes.set(spanKey(span), span);
@@ -90,6 +97,12 @@ export function callScopeFunction(state: InterpreterState, frame: Frame, kind: S
     case 'after-commit':
       return run(first, []);
   }
+}
+
+function namesExit(result: Value): boolean {
+  return alternatives(result)
+    .flatMap((each) => [each, ...alternatives(fieldOf(each, 'exit'))])
+    .some((each) => /^(?:return|break|continue)/.test(textOf(each) ?? ''));
 }
 
 function writtenArguments({

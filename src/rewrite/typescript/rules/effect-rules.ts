@@ -73,15 +73,29 @@ function insideChoice({ code }: PlanState, losesEvent: boolean, isNewWait: boole
   return { ...INSIDE, text: `${INSIDE.text}${caught}${wait} ${last}` };
 }
 
+/** The source does not show whether a call fills in an object that it is given. */
+function afterChoice({ node, frame }: ExternalStep): Choice {
+  const given = ts.isCallExpression(node) ? node.arguments.filter(ts.isIdentifier).map(({ text }) => text) : [];
+  const shared = identifiersIn(frame.fn).find(
+    ({ text, pos, parent }) => pos >= node.end && given.includes(text) && ts.isPropertyAccessExpression(parent),
+  );
+  return shared === undefined
+    ? AFTER
+    : {
+        ...AFTER,
+        text: `${AFTER.text} It gets '${shared.text}' as that is by then, and the code after it no longer sees what it puts there.`,
+      };
+}
+
 function findLaterWrite(steps: readonly Step[], step: Step): Step | undefined {
   return steps.slice(steps.indexOf(step)).find((each) => isWrite(each) && !cannotFollow(step, each));
 }
 
 /** A later write may record that the call has succeeded, or delete what it has saved elsewhere. */
-function afterWriteChoice({ node }: Step): Choice {
+function afterWriteChoice(call: ExternalStep, { node }: Step): Choice {
   return {
     ...AFTER,
-    text: `${AFTER.text} Today ${describe(node)} runs only if the call has succeeded, and would then commit before it.`,
+    text: `${afterChoice(call).text} Today ${describe(node)} runs only if the call has succeeded, and would then commit before it.`,
   };
 }
 
@@ -151,7 +165,13 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
       defer(state, step, flow);
       continue;
     }
-    if (isAcknowledgement && canDefer) {
+    // A response that ends the handler follows the commit today, too.
+    const isLastResponse =
+      step.role === 'answer' &&
+      step.frame.parent === null &&
+      useOf(step.node).kind === 'returned' &&
+      writesBefore(state, step).length > 0;
+    if ((isAcknowledgement || isLastResponse) && canDefer) {
       defer(state, step, flow);
       continue;
     }
@@ -171,10 +191,10 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
     const boundary = mustDefer ? null : findBoundary(state, step);
     const dependent = modeOf(flow) === 'awaited' ? findLaterWrite(steps, step) : undefined;
     const [first, ...rest] = [
-      ...(canDefer && dependent === undefined ? [AFTER] : []),
+      ...(canDefer && dependent === undefined ? [afterChoice(step)] : []),
       ...(canStay ? [insideChoice(state, losesEvent, isNewWait)] : []),
       ...(boundary === null ? [] : [state.kind === 'subscriber' ? COMMIT_BEFORE_IN_INBOX : COMMIT_BEFORE]),
-      ...(canDefer && dependent !== undefined ? [afterWriteChoice(dependent)] : []),
+      ...(canDefer && dependent !== undefined ? [afterWriteChoice(step, dependent)] : []),
     ];
     if (first === undefined) {
       verdict.refuse('external-await', mark === undefined ? misfitMessage(step) : markMessage(mark));

@@ -9,6 +9,7 @@ import { flowOf } from '../trace/flow.js';
 import { findInSources, oncePerService, sourcesOf, type Source } from '../trace/sources.js';
 import { describe, fileOf, isQuery, levelsOf, rangeOf, type Step } from '../trace/trace.js';
 import { Tracer } from '../trace/tracer.js';
+import { narrowHooks } from './hook-owners.js';
 import { deferHookPublishes } from './hook-publishes.js';
 import type { PlanState } from './plan-state.js';
 
@@ -34,7 +35,7 @@ export function findHooks({ code, findings, kind }: PlanState, { hooks }: OrmRew
 /** A hook runs during the write, so before the commit. Without a joined pool its own queries would use another connection. */
 export function checkHooks(state: PlanState, orm: OrmRewriter): void {
   const { code, verdict } = state;
-  const hooks = findHooks(state, orm);
+  const hooks = narrowHooks(state, findHooks(state, orm), hookNames);
   for (const hook of hooks) {
     const joins = code.isJoined || /\btransaction\b|\bevent\.(?:manager|queryRunner)|\bsession\b/.test(hook.getText());
     const isInTheWay = code.context.analysis

@@ -82,6 +82,11 @@ export function checkSharedTransaction(state: PlanState, keeps = false): Remedie
   const retry = (deadlock !== null || mayConflict(state)) && !keeps && isRepeatable(state);
   if (retry) verdict.notes.add(code.context.service.database === 'postgresql' ? `${RETRY} ${SLOW_DEADLOCK}` : RETRY);
   else if (deadlock !== null) ask(toDeadlockQuestion(deadlock, kind === 'subscriber'));
+  const chunked = steps.filter(isWrite).find((step) => levelsOf(step).flatMap(ancestorsOf).some(isOpenLoop));
+  if (chunked !== undefined && !isUndoneWith(state, chunked, chunked))
+    verdict.notes.add(
+      `All rounds of the loop around ${describe(chunked.node)} now commit together, and hold their locks until then. If it writes in batches to keep transactions short, change the handler by hand.`,
+    );
   if (blindCheck !== null) ask(blindCheck);
   if (tiedTimes !== null) ask(tiedTimes);
   const own = steps.filter(isQuery).find(({ action }) => action === 'transaction');
@@ -90,6 +95,10 @@ export function checkSharedTransaction(state: PlanState, keeps = false): Remedie
   if (staleRead !== null && own !== undefined) ask(toIsolationQuestion(staleRead, describe(own.node)));
   else if (isReadCommitted) verdict.notes.add(READ_COMMITTED);
   return { isReadCommitted, retry };
+}
+
+function isOpenLoop(node: ts.Node): boolean {
+  return ts.isWhileStatement(node) || ts.isDoStatement(node) || ts.isForStatement(node);
 }
 
 const RETRY =
@@ -148,6 +157,9 @@ function isSameRow(first: RowChange, second: RowChange): boolean {
       (step.frame.kind !== 'call' || (caller !== undefined && sharesLoop(caller, caller)));
     return !isRepeatedAbove && !criteria.flatMap(identifiersIn).some(varies);
   }
+  const isOfThis = (each: QueryStep): boolean =>
+    each.frame === step.frame && /^this\s*\.\$query\(/.test(each.node.getText());
+  if (isOfThis(step) && isOfThis(second.step)) return true;
   const [one = [], other = []] =
     step.frame === second.step.frame
       ? [criteria, second.criteria].map(variablesIn)

@@ -1,0 +1,55 @@
+/** Rules out the hooks of other models and other operations. In doubt a hook runs. */
+import { isWithin } from '../../../core/place.js';
+import { ts } from '../../../core/typescript.js';
+import type { FunctionNode } from '../../../editing/ast.js';
+import type { Code } from '../trace/code.js';
+import { sourcesOf } from '../trace/sources.js';
+import { isQuery, isWrite, rangeOf } from '../trace/trace.js';
+import type { PlanState } from './plan-state.js';
+
+/** Writes that reach one model, by the hooks that they cannot run. A deletion may cascade, or be an update. */
+const PLAIN_WRITES: readonly (readonly [method: RegExp, otherHooks: RegExp])[] = [
+  [/^(?:create|insert(?:AndFetch)?)$/, /(?:Update|Delete|Destroy|Restore)$/],
+  [/^(?:(?:update|patch)(?:AndFetch(?:ById)?)?|(?:in|de)crement)$/, /(?:Create|Insert|Delete|Destroy|Restore)$/],
+  [/^(?:save|upsert|findOrCreate)$/, /(?:Delete|Destroy|Restore)$/],
+];
+
+const NESTED = /\binclude\b|[rR]elatedQuery/;
+/** The scan takes these methods of Sequelize for reads. */
+const OF_ASSOCIATION = /\.\$?(?:set|add|remove|create)\w*\(/;
+
+/** Only Sequelize and Objection tie a hook to its model, and write no other model unless the call says so. */
+export function narrowHooks(
+  { code, steps, findings }: PlanState,
+  hooks: readonly FunctionNode[],
+  namesOf: (hook: FunctionNode) => readonly string[],
+): readonly FunctionNode[] {
+  const writes = findings.flatMap((finding) => finding.writes);
+  const isKnown = steps.filter(isWrite).every(({ node }) => writes.some(({ span }) => isWithin(span, rangeOf(node))));
+  const isNested = steps
+    .filter(isQuery)
+    .some((step) => (step.action === 'write' ? NESTED : OF_ASSOCIATION).test(step.node.getText()));
+  const isServed = /^(?:sequelize|knex)$/.test(code.context.service.orm ?? '');
+  if (hooks.length === 0 || writes.length === 0 || !isServed || !isKnown || isNested) return hooks;
+  const own = hooks.filter((hook) =>
+    writes.some(({ operation, target }) => {
+      const [, others] = PLAIN_WRITES.find(([method]) => method.test(operation)) ?? [];
+      if (others === undefined) return true;
+      const events = namesOf(hook).filter((name) => /^\$?(?:before|after)/i.test(name));
+      const isOfOtherOperation = events.length > 0 && events.every((name) => others.test(name));
+      return !isOfOtherOperation && !isOfOtherClass(code, hook, target);
+    }),
+  );
+  const writesMore = own.some((hook) =>
+    code.context.analysis.callsIn(rangeOf(hook)).some(({ effects }) => effects.write),
+  );
+  return writesMore ? hooks : own;
+}
+
+function isOfOtherClass(code: Code, { parent }: FunctionNode, target: string | null): boolean {
+  const owner = ts.isClassLike(parent) ? parent.name?.text : undefined;
+  if (owner === undefined || target === null || owner === target || !/^\w+$/.test(owner + target)) return false;
+  const isInSource = (pattern: RegExp): boolean => sourcesOf(code).some(({ text }) => pattern.test(text));
+  const isBase = isInSource(new RegExp(`\\bextends [^{]*\\b${owner}\\b`)) || /base|abstract/i.test(owner);
+  return !isBase && isInSource(new RegExp(`\\bclass ${target} extends\\b`));
+}
