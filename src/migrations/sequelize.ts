@@ -19,11 +19,13 @@ export const sequelizeTool: MigrationTool = {
       return null;
     const file = joinPath(project.root, '.sequelizerc');
     const [settings] = settingsIn({ file, text: project.workspace.read(file) ?? '' }, ['migrations-path']);
-    return foundScripts(
+    const found = foundScripts(
       project,
       settings === undefined ? null : pathOf(settingOf(settings, 'migrations-path'), { file }, project.root),
       isOwn,
     );
+    // db-migrate would run the new file from the same folder, and fail on it.
+    return project.dependencies.has('db-migrate') && !project.dependencies.has('sequelize-cli') ? null : found;
   },
   write({ title, now, up, down, notes }, found, project) {
     const style = scriptStyle(found, project, '.js');

@@ -92,6 +92,20 @@ describe('the tool of a project', () => {
     expect(Object.keys(written(plan(files)))).toEqual(['db/migrations/20250615150640_create_outbox.js']);
   });
 
+  it('is not taken for Sequelize where db-migrate runs the folder', () => {
+    const files = { 'package.json': manifest(['sequelize', 'db-migrate', 'pg']), 'index.js': '' };
+    expect(refused(plan(files))).toEqual(['no-migration-tool']);
+  });
+
+  it('is said to need an entry if an index lists the migrations', () => {
+    const { followUps } = plan({
+      'package.json': manifest(['kysely', 'pg']),
+      'migrations/001-first.ts': "import 'kysely';\nexport const up = () => {};",
+      'migrations/index.ts': "export * as first from './001-first';",
+    });
+    expect(followUps.map(({ code }) => code)).toContain('migration-not-listed');
+  });
+
   it('is asked for where several have a part, or none', () => {
     const two = plan({ 'package.json': manifest(['knex', 'kysely', 'pg']), 'index.js': '' });
     expect(refused(two)).toEqual(['several-migration-tools']);

@@ -1,3 +1,4 @@
+import { posix } from 'node:path';
 import type { Config, ServiceConfig } from '../../core/config.js';
 import type { NewFile, Reason } from '../../core/outcome.js';
 import { playedTable, type PlayedTable } from '../../history/table.js';
@@ -143,6 +144,7 @@ export function planMigration(request: MigrationRequest): MigrationPlan {
     followUps: [
       ...(upgrade?.followUps ?? []),
       ...model.followUps,
+      ...unlisted(workspace, found, written),
       ...(upgrade === null ? rotation(creation.table) : []),
       ...('code' in code ? [code] : []),
       ...withoutTrace(request, files),
@@ -152,6 +154,23 @@ export function planMigration(request: MigrationRequest): MigrationPlan {
     isThere: live !== null,
     ...beside,
   };
+}
+
+/** A migrator that is given a list does not find a new file by itself. */
+function unlisted(
+  workspace: Pick<Workspace, 'read'>,
+  { directory, files }: FoundTool,
+  written: readonly Change[],
+): readonly Reason[] {
+  const index = ['index.ts', 'index.js']
+    .map((name) => posix.join(directory, name))
+    .find((list) => files.some(({ file }) => workspace.read(list)?.includes(`./${posix.parse(file).name}`)));
+  return index === undefined
+    ? []
+    : written.map(({ file }) => ({
+        code: 'migration-not-listed',
+        message: `'${index}' lists the migrations. Add '${posix.basename(file)}' there.`,
+      }));
 }
 
 const noModel: ModelPlan = { refusals: [], changes: [], followUps: [] };
