@@ -8,7 +8,14 @@ import { backgroundCalls, isDeferredAlready, leadsTo } from '../trace/background
 import { flowOf, type Flow } from '../trace/flow.js';
 import { parameterOf } from '../trace/function-values.js';
 import { confirmQuery } from '../trace/inferred-queries.js';
-import { canCommitSoFar, handlerQuestionId, publishesAfter, writesBefore, type PlanState } from './plan-state.js';
+import {
+  callQuestionId,
+  canCommitSoFar,
+  handlerQuestionId,
+  publishesAfter,
+  writesBefore,
+  type PlanState,
+} from './plan-state.js';
 import {
   ancestorsOf,
   describe,
@@ -134,6 +141,11 @@ function isRelevant(state: PlanState, step: QueryStep): boolean {
   );
 }
 
+const WAIT: Choice = {
+  value: 'wait',
+  text: 'The handler waits for it before the commit, and holds its locks that long: for ever, if it never ends. If it fails, everything is rolled back and the handler throws.',
+};
+
 function checkAwaited(state: PlanState, step: QueryStep, { lost, detached }: Flow): void {
   const { verdict, edits, code } = state;
   const use = useOf(step.node);
@@ -159,14 +171,9 @@ function checkAwaited(state: PlanState, step: QueryStep, { lost, detached }: Flo
   }
   for (const { node, callback } of detached) {
     verdict.ask(
-      handlerQuestionId(state, 'unawaited', node),
+      callQuestionId(state, 'unawaited', node, [WAIT]),
       `${describe(node)} uses the database and is not awaited${useOf(node).kind === 'discarded' ? '' : ' where it stands'}. May the handler wait for it?`,
-      [
-        {
-          value: 'wait',
-          text: 'The handler waits for it before the commit, and holds its locks that long: for ever, if it never ends. If it fails, everything is rolled back and the handler throws.',
-        },
-      ],
+      [WAIT],
     );
     edits.wrap(callback ?? node, 'waitFor');
   }

@@ -198,7 +198,7 @@ function findSharedLock(findPair: FindPair): string | null {
 }
 
 const AGGREGATE = /\b(?:count\w*|sum|max|min|avg|exists?\w*|aggregate|getCount|findAndCount\w*)\b ?[(<]/i;
-const BY_ID = /\b_?id\b|By(?:Id|Pk)\b|\bfindUnique/;
+const BY_ID = /\b_?id\b|By(?:Id|Pk)\b|\bfindUnique|\.reload\(|\.\$query\(/;
 const NEGATION = /\$ne\b|\b(?:ne|not|whereNot)\b|<>|!=/i;
 
 /** A unique key makes the second call wait, and so does a row that both update. Other rows are unseen until their commit. */

@@ -40,7 +40,9 @@ const findSources = oncePerService((code, _: null): readonly Source[] => {
   const { root } = code.context.service;
   const texts = textsOf(code.project);
   const counts = ({ file }: Source): boolean =>
-    !code.isGenerated(file) && !TOOLING.test(root !== '.' && isInFolder(file, root) ? file.slice(root.length) : file);
+    !code.isGenerated(file) &&
+    !code.context.services.some(({ outbox }) => isInFolder(file, outbox)) &&
+    !TOOLING.test(root !== '.' && isInFolder(file, root) ? file.slice(root.length) : file);
   const found = new Set([...texts.values()].filter((each) => isInFolder(each.file, root) && counts(each)));
   // The loop also visits the files that it adds.
   for (const source of code.hasLibraries && root !== '.' ? found : [])
