@@ -12,7 +12,7 @@ import { readGenerated, tablesOf } from '../workspace/generated.js';
 import { resolveServices } from '../workspace/services.js';
 import type { CommandContext } from './context.js';
 import type { DatabaseOptions } from './options.js';
-import { nameOne, serviceNamed } from './service.js';
+import { findOnlyService, nameOne, serviceNamed } from './service.js';
 
 /** The database that a command works on. */
 export interface DatabaseTarget {
@@ -33,7 +33,7 @@ export function databaseTarget(
 ): DatabaseTarget {
   const services = resolveServices(workspace, config);
   const named = options.service === undefined ? null : serviceNamed(workspace, services, options.service);
-  const service = named ?? (services.length === 1 ? (services[0] ?? null) : null);
+  const service = named ?? findOnlyService(workspace, services);
   const tables = tablesOf(config, service === null ? null : readGenerated(workspace, service));
   if (options.db !== undefined) return { url: options.db, tables, service };
   if (service === null) {

@@ -1,6 +1,9 @@
 import type { ServiceConfig } from '../core/config.js';
 import { UsageError } from '../core/errors.js';
-import { serviceIn } from '../workspace/services.js';
+import { findCodeFile } from '../templates/language.js';
+import { PROJECT_FILES } from '../workspace/libraries.js';
+import { joinPath } from '../workspace/paths.js';
+import { applicationRoots, serviceIn } from '../workspace/services.js';
 import type { Workspace } from '../workspace/workspace.js';
 
 /** The service that `--service` names: by its name, that of its package, or its folder. */
@@ -12,6 +15,16 @@ export function serviceNamed(workspace: Workspace, services: readonly ServiceCon
     serviceIn(workspace, folder);
   if (service !== null) return service;
   throw new UsageError(`There is no service '${name}'.`, { code: 'unknown-service', hint: nameOne(services) });
+}
+
+/** Returns the service that needs no `--service`: the only one, or the only application beside libraries without generated code. */
+export function findOnlyService(workspace: Workspace, services: readonly ServiceConfig[]): ServiceConfig | null {
+  const counts = (service: ServiceConfig): boolean =>
+    applicationRoots(workspace).includes(service.root) ||
+    !PROJECT_FILES.some((name) => workspace.read(joinPath(service.root, name)) !== null) ||
+    findCodeFile(workspace, service, 'store') !== null;
+  const [only = null, other] = services.length > 1 ? services.filter(counts) : services;
+  return other === undefined ? only : null;
 }
 
 /** What to do where there are several. */

@@ -12,6 +12,7 @@ import { encodingProblems } from '../editing/encoding.js';
 import { formatChanges, formatNewChanges } from '../editing/format.js';
 import { findingsOfHandler, planInbox, planRewrite } from './planner.js';
 import { provePhp } from './php/verify.js';
+import { noteExactAssertions } from './typescript/outbox-only/publish-tests.js';
 import { prove } from './typescript/verify.js';
 import { isPhp } from './engine/languages.js';
 import { contextFor, type RewriteInput, type RewriteWishes } from './engine/context.js';
@@ -39,6 +40,21 @@ export async function prepareRewrite(
   findings: HandlerFindings,
   to: RewriteStage,
   wishes: RewriteWishes = {},
+): Promise<Prepared> {
+  const prepared = await prepareInAnyForm(input, findings, to, wishes);
+  const { file } = findings[0].handler;
+  if (to !== 'dual-publish' || prepared.changes.length === 0 || isPhp(file)) return prepared;
+  return {
+    ...prepared,
+    followUps: [...prepared.followUps, ...noteExactAssertions(findings, contextFor(input, file, wishes))],
+  };
+}
+
+async function prepareInAnyForm(
+  input: RewriteInput,
+  findings: HandlerFindings,
+  to: RewriteStage,
+  wishes: RewriteWishes,
 ): Promise<Prepared> {
   const context = contextFor(input, findings[0].handler.file, wishes);
   const attempt = (infer: boolean, form = context.form): Promise<Prepared> =>

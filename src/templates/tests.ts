@@ -3,6 +3,7 @@ import type { ServiceConfig, TablesConfig } from '../core/config.js';
 import type { NewFile } from '../core/outcome.js';
 import type { TableRole } from '../schema/tables.js';
 import { parseLooseJson, toObject } from '../workspace/json.js';
+import { packageOf } from '../workspace/libraries.js';
 import { isInFolder, joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
 import type { CodeStyle } from './code-style.js';
@@ -122,7 +123,8 @@ const testFolders = ['test', 'tests', '__tests__', 'spec'].flatMap((top) =>
 function usualPlace(workspace: Workspace, { root, outbox }: ServiceConfig, name: string, extension: string): string {
   const tests = workspace
     .files()
-    .filter((file) => isInFolder(file, root) && /\.(?:test|spec)\.[jt]s$/.test(file) && file.endsWith(extension));
+    .filter((file) => isInFolder(file, root) && /\.(?:test|spec)\.[jt]s$/.test(file) && file.endsWith(extension))
+    .filter((file) => packageOf(workspace, file)?.root === packageOf(workspace, outbox)?.root);
   const [first] = tests;
   const isSpec =
     first === undefined

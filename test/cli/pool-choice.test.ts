@@ -181,6 +181,12 @@ describe('in a monorepo', () => {
     expect(await rewrite(project, 'shop', 'shop')).toMatchObject({ reasons: [], outcome: 'written' });
   });
 
+  it('the one application needs no --service beside its library', async () => {
+    const { run } = open(handedIn);
+    await run('init');
+    expect((await run('migration', 'outbox', '--tool', 'sql')).patch).toContain('apps/shop/src/outbox/');
+  });
+
   it('a scope is refused around one that shares no pool with it', async () => {
     const project = open({ ...handedIn, ...application('admin') });
     expect(project.joins(2)).toContain('each make a pool of their own');

@@ -306,6 +306,21 @@ test.each([true, false])('each hazard gets its question or its reason; joined po
     ],
     setsSession: [between(`await db.raw("SELECT set_config('app.user', ?, false)", [order.id]);`), 'query-unsupported'],
     ...(isJoined && {
+      asserts: [between('assert.ok(order.id);'), 'throw'],
+      koaThrows: [between('if (!order.id) ctx.throw(401);'), 'throw'],
+      resolvesEarly: [
+        "(order) {\nreturn new Promise(async (resolve) => {\nawait db('log').insert(order);\nresolve(order);\nawait announce(order);\n});\n}",
+        'external',
+      ],
+      remembers: [between("if (!this.ids[order.tag]) this.ids[order.tag] = await db('tags').insert(order);"), 'cache'],
+      reportsSend: [
+        "(order) {\nawait db('log').insert(order);\nconst isSent = await announce(order).then(() => true, () => false);\nreturn { isSent };\n}",
+        'send',
+      ],
+      skipsTaken: [
+        between("for (const line of order.lines) await db('tags').insert(line).catch(() => null);"),
+        'deadlock',
+      ],
       settledByTimer: [
         between(
           "await new Promise((resolve) => { setTimeout(async () => { await db('log').insert(order); resolve(); }); });",

@@ -135,6 +135,12 @@ function calledBack(id, callback) {
     callback(null, id);
   });
 }
+function thenCalledBack(id, callback) {
+  pool.query('INSERT INTO items (id) VALUES ($1)', [id], (error) => {
+    if (error) return callback(error);
+    tell(id).then(() => callback(null, id)).catch(callback);
+  });
+}
 async function locked(id) {
   const client = await pool.connect();
   try {
@@ -183,7 +189,12 @@ const projects = [
       heard: ['background'],
     },
   },
-  { orm: 'pg', source: onPg, jobs: 3, questions: { promised: [], calledBack: [], locked: ['table-lock'] } },
+  {
+    orm: 'pg',
+    source: onPg,
+    jobs: 4,
+    questions: { promised: [], calledBack: [], thenCalledBack: [], locked: ['table-lock'] },
+  },
   { orm: 'sequelize', source: onSequelize, jobs: 2, questions: { create: ['hook-publish'] } },
 ];
 

@@ -22,7 +22,7 @@ import { withExemptions } from '../exemptions.js';
 import { saveChanges } from '../git/save.js';
 import { migrationSummary } from '../git/summaries.js';
 import type { MigrationOptions } from '../options.js';
-import { nameOne, serviceNamed } from '../service.js';
+import { findOnlyService, nameOne, serviceNamed } from '../service.js';
 import { recordFiles } from '../update/record.js';
 import { assertForCollections } from './collections.js';
 import { withExistingCode } from './existing-code.js';
@@ -225,8 +225,8 @@ function chooseService({ workspace, config }: CommandContext, name: string | und
   const services = resolveServices(workspace, config);
   if (name !== undefined) return serviceNamed(workspace, services, name);
   const writing = services.filter(({ orm }) => orm !== null);
-  const [service, second] = writing.length > 0 ? writing : services;
-  if (service === undefined || second !== undefined)
+  const service = findOnlyService(workspace, writing.length > 0 ? writing : services);
+  if (service === null)
     throw new UsageError('The project has several services with a database.', {
       code: 'service-needed',
       hint: nameOne(services),

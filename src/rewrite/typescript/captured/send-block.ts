@@ -1,6 +1,7 @@
 import { ts } from '../../../core/typescript.js';
 import {
   findIn,
+  isAssignment,
   isAsync,
   isFunctionNode,
   isInTry,
@@ -14,9 +15,9 @@ import { linesAround } from '../../../editing/edits.js';
 import { indentAt, quoted } from '../../../editing/style.js';
 import { identifiersIn } from '../trace/span.js';
 import { fileOf, isPublish, isQuery, isUnder, receiverOf, type PublishStep, type Step } from '../trace/trace.js';
-import { hasExit, isTail } from '../trace/uses.js';
+import { hasExit, isTail, useOf } from '../trace/uses.js';
 import { toBlock } from './wrap.js';
-import { isLogging } from '../trace/external-calls.js';
+import { isLogging, isTelemetry } from '../trace/external-calls.js';
 import { isNoteSend } from './send-notes.js';
 import type { ScopeState } from './scope-edits.js';
 
@@ -128,7 +129,22 @@ function blockAt(state: ScopeState, step: PublishStep, { statement, list }: Plac
   const stays = siblings
     .slice(moved[0] === undefined ? index : siblings.indexOf(moved[0]), index)
     .filter((each) => !moved.includes(each));
+  const isOfSend = (each: ts.Statement): boolean =>
+    isUpkeep(state, step, each) ||
+    isLog(each) ||
+    mentions(each) ||
+    findIn(
+      each,
+      (node) =>
+        isAssignment(node) ||
+        (ts.isCallExpression(node) && !isLogging(node) && !isTelemetry(node)) ||
+        ts.isAwaitExpression(node),
+    ) === undefined;
+  // At outbox-only the block does not run, so it must not hold other work, or the `await` of other work.
+  const holdsOtherWork =
+    useOf(step.call).node.pos >= statement.end || !tail.every((each) => isOfSend(each) || isPause(state, step, each));
   const isSound =
+    !holdsOtherWork &&
     canHoist &&
     ((hasClient && !mayLackClient(step, statement)) || step.bus.needsClient !== true) &&
     !ts.isOptionalChain(step.client) &&
@@ -141,6 +157,15 @@ function blockAt(state: ScopeState, step: PublishStep, { statement, list }: Plac
     !list.statements.some((each) => each.pos >= (all.at(-1) ?? statement).end && mentions(each)) &&
     !all.some((each) => [...assignedNames(each)].some((name) => isUsedLater(step, name, all)));
   return isSound ? { moved, statements: [statement, ...tail], isReturned, hasClient } : null;
+}
+
+/** A pause before the connection is closed lets the client flush. */
+function isPause(state: ScopeState, step: PublishStep, statement: ts.Statement): boolean {
+  const calls = stepsIn(state, step, statement).filter((each) => each.kind === 'external');
+  return (
+    calls.length > 0 &&
+    calls.every(({ role, node }) => role === 'timer' || /^(?:sleep|delay|wait)\(/.test(node.getText()))
+  );
 }
 
 /** A check that calls a method, as `link.isConnected()` does, shows that the objects are there. */

@@ -188,7 +188,7 @@ function settleByCallback(
   const resolve = freeName(['resolve', 'resolveScope'], taken);
   const reject = freeName(['reject', 'rejectScope'], taken);
   const answer = freeName(['answer', 'scopeAnswer'], taken);
-  for (const { expression } of failures) edits.replace(file, rangeOf(expression), reject);
+  for (const callback of failures) edits.replace(file, rangeOf(callback), reject);
   for (const call of successes) edits.replace(file, rangeOf(call), `${resolve}(() => ${call.getText()})`);
   return {
     start: `new Promise${/\.[cm]?tsx?$/.test(file) ? '<() => void>' : ''}((${resolve}, ${reject})`,

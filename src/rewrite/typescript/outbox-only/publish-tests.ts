@@ -26,16 +26,7 @@ export function helpWithTests(
 ): { readonly followUps: readonly string[]; readonly newFiles: readonly NewFile[] } {
   const { workspace, service, tables } = context;
   const [{ handler }] = findings;
-  const clues = cluesOf(findings, context);
-  const project = projectOf(workspace);
-  const stem = handler.file.replace(/^.*\/|(?:\/index)?\.\w+$/g, '');
-  const places = [...new Set([`/${stem}`, ...clues.events].flatMap((text) => project.filesMentioning(text)))]
-    .filter(isTestFile)
-    .flatMap((file) => {
-      const source = project.source(file);
-      const lines = source === null ? [] : assertionsIn(source, clues).map(lineOf);
-      return lines.map((line) => `${file}:${line}`);
-    });
+  const places = findAssertions(findings, context).map(placeOf);
   if (places.length === 0) return { followUps: [], newFiles: [] };
   const hasDatabase = findCodeFile(workspace, service, 'database') !== null;
   const advice = hasDatabase
@@ -47,6 +38,34 @@ export function helpWithTests(
     ],
     newFiles: hasDatabase ? renderSupportFiles(workspace, service, tables, 'stored-events.ts') : [],
   };
+}
+
+/** Names the tests that compare all arguments of a handler's publish, which now has an id. */
+export function noteExactAssertions(findings: HandlerFindings, context: CodemodContext): readonly string[] {
+  const isExact = (node: ts.Node): boolean =>
+    /called\w*With(?!Match)|(?:to|strict|deep\.?)Equal|\.eql\(/i.test(node.getText());
+  const places = findAssertions(findings, context).filter(isExact).map(placeOf);
+  return places.length === 0
+    ? []
+    : [
+        `These tests compare the arguments of the publish, which now has 'eventId' in its body and may have an id in its options: ${places.join(', ')}. Let them allow for that.`,
+      ];
+}
+
+function findAssertions(findings: HandlerFindings, context: CodemodContext): readonly ts.Node[] {
+  const clues = cluesOf(findings, context);
+  const project = projectOf(context.workspace);
+  const stem = findings[0].handler.file.replace(/^.*\/|(?:\/index)?\.\w+$/g, '');
+  return [...new Set([`/${stem}`, ...clues.events].flatMap((text) => project.filesMentioning(text)))]
+    .filter(isTestFile)
+    .flatMap((file) => {
+      const source = project.source(file);
+      return source === null ? [] : assertionsIn(source, clues);
+    });
+}
+
+function placeOf(node: ts.Node): string {
+  return `${node.getSourceFile().fileName}:${lineOf(node)}`;
 }
 
 function cluesOf(findings: HandlerFindings, { analysis }: CodemodContext): Clues {

@@ -16,8 +16,9 @@ import {
   type PublishStep,
   type Step,
 } from '../trace/trace.js';
-import { isTail } from '../trace/uses.js';
-import { isLogging } from '../trace/external-calls.js';
+import { isTail, useOf } from '../trace/uses.js';
+import { findVariable } from '../../../editing/scope.js';
+import { isLogging, methodOf } from '../trace/external-calls.js';
 
 /**
  * The commit and the sends happen after the span, so a `catch` inside it no longer sees them fail. Returns the name of
@@ -41,7 +42,11 @@ export function checkCatches(state: PlanState): string | null {
           ],
         );
     }
-  for (const step of steps.filter(isPublish)) askAboutResponse(state, step);
+  for (const step of steps.filter(isPublish)) {
+    askAboutResponse(state, step);
+    askAboutOutcome(state, step);
+  }
+  noteKeptVariables(state);
   return checkCommitError(state);
 }
 
@@ -100,6 +105,43 @@ export function askAboutResponse(state: PlanState, publish: PublishStep): void {
       },
     ],
   );
+}
+
+/** In `const isSent = await publish().then(() => true, () => false)`, the code learns whether the send has failed. */
+function askAboutOutcome(state: PlanState, step: PublishStep): void {
+  const tellsOutcome = ({ node }: Level): boolean => {
+    if (!ts.isCallExpression(node) || /retry|emitAsync/i.test(node.expression.getText())) return false;
+    const use = useOf(node);
+    const end = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
+    return use.isRead || end === 'value' || (end === 'returned' && methodOf(node) !== 'catch');
+  };
+  const reader = flowOf(step, step.bus.isAsync).swallowers.slice(0, 1).find(tellsOutcome);
+  if (reader === undefined) return;
+  const text =
+    'It reports success once the message is stored. A failed send is logged, and the message waits in the outbox until the relay sends it.';
+  state.verdict.ask(
+    handlerQuestionId(state, 'send'),
+    `${describe(reader.node)} no longer tells when the send fails. May the handler go on as if it had succeeded?`,
+    [{ value: 'go-on', text }],
+  );
+}
+
+/** A `catch` around the scope goes on with a count or a list that includes the writes which were rolled back. */
+function noteKeptVariables({ span: { statements }, verdict }: PlanState): void {
+  const [first] = statements;
+  if (first === undefined || !isInTry(first)) return;
+  const counts = (node: ts.Node): boolean => {
+    const name = ts.isExpressionStatement(node)
+      ? /^([\w$]+)[\w$.]*?(?:\.push\(|\+\+| \+= )/.exec(node.getText())?.[1]
+      : undefined;
+    const declaration = name === undefined ? null : findVariable(node, name);
+    return declaration !== null && declaration.end <= first.pos;
+  };
+  const [count] = statements.flatMap((each) => findIn(each, counts) ?? []);
+  if (count !== undefined)
+    verdict.notes.add(
+      `A rollback does not undo ${describe(count)}, so after a caught error it can count a write that is gone. Move it after the scope.`,
+    );
 }
 
 function catchesOf(step: Step, isPromise: boolean): readonly (Level & { readonly node: ts.TryStatement })[] {

@@ -229,6 +229,12 @@ function findBoundary(state: PlanState, step: ExternalStep): ts.Node | null {
   // The event must not depend on a write whose failure it survives today.
   if (flowOf(write, true).isUnawaited) return null;
   if (state.kind === 'subscriber' ? !canStopAt(state, statement) : publish === undefined) return null;
+  // The commit sends the earlier messages, and a `catch` that is meant for the call would take their error for its own.
+  const guard = ancestorsOf(place).find(
+    (node) => ts.isTryStatement(node) && node.catchClause !== undefined && isInside(statement, node.tryBlock),
+  );
+  const sent = steps.slice(0, steps.indexOf(step)).filter(isPublish);
+  if (guard !== undefined && sent.some((each) => !isUnder(each, { frame: top.frame, node: guard }))) return null;
   // A write that is still running, or is part of the code's own transaction, cannot be committed here.
   const isOpen = (each: Step): boolean =>
     isUnder(each, place) ||
@@ -311,7 +317,7 @@ function isDeferrable({ node, role, frame }: ExternalStep): boolean {
   const statement = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
   const isAnswer =
     statement === 'returned' &&
-    (/^(?:res|response|reply)\./.test(node.getText()) ||
+    (/^(?:(?:res|response|reply)\.|resolve\()/.test(node.getText()) ||
       (role === 'answer' && frame.parent === null && frame.fn.parameters[1]?.name.getText() === 'res'));
   const pauses = (each: ts.Node): boolean =>
     ts.isAwaitExpression(each) && enclosingFunction(each) === enclosingFunction(node);

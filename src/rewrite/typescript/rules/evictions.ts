@@ -1,5 +1,5 @@
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, findIn, walk } from '../../../editing/ast.js';
+import { enclosingFunction, findIn, isAssignment, walk } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { calledBy } from '../trace/origins.js';
 import { findChain } from '../trace/queries.js';
@@ -9,15 +9,18 @@ import { handlerQuestionId, type PlanState } from './plan-state.js';
 /** A cache in memory that is cleared after a write is now cleared before the commit, when others still read the old row. */
 export function checkEvictions(state: PlanState): void {
   const { code, steps, verdict } = state;
+  checkRemembered(state);
   const write = steps.find(isWrite);
   const seen = new Set<ts.Node>(steps.filter(({ kind }) => kind === 'external').map(({ node }) => node));
   const found: ts.Node[] = [];
   const search = (root: ts.Node, from: number): void =>
     walk(root, (node) => {
-      if (!ts.isCallExpression(node) || node.pos < from || seen.has(node)) return;
+      if (!ts.isCallExpression(node) || node.pos < from || seen.has(node)) return true;
+      if (code.generatedName(node) === 'afterCommit') return false;
       const functions = calledBy(code, node);
       if (functions.length === 0 && dropsSharedEntry(node) && findChain(code, node) === null) found.push(node);
       for (const fn of functions) if (!seen.has(fn) && seen.add(fn).has(fn)) search(fn, 0);
+      return true;
     });
   const levels = write === undefined ? [] : levelsOf(write);
   // Inside a transaction of the code's own, it comes before the commit already.
@@ -34,6 +37,40 @@ export function checkEvictions(state: PlanState): void {
         text: 'A request that comes between the two reads the old row. If it puts that back, the entry stays stale until it is dropped again.',
       },
     ],
+  );
+}
+
+/** In `if (!ids[name]) ids[name] = await insert(name)`, the entry outlasts a rollback of its row. */
+function checkRemembered(state: PlanState): void {
+  const remembers = (node: ts.Node, write: ts.Node): boolean => {
+    if (!ts.isBinaryExpression(node) || !isAssignment(node) || node.end < write.end) return false;
+    const target = node.left.getText();
+    const name = /^[\w$]*/.exec(target)?.[0] ?? '';
+    const variable = findVariable(node, name);
+    const isShared = name === 'this' || (variable !== null && enclosingFunction(variable) === null);
+    const tests = (each: ts.Node): boolean =>
+      ts.isIfStatement(each) &&
+      each.pos <= write.pos &&
+      each.expression.getText().replace(/^!| [!=]==? (?:null|undefined)$/, '') === target;
+    return (
+      isShared &&
+      (/^(?:\?\?|\|\|)=$/.test(node.operatorToken.getText()) ||
+        findIn(enclosingFunction(node) ?? node, tests) !== undefined)
+    );
+  };
+  const [entry] = state.steps
+    .filter(isWrite)
+    .flatMap(levelsOf)
+    .flatMap(({ frame, node }) =>
+      (frame.statements ?? [frame.fn]).flatMap((root) => findIn(root, (each) => remembers(each, node)) ?? []),
+    );
+  if (entry === undefined) return;
+  const text =
+    'Other requests find the entry before they can see its row. After a rollback the entry stays, so a retry skips the write and goes on with a row that does not exist.';
+  state.verdict.ask(
+    handlerQuestionId(state, 'cache'),
+    `${describe(entry)} remembers a write in memory. May it do so before the commit?`,
+    [{ value: 'before-commit', text }],
   );
 }
 

@@ -1,20 +1,24 @@
 /** Where a subscriber may commit in the middle of its work. */
 import type { Choice } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
-import { isInside } from '../../../editing/ast.js';
-import { levelsOf, type Step } from '../trace/trace.js';
+import { findIn, isInside } from '../../../editing/ast.js';
+import { assignedNames, declaredNames, referencedNames } from '../../../editing/scope.js';
+import { alwaysFails, hasExit } from '../trace/uses.js';
+import { isQuery, levelsOf, type Step } from '../trace/trace.js';
 import type { PlanState } from './plan-state.js';
 
 export const COMMIT_BEFORE_IN_INBOX: Choice = {
   value: 'commit-before',
-  text: 'What was written before the call is committed first, as it is today. The inbox record commits with what follows the last such call. A redelivery after a crash or a failure repeats all of the work, and a copy of the message that arrives meanwhile can repeat what comes before that call, even after the rest is done.',
+  text: 'What was written before the call is committed first, as it is today. The inbox record commits with what follows the last such call. A redelivery after a crash or a failure repeats all of the work, and a copy of the message that arrives meanwhile can repeat what comes before that call, even after the rest is done. Only one of the two does the rest, with what its own first part has found.',
 };
 
 /**
  * A delivery that a copy has overtaken ends with an error at its commit. No `catch` may answer that outside the database, as by a
  * refund, or go on to a call. The work must not have acknowledged, as the duplicate would do so again.
  */
-export function canStopAt({ steps, span }: PlanState, statement: ts.Node): boolean {
+export function canStopAt(state: PlanState, statement: ts.Node): boolean {
+  const { steps, span } = state;
+  if (!isSameForCopy(state, statement)) return false;
   const calls = steps.filter((step) => step.kind === 'external');
   if (calls.some(({ role }) => role === 'answer')) return false;
   const isInSpan = (node: ts.Node): boolean => span.statements.some((each) => isInside(node, each));
@@ -24,7 +28,34 @@ export function canStopAt({ steps, span }: PlanState, statement: ts.Node): boole
   );
   if (guard === undefined) return true;
   const isLater = (step: Step): boolean => (levelsOf(step).at(-1) ?? step).node.pos >= guard.tryBlock.end;
-  const isRepeated =
-    ts.findAncestor(guard, (node) => ts.isIterationStatement(node, false) && isInSpan(node)) !== undefined;
-  return !isRepeated && !calls.some(isLater);
+  return !calls.some(isLater);
+}
+
+/**
+ * Whether a copy that succeeds does the rest of the work. One that finds the first part done, as after a claim, and leaves or
+ * takes another branch, would record the message, and the first delivery would then stop as its duplicate.
+ */
+function isSameForCopy({ steps, span }: PlanState, statement: ts.Node): boolean {
+  const earlier: ts.Node[] = span.statements.filter(({ end }) => end <= statement.pos);
+  for (let node = statement; !span.statements.includes(node); node = node.parent) {
+    const { parent } = node;
+    const passesErrors =
+      ts.isTryStatement(parent) &&
+      parent.tryBlock === node &&
+      (parent.catchClause === undefined || alwaysFails(parent.catchClause.block));
+    if (ts.isBlock(parent)) earlier.push(...parent.statements.filter(({ end }) => end <= node.pos));
+    else if (!passesErrors) return false;
+  }
+  const queries = steps.filter(isQuery).map((step) => (levelsOf(step).at(-1) ?? step).node);
+  const found = new Set<string>();
+  const readsFound = (node: ts.Node): boolean => [...referencedNames(node)].some((name) => found.has(name));
+  for (const each of earlier.toSorted((one, other) => one.pos - other.pos).filter(ts.isStatement))
+    if (queries.some((query) => isInside(query, each)) || readsFound(each))
+      for (const name of [...declaredNames(each), ...assignedNames(each)]) found.add(name);
+  const branchesOnFound = (node: ts.Node): boolean => {
+    const isBranch = ts.isIfStatement(node) || ts.isSwitchStatement(node) || ts.isForOfStatement(node);
+    const condition = isBranch ? node.expression : ts.isConditionalExpression(node) ? node.condition : null;
+    return condition !== null && node.pos >= statement.pos && readsFound(condition);
+  };
+  return !earlier.some(hasExit) && span.statements.every((each) => findIn(each, branchesOnFound) === undefined);
 }

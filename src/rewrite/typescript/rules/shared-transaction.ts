@@ -14,6 +14,7 @@ import {
 } from '../../engine/shared-transaction.js';
 import { meetingOf } from '../trace/branches.js';
 import type { Code } from '../trace/code.js';
+import { flowOf } from '../trace/flow.js';
 import { isOnMysql } from '../trace/queries.js';
 import { rowChangeOf, tablesReadBy, textOf, type RowChange } from '../trace/row-changes.js';
 import { oncePerService } from '../trace/sources.js';
@@ -79,7 +80,11 @@ export function checkSharedTransaction(state: PlanState, keeps = false): Remedie
   const ask = ({ kind: id, text, choice }: HazardQuestion): unknown =>
     verdict.ask(handlerQuestionId(state, id), text, [choice]);
   const { deadlock, blindCheck, tiedTimes, staleRead } = findHazards(code, steps, kind === 'subscriber');
-  const retry = (deadlock !== null || mayConflict(state)) && !keeps && isRepeatable(state);
+  const retry =
+    (deadlock !== null || mayConflict(state)) &&
+    !keeps &&
+    isRepeatable(state) &&
+    !(deadlock !== null && steps.filter(isWrite).some(isCaughtInLoop));
   if (retry) verdict.notes.add(code.context.service.database === 'postgresql' ? `${RETRY} ${SLOW_DEADLOCK}` : RETRY);
   else if (deadlock !== null) ask(toDeadlockQuestion(deadlock, kind === 'subscriber'));
   const chunked = steps.filter(isWrite).find((step) => levelsOf(step).flatMap(ancestorsOf).some(isOpenLoop));
@@ -133,8 +138,13 @@ function areAlternatives(first: Step, second: Step): boolean {
   });
 }
 
+function isCaughtInLoop(step: Step): boolean {
+  return flowOf(step, true).swallowers.some((swallower) => sharesLoop(swallower, step));
+}
+
 function findOpposedUpdates(findPair: FindPair): string | null {
-  const locks = ({ kind, isKeyed }: RowChange): boolean => kind === 'update' || isKeyed;
+  // A loop that catches the errors of its inserts expects some keys to be taken.
+  const locks = ({ kind, isKeyed, step }: RowChange): boolean => kind === 'update' || isKeyed || isCaughtInLoop(step);
   const [first, second] = findPair(
     (one, other) => locks(one) && locks(other) && one.table === other.table && !isSameRow(one, other),
   );

@@ -3,7 +3,7 @@ import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, isAssignment, isAsync, unwrap, walk } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { isBrokerUpkeep, removesMessages } from '../stacks/buses.js';
-import type { ExternalStep } from './trace.js';
+import { levelsOf, type ExternalStep, type Frame } from './trace.js';
 import { isContinuation, useOf } from './uses.js';
 
 /** Packages that compute in the process, or only log and measure. */
@@ -20,7 +20,7 @@ const TELEMETRY =
 const VALIDATION = /^(?:validate(?:Async|OrReject|Sync)?|(?:safeP|p)arse(?:Async)?)$/;
 const ANSWER_METHODS =
   /^(?:ack|nack|nak|term|reject|commitOffsets?(?:IfNecessary)?|resolveOffset|(?:complete|abandon|deadLetter)Message|done|next|callback|cb)$/;
-const RESPONSES = /^(?:res|response|reply|ctx\.(?:redirect|throw))\b/;
+const RESPONSES = /^(?:res|response|reply|ctx\.redirect)\b/;
 
 /** Returns how a call outside the project reaches beyond the process, or null if it does not. */
 export function externalRole(node: ts.CallExpression, call: ResolvedCall | undefined): ExternalStep['role'] | null {
@@ -89,6 +89,20 @@ function isOfLocalModule(written: ts.Expression, depth: number): boolean {
       values.push(each.right);
   });
   return values.length > 0 && values.every((value) => isOfLocalModule(value, depth + 1));
+}
+
+/** Whether a call outside the project is there to throw. */
+export function isAssertion({ expression }: ts.CallExpression): boolean {
+  return /^(?:assert(?:\.\w+)*|invariant|(?:this\.)?(?:ctx|context)\.(?:throw|assert))$/.test(expression.getText());
+}
+
+/** Whether a call resolves a promise whose executor holds the span, so that the handler's caller goes on. */
+export function answersCaller({ expression }: ts.CallExpression, frame: Frame): boolean {
+  const parameter = ts.isIdentifier(expression) ? findVariable(expression, expression.text) : null;
+  if (parameter === null || !ts.isParameter(parameter) || parameter.parent.parameters[0] !== parameter) return false;
+  const made = parameter.parent.parent;
+  const isInSpan = levelsOf({ frame, node: expression }).some((level) => level.frame.site === made);
+  return ts.isNewExpression(made) && made.expression.getText().endsWith('Promise') && !isInSpan;
 }
 
 export function isTelemetry({ expression }: ts.CallExpression): boolean {

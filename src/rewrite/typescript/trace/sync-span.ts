@@ -18,7 +18,8 @@ export interface CallbackWork {
   readonly name: string;
   /** What runs, in order. A `failure` is a deliberate call of the callback with an error. */
   readonly parts: readonly (Frame | { readonly failure: ts.Node; readonly frame: Frame })[];
-  readonly failures: readonly ts.CallExpression[];
+  /** Where the callback is called with an error, or passed to a `catch`. */
+  readonly failures: readonly ts.Expression[];
   readonly successes: readonly ts.CallExpression[];
 }
 
@@ -94,7 +95,7 @@ function linksAround(chain: ts.Expression, anchors: readonly ts.Node[]): ts.Call
 function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.Statement[]): CallbackWork | null {
   const name = fn.parameters.at(-1)?.name.getText() ?? '';
   const parts: CallbackWork['parts'][number][] = [];
-  const [failures, successes]: [ts.CallExpression[], ts.CallExpression[]] = [[], []];
+  const [failures, successes]: [ts.Expression[], ts.CallExpression[]] = [[], []];
   const isPlain = (host: FunctionNode, node: ts.Node): boolean =>
     !referencedNames(node).has(name) && findExits(host, [node]).length === 0;
 
@@ -107,7 +108,7 @@ function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.
     const isPassed = error.getText() === passed;
     if (results.length > 0 || !(isPassed || ts.isNewExpression(error))) return false;
     if (!isPassed) parts.push({ failure: call, frame: rootOf(host, [call]) });
-    return failures.push(call) > 0;
+    return failures.push(call.expression) > 0;
   };
 
   const readStep = (host: FunctionNode, call: ts.CallExpression): boolean => {
@@ -131,6 +132,21 @@ function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.
     );
   };
 
+  /** `publish().then(() => callback(null)).catch(callback)`, or the same with a second argument of `then`. */
+  const readPromise = (host: FunctionNode, call: ts.CallExpression): boolean => {
+    const then = methodOf(call) === 'catch' ? receiverOf(call) : call;
+    if (then === null || !ts.isCallExpression(then) || methodOf(then) !== 'then') return false;
+    const [next, onError, other] = [...then.arguments, ...(then === call ? [] : call.arguments)];
+    const promise = receiverOf(then);
+    if (next === undefined || !isFunctionNode(next) || isAsync(next) || next.parameters.length > 0) return false;
+    if (promise === null || !isPlain(host, promise) || onError?.getText() !== name || other !== undefined) return false;
+    parts.push({ ...rootOf(host, [promise]), chain: promise });
+    failures.push(onError);
+    return ts.isBlock(next.body)
+      ? readBlock(next, next.body.statements)
+      : ts.isCallExpression(next.body) && readAnswer(next, next.body, null);
+  };
+
   const readBlock = (host: FunctionNode, block: readonly ts.Statement[]): boolean => {
     const isRead = block.slice(0, -1).every((statement) => {
       if (isPlain(host, statement)) return parts.push(rootOf(host, [statement])) > 0;
@@ -140,11 +156,15 @@ function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.
       return call !== null && readAnswer(host, call, null);
     });
     const last = callOf(block.at(-1));
-    return isRead && last !== null && (readAnswer(host, last, null) || readStep(host, last));
+    return isRead && last !== null && (readAnswer(host, last, null) || readPromise(host, last) || readStep(host, last));
   };
 
   const isWork = CALLBACK_PARAMETER.test(name) && readBlock(fn, statements);
   return isWork ? { name, parts, failures, successes } : null;
+}
+
+function receiverOf({ expression }: ts.CallExpression): ts.Expression | null {
+  return ts.isPropertyAccessExpression(expression) ? expression.expression : null;
 }
 
 function callOf(statement: ts.Statement | undefined): ts.CallExpression | null {

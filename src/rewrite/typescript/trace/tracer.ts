@@ -15,7 +15,7 @@ import { findBusRewriter } from '../stacks/buses.js';
 import { isBackgroundWork, isBesideEvents } from './background.js';
 import { awaitedCallback, callbackKind } from './callbacks.js';
 import { Code } from './code.js';
-import { externalRole, methodOf } from './external-calls.js';
+import { answersCaller, externalRole, isAssertion, methodOf } from './external-calls.js';
 import { calleesOf, functionsOf, parameterOf, wrappedFunctionsOf } from './function-values.js';
 import { callbackOfQuery, settlesPromise } from './query-callbacks.js';
 import { inferQuery } from './inferred-queries.js';
@@ -379,7 +379,13 @@ export class Tracer {
   }
 
   private visitForeign(node: ts.CallExpression, call: ResolvedCall | undefined, frame: Frame): void {
-    const role = this.isSubscriber ? roleInSubscriber(externalRole(node, call), node, frame) : externalRole(node, call);
+    if (isAssertion(node)) return void this.steps.push({ kind: 'throw', node, frame });
+    const usual = externalRole(node, call);
+    const role = this.isSubscriber
+      ? roleInSubscriber(usual, node, frame)
+      : answersCaller(node, frame)
+        ? 'answer'
+        : usual;
     const before = this.steps.length;
     const hasEffects = call !== undefined && (call.effects.read || call.effects.write || call.effects.publish);
     const callbacks = node.arguments.map(unwrap).flatMap((given, index) => {
