@@ -1,8 +1,10 @@
+import { isForOutbox, type Finding } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import { findCodeFile } from '../../../templates/language.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../../engine/codemod.js';
 import { findBareBody, hasOnlyBody } from '../rules/bare-body.js';
 import { guarded } from '../../engine/refusal.js';
+import { leadsTo } from '../trace/background.js';
 import { findTransactionCallers } from '../trace/callers.js';
 import { checkCatches } from '../rules/catch-rules.js';
 import { Code } from '../trace/code.js';
@@ -123,12 +125,28 @@ interface PlannedScope {
   readonly onError: string | null;
 }
 
+/** A caller that passes its publish in as a callback would change its stage too, without gates of its own. */
+function checkCallers({ code, subject, span, kind, verdict }: ScopeState): void {
+  const isInside = ({ handler, publish, writes, stage }: Finding): boolean =>
+    stage === 'legacy' &&
+    (handler.file !== subject.file || handler.name !== subject.name) &&
+    [publish, ...writes].every((effect) => span.statements.some((each) => leadsTo(each, effect)));
+  const other =
+    kind === 'handler' ? code.context.analysis.result.findings.filter(isForOutbox).find(isInside) : undefined;
+  if (other !== undefined)
+    verdict.refuse(
+      'several-publishes',
+      `The scope would also hold the write and the publish of '${other.handler.name}' (${other.handler.file}:${other.handler.line}). Rewrite that handler instead, or move its publish out of the callback.`,
+    );
+}
+
 function planScope(state: ScopeState): PlannedScope {
   const { span, steps, edits } = state;
   const { modes, deferred } = capturePublishes(state);
   placeExternalCalls(state, deferred);
   const needs = planTransaction(state);
   checkService(state);
+  checkCallers(state);
   const events = planEvents(state, modes);
   edits.needFunction(span.fn, 'withOutbox');
   edits.loadForLibraries(span.fn, steps);

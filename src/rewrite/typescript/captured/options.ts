@@ -6,8 +6,9 @@ import { enlistQueries } from '../rules/query-rules.js';
 import { checkThrows } from '../rules/failure-rules.js';
 import { catchesUnseen, findHooks } from '../rules/hooks.js';
 import { findQueryingValidators } from '../rules/validators.js';
+import { asyncOptionOf } from '../trace/listeners.js';
 import { isOnMysql } from '../trace/queries.js';
-import { isQuery, levelsOf, type Step } from '../trace/trace.js';
+import { describe, fileOf, isQuery, levelsOf, type Step } from '../trace/trace.js';
 import type { ScopeState } from './scope-edits.js';
 import { checkSharedTransaction, type Remedies } from '../rules/shared-transaction.js';
 
@@ -23,6 +24,7 @@ export interface TransactionNeeds extends Remedies {
 /** Applies the rules for the queries of a span, which enlist them. `isKept`: another rule has decided that it keeps its work. */
 export function planTransaction(state: ScopeState, isKept = false): TransactionNeeds {
   const { workspace, service } = state.code.context;
+  if (state.code.isJoined) promisifyListeners(state);
   const catches = enlistQueries(state) || (state.code.isJoined && catchesBelow(state));
   const keeps = isKept || checkThrows(state);
   // Without a savepoint, a query that fails would take the earlier writes with it.
@@ -35,6 +37,18 @@ export function planTransaction(state: ScopeState, isKept = false): TransactionN
       `The code in '${service.outbox}' is too old to set an isolation level. Run 'outboxify update --write'.`,
     );
   return { savepoints, isReadCommitted, retry, keeps, waits: state.code.isJoined && waitsInside(state) };
+}
+
+/** Nest hides that a listener is an async function, so EventEmitter2 has to be told to keep its promise. */
+function promisifyListeners({ code, steps, edits, verdict }: ScopeState): void {
+  for (const frame of new Set(steps.flatMap(levelsOf).map((level) => level.frame))) {
+    const option = asyncOptionOf(code, frame);
+    if (option === null || option.parent.getText().includes('promisify') || !edits.isNew(option, 'promisify')) continue;
+    edits.set.insert(fileOf(option), option.end, ', promisify: true');
+    verdict.notes.add(
+      `The listener with ${describe(option)} gets 'promisify', so the handler, and every other 'emitAsync' of its event, now waits for it.`,
+    );
+  }
 }
 
 /** A joined pool also sees the errors that hooks, validators and the ORM itself catch. */

@@ -1,7 +1,8 @@
 import { ts } from '../../../core/typescript.js';
+import { decoratorsOf } from '../../../editing/ast.js';
 import type { Code } from './code.js';
 import { methodOf } from './external-calls.js';
-import type { FrameKind } from './trace.js';
+import type { Frame, FrameKind } from './trace.js';
 import { useOf } from './uses.js';
 
 /** Whether a node is an `emit` of EventEmitter2 that stands alone, so that `emitAsync` can replace it. */
@@ -14,6 +15,31 @@ export function listenerKind(code: Code, node: ts.CallExpression): FrameKind {
   if (isEmit(code, node)) return 'call';
   if (!isOfEventEmitter2(code, node, 'emitAsync')) return 'listener';
   return /^(?:awaited|returned)$/.test(useOf(node).kind) ? 'awaited-listener' : 'call';
+}
+
+/**
+ * Returns the option of `@OnEvent(name, { async: true })`, for a listener that the scope waits for. EventEmitter2 starts it in the
+ * next turn of the event loop, and with `promisify` gives its promise to `emitAsync`.
+ */
+export function asyncOptionOf(code: Code, { fn, site, kind }: Frame): ts.Node | null {
+  if (
+    kind !== 'call' ||
+    site === null ||
+    !['emit', 'emitAsync'].some((method) => isOfEventEmitter2(code, site, method))
+  )
+    return null;
+  const [only, other] = decoratorsOf(fn).map(({ expression }) => expression);
+  if (
+    only === undefined ||
+    other !== undefined ||
+    !ts.isCallExpression(only) ||
+    only.expression.getText() !== 'OnEvent'
+  )
+    return null;
+  const [, options] = only.arguments;
+  const all = options !== undefined && ts.isObjectLiteralExpression(options) ? [...options.properties] : [];
+  const isPlain = all.every((each) => /^(?:(?:async|promisify):\s*true$|suppressErrors\b)/.test(each.getText()));
+  return isPlain ? (all.find((each) => each.name?.getText() === 'async') ?? null) : null;
 }
 
 function isOfEventEmitter2(code: Code, node: ts.Node, method: string): boolean {

@@ -36,7 +36,7 @@ import {
 import { isRejection, useOf } from './uses.js';
 import { questionId, Verdict } from '../../engine/verdict.js';
 import { isForOtherDatabase, writesToDynamoDb } from './other-databases.js';
-import { listenerKind } from './listeners.js';
+import { asyncOptionOf, listenerKind } from './listeners.js';
 import { roleInSubscriber } from './subscriber-answers.js';
 import { isLoaderCall } from './loaders.js';
 
@@ -306,7 +306,8 @@ export class Tracer {
     // A joined pool makes a savepoint of an ambient transaction without options.
     const isAmbient = this.code.isJoined && decoratorsOf(fn).some((each) => each.getText() === '@Transactional()');
     const frame = { parent, fn, site, kind: isAmbient ? 'transaction' : kind, ...(argument && { argument }) };
-    if (kind === 'then' || kind === 'catch') this.steps.push({ kind: 'await', node: fn.body, frame });
+    const startsLater = this.code.isJoined && asyncOptionOf(this.code, frame) !== null;
+    if (kind === 'then' || kind === 'catch' || startsLater) this.steps.push({ kind: 'await', node: fn.body, frame });
     for (const { initializer } of fn.parameters) if (initializer !== undefined) this.visit(initializer, frame);
     this.visit(fn.body, frame);
     const inner = this.steps.slice(before);
@@ -317,7 +318,7 @@ export class Tracer {
         `${describe(site)} runs a generator that yields its promises. Make it async, and await them.`,
       );
     const decorator = decoratorsOf(fn).find(changesRun);
-    if (decorator !== undefined && !isAmbient && inner.some((step) => isQuery(step) || isPublish(step)))
+    if (decorator !== undefined && !isAmbient && !startsLater && inner.some((step) => isQuery(step) || isPublish(step)))
       this.verdict.refuse(
         'helper-decorated',
         `${describe(decorator)} changes when, or in which transaction, its function runs. Store the event in that function by hand.`,
