@@ -63,3 +63,24 @@ test('no call moves into a send, and no commit goes where a copy or a catch woul
   });
   expect(stdout + stderr).toContain('test/orders.test.js:4');
 });
+
+test("the flush at the end of MikroORM's transaction counts as a write", async () => {
+  const cwd = temporaryProject({
+    'package.json': JSON.stringify({
+      name: 'orders',
+      dependencies: { '@mikro-orm/core': '7', '@mikro-orm/postgresql': '7', bullmq: '5' },
+    }),
+    'src/orders.ts': `import { EntityManager } from '@mikro-orm/core';
+import { Queue } from 'bullmq';
+const queue = new Queue('mail');
+export async function place(em: EntityManager, order: object) {
+  await em.transactional(async (inner) => { inner.persist(order); });
+  ${pay}
+  await queue.add('placed', order);
+}`,
+  });
+  const { findings } = JSON.parse((await outboxify(['scan', '--format', 'json'], { cwd })).stdout);
+  expect(findings[0].rewrite.questions).toContainEqual(
+    expect.objectContaining({ id: 'external:src/orders.ts:place:fetch' }),
+  );
+});

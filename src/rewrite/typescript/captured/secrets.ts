@@ -1,5 +1,6 @@
 import { ts } from '../../../core/typescript.js';
 import { isFunctionNode } from '../../../editing/ast.js';
+import { findVariable } from '../../../editing/scope.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { followFurther } from '../trace/alternatives.js';
 import type { Code } from '../trace/code.js';
@@ -40,6 +41,10 @@ function findNames(code: Code, { node: host, call, frame: start }: PublishStep):
       names.add(ts.isIdentifier(node) ? node.text : node.name.text);
       const value = followFurther(code, { node, frame });
       visit(value.node, value.frame);
+      // A text that is rendered from a token holds it: `const { html } = render(link)`.
+      const part = ts.isIdentifier(value.node) ? findVariable(value.node, value.node.text) : null;
+      const whole = part !== null && ts.isBindingElement(part) ? part.parent.parent.initializer : undefined;
+      if (whole !== undefined) visit(whole, value.frame);
     } else if (ts.isCallOrNewExpression(node)) {
       // The arguments of a query that only reads are no part of its result.
       const effects = code.resolved(node)?.effects;

@@ -358,6 +358,12 @@ function checkCovered({ findings, steps, verdict, span, host, kind, code }: Plan
         `The write at ${file}:${line} runs in a transaction that '${transaction.function}' opens, and not every caller of the handler is known to hand in one of its own. Call 'store' with that transaction by hand.`,
       );
   }
+  // The other rules all start from the first write.
+  if (runs[0] !== undefined && kind === 'handler' && verdict.reasons.length === 0 && !steps.some(isWrite))
+    verdict.refuse(
+      'unknown-call',
+      `It cannot be told when the write at ${runs[0].file}:${runs[0].line} runs. Await it in a statement of its own.`,
+    );
   const handle = host.parameters.map(({ name }) => name.getText());
   const isGiven = (node: ts.Node): boolean => {
     const isPath = ts.isIdentifier(node) || ts.isPropertyAccessExpression(node);

@@ -183,6 +183,9 @@ export class Tracer {
       ? given.flatMap((each) => this.callbacksOf(each, frame))
       : given.map(unwrap).filter(isCallback))
       this.enter(callback, chain.node, frame, isBatch ? 'transaction' : 'for-each');
+    // MikroORM flushes at the end of a transaction's callback.
+    const flushes = isBatch && chain.orm.id === 'mikro-orm' && this.code.resolved(chain.node)?.effects.write === true;
+    if (flushes && !this.steps.slice(before).some(isWrite)) this.steps.push({ ...query, action: 'write', frame });
     // Any other callback of a query only builds a part of it.
     if (!isBatch) this.steps.push(...this.steps.splice(before).filter((step) => isPublish(step) || isWrite(step)));
   }
