@@ -27,7 +27,7 @@ export class EditSet {
   readonly imports = new Map<string, NeededImport[]>();
 
   constructor(
-    private readonly workspace: Workspace,
+    readonly workspace: Workspace,
     private readonly analysis: Analysis | null,
   ) {}
 

@@ -7,6 +7,7 @@ import { isNodeModule } from '../workspace/module-kind.js';
 import { joinPath } from '../workspace/paths.js';
 import { overlay } from '../workspace/workspace.js';
 import type { EditSet, NeededImport } from './edits.js';
+import { compareSpecifiers, findNeighbour, sortsImports } from './import-order.js';
 import type { Project } from './project.js';
 import { refuseEdit } from './refusal.js';
 import { moduleNames } from './scope.js';
@@ -47,23 +48,25 @@ function addImports(edits: EditSet, file: string, needed: readonly NeededImport[
   const last = declarations[declarations.length - 1];
   const like = last === undefined ? style : importStyle(style, last);
   const added: string[] = [];
-  for (const [module, names] of modules) {
+  const isOrdered = sortsImports(edits.workspace, file);
+  const endOf = (node: ts.Node): number => ts.getTrailingCommentRanges(text, node.end)?.at(-1)?.end ?? node.end;
+  for (const [module, given] of isOrdered ? [...modules].sort(([a], [b]) => compareSpecifiers(a, b)) : modules) {
+    const names = isOrdered ? given.toSorted(compare) : given;
     const open = declarations.find(
       (declaration) =>
         ts.isStringLiteral(declaration.moduleSpecifier) &&
         declaration.moduleSpecifier.text === module &&
         takesNames(declaration),
     );
+    const line = `import { ${names.join(', ')} } from ${quoted(like, module)}${like.semicolon}`;
+    const neighbour = isOrdered ? findNeighbour(declarations, module) : null;
     if (open !== undefined) extend(edits, file, open, names);
-    else added.push(`import { ${names.join(', ')} } from ${quoted(like, module)}${like.semicolon}`);
+    else if (neighbour === null) added.push(line);
+    else if (neighbour.isBefore) edits.insert(file, endOf(neighbour.declaration), `${style.eol}${line}`);
+    else edits.insert(file, neighbour.declaration.getStart(), `${line}${style.eol}`);
   }
   if (added.length === 0) return;
-  if (last !== undefined)
-    edits.insert(
-      file,
-      ts.getTrailingCommentRanges(text, last.getEnd())?.at(-1)?.end ?? last.getEnd(),
-      added.map((line) => `${style.eol}${line}`).join(''),
-    );
+  if (last !== undefined) edits.insert(file, endOf(last), added.map((line) => `${style.eol}${line}`).join(''));
   else
     edits.insert(
       file,
@@ -147,7 +150,9 @@ function isSorted(names: readonly string[]): boolean {
 /** The specifier by which a file of the project imports another one: through an alias that the file uses already, or by a relative path. */
 export function specifierOf(project: Project, from: string, to: string, source: ts.SourceFile): string {
   const relative = relativeSpecifier(project, from, to, source);
-  if (!relative.startsWith('../../')) return relative;
+  // A linter that sorts imports wants a relative one in a group of its own. One from an earlier rewrite has to stay as it is.
+  const prefersAlias = !/from ['"]\.\.?\//.test(source.text) && sortsImports(project.workspace, from);
+  if (!relative.startsWith('../../') && !prefersAlias) return relative;
   for (const statement of source.statements) {
     if (
       !ts.isImportDeclaration(statement) ||

@@ -117,7 +117,7 @@ async function twice(id) { await tell('x', { id }); await tell('x', { id }).catc
     script(head, {
       first: 'await remind(id);',
       second: "await mails.add('remind', { id, tokenCount: 1 });",
-      third: "const { login } = Object.freeze({ login: { apiKey: flag } });\nawait tell('reminders', { id, login });",
+      third: "const { login } = render({ apiKey: flag });\nawait tell('reminders', { id, login });",
       mixed: 'await twice(id);',
     }),
     ['bullmq', 'kafkajs'],

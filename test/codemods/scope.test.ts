@@ -321,6 +321,18 @@ test.each([true, false])('each hazard gets its question or its reason; joined po
         between("for (const line of order.lines) await db('tags').insert(line).catch(() => null);"),
         'deadlock',
       ],
+      polls: [
+        "(order) {\nawait db('log').insert(order);\nif (order.id) {\nawait announce(order);\nwhile (!(await db('done').first())) await new Promise((resolve) => setTimeout(resolve, 9));\n}\n}",
+        'external-await',
+      ],
+      respondsBefore: [
+        "(req, res) {\nif (!(await db('log').insert(req.body))) return res.sendStatus(404);\nawait announce(req.body);\n}",
+        null,
+      ],
+      respondsAfter: [
+        "(req, res) {\nif (!(await db('log').insert(req.body))) return res.sendStatus(404);\nawait announce(req.body);\nreturn res.json({});\n}",
+        'external',
+      ],
       settledByTimer: [
         between(
           "await new Promise((resolve) => { setTimeout(async () => { await db('log').insert(order); resolve(); }); });",

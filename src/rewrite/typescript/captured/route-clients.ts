@@ -24,6 +24,7 @@ export function clientOf(state: PlanState, step: PublishStep): RouteClient {
   const given = unwrapCapture(code, { node: step.client, frame: step.frame });
   const { node } = follow(code, given);
   if (!isCall && step.bus.needsToken !== true) {
+    askAboutPro(state, step);
     const connection = askForConnection(state, step, node);
     return connection === undefined ? {} : { connection };
   }
@@ -54,6 +55,19 @@ export function clientOf(state: PlanState, step: PublishStep): RouteClient {
       : `The relay cannot get at ${describe(written)}. Inject it with '@Inject(token)', where the token is a string or an exported constant.`,
   );
   return {};
+}
+
+/** The scan takes the queues of BullMQ Pro for those of BullMQ, with which the relay sends. */
+function askAboutPro({ code, verdict }: PlanState, { bus }: PublishStep): void {
+  const { root, name } = code.context.service;
+  if (bus.transport !== 'bullmq' || code.project.dependency(root, '@taskforcesh/bullmq-pro') === null) return;
+  const text =
+    "Until its 'bullmq-publisher' makes a 'QueuePro', the relay's jobs ignore 'group', and so its order and rate limits.";
+  verdict.ask(
+    questionId('client', name, 'bullmq-pro'),
+    `'${name}' uses BullMQ Pro, and the generated relay adds jobs with BullMQ. Will you change its queue class?`,
+    [{ value: 'by-hand', text }],
+  );
 }
 
 /** A client that depends on a parameter or a local variable may differ from one request to the next, unless that only holds it. */

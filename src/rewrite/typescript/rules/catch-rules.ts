@@ -1,5 +1,5 @@
 import { ts } from '../../../core/typescript.js';
-import { findIn, isInTry } from '../../../editing/ast.js';
+import { findIn, isInside, isInTry } from '../../../editing/ast.js';
 import { flowOf } from '../trace/flow.js';
 import { canCommitSoFar, handlerQuestionId, type PlanState } from './plan-state.js';
 import {
@@ -45,6 +45,7 @@ export function checkCatches(state: PlanState): string | null {
   for (const step of steps.filter(isPublish)) {
     askAboutResponse(state, step);
     askAboutOutcome(state, step);
+    noteReplacedError(state, step);
   }
   noteKeptVariables(state);
   return checkCommitError(state);
@@ -124,6 +125,23 @@ function askAboutOutcome(state: PlanState, step: PublishStep): void {
     `${describe(reader.node)} no longer tells when the send fails. May the handler go on as if it had succeeded?`,
     [{ value: 'go-on', text }],
   );
+}
+
+/** The type of an error can decide about a status code, or about a job's retry. */
+function noteReplacedError({ verdict }: PlanState, step: PublishStep): void {
+  const throwsAnother = (node: ts.Node): boolean =>
+    ts.isThrowStatement(node) && ts.isCallOrNewExpression(node.expression);
+  const [thrown] = levelsOf(step).flatMap((level) =>
+    ancestorsOf(level)
+      .filter(ts.isTryStatement)
+      .flatMap(({ tryBlock, catchClause }) =>
+        isInside(level.node, tryBlock) && catchClause ? (findIn(catchClause, throwsAnother) ?? []) : [],
+      ),
+  );
+  if (thrown !== undefined)
+    verdict.notes.add(
+      `A failed send may no longer reach ${describe(thrown)}. The caller then gets the client's own error after the commit, and a retry repeats the writes.`,
+    );
 }
 
 /** A `catch` around the scope goes on with a count or a list that includes the writes which were rolled back. */

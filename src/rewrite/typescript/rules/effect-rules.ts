@@ -7,6 +7,7 @@ import { cannotFollow } from '../trace/branches.js';
 import { methodOf } from '../trace/external-calls.js';
 import { flowOf, type Flow } from '../trace/flow.js';
 import { canStopAt, COMMIT_BEFORE_IN_INBOX } from './inbox-commits.js';
+import { checkPolling, publishesBefore } from './after-publish.js';
 import { checkEvictions } from './evictions.js';
 import {
   callQuestionId,
@@ -139,6 +140,7 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
   const { steps, verdict } = state;
   const marks = checkSharedState(state);
   checkEvictions(state);
+  checkPolling(state);
   for (const [index, step] of steps.entries()) {
     if (step.kind === 'external' && step.role === 'queue' && !isInCatch(step))
       checkRemoval(state, step, deferred.has(step));
@@ -165,11 +167,13 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
       defer(state, step, flow);
       continue;
     }
-    // A response that ends the handler follows the commit today, too.
+    const published = publishesBefore(state, step);
+    // A response that ends the handler before its publish follows the commit today, too.
     const isLastResponse =
       step.role === 'answer' &&
       step.frame.parent === null &&
       useOf(step.node).kind === 'returned' &&
+      published.length === 0 &&
       writesBefore(state, step).length > 0;
     if ((isAcknowledgement || isLastResponse) && canDefer) {
       defer(state, step, flow);
@@ -200,8 +204,12 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Step>
       verdict.refuse('external-await', mark === undefined ? misfitMessage(step) : markMessage(mark));
       continue;
     }
+    const order =
+      step.role === 'answer'
+        ? ' It will run even if the send before it fails, and that error is thrown afterwards.'
+        : ' The message before it is sent only at the commit.';
     const what = step.role === 'answer' ? 'answers the caller or the broker' : 'may reach outside the process';
-    const text = `${describe(step.node)} runs after a write and ${what}. ${rest.length > 0 ? 'Where should it run?' : `May it run ${PLACES[first.value] ?? ''}?`}`;
+    const text = `${describe(step.node)} runs after a write and ${what}.${published.length > 0 ? order : ''} ${rest.length > 0 ? 'Where should it run?' : `May it run ${PLACES[first.value] ?? ''}?`}`;
     const answer = verdict.ask(callQuestionId(state, 'external', step.node, [first, ...rest]), text, [first, ...rest]);
     if (answer === 'after') defer(state, step, flow);
     if (answer === 'commit-before' && boundary !== null) state.edits.commitBefore?.(boundary);

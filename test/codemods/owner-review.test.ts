@@ -1,8 +1,10 @@
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
 import { expect, test } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
 
-// Where a call or a commit may go without taking other work along.
+// Patches that pass the verification, and that their owner would still turn down.
 
 const claim = "const claimed = await db('orders').where(job.data).update({ state: 'due' });";
 const pay = "await fetch('https://bank.example');";
@@ -83,4 +85,35 @@ export async function place(em: EntityManager, order: object) {
   expect(findings[0].rewrite.questions).toContainEqual(
     expect.objectContaining({ id: 'external:src/orders.ts:place:fetch' }),
   );
+});
+
+test('a rewrite keeps sorted imports sorted, and tells of BullMQ Pro and of an error that is no longer replaced', async () => {
+  const cwd = temporaryProject({
+    'package.json': JSON.stringify({
+      name: 'orders',
+      dependencies: { knex: '3', pg: '8', '@taskforcesh/bullmq-pro': '7' },
+    }),
+    '.eslintrc.json': JSON.stringify({ rules: { 'import/order': ['error', { alphabetize: { order: 'asc' } }] } }),
+    'tsconfig.json': JSON.stringify({
+      compilerOptions: { target: 'es2022', baseUrl: '.', paths: { '@/*': ['src/*'] } },
+    }),
+    'src/db.ts': "import knex from 'knex';\nexport const db = knex({ client: 'pg' });\n",
+    'src/queue.ts': "import { QueuePro } from '@taskforcesh/bullmq-pro';\nexport const queue = new QueuePro('mail');\n",
+    'src/orders.ts': `import { db } from '@/db';
+import { queue } from '@/queue';
+export async function place(order: object) {
+  await db('orders').insert(order);
+  try { await queue.add('placed', order); } catch { throw new Error('final'); }
+}`,
+  });
+  const rewrite = (...more) => outboxify(['rewrite', 'place', '--to', 'dual-publish', '--write', ...more], { cwd });
+  await outboxify(['migration', 'outbox', '--write'], { cwd });
+  expect
+    .soft(JSON.parse((await rewrite('--format', 'json')).stdout).questions)
+    .toMatchObject([{ id: 'client:orders:bullmq-pro' }]);
+  const { stdout, stderr } = await rewrite('--answer', 'client:orders:bullmq-pro=by-hand');
+  expect.soft(stdout + stderr).toContain("may no longer reach 'throw new Error('final');'");
+  const specifiers = readFileSync(path.join(cwd, 'src/orders.ts'), 'utf8').match(/(?<=from ').*(?=')/g);
+  expect(specifiers).toContain('@/outbox/scope');
+  expect(specifiers).toEqual(specifiers.toSorted());
 });

@@ -1,0 +1,31 @@
+/** Code that follows a publish in the span now runs before the message is sent. */
+import { ts } from '../../../core/typescript.js';
+import { cannotFollow } from '../trace/branches.js';
+import { ancestorsOf, describe, isPublish, isQuery, isUnder, levelsOf, type Step } from '../trace/trace.js';
+import type { PlanState } from './plan-state.js';
+
+export function publishesBefore({ steps }: PlanState, step: Step): readonly Step[] {
+  return steps.slice(0, steps.indexOf(step)).filter((each) => isPublish(each) && !cannotFollow(each, step));
+}
+
+/** Refuses a loop that sleeps and reads after a publish. Its queries keep the scope from committing early, too. */
+export function checkPolling(state: PlanState): void {
+  const { steps, verdict } = state;
+  const sleeps = (step: Step): boolean =>
+    step.kind === 'external' &&
+    (step.role === 'timer' || /^[\w$.]*(?:setTimeout|sleep|delay|wait|pause)\w*\(/i.test(step.node.getText()));
+  for (const step of steps.filter(sleeps)) {
+    const [publish] = publishesBefore(state, step);
+    if (publish === undefined) continue;
+    const loop = levelsOf(step)
+      .flatMap((level) => ancestorsOf(level).map((node) => ({ frame: level.frame, node })))
+      .find(({ node }) => ts.isWhileStatement(node) || ts.isDoStatement(node) || ts.isForStatement(node));
+    const inner = loop === undefined ? [] : steps.filter((each) => isUnder(each, loop));
+    const queries = inner.filter(isQuery);
+    if (!inner.some(isPublish) && queries.length > 0 && queries.every(({ action }) => action === 'read'))
+      verdict.refuse(
+        'external-await',
+        `The loop around ${describe(step.node)} polls the database after ${describe(publish.node)}, which would not be sent until the loop has ended. Move the wait out of the block that publishes.`,
+      );
+  }
+}
