@@ -51,7 +51,7 @@ function isRetry(node: ts.Node): boolean {
 
 const AFTER = {
   value: 'after',
-  text: 'It runs after the commit, in order with the messages. After a rollback, or a crash that follows the commit, it does not run at all, so a lock that it frees would stay taken. If it fails, the writes stay and the messages are still sent.',
+  text: 'It runs after the commit, in order with the legacy sends. The relay does not wait for it, so a subscriber can get the event before it is done. After a rollback, or a crash that follows the commit, it does not run at all, so a lock that it frees would stay taken. If it fails, the writes stay and the messages are still sent.',
 };
 const INSIDE = {
   value: 'inside',
