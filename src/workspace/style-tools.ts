@@ -53,5 +53,8 @@ export function eslintSetup(workspace: Reader, file: string): 'flat' | 'eslintrc
     if (findIn(workspace, folder, eslintrcs) !== null || manifest['eslintConfig'] !== undefined) return 'eslintrc';
     if (['standard', 'semistandard', 'ts-standard'].some((name) => dependsOn(manifest, name))) return 'preset';
   }
-  return null;
+  // Oxlint reads ESLint's comments.
+  return foldersUp(joinPath(file, '..')).some((folder) => dependsOn(manifestIn(workspace, folder), 'oxlint'))
+    ? 'preset'
+    : null;
 }

@@ -117,3 +117,21 @@ export async function place(order: object) {
   expect(specifiers).toContain('@/outbox/scope');
   expect(specifiers).toEqual(specifiers.toSorted());
 });
+
+test("set-up exempts its files from Oxlint, and keeps its test out of a nested package's folder", async () => {
+  const cwd = temporaryProject({
+    'package.json': JSON.stringify({
+      name: 'orders',
+      dependencies: { knex: '3', pg: '8', bullmq: '5' },
+      devDependencies: { oxlint: '1', jest: '29' },
+    }),
+    'src/orders.js': source,
+    'admin/package.json': '{ "name": "admin" }',
+    'admin/menu.test.js': '',
+  });
+  const { files } = JSON.parse(
+    (await outboxify(['migration', 'outbox', '--write', '--format', 'json'], { cwd })).stdout,
+  );
+  expect(files.map((file) => file.path)).toContain('src/outbox/store.test.js');
+  expect(readFileSync(path.join(cwd, 'src/outbox/scope.js'), 'utf8')).toMatch(/^\/\* eslint-disable/);
+});
