@@ -14,6 +14,8 @@ import { nearest } from './symbols/candidates.js';
 const GENERATED = [
   { file: 'Outbox.php', method: 'function dualPublish(', kind: 'outbox' },
   { file: 'Inbox.php', method: 'function handleOnce(', kind: 'inbox' },
+  { file: 'OutboxInterface.php', method: 'function dualPublish(', kind: 'outbox' },
+  { file: 'InboxInterface.php', method: 'function handleOnce(', kind: 'inbox' },
 ] as const;
 
 export interface GeneratedClass {

@@ -11,7 +11,7 @@ use App\Outbox\Scope\Scope;
 use App\Outbox\Scope\Scopes;
 
 /** Lets each consumer handle an event once, however often it is delivered. */
-class Inbox
+class Inbox implements InboxInterface
 {
     public function __construct(
         private InboxTable $table,
@@ -21,18 +21,6 @@ class Inbox
     ) {
     }
 
-    /**
-     * Records the delivery and runs $work, in one transaction. Never flushes. What $work dispatches is sent after the
-     * commit. A message without an id is always handled.
-     *
-     * @template T
-     *
-     * @param string        $consumer      names the handler in the table; keep it when you rename or move the class
-     * @param callable(): T $work
-     * @param bool          $readCommitted on MySQL, a new transaction sees what others commit while it runs
-     *
-     * @return T|null null for a duplicate
-     */
     public function handleOnce(object $message, string $consumer, callable $work, bool $readCommitted = false): mixed
     {
         if (1 !== preg_match('/^[^\0]{1,190}$/Du', $consumer)) {

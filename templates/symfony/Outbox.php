@@ -19,7 +19,7 @@ use Symfony\Component\Messenger\Stamp\BusNameStamp;
 use Symfony\Component\Messenger\Stamp\StampInterface;
 
 /** Stores messages in the transaction that saves the data. `app:outbox:dispatch` sends them. */
-class Outbox
+class Outbox implements OutboxInterface
 {
     public function __construct(
         private OutboxRepository $repository,
@@ -33,16 +33,7 @@ class Outbox
     ) {
     }
 
-    /**
-     * Stores a message in the open transaction. Never flushes.
-     *
-     * @param StampInterface[] $stamps
-     * @param string|null      $bus       the id of the bus that handles the message, unless that is the default bus
-     * @param bool             $alsoSends the caller dispatches the envelope after the commit; if it never gets that far,
-     *                                    the cut-over leaves the row to the relay
-     *
-     * @return Envelope the message with its stamps and its event id, for a dispatch after the commit
-     */
+    /** @param StampInterface[] $stamps */
     public function store(object $message, array $stamps = [], ?string $bus = null, bool $alsoSends = false): Envelope
     {
         $envelope = Envelope::wrap($message, $stamps);
@@ -56,46 +47,16 @@ class Outbox
         return $this->insert($envelope, Destination::transports($this->transports->namesFor($envelope)), $alsoSends);
     }
 
-    /**
-     * Runs $work in a transaction. The listed messages that it dispatches are stored, and also sent after the commit.
-     *
-     * @template T
-     *
-     * @param class-string[] $messageClasses
-     * @param callable(): T  $work
-     * @param bool           $logSendErrors  log an error of the send instead of throwing it
-     * @param bool           $readCommitted  on MySQL, a new transaction sees what others commit while it runs
-     *
-     * @return T
-     */
     public function dualPublish(array $messageClasses, callable $work, bool $logSendErrors = false, bool $readCommitted = false): mixed
     {
         return $this->scopes->run($this->scope($messageClasses, true, $logSendErrors), $work, false, $readCommitted);
     }
 
-    /**
-     * Runs $work in a transaction. The listed messages that it dispatches are stored, and only the relay sends them.
-     *
-     * @template T
-     *
-     * @param class-string[] $messageClasses
-     * @param callable(): T  $work
-     * @param bool           $logSendErrors  log an error of sending other messages instead of throwing it
-     * @param bool           $readCommitted  on MySQL, a new transaction sees what others commit while it runs
-     *
-     * @return T
-     */
     public function storeOnly(array $messageClasses, callable $work, bool $logSendErrors = false, bool $readCommitted = false): mixed
     {
         return $this->scopes->run($this->scope($messageClasses, false, $logSendErrors), $work, false, $readCommitted);
     }
 
-    /**
-     * Stands for `$port->$method(...$messages)` inside dualPublish() or storeOnly().
-     *
-     * @param class-string $port     a type that has a PortRoute
-     * @param object[]     $messages
-     */
     public function publishThrough(string $port, string $method, array $messages): void
     {
         $service = $this->whitelist->port($port, $method);

@@ -18,7 +18,9 @@ use function Symfony\Component\DependencyInjection\Loader\Configurator\tagged_lo
 return static function (ContainerConfigurator $container): void {
     $services = $container->services()->defaults()->autowire()->autoconfigure();
 
-    $services->load('App\\Outbox\\', '../../src/Outbox/');
+    // The exclusion leaves each interface one implementation, which Symfony then autowires.
+    $services->load('App\\Outbox\\', '../../src/Outbox/')
+        ->exclude('../../src/Outbox/Testing/');
 
     $services->set('outbox.senders_locator', OutboxSendersLocator::class)
         ->decorate('messenger.senders_locator')

@@ -7,6 +7,8 @@ services:
 
     App\Outbox\:
         resource: '../../src/Outbox/'
+        # This leaves each interface one implementation, which Symfony then autowires.
+        exclude: '../../src/Outbox/Testing/'
 
     outbox.senders_locator:
         class: App\Outbox\Messenger\OutboxSendersLocator

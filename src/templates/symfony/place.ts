@@ -34,6 +34,7 @@ const shared = [
 const own: Readonly<Record<TableRole, readonly string[]>> = {
   outbox: [
     'Outbox.php',
+    'OutboxInterface.php',
     'Payload/Decoder.php',
     'Payload/Encoder.php',
     'Routing/NestedClasses.php',
@@ -43,11 +44,19 @@ const own: Readonly<Record<TableRole, readonly string[]>> = {
     'Storage/Destination.php',
     'Storage/DoctrineOutboxRepository.php',
     'Storage/LegacyNotes.php',
-    'Storage/OutboxMessage.php',
     'Storage/OutboxMessageFactory.php',
     'Storage/OutboxRepository.php',
+    'Storage/OutboxRow.php',
+    'Testing/InMemoryOutbox.php',
   ],
-  inbox: ['Inbox.php', 'Command/InboxMetricsCommand.php', 'Command/InboxPurgeCommand.php', 'Doctrine/InboxTable.php'],
+  inbox: [
+    'Inbox.php',
+    'InboxInterface.php',
+    'Command/InboxMetricsCommand.php',
+    'Command/InboxPurgeCommand.php',
+    'Doctrine/InboxTable.php',
+    'Testing/InMemoryInbox.php',
+  ],
 };
 
 const relay = [
@@ -102,6 +111,10 @@ export function renderSymfonyRelay(target: SymfonyTarget): NewFile[] {
 function placeClasses(target: SymfonyTarget, names: readonly string[]): NewFile[] {
   const { workspace, service, tables } = target;
   const namespace = outboxNamespace(workspace, service) ?? 'App\\Outbox';
+  // A project that has the row class under its earlier name keeps that, since its own code may use it.
+  const row =
+    workspace.read(joinPath(service.outbox, 'Storage/OutboxMessage.php')) === null ? 'OutboxRow' : 'OutboxMessage';
+  const withRow = (text: string): string => text.replace(/\bOutbox(?:Row|Message)\b/g, row);
   return names.map((name) => {
     const text = readTemplate(`symfony/${name}`)
       .replace(/^(namespace|use) App\\Outbox\b/gm, (_, keyword: string) => `${keyword} ${namespace}`)
@@ -109,7 +122,7 @@ function placeClasses(target: SymfonyTarget, names: readonly string[]): NewFile[
         tableName(tables, role); // refuses names that would need escaping
         return `${start}${displayName(tables, role)}'`;
       });
-    return { file: joinPath(service.outbox, name), content: adapt(target, name, text) };
+    return { file: joinPath(service.outbox, withRow(name)), content: adapt(target, name, withRow(text)) };
   });
 }
 

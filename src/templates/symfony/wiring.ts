@@ -14,13 +14,13 @@ export function renderWiring(workspace: Workspace, service: ServiceConfig): NewF
   if (!usesPhpConfig(workspace, folder)) {
     const content = readTemplate('symfony/outbox.yaml')
       .replaceAll('App\\Outbox', () => namespace)
-      .replace('../../src/Outbox/', () => resource.replaceAll("'", "''"));
+      .replaceAll('../../src/Outbox/', () => resource.replaceAll("'", "''"));
     return { file: joinPath(folder, 'outbox.yaml'), content };
   }
   const content = readTemplate('symfony/outbox.config.php')
     .replaceAll('use App\\Outbox', () => `use ${namespace}`)
     .replace('App\\\\Outbox', () => namespace.replaceAll('\\', '\\\\'))
-    .replace('../../src/Outbox/', () => resource.replaceAll("'", "\\'"));
+    .replaceAll('../../src/Outbox/', () => resource.replaceAll("'", "\\'"));
   return { file: joinPath(folder, 'outbox.php'), content };
 }
 

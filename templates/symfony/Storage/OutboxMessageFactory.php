@@ -26,7 +26,7 @@ final class OutboxMessageFactory
     {
     }
 
-    public function create(string $id, Envelope $envelope, Destination $destination): OutboxMessage
+    public function create(string $id, Envelope $envelope, Destination $destination): OutboxRow
     {
         $message = $envelope->getMessage();
         try {
@@ -37,11 +37,11 @@ final class OutboxMessageFactory
         }
         [$aggregateType, $aggregateId] = self::findAggregate($data['@preview'] ?? $data) ?? ['message', $id];
 
-        return OutboxMessage::create($id, $message::class, $aggregateType, $aggregateId, $payload);
+        return OutboxRow::create($id, $message::class, $aggregateType, $aggregateId, $payload);
     }
 
     /** @return array{Envelope, Destination} */
-    public function restore(OutboxMessage $row): array
+    public function restore(OutboxRow $row): array
     {
         $payload = json_decode($row->payload, true, 512, \JSON_THROW_ON_ERROR);
         if (!isset($payload['message'], $payload['stamps'])) {

@@ -1,6 +1,7 @@
 import type { Edit } from '../../../core/edit.js';
 import { shortName } from '../../../ir/php.js';
 import { childOfType, fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
+import { providesInterface } from '../../../templates/symfony/interfaces.js';
 import type { PhpCode } from '../trace/code.js';
 import type { Plan } from '../rules/plan-state.js';
 import type { Imports } from '../source/imports.js';
@@ -38,8 +39,14 @@ export class Injector {
 
   /** Returns the expression for a service, such as `$this->outbox`. */
   use(service: 'Outbox' | 'Inbox'): string {
-    const type = this.plan.code.generatedClass(service);
-    const existing = this.owner === null ? undefined : propertiesOf(this.owner).find((each) => each.type === type);
+    const { context, settings } = this.plan.code;
+    const concrete = this.plan.code.generatedClass(service);
+    const contract = `${concrete}Interface`;
+    const type = providesInterface(context.workspace, context.service, service, settings.files) ? contract : concrete;
+    const existing =
+      this.owner === null
+        ? undefined
+        : propertiesOf(this.owner).find((each) => each.type === concrete || each.type === contract);
     const name = existing?.name ?? this.freeName(service);
     if (existing === undefined) this.added.set(name, type);
     return `$this->${name}`;
@@ -127,7 +134,7 @@ function checkAutowired({ code, verdict }: Plan, family: readonly PhpClass[]): v
   if (created !== undefined)
     return verdict.refuse(
       'constructed-by-hand',
-      `${describe(created)} builds the class itself. Give the class an 'Outbox' or 'Inbox' property by hand, and run this again.`,
+      `${describe(created)} builds the class itself. Give the class an 'OutboxInterface' or 'InboxInterface' property by hand, and run this again.`,
     );
   const definitions = [...settings.services.values()].filter(({ className }) =>
     family.some(({ name }) => name === className),
@@ -139,7 +146,7 @@ function checkAutowired({ code, verdict }: Plan, family: readonly PhpClass[]): v
   if (manual !== undefined || (definitions.length === 0 && !hasDefault))
     verdict.refuse(
       'not-injectable',
-      `'${shortName(family[0]?.name ?? '')}' is not autowired${manual === undefined ? '' : ` (${manual.file})`}. Set 'autowire: true' for it, or give it an 'Outbox' or 'Inbox' property by hand, and run this again.`,
+      `'${shortName(family[0]?.name ?? '')}' is not autowired${manual === undefined ? '' : ` (${manual.file})`}. Set 'autowire: true' for it, or give it an 'OutboxInterface' or 'InboxInterface' property by hand, and run this again.`,
     );
 }
 

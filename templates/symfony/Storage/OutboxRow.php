@@ -5,7 +5,7 @@ declare(strict_types=1);
 namespace App\Outbox\Storage;
 
 /** A row of the outbox. It is no entity: rows are written through DBAL, which also works during a flush. */
-final class OutboxMessage
+final class OutboxRow
 {
     /** What the row is inserted with in `last_error`: see LegacyNotes. */
     public ?string $legacyNote = null;
