@@ -18,6 +18,7 @@ import { describeProject, findGeneratedClasses, readApplications } from './php-p
 import { Program } from './symbols/program.js';
 import { fileReader } from './symbols/read-files.js';
 import { functionsReaching } from './symbols/slice.js';
+import { testCodeIn } from '../frontends/php/test-code.js';
 
 export interface PhpAnalysis extends ProgramAnalysis {
   readonly program: Program;
@@ -47,8 +48,12 @@ export function analysePhp(workspace: Workspace, config: Config, onProgress?: On
   const all = isPhpParserLoaded() ? phpFrontend.findSources(workspace.files(), disabled) : [];
   if (all.length === 0) return null;
   const generated = findGeneratedClasses(workspace);
+  const isTest = disabled.has('test-file') ? () => false : testCodeIn(workspace);
   const sources = all.filter(
-    (file) => !applies(DOCS_FOLDER, file, disabled) && !generated.some(({ folder }) => isInFolder(file, folder)),
+    (file) =>
+      !isTest(file) &&
+      !applies(DOCS_FOLDER, file, disabled) &&
+      !generated.some(({ folder }) => isInFolder(file, folder)),
   );
   const reader = fileReader(workspace.read, workspace.caches?.phpFacts, phpFrontend);
   const count = phaseCounter(onProgress, 'parsing', () => sources.length);

@@ -9,6 +9,8 @@ import type { Workspace } from '../workspace/workspace.js';
 import type { Gap } from './domain/effects.js';
 import type { SymfonyProject } from './models/symfony/application.js';
 import { nearest } from './symbols/candidates.js';
+import { isInFolder } from '../workspace/paths.js';
+import { outerFolders } from '../workspace/php-sources.js';
 
 /** The generated classes, each with a method by which it is told from a hand-written class of that name. */
 const GENERATED = [
@@ -62,7 +64,15 @@ export function describeProject(
   { applications, generated, sources, skipped }: Parts,
 ): SymfonyProject {
   const rootOf = nearest(applications.map(({ root }) => root));
-  const applicationOf = oncePerText((file) => applications.find(({ root }) => root === rootOf(file)));
+  const outer = new Map(applications.map(({ root }) => [root, outerFolders(workspace, root)]));
+  const usersOf = oncePerText((file) =>
+    applications.filter(({ root }) => outer.get(root)?.some((folder) => isInFolder(file, folder))),
+  );
+  const applicationOf = oncePerText(
+    (file) =>
+      applications.find(({ root }) => root === rootOf(file)) ??
+      (usersOf(file).length === 1 ? usersOf(file)[0] : undefined),
+  );
   const gaps = new Map(
     skipped.map(({ file }): [string, Gap] => [
       file,
@@ -71,7 +81,7 @@ export function describeProject(
   );
   const classGaps = new Map([...gaps].map(([file, gap]) => [expectedClass(workspace, file), gap]));
   return {
-    settingsOf: (file) => applicationOf(file) ?? (applications[0] as SymfonySettings),
+    settingsOf: (file) => applicationOf(file) ?? usersOf(file)[0] ?? (applications[0] as SymfonySettings),
     isVisibleFrom: (file, from) => {
       const [own, other] = [applicationOf(file), applicationOf(from)];
       return own === undefined || other === undefined || own === other;

@@ -136,4 +136,9 @@ export interface ServiceConfig {
   readonly databaseUrlEnv: string;
   /** The form that rewrites try first. Missing: the captured one if the pool is joined, else the explicit one. */
   readonly form?: 'explicit' | 'captured';
+  /** @internal The PSR-4 roots of its composer.json that lie outside `root`. */
+  readonly [OUTER_FOLDERS]?: readonly string[];
 }
+
+/** A symbol, so that what composer.json says is never copied into outboxify.json. */
+export const OUTER_FOLDERS = Symbol('outer folders');

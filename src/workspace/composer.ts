@@ -2,7 +2,7 @@ import type { Database } from './data-source.js';
 import { parseLooseJson, toObject } from './json.js';
 import type { Manifest } from './manifests.js';
 import { isInFolder, joinPath } from './paths.js';
-import type { Workspace } from './workspace.js';
+import { filesIn, type Workspace } from './workspace.js';
 
 /** The Composer packages of each bus. */
 export const phpBusPackages: Readonly<Record<string, readonly string[]>> = {
@@ -87,23 +87,13 @@ export function folderNamespace(workspace: Workspace, root: string, folder: stri
     .join('\\');
 }
 
-/** Returns the folder for generated PHP: `Outbox` in the application's PSR-4 root. */
-export function phpOutboxFolder(workspace: Workspace, root: string): string {
-  const entries = autoloaded(workspace, root).map((entry) => ({ ...entry, folder: entry.folder.replace(/\/$/, '') }));
-  const source = joinPath(root, 'src');
-  const main =
-    entries.find(({ prefix }) => prefix === 'App\\') ??
-    entries.find(({ folder }) => folder === source) ??
-    entries.find(({ folder }) => isInFolder(folder, source)) ??
-    entries[0];
-  return joinPath(main?.folder ?? source, 'Outbox');
-}
-
-function autoloaded(
+/** Returns the PSR-4 roots of a composer.json, relative to the project. */
+export function autoloaded(
   workspace: Workspace,
   root: string,
+  section: 'autoload' | 'autoload-dev' = 'autoload',
 ): readonly { readonly prefix: string; readonly folder: string }[] {
-  const prefixes = toObject(toObject(readJson(workspace, joinPath(root, 'composer.json'))['autoload'])['psr-4']);
+  const prefixes = toObject(toObject(readJson(workspace, joinPath(root, 'composer.json'))[section])['psr-4']);
   return Object.entries(prefixes).flatMap(([prefix, folders]) =>
     [folders]
       .flat()
@@ -124,16 +114,24 @@ const telling =
 
 /** By the address in `.env`, or the driver in Doctrine's settings: Symfony keeps defaults in both. */
 export function composerDatabase(workspace: Workspace, root: string): ComposerDatabase | null {
-  const lines = [
+  const usual = [
     '.env',
     '.env.dist',
     '.env.example',
     'config/packages/doctrine.yaml',
     'config/packages/doctrine.php',
     'app/config/config.yml',
-  ]
-    .flatMap((file) => (workspace.read(joinPath(root, file)) ?? '').split('\n'))
-    .filter((line) => telling.test(line));
+  ].map((file) => joinPath(root, file));
+  // A kernel in a subfolder has its settings there.
+  const below = filesIn(workspace, root).filter(
+    (file) => /\/doctrine\.(?:ya?ml|php)$/.test(file) && !/(?:^|\/)(?:vendor|var|dev|tests?)\//i.test(file),
+  );
+  const environments = below.map((file) => file.replace(/(?<=^|\/)config\/.*/, '.env'));
+  return databaseIn(workspace, usual) ?? databaseIn(workspace, [...usual, ...environments, ...below]);
+}
+
+function databaseIn(workspace: Workspace, files: readonly string[]): ComposerDatabase | null {
+  const lines = files.flatMap((file) => (workspace.read(file) ?? '').split('\n')).filter((line) => telling.test(line));
   const [, scheme] =
     lines
       .map((line) => /['"=\s](?:pdo[-_])?(postgres|pgsql|mysql|mariadb|sqlite)\w*(?::\/\/|['",\s]*$)/.exec(line))

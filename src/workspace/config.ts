@@ -10,7 +10,7 @@ import type { Workspace } from './workspace.js';
 export const configFileName = 'outboxify.json';
 
 /** A service as the file has it: what is missing is detected. */
-export type PartialServiceConfig = Pick<ServiceConfig, 'name' | 'root'> & Partial<ServiceConfig>;
+export type PartialServiceConfig = Pick<ServiceConfig, 'name' | 'root'> & Partial<Omit<ServiceConfig, symbol>>;
 
 /** `outboxify.json` as it was read and checked, before detection. */
 export interface ConfigDraft extends Omit<Config, 'services'> {

@@ -1,11 +1,5 @@
-import type { Config, ServiceConfig } from '../core/config.js';
-import {
-  composerDatabase,
-  composerPackages,
-  findComposerManifests,
-  phpBusPackages,
-  phpOutboxFolder,
-} from './composer.js';
+import { OUTER_FOLDERS, type Config, type ServiceConfig } from '../core/config.js';
+import { composerDatabase, composerPackages, findComposerManifests, phpBusPackages } from './composer.js';
 import type { PartialServiceConfig } from './config.js';
 import { findDatabaseVariable, variablesIn } from './database-variable.js';
 import { findManifests, findManifestsBeside, findNestProjects, type Manifest } from './manifests.js';
@@ -26,6 +20,7 @@ import {
 import { filesIn, type Workspace } from './workspace.js';
 import { libraryOutboxes } from './library-outboxes.js';
 import { oncePerObject } from '../core/memo.js';
+import { outerFolders, phpOutboxFolder } from './php-sources.js';
 
 /** The services of a project: as configured, else as detected. Never empty. */
 export function resolveServices(workspace: Workspace, config: Config): readonly ServiceConfig[] {
@@ -43,7 +38,14 @@ const detected = new WeakMap<Workspace, readonly ServiceConfig[]>();
 /** The service that a file belongs to: the one with the deepest root around it. */
 export function serviceOf(services: readonly ServiceConfig[], file: string): ServiceConfig | null {
   const around = services.filter(({ root }) => isInFolder(file, root));
-  return around.sort((a, b) => depth(b.root) - depth(a.root))[0] ?? null;
+  const [nearest] = around.sort((a, b) => depth(b.root) - depth(a.root));
+  if (nearest?.orm === 'doctrine' || !file.endsWith('.php')) return nearest ?? null;
+  return services.find((service) => !around.includes(service) && isInService(service, file)) ?? nearest ?? null;
+}
+
+/** Whether a file lies in a service's folder, or in another one that its composer.json loads classes from. */
+export function isInService(service: ServiceConfig, file: string): boolean {
+  return [service.root, ...(service[OUTER_FOLDERS] ?? [])].some((folder) => isInFolder(file, folder));
 }
 
 /** Fills up what the configuration leaves out. */
@@ -254,7 +256,9 @@ function describe(
       : variablesIn(connection.file, connection.text),
   );
   const [variable] = variables.size === 1 ? variables : [];
+  const outer = orm === 'doctrine' ? outerFolders(workspace, root) : [];
   return {
+    ...(outer.length === 0 ? {} : { [OUTER_FOLDERS]: outer }),
     name,
     root,
     orm,

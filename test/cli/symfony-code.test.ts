@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { findWiringProblems } from '../../src/templates/symfony/wiring-problems.js';
+import { planWiring } from '../../src/editing/symfony/wiring.js';
 import { readSymfonyRoutes, symfonyRuntimeChanges } from '../../src/templates/symfony/whitelist.js';
 import { findDatabaseSettings } from '../../src/workspace/database-settings.js';
 import { readGenerated, writeGenerated } from '../../src/workspace/generated.js';
@@ -131,7 +131,7 @@ describe('migration', () => {
   });
 });
 
-describe('wiring by hand', () => {
+describe('the generated folder is excluded where a resource would replace its services', () => {
   const yaml = (defaults: string, entry: string): Files => ({
     'config/services.yaml': `services:\n  _defaults: { ${defaults} }\n  App\\: { ${entry} }\n`,
   });
@@ -141,13 +141,19 @@ describe('wiring by hand', () => {
     ['a resource without autoconfiguration', yaml('autowire: true', "resource: '../src/*'"), 1],
     ['one that excludes the folder', yaml('', "resource: '../src/', exclude: ['../src/{Entity,Outbox}']"), 0],
     ['one for other folders', yaml('', "resource: '../src/{Controller,Service}'"), 0],
-    ['services.php without autowiring', { 'config/services.php': "<?php $services->load('App\\\\', '../src/');" }, 1],
+    [
+      'services.php without autowiring',
+      { 'config/services.php': "<?php $container->services()->load('App\\\\', '../src/');" },
+      1,
+    ],
   ])('%s', (_, files, count) => {
     const workspace = memoryWorkspace({ ...base, ...files });
-    expect(detectServices(workspace).flatMap((service) => findWiringProblems(workspace, service))).toHaveLength(count);
+    expect(detectServices(workspace).flatMap((service) => planWiring(workspace, service).changes)).toHaveLength(count);
   });
+});
 
-  test('is asked for where the project has no config/packages', async () => {
+describe('wiring by hand', () => {
+  test('is asked for where the project has no kernel and no configuration', async () => {
     const shop = project();
     shop.remove('config');
     expect((await shop.run('migration', 'outbox', '--database', 'postgresql')).stderr).toMatch(

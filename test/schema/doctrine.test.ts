@@ -226,15 +226,16 @@ it('does not extend a class of the project that asks for other methods than up a
 
 it('keeps ids as bytes on MySQL, with a type that the project has', async () => {
   const mysql = { '.env': 'DATABASE_URL=mysql://root@127.0.0.1/shop?serverVersion=8.4.0&charset=utf8mb4\n' };
-  expect(await migrate({ ...mysql, 'composer.json': composer([]) })).toEqual({
-    code: 1,
-    reasons: ['uuid-type'],
-    written: {},
-  });
-  expect(await migrate({ ...mysql, 'composer.json': composer(['ramsey/uuid-doctrine']) })).toMatchObject({
-    reasons: ['uuid-type'],
-    written: {},
-  });
+  const asText = {
+    'config/packages/doctrine.yaml': 'doctrine: { orm: {} }\n',
+    'config/packages/ramsey_uuid_doctrine.yaml':
+      'doctrine: { dbal: { types: { uuid: Ramsey\\Uuid\\Doctrine\\UuidType } } }\n',
+  };
+  for (const files of [
+    { 'composer.json': composer([]) },
+    { ...asText, 'composer.json': composer(['ramsey/uuid-doctrine', 'symfony/uid']) },
+  ])
+    expect((await migrate({ ...mysql, ...files })).written['src/Entity/InboxMessage.php']).toContain("type: 'binary'");
   const ramsey = await migrate({
     ...mysql,
     'composer.json': composer(['ramsey/uuid-doctrine', 'doctrine/dbal@^3']),

@@ -47,11 +47,11 @@ const version = JSON.parse(php.available ? (await run(php.url, [script, 'version
   readonly hasAnnotations?: boolean;
 };
 
-function symfonyProject(mapping: Kind): string {
+function symfonyProject(mapping: Kind, uuids = 'symfony/uid'): string {
   return temporaryProject({
     'composer.json': JSON.stringify({
       name: 'acme/shop',
-      require: { 'doctrine/doctrine-bundle': '*', 'doctrine/doctrine-migrations-bundle': '*', 'symfony/uid': '*' },
+      require: { 'doctrine/doctrine-bundle': '*', 'doctrine/doctrine-migrations-bundle': '*', [uuids]: '*' },
       autoload: { 'psr-4': { 'App\\': 'src/' } },
     }),
     'composer.lock': JSON.stringify({ packages: [{ name: 'doctrine/dbal', version: version.dbal }] }),
@@ -78,16 +78,17 @@ const clean = {
 describe.skipIf(!php.available)('Doctrine', () => {
   // MariaDB has the most to map: lengths, defaults and a collation.
   describe.each([
-    ['postgresql', ['attribute']],
-    ['mariadb', ['attribute', 'annotation', 'xml']],
-    ['sqlite', ['attribute']],
-  ] as const)('on %s', (dialect, mappings) => {
+    ['postgresql', 'symfony/uid', ['attribute']],
+    ['mariadb', 'symfony/uid', ['attribute', 'annotation', 'xml']],
+    ['mariadb', 'ramsey/uuid', ['attribute', 'xml']],
+    ['sqlite', 'symfony/uid', ['attribute']],
+  ] as const)('on %s with %s', (dialect, uuids, mappings) => {
     it
       .skipIf(!databases[dialect])
       .each(mappings.filter((mapping) => mapping !== 'annotation' || version.hasAnnotations === true))(
       'by %s: up, down, up again, and nothing is left for a diff',
       async (mapping) => {
-        const project = { root: symfonyProject(mapping), at: await target(dialect), mapping };
+        const project = { root: symfonyProject(mapping, uuids), at: await target(dialect), mapping };
         for (const table of ['outbox', 'inbox'] as const) {
           expect(
             await runMigration(

@@ -113,12 +113,14 @@ describe('dual-publish', () => {
     expect(await shop.rewrite('Direct.run', 'dual-publish')).toMatchObject({ reasons: [], codemod: 'symfony-scoped' });
   });
 
-  it('asks where no kernel loads the generated configuration', async () => {
+  it('refuses where no kernel loads the generated configuration', async () => {
     const moved = Object.entries(shopFiles(['Direct'])).map(
       ([file, text]) => [file.replace(/^config\//, 'apps/web/config/'), text] as const,
     );
 
-    expect(outcomeOf(await new Shop(Object.fromEntries(moved)).rewrite('Direct.run', 'dual-publish'))).toBe('wiring?');
+    expect(outcomeOf(await new Shop(Object.fromEntries(moved)).rewrite('Direct.run', 'dual-publish'))).toBe(
+      'no-outbox',
+    );
   });
 
   it('names the tests that build the class', async () => {

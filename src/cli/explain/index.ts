@@ -30,7 +30,7 @@ export async function runExplain(options: ExplainOptions): Promise<ExitCode> {
   assertServices(context);
   const analysis = await analyseProject(context);
   const subject = findSubject(analysis.result, options.subject);
-  const preview = await createPreview(analysis, context);
+  const preview = await createPreview(analysis, context, subject.findings);
   if (options.format === 'json') out.print(JSON.stringify(toJson(subject, preview), null, 2));
   else printSubject(subject, { context, preview, result: analysis.result });
   return exitCode.ok;

@@ -5,12 +5,15 @@ import { shellWord } from '../../core/invocation.js';
 import type { RewriteVerdict } from '../../report/json.js';
 import { codeFile, findCodeFile } from '../../templates/language.js';
 import { planCompiler, type CompilerPlan } from '../../templates/raise-target.js';
-import { findSymfonyObstacle, hasSymfonyCode } from '../../templates/symfony/application.js';
+import { hasSymfonyCode } from '../../templates/symfony/application.js';
 import { hasCodeFor } from '../../templates/variants.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import { overlay, type Workspace } from '../../workspace/workspace.js';
 import type { CommandContext } from '../context.js';
 import { withHandlerPackages } from '../../rewrite/engine/handler-packages.js';
+import type { Reason } from '../../core/outcome.js';
+import type { RewriteInput } from '../../rewrite/engine/context.js';
+import { isPhp } from '../../rewrite/engine/languages.js';
 
 /** What the next rewrite of a finding's handler would do. */
 export interface Preview extends RewriteVerdict {
@@ -23,16 +26,18 @@ export type PreviewOf = (finding: Finding) => Preview;
 /**
  * Asks the rewrite for each finding that is shown. Where the tables' code is not there yet, the answer is what the
  * rewrite would do once it is, with that as a reason. Loaded here, so that a plain scan need not wait for it.
+ * The rewrites of PHP among `toVerify` are also verified, which takes another analysis for each.
  */
 export async function createPreview(
   analysis: Analysis,
   { workspace, config }: Pick<CommandContext, 'workspace' | 'config'>,
+  toVerify: readonly Finding[] = [],
 ): Promise<PreviewOf> {
   const { previewRewrite } = await import('../../rewrite/execute.js');
-  const { isPhp } = await import('../../rewrite/engine/languages.js');
   const services = withHandlerPackages(workspace, resolveServices(workspace, config), analysis);
   const complete: Config = { ...config, services };
-  const withOutbox = await addCode(workspace, complete, 'store');
+  const { workspace: withOutbox, obstacles } = await addCode(workspace, complete, 'store');
+  const failures = await verifyPhp({ analysis, workspace: withOutbox, config: complete }, toVerify);
   const { neededFlags } = await import('../migration/command.js');
   const { expectJoins } = await import('./future-join.js');
   const expectJoin = expectJoins({ analysis, workspace, config: complete }, withOutbox);
@@ -54,11 +59,9 @@ export async function createPreview(
     const hasCode = isOfPhp
       ? hasSymfonyCode(workspace, service, 'outbox')
       : findCodeFile(workspace, service, 'store') !== null;
-    const obstacle = isOfPhp && !hasCode ? findSymfonyObstacle(workspace, service) : null;
-    if (obstacle !== null) {
-      const message = `The outbox of '${service.name}' cannot be generated: ${obstacle}.`;
-      return { possible: false, reasons: [{ code: 'no-outbox', message }], patch: '' };
-    }
+    const stops =
+      (isOfPhp ? obstacles.get(service) : undefined) ?? (planned.possible ? failures.get(keyOf(finding)) : undefined);
+    if (stops !== undefined) return { possible: false, reasons: stops, patch: '' };
     if (hasCode) return planned;
     const compiler = isOfPhp ? null : planCompiler(workspace, service);
     if (compiler !== null && compiler.refusals.length > 0) return withCompiler(planned, compiler);
@@ -72,11 +75,32 @@ export async function createPreview(
     return { ...planned, reasons: [{ code: 'no-outbox', message }] };
   };
   return (finding) => {
-    const key = `${finding.handler.file}:${finding.handler.span.start}`;
+    const key = keyOf(finding);
     const found = known.get(key) ?? previewOf(finding);
     known.set(key, found);
     return found;
   };
+}
+
+function keyOf({ handler }: Finding): string {
+  return `${handler.file}:${handler.span.start}`;
+}
+
+/** Returns, by handler, why `rewrite` would refuse. */
+async function verifyPhp(
+  input: RewriteInput,
+  findings: readonly Finding[],
+): Promise<ReadonlyMap<string, readonly Reason[]>> {
+  const { prepareRewrite } = await import('../../rewrite/execute.js');
+  const { findingsOfHandler } = await import('../../rewrite/planner.js');
+  const failures = new Map<string, readonly Reason[]>();
+  for (const [key, finding] of new Map(findings.map((each) => [keyOf(each), each]))) {
+    if (!isPhp(finding.handler.file)) continue;
+    const all = findingsOfHandler(input.analysis, finding) ?? [finding];
+    const { reasons } = await prepareRewrite(input, all, finding.stage === 'legacy' ? 'dual-publish' : 'outbox-only');
+    if (reasons.length > 0) failures.set(key, reasons);
+  }
+  return failures;
 }
 
 /** Asks for each subscriber whether its inbox can be put in. Where the inbox's code is not there yet, the answer is as if it were. */
@@ -86,12 +110,14 @@ export async function createInboxPreview(
 ): Promise<(subscriber: Subscriber) => RewriteVerdict> {
   const { previewInbox } = await import('../../rewrite/execute.js');
   const services = withHandlerPackages(workspace, resolveServices(workspace, config), analysis);
-  const withInbox = await withGeneratedCode(workspace, { ...config, services });
+  const { workspace: withInbox, obstacles } = await addAllCode(workspace, { ...config, services });
   const { expectJoins } = await import('./future-join.js');
   const expectJoin = expectJoins({ analysis, workspace, config: { ...config, services } }, withInbox);
   return (subscriber) => {
     const service = serviceOf(services, subscriber.file);
     expectJoin(service);
+    const stops = service !== null && isPhp(subscriber.file) ? obstacles.get(service) : undefined;
+    if (stops !== undefined) return { possible: false, reasons: stops };
     const planned = previewInbox({ analysis, workspace: withInbox, config: { ...config, services } }, subscriber);
     if (service === null || service.orm === 'doctrine' || findCodeFile(workspace, service, 'inbox') !== null)
       return planned;
@@ -106,28 +132,37 @@ function withCompiler(planned: Preview, { refusals }: CompilerPlan): Preview {
 
 /** Returns the workspace with the code of the outbox and of the inbox in every service. */
 export async function withGeneratedCode(workspace: Workspace, config: Config): Promise<Workspace> {
-  return addCode(await addCode(workspace, config, 'store'), config, 'inbox');
+  return (await addAllCode(workspace, config)).workspace;
 }
 
-async function addCode(workspace: Workspace, config: Config, file: 'store' | 'inbox'): Promise<Workspace> {
+interface WithCode {
+  readonly workspace: Workspace;
+  /** Why a PHP service cannot get the code. */
+  readonly obstacles: ReadonlyMap<ServiceConfig, readonly Reason[]>;
+}
+
+async function addAllCode(workspace: Workspace, config: Config): Promise<WithCode> {
+  return addCode((await addCode(workspace, config, 'store')).workspace, config, 'inbox');
+}
+
+async function addCode(workspace: Workspace, config: Config, file: 'store' | 'inbox'): Promise<WithCode> {
   return addSymfonyCode(await addNodeCode(workspace, config, file), config, file === 'store' ? 'outbox' : 'inbox');
 }
 
-async function addSymfonyCode(
-  workspace: Workspace,
-  { services, tables }: Config,
-  role: 'outbox' | 'inbox',
-): Promise<Workspace> {
-  const missing = services.filter(
-    (service) =>
-      service.orm === 'doctrine' &&
-      !hasSymfonyCode(workspace, service, role) &&
-      findSymfonyObstacle(workspace, service) === null,
+async function addSymfonyCode(workspace: Workspace, config: Config, role: 'outbox' | 'inbox'): Promise<WithCode> {
+  const missing = config.services.filter(
+    (service) => service.orm === 'doctrine' && !hasSymfonyCode(workspace, service, role),
   );
-  if (missing.length === 0) return workspace;
-  const { renderSymfonyFiles } = await import('../../templates/symfony/place.js');
-  const files = missing.flatMap((service) => renderSymfonyFiles({ workspace, service, tables }, role));
-  return overlay(workspace, new Map(files.map(({ file, content }) => [file, content])));
+  if (missing.length === 0) return { workspace, obstacles: new Map() };
+  const { planPhpSetup } = await import('./php-setup.js');
+  const setups = missing.map((service) => ({ service, ...planPhpSetup(workspace, config, service, role) }));
+  return {
+    workspace: overlay(
+      workspace,
+      new Map(setups.flatMap(({ changes }) => changes.map(({ file, after }) => [file, after]))),
+    ),
+    obstacles: new Map(setups.flatMap(({ service, obstacle }) => (obstacle === null ? [] : [[service, [obstacle]]]))),
+  };
 }
 
 async function addNodeCode(

@@ -5,7 +5,8 @@ import type { NewFile, Reason } from '../../core/outcome.js';
 import { codeStyleOf } from '../../templates/code-style.js';
 import { findCodeFile } from '../../templates/language.js';
 import { isShared, renderInboxFiles, renderOutboxFiles } from '../../templates/place.js';
-import { findSymfonyObstacle } from '../../templates/symfony/application.js';
+import { findCodeObstacle } from '../../editing/symfony/kernel-needs.js';
+import { planWiring } from '../../editing/symfony/wiring.js';
 import { renderSymfonyFiles } from '../../templates/symfony/place.js';
 import { hasCodeFor } from '../../templates/variants.js';
 import { readGenerated } from '../../workspace/generated.js';
@@ -17,7 +18,7 @@ import { isTypeormTooOld, oldestTypeorm } from '../../templates/old-typeorm.js';
 
 /** The code that stores events or turns copies away, or why the table comes without it. */
 export function codeBeside(
-  { workspace, config: { tables }, service, role }: MigrationRequest,
+  { workspace, config, service, role }: MigrationRequest,
   {
     dialect,
     hasDelivery,
@@ -26,12 +27,12 @@ export function codeBeside(
     readonly hasDelivery: boolean;
   },
 ): readonly NewFile[] | Reason {
+  const { tables } = config;
   const why =
     service.orm === null
       ? 'it is not known through what the service reaches its database'
       : service.orm === 'doctrine'
-        ? (findSymfonyObstacle(workspace, service) ??
-          (tables.partitions == null ? null : 'it is not written for a partitioned outbox'))
+        ? findPhpObstacle({ workspace, config, service })
         : !hasCodeFor(service)
           ? `it is not written for ${service.orm} yet`
           : isTypeormTooOld(workspace, service)
@@ -40,11 +41,24 @@ export function codeBeside(
   if (why !== null) {
     return { code: 'table-only', message: `This is the table without the code that works with the ${role}: ${why}.` };
   }
-  if (service.orm === 'doctrine') return renderSymfonyFiles({ workspace, service, tables }, role);
+  if (service.orm === 'doctrine')
+    return renderSymfonyFiles({ workspace, service, tables, wiring: planWiring(workspace, service).files }, role);
   const [stack, style] = [{ ...service, database: dialect }, codeStyleOf(workspace, service)];
   return role === 'outbox'
     ? renderOutboxFiles(stack, tables, style, { hasDelivery })
     : renderInboxFiles(stack, tables, style);
+}
+
+/** Returns why a PHP service gets the table without the code, as the end of a sentence; null if it gets both. */
+export function findPhpObstacle({
+  workspace,
+  config,
+  service,
+}: Pick<MigrationRequest, 'workspace' | 'config' | 'service'>): string | null {
+  return (
+    findCodeObstacle(workspace, service) ??
+    (config.tables.partitions == null ? null : 'it is not written for a partitioned outbox')
+  );
 }
 
 /** What stood there before the table had a column for the trace context knows nothing of it. */

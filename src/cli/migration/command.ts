@@ -39,7 +39,7 @@ function needsFlag({ code }: Reason): keyof Flags | null {
 }
 
 /** Returns the request with each choice of the missing flags that `migration` accepts. */
-function completions(request: StackRequest): readonly StackRequest[] {
+export function completions(request: StackRequest): readonly StackRequest[] {
   const stack = chooseStack(request);
   if (!('code' in stack)) return [request];
   const flag = needsFlag(stack);

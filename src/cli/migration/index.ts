@@ -114,6 +114,7 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
             options,
             await withExemptions(context, [
               ...compiler.changes,
+              ...symfony.changes,
               ...(await withSlots(context, service, code.changes)),
               ...(await formatNewChanges(context.workspace, [...kept.changes, ...records])),
             ]),
@@ -180,13 +181,13 @@ function wouldMove({ schema }: Partial<TablesConfig>, isThere: (role: TableRole)
 /** The tables of a configuration are those of all its services: code that another one has would be brought to names that its database does not have. */
 function wouldRename(
   { workspace }: CommandContext,
-  { name, root }: ServiceConfig,
+  { name, root, outbox }: ServiceConfig,
   changed: Partial<TablesConfig>,
 ): Reason[] {
   if (Object.keys(changed).length === 0) return [];
   const others = workspace
     .files()
-    .filter((file) => path.posix.basename(file) === recordName && !isInFolder(file, root))
+    .filter((file) => path.posix.basename(file) === recordName && !isInFolder(file, root) && !isInFolder(file, outbox))
     .map((file) => `'${path.posix.dirname(file)}'`);
   if (others.length === 0) return [];
   return [

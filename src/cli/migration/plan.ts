@@ -109,6 +109,7 @@ export function planMigration(request: MigrationRequest): MigrationPlan {
       followUps: [
         ...(present.kind === 'unknown' ? [notCompared(tables[role], present.why)] : []),
         ...column.followUps,
+        ...('code' in code && service.orm === 'doctrine' ? [code] : []),
         ...hint,
       ],
       command: tool.command,

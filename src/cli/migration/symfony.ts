@@ -3,22 +3,33 @@ import { shellWord } from '../../core/invocation.js';
 import type { Reason } from '../../core/outcome.js';
 import { isSameCode } from '../../editing/same-code.js';
 import { outboxNamespace } from '../../templates/symfony/application.js';
-import { describeStampRisk, findWiringProblems } from '../../templates/symfony/wiring-problems.js';
+import { describeStampRisk } from '../../templates/symfony/stamp-risk.js';
 import { readGenerated } from '../../workspace/generated.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
+import { planWiring } from '../../editing/symfony/wiring.js';
+import type { Change } from '../../workspace/sink.js';
 
 interface Checked {
+  /** Edits of the project's own configuration. */
+  readonly changes: readonly Change[];
   readonly refusals: readonly Reason[];
   readonly followUps: readonly Reason[];
 }
 
-/** Returns what stands against the generated PHP, and what is left to do by hand. */
+/** Returns what stands against the generated PHP, what wires it in, and what is left to do by hand. */
 export function checkSymfonyCode(request: MigrationRequest, plan: MigrationPlan): Checked {
-  if (request.service.orm !== 'doctrine' || plan.code.length === 0) return { refusals: [], followUps: [] };
+  if (request.service.orm !== 'doctrine' || plan.code.length === 0) return { changes: [], refusals: [], followUps: [] };
+  const { changes, problems, kernels } = planWiring(request.workspace, request.service);
+  const skipped = kernels.flatMap(({ lack }) =>
+    lack === null
+      ? []
+      : { code: 'kernel-skipped', message: `One kernel gets no ${request.role}: ${lack.text}, if it needs one.` },
+  );
   return {
+    changes,
     refusals: [...foreignFiles(request, plan), ...olderSharedCode(request, plan)],
-    followUps: findManualSteps(request, plan),
+    followUps: [...problems, ...skipped, ...findManualSteps(request, plan)],
   };
 }
 
@@ -46,7 +57,7 @@ function findManualSteps(
         ]
       : []),
   ];
-  return [...findWiringProblems(workspace, service), deployFirst, ...(role === 'outbox' ? ofOutbox : ofInbox)];
+  return [deployFirst, ...(role === 'outbox' ? ofOutbox : ofInbox)];
 }
 
 /** With the shared classes of an earlier release, `Outbox` would mark rows as not confirmed and never note their send. */

@@ -24,7 +24,7 @@ export function parseAnswers(given: readonly string[] = []): Answers {
 }
 
 /** Questions that 0.2.0 asked where this version can tell by itself. A script may still answer them. */
-const MAY_BE_SETTLED = /^(?:database|conflict|kysely-object|extension|throw|external):/;
+const MAY_BE_SETTLED = /^(?:database|conflict|kysely-object|extension|throw|wiring|external):/;
 
 /** Throws if an answer fits no question of this rewrite, so that a typing error is not ignored. With `--all` it may be meant for another. */
 export function assertAnswersFit(

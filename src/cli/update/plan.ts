@@ -16,6 +16,7 @@ import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { CommandContext } from '../context.js';
 import { renderAgain } from './render.js';
+import { planWiring } from '../../editing/symfony/wiring.js';
 
 /** What brings the generated code of one service up to date. */
 export interface UpdatePlan {
@@ -83,10 +84,11 @@ export async function planUpdate(
       })),
     );
   }
+  const wiring = service.orm === 'doctrine' ? planWiring(workspace, service) : { changes: [], problems: [] };
   return {
-    changes: await formatNewChanges(workspace, changes),
+    changes: [...(await formatNewChanges(workspace, changes)), ...wiring.changes],
     generated: { ...generated, tables: tablesOf(context.config, generated), files },
-    reasons: [...conflicts, ...toReasons(notes), ...missingPublishers(workspace, service)],
+    reasons: [...conflicts, ...toReasons(notes), ...wiring.problems, ...missingPublishers(workspace, service)],
   };
 }
 

@@ -22,6 +22,7 @@ import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import { joinPath } from '../../workspace/paths.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { CommandContext } from '../context.js';
+import { planWiring } from '../../editing/symfony/wiring.js';
 
 type Project = Pick<CommandContext, 'workspace' | 'config'>;
 
@@ -35,7 +36,8 @@ export function renderAgain(
   const tables = tablesOf(config, generated);
   if (libraryOutboxes(workspace).includes(given.outbox)) return renderPresentLibrary(workspace, given, tables);
   const service = { ...given, ...stack };
-  if (service.orm === 'doctrine') return renderSymfonyAgain({ workspace, service, tables }, generated);
+  if (service.orm === 'doctrine')
+    return renderSymfonyAgain({ workspace, service, tables, wiring: planWiring(workspace, service).files }, generated);
   const style = codeStyleOf(workspace, service);
   const extension = extensionOf(style.language);
   const has = (name: string): boolean => files.has(`${name}${extension}`);

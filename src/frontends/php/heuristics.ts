@@ -4,7 +4,7 @@ import { byPattern } from '../../core/heuristic.js';
 /** A file such as `tests/OrderTest.php` is test code. */
 export const TEST_FILE = byPattern(
   'test-file',
-  /(?:^|\/)(?:Tests|(?<!(?:^|\/)src\/(?:.*\/)?)(?:tests?|spec|features))\/|(?:^|\/)DataFixtures\//,
+  /(?:^|\/)(?:[Tt]ests|(?<!(?:^|\/)src\/(?:.*\/)?)(?:test|spec|features))\/|(?:^|\/)DataFixtures\//,
 );
 
 /** An expression such as `$kernel->getEnvironment()` or `$this->appEnv` that is compared with `'test'` is the kernel's environment. */

@@ -9,13 +9,14 @@ import { readFacts } from './facts.js';
 import { TEST_FILE } from './heuristics.js';
 import { parsePhp } from './parse.js';
 import { lineOf } from './syntax.js';
+import { isInstalledOrCompiled } from '../../workspace/php-sources.js';
 
 /** In characters. A larger file is data or generated code. */
 const LARGEST_SOURCE = 1_500_000;
 
-/** Dependencies, the compiled container, configuration, migrations and tools' settings are not the application's code. */
+/** Configuration, migrations and tools' settings are not the application's code. */
 const NOT_APPLICATION =
-  /(?:^|\/)(?:vendor|var\/cache|DoctrineMigrations)\/|(?:^|\/)(?<!(?:^|\/)src\/(?:.*\/)?)(?:config|migrations|translations)\//;
+  /(?:^|\/)DoctrineMigrations\/|(?:^|\/)(?<!(?:^|\/)src\/(?:.*\/)?)(?:config|migrations|translations)\//;
 
 let version: string | undefined;
 
@@ -23,7 +24,13 @@ let version: string | undefined;
 export const phpFrontend = {
   isSource: (file: string): boolean => file.endsWith('.php'),
   findSources: (files: readonly string[], disabled: DisabledHeuristics): readonly string[] =>
-    files.filter((file) => file.endsWith('.php') && !NOT_APPLICATION.test(file) && !applies(TEST_FILE, file, disabled)),
+    files.filter(
+      (file) =>
+        file.endsWith('.php') &&
+        !isInstalledOrCompiled(file) &&
+        !NOT_APPLICATION.test(file) &&
+        !applies(TEST_FILE, file, disabled),
+    ),
   read: readSource,
   version: () => (version ??= [buildOf('frontends'), buildOf('ir'), 'php'].join('\0')),
   // The inbox takes the work as a closure, so what depends on its answer is the call itself.

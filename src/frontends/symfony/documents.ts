@@ -28,18 +28,27 @@ export interface LoadedConfig {
 
 const CONFIG_FILE = /\.(?:php|xml|ya?ml)$/;
 
-/** Loads all that a kernel loads in production. */
-export function loadConfig(loader: Loader): LoadedConfig {
-  const { classFiles, folder, files } = loader.kernel;
+/** Loads all that a kernel loads in production. `isComplete`: every import of its class is known. */
+export function loadConfig(loader: Loader): LoadedConfig & { readonly isComplete: boolean } {
+  const { classFiles, files } = loader.kernel;
+  const gaps: string[] = [];
   const ofClass = classFiles.flatMap((file) =>
-    readKernelConfig({ ...loader, file, text: loader.workspace.read(file) ?? '' }, folder),
+    readKernelConfig({ ...loader, file, text: loader.workspace.read(file) ?? '' }, loader.kernel, () =>
+      gaps.push(file),
+    ),
   );
   const own = load(loader, ofClass, null);
   const conventional = files
     .filter((file) => !own.files.includes(file))
     .map((file) => load(loader, readFile(loader, file), file));
   const all = [...conventional, own];
-  return { documents: all.flatMap((each) => each.documents), files: [...new Set(all.flatMap((each) => each.files))] };
+  const imports = ofClass.flatMap(({ content }) => toList(content.get('imports')));
+  const isComplete = gaps.length === 0 && imports.every((entry) => typeof valueAt(entry, 'resource') === 'string');
+  return {
+    isComplete,
+    documents: all.flatMap((each) => each.documents),
+    files: [...new Set(all.flatMap((each) => each.files))],
+  };
 }
 
 /** `rootFile` is null for a kernel class, whose imports are often conditional: a missing one is not reported. */
@@ -78,7 +87,7 @@ function readFile(loader: Loader, file: string): readonly ConfigDocument[] {
 /** Returns a path of the configuration from the project root; null if it leads into a bundle or holds a parameter. */
 export function resolvePath(kernel: Kernel, file: string, written: string): string | null {
   const path = written
-    .replace(/^%kernel\.project_dir%/, joinPath('/', kernel.folder))
+    .replace(/^%kernel\.project_dir%/, joinPath('/', kernel.projectDir))
     .replaceAll('%kernel.environment%', 'prod');
   if (path.startsWith('@') || path.includes('%')) return null;
   return path.startsWith('/') ? joinPath(`.${path}`) : joinPath(file, '..', path);

@@ -10,6 +10,7 @@ import { readParameters, type Parameters } from './parameters.js';
 import { constantReader } from './php/constants.js';
 import { readServices } from './services.js';
 import type { MessengerSettings, SymfonySettings } from '../../ir/symfony-settings.js';
+import { findEntityManagers } from './entity-managers.js';
 
 const BUS_INTERFACE = 'Symfony\\Component\\Messenger\\MessageBusInterface';
 
@@ -33,13 +34,17 @@ function readKernel(loader: Loader, root: string): KernelSettings {
   const container = readServices(documents, { ...loader, parameters });
   const messenger = readMessenger(documents, { ...loader, parameters, services: container.services });
   const builtIn = busAliases(messenger).filter(([alias]) => !container.services.has(alias));
+  const handBuilt = findEntityManagers(documents);
   return {
     ...container,
     files,
     messenger,
     aliases: new Map([...builtIn, ...container.aliases]),
     connections: doctrineNames(documents, parameters, ['dbal', 'connections', 'default_connection']),
-    entityManagers: doctrineNames(documents, parameters, ['orm', 'entity_managers', 'default_entity_manager']),
+    entityManagers: [
+      ...doctrineNames(documents, parameters, ['orm', 'entity_managers', 'default_entity_manager']),
+      ...(handBuilt.length > 1 ? handBuilt : []),
+    ],
   };
 }
 

@@ -46,3 +46,16 @@ function collationOf({ type }: ColumnSpec, dialect: Dialect): DoctrineColumn['co
   const [, charset, collation] = / CHARACTER SET (\w+) COLLATE (\w+)/.exec(type[dialect]) ?? [];
   return charset === undefined || collation === undefined ? null : [charset, collation];
 }
+
+/** Returns the `options` of a column's mapping. */
+export function optionsOf({
+  type,
+  default: fallback,
+  collation,
+}: DoctrineColumn): Readonly<Record<string, string | number | boolean>> {
+  return {
+    ...(type.name === 'binary' ? { fixed: true } : {}),
+    ...(fallback === null ? {} : { default: fallback }),
+    ...(collation === null ? {} : { charset: collation[0], collation: collation[1] }),
+  };
+}

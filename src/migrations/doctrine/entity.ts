@@ -1,6 +1,6 @@
 import { indexColumns, type NewTable } from '../../schema/create.js';
 import { indexName, type TableRole } from '../../schema/tables.js';
-import type { DoctrineColumn } from './columns.js';
+import { optionsOf, type DoctrineColumn } from './columns.js';
 import { quoted } from './php.js';
 import { mappedName } from './statements.js';
 
@@ -94,11 +94,14 @@ function classHead({ table: { spec, options }, kind }: EntityInput): readonly st
 /** Types that Doctrine takes from the property's own. */
 const inferred: readonly string[] = ['string', 'integer', 'datetime_immutable'];
 
-function property(column: DoctrineColumn, { kind, isUnderscored }: EntityInput, isTyped: boolean): readonly string[] {
-  const { name, property: own, type, isKey, isNullable, default: fallback, collation } = column;
+function property(column: DoctrineColumn, { kind, isUnderscored }: EntityInput, hasTypes: boolean): readonly string[] {
+  const { name, property: own, type, isKey, isNullable, default: fallback } = column;
+  const options = optionsOf(column);
+  // Before version 4, DBAL reads a binary column as a stream.
+  const isTyped = hasTypes && type.name !== 'binary';
   const settings: readonly (readonly [
     string,
-    string | number | boolean | Readonly<Record<string, string | number>>,
+    string | number | boolean | Readonly<Record<string, string | number | boolean>>,
   ])[] = [
     ...(name === (isUnderscored ? own.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`) : own)
       ? []
@@ -106,24 +109,14 @@ function property(column: DoctrineColumn, { kind, isUnderscored }: EntityInput, 
     ...(kind === 'attributes' && inferred.includes(type.name) ? [] : [['type', type.name] as const]),
     ...(type.length === null ? [] : [['length', type.length] as const]),
     ...(isNullable ? [['nullable', true] as const] : []),
-    ...(fallback === null && collation === null
-      ? []
-      : [
-          [
-            'options',
-            {
-              ...(fallback === null ? {} : { default: fallback }),
-              ...(collation === null ? {} : { charset: collation[0], collation: collation[1] }),
-            },
-          ] as const,
-        ]),
+    ...(Object.keys(options).length === 0 ? [] : [['options', options] as const]),
   ];
   const documented =
     type.php === 'array'
       ? `array<string, mixed>${isNullable ? '|null' : ''}`
       : isTyped
         ? null
-        : `${type.php}${isNullable ? '|null' : ''}`;
+        : `${type.name === 'binary' ? 'resource|' : ''}${type.php}${isNullable ? '|null' : ''}`;
   const start =
     typeof fallback === 'number'
       ? ` = ${fallback}`
@@ -150,7 +143,7 @@ function property(column: DoctrineColumn, { kind, isUnderscored }: EntityInput, 
   return [...(documented === null ? [] : [`/** @var ${documented} */`]), ...mapped, declaration];
 }
 
-function attributed(value: string | number | boolean | Readonly<Record<string, string | number>>): string {
+function attributed(value: string | number | boolean | Readonly<Record<string, string | number | boolean>>): string {
   if (typeof value === 'string') return quoted(value);
   return typeof value === 'object'
     ? `[${Object.entries(value)
@@ -159,7 +152,7 @@ function attributed(value: string | number | boolean | Readonly<Record<string, s
     : String(value);
 }
 
-function annotated(value: string | number | boolean | Readonly<Record<string, string | number>>): string {
+function annotated(value: string | number | boolean | Readonly<Record<string, string | number | boolean>>): string {
   if (typeof value === 'string') return `"${value}"`;
   return typeof value === 'object'
     ? `{${Object.entries(value)

@@ -4,6 +4,7 @@ import { isObject, toObject } from '../../workspace/json.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import type { MigrationSource, ToolProject } from '../tool.js';
 import { bundleSettings, projectPath, type Room } from './settings.js';
+import { outerFolders } from '../../workspace/php-sources.js';
 
 /** How a project maps its entities, and where the next one goes. */
 export interface Mapping {
@@ -26,15 +27,18 @@ const marks = { attributes: /#\[(?:ORM\\)?Entity\b/, annotations: /^\s*\*\s*@(?:
 
 /** By Doctrine's settings, and by the entities that are there. Null: mapped in a way that nothing is written for, such as YAML. */
 export function findMapping(project: ToolProject): Mapping | null {
-  const orm = toObject(bundleSettings(project, 'doctrine')?.content['orm']);
+  const settings = bundleSettings(project, 'doctrine');
+  const orm = toObject(settings?.content['orm']);
   const managers = toObject(orm['entity_managers']);
   const manager = {
     ...orm,
     ...toObject(managers[String(orm['default_entity_manager'] ?? 'default')] ?? Object.values(managers)[0]),
   };
-  const entries = entriesOf(project, toObject(manager['mappings']));
+  const entries = entriesOf(project, toObject(manager['mappings']), settings?.file ?? '');
+  const supported = entries.filter(({ type }) => ['attribute', 'annotation', 'xml'].includes(type));
+  if (supported.length === 0 && entries.length > 0) return null;
   const isUnderscored = String(manager['naming_strategy'] ?? '').includes('underscore');
-  const [entry] = entries.toSorted(
+  const [entry] = supported.toSorted(
     (a, b) => filesIn(project, b.directory).length - filesIn(project, a.directory).length,
   );
   if (entry === undefined) return findByEntities(project, isUnderscored);
@@ -50,7 +54,6 @@ export function findMapping(project: ToolProject): Mapping | null {
           files: filesIn(project, entry.directory),
         };
   }
-  if (!['attribute', 'annotation'].includes(entry.type)) return null;
   const files = filesIn(project, entry.directory);
   const isBeside = files.length === 0 || files.some(({ file }) => path.posix.dirname(file) === entry.directory);
   // Where entities have folders by subject, this one gets its own.
@@ -60,14 +63,11 @@ export function findMapping(project: ToolProject): Mapping | null {
   return { kind: kindOf(files, entry.type === 'annotation'), classes, directory: null, isUnderscored, files };
 }
 
-function entriesOf(project: ToolProject, mappings: Readonly<Record<string, unknown>>): readonly Entry[] {
+function entriesOf(project: ToolProject, mappings: Readonly<Record<string, unknown>>, file: string): readonly Entry[] {
   return Object.values(mappings)
     .filter(isObject)
     .flatMap(({ type, dir, prefix, is_bundle: isBundle }) => {
-      const directory =
-        typeof dir === 'string' && isBundle !== true
-          ? projectPath(project, dir, 'config/packages/doctrine.yaml')
-          : null;
+      const directory = typeof dir === 'string' && isBundle !== true ? projectPath(project, dir, file) : null;
       return directory === null || typeof prefix !== 'string'
         ? []
         : [{ type: typeof type === 'string' ? type : 'attribute', directory, namespace: prefix.replace(/\\$/, '') }];
@@ -76,7 +76,9 @@ function entriesOf(project: ToolProject, mappings: Readonly<Record<string, unkno
 
 /** Without settings: beside most of the entities that are there, else where Symfony would have them. */
 function findByEntities(project: ToolProject, isUnderscored: boolean): Mapping {
-  const files = filesIn(project, project.root);
+  const files = [project.root, ...outerFolders(project.workspace, project.root)].flatMap((folder) =>
+    filesIn(project, folder),
+  );
   const folders = files.map(({ file }) => path.posix.dirname(file));
   const count = (folder: string): number => folders.filter((each) => each === folder).length;
   const [directory = joinPath(project.root, 'src/Entity')] = folders.toSorted(

@@ -1,7 +1,8 @@
 import { parse } from 'yaml';
-import { parseLooseJson, toObject, type JsonObject } from '../../workspace/json.js';
+import { isObject, parseLooseJson, toObject, type JsonObject } from '../../workspace/json.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import type { ToolProject } from '../tool.js';
+import { projectDirOf } from '../../editing/symfony/project-dir.js';
 
 /** A namespace of PHP and the folder that its classes are in, relative to the project. */
 export interface Room {
@@ -56,17 +57,32 @@ export function bundleSettings(
   { workspace, root }: ToolProject,
   key: 'doctrine' | 'doctrine_migrations',
 ): Settings | null {
+  const isUsual = (file: string): boolean => /(?:^|\/)config\/(?:packages\/)?[\w-]+\.ya?ml$/.test(file);
+  const isConditional = (file: string): boolean =>
+    /(?:^|[/_])(?:vendor|var|dev|prod|tests?)[/.]/i.test(root === '.' ? file : file.slice(root.length));
   const files = workspace
     .files()
-    .filter((file) => isInFolder(file, root) && /(?:^|\/)config\/(?:packages\/)?[\w-]+\.ya?ml$/.test(file));
-  for (const file of files) {
-    const text = workspace.read(file) ?? '';
-    if (new RegExp(`^${key}:`, 'm').test(text)) return { file, content: toObject(parseYaml(text)[key]) };
+    .filter((file) => isInFolder(file, root) && /\.ya?ml$/.test(file) && !isConditional(file))
+    .filter((file) => new RegExp(`^${key}:`, 'm').test(workspace.read(file) ?? ''));
+  const first = files.find(isUsual) ?? files[0];
+  if (first !== undefined) {
+    // Recipes add files of their own, such as ramsey_uuid_doctrine.yaml.
+    const sections = files
+      .filter((file) => joinPath(file, '..') === joinPath(first, '..'))
+      .map((file) => toObject(parseYaml(workspace.read(file) ?? '')[key]));
+    return { file: first, content: sections.reduce(merge) };
   }
   const scripts = workspace
     .files()
     .filter((file) => isInFolder(file, root) && file.endsWith(`config/packages/${key}.php`));
   return scripts.map((file) => ({ file, content: phpSettings(workspace.read(file) ?? '') }))[0] ?? null;
+}
+
+function merge(first: JsonObject, second: JsonObject): JsonObject {
+  const merged = Object.entries(second).map(
+    ([key, value]) => [key, isObject(value) ? merge(toObject(first[key]), value) : value] as const,
+  );
+  return { ...first, ...Object.fromEntries(merged) };
 }
 
 /** Without Symfony: `migrations.php`, `.yml`, `.yaml` or `.json`. */
@@ -122,7 +138,9 @@ function parseYaml(text: string): JsonObject {
 /** A folder as the settings name it, from the project's root. Null: it is not in the project, or a bundle's. */
 export function projectPath({ workspace, root }: ToolProject, folder: string, file: string): string | null {
   const kernel = workspace.files().some((each) => isInFolder(each, joinPath(root, 'app'))) ? 'app' : 'src';
-  const named = folder.replace(/^%kernel\.project_dir%/, root).replace(/^%kernel\.root_dir%/, joinPath(root, kernel));
+  const named = folder
+    .replace(/^%kernel\.project_dir%/, () => projectDirOf(workspace, root, file))
+    .replace(/^%kernel\.root_dir%/, joinPath(root, kernel));
   const isOwn = named !== folder;
   if (/[%@]/.test(named) || named.startsWith('/')) return null;
   const isSymfony = /(?:^|\/)config\//.test(file) && !file.endsWith('config/migrations.php');

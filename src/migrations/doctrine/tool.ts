@@ -52,7 +52,6 @@ export const doctrineTool: MigrationTool = {
   },
   write(migration, found, project) {
     const mapped = mappedColumns(migration, project);
-    if ('code' in mapped) return [];
     const settings = migrationSettings(project);
     const newest = found.files.at(-1);
     const versions = found.files.map(({ file, text }) => ({ file: `${versionOf(file)}_`, text }));
@@ -82,13 +81,12 @@ export const doctrineTool: MigrationTool = {
   },
   model(migration, _, project) {
     const mapped = mappedColumns(migration, project);
-    if ('code' in mapped) return refusal(mapped);
     const mapping = findMapping(project);
     if (mapping === null)
       return refusal({
         code: 'unsupported-mapping',
         message:
-          "The entities of this project are mapped by YAML or PHP, which Doctrine has given up; the next 'doctrine:migrations:diff' would drop a table without an entity.",
+          "The entities of this project are mapped by YAML or PHP, which Doctrine has given up; the next 'doctrine:migrations:diff' would drop a table without an entity. Add a mapping of the type 'attribute' or 'xml' to 'doctrine.orm.mappings'.",
       });
     return { refusals: [], changes: entityFiles(migration, mapping, mapped), followUps: [] };
   },
@@ -114,9 +112,9 @@ interface Mapped {
   readonly columns: readonly DoctrineColumn[];
 }
 
-function mappedColumns({ table }: NewMigration, project: ToolProject): Mapped | Reason {
+function mappedColumns({ table }: NewMigration, project: ToolProject): Mapped {
   const types = doctrineTypes(project, table.options.dialect);
-  return 'code' in types ? types : { types, columns: doctrineColumns(table, types) };
+  return { types, columns: doctrineColumns(table, types) };
 }
 
 function refusal(reason: Reason): ModelPlan {

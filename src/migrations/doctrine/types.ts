@@ -1,4 +1,3 @@
-import type { Reason } from '../../core/outcome.js';
 import type { ColumnSpec, Dialect, PerDatabase } from '../../schema/tables.js';
 import { composerVersion } from '../../workspace/composer.js';
 import { toObject } from '../../workspace/json.js';
@@ -52,10 +51,9 @@ const plain: Readonly<Record<string, DoctrineType>> = {
   text: { name: 'text', length: null, php: 'string', sql: sql('TEXT', 'LONGTEXT', 'CLOB'), commented: [] },
 };
 
-/** The types of a project, by what it has for UUIDs and by its version of DBAL; or why there is none that keeps an id as its 16 bytes. */
-export function doctrineTypes(project: ToolProject, dialect: Dialect): DoctrineTypes | Reason {
+/** The types of a project, by what it has for UUIDs and by its version of DBAL. */
+export function doctrineTypes(project: ToolProject, dialect: Dialect): DoctrineTypes {
   const uuid = uuidType(project, dialect);
-  if ('code' in uuid) return uuid;
   const [major, minor] = dbalVersion(project);
   const hasPlainJson = major > 3 || (major === 3 && minor >= 7);
   return {
@@ -98,8 +96,8 @@ interface UuidType {
 const bytes = sql('UUID', 'BINARY(16)', 'BLOB');
 const text = sql('UUID', 'CHAR(36)', 'CHAR(36)');
 
-/** Symfony's or Ramsey's type, else the text of DBAL's own, which MySQL compares as a text. */
-function uuidType(project: ToolProject, dialect: Dialect): UuidType | Reason {
+/** Symfony's or Ramsey's type, else one of DBAL's own. On MySQL that is `binary`: `guid` would be compared as a text. */
+function uuidType(project: ToolProject, dialect: Dialect): UuidType {
   const { dependencies } = project;
   const isMysql = dialect === 'mysql' || dialect === 'mariadb';
   const type = (name: string, php: string, given: PerDatabase, commented = everywhere): DoctrineType => ({
@@ -109,30 +107,21 @@ function uuidType(project: ToolProject, dialect: Dialect): UuidType | Reason {
     sql: given,
     commented,
   });
-  if (dependencies.has('symfony/uid'))
+  const registered = Object.entries(
+    toObject(toObject(bundleSettings(project, 'doctrine')?.content['dbal'])['types']),
+  ).map(([name, value]) => ({ name, className: String(typeof value === 'string' ? value : toObject(value)['class']) }));
+  // Symfony registers its type only if the name is free.
+  const isTaken = registered.some(({ name, className }) => name === 'uuid' && !className.includes('Symfony\\'));
+  if (dependencies.has('symfony/uid') && !isTaken)
     return { uuidClass: 'Symfony\\Component\\Uid\\Uuid', type: type('uuid', 'Uuid', bytes) };
-  if (dependencies.has('ramsey/uuid-doctrine')) {
-    const wanted = isMysql ? 'UuidBinaryType' : 'UuidType';
-    const registered = Object.entries(
-      toObject(toObject(bundleSettings(project, 'doctrine')?.content['dbal'])['types']),
-    ).find(([, value]) => String(typeof value === 'string' ? value : toObject(value)['class']).endsWith(`\\${wanted}`));
-    if (registered !== undefined)
-      return {
-        uuidClass: 'Ramsey\\Uuid\\UuidInterface',
-        type: type(registered[0], 'UuidInterface', isMysql ? bytes : text),
-      };
-    if (isMysql)
-      return {
-        code: 'uuid-type',
-        message:
-          "Ids are kept as their 16 bytes, and no type of Doctrine's settings does that. Add 'uuid_binary: Ramsey\\Uuid\\Doctrine\\UuidBinaryType' to 'doctrine.dbal.types'.",
-      };
-  }
-  if (isMysql)
+  const ramsey = registered.find(({ className }) =>
+    className.endsWith(`Ramsey\\Uuid\\Doctrine\\${isMysql ? 'UuidBinaryType' : 'UuidType'}`),
+  );
+  if (ramsey !== undefined)
     return {
-      code: 'uuid-type',
-      message:
-        "Ids are kept as their 16 bytes, and Doctrine's own type 'guid' keeps texts there, which count as different when just their case is. Run 'composer require symfony/uid' first.",
+      uuidClass: 'Ramsey\\Uuid\\UuidInterface',
+      type: type(ramsey.name, 'UuidInterface', isMysql ? bytes : text),
     };
+  if (isMysql) return { uuidClass: null, type: { ...type('binary', 'string', bytes, []), length: 16 } };
   return { uuidClass: null, type: type('guid', 'string', text, ['sqlite']) };
 }

@@ -1,6 +1,6 @@
 import { indexColumns } from '../../schema/create.js';
 import { indexName } from '../../schema/tables.js';
-import type { DoctrineColumn } from './columns.js';
+import { optionsOf, type DoctrineColumn } from './columns.js';
 import { entityClasses, type EntityInput } from './entity.js';
 import { mappedName } from './statements.js';
 
@@ -37,26 +37,11 @@ export function xmlText(
   ].join('\n');
 }
 
-function element({
-  name,
-  property,
-  type,
-  isKey,
-  isNullable,
-  default: fallback,
-  collation,
-}: DoctrineColumn): readonly string[] {
+function element(column: DoctrineColumn): readonly string[] {
+  const { name, property, type, isKey, isNullable } = column;
   const tag = isKey ? 'id' : 'field';
   const head = `<${tag} name="${property}" column="${name}" type="${type.name}"${type.length === null ? '' : ` length="${type.length}"`}${isNullable ? ' nullable="true"' : ''}`;
-  const options = [
-    ...(fallback === null ? [] : [['default', fallback]]),
-    ...(collation === null
-      ? []
-      : [
-          ['charset', collation[0]],
-          ['collation', collation[1]],
-        ]),
-  ];
+  const options = Object.entries(optionsOf(column));
   if (options.length === 0) return [` ${head}/>`];
   return [
     ` ${head}>`,

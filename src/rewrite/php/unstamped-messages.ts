@@ -10,6 +10,7 @@ import { PhpProject } from './source/project.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { isPhp } from '../engine/languages.js';
+import { findOuterUsers, outerFolders } from '../../workspace/php-sources.js';
 
 export interface UnstampedMessage extends Place {
   readonly subscriber: Subscriber;
@@ -42,7 +43,10 @@ export function findUnstampedMessages(
   const applications = findApplications(workspace);
   return applications.flatMap((application) => {
     const own = dispatches.filter(
-      ({ file }) => applications.find(({ root }) => isInFolder(file, root)) === application,
+      ({ file }) =>
+        applications.find(({ root }) =>
+          [root, ...outerFolders(workspace, root)].some((folder) => isInFolder(file, folder)),
+        ) === application,
     );
     if (own.length === 0) return [];
     const findCause = createCauseFinder(workspace, application);
@@ -65,7 +69,10 @@ function findApplications(workspace: Workspace): readonly Application[] {
       .map((file) => path.posix.dirname(file));
   const roots = foldersWith('composer.json').sort((a, b) => b.length - a.length);
   return foldersWith('EventIdStamp.php')
-    .map((outbox) => ({ outbox, root: roots.find((root) => isInFolder(outbox, root)) ?? '.' }))
+    .map((outbox) => ({
+      outbox,
+      root: roots.find((root) => isInFolder(outbox, root)) ?? findOuterUsers(workspace, outbox)[0] ?? '.',
+    }))
     .sort((a, b) => b.root.length - a.root.length);
 }
 

@@ -2,7 +2,8 @@ import type { ServiceConfig } from '../../core/config.js';
 import { composerPackages, composerVersion, folderNamespace } from '../../workspace/composer.js';
 import { parseLooseJson, toObject } from '../../workspace/json.js';
 import { joinPath } from '../../workspace/paths.js';
-import { filesIn, type Workspace } from '../../workspace/workspace.js';
+import { applicationFiles } from '../../workspace/php-sources.js';
+import type { Workspace } from '../../workspace/workspace.js';
 
 type Placed = Pick<ServiceConfig, 'root' | 'outbox'>;
 
@@ -14,9 +15,10 @@ export function outboxNamespace(workspace: Workspace, { root, outbox }: Placed):
   return namespace?.split('\\').every((part) => identifier.test(part)) === true ? namespace : null;
 }
 
-/** Whether the service has the generated class `Outbox` or `Inbox`. */
+/** Whether the service has the generated class `Outbox` or `Inbox`, and not one of its own by that name. */
 export function hasSymfonyCode(workspace: Pick<Workspace, 'read'>, service: Placed, role: 'outbox' | 'inbox'): boolean {
-  return workspace.read(joinPath(service.outbox, role === 'outbox' ? 'Outbox.php' : 'Inbox.php')) !== null;
+  const [file, method] = role === 'outbox' ? ['Outbox.php', 'dualPublish'] : ['Inbox.php', 'handleOnce'];
+  return workspace.read(joinPath(service.outbox, file))?.includes(`function ${method}(`) === true;
 }
 
 /** Whether the generated `Outbox::store` takes `alsoSends`. That of an earlier release does not until `update` has run. */
@@ -40,7 +42,7 @@ export function hasSymfonyRelay(workspace: Pick<Workspace, 'read'>, { outbox }: 
 
 /** Whether Doctrine maps a class called `Event`, so that a message's `eventId` may refer to one. */
 export function hasEventEntity(workspace: Workspace, { root }: Placed): boolean {
-  return filesIn(workspace, root).some(
+  return applicationFiles(workspace, root).some(
     (file) =>
       /(?:^|[/.])Event\.(?:orm|dcm)\.xml$/.test(file) ||
       (/(?:^|\/)Event\.php$/.test(file) && /[[,@]\s*(?:ORM\\)?Entity\b/.test(workspace.read(file) ?? '')),

@@ -8,7 +8,7 @@ import type { Workspace } from '../../workspace/workspace.js';
 import { unitName } from '../deployment.js';
 import { readTemplate } from '../files.js';
 import { hasEventEntity, outboxNamespace } from './application.js';
-import { renderWiring } from './wiring.js';
+import { renderWiring, usualWiring, type WiringFile } from './wiring.js';
 
 /** What both the outbox and the inbox need. */
 const shared = [
@@ -88,11 +88,17 @@ export interface SymfonyTarget {
   readonly workspace: Workspace;
   readonly service: ServiceConfig;
   readonly tables: TablesConfig;
+  /** Where its kernels load the configuration. Missing: in config/packages. */
+  readonly wiring?: readonly WiringFile[];
 }
 
 /** Returns the classes of the outbox or the inbox, and the configuration that registers them. */
 export function renderSymfonyFiles(target: SymfonyTarget, role: TableRole): NewFile[] {
-  return [...placeClasses(target, [...shared, ...own[role]]), renderWiring(target.workspace, target.service)];
+  return [...placeClasses(target, [...shared, ...own[role]]), ...placeWiring(target)];
+}
+
+function placeWiring({ workspace, service, wiring = [usualWiring(workspace, service)] }: SymfonyTarget): NewFile[] {
+  return wiring.map((file) => renderWiring(workspace, service, file));
 }
 
 /** Returns the relay, its commands and its deployment units. */

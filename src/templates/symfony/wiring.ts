@@ -6,22 +6,46 @@ import { filesIn, type Workspace } from '../../workspace/workspace.js';
 import { readTemplate } from '../files.js';
 import { outboxNamespace } from './application.js';
 
+/** A configuration file that registers the generated services. */
+export interface WiringFile {
+  readonly file: string;
+  /** The id of the service to autowire as the entity manager; null if the project has set that up. */
+  readonly entityManager: string | null;
+}
+
 /** Returns config/packages/outbox.yaml, or outbox.php for a project without YAML, which may lack the Yaml component. */
-export function renderWiring(workspace: Workspace, service: ServiceConfig): NewFile {
-  const folder = joinPath(service.root, 'config/packages');
+export function usualWiring(workspace: Workspace, { root }: ServiceConfig): WiringFile {
+  const folder = joinPath(root, 'config/packages');
+  return {
+    file: joinPath(folder, usesPhpConfig(workspace, folder) ? 'outbox.php' : 'outbox.yaml'),
+    entityManager: null,
+  };
+}
+
+export function renderWiring(
+  workspace: Workspace,
+  service: ServiceConfig,
+  { file, entityManager }: WiringFile,
+): NewFile {
+  const folder = path.posix.dirname(file);
   const namespace = outboxNamespace(workspace, service) ?? 'App\\Outbox';
   const resource = `${path.posix.relative(folder, service.outbox)}/`;
-  if (!usesPhpConfig(workspace, folder)) {
+  if (!file.endsWith('.php')) {
     const content = readTemplate('symfony/outbox.yaml')
       .replaceAll('App\\Outbox', () => namespace)
       .replaceAll('../../src/Outbox/', () => resource.replaceAll("'", "''"));
-    return { file: joinPath(folder, 'outbox.yaml'), content };
+    const alias = entityManager === null ? '' : `    Doctrine\\ORM\\EntityManagerInterface: '@${entityManager}'\n`;
+    return { file, content: content + alias };
   }
   const content = readTemplate('symfony/outbox.config.php')
     .replaceAll('use App\\Outbox', () => `use ${namespace}`)
     .replace('App\\\\Outbox', () => namespace.replaceAll('\\', '\\\\'))
     .replaceAll('../../src/Outbox/', () => resource.replaceAll("'", "\\'"));
-  return { file: joinPath(folder, 'outbox.php'), content };
+  const alias =
+    entityManager === null
+      ? ''
+      : `    $services->alias(Doctrine\\ORM\\EntityManagerInterface::class, '${entityManager}');\n`;
+  return { file, content: content.replace(/^\};$/m, (end) => alias + end) };
 }
 
 function usesPhpConfig(workspace: Workspace, folder: string): boolean {

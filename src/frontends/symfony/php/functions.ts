@@ -17,6 +17,8 @@ export function callFunction(name: string, args: Arguments): PhpValue | undefine
       return `%${first}%`;
     case 'env':
       return environmentConfigurator(first);
+    case 'realpath':
+      return joinPath(first);
     case 'dirname':
       return parentFolder(first, args.at(1, 'levels') ?? 1);
     case 'sprintf':

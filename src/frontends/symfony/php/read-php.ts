@@ -28,11 +28,43 @@ export function readPhpConfig(source: ConfigSource): readonly ConfigDocument[] {
   });
 }
 
-/** Reads what a kernel class or a bundle's extension configures and imports by itself. `folder` holds the kernel's `config`. */
-export function readKernelConfig(source: ConfigSource, folder: string): readonly ConfigDocument[] {
-  return collect(source, false, (state, add) => {
+interface KernelFolders {
+  readonly projectDir: string;
+  readonly configDir: string;
+}
+
+/** Returns the folder that a kernel's method such as `getProjectDir` returns; null if only running it would tell. */
+export function readKernelFolder(source: ConfigSource, method: string, projectDir: string): string | null {
+  let folder: string | null = null;
+  collect(source, false, (state) => {
+    state.variables.set('$this', kernelConfigurator({ projectDir, configDir: joinPath(projectDir, 'config') }));
+    visitNodes(state.tree.root, (node) => {
+      if (node.type !== 'method_declaration' || sourceOf(state.tree, fieldOf(node, 'name')) !== method) return;
+      const value = evaluate(state, runStatements(state, fieldOf(node, 'body')?.children ?? [])?.children[0]);
+      if (typeof value === 'string' && value.startsWith('/')) folder = joinPath(`.${value}`);
+    });
+  });
+  return folder;
+}
+
+/** Reads what a kernel class or a bundle's extension configures and imports by itself. `onGap` is told of code that may load more. */
+export function readKernelConfig(
+  source: ConfigSource,
+  folders: KernelFolders,
+  onGap: () => void,
+): readonly ConfigDocument[] {
+  return collect(source, false, (outer, add) => {
+    const giveUp = (node: PhpNode): void => {
+      if (
+        /import|load|config/i.test(sourceOf(outer.tree, node)) ||
+        /^(?:\$this|parent|self|static)\b/.test(sourceOf(outer.tree, node))
+      )
+        onGap();
+      outer.giveUp(node);
+    };
+    const state = { ...outer, giveUp };
     for (const services of autoconfiguredTags(state)) add('services', services);
-    state.variables.set('$this', kernelConfigurator(folder)).set('$this->environment', 'prod');
+    state.variables.set('$this', kernelConfigurator(folders)).set('$this->environment', 'prod');
     visitNodes(state.tree.root, (node) => {
       const name = node.type === 'method_declaration' ? sourceOf(state.tree, fieldOf(node, 'name')) : '';
       if (name === 'configureContainer' || name === 'registerContainerConfiguration') runFunction(state, node, add);
@@ -84,12 +116,12 @@ function argumentFor(tree: PhpTree, parameter: PhpNode, add: AddSection): PhpVal
   return configBuilder(content);
 }
 
-function kernelConfigurator(folder: string): Configurator {
+function kernelConfigurator({ projectDir, configDir }: KernelFolders): Configurator {
   const results = new Map([
     ['getEnvironment', 'prod'],
-    ['getProjectDir', joinPath('/', folder)],
-    ['getRootDir', joinPath('/', folder, 'app')],
-    ['getConfigDir', joinPath('/', folder, 'config')],
+    ['getProjectDir', joinPath('/', projectDir)],
+    ['getRootDir', joinPath('/', projectDir, 'app')],
+    ['getConfigDir', joinPath('/', configDir)],
   ]);
   return { call: (method) => results.get(method) };
 }

@@ -53,6 +53,8 @@ const SETTERS: ReadonlyMap<string, readonly [key: string, fallback: ConfigValue]
   ['class', ['class', null]],
   ['args', ['arguments', null]],
   ['autowire', ['autowire', true]],
+  ['autoconfigure', ['autoconfigure', true]],
+  ['factory', ['factory', null]],
   ['abstract', ['abstract', true]],
   ['decorate', ['decorates', null]],
   ['parent', ['parent', null]],

@@ -1,6 +1,6 @@
 import { shortName } from '../../../ir/php.js';
 import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
-import { isInFolder } from '../../../workspace/paths.js';
+import { isInService } from '../../../workspace/services.js';
 import { questionId } from '../../engine/verdict.js';
 import type { PhpCode } from '../trace/code.js';
 import type { Plan } from './plan-state.js';
@@ -68,7 +68,7 @@ export function checkConsumer({ code, verdict }: Plan, message: string): void {
   const { project, context } = code;
   const names = [...project.lineage(message), ...project.descendants(message).map(({ name }) => name)].map(shortName);
   const isConsumed = context.analysis.result.subscribers.some(
-    ({ file, destination }) => isInFolder(file, context.service.root) && names.includes(destination ?? ''),
+    ({ file, destination }) => isInService(context.service, file) && names.includes(destination ?? ''),
   );
   // Symfony's own messages have their handlers in the framework.
   if (isConsumed || message.startsWith('Symfony\\')) return;

@@ -24,6 +24,7 @@ import { classAround, declaredClass, findMethod, propertiesOf } from '../source/
 import { catchAround, isInside, isWrite, rootOf, swallowersOf, type Level, type Step } from '../trace/steps.js';
 import { classOf } from '../trace/types.js';
 import { isWiredByName } from '../trace/wiring.js';
+import { checkPortInKernels } from '../rules/kernels.js';
 
 /** A call of a project's publisher that does not end in Messenger. The relay repeats it for each message. */
 export interface PortCall extends Level {
@@ -72,6 +73,7 @@ function toPortCall(plan: ScopePlan, call: Level): PortCall | null {
     return refuseClient(plan, describe(call));
   const found = { ...call, port, message };
   checkWiring(plan, found, property);
+  checkPortInKernels(plan, port);
   checkPort(plan, found);
   return found;
 }

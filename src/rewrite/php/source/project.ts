@@ -5,7 +5,8 @@ import { classNameOf, nameScopeAt } from '../../../frontends/php/names.js';
 import { shortName } from '../../../ir/php.js';
 import { parsePhp } from '../../../frontends/php/parse.js';
 import { childrenOfType, fieldOf, nodeAt, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
-import { filesIn, type Workspace } from '../../../workspace/workspace.js';
+import { applicationFiles } from '../../../workspace/php-sources.js';
+import type { Workspace } from '../../../workspace/workspace.js';
 import { closest, findAll, isClass, isFunction, isName, nameOf, type Located, type PhpFile } from './nodes.js';
 import { isPhp } from '../../engine/languages.js';
 
@@ -37,8 +38,9 @@ export class PhpProject {
 
   constructor(workspace: Workspace, root: string) {
     const read = oncePerText((path) => workspace.read(path));
-    const paths = filesIn(workspace, root).filter((path) => isPhp(path) && !/(?:^|\/)vendor\//.test(path));
-    this.mappingFiles = filesIn(workspace, root).filter((path) => path.endsWith('.orm.xml'));
+    const files = applicationFiles(workspace, root);
+    const paths = files.filter(isPhp);
+    this.mappingFiles = files.filter((path) => path.endsWith('.orm.xml'));
     this.file = oncePerText((path) => {
       const text = isPhp(path) ? read(path) : null;
       return text === null ? null : parseFile(path, text);

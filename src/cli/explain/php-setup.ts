@@ -1,0 +1,29 @@
+import type { Config, ServiceConfig } from '../../core/config.js';
+import type { Reason } from '../../core/outcome.js';
+import type { TableRole } from '../../schema/tables.js';
+import type { Change } from '../../workspace/sink.js';
+import type { Workspace } from '../../workspace/workspace.js';
+import { findPhpObstacle } from '../migration/code.js';
+import { completions } from '../migration/command.js';
+import { planMigration } from '../migration/plan.js';
+import { checkSymfonyCode } from '../migration/symfony.js';
+
+/** What `migration` would do for a PHP service that lacks the generated code. */
+export interface PhpSetup {
+  readonly changes: readonly Change[];
+  /** Why it would stop, or write the table alone. */
+  readonly obstacle: Reason | null;
+}
+
+/** Plans the command itself, so that a preview cannot promise more than it does. */
+export function planPhpSetup(workspace: Workspace, config: Config, service: ServiceConfig, role: TableRole): PhpSetup {
+  const plain = { workspace, config, service, role, tool: null, database: null };
+  const request = { ...(completions(plain)[0] ?? plain), name: null, now: Date.now(), live: null, isConcurrent: false };
+  const plan = planMigration(request);
+  const checked = checkSymfonyCode(request, plan);
+  const why = findPhpObstacle(request);
+  const cause = why === null ? [...plan.refusals, ...checked.refusals][0]?.message : `${why}.`;
+  if (cause === undefined) return { changes: [...plan.changes, ...checked.changes], obstacle: null };
+  const message = `The ${role} of '${service.name}' cannot be generated: ${cause}`;
+  return { changes: [], obstacle: { code: `no-${role}`, message } };
+}
