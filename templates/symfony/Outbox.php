@@ -14,6 +14,7 @@ use App\Outbox\Storage\Destination;
 use App\Outbox\Storage\LegacyNotes;
 use App\Outbox\Storage\OutboxMessageFactory;
 use App\Outbox\Storage\OutboxRepository;
+use App\Outbox\Storage\WrittenEntities;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Stamp\BusNameStamp;
 use Symfony\Component\Messenger\Stamp\StampInterface;
@@ -30,6 +31,7 @@ class Outbox implements OutboxInterface
         private Scopes $scopes,
         private ?LegacySends $legacySends = null,
         private ?LegacyNotes $legacyNotes = null,
+        private ?WrittenEntities $written = null,
     ) {
     }
 
@@ -71,6 +73,8 @@ class Outbox implements OutboxInterface
     /** @param class-string[] $messageClasses */
     private function scope(array $messageClasses, bool $alsoSends, bool $logSendErrors): Scope
     {
+        $this->written?->beginScope();
+
         return Scope::create(
             $messageClasses,
             $alsoSends,

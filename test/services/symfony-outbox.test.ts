@@ -35,6 +35,40 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
       ]);
     });
 
+    it('the aggregate is the entity that a message is about, whatever else is written', async () => {
+      await shop.run(`
+        use Acme\\Shop\\Entity\\Customer;
+        class PurchaseMade { function __construct(public int $customerId, public int $purchaseId) {} }
+        class Touched { function __construct(public int $tenantId, public ?string $login = null) {} }
+        $write = fn (callable $change, object ...$messages) => $this->em->wrapInTransaction(function () use ($change, $messages) {
+            $change();
+            $this->em->flush();
+            array_map([$this->outbox, 'store'], $messages);
+        });
+        [$ada, $bob, $purchase] = [new Customer('ada'), new Customer('bob'), new Purchase(2)];
+        $write(fn () => array_map([$this->em, 'persist'], [$ada, $bob]), new Touched(2, 'ada'), new Touched(1, 'bob'));
+        $write(fn () => [++$ada->points, $this->em->persist($purchase)], new PurchaseMade(1, 2));
+        $write(fn () => [++$bob->points, $this->em->persist(new Purchase(3))], new Touched(3));
+        $write(fn () => $this->em->remove($purchase), new Touched(1));
+        $this->em->clear();
+        ++$this->em->find(Customer::class, 1)->points;
+        $this->outbox->storeOnly([OrderPlaced::class], function () {
+            $this->commandBus->dispatch(new OrderPlaced(9));
+            $this->em->flush();
+        });`);
+      const rows = await shop.database.query(
+        "SELECT concat(aggregate_type, ' ', aggregate_id) AS name FROM outbox ORDER BY id",
+      );
+      expect(rows.map(({ name }) => name)).toEqual([
+        'customer 1',
+        'customer 2',
+        'purchase 2',
+        'customer 2',
+        'purchase 2',
+        'customer 1',
+      ]);
+    });
+
     it("a message's own eventId is the row's id, and a second message with it is kept too", async () => {
       await shop.run(
         `$this->store(new OrderPlaced(1, '${ownId}'), new OrderPlaced(2, '${ownId}'), new OrderPlaced(3, 'concert-7'));`,

@@ -22,7 +22,7 @@ final class OutboxMessageFactory
 {
     private const NOT_STORED = [EventIdStamp::class, SentStamp::class, ReceivedStamp::class, DispatchAfterCurrentBusStamp::class];
 
-    public function __construct(private Whitelist $whitelist, private NestedClasses $nestedClasses)
+    public function __construct(private Whitelist $whitelist, private NestedClasses $nestedClasses, private ?Aggregates $aggregates = null)
     {
     }
 
@@ -35,7 +35,7 @@ final class OutboxMessageFactory
         } catch (\Exception $error) {
             throw new \InvalidArgumentException(sprintf('Cannot store "%s" in the outbox: %s', get_debug_type($message), $error->getMessage()), 0, $error);
         }
-        [$aggregateType, $aggregateId] = self::findAggregate($data['@preview'] ?? $data) ?? ['message', $id];
+        [$aggregateType, $aggregateId] = $this->aggregates?->find($message) ?? ['message', $id];
 
         return OutboxRow::create($id, $message::class, $aggregateType, $aggregateId, $payload);
     }
@@ -80,24 +80,6 @@ final class OutboxMessageFactory
         }
 
         return $encoded;
-    }
-
-    /**
-     * Labels the row for people by the first property such as `orderId`. Delivery does not depend on it.
-     *
-     * @return array{string, string}|null
-     */
-    private static function findAggregate(array $properties): ?array
-    {
-        foreach ($properties as $name => $value) {
-            $id = $value['@uid'] ?? $value;
-            if ('eventId' !== $name && 1 === preg_match('/^(\w{1,200})Id$/D', (string) $name, $match)
-                && (\is_int($id) || \is_string($id)) && 1 === preg_match('/^[ -~]{1,255}$/D', (string) $id)) {
-                return [$match[1], (string) $id];
-            }
-        }
-
-        return null;
     }
 
     /** A delay counts from the dispatch, so the time in the outbox is deducted. The age may be up to a second too high. */
