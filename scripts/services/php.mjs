@@ -3,6 +3,7 @@ import { canInstallPackages, findExecutable, installPackages, run } from './syst
 
 /** There is no Packagist on every machine; Debian has Doctrine, but not its bundles and migrations: stand-ins in the tests do their part. */
 const packages = [
+  'phpunit',
   ...['cli', 'pgsql', 'mysql', 'sqlite3', 'xml', 'mbstring', 'amqp', 'doctrine-orm', 'doctrine-annotations'].map((name) => `php-${name}`),
   ...['framework-bundle', 'cache', 'console', 'doctrine-bridge', 'dotenv', 'lock', 'uid', 'yaml'].map((name) => `php-symfony-${name}`),
   ...['messenger', 'amqp-messenger', 'doctrine-messenger', 'serializer', 'property-access', 'property-info'].map((name) => `php-symfony-${name}`),
@@ -28,6 +29,7 @@ async function installed() {
   const php = findExecutable('php');
   if (php === null) return null;
   const needed = libraries.map((name) => `stream_resolve_include_path('${name}/autoload.php')`);
+  needed.push("stream_resolve_include_path('PHPUnit/Autoload.php')");
   const drivers = ['pdo_pgsql', 'pdo_mysql', 'pdo_sqlite', 'SimpleXML', 'amqp'].map((name) => `extension_loaded('${name}')`);
   return run(php, ['-r', `exit(${[...needed, ...drivers].join(' && ')} ? 0 : 1);`]).then(() => php, () => null);
 }

@@ -6,6 +6,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { run } from '../release/command-line.js';
 import { query } from '../release/fixture.js';
 import { effectsIn, EVENTS_PER_ROUND, useEveryHandler } from '../symfony/hotel.js';
+import { runPhpunit } from '../symfony/phpunit.js';
 import { SymfonyApp } from '../symfony/symfony-app.js';
 import type { Started } from './example-app.js';
 import { eventually } from './relay-kit.js';
@@ -45,6 +46,7 @@ describe.skipIf(!php.available || !rabbitmq.available || !database.available)('t
   async function deploy(): Promise<void> {
     await app.deploy();
     await Promise.all([app.console('doctrine:schema:validate'), app.console('lint:container')]);
+    expect(await runPhpunit(php.url, app.root)).toBe('OK (3 tests, 6 assertions)');
   }
 
   function startWorker(flags: readonly string[] = []): Started {
@@ -177,6 +179,28 @@ describe.skipIf(!php.available || !rabbitmq.available || !database.available)('t
     expect(await column('SELECT event_id FROM inbox ORDER BY 1')).toEqual(
       await column('SELECT id FROM outbox ORDER BY 1'),
     );
+  });
+
+  it('has stored each event under the entity that was written', async () => {
+    const types = await column(
+      "SELECT DISTINCT aggregate_type || ' ' || substring(message_type from '\\w+$') FROM outbox",
+    );
+    expect(types.sort()).toEqual([
+      ...[
+        'BookingCancelled',
+        'BookingExpired',
+        'BookingPlaced',
+        'GuestCheckedIn',
+        'GuestCheckedOut',
+        'ReviewRequested',
+      ].map((type) => `booking ${type}`),
+      'guest GuestEmailChanged',
+      'guest GuestRegistered',
+      'invoice InvoiceIssued',
+      'invoice PaymentReceived',
+      'review ReviewSubmitted',
+      'room RoomClosed',
+    ]);
   });
 
   it('passes the check, and its plan has only steps for people left', async () => {

@@ -22,12 +22,12 @@ import {
   findAll,
   findOwn,
   nameOf,
-  ownPropertyName,
   type Located,
 } from './source/nodes.js';
 import { classAround, isTestFile } from './source/project.js';
 import { assignedValues, ENVELOPE } from './trace/types.js';
 import { planScoped } from './scoped/dual-publish.js';
+import { removeBus } from './unused-bus/remove-bus.js';
 
 const ONLY_THE_RELAY =
   "Only the relay sends these messages now. In development and in tests they wait in the outbox until 'app:outbox:dispatch' runs.";
@@ -67,8 +67,9 @@ export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodRe
     ...removed,
     ...(removed.length === 0 ? [] : [dropImport(file, ENVELOPE, removed) ?? []].flat()),
   ];
-  const unused = [...dispatches.keys()].flatMap((node) => unusedBusNote({ file, node })).slice(0, 1);
-  return { kind: 'edits', edits, followUps: [...followUps, ...unused] };
+  const [bus] = [...dispatches.keys()].flatMap((node) => fieldOf(node, 'object') ?? []);
+  const cleanup = bus === undefined ? [] : removeBus(plan, { file, node: bus }, removed);
+  return { kind: 'edits', edits: [...edits, ...cleanup], followUps: [...followUps, ...plan.verdict.notes] };
 }
 
 /** Whether a scope lists only messages of these findings, whose subscribers the gate has checked. */
@@ -170,15 +171,6 @@ function dropEnvelope(
   ];
 }
 
-/** Callers and service definitions may pass the bus, so it stays. */
-function unusedBusNote({ file, node }: Located): readonly string[] {
-  const property = ownPropertyName(file, fieldOf(node, 'object'));
-  const uses = file.text.match(new RegExp(`\\$this->${property ?? ''}\\b(?!\\s*=[^=])`, 'g')) ?? [];
-  return property !== null && uses.length === 1
-    ? [`'$this->${property}' is now unused in ${file.path}. You can remove it.`]
-    : [];
-}
-
 function testsNote({ code: { project } }: Plan, handler: Located, findings: HandlerFindings): readonly string[] {
   const owner = shortName(classAround(handler)?.name ?? '');
   const messages = findings.flatMap(({ publish }) => publish.messageClasses ?? []).map(shortName);
@@ -186,7 +178,8 @@ function testsNote({ code: { project } }: Plan, handler: Located, findings: Hand
     const text = project.file(path)?.text ?? '';
     return (
       isTestFile(path) &&
-      (text.includes(owner) || /\b(?:getSent|InMemoryTransport|InteractsWithMessenger)\b/.test(text))
+      ((text.includes(owner) && !/[,:]\s*new [\w\\]*InMemoryOutbox\(/.test(text)) ||
+        /\b(?:getSent|InMemoryTransport|InteractsWithMessenger)\b/.test(text))
     );
   });
   return files.length === 0 ? [] : [`These tests may expect the message to be sent at once: ${files.join(', ')}.`];

@@ -5,6 +5,8 @@ import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.j
 import { storeTakesAlsoSends } from '../../../templates/symfony/application.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { refuse } from '../../engine/refusal.js';
+import { findConstructions } from '../project-tests/constructions.js';
+import { askAboutTests } from '../project-tests/doubles.js';
 import { Injector } from '../scoped/injection.js';
 import { describeSubject, type Plan, type ScopePlan } from '../rules/plan-state.js';
 import { findRegions } from '../trace/regions.js';
@@ -16,6 +18,7 @@ import { isBlock } from '../source/flow.js';
 import { Imports } from '../source/imports.js';
 import { indentAt, insert, quote, replace, startsLine } from '../source/layout.js';
 import { argumentsOf, findAll, isCall, nameOf, type Located, type PhpFile } from '../source/nodes.js';
+import { classAround } from '../source/project.js';
 import { referenceTakers } from '../source/references.js';
 import { toRegion, type Region } from '../source/region.js';
 import { flushListeners } from '../trace/tracer.js';
@@ -35,6 +38,7 @@ export function planExplicit(plan: Plan, findings: HandlerFindings): CodemodResu
   const handler = readFunction(plan, finding.handler.span);
   if (handler === null) return blocked(plan, renderSnippet(findings));
   guardFinding(plan, findings);
+  checkTests(plan, handler);
   const [narrow] = findRegions(code, handler, findings) ?? [];
   const shape = narrow === undefined ? null : readShape(plan, narrow, finding);
   if (narrow === undefined || shape === null)
@@ -61,6 +65,17 @@ export function planExplicit(plan: Plan, findings: HandlerFindings): CodemodResu
   if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'outbox');
   if (isBlocked(plan)) return blocked(plan, renderSnippet(findings));
   return toResult(plan, [...imports.edits(), ...edits], [scope], [ALL_OR_NOTHING, DEPLOY_FIRST]);
+}
+
+/** A scope leaves the calls that a test's doubles get as they are. This form does not, so it needs to be asked for. */
+function checkTests(plan: Plan, handler: Located): void {
+  const owner = classAround(handler);
+  const sites = owner === null ? [] : findConstructions(plan.code.project, owner, nameOf(handler.file, handler.node));
+  if (sites.length === 0) return;
+  const why =
+    "A mocked 'wrapInTransaction' does not run its closure, and the bus gets an envelope in place of the message; '--form captured' avoids both.";
+  if (plan.code.context.form !== 'explicit') refuse('constructed-by-hand', why);
+  askAboutTests(plan, sites, why);
 }
 
 function busOf({ code }: Plan, { publish }: Finding): string | null {

@@ -3,10 +3,12 @@ import { shortName } from '../../../ir/php.js';
 import { childOfType, fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { providesInterface } from '../../../templates/symfony/interfaces.js';
 import type { PhpCode } from '../trace/code.js';
+import { findConstructions } from '../project-tests/constructions.js';
+import { passDoubles } from '../project-tests/doubles.js';
 import type { Plan } from '../rules/plan-state.js';
 import type { Imports } from '../source/imports.js';
 import { addConstructor, addSetters, extendConstructor, requiredCount, setterName } from '../source/members.js';
-import { ancestorsOf, describe, findAll, isFunction, type Located } from '../source/nodes.js';
+import { ancestorsOf, describe, findAll, isFunction, nameOf, type Located } from '../source/nodes.js';
 import {
   classAround,
   createdClass,
@@ -70,7 +72,10 @@ export class Injector {
       );
       return [];
     }
-    if (this.added.size === 0) return [];
+    if (this.added.size === 0) {
+      noteMocks(plan, owner);
+      return [];
+    }
     const family = [owner, ...plan.code.project.descendants(owner.name)];
     checkAutowired(plan, family);
     const isReadonly =
@@ -79,17 +84,34 @@ export class Injector {
     const dependencies = [...this.added].map(([name, type]) => ({ name, type: imports.nameFor(type), isReadonly }));
     const constructor = findMethod(owner, '__construct');
     const isBySetter = needsSetter(plan.code, family, constructor);
-    noteTests(
-      plan,
-      family,
-      [...this.added].map(([name, type]) =>
-        isBySetter ? `a call of '${setterName(name)}'` : `an '${shortName(type)}' argument`,
-      ),
+    const tests = this.editTests(owner, constructor, isBySetter);
+    if (isBySetter) return [...addSetters(owner, dependencies, imports.nameFor(REQUIRED)), ...tests];
+    return [
+      ...(constructor === undefined
+        ? addConstructor(owner, dependencies)
+        : extendConstructor(owner, constructor, dependencies)),
+      ...tests,
+    ];
+  }
+
+  private editTests(owner: PhpClass, constructor: PhpNode | undefined, isBySetter: boolean): readonly Edit[] {
+    const { plan, place } = this;
+    const sites = findConstructions(plan.code.project, owner, nameOf(place.file, place.node));
+    const added = [...this.added];
+    if (added.every(([, type]) => type.endsWith('Interface'))) {
+      const doubles = new Map(
+        added.map(([name, type]) => [name, type.replace(/(\w+)Interface$/, 'Testing\\InMemory$1')]),
+      );
+      return passDoubles(plan, sites, { doubles, constructor, isBySetter });
+    }
+    const needs = added.map(([name, type]) =>
+      isBySetter ? `a call of '${setterName(name)}'` : `an '${shortName(type)}' argument`,
     );
-    if (isBySetter) return addSetters(owner, dependencies, imports.nameFor(REQUIRED));
-    return constructor === undefined
-      ? addConstructor(owner, dependencies)
-      : extendConstructor(owner, constructor, dependencies);
+    if (sites.length > 0)
+      plan.verdict.notes.add(
+        `Tests that build the class need ${needs.join(' and ')}: ${[...new Set(sites.map(({ file }) => file.path))].join(', ')}. To have them edited, run 'outboxify update --write' before this rewrite.`,
+      );
+    return [];
   }
 
   /** A name that no relative of the class uses, and that no `bind` would fill with something else. */
@@ -114,11 +136,12 @@ export class Injector {
   }
 }
 
-function creationsOf({ project }: PhpCode, family: readonly PhpClass[], inTests: boolean): readonly Located[] {
+/** Returns where code outside tests builds one of these classes. */
+export function creationsOf({ project }: PhpCode, family: readonly PhpClass[]): readonly Located[] {
   const names = family.map(({ name }) => name);
   const paths = new Set(names.flatMap((name) => project.filesMentioning(shortName(name))));
   return [...paths]
-    .filter((path) => isTestFile(path) === inTests)
+    .filter((path) => !isTestFile(path))
     .flatMap((path) => project.file(path) ?? [])
     .flatMap((file) =>
       findAll([file.root], (node) => names.includes(createdClass({ file, node }) ?? '')).map((node) => ({
@@ -130,7 +153,7 @@ function creationsOf({ project }: PhpCode, family: readonly PhpClass[], inTests:
 
 function checkAutowired({ code, verdict }: Plan, family: readonly PhpClass[]): void {
   const { settings, context } = code;
-  const [created] = creationsOf(code, family, false);
+  const [created] = creationsOf(code, family);
   if (created !== undefined)
     return verdict.refuse(
       'constructed-by-hand',
@@ -172,7 +195,7 @@ function needsSetter(code: PhpCode, family: readonly PhpClass[], constructor: Ph
   return positions.some((key) => typeof key === 'number' && key >= requiredCount(constructor));
 }
 
-function declaresConstructor(code: PhpCode, owner: PhpClass): boolean {
+export function declaresConstructor(code: PhpCode, owner: PhpClass): boolean {
   const traits = traitsOf(owner).flatMap((name) => code.project.findClass(name) ?? []);
   return findMethod(owner, '__construct') !== undefined || traits.some((trait) => declaresConstructor(code, trait));
 }
@@ -185,10 +208,13 @@ function mayInheritConstructor(code: PhpCode, owner: PhpClass): boolean {
   return parent === null || mayInheritConstructor(code, parent);
 }
 
-function noteTests({ code, verdict }: Plan, family: readonly PhpClass[], needs: readonly string[]): void {
-  const files = [...new Set(creationsOf(code, family, true).map(({ file }) => file.path))];
+/** A class that has its outbox or inbox already may get a mock of it, which runs no closure. */
+function noteMocks({ code, verdict }: Plan, owner: PhpClass): void {
+  const files = findConstructions(code.project, owner).flatMap(({ file }) =>
+    /\b(?:Out|In)box(?:Interface)?::class/.test(file.text) ? file.path : [],
+  );
   if (files.length > 0)
     verdict.notes.add(
-      `Tests that build the class need ${needs.join(' and ')}: ${files.join(', ')}. A mock has to run the closure that it is given.`,
+      `A mock of the outbox or inbox has to run the closure that it is given: ${[...new Set(files)].join(', ')}.`,
     );
 }

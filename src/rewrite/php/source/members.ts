@@ -1,6 +1,7 @@
 import type { Edit } from '../../../core/edit.js';
 import { childOfType, fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { indentAt, indentUnit, insert, startsLine, withComments } from './layout.js';
+import { insertItems } from './lists.js';
 import { bodyOf, parametersOf } from './nodes.js';
 import { membersOf, type PhpClass } from './project.js';
 
@@ -49,30 +50,11 @@ function isBeforeExits({ file }: PhpClass, constructor: PhpNode, statement: PhpN
 }
 
 function addParameters({ file }: PhpClass, constructor: PhpNode, added: readonly string[]): readonly Edit[] {
-  const { text } = file;
-  const parameters = parametersOf(constructor);
-  const count = requiredCount(constructor);
-  const [previous, next] = [parameters[count - 1], parameters[count]];
-  const model = next ?? previous;
-  if (model === undefined)
-    return [insert(file, (fieldOf(constructor, 'parameters')?.start ?? 0) + 1, added.join(', '))];
-  const isTall = startsLine(text, model.start);
-  const gap = isTall ? `\n${indentAt(text, model.start)}` : ' ';
-  if (next !== undefined)
-    return [
-      insert(
-        file,
-        isTall ? withComments(file, next).start : next.start,
-        added.map((each) => `${each},${gap}`).join(''),
-      ),
-    ];
-  const comma = /^\s*,/.exec(text.slice(model.end))?.[0];
-  const end = model.end + (comma?.length ?? 0);
-  const list = `${gap}${added.join(`,${gap}`)}${comma === undefined ? '' : ','}`;
-  return [
-    ...(comma === undefined ? [insert(file, end, ',')] : []),
-    insert(file, isTall ? withComments(file, { start: model.start, end }).end : end, list),
-  ];
+  return insertItems(
+    { file, node: fieldOf(constructor, 'parameters') ?? constructor },
+    requiredCount(constructor),
+    added,
+  );
 }
 
 /** `private`, and `readonly` where the class's own properties have it. */

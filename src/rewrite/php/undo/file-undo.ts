@@ -3,8 +3,9 @@ import { withLineEndsOf } from '../../../core/line-ends.js';
 import { lineOf } from '../../../frontends/php/syntax.js';
 import type { Range } from '../../../ir/facts.js';
 import { applyHunks, findHunks, locator, toBody, type Body, type Hunk } from '../../engine/hunks.js';
+import { isPhp } from '../../engine/languages.js';
 import { dropImport, Imports, plainImports } from '../source/imports.js';
-import { nameOf, type PhpFile } from '../source/nodes.js';
+import { nameOf, parametersOf, type PhpFile } from '../source/nodes.js';
 import { classesIn, membersOf, parseFile, propertiesOf } from '../source/project.js';
 import { changedSince } from '../../engine/undo-records.js';
 
@@ -37,11 +38,36 @@ export function revertFile({ file, before, after }: Versions, now: string): Reve
   const partly = apply(own);
   if (partly === null) throw changedSince(file, 'the lines of the rewrite have been edited');
   const wholly = apply(hunks);
+  // A parameter that the rewrite removed has to come back with the code that uses it.
+  if (wholly === null && countParameters(old) > countParameters(rewritten))
+    throw changedSince(file, 'the parameters that had the bus have been edited');
   const isWhole = wholly !== null && !isInjectionUsed(file, partly, wholly);
   const text = revertImports(old, rewritten, isWhole ? wholly : partly);
+  assertDeclared(old, parseFile(file, text));
   const kept = addedImports(old, rewritten).filter((name) => plainImports(parseFile(file, text)).has(name));
   if (isWhole && kept.length === 0) return { text, remainder: null };
   return { text, remainder: revertImports(old, rewritten, applyHunks(body, isWhole ? hunks : own), kept) };
+}
+
+/** Takes a rewrite out of a test or a configuration file. Returns null if its lines were edited. */
+export function revertLines({ file, before, after }: Versions, now: string): string | null {
+  if (now === after) return before;
+  const read = (text: string): Body => (isPhp(file) ? bodyOf(parseFile(file, text)) : toBody(text, new Set(), []));
+  const hunks = findHunks(read(after), read(before)).map(locator(read(after), read(now)));
+  if (!hunks.every((hunk) => hunk !== null)) return null;
+  const text = applyHunks(read(now), hunks);
+  return isPhp(file) ? revertImports(parseFile(file, before), parseFile(file, after), text) : text;
+}
+
+/** The restored dispatch needs its bus, which this or a later step to outbox-only may have removed. */
+function assertDeclared(old: PhpFile, reverted: PhpFile): void {
+  const [had = [], has = []] = [old, reverted].map((file) =>
+    classesIn(file)
+      .flatMap(propertiesOf)
+      .map(({ name }) => name),
+  );
+  const lost = had.find((name) => !has.includes(name) && reverted.text.includes(`$this->${name}->dispatch(`));
+  if (lost !== undefined) throw changedSince(old.path, `the class no longer has '$${lost}'`);
 }
 
 /** Whether a property that only `withIt` declares is used in `without`. */
@@ -50,6 +76,12 @@ function isInjectionUsed(file: string, withIt: string, without: string): boolean
     classesIn(parseFile(file, text)).flatMap((owner) => propertiesOf(owner).map(({ name }) => name)),
   );
   return had.some((name) => !has.includes(name) && new RegExp(`\\$this\\s*->\\s*${name}\\b`).test(without));
+}
+
+function countParameters(file: PhpFile): number {
+  return classesIn(file)
+    .flatMap((owner) => membersOf(owner, 'method_declaration'))
+    .flatMap(parametersOf).length;
 }
 
 function methodsOf(file: PhpFile): readonly (Range & { readonly name: string })[] {

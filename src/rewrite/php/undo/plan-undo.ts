@@ -18,8 +18,9 @@ import {
   type UndoRecord,
   type UndoPlan,
 } from '../../engine/undo-records.js';
-import { PhpProject } from '../source/project.js';
-import { revertFile } from './file-undo.js';
+import { isTestFile, PhpProject } from '../source/project.js';
+import { revertFile, revertLines } from './file-undo.js';
+import { findInjected, removeDoubles } from './test-undo.js';
 import { isPhp } from '../../engine/languages.js';
 
 /**
@@ -38,6 +39,7 @@ export function planPhpUndo(workspace: Workspace, config: Config, record: UndoRe
     for (const [each, files] of open) open.set(each, takeRemainder(current(), files, texts));
   }
   const service = serviceOf(resolveServices(workspace, config), record.file);
+  removeDoubles(workspace, service?.root ?? '.', record.file, texts);
   const unused = service == null ? new Set<string>() : unusedRoutes(current(), config, service);
   for (const [each, files] of open) {
     const rest = files.filter(({ file, before, afterHash }) => {
@@ -61,6 +63,29 @@ export function planPhpUndo(workspace: Workspace, config: Config, record: UndoRe
 
 /** Takes back the edits of a record into `texts`, and returns what is left of it. */
 function takeEdits(
+  workspace: Workspace,
+  files: readonly UndoFile[],
+  texts: Map<string, string | null>,
+): readonly UndoFile[] {
+  const isFollower = ({ file, before }: UndoFile): boolean => before !== null && (isTestFile(file) || !isPhp(file));
+  const [sources, followers] = [files.filter((each) => !isFollower(each)), files.filter(isFollower)];
+  const injects = ({ file, before, patch }: UndoFile): boolean =>
+    before !== null && findInjected(file, textAfter(before, patch) ?? before, before).length > 0;
+  const rest = takeSources(workspace, sources, texts);
+  // Tests pass their doubles for as long as the class takes them.
+  if (rest.some(injects)) return [...rest, ...followers];
+  for (const { file, before, patch } of followers) {
+    const [now, after] = [workspace.read(file), textAfter(before ?? '', patch)];
+    const text = now === null || after === null ? null : revertLines({ file, before: before ?? '', after }, now);
+    if (text !== null) texts.set(file, text);
+    // `removeDoubles` takes care of an edited test, and a deleted one needs nothing.
+    else if (!isPhp(file) || (now !== null && !sources.some(injects)))
+      throw changedSince(file, 'the lines of the rewrite have been edited');
+  }
+  return rest;
+}
+
+function takeSources(
   workspace: Workspace,
   files: readonly UndoFile[],
   texts: Map<string, string | null>,

@@ -1,0 +1,113 @@
+import { isMap, isNode, isScalar, isSeq, parseDocument, visit, type YAMLMap } from 'yaml';
+import type { Edit } from '../../../core/edit.js';
+import { shortName } from '../../../ir/php.js';
+import { filesIn } from '../../../workspace/workspace.js';
+import { lineEnd, lineStart } from '../source/layout.js';
+import type { PhpCode } from '../trace/code.js';
+
+/** A parameter, by its name without the `$` and its position. */
+export interface Slot {
+  readonly name: string;
+  readonly index: number;
+}
+
+/** Returns the edits that take an argument out of the service definitions of every environment, or why that is not possible. */
+export function removeConfiguredArgument(
+  code: PhpCode,
+  classes: readonly string[],
+  slot: Slot,
+): readonly Edit[] | string {
+  const { workspace, service } = code.context;
+  const files = new Set([
+    ...code.settings.files,
+    ...filesIn(workspace, service.root).filter(
+      (file) => /\.(?:ya?ml|xml)$/.test(file) && !/(?:^|\/)(?:vendor|var)\//.test(file),
+    ),
+    ...['ContainerConfigurator', 'ContainerBuilder'].flatMap(code.project.filesMentioning),
+  ]);
+  const edits: Edit[] = [];
+  for (const file of files) {
+    const text = workspace.read(file) ?? '';
+    if (!/services|Container/.test(text)) continue;
+    const isNamed = classes.some((name) => new RegExp(`\\b${shortName(name)}\\b`).test(text));
+    const isKeyed = new RegExp(`\\$${slot.name}\\b|MessageBusInterface`).test(text) && /bind|\barg/i.test(text);
+    if (!isNamed && !isKeyed) continue;
+    const found = /\.ya?ml$/.test(file) ? removeFromYaml({ file, text }, classes, slot) : null;
+    if (found === null)
+      return `'${file}' may pass or bind it, and Symfony rejects an argument or a binding that nothing takes`;
+    edits.push(...found);
+  }
+  return edits;
+}
+
+interface Source {
+  readonly file: string;
+  readonly text: string;
+}
+
+function removeFromYaml(source: Source, classes: readonly string[], slot: Slot): readonly Edit[] | null {
+  const document = parseDocument(source.text, { logLevel: 'silent' });
+  const entries: (readonly [id: string, definition: unknown])[] = [];
+  visit(document, {
+    Pair(_, { key, value }) {
+      if (/^(?:services|_instanceof)$/.test(String(key)) && isMap(value))
+        entries.push(...value.items.map((each) => [String(each.key), each.value] as const));
+    },
+  });
+  const isOwn = ([id, definition]: (typeof entries)[number]): boolean => {
+    const named = isMap(definition) ? definition.get('class') : undefined;
+    return classes.includes((typeof named === 'string' ? named : id).replace(/^\\/, ''));
+  };
+  const ids: readonly unknown[] = [...classes, ...entries.filter(isOwn).map(([id]) => id)];
+  const results = entries.map((entry) => {
+    const [id, definition] = entry;
+    if (!isMap(definition)) return isOwn(entry) && !isScalar(definition) ? null : [];
+    if (isOwn(entry)) return removeFromDefinition(source, definition, slot);
+    const covers = definition.has('resource') && classes.some((name) => name.startsWith(id));
+    return binds(definition, slot) || ids.includes(definition.get('parent')) || (covers && definition.has('arguments'))
+      ? null
+      : [];
+  });
+  return document.errors.length > 0 || results.includes(null) ? null : results.flatMap((each) => each ?? []);
+}
+
+function binds(definition: YAMLMap, { name }: Slot): boolean {
+  const bound = definition.get('bind');
+  return (
+    isMap(bound) && bound.items.some(({ key }) => new RegExp(`(?:\\$${name}|MessageBusInterface)$`).test(String(key)))
+  );
+}
+
+function removeFromDefinition({ file, text }: Source, definition: YAMLMap, slot: Slot): readonly Edit[] | null {
+  if (
+    binds(definition, slot) ||
+    definition.anchor !== undefined ||
+    ['parent', 'factory', '<<', `$${slot.name}`].some((key) => definition.has(key))
+  )
+    return null;
+  const pair = definition.items.find(({ key }) => String(key) === 'arguments');
+  if (pair === undefined) return [];
+  const list = pair.value;
+  if ((!isMap(list) && !isSeq(list)) || list.anchor !== undefined) return null;
+  if (isMap(list) && list.items.some(({ key }) => !String(key).startsWith('$'))) return null;
+  const items = isMap(list) ? list.items : list.items.map((value) => ({ key: value, value }));
+  const at = isMap(list) ? items.findIndex(({ key }) => String(key) === `$${slot.name}`) : slot.index;
+  const item = items[at];
+  if (item === undefined) return [];
+  if (!isScalar(item.value) || item.value.anchor !== undefined) return null;
+  const offset = (node: unknown, side: 0 | 1): number => (isNode(node) ? (node.range?.[side] ?? 0) : 0);
+  const [start, end] = [offset(item.key, 0), offset(item.value, 1)];
+  if (list.flow === true) {
+    const comma = /^\s*,\s*/.exec(text.slice(end))?.[0];
+    return [
+      {
+        file,
+        start: comma === undefined && at > 0 ? offset(items[at - 1]?.value, 1) : start,
+        end: end + (comma?.length ?? 0),
+        text: '',
+      },
+    ];
+  }
+  const line = lineStart(text, items.length === 1 ? offset(pair.key, 0) : start);
+  return [{ file, start: lineEnd(text, line - 1), end: lineEnd(text, end), text: '' }];
+}

@@ -1,0 +1,185 @@
+import type { Edit } from '../../../core/edit.js';
+import { classNameOf } from '../../../frontends/php/names.js';
+import { childrenOfType, docCommentOf, fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
+import { shortName } from '../../../ir/php.js';
+import { findConstructions } from '../project-tests/constructions.js';
+import { canDropBus, relayToBus } from '../project-tests/mocked-bus.js';
+import type { Plan } from '../rules/plan-state.js';
+import { creationsOf, declaresConstructor } from '../scoped/injection.js';
+import { dropImport } from '../source/imports.js';
+import { deleteStatement, withComments } from '../source/layout.js';
+import { removeItem } from '../source/lists.js';
+import {
+  bodyOf,
+  contains,
+  describe,
+  findAll,
+  isName,
+  nameOf,
+  ownPropertyName,
+  parametersOf,
+  type Located,
+} from '../source/nodes.js';
+import { classAround, findMethod, propertiesOf, traitsOf, type PhpClass } from '../source/project.js';
+import type { PhpCode } from '../trace/code.js';
+import { parameterOf } from '../trace/types.js';
+import { removeConfiguredArgument } from './configuration.js';
+
+/** How a class gets its bus. */
+interface Supply {
+  readonly owner: PhpClass;
+  /** The constructor, or the action of a controller. */
+  readonly method: PhpNode;
+  readonly parameter: PhpNode;
+  /** The declaration and the assignment of a property that is not promoted. */
+  readonly statements: readonly PhpNode[];
+}
+
+/** Returns the edits that remove a bus whose last use goes with `gone`, and those that keep its tests green. Notes why one stays. */
+export function removeBus({ code, verdict }: Plan, bus: Located, gone: readonly Edit[]): readonly Edit[] {
+  const { file } = bus;
+  const owner = classAround(bus);
+  if (owner === null) return [];
+  const property = ownPropertyName(file, bus.node);
+  const supply = property === null ? readParameter(owner, bus) : readProperty(owner, property);
+  const isUnused = !isUsed(code, owner, bus, [
+    ...gone,
+    ...(supply === null ? [] : [supply.parameter, ...supply.statements]),
+  ]);
+  const keep = (why: string): void => {
+    if (isUnused)
+      verdict.notes.add(`'${sourceOf(file, bus.node)}' is now unused in ${file.path}. It stays, because ${why}.`);
+  };
+  if (supply === null) {
+    keep("the class's own constructor does not simply assign it");
+    return [];
+  }
+  const slot = {
+    name: nameOf(file, supply.parameter).slice(1),
+    index: parametersOf(supply.method).indexOf(supply.parameter),
+  };
+  const family = [owner, ...code.project.descendants(owner.name)];
+  const sites = property === null ? [] : findConstructions(code.project, owner);
+  const fixed = sites.find((site) => !canDropBus(site, slot));
+  const configured =
+    (property === null ? findActionObstacle(code, supply) : findConstructorObstacle(code, supply, family)) ??
+    (fixed === undefined ? null : `a test may rely on it: ${describe(fixed)}`) ??
+    removeConfiguredArgument(code, property === null ? [] : family.map(({ name }) => name), slot);
+  if (typeof configured === 'string') keep(configured);
+  if (typeof configured === 'string' || !isUnused) return relayToBus(sites, slot, 'keep');
+  return [...removeSupply(supply, gone), ...configured, ...relayToBus(sites, slot, 'drop')];
+}
+
+function readParameter(owner: PhpClass, bus: Located): Supply | null {
+  const parameter = parameterOf(bus);
+  const method = parameter?.parent?.parent;
+  return parameter === undefined || method?.type !== 'method_declaration'
+    ? null
+    : { owner, method, parameter, statements: [] };
+}
+
+function readProperty(owner: PhpClass, name: string): Supply | null {
+  const { file } = owner;
+  const [method, declared] = [
+    findMethod(owner, '__construct'),
+    propertiesOf(owner).find((each) => each.name === name)?.node,
+  ];
+  if (method === undefined || declared === undefined) return null;
+  if (declared.type === 'property_promotion_parameter') return { owner, method, parameter: declared, statements: [] };
+  if (childrenOfType(declared, 'property_element').length > 1) return null;
+  for (const parameter of parametersOf(method)) {
+    const assignment = bodyOf(method).find(
+      (each) => sourceOf(file, each).replace(/\s/g, '') === `$this->${name}=${nameOf(file, parameter)};`,
+    );
+    if (assignment !== undefined) return { owner, method, parameter, statements: [declared, assignment] };
+  }
+  return null;
+}
+
+function isUsed(
+  { project }: PhpCode,
+  owner: PhpClass,
+  bus: Located,
+  gone: readonly Pick<Edit, 'start' | 'end'>[],
+): boolean {
+  const { file } = bus;
+  const property = ownPropertyName(file, bus.node);
+  const scope = property === null ? (parameterOf(bus)?.parent?.parent ?? owner.node) : owner.node;
+  const mention = new RegExp(
+    property === null
+      ? `[$'"]${sourceOf(file, bus.node).replace(/\W/g, '')}\\b|func_get_arg`
+      : `->\\s*${property}\\b|\\$this->[$\\{]`,
+    'g',
+  );
+  const usesTrait = (user: PhpClass): boolean =>
+    traitsOf(user).some((name) => {
+      const trait = project.findClass(name);
+      // Messenger's HandleTrait reads `$messageBus`.
+      return trait === null ? name.includes('\\Messenger\\') : trait.file.text.search(mention) >= 0 || usesTrait(trait);
+    });
+  const offsets = [...sourceOf(file, scope).matchAll(mention)].map(({ index }) => scope.start + index);
+  return (
+    offsets.some((start) => !gone.some((range) => contains(range, { start, end: start + 1 }))) ||
+    (property !== null && usesTrait(owner))
+  );
+}
+
+function findConstructorObstacle(code: PhpCode, supply: Supply, family: readonly PhpClass[]): string | null {
+  const { owner, method, parameter, statements } = supply;
+  const { file } = owner;
+  const isPrivate = childrenOfType(statements[0] ?? parameter, 'visibility_modifier').some(
+    (each) => sourceOf(file, each) === 'private',
+  );
+  if (!isPrivate || owner.node.type !== 'class_declaration') return 'other classes can read it';
+  const mention = new RegExp(`[$'"]${nameOf(file, parameter).slice(1)}\\b|func_get_arg`);
+  if (bodyOf(method).some((each) => !statements.includes(each) && mention.test(sourceOf(file, each))))
+    return 'the constructor uses it';
+  const child = family.slice(1).find((each) => declaresConstructor(code, each));
+  if (child !== undefined) return `the constructor of '${shortName(child.name)}' passes it`;
+  if (inherited(code, supply).some((each) => fieldOf(each, 'body') === undefined))
+    return 'a parent fixes the signature of the constructor';
+  const [created] = creationsOf(code, family);
+  return created === undefined ? null : `${describe(created)} passes it`;
+}
+
+/** Only the framework fills the parameters of an action, and it goes by their names. */
+function findActionObstacle(code: PhpCode, supply: Supply): string | null {
+  const { owner, method } = supply;
+  const { project } = code;
+  const name = nameOf(owner.file, method);
+  const isCalled = project
+    .filesMentioning(shortName(owner.name))
+    .some((path) =>
+      path === owner.file.path ? new RegExp(`(?:\\$this->|::|\\$this,\\s*['"])${name}\\b`).test(owner.file.text) : true,
+    );
+  return !/Controller/.test(project.lineage(owner.name).join()) || isCalled || inherited(code, supply).length > 0
+    ? `callers of '${name}' may pass it`
+    : null;
+}
+
+/** Returns the declarations of the method in the parents and interfaces of its class. */
+function inherited({ project }: PhpCode, { owner, method }: Supply): readonly PhpNode[] {
+  return project
+    .lineage(owner.name)
+    .slice(1)
+    .flatMap((name) => project.findClass(name) ?? [])
+    .flatMap((each) => findMethod(each, nameOf(owner.file, method)) ?? []);
+}
+
+function removeSupply(
+  { owner: { file }, method, parameter, statements }: Supply,
+  gone: readonly Edit[],
+): readonly Edit[] {
+  const comment = docCommentOf(file, method);
+  const tag = new RegExp(
+    `(?<=\\n[ \\t]*)\\* @param \\S+\\s+\\${nameOf(file, parameter)}\\b[^*\\r\\n]*(?=\\r?\\n)`,
+  ).exec(comment);
+  const start = file.text.lastIndexOf(comment, method.start) + (tag?.index ?? 0);
+  const edits = [
+    ...removeItem({ file, node: parameter }),
+    ...statements.map((each) => deleteStatement(file, withComments(file, each))),
+    ...(tag === null ? [] : [deleteStatement(file, { start, end: start + tag[0].length })]),
+  ];
+  const names = new Set(findAll([parameter], isName).map((each) => classNameOf(file, each)));
+  return [...edits, ...[...names].flatMap((name) => dropImport(file, name, [...gone, ...edits]) ?? [])];
+}
