@@ -5,6 +5,7 @@ import type { StacksSeen } from '../core/stacks.js';
 import { readSymfonySettings } from '../frontends/symfony/read-settings.js';
 import type { SymfonySettings } from '../ir/symfony-settings.js';
 import { findComposerManifests, folderNamespace } from '../workspace/composer.js';
+import { readMappings } from '../workspace/symfony-mappings.js';
 import type { Workspace } from '../workspace/workspace.js';
 import type { Gap } from './domain/effects.js';
 import type { SymfonyProject } from './models/symfony/application.js';
@@ -87,6 +88,9 @@ export function describeProject(
       return own === undefined || other === undefined || own === other;
     },
     generated: new Map(generated.map(({ name, kind }) => [name, kind])),
+    messageOfEvent: new Map(
+      generated.flatMap(({ folder }) => readMappings(workspace, folder)).map(({ event, message }) => [event, message]),
+    ),
     mappedClasses: findMappedClasses(workspace, sources),
     gapOfFile: (file) => gaps.get(file),
     gapOfClass: (name) => classGaps.get(name),

@@ -84,6 +84,8 @@ export interface RewriteOptions extends ChangeOptions {
   readonly answer?: readonly string[];
   /** Message type, when the code does not name one. */
   readonly event?: string;
+  /** Whether a Symfony handler's messages leave as classes of primitives. */
+  readonly integrationEvent?: boolean;
   readonly aggregateType?: string;
   /** Expression for the aggregate's id in the handler. */
   readonly aggregateId?: string;

@@ -120,6 +120,7 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
     ])
     .option('--event <name>', 'message type')
     .addOption(new Option('--form <form>', 'form of a dual-publish rewrite').choices(['explicit', 'captured']))
+    .option('--integration-event', 'Symfony: relay a generated class of primitives')
     .option('--aggregate-type <name>', 'aggregate type')
     .option('--aggregate-id <expression>', 'expression for the id of the aggregate')
     .action((handler, options) => run(commands.rewrite)({ ...options, handler }));

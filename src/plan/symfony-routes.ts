@@ -1,6 +1,7 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../core/config.js';
 import type { StoredEvent } from '../core/finding.js';
+import { findMappingProblems } from '../rewrite/php/integration/check.js';
 import { readSymfonyRoutes, shortName } from '../templates/symfony/whitelist.js';
 import { filesIn, type Workspace } from '../workspace/workspace.js';
 import type { MissingRoute } from './missing-routes.js';
@@ -14,12 +15,15 @@ export function findMissingSymfonyRoutes(
   const allowed = readSymfonyRoutes(workspace, service)
     .filter(({ kind }) => kind === 'message')
     .map(({ type }) => shortName(type));
+  const problems = findMappingProblems(workspace, service);
   return stored.flatMap((event): MissingRoute[] => {
     const place = `${event.file}:${event.line}`;
     if (event.type === null) {
       const message = `The class of the message stored at ${place} is not known, so it may have no route in '${service.outbox}/Routes'. Declare its type.`;
       return [{ ...event, isCertain: false, message }];
     }
+    const problem = problems.get(event.type);
+    if (problem !== undefined) return [{ ...event, isCertain: true, message: problem }];
     if (
       allowed.includes(event.type) ||
       supertypes(workspace, service, event.type).some((type) => allowed.includes(type))

@@ -142,7 +142,7 @@ async function verify(input: RewriteInput, step: Step): Promise<Prepared> {
     return { changes: [], reasons: [result.reason], codemod, followUps: [], typesChecked: false };
   const plain = toChanges(input.workspace, result.edits, result.newFiles);
   const misread = encodingProblems(input.workspace, input.analysis.facts.keys(), plain);
-  const isOfPhp = plain.some(({ file }) => isPhp(file));
+  const isOfPhp = isPhp(step.subject.file);
   if (misread.length > 0) return { changes: [], reasons: misread, codemod, followUps: [], typesChecked: false };
   const changes = isOfPhp
     ? plain

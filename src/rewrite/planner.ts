@@ -34,6 +34,8 @@ import type {
 import { guardSubscriber } from './typescript/explicit/inbox/subscriber.js';
 import { toRefusal } from './engine/internal-error.js';
 import { onlyPublishes } from './typescript/explicit/message/other-work.js';
+import { withIntegrationEvents } from './php/integration/publish.js';
+import { withMove } from './php/integration/subscribe.js';
 import { planPhpInbox, planPhpRewrite } from './php/planner.js';
 import { guarded, refuse } from './engine/refusal.js';
 import { Code } from './typescript/trace/code.js';
@@ -60,7 +62,10 @@ const FINAL: ReadonlySet<string> = new Set(['no-outbox', 'already-there', 'nothi
 /** Plans a handler's rewrite. An error on the way is its refusal. */
 export function planRewrite(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
   try {
-    return planHandler(findings, to, context);
+    const planned = planHandler(findings, to, context);
+    return context.integrationEvent === true && isPhp(findings[0].handler.file)
+      ? withIntegrationEvents(planned, findings, context)
+      : planned;
   } catch (error) {
     return { codemod: null, result: { kind: 'skip', reason: toRefusal(error, findings[0].handler) } };
   }
@@ -310,7 +315,7 @@ export function planInbox(subscriber: Subscriber, context: CodemodContext): Plan
 /** In the service's form where that applies, else in the other one. */
 function planSubscriber(subscriber: Subscriber, context: CodemodContext): Planned {
   const { name, file, line, bus, via } = subscriber;
-  if (isPhp(file)) return planPhpInbox(subscriber, context);
+  if (isPhp(file)) return withMove(planPhpInbox(subscriber, context), subscriber, context);
   const isForExplicit =
     context.form === 'explicit' ||
     (context.form === null &&

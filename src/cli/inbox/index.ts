@@ -7,7 +7,8 @@ import { isAt, isSameFunction, onePerFunction, subscriberSubject } from '../../c
 import { serviceFacts, type ProjectFacts } from '../../plan/facts.js';
 import { describeMissingId, findMissingIds } from '../../plan/missing-ids.js';
 import { rankAmongNamesakes } from '../../rewrite/engine/consumer.js';
-import { prepareInbox } from '../../rewrite/execute.js';
+import { isPhp } from '../../rewrite/engine/languages.js';
+import { prepareInbox, previewInbox } from '../../rewrite/execute.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import { analyseProject } from '../analyse.js';
 import { assertProject, assertServices, openContext } from '../context.js';
@@ -16,6 +17,7 @@ import type { InboxOptions } from '../options.js';
 import { assertSelection, runAll } from '../rewrite/all.js';
 import { assertAnswersFit, parseAnswers } from '../rewrite/answers.js';
 import { nameAndOptions, runJob, undoChange } from '../rewrite/change.js';
+import { asIntegrationJob, integrationStages } from '../rewrite/integration-events.js';
 import type { Analysed, Job } from '../rewrite/job.js';
 import { subscriberSections } from '../rewrite/sections.js';
 
@@ -28,14 +30,21 @@ export async function runInbox(given: InboxOptions): Promise<ExitCode> {
   if (options.all === true)
     return runAll(context, options, async () => {
       const { analysis, facts } = await readProject(context);
-      return withoutInbox(facts).map((each) => subscriberJob({ context, analysis }, each, { options, answers }));
+      // With its inbox, a Symfony subscriber may still have to move to an integration event.
+      const movable = onePerFunction(facts.subscribers).filter(
+        (each) => isPhp(each.file) && bearsCopies(each) && previewInbox({ ...context, analysis }, each).possible,
+      );
+      return [...withoutInbox(facts), ...movable].map((each) =>
+        subscriberJob({ context, analysis }, each, { options, answers }),
+      );
     });
   if (name === undefined)
     throw new UsageError("Missing required argument 'subscriber'.", {
       code: 'missing-argument',
       hint: "Name a subscriber as Class.method or file:line, or use '--all'.",
     });
-  if (options.undo === true) return undoChange(context, options, name, ['inbox']);
+  if (options.undo === true)
+    return undoChange(context, options, name, [...integrationStages(context.workspace, 'inbox'), 'inbox']);
   if (options.idempotent?.trim() === '')
     throw new UsageError("'--idempotent' needs a reason.", {
       code: 'answer-invalid',
@@ -81,7 +90,7 @@ function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, 
           .update(`${file} ${subscriber.name} ${destination ?? ''} ${rank}`)
           .digest('hex')
           .slice(0, 12);
-  return {
+  const job: Job = {
     name,
     label: isAt(name, subscriber) ? subscriber.name : name,
     service,
@@ -118,6 +127,7 @@ function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, 
       return same === undefined ? null : subscriberJob(project, same, request);
     },
   };
+  return isPhp(file) && bearsCopies(subscriber) ? asIntegrationJob(workspace, 'inbox', job) : job;
 }
 
 function findSubscriber(subscribers: readonly Subscriber[], subject: string): Subscriber {

@@ -61,7 +61,7 @@ export async function undoChange(
     notes.push(
       `Some edits stay in ${plan.kept.join(', ')}, because other rewrites need them. Undoing the last of those removes them.`,
     );
-  notes.push(...gitNotes);
+  notes.push(...(plan.notes ?? []), ...gitNotes);
   return report(context, options, { outcome, notes });
 }
 

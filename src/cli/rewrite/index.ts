@@ -5,6 +5,7 @@ import { nearestNames } from '../../core/nearest.js';
 import { handlerSubject, isFindingAt } from '../../core/subject.js';
 import { serviceFacts } from '../../plan/facts.js';
 import { eventOf } from '../../plan/handlers.js';
+import { isPhp } from '../../rewrite/engine/languages.js';
 import { prepareRewrite } from '../../rewrite/execute.js';
 import { findingsOfHandler } from '../../rewrite/planner.js';
 import { hasCodemod } from '../../rewrite/typescript/stacks/supported.js';
@@ -17,6 +18,7 @@ import { assertSelection, runAll } from './all.js';
 import { assertAnswersFit, parseAnswers } from './answers.js';
 import { nameAndOptions, runJob, undoChange } from './change.js';
 import { gateReasons, refusedBy } from './gate.js';
+import { asIntegrationJob, integrationStages } from './integration-events.js';
 import type { Analysed, Job } from './job.js';
 import { handlerSections } from './sections.js';
 import type { RewriteStage } from '../../rewrite/engine/codemod.js';
@@ -35,7 +37,18 @@ export async function runRewrite(given: RewriteOptions): Promise<ExitCode> {
   const context = await openContext(options);
   const { to } = options;
   if (options.undo === true)
-    return undoChange(context, options, handler, to === undefined ? ['outbox-only', 'dual-publish'] : [to]);
+    return undoChange(
+      context,
+      options,
+      handler,
+      to === 'outbox-only'
+        ? [to]
+        : [
+            ...(to === undefined ? ['outbox-only'] : []),
+            ...integrationStages(context.workspace, 'rewrite'),
+            'dual-publish',
+          ],
+    );
   if (to === undefined)
     throw new UsageError(`The stage for '${handler}' is missing.`, {
       code: 'stage-missing',
@@ -51,6 +64,11 @@ export async function runRewrite(given: RewriteOptions): Promise<ExitCode> {
   assertServices(context);
   const analysis = await analyseProject(context);
   const finding = findHandler(analysis.result.findings, handler);
+  if (options.integrationEvent === true && !isPhp(finding.handler.file))
+    throw new UsageError(`'--integration-event' does not apply to '${handler}', which is not a Symfony handler.`, {
+      code: 'unsupported-stack',
+      hint: 'Leave it out.',
+    });
   return runJob(context, options, handlerJob({ context, analysis }, finding, { options, to, answers }));
 }
 
@@ -85,7 +103,7 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
     analysis.result.findings.map((each) => each.handler),
   );
   const service = serviceOf(resolveServices(workspace, config), handler.file)?.name ?? '';
-  return {
+  const job: Job = {
     name,
     label: name === id ? handler.name : name,
     service,
@@ -118,6 +136,7 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
       return same === undefined ? null : handlerJob(project, same, request);
     },
   };
+  return options.integrationEvent === true && finding.stage === to ? asIntegrationJob(workspace, 'rewrite', job) : job;
 }
 
 /** The handler that a person means: by its name, the last part of it, a place in it, or the id of a finding. */

@@ -61,6 +61,25 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
   ];
 }
 
+export function integrationSections(
+  command: string,
+  name: string,
+  prepared: Prepared,
+  quote: Quote,
+): readonly Section[] {
+  const first = followUps(prepared, quote, 'deploy');
+  return [
+    { title: 'What changes', lines: followUps(prepared, quote, 'change') },
+    decisions(prepared, quote, undefined),
+    { title: 'Deploy first', lines: first.length > 0 ? first : ['Nothing.'] },
+    rollBack(
+      `${command} ${shellWord(name)}`,
+      'Keep the event and its mapping while a row or a queue may hold one.',
+      quote,
+    ),
+  ];
+}
+
 function risk(finding: Finding, quote: Quote): string {
   const [handler, event] = [quote(finding.handler.name), quote(eventOf(finding))];
   if (finding.kind === 'phantom-event')

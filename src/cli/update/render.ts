@@ -15,7 +15,12 @@ import { renderInboxFiles, renderOutboxFiles, renderRelayFiles, renderRoutesFile
 import { publishersIn } from '../../templates/publishers.js';
 import { routeTransports } from '../../templates/route-types.js';
 import { renderPresentBuses, renderPresentInboxScope } from '../../templates/support-files.js';
-import { renderSymfonyFiles, renderSymfonyRelay, type SymfonyTarget } from '../../templates/symfony/place.js';
+import {
+  renderSymfonyFiles,
+  renderSymfonyIntegration,
+  renderSymfonyRelay,
+  type SymfonyTarget,
+} from '../../templates/symfony/place.js';
 import { renderTests, testAmong } from '../../templates/tests.js';
 import { readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
@@ -85,6 +90,7 @@ export function renderAgain(
 function renderSymfonyAgain(target: SymfonyTarget, { files }: GeneratedCode): readonly NewFile[] {
   const rendered = [
     ...(files.has('Outbox.php') ? renderSymfonyFiles(target, 'outbox') : []),
+    ...(files.has('Integration/Mapping.php') ? renderSymfonyIntegration(target) : []),
     ...(files.has('Inbox.php') ? renderSymfonyFiles(target, 'inbox') : []),
     ...(files.has('Relay/Relay.php') ? renderSymfonyRelay(target) : []),
   ];

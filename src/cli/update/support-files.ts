@@ -18,7 +18,7 @@ export function recordSupportFiles(
     const own = changes
       .filter(({ file, before, after }) => isInFolder(file, service.outbox) && (before === null || after === null))
       .map(({ file, after }) => ({ name: path.posix.relative(service.outbox, file), after }))
-      .filter(({ name }) => hasTemplate(`outbox/${name.replace(/\.js$/, '.ts')}`));
+      .filter(({ name }) => hasTemplate(`outbox/${name.replace(/\.js$/, '.ts')}`) || hasTemplate(`symfony/${name}`));
     const generated = own.length === 0 ? null : readGenerated(workspace, service);
     if (generated === null) return [];
     const files = new Map(generated.files);

@@ -25,6 +25,8 @@ export interface CodemodContext {
   readonly form: RewriteForm | null;
   /** Why a subscriber needs no inbox, if the user says so. */
   readonly idempotent: string | null;
+  /** Whether a Symfony handler's messages leave as integration events. */
+  readonly integrationEvent?: boolean;
   readonly tables: TablesConfig;
   /** Answers to questions, by their ids. */
   readonly answers: Readonly<Record<string, string>>;

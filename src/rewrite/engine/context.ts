@@ -22,6 +22,7 @@ export interface RewriteWishes {
   readonly aggregateId?: string;
   readonly force?: string;
   readonly form?: RewriteForm;
+  readonly integrationEvent?: boolean;
   readonly idempotent?: string;
   /** Answers to questions, in addition to those in the configuration. */
   readonly answers?: Readonly<Record<string, string>>;
@@ -53,6 +54,7 @@ export function contextFor(
     // The explicit form calls `withRepository`.
     form: service.orm === 'typeorm' && hasOldTypeorm(workspace, service) ? 'captured' : (wishes.form ?? null),
     idempotent: wishes.idempotent ?? null,
+    integrationEvent: wishes.integrationEvent === true,
     tables: config.tables,
     answers: { ...keptAnswersOf(workspace), ...config.answers, ...wishes.answers },
     event: wishes.event ?? null,

@@ -168,6 +168,8 @@ export interface UndoPlan {
   readonly changes: readonly Change[];
   /** Files in which a part of the rewrite stays, because other code uses it. */
   readonly kept: readonly string[];
+  /** What else the user has to know. */
+  readonly notes?: readonly string[];
 }
 
 export function changedSince(file: string, why: string): ToolError {

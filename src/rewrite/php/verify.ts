@@ -36,7 +36,8 @@ function findLostCall(changes: readonly Change[], promised: Promised): Reason | 
       );
     });
     const count = (names: readonly string[], name: string): number => names.filter((each) => each === name).length;
-    const lost = old.find((name) => count(kept, name) < count(old, name));
+    const read = promised.kind === 'subscriber' ? replacedGetters(before, after) : [];
+    const lost = old.find((name) => count([...kept, ...read], name) < count(old, name));
     if (lost !== undefined)
       return reason(
         'call-lost',
@@ -44,4 +45,12 @@ function findLostCall(changes: readonly Change[], promised: Promised): Reason | 
       );
   }
   return null;
+}
+
+/** A subscriber that has moved to an integration event reads its properties where it called the message's getters. */
+function replacedGetters(before: string, after: string): readonly string[] {
+  const variables = new Set([...after.matchAll(/\(\s*[\w\\]+IntegrationEvent (\$\w+)/g)].map(([, name]) => name));
+  return [...before.matchAll(/(\$\w+)->(\w+)\(\)/g)].flatMap(([, object, name = '']) =>
+    variables.has(object) ? name : [],
+  );
 }

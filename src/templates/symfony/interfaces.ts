@@ -2,7 +2,7 @@ import type { ServiceConfig } from '../../core/config.js';
 import { joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
 
-/** Returns the copies of the generated configuration that register the service's classes. */
+/** Returns the generated ones among the configuration files that the kernels load. */
 export function findWiringFiles(workspace: Workspace, loaded: readonly string[]): readonly string[] {
   return loaded.filter((file) => workspace.read(file)?.includes('outbox.senders_locator'));
 }

@@ -103,6 +103,15 @@ function placeWiring({ workspace, service, wiring = [usualWiring(workspace, serv
   return wiring.map((file) => renderWiring(workspace, service, file));
 }
 
+/** Returns what converts between messages and their integration events. */
+export function renderSymfonyIntegration(target: SymfonyTarget): NewFile[] {
+  return placeClasses(target, [
+    'Integration/Mapping.php',
+    'Integration/MappingHandlersLocator.php',
+    'Integration/Properties.php',
+  ]);
+}
+
 /** Returns the relay, its commands and its deployment units. */
 export function renderSymfonyRelay(target: SymfonyTarget): NewFile[] {
   const { root, name } = target.service;

@@ -3,6 +3,7 @@ import type { ServiceConfig } from '../../core/config.js';
 import type { Edit } from '../../core/edit.js';
 import type { NewFile } from '../../core/outcome.js';
 import { joinPath } from '../../workspace/paths.js';
+import { returnedClass } from '../../workspace/symfony-mappings.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
 import { outboxNamespace } from './application.js';
 
@@ -45,21 +46,11 @@ export function symfonyRuntimeChanges(
 export function readSymfonyRoutes(workspace: Workspace, service: Placed): readonly SymfonyRoute[] {
   return filesIn(workspace, routeFolder(service)).flatMap((file): SymfonyRoute[] => {
     const text = workspace.read(file) ?? '';
-    const [, name] = /function\s+type\s*\(\s*\)[^{]*\{\s*return\s+([^\s;:]+)::class/.exec(text) ?? [];
-    if (name === undefined || !file.endsWith('.php')) return [];
+    const type = returnedClass(text, 'type');
+    if (type === null || !file.endsWith('.php')) return [];
     const kind = /\bimplements\s[^{]*\bPortRoute\b/.test(text) ? 'port' : 'message';
-    return [{ file, kind, type: resolveName(text, name) }];
+    return [{ file, kind, type }];
   });
-}
-
-/** A formatter may have turned the qualified name into an import. */
-function resolveName(text: string, name: string): string {
-  if (name.startsWith('\\')) return name.slice(1);
-  const [first = '', ...rest] = name.split('\\');
-  const imported = [...text.matchAll(/^use\s+\\?([^\s;]+)(?:\s+as\s+([^\s;]+))?\s*;/gm)].find(
-    ([, full = '', alias]) => (alias ?? shortName(full)) === first,
-  );
-  return [imported?.[1] ?? `${/^namespace\s+([^\s;]+)/m.exec(text)?.[1] ?? ''}\\${first}`, ...rest].join('\\');
 }
 
 function routeFolder({ outbox }: Placed): string {

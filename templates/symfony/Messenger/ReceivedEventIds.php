@@ -17,11 +17,13 @@ final class ReceivedEventIds implements EventSubscriberInterface
     /** @var \WeakMap<object, string|null> */
     private \WeakMap $ids;
 
-    private ?\WeakReference $fromWorker = null;
+    /** @var \WeakMap<object, true> the worker's current message, and what it was converted to */
+    private \WeakMap $fromWorker;
 
     public function __construct()
     {
         $this->ids = new \WeakMap();
+        $this->fromWorker = new \WeakMap();
     }
 
     public static function getSubscribedEvents(): array
@@ -36,14 +38,24 @@ final class ReceivedEventIds implements EventSubscriberInterface
 
     public function isFromWorker(object $message): bool
     {
-        return $message === $this->fromWorker?->get();
+        return isset($this->fromWorker[$message]);
+    }
+
+    /** Lets a message's copy in another class count as the same delivery. */
+    public function share(object $message, object $copy, ?string $id): void
+    {
+        $this->ids[$copy] = $id;
+        if ($this->isFromWorker($message)) {
+            $this->fromWorker[$copy] = true;
+        }
     }
 
     /** Serves buses without the default middleware. */
     public function onReceived(WorkerMessageReceivedEvent $event): void
     {
         $message = $event->getEnvelope()->getMessage();
-        $this->fromWorker = \WeakReference::create($message);
+        $this->fromWorker = new \WeakMap();
+        $this->fromWorker[$message] = true;
         $this->ids[$message] = self::idOf($event->getEnvelope());
     }
 

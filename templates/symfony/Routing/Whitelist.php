@@ -24,6 +24,18 @@ final class Whitelist
         return false;
     }
 
+    /** @return class-string|null the route that maps this class to or from an integration event */
+    public function findMapping(string $class): ?string
+    {
+        foreach ($this->routes() as $route) {
+            if (method_exists($route, 'eventType') && \in_array($class, [$route::type(), $route::eventType()], true)) {
+                return $route;
+            }
+        }
+
+        return null;
+    }
+
     public function port(string $type, string $method): object
     {
         foreach ($this->routes() as $route) {

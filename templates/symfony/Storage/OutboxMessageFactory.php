@@ -30,7 +30,7 @@ final class OutboxMessageFactory
     {
         $message = $envelope->getMessage();
         try {
-            $data = Encoder::encode($message);
+            $data = Encoder::encode([] === $destination->transports ? $message : $this->toPublished($message, $id));
             $payload = Encoder::toJson(['message' => $data, 'stamps' => self::encodeStamps($envelope)] + $destination->toPayload());
         } catch (\Exception $error) {
             throw new \InvalidArgumentException(sprintf('Cannot store "%s" in the outbox: %s', get_debug_type($message), $error->getMessage()), 0, $error);
@@ -47,19 +47,31 @@ final class OutboxMessageFactory
         if (!isset($payload['message'], $payload['stamps'])) {
             throw new \UnexpectedValueException('The payload lacks "message" or "stamps".');
         }
+        // A row keeps the type of its message, also if it holds the integration event.
+        $mapping = $this->whitelist->findMapping($row->type);
+        $class = null !== $mapping && $mapping::eventType() === ($payload['message']['@class'] ?? null) ? $mapping::eventType() : $row->type;
         $forbidden = $this->whitelist->allows($row->type)
-            ? $this->nestedClasses->findForbidden($row->type, Decoder::classesIn([$payload['message'], $payload['stamps']]))
+            ? $this->nestedClasses->findForbidden($class, Decoder::classesIn([$payload['message'], $payload['stamps']]))
             : [$row->type];
         if ([] !== $forbidden) {
             throw new \UnexpectedValueException(sprintf('The payload has a "%s", which is not on the whitelist. If it belongs there, add a %s for it.', $forbidden[0], Route::class));
         }
         $message = Decoder::decode($payload['message']);
-        if (!$message instanceof $row->type) {
+        if (!$message instanceof $class) {
             throw new \UnexpectedValueException(sprintf('The payload is a "%s", not a "%s".', get_debug_type($message), $row->type));
         }
-        $envelope = new Envelope($message, [...Decoder::decode($payload['stamps']), new EventIdStamp($row->id)]);
+        // An integration event has the id in its body, so its consumers do not need the stamp's class.
+        $envelope = new Envelope($message, [...Decoder::decode($payload['stamps']), ...($class === $row->type ? [new EventIdStamp($row->id)] : [])]);
 
         return [self::withRemainingDelay($envelope, $row->ageInSeconds), Destination::fromPayload($payload)];
+    }
+
+    /** Returns the message's integration event, if it has one. */
+    private function toPublished(object $message, string $id): object
+    {
+        $mapping = $this->whitelist->findMapping($message::class);
+
+        return null !== $mapping && $mapping::type() === $message::class && $mapping::isPublished() ? $mapping::toEvent($message, $id) : $message;
     }
 
     /** Stamps that are not sendable are kept too, since transports read them: AmqpStamp has the routing key. */

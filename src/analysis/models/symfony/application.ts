@@ -11,6 +11,8 @@ export interface SymfonyProject {
   readonly isVisibleFrom: (file: string, from: string) => boolean;
   /** The generated `Outbox` and `Inbox`, by their fully qualified names. */
   readonly generated: ReadonlyMap<string, 'outbox' | 'inbox'>;
+  /** The message that each integration event stands for. A handler of either gets both. */
+  readonly messageOfEvent: ReadonlyMap<string, string>;
   /** Classes that an annotation or a mapping file declares as entities. */
   readonly mappedClasses: ReadonlySet<string>;
   /** Returns why a file was not read completely. */

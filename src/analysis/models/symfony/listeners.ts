@@ -10,6 +10,7 @@ import type { InterpreterState } from '../../interpreter/state.js';
 import type { ClassRef } from '../../symbols/program.js';
 import { concreteClassesOf, constantText } from '../php/classes.js';
 import { priorityText } from './api-platform.js';
+import { projectOf } from './application.js';
 import { EVENT_LISTENER, EVENT_SUBSCRIBER, MESSAGE_HANDLER, tagsOf } from './tags.js';
 
 /** A method that Messenger or the event dispatcher calls. */
@@ -86,7 +87,12 @@ function toListeners(
     subject === undefined
       ? classesIn(state.program.functionFact(value.file, value.id).parameters[0]?.type ?? null)
       : [subject];
-  return subjects.map((each) => ({ value, file: ref.file, subject: each, attributes }));
+  return subjects.map((each) => ({
+    value,
+    file: ref.file,
+    subject: projectOf(state).messageOfEvent.get(each) ?? each,
+    attributes,
+  }));
 }
 
 function classesIn(type: TypeFact | null): readonly string[] {

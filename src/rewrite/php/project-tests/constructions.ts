@@ -43,26 +43,32 @@ export function findConstructions(project: PhpProject, owner: PhpClass, method =
   const files = new Set<PhpFile>();
   const found: Construction[] = [];
   // The loop also visits the subclasses that it adds.
-  for (const [name, isDirect] of family)
-    for (const file of project
+  for (const [name, isDirect] of family) {
+    const tests = project
       .filesMentioning(shortName(name))
-      .flatMap((path) => (isTestFile(path) ? (project.file(path) ?? []) : []))) {
-      files.add(file);
-      for (const child of findAll([file.root], isClass).flatMap((node) => classAround({ file, node }) ?? [])) {
-        if (![...namesIn(child, 'base_clause'), ...traitsOf(child)].includes(name)) continue;
-        const constructor = findMethod(child, '__construct');
-        const inherits = isDirect && constructor === undefined;
-        if (child.node.type !== 'anonymous_class') family.set(child.name, inherits);
-        else found.push(toCreation({ file, node: child.node.parent ?? child.node }, child.node, inherits));
-        if (isDirect && constructor !== undefined) found.push(...parentCalls(child, constructor, method));
-      }
+      .flatMap((path) => (isTestFile(path) ? (project.file(path) ?? []) : []));
+    for (const file of tests) files.add(file);
+    for (const child of tests.flatMap((file) => subclassesIn(file, name))) {
+      const { file, node } = child;
+      const constructor = findMethod(child, '__construct');
+      const inherits = isDirect && constructor === undefined;
+      if (node.type !== 'anonymous_class') family.set(child.name, inherits);
+      else found.push(toCreation({ file, node: node.parent ?? node }, node, inherits));
+      if (isDirect && constructor !== undefined) found.push(...parentCalls(child, constructor, method));
     }
+  }
   return [
     ...found,
     ...[...files].flatMap((file) =>
       findAll([file.root], isCall).flatMap((node) => readCall({ file, node }, family, method) ?? []),
     ),
   ];
+}
+
+function subclassesIn(file: PhpFile, name: string): readonly PhpClass[] {
+  return findAll([file.root], isClass)
+    .flatMap((node) => classAround({ file, node }) ?? [])
+    .filter((each) => [...namesIn(each, 'base_clause'), ...traitsOf(each)].includes(name));
 }
 
 function toCreation(place: Located, holder: PhpNode, isDirect: boolean): Construction {

@@ -1,8 +1,7 @@
 import type { Edit } from '../../../core/edit.js';
 import { sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { insert } from '../source/layout.js';
-import { findItem, removeItem } from '../source/lists.js';
-import type { Slot } from '../unused-bus/configuration.js';
+import { findItem, removeItem, type Slot } from '../source/lists.js';
 import { isVariable, listOf, type Construction } from './constructions.js';
 
 interface Passed {

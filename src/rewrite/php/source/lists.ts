@@ -65,11 +65,14 @@ export function isSpread({ file, node }: Located): boolean {
   return file.text.startsWith('...', node.start);
 }
 
+/** A parameter, by its name without the `$` and its position. */
+export interface Slot {
+  readonly name: string;
+  readonly index: number;
+}
+
 /** Returns the item that is passed for a parameter, if the list shows it. */
-export function findItem(
-  { file, node: list }: Located,
-  { name, index }: { readonly name: string; readonly index: number },
-): PhpNode | undefined {
+export function findItem({ file, node: list }: Located, { name, index }: Slot): PhpNode | undefined {
   const isPositional = list.children
     .slice(0, index + 1)
     .every((node) => keyOf({ file, node }) === null && !isSpread({ file, node }));

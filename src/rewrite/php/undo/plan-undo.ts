@@ -18,6 +18,7 @@ import {
   type UndoRecord,
   type UndoPlan,
 } from '../../engine/undo-records.js';
+import { switchOffEvents } from '../integration/undo.js';
 import { isTestFile, PhpProject } from '../source/project.js';
 import { revertFile, revertLines } from './file-undo.js';
 import { findInjected, removeDoubles } from './test-undo.js';
@@ -31,7 +32,8 @@ export function planPhpUndo(workspace: Workspace, config: Config, record: UndoRe
   const texts = new Map<string, string | null>([[record.path, null]]);
   const current = (): Workspace => overlay(workspace, new Map(texts));
   const records = undoRecords(workspace).filter(({ path, file }) => path !== record.path && isPhp(file));
-  const open = new Map([[record, takeEdits(current(), record.files, texts)]]);
+  const events = switchOffEvents(workspace, record.files, texts);
+  const open = new Map([[record, takeEdits(current(), events.rest, texts)]]);
   for (const other of records.filter(({ stage }) => stage === keptStage)) open.set(other, other.files);
   // One remainder can be the last user of another.
   for (let before = ''; before !== JSON.stringify([...texts]);) {
@@ -58,7 +60,7 @@ export function planPhpUndo(workspace: Workspace, config: Config, record: UndoRe
   const changes = [...texts]
     .map(([file, after]) => ({ file, before: workspace.read(file), after }))
     .filter(({ before, after }) => before !== after);
-  return { record, changes, kept: (open.get(record) ?? []).map(({ file }) => file) };
+  return { record, changes, notes: events.notes, kept: (open.get(record) ?? []).map(({ file }) => file) };
 }
 
 /** Takes back the edits of a record into `texts`, and returns what is left of it. */

@@ -3,13 +3,8 @@ import type { Edit } from '../../../core/edit.js';
 import { shortName } from '../../../ir/php.js';
 import { filesIn } from '../../../workspace/workspace.js';
 import { lineEnd, lineStart } from '../source/layout.js';
+import type { Slot } from '../source/lists.js';
 import type { PhpCode } from '../trace/code.js';
-
-/** A parameter, by its name without the `$` and its position. */
-export interface Slot {
-  readonly name: string;
-  readonly index: number;
-}
 
 /** Returns the edits that take an argument out of the service definitions of every environment, or why that is not possible. */
 export function removeConfiguredArgument(

@@ -1,0 +1,43 @@
+import type { ServiceConfig } from '../../../core/config.js';
+import { readSymfonySettings } from '../../../frontends/symfony/read-settings.js';
+import { shortName } from '../../../ir/php.js';
+import { findWiringFiles } from '../../../templates/symfony/interfaces.js';
+import { readMappings } from '../../../workspace/symfony-mappings.js';
+import type { Workspace } from '../../../workspace/workspace.js';
+import { PhpProject } from '../source/project.js';
+import { hasLocator, LOCATOR_PREFIX } from './locators.js';
+import { instanceProperties } from './shape.js';
+
+/** Returns, by the short name of a message, why its integration event would not reach the subscribers whole. */
+export function findMappingProblems(workspace: Workspace, service: ServiceConfig): ReadonlyMap<string, string> {
+  const mappings = readMappings(workspace, service.outbox);
+  if (mappings.length === 0) return new Map();
+  const project = new PhpProject(workspace, service.root);
+  const { files, messenger } = readSymfonySettings(workspace, service.root);
+  const unwired = findWiringFiles(workspace, files).flatMap((file) =>
+    [...messenger.buses.keys()]
+      .filter((bus) => !hasLocator(workspace.read(file) ?? '', bus))
+      .map(
+        (bus) =>
+          `The bus '${bus}' does not convert integration events, so its handlers may miss them. Add '${LOCATOR_PREFIX}${bus}' to '${file}', as for the other buses.`,
+      ),
+  );
+  return new Map(
+    mappings.flatMap(({ file, message, event }) => {
+      const text = workspace.read(file) ?? '';
+      const [problem] = [
+        ...(project.findClass(event) === null
+          ? [`'${file}' needs '${event}', which is gone. Restore that class.`]
+          : []),
+        ...instanceProperties(project, message)
+          .filter(({ name }) => !new RegExp(`['">]${name}\\b|\\b${name}:`).test(text))
+          .map(
+            ({ name }) =>
+              `'${file}' does not map '${shortName(message)}::$${name}', so subscribers would not get it. Add it there and to '${shortName(event)}'.`,
+          ),
+        ...unwired,
+      ];
+      return problem === undefined ? [] : [[shortName(message), problem] as const];
+    }),
+  );
+}

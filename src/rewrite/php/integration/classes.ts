@@ -1,0 +1,79 @@
+import { createHash } from 'node:crypto';
+import type { NewFile } from '../../../core/outcome.js';
+import { getOrMake } from '../../../core/memo.js';
+import { shortName } from '../../../ir/php.js';
+import { joinPath } from '../../../workspace/paths.js';
+import type { PhpCode } from '../trace/code.js';
+import { readShape } from './shape.js';
+
+/** Returns the integration event of a message, and its mapping. */
+export function renderIntegrationEvent(code: PhpCode, message: string): readonly NewFile[] {
+  const { outbox } = code.context.service;
+  const namespace = code.generatedClass('Outbox').replace(/\\Outbox$/, '');
+  const isShared = code.project.classesNamed(shortName(message)).length > 1;
+  const stem = shortName(message) + (isShared ? createHash('sha256').update(message).digest('hex').slice(0, 6) : '');
+  const [event, mapping] = [`${stem}IntegrationEvent`, `${stem}Mapping`];
+  const imports = new Map(
+    [`Events\\${event}`, 'Integration\\Mapping', 'Integration\\Properties'].map((name) => [
+      shortName(name),
+      `${namespace}\\${name}`,
+    ]),
+  );
+  const nameFor = (type: string): string =>
+    getOrMake(imports, shortName(type), () => type) === type ? shortName(type) : `\\${type}`;
+  const own = nameFor(message);
+  const { fields, build } = readShape({ code, nameFor }, message);
+  const all = [{ name: 'eventId', type: 'string', read: '$eventId' }, ...fields];
+  const head = (folder: string): string => `<?php\n\ndeclare(strict_types=1);\n\nnamespace ${namespace}\\${folder};\n`;
+  // Without a constructor, the event does no harm where a `resource` registers it as a service.
+  const eventText = `${head('Events')}
+/** ${shortName(message)} as it leaves the application. Consumers depend on these names and types. */
+final class ${event}
+{
+${all.map(({ name, type }) => `    public ${type} $${name};`).join('\n')}
+}
+`;
+  const mappingText = `${head('Routes')}
+${[...imports.values()]
+  .sort()
+  .map((name) => `use ${name};`)
+  .join('\n')}
+
+final class ${mapping} implements Mapping
+{
+    public static function type(): string
+    {
+        return ${own}::class;
+    }
+
+    public static function eventType(): string
+    {
+        return ${event}::class;
+    }
+
+    public static function isPublished(): bool
+    {
+        return true;
+    }
+
+    /** @param ${own} $message */
+    public static function toEvent(object $message, string $eventId): ${event}
+    {
+        $event = new ${event}();
+${all.map(({ name, read }) => `        $event->${name} = ${read};`).join('\n')}
+
+        return $event;
+    }
+
+    /** @param ${event} $event */
+    public static function toMessage(object $event): ${own}
+    {
+        return ${build.replaceAll('\n', '\n        ')};
+    }
+}
+`;
+  return [
+    { file: joinPath(outbox, `Events/${event}.php`), content: eventText },
+    { file: joinPath(outbox, `Routes/${mapping}.php`), content: mappingText },
+  ];
+}

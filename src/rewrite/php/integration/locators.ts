@@ -1,0 +1,47 @@
+import type { Edit } from '../../../core/edit.js';
+import { findWiringFiles } from '../../../templates/symfony/interfaces.js';
+import { refuse } from '../../engine/refusal.js';
+import type { PhpCode } from '../trace/code.js';
+
+export const LOCATOR_PREFIX = 'outbox.mapping_locator.';
+
+export function hasLocator(configuration: string, bus: string): boolean {
+  return configuration.includes(`${LOCATOR_PREFIX}${bus}.inner`);
+}
+
+/** Returns the edits of the generated configuration that let each bus convert. A kernel may lack some of the buses. */
+export function decorateLocators(code: PhpCode): readonly Edit[] {
+  const { workspace, service } = code.context;
+  const locator = code.generatedClass('Outbox').replace(/Outbox$/, 'Integration\\MappingHandlersLocator');
+  const files = findWiringFiles(workspace, code.settings.files);
+  if (files.length === 0)
+    refuse(
+      'no-outbox',
+      `No kernel of '${service.name}' loads the outbox's configuration. Run 'outboxify migration outbox --write'.`,
+    );
+  return files.flatMap((file) => {
+    const text = workspace.read(file) ?? '';
+    const anchor = /^([ \t]+)(?:\$services->set\()?['"]?outbox\.middleware\b/m.exec(text);
+    if (anchor === null) refuse('no-outbox', `'${file}' does not define 'outbox.middleware' any more. Restore it.`);
+    const { index, 1: indent = '' } = anchor;
+    return [...code.settings.messenger.buses.keys()]
+      .filter((bus) => !hasLocator(text, bus))
+      .map((bus) => {
+        const [id, inner] = [LOCATOR_PREFIX + bus, `${bus}.messenger.handlers_locator`];
+        const lines = file.endsWith('.php')
+          ? [
+              `$services->set('${id}', \\${locator}::class)`,
+              `->decorate('${inner}', null, 0, \\Symfony\\Component\\DependencyInjection\\ContainerInterface::IGNORE_ON_INVALID_REFERENCE)`,
+              `->arg('$inner', service('${id}.inner'));`,
+            ]
+          : [
+              `${id}:`,
+              `class: ${locator}`,
+              `decorates: ${inner}`,
+              'decoration_on_invalid: ignore',
+              `arguments: { $inner: '@${id}.inner' }`,
+            ];
+        return { file, start: index, end: index, text: `${indent}${lines.join(`\n${indent}${indent}`)}\n\n` };
+      });
+  });
+}

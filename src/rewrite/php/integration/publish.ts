@@ -1,0 +1,150 @@
+import type { Edit } from '../../../core/edit.js';
+import type { CodemodResult } from '../../../core/outcome.js';
+import { childOfType } from '../../../frontends/php/syntax.js';
+import { shortName } from '../../../ir/php.js';
+import { renderSymfonyIntegration } from '../../../templates/symfony/place.js';
+import { isInFolder, joinPath } from '../../../workspace/paths.js';
+import { IS_PUBLISHED, readMappings } from '../../../workspace/symfony-mappings.js';
+import type { CodemodContext, HandlerFindings, Planned } from '../../engine/codemod.js';
+import { guarded, refuse } from '../../engine/refusal.js';
+import { questionId, Verdict } from '../../engine/verdict.js';
+import { describeSubject, type Plan } from '../rules/plan-state.js';
+import { PhpCode } from '../trace/code.js';
+import { hasOwnMiddleware, transportsOf } from '../trace/routing.js';
+import { renderIntegrationEvent } from './classes.js';
+import { decorateLocators } from './locators.js';
+
+/** Adds integration events to the rewrite of a handler. One that is at dual-publish already gets only those. */
+export function withIntegrationEvents(planned: Planned, findings: HandlerFindings, context: CodemodContext): Planned {
+  const { result } = planned;
+  if (result.kind === 'skip' && result.reason.code !== 'already-there') return planned;
+  const plan = { code: new PhpCode(context), subject: findings[0].handler, verdict: new Verdict(context.answers) };
+  if (result.kind === 'blocked' && result.reasons.length > 0) return planned;
+  return { codemod: planned.codemod ?? 'symfony-scoped', result: guarded(() => extend(plan, findings, result)) };
+}
+
+function extend(plan: Plan, findings: HandlerFindings, result: CodemodResult): CodemodResult {
+  const { code, verdict } = plan;
+  const { workspace, service } = code.context;
+  const messages = messagesOf(plan, findings);
+  guardGeneratedCode(code.context);
+  const mappings = readMappings(workspace, service.outbox).filter(({ message }) => messages.includes(message));
+  const added = messages.filter((name) => !mappings.some(({ message }) => message === name));
+  const classes = added.flatMap((message) => renderIntegrationEvent(code, message));
+  const taken = classes.find(({ file }) => workspace.read(file) !== null);
+  if (taken !== undefined)
+    refuse('message-shape-unknown', `'${taken.file}' exists and belongs to no mapping. Rename or delete it.`);
+  for (const message of added) checkConsumers(plan, message);
+  const questions = [...(result.kind === 'blocked' ? result.questions : []), ...verdict.questions];
+  if (questions.length > 0) return { kind: 'blocked', reasons: [], questions, snippet: null };
+  const edits = [
+    ...decorateLocators(code),
+    ...mappings.flatMap(({ file }) => switchOn(file, workspace.read(file) ?? '')),
+  ];
+  const newFiles = [
+    ...classes,
+    ...renderSymfonyIntegration(code.context).filter(({ file }) => workspace.read(file) === null),
+  ];
+  if (edits.length + newFiles.length === 0) return result;
+  const base = result.kind === 'edits' ? result : null;
+  return {
+    kind: 'edits',
+    edits: [...(base?.edits ?? []), ...edits],
+    newFiles: [...(base?.newFiles ?? []), ...newFiles],
+    followUps: [
+      ...(base?.followUps ?? []),
+      `The relay now sends each stored '${messages.map(shortName).join("', '")}' as its integration event, whichever handler stores it. The service's subscribers get it as before; 'outboxify inbox' moves them to the new class.`,
+      `Before this goes live, deploy '${joinPath(service.outbox, 'Events')}' to every worker, also those of other applications, and restart them before the relay: Messenger rejects a message whose class is missing, and it is lost.`,
+      ...verdict.notes,
+    ],
+    answers: { ...base?.answers, ...verdict.answered },
+  };
+}
+
+/** Returns the classes of which the handler may dispatch an instance. */
+function messagesOf(plan: Plan, findings: HandlerFindings): readonly string[] {
+  const { project } = plan.code;
+  if (findings.some(({ publish }) => publish.bus !== 'messenger' || publish.transport === 'same-database'))
+    refuse(
+      'no-codemod',
+      `${describeSubject(plan)} does not send through Messenger to a broker, so the relay cannot change its format. Leave out '--integration-event'.`,
+    );
+  const names = findings
+    .flatMap(({ publish }) => publish.messageClasses ?? [])
+    .flatMap((name) => {
+      const isConcrete = (each: string): boolean => {
+        const node = project.findClass(each)?.node;
+        return (
+          node === undefined ||
+          (node.type !== 'interface_declaration' && childOfType(node, 'abstract_modifier') === undefined)
+        );
+      };
+      return isConcrete(name)
+        ? name
+        : project
+            .descendants(name)
+            .map((each) => each.name)
+            .filter(isConcrete);
+    });
+  if (names.length === 0)
+    refuse(
+      'message-shape-unknown',
+      `The class of what ${describeSubject(plan)} dispatches is not known. Declare its type.`,
+    );
+  return [...new Set(names)];
+}
+
+function guardGeneratedCode({ workspace, service }: CodemodContext): void {
+  const needs = {
+    'Routing/Whitelist.php': 'findMapping',
+    'Storage/OutboxMessageFactory.php': 'findMapping',
+    'Messenger/ReceivedEventIds.php': 'function share',
+  };
+  if (!Object.entries(needs).every(([file, word]) => workspace.read(joinPath(service.outbox, file))?.includes(word)))
+    refuse(
+      'no-outbox',
+      `The code in '${service.outbox}' is too old for integration events. Run 'outboxify update --write'.`,
+    );
+}
+
+/** Only the handlers of this service get the message converted back. */
+function checkConsumers({ code, verdict }: Plan, message: string): void {
+  const { project, settings, context } = code;
+  const subscribers = context.analysis.result.subscribers.filter(
+    ({ destination }) => destination === shortName(message),
+  );
+  const transports = transportsOf(code, message);
+  const names = project.lineage(message).map(shortName);
+  const readers = [
+    ...(subscribers.length === 0 || subscribers.some(({ file }) => !isInFolder(file, context.service.root))
+      ? ['the consumers in other applications']
+      : []),
+    ...transports.flatMap(({ serializer }) =>
+      serializer === null || serializer.startsWith('messenger.') ? [] : `the serializer '${serializer}'`,
+    ),
+    ...[...settings.messenger.buses.keys()]
+      .filter((bus) => hasOwnMiddleware(code, bus))
+      .map((bus) => `the middleware of '${bus}'`),
+    ...project
+      .sourcesMentioning('WorkerMessage')
+      .filter(({ path, text }) => !code.isGenerated(path) && names.some((name) => text.includes(name)))
+      .map(({ path }) => `'${path}'`),
+  ];
+  if (readers.length > 0)
+    verdict.ask(
+      questionId('integration-event', message),
+      `These get the integration event in place of '${shortName(message)}': ${[...new Set(readers)].join(', ')}. Are they ready for it?`,
+      [
+        {
+          value: 'yes',
+          text: "What looks for the old class no longer finds it in the relay's copy. A consumer or serializer that does not know the new class rejects that copy, and at outbox-only the message is lost.",
+        },
+      ],
+    );
+}
+
+/** An undo leaves the mapping, switched off. */
+function switchOn(file: string, text: string): readonly Edit[] {
+  const found = IS_PUBLISHED.exec(text);
+  return found?.[0] === 'false' ? [{ file, start: found.index, end: found.index + found[0].length, text: 'true' }] : [];
+}

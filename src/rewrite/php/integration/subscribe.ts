@@ -1,0 +1,189 @@
+import { applyEdits, type Edit } from '../../../core/edit.js';
+import type { Subscriber } from '../../../core/finding.js';
+import { classNameOf } from '../../../frontends/php/names.js';
+import { docCommentOf, fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
+import { shortName } from '../../../ir/php.js';
+import { readMappings, type Mapping } from '../../../workspace/symfony-mappings.js';
+import type { CodemodContext, Planned } from '../../engine/codemod.js';
+import { dropImport, Imports } from '../source/imports.js';
+import { indentAt, indentUnit, insert, replace, withComments } from '../source/layout.js';
+import {
+  argumentValues,
+  bodyOf,
+  contains,
+  findAll,
+  isMethodCall,
+  isName,
+  nameOf,
+  parametersOf,
+  type Located,
+} from '../source/nodes.js';
+import { classAround, classesIn, findMethod, parseFile, type PhpClass } from '../source/project.js';
+import { PhpCode } from '../trace/code.js';
+import { accessorsOf, instanceProperties } from './shape.js';
+
+/** A subscriber's method, with its inbox. */
+interface Method extends Located {
+  readonly owner: PhpClass;
+  readonly type: PhpNode;
+  readonly variable: string;
+  /** The closure of `handleOnce`, or the method if it is idempotent. */
+  readonly work: PhpNode;
+  /** Where it uses the message, apart from handing it to the inbox and to closures. */
+  readonly uses: readonly PhpNode[];
+}
+
+/** Adds the move to integration events to the plan of an inbox. A subscriber that has its inbox gets only the move. */
+export function withMove(planned: Planned, subscriber: Subscriber, context: CodemodContext): Planned {
+  const { result } = planned;
+  const all = readMappings(context.workspace, context.service.outbox);
+  const base = result.kind === 'edits' ? result : null;
+  if (all.length === 0 || (base === null && (result.kind !== 'skip' || result.reason.code !== 'already-there')))
+    return planned;
+  const code = new PhpCode(context);
+  const old = code.project.functionAt(subscriber.span);
+  const method = old === null ? null : readMethod(old, base?.edits ?? []);
+  if (old === null || method === null) return planned;
+  const { file } = method;
+  const declared = findAll([method.type], isName).map((name) => classNameOf(file, name));
+  const mappings = all.filter(
+    ({ message, event }) =>
+      !declared.includes(event) && code.project.lineage(message).some((name) => declared.includes(name)),
+  );
+  if (mappings.length === 0) return planned;
+  const events = `'${mappings.map(({ event }) => shortName(event)).join("', '")}'`;
+  const obstacle = findObstacle(code, method);
+  if (obstacle !== null) {
+    const note = `'${subscriber.name}' is not moved to ${events}, because ${obstacle}. It gets each one converted to the old class.`;
+    return {
+      ...planned,
+      result:
+        base === null
+          ? { kind: 'skip', reason: { code: 'already-there', message: note } }
+          : { ...base, followUps: [...base.followUps, note] },
+    };
+  }
+  const imports = new Imports(file, method.node.start);
+  const edits = replaceType(code, method, mappings, imports) ?? widenType(method, mappings, imports);
+  const text = applyEdits(file.text, [...imports.edits(), ...edits]);
+  const unused = declared.flatMap((name) => dropImport(parseFile(file.path, text), name) ?? []);
+  const moved = replace(file, { start: 0, end: old.file.text.length }, applyEdits(text, unused));
+  const note = `'${subscriber.name}' now takes ${events}. It still gets the legacy copy and what is queued, under the same event id.`;
+  return {
+    ...planned,
+    result: {
+      ...base,
+      kind: 'edits',
+      edits: [moved, ...(base?.edits ?? []).filter((each) => each.file !== file.path)],
+      followUps: [...(base?.followUps ?? []), note],
+    },
+  };
+}
+
+/** Reads a method as it is after the edits of its inbox. */
+function readMethod(old: Located, edits: readonly Edit[]): Method | null {
+  const { path, text } = old.file;
+  const file = parseFile(
+    path,
+    applyEdits(
+      text,
+      edits.filter((each) => each.file === path),
+    ),
+  );
+  const owner = classesIn(file).find(({ name }) => name === classAround(old)?.name);
+  const node = owner && findMethod(owner, nameOf(old.file, old.node));
+  const [parameter] = node === undefined ? [] : parametersOf(node);
+  const type = parameter && fieldOf(parameter, 'type');
+  if (owner === undefined || node === undefined || parameter === undefined || type === undefined) return null;
+  const variable = nameOf(file, parameter);
+  const [inbox] = findAll([node], (each) => isMethodCall(each) && nameOf(file, each) === 'handleOnce');
+  const [given, , work = node] = inbox === undefined ? [] : argumentValues(inbox);
+  const uses = findAll(
+    bodyOf(node),
+    (each) => each.type === 'variable_name' && sourceOf(file, each) === variable,
+  ).filter((each) => each !== given && each.parent?.type !== 'anonymous_function_use_clause');
+  return { file, node, owner, type, variable, work, uses };
+}
+
+function findObstacle({ project, settings }: PhpCode, { file, owner, type, work, uses }: Method): string | null {
+  const tags = [...settings.services.values()].flatMap(({ className, tags: own }) =>
+    className === owner.name ? own : [],
+  );
+  if (/\bhandles\s*:|getHandledMessages/.test(file.text) || tags.some(({ attributes }) => 'handles' in attributes))
+    return 'its registration names the messages that it handles';
+  if (project.descendants(owner.name).length > 0) return 'other classes inherit it';
+  if (/[?&]/.test(sourceOf(file, type))) return 'the type of its parameter cannot be extended';
+  const isInside = fieldOf(work, 'body')?.type === 'compound_statement' && uses.every((each) => contains(work, each));
+  return isInside ? null : "it uses the message outside a function body in 'handleOnce'";
+}
+
+/** Makes the event the only type, if just Messenger calls the method and it only reads values that the event has as they are. */
+function replaceType(
+  code: PhpCode,
+  method: Method,
+  [mapping]: readonly Mapping[],
+  imports: Imports,
+): readonly Edit[] | null {
+  const { project, context } = code;
+  const { file, node, owner, type, uses } = method;
+  if (
+    mapping === undefined ||
+    classNameOf(file, type) !== mapping.message ||
+    project.descendants(mapping.message).length > 0
+  )
+    return null;
+  const isBound =
+    project.filesMentioning(shortName(owner.name)).length > 1 ||
+    project
+      .lineage(owner.name)
+      .slice(1)
+      .some(
+        (name) =>
+          !name.endsWith('\\MessageHandlerInterface') &&
+          (project.findClass(name)?.file.text.includes('function') ?? true),
+      ) ||
+    new RegExp(
+      `(?:->|::|['"])${nameOf(file, node)}\\b|\\$this\\(|\\b(?:compact|get_defined_vars|func_get_args?)\\(`,
+    ).test(file.text) ||
+    docCommentOf(file, node).includes('@param') ||
+    // Handlers of the event alone run after those of the message, which may rely on their order.
+    context.analysis.result.subscribers.some(
+      (each) => each.destination === shortName(mapping.message) && project.file(each.file)?.text.includes('priority'),
+    ) ||
+    [...code.settings.services.values()].some(({ tags }) =>
+      tags.some(({ name, attributes }) => name === 'messenger.message_handler' && 'priority' in attributes),
+    );
+  const copies = project.file(mapping.file)?.text ?? '';
+  const fields = new Map<string, string>(
+    instanceProperties(project, mapping.message).flatMap((member) => {
+      const accessors = accessorsOf(project, mapping.message, member);
+      return copies.includes(`$event->${member.name} = $message->${accessors[0] ?? ''};`)
+        ? accessors.map((each) => [`->${each}`, member.name] as const)
+        : [];
+    }),
+  );
+  const reads = uses.map(({ parent, field, end }) => {
+    const name = parent === null || field !== 'object' ? undefined : fields.get(file.text.slice(end, parent.end));
+    return parent === null || name === undefined ? null : replace(file, { start: end, end: parent.end }, `->${name}`);
+  });
+  if (isBound || !reads.every((each) => each !== null)) return null;
+  return [replace(file, type, imports.nameFor(mapping.event)), ...reads];
+}
+
+/** Accepts the events too. The conversion is inside the inbox, which has to see the object that arrived. */
+function widenType(
+  { file, type, variable, work, uses }: Method,
+  mappings: readonly Mapping[],
+  imports: Imports,
+): readonly Edit[] {
+  const widened = insert(file, type.end, mappings.map(({ event }) => `|${imports.nameFor(event)}`).join(''));
+  const [first] = bodyOf(work);
+  if (first === undefined || uses.length === 0) return [widened];
+  const { start } = work.type === 'method_declaration' ? first : withComments(file, first);
+  const lines = mappings.flatMap(({ event, name }) => [
+    `if (${variable} instanceof ${imports.nameFor(event)}) {`,
+    `${indentUnit(file)}${variable} = ${imports.nameFor(name)}::toMessage(${variable});`,
+    '}',
+  ]);
+  return [widened, insert(file, start, [...lines, ''].join(`\n${indentAt(file.text, start)}`))];
+}
