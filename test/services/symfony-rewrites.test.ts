@@ -25,11 +25,10 @@ $kernel = new \\App\\Kernel('prod', false);
 $kernel->boot();
 $get = fn (string $name) => $kernel->getContainer()->get(__NAMESPACE__.'\\\\'.$name);
 $em = $kernel->getContainer()->get('doctrine')->getManager();
-$bus = (fn () => $this->bus)->call($get('Direct'));
 $order = null;
 $calls = [
     'Direct' => function ($it) use (&$order) { $order = $it->run(); },
-    'NoConstructor' => fn ($it, $order) => $it->run($order, $em, $bus),
+    'NoConstructor' => fn ($it, $order) => $it->run($order, $em),
     'InheritedConstructor' => fn ($it) => $it->place(),
     'EachRound' => fn ($it, $order) => $it->run([$order, $order]),
     'BehindCommandBus' => fn ($it, $order) => $it->run($order->getId()),

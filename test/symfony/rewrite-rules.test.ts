@@ -123,10 +123,14 @@ describe('dual-publish', () => {
     );
   });
 
-  it('names the tests that build the class', async () => {
+  it('names the tests that build the class, where the generated code has no interface', async () => {
     const files = { 'tests/DirectTest.php': '<?php new \\App\\Service\\Direct($em, $bus);' };
 
-    const { followUps } = await new Shop({ ...shopFiles(['Direct']), ...files }).rewrite('Direct.run', 'dual-publish');
+    const shop = new Shop({ ...shopFiles(['Direct']), ...files });
+    const file = 'src/Outbox/OutboxInterface.php';
+    shop.write([{ file, before: shop.files().get(file) ?? null, after: null }]);
+
+    const { followUps } = await shop.rewrite('Direct.run', 'dual-publish');
 
     expect(followUps.join('\n')).toContain("need an 'Outbox' argument: tests/DirectTest.php");
   });
