@@ -1,4 +1,5 @@
 import type { ServiceConfig } from '../core/config.js';
+import { shellWord } from '../core/invocation.js';
 import type { NewFile } from '../core/outcome.js';
 import { joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
@@ -31,8 +32,34 @@ export function renderDeploymentFiles(workspace: Workspace, service: ServiceConf
       file: joinPath(service.root, 'deploy', unit),
       content: fill(readTemplate(`deploy/${unit}`) + (unit.endsWith('.alerts.yaml') ? scopeAlerts : '')),
     })),
+    ...renderPurgeUnits(service, purgeScript(service)),
     { file: joinPath(service.outbox, 'README.md'), content: fill(readTemplate('outbox/README.md')) },
   ];
+}
+
+/** Returns the script that purges both tables, and the units that run it daily. */
+export function renderPurgeUnits({ root, name, orm }: ServiceConfig, script: string): NewFile[] {
+  // The name of a CronJob may have 52 characters.
+  const job = unitName(unitName(name).slice(0, 52 - '-outbox-purge'.length));
+  const withUser = (text: string): string =>
+    orm === 'doctrine'
+      ? text
+      : text
+          .replace('User=www-data', 'DynamicUser=yes')
+          .replace('user=www-data', 'user=nobody')
+          .replace('runAsUser: 33', 'runAsUser: 1000');
+  return ['sh', 'service', 'timer', 'supervisord.conf', 'yaml'].map((ending) => ({
+    file: joinPath(root, 'deploy', `outbox-purge.${ending}`),
+    content: (ending === 'sh' ? script : withUser(readTemplate(`deploy/outbox-purge.${ending}`)))
+      .replaceAll('example-service', unitName(name))
+      .replace('example-job', job),
+  }));
+}
+
+function purgeScript(service: ServiceConfig): string {
+  return withDatabaseVariable(readTemplate('deploy/outbox-purge.sh'), service).replaceAll('example-name', () =>
+    shellWord(service.name),
+  );
 }
 
 /** The name of a service as units and labels may have it. */

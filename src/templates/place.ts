@@ -65,6 +65,7 @@ const inboxScopeFiles = [
 ] as const;
 const inboxFiles = [...sharedFiles, 'inbox.ts', 'inbox-metrics.ts'] as const;
 const relayFiles = [
+  'back-pressure.ts',
   'batch.ts',
   'breaker.ts',
   'claimed-row.ts',

@@ -15,6 +15,8 @@ describe('metrics of a service that has prom-client', () => {
     const [metrics, text] = [new RelayMetrics(), new TextMetrics()];
     for (const each of [metrics, text]) {
       each.set('outbox_pending_seconds', 1.5);
+      for (const seconds of [0.25, 7, 4000]) each.observeLatency(seconds);
+      each.add('outbox_dropped_total', 3, { type: 'page.viewed' });
       each.add('outbox_published_total', 2, { type: 'order.placed' });
     }
     const lines = (await metrics.text()).split('\n');

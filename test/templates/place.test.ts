@@ -218,6 +218,9 @@ describe('deployment units', () => {
       'services/billing/deploy/outbox-relay.yaml',
       'services/billing/deploy/outbox-relay.alerts.yaml',
       'services/billing/deploy/outbox-relay.dashboard.json',
+      ...['sh', 'service', 'timer', 'supervisord.conf', 'yaml'].map(
+        (end) => `services/billing/deploy/outbox-purge.${end}`,
+      ),
       'services/billing/src/outbox/README.md',
     ]);
     for (const { content } of files) {
@@ -225,7 +228,8 @@ describe('deployment units', () => {
       expect(content).not.toContain('dist/');
     }
     for (const { file, content } of files)
-      if (!/\.(?:alerts\.yaml|dashboard\.json)$/.test(file)) expect(content).toContain('build/outbox/relay/main.js');
+      if (!/outbox-purge|\.(?:alerts\.yaml|dashboard\.json)$/.test(file))
+        expect(content).toContain('build/outbox/relay/main.js');
     expect(unit('outbox-relay.service')).toContain('Description=Outbox relay of acme-billing-service');
   });
 

@@ -63,6 +63,7 @@ function nextSteps({ outcome, service, steps, hasModule }: Omit<RelayResult, 'pa
           'set OUTBOX_CUT_OVER_AT to that instant; without it the relay does not start',
         ]),
     `start ${service.orm === 'doctrine' ? "'bin/console app:outbox:dispatch'" : 'it:'} as a process of its own (units in ${joinPath(service.root, 'deploy')})${hasModule ? ", or with RelayModule in the application's module" : ''}`,
+    'schedule the purges with an outbox-purge unit, and set INBOX_MESSAGE_DAYS and INBOX_RETRY_DAYS for it',
   ].map((step, index) => `  ${index + 1}. ${step}`);
   return [...lines, 'Before the relay starts for the first time:', ...numbered].join('\n');
 }

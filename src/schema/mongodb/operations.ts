@@ -2,7 +2,7 @@ import type { TablesConfig } from '../../core/config.js';
 import { ToolError } from '../../core/errors.js';
 import { chooseInstant, handOverTime, instantIn, markOf, sortBacklog, type Backlog } from '../operations/cut-over.js';
 import type { FailedMessage, RetrySelection } from '../operations/failed.js';
-import { cutOverMark, handedOverMark, sendNotes } from '../operations/figures.js';
+import { cutOverMark, droppedMark, handedOverMark, sendNotes } from '../operations/figures.js';
 import type { InboxOperations, Operations, OutboxOperations } from '../operations/operations.js';
 import { idsAtOnce, settleTime, type Sighting, type StoredEvent } from '../operations/parity.js';
 import { countLimit } from '../operations/purge.js';
@@ -178,7 +178,7 @@ function messages(outbox: Collection, now: Clock): Pick<OutboxOperations, 'readM
       const wanted = {
         occurred_at: { $gte: new Date(time - days * day), $lt: until },
         sent_at: { $not: { $gte: until } },
-        last_error: { $not: isMarked },
+        last_error: { $not: isMarked, $ne: droppedMark },
         ...ofTypes(type === null ? undefined : [type]),
       };
       const events: StoredEvent[] = [];

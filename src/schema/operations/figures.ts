@@ -67,6 +67,9 @@ export const sendNotes = { notConfirmed: 'legacy publish: not confirmed', sent: 
 /** `last_error` of a row that the cut-over has left to the relay. */
 export const handedOverMark = 'not sent by the legacy publish';
 
+/** `last_error` of a row that a relay closed without a publish, under back-pressure. */
+export const droppedMark = 'dropped: low priority';
+
 /** Reads the figures of both tables. A read-only user will do. */
 export async function readFigures(
   connection: DatabaseConnection,

@@ -13,6 +13,8 @@ export interface BatchResult {
   readonly down: readonly { readonly broker: string; readonly publisher: Publisher; readonly reason: string }[];
   /** Rows whose queue or stream had no room. They stay as they were. */
   readonly full?: readonly { readonly row: ClaimedRow; readonly reason: string }[];
+  /** Rows of low priority that are closed without a publish. */
+  readonly dropped?: readonly ClaimedRow[];
   /** Rows not tried, because one row tries the broker for all: the broker is suspect, or the row is. */
   readonly heldBack: number;
 }

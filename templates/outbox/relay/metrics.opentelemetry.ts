@@ -10,14 +10,18 @@ const gauges = {
 const counters = {
   outbox_failed_total: 'Messages that this relay gave up on.',
   outbox_published_total: 'Messages that the broker confirmed.',
+  outbox_dropped_total: 'Messages of low priority that this relay dropped while it was behind.',
   outbox_publish_errors_total: 'Publishes that failed, by what was at fault: message or broker.',
   outbox_database_errors_total: 'Claims, updates and samples of the outbox that failed.',
   outbox_samples_total: 'Times that the gauges were read from the database.',
 } as const;
 
+const latency = { description: 'Time from storing a message until the broker confirmed it.', advice: { explicitBucketBoundaries: [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 900, 3600] } };
+
 /** The relay's figures, by OpenTelemetry. Its SDK has to be started before: `node --require` your instrumentation, also for the relay's own process. */
 export class RelayMetrics {
   private readonly meter = metrics.getMeter('outbox-relay');
+  private readonly histogram = this.meter.createHistogram('outbox_publish_latency_seconds', latency);
   private readonly values = new Map<keyof typeof gauges, number>();
   private readonly counters = new Map(Object.entries(counters).map(([name, description]) => [name, this.meter.createCounter(name, { description })]));
 
@@ -36,6 +40,10 @@ export class RelayMetrics {
 
   add(name: keyof typeof counters, amount: number, labels: Readonly<Record<string, string>> = {}): void {
     this.counters.get(name)?.add(amount, labels);
+  }
+
+  observeLatency(seconds: number): void {
+    this.histogram.record(seconds);
   }
 
   text(): string {

@@ -1,4 +1,4 @@
-import { Counter, Gauge, register } from 'prom-client';
+import { Counter, Gauge, Histogram, register } from 'prom-client';
 
 const gauges = {
   outbox_pending_seconds: 'Age of the oldest message that waits for the relay.',
@@ -10,10 +10,13 @@ const gauges = {
 const counters = {
   outbox_failed_total: { help: 'Messages that this relay gave up on.', labelNames: [] },
   outbox_published_total: { help: 'Messages that the broker confirmed.', labelNames: ['type'] },
+  outbox_dropped_total: { help: 'Messages of low priority that this relay dropped while it was behind.', labelNames: ['type'] },
   outbox_publish_errors_total: { help: 'Publishes that failed, by what was at fault: message or broker.', labelNames: ['fault'] },
   outbox_database_errors_total: { help: 'Claims, updates and samples of the outbox that failed.', labelNames: [] },
   outbox_samples_total: { help: 'Times that the gauges were read from the database.', labelNames: [] },
 } as const;
+
+const latency = { name: 'outbox_publish_latency_seconds', help: 'Time from storing a message until the broker confirmed it.', buckets: [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 900, 3600] };
 
 /** The relay's figures, in the registry that the service has for its own: an endpoint that shows that one shows them, too. */
 export class RelayMetrics {
@@ -32,6 +35,11 @@ export class RelayMetrics {
     const { help, labelNames } = counters[name];
     const counter = register.getSingleMetric(name) ?? new Counter({ name, help, labelNames: [...labelNames] });
     (counter as Counter).inc(labels, amount);
+  }
+
+  observeLatency(seconds: number): void {
+    const histogram = register.getSingleMetric(latency.name) ?? new Histogram(latency);
+    (histogram as Histogram).observe(seconds);
   }
 
   text(): Promise<string> {

@@ -56,6 +56,12 @@ export interface RelayOptions {
   readonly stopTimeoutMs: number;
   /** `OUTBOX_MONITORING_PORT`: where the own process answers `/metrics` and `/healthz`. 0: nowhere. */
   readonly monitoringPort: number;
+  /** `OUTBOX_LOW_PRIORITY_TYPES`: message types, separated by commas, of which a relay that is behind publishes only a sample. The rest is lost. */
+  readonly lowPriorityTypes?: readonly string[];
+  /** `OUTBOX_LOW_PRIORITY_LAG_MS`: such a message is sampled if it has waited longer than this. */
+  readonly lowPriorityLagMs?: number;
+  /** `OUTBOX_LOW_PRIORITY_RATE`: the share of them that is still published, from 0 to 1. */
+  readonly lowPriorityRate?: number;
 }
 
 /** Reads the settings; throws with every fault there is. */
@@ -98,9 +104,17 @@ export function readRelayOptions(env: Readonly<Record<string, string | undefined
     timeLimitMs: number('OUTBOX_TIME_LIMIT_MS', 0, 0),
     stopTimeoutMs: number('OUTBOX_STOP_TIMEOUT_MS', 10_000),
     monitoringPort: number('OUTBOX_MONITORING_PORT', 9_464, 0),
+    lowPriorityTypes: (env['OUTBOX_LOW_PRIORITY_TYPES'] ?? '').split(',').map((type) => type.trim()).filter((type) => type !== ''),
+    lowPriorityLagMs: number('OUTBOX_LOW_PRIORITY_LAG_MS', 60_000),
+    lowPriorityRate: readRate(env['OUTBOX_LOW_PRIORITY_RATE'] || '0.1', faults),
   };
   if (faults.length > 0) throw new Error(`The outbox relay does not start. ${faults.join(' ')}`);
   return options;
+}
+
+function readRate(text: string, faults: string[]): number {
+  if (!/^\d*\.?\d+$/.test(text) || Number(text) > 1) faults.push(`OUTBOX_LOW_PRIORITY_RATE is '${text}'; the share to publish is expected, from 0 to 1.`);
+  return Number(text);
 }
 
 function readCutOver(text: string | undefined, faults: string[]): Date {

@@ -1,6 +1,7 @@
 import { inTransaction, type Database } from '../database.js';
 import type { CapturedRoute } from '../delivery.js';
 import type { Route } from '../routes.js';
+import { assertLowPriorityTypes } from './back-pressure.js';
 import { Breaker, toTypeKey } from './breaker.js';
 import type { Unrouted } from './claimed-row.js';
 import { brokersOf, findDestinations, type Destination } from './destinations.js';
@@ -53,6 +54,7 @@ export class Relay {
   /** Throws when a route can't be served. */
   constructor(private readonly parts: RelayParts) {
     this.destinations = findDestinations(parts.routes, parts.publishers, parts.capturedRoutes);
+    assertLowPriorityTypes(parts.options, [...this.destinations.keys()]);
     this.breaker = new Breaker(parts.options.brokerWaitMs, parts.options.brokerWaitMaxMs);
     this.turns = new Turns(parts.database, parts.options, {
       destinations: this.destinations,
@@ -137,7 +139,7 @@ export class Relay {
   /** After the commit: figures, log lines, and which brokers to leave alone for a while. */
   private async learn(result: Turn): Promise<void> {
     const { metrics, log, options } = this.parts;
-    for (const row of result.sent) metrics.add('outbox_published_total', 1, { type: row.type });
+    this.count(result);
     // A database that compares without case can give a row of another type.
     for (const { type } of result.unknown) {
       this.mistakenTypes.add(type);
@@ -166,6 +168,16 @@ export class Relay {
         log('warn', 'reset-failed', { broker, reason: reasonOf(error) });
       });
     }
+  }
+
+  private count({ sent, dropped = [] }: Turn): void {
+    const { metrics, log } = this.parts;
+    for (const { type, occurredAt } of sent) {
+      metrics.add('outbox_published_total', 1, { type });
+      metrics.observeLatency(Math.max(0, Date.now() - occurredAt) / 1_000);
+    }
+    for (const { type } of dropped) metrics.add('outbox_dropped_total', 1, { type });
+    if (dropped.length > 0) log('warn', 'messages-dropped', { count: dropped.length, types: [...new Set(dropped.map(({ type }) => type))] });
   }
 
   /** Backs off from each message type whose destination is full. A message of that type that gets through resets its back-off. */

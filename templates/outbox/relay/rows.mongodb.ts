@@ -71,9 +71,9 @@ export async function leaseRows(transaction: Transaction, rows: readonly Claimed
 }
 
 /** Answers how many were marked: those whose lease is over may belong to another relay. What is leased was counted before it was published. */
-export async function markRowsSent(transaction: Transaction, rowIds: readonly string[], leasedUntil: string | null): Promise<number> {
+export async function markRowsSent(transaction: Transaction, rowIds: readonly string[], leasedUntil: string | null, isDropped = false): Promise<number> {
   if (rowIds.length === 0) return 0;
-  const sent = { status: 'sent', sent_at: '$$NOW', last_error: null, attempts: { $max: [0, { $subtract: ['$attempts', 1] }] } };
+  const sent = { status: 'sent', sent_at: '$$NOW', last_error: isDropped ? 'dropped: low priority' : null, attempts: { $max: [0, { $subtract: ['$attempts', 1] }] } };
   const { matchedCount } = await documentsOf(transaction).updateMany({ _id: { $in: rowIds }, status: 'pending', ...ofLease(leasedUntil) }, [{ $set: sent }, { $unset: 'lease' }], { session: transaction });
   return matchedCount;
 }

@@ -51,7 +51,7 @@ const leaseEnd = 'SELECT CAST(CAST(UTC_TIMESTAMP() + INTERVAL ? SECOND AS DATETI
 const lease = (count: number): string => `UPDATE ${table} SET attempts = attempts + ?, available_at = ? WHERE id IN (${marks(count, idBytes)})`;
 
 /** What is leased was counted before it was published. */
-const markSent = (count: number, isLeased: boolean): string => `UPDATE ${table} SET status = 'sent', sent_at = UTC_TIMESTAMP(6), last_error = NULL${isLeased ? ', attempts = GREATEST(attempts - 1, 0)' : ''}
+const markSent = (count: number, isLeased: boolean, isDropped: boolean): string => `UPDATE ${table} SET status = 'sent', sent_at = UTC_TIMESTAMP(6), last_error = ${isDropped ? "'dropped: low priority'" : 'NULL'}${isLeased ? ', attempts = GREATEST(attempts - 1, 0)' : ''}
   WHERE id IN (${marks(count, idBytes)})${isLeased ? " AND status = 'pending' AND available_at = ?" : ''}`;
 
 /** The lease is compared before it is changed: MySQL sets the columns from left to right, after it has chosen the rows. */
@@ -123,9 +123,9 @@ export async function leaseRows(transaction: Transaction, rows: readonly Claimed
 }
 
 /** By key and in one order: two relays can't wait for each other. Answers how many were marked: those whose lease is over belong to another relay. */
-export async function markRowsSent(transaction: Transaction, rowIds: readonly string[], leasedUntil: string | null): Promise<number> {
+export async function markRowsSent(transaction: Transaction, rowIds: readonly string[], leasedUntil: string | null, isDropped = false): Promise<number> {
   if (rowIds.length === 0) return 0;
-  const { affected } = await run(transaction, markSent(rowIds.length, leasedUntil !== null), [...[...rowIds].sort(), ...(leasedUntil === null ? [] : [leasedUntil])]);
+  const { affected } = await run(transaction, markSent(rowIds.length, leasedUntil !== null, isDropped), [...[...rowIds].sort(), ...(leasedUntil === null ? [] : [leasedUntil])]);
   return affected;
 }
 

@@ -54,7 +54,7 @@ const lease = `UPDATE ${table} SET attempts = attempts + $3::int, available_at =
   WHERE id = ANY (${ids}) RETURNING available_at::text AS until`;
 
 /** What is leased was counted before it was published. */
-const markSent = (isLeased: boolean): string => `UPDATE ${table} SET status = 'sent', sent_at = clock_timestamp(), last_error = NULL${isLeased ? ', attempts = greatest(attempts - 1, 0)' : ''}
+const markSent = (isLeased: boolean, isDropped: boolean): string => `UPDATE ${table} SET status = 'sent', sent_at = clock_timestamp(), last_error = ${isDropped ? "'dropped: low priority'" : 'NULL'}${isLeased ? ', attempts = greatest(attempts - 1, 0)' : ''}
   WHERE id = ANY (${ids})${isLeased ? " AND status = 'pending' AND available_at = $2" : ''}`;
 
 const markUnsent = (isLeased: boolean): string => `UPDATE ${table} AS outbox SET attempts = row.attempts, last_error = coalesce(row.reason, outbox.last_error),
@@ -122,9 +122,9 @@ export async function leaseRows(transaction: Transaction, rows: readonly Claimed
 }
 
 /** Answers how many were marked: those whose lease is over belong to another relay. */
-export async function markRowsSent(transaction: Transaction, rowIds: readonly string[], leasedUntil: string | null): Promise<number> {
+export async function markRowsSent(transaction: Transaction, rowIds: readonly string[], leasedUntil: string | null, isDropped = false): Promise<number> {
   if (rowIds.length === 0) return 0;
-  const { affected } = await run(transaction, markSent(leasedUntil !== null), withLease(rowIds, leasedUntil));
+  const { affected } = await run(transaction, markSent(leasedUntil !== null, isDropped), withLease(rowIds, leasedUntil));
   return affected;
 }
 

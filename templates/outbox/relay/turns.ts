@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { inTransaction, type Database, type Transaction } from '../database.js';
+import { isDropped } from './back-pressure.js';
 import { publishBatch, type BatchParts, type BatchResult } from './batch.js';
 import type { ClaimedRow, Lease, RowInOrder, UnsentRow } from './claimed-row.js';
 import { Frontier } from './frontier.js';
@@ -135,7 +136,9 @@ export class Turns {
     return others.length === 0 ? [lease] : [lease, await leaseRows(transaction, others, this.leaseMs, 0)];
   }
 
-  private async publish(rows: readonly ClaimedRow[]): Promise<BatchResult> {
+  private async publish(claimed: readonly ClaimedRow[]): Promise<BatchResult> {
+    const dropped = new Set(claimed.filter((row) => isDropped(row, this.options)));
+    const rows: readonly ClaimedRow[] = claimed.filter((row) => !dropped.has(row));
     const worn = rows.find(({ attempts }) => attempts >= this.options.maxAttempts);
     if (worn !== undefined) {
       const reason = `its attempt ${worn.attempts} had no end: publishing it may have ended the relay`;
@@ -146,7 +149,7 @@ export class Turns {
     this.remember(result);
     if (result.down.length > 0) this.batchSize = Math.ceil(this.batchSize / 2);
     else if (result.heldBack === 0) this.batchSize = Math.min(Math.ceil(this.batchSize * 1.1), this.options.batchSize);
-    return result;
+    return { ...result, dropped: [...dropped] };
   }
 
   private remember({ sent, faulty, down }: BatchResult): void {
@@ -169,8 +172,10 @@ export class Turns {
     const isOwn = ({ id }: { readonly id: string }): boolean => lease === null || leased.has(id);
     const sent = result.sent.filter(isOwn);
     const marked = await markRowsSent(transaction, sent.map(({ id }) => id), until);
+    const dropped = (result.dropped ?? []).filter(isOwn);
+    await markRowsSent(transaction, dropped.map(({ id }) => id), until, true);
     const failures = this.failures(result).filter(isOwn);
-    const done = new Set([...sent, ...failures].map(({ id }) => id));
+    const done = new Set([...sent, ...dropped, ...failures].map(({ id }) => id));
     const untouched = (lease?.rows ?? []).filter(({ id }) => !done.has(id)).map(({ id, attempts }): UnsentRow => ({ id, attempts, reason: null, retryInMs: 0 }));
     await markRowsUnsent(transaction, [...failures, ...untouched], until);
     return lease === null ? 0 : sent.length - marked;
