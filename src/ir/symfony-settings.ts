@@ -53,6 +53,8 @@ export interface MessengerTransport {
   readonly outbox: string | null;
   /** Id of its serializer, or of the default one; null for PHP's own. */
   readonly serializer: string | null;
+  /** The topic that its options name, as those of Kafka transports do. */
+  readonly topic?: string | undefined;
   /** It is named as a `failure_transport`. */
   readonly isForFailures: boolean;
 }

@@ -4,11 +4,13 @@ import { readCodeFile } from '../templates/language.js';
 import { readRoutes, type RouteEntry } from '../templates/routes.js';
 import { joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
+import { planSymfonyConnector } from './symfony-connector.js';
 
 /** Returns the message types that a service's Debezium connector delivers. Undefined if the service has no connector. */
 export function findConnectorTypes(workspace: Workspace, service: ServiceConfig): readonly string[] | undefined {
   const text = workspace.read(joinPath(service.root, 'deploy', 'outbox-connector.json'));
   if (text === null) return undefined;
+  if (service.orm === 'doctrine') return planSymfonyConnector(workspace, service).types;
   // A type goes to the topic of its own name, unless the connector was written with another one for it.
   const hasTopic = ({ type, destination }: RouteEntry): boolean =>
     (destination ?? type) === type || text.includes(JSON.stringify(destination));

@@ -2,6 +2,7 @@ import type { ServiceConfig, TablesConfig } from '../core/config.js';
 import type { NewFile } from '../core/outcome.js';
 import { tableName } from '../schema/identifiers.js';
 import { askedColumns, specOf, withOwnColumns } from '../schema/tables.js';
+import { parseLooseJson, toObject } from '../workspace/json.js';
 import { joinPath } from '../workspace/paths.js';
 import { unitName } from './deployment.js';
 import { readTemplate } from './files.js';
@@ -9,7 +10,7 @@ import { readTemplate } from './files.js';
 /** What Debezium's connector is written for. */
 export interface ConnectorPlan {
   readonly tables: TablesConfig;
-  /** Topic of each message type. A type that is not here goes to the topic of its name. */
+  /** Topic of each message type. A type that is not here goes to the topic of its name. For Symfony: the topic of each transport. */
   readonly topics: ReadonlyMap<string, string>;
   /** What becomes of a stored row: it stays, or a trigger deletes it at once. */
   readonly rows: 'keep' | 'delete';
@@ -63,7 +64,11 @@ function connectorConfig(service: ServiceConfig, { tables, topics }: ConnectorPl
     // The payload is JSON already: another converter would write it as a text within JSON.
     'key.converter': 'org.apache.kafka.connect.storage.StringConverter',
     'value.converter': 'org.apache.kafka.connect.storage.StringConverter',
-    ...eventRouter(tables, topics, usesBinlog ? textIdColumn : 'id'),
+    ...eventRouter(
+      tables,
+      service.orm === 'doctrine' ? byTransport(topics, connector) : byType(topics),
+      usesBinlog ? textIdColumn : 'id',
+    ),
   };
 }
 
@@ -111,14 +116,50 @@ const router = 'io.debezium.transforms.outbox.EventRouter';
 const renaming = 'org.apache.kafka.connect.transforms.RegexRouter';
 
 /** Puts the columns where the relay puts them: aggregate id in the key, payload in the body, event id in a header; and each type into its topic. */
-function eventRouter(tables: TablesConfig, topics: ReadonlyMap<string, string>, idColumn: string): Settings {
+function eventRouter(
+  tables: TablesConfig,
+  { field, regex, prefix, steps, typeHeader }: Routing,
+  idColumn: string,
+): Settings {
   const column = (property: string): string =>
     specOf(tables, 'outbox').columns.find((each) => each.property === property)?.name ?? property;
   const headers = [
     [idColumn, 'eventId'],
-    ['messageType', 'eventType'],
+    ['messageType', typeHeader],
     ...askedColumns(tables, 'outbox').map(({ property }) => [property, property] as const),
   ] as const;
+  return {
+    transforms: ['outbox', ...steps.map((_, index) => `topic${index + 1}`)].join(','),
+    'transforms.outbox.type': router,
+    'transforms.outbox.table.field.event.id': idColumn,
+    'transforms.outbox.table.field.event.key': column('aggregateId'),
+    'transforms.outbox.table.field.event.payload': column('payload'),
+    'transforms.outbox.table.fields.additional.placement': headers
+      .map(([property, header]) => `${column(property)}:header:${header}`)
+      .join(','),
+    'transforms.outbox.route.by.field': column(field),
+    ...(regex === undefined ? {} : { 'transforms.outbox.route.topic.regex': regex }),
+    'transforms.outbox.route.topic.replacement': `${prefix}\${routedByValue}`,
+    ...Object.fromEntries(
+      steps.flatMap((step, index) => [
+        [`transforms.topic${index + 1}.type`, renaming],
+        [`transforms.topic${index + 1}.regex`, step.regex],
+        [`transforms.topic${index + 1}.replacement`, step.replacement],
+      ]),
+    ),
+  };
+}
+
+/** How a row finds its topic: a column, or the part of it that `regex` takes, gets a prefix and is then renamed. */
+interface Routing {
+  readonly field: string;
+  readonly regex?: string;
+  readonly prefix: string;
+  readonly steps: readonly { readonly regex: string; readonly replacement: string }[];
+  readonly typeHeader: string;
+}
+
+function byType(topics: ReadonlyMap<string, string>): Routing {
   const renamed = [...new Set([...topics].filter(([type, topic]) => type !== topic).map(([, topic]) => topic))];
   // Types that are to be renamed get a prefix first: the topic of one may be called as another type.
   const prefix = renamed.length === 0 ? '' : 'outbox.event.';
@@ -132,25 +173,37 @@ function eventRouter(tables: TablesConfig, topics: ReadonlyMap<string, string>, 
     })),
     ...(renamed.length === 0 ? [] : [{ regex: `${pattern(prefix)}(.*)`, replacement: '$1' }]),
   ];
+  return { field: 'messageType', prefix, steps, typeHeader: 'eventType' };
+}
+
+/** No topic has a colon, so no step renames the result of another. */
+const transportPrefix = 'transport:';
+
+/**
+ * Routes Symfony's rows by the transport in their payload, so that a new message class needs no new connector. That key is
+ * the last one as written, and also where the database sorts keys by length.
+ */
+function byTransport(topics: ReadonlyMap<string, string>, connector: string): Routing {
   return {
-    transforms: ['outbox', ...steps.map((_, index) => `topic${index + 1}`)].join(','),
-    'transforms.outbox.type': router,
-    'transforms.outbox.table.field.event.id': idColumn,
-    'transforms.outbox.table.field.event.key': column('aggregateId'),
-    'transforms.outbox.table.field.event.payload': column('payload'),
-    'transforms.outbox.table.fields.additional.placement': headers
-      .map(([property, header]) => `${column(property)}:header:${header}`)
-      .join(','),
-    'transforms.outbox.route.by.field': column('messageType'),
-    'transforms.outbox.route.topic.replacement': `${prefix}\${routedByValue}`,
-    ...Object.fromEntries(
-      steps.flatMap(({ regex, replacement }, index) => [
-        [`transforms.topic${index + 1}.type`, renaming],
-        [`transforms.topic${index + 1}.regex`, regex],
-        [`transforms.topic${index + 1}.replacement`, replacement],
-      ]),
-    ),
+    field: 'payload',
+    regex: String.raw`(?s)(?:.*"transports": ?\["(?<routedByValue>[^"]+)"\]\}|.*)\z`,
+    prefix: transportPrefix,
+    steps: [
+      ...[...topics].map(([name, topic]) => ({ regex: pattern(transportPrefix + name), replacement: topic })),
+      { regex: `${transportPrefix}.*`, replacement: `${connector}.unrouted` },
+    ],
+    // It tells DebeziumSerializer a row from other messages, which may well have an `eventType`.
+    typeHeader: 'outboxType',
   };
+}
+
+/** Whether the JSON of a Symfony service's connector sends the rows of a transport to this topic. */
+export function connectorRenames(json: string, transport: string, topic: string): boolean {
+  const config = toObject(toObject(parseLooseJson(json))['config']);
+  return Object.entries(config).some(
+    ([key, value]) =>
+      value === pattern(transportPrefix + transport) && config[key.replace(/regex$/, 'replacement')] === topic,
+  );
 }
 
 /** A regular expression for just this text. */

@@ -31,7 +31,7 @@ export function returnedClass(text: string, method: string): string | null {
 }
 
 /** A formatter may have turned the qualified name into an import. */
-function resolveName(text: string, name: string): string {
+export function resolveName(text: string, name: string): string {
   if (name.startsWith('\\')) return name.slice(1);
   const [first = '', ...rest] = name.split('\\');
   const imported = [...text.matchAll(/^use\s+\\?([^\s;]+)(?:\s+as\s+([^\s;]+))?\s*;/gm)].find(

@@ -189,9 +189,9 @@ describe('relay', () => {
     expect(await shop.run('relay')).toMatchObject({ code: 2, stderr: expect.stringContaining('migration outbox') });
     await shop.run('migration', 'outbox', '--write');
     expect(await shop.run('relay', '--write')).toMatchObject({ code: 1, stdout: expect.stringContaining('no-routes') });
-    expect(await shop.run('relay', '--cdc', 'debezium')).toMatchObject({
+    expect(await shop.run('relay', '--leader', 'etcd')).toMatchObject({
       code: 2,
-      stderr: expect.stringContaining("'--cdc' does not apply"),
+      stderr: expect.stringContaining("'--leader etcd' does not apply"),
     });
     expect(shop.has('src/Outbox/Relay')).toBe(false);
   });

@@ -52,13 +52,9 @@ export function codeBeside(
 /** Returns why a PHP service gets the table without the code, as the end of a sentence; null if it gets both. */
 export function findPhpObstacle({
   workspace,
-  config,
   service,
 }: Pick<MigrationRequest, 'workspace' | 'config' | 'service'>): string | null {
-  return (
-    findCodeObstacle(workspace, service) ??
-    (config.tables.partitions == null ? null : 'it is not written for a partitioned outbox')
-  );
+  return findCodeObstacle(workspace, service);
 }
 
 /** What stood there before the table had a column for the trace context knows nothing of it. */

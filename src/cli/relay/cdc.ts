@@ -3,11 +3,10 @@ import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { shellWord } from '../../core/invocation.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
-import { connectorReasons } from '../../plan/connector.js';
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
 import { isSameCode } from '../../editing/same-code.js';
+import { printable } from '../../report/text.js';
 import { connectorNames, renderConnectorFiles } from '../../templates/connector.js';
-import type { RouteEntry } from '../../templates/routes.js';
 import { readGenerated, tablesOf } from '../../workspace/generated.js';
 import type { Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
@@ -16,11 +15,19 @@ import { saveChanges } from '../git/save.js';
 import { relaySummary } from '../git/summaries.js';
 import type { RelayOptions } from '../options.js';
 import { runSwitch } from './cdc-switch.js';
+import type { RelayResult } from './report.js';
 
 /** What a connector is to deliver. */
 export interface Delivery {
   readonly service: ServiceConfig;
-  readonly routes: readonly RouteEntry[];
+  /** By message type; for Symfony, by transport. */
+  readonly topics: ReadonlyMap<string, string>;
+  /** What stands against a connector. */
+  readonly obstacles: readonly Reason[];
+  /** What the user has to do or to know besides. */
+  readonly warnings?: readonly Reason[];
+  /** Code that is written with the connector. */
+  readonly code?: readonly Change[];
   /** What stands against any second way to the subscribers. */
   readonly open: readonly Reason[];
 }
@@ -29,25 +36,25 @@ export interface Delivery {
 export async function runConnector(
   context: CommandContext,
   options: RelayOptions,
-  { service, routes, open }: Delivery,
+  delivery: Delivery,
 ): Promise<ExitCode> {
-  const reasons = [...open, ...connectorReasons(service, routes)];
+  const { service, open, obstacles, warnings = [] } = delivery;
+  const reasons = [...open, ...obstacles];
   if (options.switch !== undefined)
     return runSwitch(
       context,
       { ...options, switch: options.switch },
       { service, open: options.switch === 'cdc' ? reasons : open },
     );
-  const outcome =
-    reasons.length > 0 && !options.force ? refused(reasons) : await write(context, options, { service, routes });
-  print(context, options, { outcome, service, passed: options.force ? reasons : [] });
+  const outcome = reasons.length > 0 && !options.force ? refused(reasons) : await write(context, options, delivery);
+  print(context, options, { outcome, service, warnings, passed: options.force ? reasons : [] });
   return outcome.outcome === 'refused' ? exitCode.findings : exitCode.ok;
 }
 
 async function write(
   { cwd, out, workspace, config }: CommandContext,
   { rows = 'keep', ...options }: RelayOptions,
-  { service, routes }: Omit<Delivery, 'open'>,
+  { service, topics, code = [] }: Delivery,
 ): Promise<ChangeOutcome> {
   if (rows === 'delete' && service.database !== 'postgresql') {
     throw new UsageError(`A trigger of ${service.database ?? 'this database'} can't delete from its own table.`, {
@@ -55,7 +62,6 @@ async function write(
       hint: "Leave '--rows' out, and delete old rows from time to time.",
     });
   }
-  const topics = new Map(routes.map(({ type, destination }) => [type, destination ?? type]));
   const files = await formatNewFiles(
     workspace,
     renderConnectorFiles(service, { tables: tablesOf(config, readGenerated(workspace, service)), topics, rows }),
@@ -76,10 +82,7 @@ async function write(
     options,
     await withExemptions(
       { workspace, config },
-      await formatNewChanges(
-        workspace,
-        changes.filter(({ before }) => before === null),
-      ),
+      await formatNewChanges(workspace, [...changes.filter(({ before }) => before === null), ...code]),
     ),
     relaySummary(service.name, 'connector', options.force),
   );
@@ -92,14 +95,16 @@ function refused(reasons: readonly Reason[]): ChangeOutcome {
 function print(
   { out }: CommandContext,
   options: RelayOptions,
-  {
-    outcome,
-    service,
-    passed,
-  }: { readonly outcome: ChangeOutcome; readonly service: ServiceConfig; readonly passed: readonly Reason[] },
+  { outcome, service, passed, warnings }: Omit<RelayResult, 'steps' | 'hasModule'>,
 ): void {
   if (options.format === 'json')
-    return out.print(JSON.stringify({ ...outcome, reasons: [...outcome.reasons, ...passed] }, null, 2));
+    return out.print(
+      JSON.stringify(
+        { ...outcome, reasons: [...outcome.reasons, ...passed], ...(warnings.length === 0 ? {} : { warnings }) },
+        null,
+        2,
+      ),
+    );
   for (const { message } of passed) out.note(`Gate overridden (${options.force ?? ''}): ${message}`);
   if (outcome.outcome === 'refused')
     return out.print(
@@ -108,6 +113,7 @@ function print(
   if (outcome.outcome === 'nothing-to-do') out.print('The connector is there already; nothing to do.');
   else if (outcome.outcome === 'dry-run') out.print(outcome.patch);
   else for (const { path, change } of outcome.files) out.print(`${change}  ${path}`);
+  for (const { message } of warnings) out.print(`Warning: ${printable(message)}`);
   const { connector, variables } = connectorNames(service);
   out.note(
     [

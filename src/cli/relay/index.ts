@@ -6,6 +6,7 @@ import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import type { Subscriber } from '../../core/finding.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
 import type { ScanResult } from '../../core/report.js';
+import { connectorReasons } from '../../plan/connector.js';
 import { distinctRoutes, findMissingRoutes } from '../../plan/missing-routes.js';
 import { findUnconfirmedRoutes } from '../../plan/unconfirmed-routes.js';
 import { formatNewChanges } from '../../editing/format.js';
@@ -136,7 +137,12 @@ function routesOf({ workspace }: CommandContext, service: ServiceConfig): readon
 
 async function deliveryOf(context: CommandContext, service: ServiceConfig): Promise<Delivery> {
   const routes = routesOf(context, service);
-  return { service, routes, open: await gate(context, routes, analyse(context.workspace, context.config).result) };
+  return {
+    service,
+    topics: new Map(routes.map(({ type, destination }) => [type, destination ?? type])),
+    obstacles: connectorReasons(service, routes),
+    open: await gate(context, routes, analyse(context.workspace, context.config).result),
+  };
 }
 
 async function gate(

@@ -14,6 +14,7 @@ import { isSameCode } from '../../editing/same-code.js';
 import { hasSymfonyCode, outboxNamespace } from '../../templates/symfony/application.js';
 import { renderSymfonyRelay } from '../../templates/symfony/place.js';
 import { readSymfonyRoutes, shortName } from '../../templates/symfony/whitelist.js';
+import { composerPackages } from '../../workspace/composer.js';
 import { readGenerated, tablesOf, writeGenerated } from '../../workspace/generated.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { CommandContext } from '../context.js';
@@ -23,9 +24,11 @@ import { relaySummary } from '../git/summaries.js';
 import type { RelayOptions } from '../options.js';
 import { externalSubscribers } from '../subscribers.js';
 import { recordFiles } from '../update/record.js';
+import { runConnector } from './cdc.js';
 import { withoutInbox } from './gate.js';
 import { olderCode } from './older-code.js';
 import { report } from './report.js';
+import { symfonyDelivery } from './symfony-cdc.js';
 
 /** `outboxify relay` for a Symfony service: `app:outbox:dispatch`, the commands beside it, and the deployment units. */
 export async function runSymfonyRelay(
@@ -45,6 +48,8 @@ export async function runSymfonyRelay(
     ...result,
     subscribers: [...result.subscribers, ...externalSubscribers(context)],
   });
+  if (options.cdc !== undefined || options.switch !== undefined)
+    return runConnector(context, options, { ...symfonyDelivery(context, options, service), open: reasons });
   const open = [...(options.force === undefined ? reasons : []), ...(await olderCode(context, service))];
   const outcome = open.length > 0 ? refused(open) : await write(context, options, service);
   report(context, options, {
@@ -52,14 +57,27 @@ export async function runSymfonyRelay(
     service,
     passed: options.force === undefined ? [] : reasons,
     warnings: findWarnings(context, service, result),
-    steps: ["install PHP's pcntl extension, so that SIGTERM lets the relay finish its message"],
+    steps: [
+      "install PHP's pcntl extension, so that SIGTERM lets the relay finish its message",
+      ...(options.leader === undefined
+        ? []
+        : [
+            'install symfony/lock, and the redis extension or predis/predis; set OUTBOX_LEADER=redis and OUTBOX_LEADER_URL',
+          ]),
+    ],
     hasModule: false,
   });
   return outcome.outcome === 'refused' ? exitCode.findings : exitCode.ok;
 }
 
 function assertOptions(options: RelayOptions, { name }: ServiceConfig): void {
-  const flag = (['cdc', 'switch', 'module', 'transport', 'leader'] as const).find((key) => options[key] !== undefined);
+  if (options.leader === 'etcd') {
+    throw new UsageError(`'--leader etcd' does not apply to '${name}': Symfony's Lock has no store for etcd.`, {
+      code: 'unsupported-stack',
+      hint: "Use '--leader redis', or install symfony/lock and set OUTBOX_LEADER=on, which needs only the outbox.",
+    });
+  }
+  const flag = (['module', 'transport'] as const).find((key) => options[key] !== undefined);
   if (flag === undefined) return;
   throw new UsageError(`'--${flag}' does not apply to '${name}', which is a Symfony service.`, {
     code: 'unsupported-stack',
@@ -95,7 +113,10 @@ function findWarnings(
   // Both paths have to deliver the event id, or the inbox takes the second copy for a new message.
   const stamp = `${outboxNamespace(workspace, service) ?? ''}\\EventIdStamp`;
   const serializers = [...readSymfonySettings(workspace, service.root).messenger.transports]
-    .filter(([, { serializer }]) => serializer !== null && !/^messenger\.transport\.\w+_serializer$/.test(serializer))
+    .filter(
+      ([, { serializer }]) =>
+        serializer !== null && !/^messenger\.transport\.\w+_serializer$|\\DebeziumSerializer$/.test(serializer),
+    )
     .map(([name, { serializer }]) => ({
       code: 'custom-serializer',
       message: `The transport '${name}' uses the serializer '${serializer ?? ''}'. Check that it encodes and decodes '${stamp}': without it, the inbox recognises a copy only by the message's own 'eventId'.`,
@@ -113,7 +134,9 @@ async function write(context: CommandContext, options: RelayOptions, service: Se
   const { workspace, config } = context;
   const known = readGenerated(workspace, service);
   const tables = tablesOf(config, known);
-  const files = await formatNewFiles(workspace, renderSymfonyRelay({ workspace, service, tables }));
+  const addsLeader =
+    options.leader !== undefined || composerPackages(workspace, service.root, ['require']).has('symfony/lock');
+  const files = await formatNewFiles(workspace, renderSymfonyRelay({ workspace, service, tables }, addsLeader));
   const foreign = files.filter(({ file, content }) => {
     const present = workspace.read(file);
     const isRecorded = known?.files.has(path.posix.relative(service.outbox, file)) === true;

@@ -4,6 +4,7 @@ import { watchConnector } from '../../schema/operations/change-over.js';
 import { requireTable } from '../../schema/operations/table.js';
 import { connectorNames } from '../../templates/connector.js';
 import { findCodeFile } from '../../templates/language.js';
+import { hasSymfonyRelay } from '../../templates/symfony/application.js';
 import type { CommandContext } from '../context.js';
 import { databaseTarget } from '../database.js';
 import type { StatusOptions } from '../options.js';
@@ -16,7 +17,10 @@ export async function checkConnector(context: CommandContext, options: StatusOpt
   const { url, tables, service } = databaseTarget({ ...context, out: { ...out, note: () => undefined } }, options);
   if (service === null || findConnectorTypes(workspace, service) === undefined) return [];
   const needsAddress = /^(?:mysql|mariadb):/.test(url) && options.connect === undefined;
-  if (needsAddress && findCodeFile(workspace, service, 'relay/relay') !== null) {
+  if (
+    needsAddress &&
+    (findCodeFile(workspace, service, 'relay/relay') !== null || hasSymfonyRelay(workspace, service))
+  ) {
     out.note("The connector was not checked: give the address of Kafka Connect with '--connect <url>'.");
     return [];
   }

@@ -164,8 +164,15 @@ function toTransport(name: string, { transports, options }: Merged, parameters: 
     connection: scheme === 'doctrine' ? host : null,
     outbox: typeof outbox === 'string' ? parameters.text(outbox) : null,
     serializer: serializer === 'messenger.transport.native_php_serializer' ? null : serializer,
+    topic: topicOf(transport?.get('options'), parameters),
     isForFailures: options.get('failure_transport') === name || failureTransports.includes(name),
   };
+}
+
+function topicOf(options: ConfigValue | undefined, parameters: Parameters): string | undefined {
+  return [valueAt(options, 'producer'), options]
+    .flatMap((each) => [valueAt(valueAt(each, 'topic'), 'name'), valueAt(each, 'topic'), valueAt(each, 'topic_name')])
+    .flatMap((value) => (typeof value === 'string' ? (parameters.text(value) ?? []) : []))[0];
 }
 
 function kindOf(scheme: string | null): MessengerTransport['kind'] {

@@ -1,4 +1,5 @@
 import { indexColumns, storageText, type NewTable } from '../../schema/create.js';
+import { dropRotation, partitionClause, partitionStatements } from '../../schema/partitions.js';
 import { indexName, type Dialect } from '../../schema/tables.js';
 import type { DoctrineColumn } from './columns.js';
 
@@ -44,14 +45,22 @@ export function doctrineStatements(
       : [];
   return {
     up: [
-      `CREATE TABLE ${name} (\n${[...lines, `PRIMARY KEY (${spec.primaryKey.columns.join(', ')})`].map((line) => `  ${line}`).join('\n')}\n)${dialect === 'postgresql' ? storageText(spec, options) : dialect === 'sqlite' ? '' : ' ENGINE=InnoDB'}`,
+      `CREATE TABLE ${name} (\n${[...lines, `PRIMARY KEY (${spec.primaryKey.columns.join(', ')})`].map((line) => `  ${line}`).join('\n')}\n)${tableOptions(table)}`,
       ...(index === null
         ? []
         : [`CREATE INDEX ${sqlName(index, dialect)} ON ${name} (${indexColumns(spec, options).join(', ')})`]),
       ...comments,
+      ...(options.partitions == null ? [] : partitionStatements(options, storageText(spec, options))),
     ],
-    down: [`DROP TABLE ${name}`],
+    down: [`DROP TABLE ${name}`, ...dropRotation(options)],
   };
+}
+
+/** PostgreSQL keeps the storage parameters of a partitioned table with each partition. */
+function tableOptions({ spec, options }: NewTable): string {
+  const partitions = options.partitions == null ? null : partitionClause(options);
+  if (options.dialect === 'postgresql') return partitions ?? storageText(spec, options);
+  return options.dialect === 'sqlite' ? '' : ` ENGINE=InnoDB${partitions ?? ''}`;
 }
 
 function declaration(

@@ -25,7 +25,7 @@ export const doctrineTool: MigrationTool = {
   options: {
     'partial-index':
       'Doctrine compares the condition as a text, which PostgreSQL writes in another way, so that every diff would make the index anew',
-    partitions: 'Doctrine takes each partition for a table without an entity, and its next diff would drop them',
+    partitions: true,
     upgrade:
       "Doctrine writes such changes itself, by 'doctrine:migrations:diff', when the entity has what the table lacks",
   },
@@ -88,7 +88,7 @@ export const doctrineTool: MigrationTool = {
         message:
           "The entities of this project are mapped by YAML or PHP, which Doctrine has given up; the next 'doctrine:migrations:diff' would drop a table without an entity. Add a mapping of the type 'attribute' or 'xml' to 'doctrine.orm.mappings'.",
       });
-    return { refusals: [], changes: entityFiles(migration, mapping, mapped), followUps: [] };
+    return { refusals: [], changes: entityFiles(migration, mapping, mapped), followUps: partitionNotes(migration) };
   },
 };
 
@@ -115,6 +115,16 @@ interface Mapped {
 function mappedColumns({ table }: NewMigration, project: ToolProject): Mapped {
   const types = doctrineTypes(project, table.options.dialect);
   return { types, columns: doctrineColumns(table, types) };
+}
+
+function partitionNotes({ table: { options } }: NewMigration): readonly Reason[] {
+  if (options.partitions == null) return [];
+  const diffs =
+    options.dialect === 'postgresql'
+      ? " Doctrine's diffs would drop the partitions unless a schema filter hides them, as the generated class PartitionedSchema does."
+      : '';
+  const message = `The key of a partitioned outbox includes the time, so two overlapping transactions that store messages with one 'eventId' may get only one of them delivered.${diffs}`;
+  return [{ code: 'partitioned-outbox', message }];
 }
 
 function refusal(reason: Reason): ModelPlan {

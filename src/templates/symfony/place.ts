@@ -8,6 +8,7 @@ import type { Workspace } from '../../workspace/workspace.js';
 import { unitName } from '../deployment.js';
 import { readTemplate } from '../files.js';
 import { hasEventEntity, outboxNamespace } from './application.js';
+import { ifPresent, leaderClasses, optionalOutboxClasses, renderSymfonyPurge } from './optional-parts.js';
 import { renderWiring, usualWiring, type WiringFile } from './wiring.js';
 
 /** What both the outbox and the inbox need. */
@@ -66,8 +67,11 @@ const relay = [
   'Command/PurgeCommand.php',
   'Command/RetryFailedCommand.php',
   'Relay/AmqpConfirms.php',
+  'Relay/BackPressure.php',
+  'Relay/Leader.php',
   'Relay/Metrics.php',
   'Relay/MonitoringServer.php',
+  'Relay/OrderedRows.php',
   'Relay/Outages.php',
   'Relay/Publisher.php',
   'Relay/RefusedException.php',
@@ -96,7 +100,8 @@ export interface SymfonyTarget {
 
 /** Returns the classes of the outbox or the inbox, and the configuration that registers them. */
 export function renderSymfonyFiles(target: SymfonyTarget, role: TableRole): NewFile[] {
-  return [...placeClasses(target, [...shared, ...own[role]]), ...placeWiring(target)];
+  const optional = role === 'outbox' ? optionalOutboxClasses(target) : [];
+  return [...placeClasses(target, [...shared, ...own[role], ...optional]), ...placeWiring(target)];
 }
 
 function placeWiring({ workspace, service, wiring = [usualWiring(workspace, service)] }: SymfonyTarget): NewFile[] {
@@ -113,10 +118,11 @@ export function renderSymfonyIntegration(target: SymfonyTarget): NewFile[] {
 }
 
 /** Returns the relay, its commands and its deployment units. */
-export function renderSymfonyRelay(target: SymfonyTarget): NewFile[] {
+export function renderSymfonyRelay(target: SymfonyTarget, addsLeader = false): NewFile[] {
   const { root, name } = target.service;
   return [
-    ...placeClasses(target, relay),
+    ...placeClasses(target, [...relay, ...(addsLeader ? leaderClasses : ifPresent(target, leaderClasses))]),
+    ...renderSymfonyPurge(target),
     ...units.map((unit) => ({
       file: joinPath(root, 'deploy', path.posix.basename(unit)),
       content: readTemplate(unit).replaceAll('example-service', unitName(name)),
@@ -125,7 +131,7 @@ export function renderSymfonyRelay(target: SymfonyTarget): NewFile[] {
 }
 
 /** Returns templates of `templates/symfony` in the service's namespace, with its table and column names. */
-function placeClasses(target: SymfonyTarget, names: readonly string[]): NewFile[] {
+export function placeClasses(target: SymfonyTarget, names: readonly string[]): NewFile[] {
   const { workspace, service, tables } = target;
   const namespace = outboxNamespace(workspace, service) ?? 'App\\Outbox';
   // A project that has the row class under its earlier name keeps that, since its own code may use it.
@@ -144,7 +150,12 @@ function placeClasses(target: SymfonyTarget, names: readonly string[]): NewFile[
 }
 
 function adapt({ workspace, service, tables }: SymfonyTarget, name: string, text: string): string {
-  if (name === 'Storage/DoctrineOutboxRepository.php') return withOwnColumns(text, tables);
+  if (name === 'Storage/DoctrineOutboxRepository.php')
+    return withOwnColumns(text, tables).replace(
+      'IS_PARTITIONED = false',
+      `IS_PARTITIONED = ${tables.partitions != null}`,
+    );
+  if (name.startsWith('Relay/')) return withOwnColumns(text, tables).replace('example-service', unitName(service.name));
   // Two tickets for one concert would share an `eventId`, and the inbox would drop the second.
   if (name === 'EventId.php' && hasEventEntity(workspace, service))
     return text.replace("PROPERTY = 'eventId'", 'PROPERTY = null');

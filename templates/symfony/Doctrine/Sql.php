@@ -79,6 +79,19 @@ final class Sql
         };
     }
 
+    /**
+     * Returns the placeholder for a JSON object, which gains `storedAt` in microseconds. Whole seconds cannot order the
+     * rows, and neither can ids that messages bring along.
+     */
+    public function withStoredAt(): string
+    {
+        return match ($this->dialect()) {
+            'postgresql' => "CAST('{\"storedAt\":' || CAST(extract(epoch FROM statement_timestamp()) * 1000000 AS bigint) || ',' || substr(?, 2) AS json)",
+            'mysql' => "CONCAT('{\"storedAt\":', TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)), ',', SUBSTRING(?, 2))",
+            'sqlite' => '?',
+        };
+    }
+
     public function skipLocked(): string
     {
         return 'sqlite' === $this->dialect() ? '' : 'FOR UPDATE SKIP LOCKED';

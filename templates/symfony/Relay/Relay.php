@@ -6,9 +6,10 @@ namespace App\Outbox\Relay;
 
 use App\Outbox\Routing\Whitelist;
 use App\Outbox\Storage\Destination;
-use App\Outbox\Storage\OutboxMessage;
+use App\Outbox\Storage\DoctrineOutboxRepository;
 use App\Outbox\Storage\OutboxMessageFactory;
 use App\Outbox\Storage\OutboxRepository;
+use App\Outbox\Storage\OutboxRow;
 use Psr\Log\LoggerInterface;
 use Symfony\Component\Messenger\Envelope;
 
@@ -27,11 +28,17 @@ final class Relay
     /** @var array<string, array<string, true>> by row, the transports that have it already while another does not */
     private array $delivered = [];
 
-    /** @var list<array{OutboxMessage, \Throwable}> */
+    /** @var list<array{OutboxRow, \Throwable}> */
     private array $failures = [];
 
     /** @var array<string, true> the rows of this batch that have had their turn */
     private array $seen = [];
+
+    /** @var array<string, string> the aggregates of this batch that have a row which is not sent */
+    private array $heldUp = [];
+
+    /** The row during whose send the transaction was last lost. */
+    private ?string $interrupted = null;
 
     private bool $isLastTry = false;
     private bool $needsRestart = false;
@@ -43,8 +50,24 @@ final class Relay
         private Publisher $publisher,
         private Outages $outages,
         private Metrics $metrics,
+        private DoctrineOutboxRepository $table,
+        private OrderedRows $orderedRows,
+        private BackPressure $backPressure,
         private ?LoggerInterface $logger = null,
+        private ?Leader $leader = null,
     ) {
+    }
+
+    /** Throws if the options cannot work. */
+    public function start(RelayOptions $options): void
+    {
+        $this->backPressure->assertTypes($options);
+        $this->leader($options)?->prepare($options);
+    }
+
+    public function end(RelayOptions $options): void
+    {
+        $this->leader($options)?->release();
     }
 
     /**
@@ -57,16 +80,35 @@ final class Relay
     {
         $this->isLastTry = $isLastTry;
         try {
-            return $this->repository->withLocks(function () use ($options, $shouldStop): int {
-                $rows = $this->fetch($options->batchSize, $options);
-                $sent = [];
-                foreach ($rows as $row) {
+            $leader = $this->leader($options);
+            // A new lead is committed first, so that the other relays see it and need not wait for the batch.
+            if (null !== $leader && !$leader->leads() && !$this->repository->withLocks([$leader, 'take'])) {
+                return 0;
+            }
+
+            return $this->repository->withLocks(function () use ($options, $shouldStop, $leader): int {
+                $rows = false === $leader?->take() ? [] : $this->fetch($options->batchSize, $options);
+                [$sent, $dropped] = [[], []];
+                foreach ($rows as [$row, $aggregate]) {
                     $this->seen[$row->id] = true;
-                    if (!$shouldStop() && $this->relay($row, $options)) {
-                        $sent[] = $row->id;
+                    if ($shouldStop() || false === $leader?->keep()) {
+                        break;
+                    }
+                    if (!isset($this->delivered[$row->id]) && $this->backPressure->drops($row, $options)) {
+                        $dropped[] = $row;
+                    } elseif (!isset($this->heldUp[$aggregate])) {
+                        // Also during the send, which may try another row.
+                        $this->heldUp[$aggregate] = $aggregate;
+                        if ($this->relay($row, $options)) {
+                            $sent[] = $row->id;
+                            unset($this->heldUp[$aggregate]);
+                        } else {
+                            $this->assertLocks($row);
+                        }
                     }
                 }
                 $this->repository->markSent($sent);
+                $this->backPressure->markDropped($dropped);
                 $this->recordFailures($options);
 
                 return \count($rows);
@@ -79,7 +121,7 @@ final class Relay
 
             throw $error;
         } finally {
-            [$this->failures, $this->seen] = [[], []];
+            [$this->failures, $this->seen, $this->heldUp] = [[], [], []];
         }
     }
 
@@ -89,13 +131,23 @@ final class Relay
         return $this->needsRestart;
     }
 
-    /** @return list<OutboxMessage> */
-    private function fetch(int $limit, RelayOptions $options): array
+    private function leader(RelayOptions $options): ?Leader
     {
-        return $this->repository->fetchPending($limit, $options->cutOverAt, [...array_keys($this->unknownTypes), ...$this->outages->waitingTypes()]);
+        return 'off' === $options->leader ? null
+            : $this->leader ?? throw new \LogicException('OUTBOX_LEADER needs the Lock component. Run "composer require symfony/lock", then "outboxify relay --write".');
     }
 
-    private function relay(OutboxMessage $row, RelayOptions $options): bool
+    /** @return list<array{OutboxRow, string}> each row with a key; the rows of one key have to be sent in order */
+    private function fetch(int $limit, RelayOptions $options): array
+    {
+        $exceptTypes = [...array_keys($this->unknownTypes), ...$this->outages->waitingTypes()];
+
+        return 'none' === $options->order && 'off' === $options->leader
+            ? array_map(static fn (OutboxRow $row): array => [$row, $row->id], $this->repository->fetchPending($limit, $options->cutOverAt, $exceptTypes))
+            : $this->orderedRows->claim($limit, $options, $exceptTypes, array_values($this->heldUp));
+    }
+
+    private function relay(OutboxRow $row, RelayOptions $options): bool
     {
         try {
             if (!$this->isKnown($row->type) || !$this->publish($row, $options)) {
@@ -107,9 +159,24 @@ final class Relay
             return false;
         }
         unset($this->delivered[$row->id]);
-        $this->metrics->add('outbox_published_total', ['type' => $row->type]);
+        $this->metrics->addPublished($row);
 
         return true;
+    }
+
+    /** Ends a batch whose rows may be another relay's by now. The row loses an attempt only if that happens to it twice. */
+    private function assertLocks(OutboxRow $row): void
+    {
+        try {
+            $this->table->assertLocks();
+        } catch (\Exception $error) {
+            if ($this->interrupted !== $row->id && 0 === $row->attempts && !$this->isLastTry) {
+                $this->failures = array_values(array_filter($this->failures, static fn (array $failure): bool => $failure[0] !== $row));
+            }
+            $this->interrupted = $row->id;
+
+            throw $error;
+        }
     }
 
     private function isKnown(string $type): bool
@@ -123,7 +190,7 @@ final class Relay
     }
 
     /** Returns whether every target has the message. */
-    private function publish(OutboxMessage $row, RelayOptions $options): bool
+    private function publish(OutboxRow $row, RelayOptions $options): bool
     {
         [$envelope, $destination] = $this->factory->restore($row);
         $isComplete = true;
@@ -149,7 +216,7 @@ final class Relay
     }
 
     /** Returns the error if it looks like an outage. Any other is thrown. */
-    private function trySend(OutboxMessage $row, Envelope $envelope, Destination $destination, string $target): ?\Throwable
+    private function trySend(OutboxRow $row, Envelope $envelope, Destination $destination, string $target): ?\Throwable
     {
         try {
             $this->publisher->publish($envelope, $destination, $target);
@@ -163,7 +230,7 @@ final class Relay
     }
 
     /** Messenger reports a message that the broker will never take like a broker that is down. Only another message can tell. */
-    private function isInDoubt(OutboxMessage $row, string $target, RelayOptions $options): bool
+    private function isInDoubt(OutboxRow $row, string $target, RelayOptions $options): bool
     {
         $failures = $this->outages->failures($target) + 1;
 
@@ -173,13 +240,16 @@ final class Relay
     /** Sends one later row to the target, and returns whether it got through. */
     private function takesAnother(string $target, RelayOptions $options): bool
     {
-        $others = array_filter(
-            $this->fetch($options->batchSize + self::PROBE_ROWS, $options),
-            fn (OutboxMessage $row): bool => !isset($this->seen[$row->id]) && !isset($this->delivered[$row->id][$target]),
-        );
+        $next = [];
+        foreach ($this->fetch($options->batchSize + self::PROBE_ROWS, $options) as [$row, $aggregate]) {
+            if (!isset($this->seen[$row->id])) {
+                $next[$aggregate] ??= $row;
+            }
+        }
+        $others = array_filter($next, fn (OutboxRow $row): bool => !isset($this->delivered[$row->id][$target]));
         // The next row may have the same fault, so chance decides. Rows that have not failed yet come first.
         shuffle($others);
-        usort($others, static fn (OutboxMessage $one, OutboxMessage $other): int => $one->attempts <=> $other->attempts);
+        usort($others, static fn (OutboxRow $one, OutboxRow $other): int => $one->attempts <=> $other->attempts);
         foreach ($others as $row) {
             try {
                 [$envelope, $destination] = $this->factory->restore($row);
@@ -195,7 +265,7 @@ final class Relay
     }
 
     /** Tries a row once more after another got through, since the broker may have come back in between. */
-    private function sendSuspect(OutboxMessage $row, Envelope $envelope, Destination $destination, string $target, RelayOptions $options): bool
+    private function sendSuspect(OutboxRow $row, Envelope $envelope, Destination $destination, string $target, RelayOptions $options): bool
     {
         $error = $this->trySend($row, $envelope, $destination, $target);
         if (!$error instanceof RefusedException) {
@@ -210,7 +280,7 @@ final class Relay
     }
 
     /** A broker that is down is not the message's fault, so it costs no attempt. */
-    private function noteOutage(OutboxMessage $row, string $target, \Throwable $error, RelayOptions $options): float
+    private function noteOutage(OutboxRow $row, string $target, \Throwable $error, RelayOptions $options): float
     {
         $delay = $this->outages->noteFailure($target, $options);
         $this->outages->holdsBack($target, $row->type);
@@ -220,7 +290,7 @@ final class Relay
         return $delay;
     }
 
-    private function noteFailure(OutboxMessage $row, \Throwable $error, RelayOptions $options): void
+    private function noteFailure(OutboxRow $row, \Throwable $error, RelayOptions $options): void
     {
         $this->failures[] = [$row, $error];
         $this->metrics->add('outbox_publish_errors_total', ['fault' => 'message']);

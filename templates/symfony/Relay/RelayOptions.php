@@ -16,7 +16,19 @@ final class RelayOptions
         public int $idleMaxMs,
         public int $timeLimitMs,
         public int $monitoringPort,
+        public string $order,
+        public string $afterFailed,
+        public string $leader,
+        public string $leaderUrl,
+        public int $leaderLeaseMs,
+        /** @var list<string> */
+        public array $lowPriorityTypes,
+        public int $lowPriorityLagMs,
+        public float $lowPriorityRate,
     ) {
+        if ('redis' === $leader && 1 !== preg_match('/^(redis|valkey)s?:/', $leaderUrl)) {
+            throw new \InvalidArgumentException('OUTBOX_LEADER=redis needs the address of the server in OUTBOX_LEADER_URL, such as "redis://host:6379".');
+        }
     }
 
     /** @param array<string, string|null> $overrides by the name of the variable that they replace */
@@ -24,6 +36,7 @@ final class RelayOptions
     {
         $read = static fn (string $name): string => (string) ($overrides[$name] ?? $_ENV[$name] ?? $_SERVER[$name] ?? getenv($name));
         $number = static fn (string $name, int $default, int $least = 1): int => '' === $read($name) ? $default : self::number($name, $read($name), $least);
+        $word = static fn (string $name, string ...$words): string => '' === $read($name) ? $words[0] : self::word($name, $read($name), $words);
 
         return new self(
             self::cutOver($read('OUTBOX_CUT_OVER_AT')),
@@ -35,6 +48,14 @@ final class RelayOptions
             $number('OUTBOX_IDLE_MAX_MS', 1000),
             $number('OUTBOX_TIME_LIMIT_MS', 0, 0),
             $number('OUTBOX_MONITORING_PORT', 0, 0),
+            $word('OUTBOX_ORDER', 'none', 'aggregate'),
+            $word('OUTBOX_AFTER_FAILED', 'block', 'skip'),
+            $word('OUTBOX_LEADER', 'off', 'on', 'redis'),
+            $read('OUTBOX_LEADER_URL'),
+            $number('OUTBOX_LEADER_LEASE_MS', 6000, 1000),
+            preg_split('/[\s,]+/', $read('OUTBOX_LOW_PRIORITY_TYPES'), -1, \PREG_SPLIT_NO_EMPTY),
+            $number('OUTBOX_LOW_PRIORITY_LAG_MS', 60000),
+            self::rate($read('OUTBOX_LOW_PRIORITY_RATE')),
         );
     }
 
@@ -55,6 +76,19 @@ final class RelayOptions
         $value = filter_var($text, \FILTER_VALIDATE_INT, ['options' => ['min_range' => $least]]);
 
         return false !== $value ? $value : throw new \InvalidArgumentException(sprintf('%s is "%s"; a whole number of at least %d is expected.', $name, $text, $least));
+    }
+
+    /** @param string[] $words */
+    private static function word(string $name, string $text, array $words): string
+    {
+        return \in_array($text, $words, true) ? $text : throw new \InvalidArgumentException(sprintf('%s is "%s"; "%s" is expected.', $name, $text, implode('" or "', $words)));
+    }
+
+    private static function rate(string $text): float
+    {
+        $rate = '' === $text ? 0.1 : filter_var($text, \FILTER_VALIDATE_FLOAT, ['options' => ['min_range' => 0, 'max_range' => 1]]);
+
+        return false !== $rate ? $rate : throw new \InvalidArgumentException(sprintf('OUTBOX_LOW_PRIORITY_RATE is "%s"; the share to send is expected, from 0 to 1.', $text));
     }
 
     private static function cutOver(string $text): \DateTimeImmutable

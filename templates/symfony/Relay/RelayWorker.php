@@ -37,6 +37,22 @@ final class RelayWorker
         if ($options->monitoringPort > 0) {
             $this->server->listen($options->monitoringPort);
         }
+        $this->relay->start($options);
+        try {
+            return $this->loop($options, $once);
+        } finally {
+            $this->relay->end($options);
+        }
+    }
+
+    /** The message in flight is finished, and all that were sent are marked. */
+    public function stop(): void
+    {
+        $this->stopAt = 0;
+    }
+
+    private function loop(RelayOptions $options, bool $once): bool
+    {
         [$idle, $databaseFailures] = [self::IDLE_MIN_IN_SECONDS, 0];
         while (!$this->shouldStop() && !$this->relay->needsRestart()) {
             $fetched = $this->tryBatch($options, $once);
@@ -52,12 +68,6 @@ final class RelayWorker
         }
 
         return !$this->relay->needsRestart();
-    }
-
-    /** The message in flight is finished, and all that were sent are marked. */
-    public function stop(): void
-    {
-        $this->stopAt = 0;
     }
 
     /** Returns the number of rows that were fetched, or null if the database failed. */

@@ -28,6 +28,7 @@ final class Destination
         return new self($payload['transports'] ?? [], $payload['port'] ?? null, $payload['method'] ?? null);
     }
 
+    /** Debezium's connector routes by `transports`, which has to stay the last and longest key of the payload. */
     public function toPayload(): array
     {
         return null === $this->port ? ['transports' => $this->transports] : ['port' => $this->port, 'method' => $this->method];

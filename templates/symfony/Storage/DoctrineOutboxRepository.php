@@ -15,15 +15,21 @@ use Doctrine\ORM\EntityManagerInterface;
 final class DoctrineOutboxRepository implements OutboxRepository
 {
     private const TABLE = 'outbox';
+    private const IS_PARTITIONED = false;
 
     public function __construct(private EntityManagerInterface $entityManager, private Sql $sql, private Transactions $transactions)
     {
     }
 
-    public function store(OutboxMessage $message): bool
+    public function store(OutboxRow $message): bool
     {
+        // The key of a partitioned table includes the time, so it would accept the id again a second later.
+        if (self::IS_PARTITIONED && [] !== $this->findExisting([$message->id])) {
+            return false;
+        }
+        $payload = str_starts_with($message->payload, '{"') ? $this->sql->withStoredAt() : '?';
         $insert = "INSERT INTO {$this->table()} (id, aggregate_type, aggregate_id, message_type, payload, occurred_at, available_at, status, last_error)
-            VALUES ({$this->sql->id($message->id)}, ?, ?, ?, ?, {$this->now()}, {$this->now()}, 'pending', ?)";
+            VALUES ({$this->sql->id($message->id)}, ?, ?, ?, $payload, {$this->now()}, {$this->now()}, 'pending', ?)";
         $values = [$message->aggregateType, $message->aggregateId, $message->type, $this->sql->escape($message->payload), $message->legacyNote];
         try {
             // On PostgreSQL an error would abort the transaction.
@@ -64,20 +70,41 @@ final class DoctrineOutboxRepository implements OutboxRepository
         }
     }
 
+    /** Throws if the transaction of withLocks() is gone. After a lost connection, DBAL would silently go on with a new one. */
+    public function assertLocks(): void
+    {
+        if (!$this->connection()->isTransactionActive()) {
+            throw new \RuntimeException('The transaction of the batch has ended, as after a lost connection.');
+        }
+        $this->connection()->fetchOne('SELECT 1');
+    }
+
     public function fetchPending(int $limit, \DateTimeInterface $cutOverAt, array $exceptTypes = []): array
     {
         $types = [] === $exceptTypes ? '' : 'AND message_type NOT IN ('.implode(', ', array_fill(0, \count($exceptTypes), '?')).')';
         // InnoDB's index ends with the id already. To sort by it, MySQL would read and lock the whole backlog.
         $order = $this->sql->isMysql() ? 'occurred_at' : 'occurred_at, id';
-        $rows = $this->connection()->fetchAllNumeric(
-            "SELECT {$this->sql->hex('id')} AS hex_id, message_type, aggregate_type, aggregate_id, {$this->sql->json('payload')}, attempts, {$this->sql->secondsSince('occurred_at')}
-            FROM {$this->table()}
-            WHERE status = 'pending' AND occurred_at >= {$this->sql->time($cutOverAt)} AND available_at <= {$this->now()} $types
-            ORDER BY $order LIMIT $limit {$this->sql->skipLocked()}",
-            array_values($exceptTypes),
-        );
 
-        return array_map(static fn (array $row) => OutboxMessage::create(EventId::fromHex($row[0]), $row[1], $row[2], $row[3], $row[4], (int) $row[5], (int) $row[6]), $rows);
+        return $this->lock($this->table(), "occurred_at >= {$this->sql->time($cutOverAt)} $types ORDER BY $order LIMIT $limit", array_values($exceptTypes));
+    }
+
+    /**
+     * @param string[] $ids
+     *
+     * @return array<string, OutboxRow> by id, those that are still due and that no other relay holds
+     */
+    public function lockPending(array $ids): array
+    {
+        // By any other index, MySQL would lock rows that are not in the list.
+        $table = $this->table().($this->sql->isMysql() ? ' FORCE INDEX (PRIMARY)' : '');
+
+        return [] === $ids ? [] : array_column($this->lock($table, "id IN ({$this->sql->ids($ids)})"), null, 'id');
+    }
+
+    /** @param string[] $ids */
+    public function markDropped(array $ids): void
+    {
+        $this->update($ids, "status = 'sent', sent_at = {$this->now()}, last_error = 'dropped: low priority'");
     }
 
     public function markSent(array $ids): void
@@ -121,6 +148,19 @@ final class DoctrineOutboxRepository implements OutboxRepository
         );
 
         return array_combine(array_column($rows, 0), array_map(static fn (array $row): array => ['count' => (int) $row[1], 'oldestInSeconds' => (int) $row[2]], $rows));
+    }
+
+    /** @return list<OutboxRow> */
+    private function lock(string $table, string $condition, array $values = []): array
+    {
+        $rows = $this->connection()->fetchAllNumeric(
+            "SELECT {$this->sql->hex('id')} AS hex_id, message_type, aggregate_type, aggregate_id, {$this->sql->json('payload')}, attempts, {$this->sql->secondsSince('occurred_at')}
+            FROM $table
+            WHERE status = 'pending' AND available_at <= {$this->now()} AND $condition {$this->sql->skipLocked()}",
+            $values,
+        );
+
+        return array_map(static fn (array $row) => OutboxRow::create(EventId::fromHex($row[0]), $row[1], $row[2], $row[3], $row[4], (int) $row[5], (int) $row[6]), $rows);
     }
 
     /** @return string[] */

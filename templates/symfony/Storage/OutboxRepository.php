@@ -7,7 +7,7 @@ namespace App\Outbox\Storage;
 interface OutboxRepository
 {
     /** Inserts the row in the open transaction. Never flushes or commits. Returns false if its id is taken. */
-    public function store(OutboxMessage $message): bool;
+    public function store(OutboxRow $message): bool;
 
     /**
      * @param string[] $ids
@@ -24,7 +24,7 @@ interface OutboxRepository
      *
      * @param string[] $exceptTypes
      *
-     * @return list<OutboxMessage>
+     * @return list<OutboxRow>
      */
     public function fetchPending(int $limit, \DateTimeInterface $cutOverAt, array $exceptTypes = []): array;
 

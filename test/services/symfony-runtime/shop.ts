@@ -41,6 +41,8 @@ export interface Process {
 export interface ShopOptions {
   /** Flags of `migration outbox` and `migration inbox`. */
   readonly flags?: Readonly<Partial<Record<'outbox' | 'inbox', readonly string[]>>>;
+  /** Creates the outbox and inbox with their migrations, not from the entities. */
+  readonly migrates?: boolean;
   /** Changes the project before anything is generated. */
   readonly prepare?: (root: string, database: Target) => void | Promise<void>;
   /** Changes it before its container is built. */
@@ -67,7 +69,7 @@ export class Shop {
 
   private constructor(readonly database: Target) {}
 
-  static async create(dialect: Dialect, { flags, prepare, finish }: ShopOptions = {}): Promise<Shop> {
+  static async create(dialect: Dialect, { flags, prepare, finish, migrates }: ShopOptions = {}): Promise<Shop> {
     const shop = new Shop(await target(dialect));
     cpSync(path.resolve('test/services/symfony-runtime/app'), shop.root, { recursive: true });
     installVendor(shop.root);
@@ -78,6 +80,15 @@ export class Shop {
     if (dialect !== 'sqlite') await shop.outboxify('relay', '--force', 'no scan needed', '--write');
     finish?.(shop.root);
     mkdirSync(shop.file('.'), { recursive: true });
+    if (migrates === true) {
+      await shop.run(String.raw`
+        foreach (glob('migrations/*.php') as $file) {
+          require $file;
+          (new ('DoctrineMigrations\\'.basename($file, '.php'))($this->em->getConnection()))->execute('up', new Doctrine\DBAL\Schema\Schema());
+        }
+        (new Doctrine\ORM\Tools\SchemaTool($this->em))->createSchema([$this->em->getClassMetadata(Purchase::class)]);`);
+      return shop;
+    }
     await shop.run(
       `(new Doctrine\\ORM\\Tools\\SchemaTool($this->em))->createSchema($this->em->getMetadataFactory()->getAllMetadata());`,
     );
@@ -121,6 +132,12 @@ export class Shop {
   /** Runs the relay until nothing is due. */
   relay(env: Variables = {}): Promise<string> {
     return this.console(['app:outbox:dispatch', '--once'], env);
+  }
+
+  /** Runs what the purge units run. */
+  purge(env: Variables): Process['ended'] {
+    const PATH = `${path.dirname(php.url)}:${process.env['PATH'] ?? ''}`;
+    return this.spawn([], { PATH, ...env }, ['sh', 'deploy/outbox-purge.sh']).ended;
   }
 
   /** A file in the folder that the application's transports watch. */
@@ -174,7 +191,11 @@ export class Shop {
       : `${url.replace(/^\w+:/, 'pdo-mysql:')}?charset=utf8mb4`;
   }
 
-  private spawn(args: readonly string[], variables: Variables): Process {
+  private spawn(
+    args: readonly string[],
+    variables: Variables,
+    [program, script]: readonly [string, string] = [php.url, 'bin/console'],
+  ): Process {
     const env = {
       ...process.env,
       DATABASE_URL: this.databaseUrl(),
@@ -184,7 +205,7 @@ export class Shop {
       COLUMNS: '500',
       ...variables,
     };
-    const child = spawn(php.url, ['bin/console', ...args], { cwd: this.root, env });
+    const child = spawn(program, [script, ...args], { cwd: this.root, env });
     let [stdout, output] = ['', ''];
     child.stdout.on('data', (chunk) => (stdout += String(chunk)));
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += String(chunk)));

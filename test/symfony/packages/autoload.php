@@ -7,6 +7,7 @@ return static function (string $project): void {
     error_reporting(E_ALL & ~E_DEPRECATED & ~E_USER_DEPRECATED);
     $debian = [
         'Doctrine/ORM',
+        'Predis',
         'Symfony/Bundle/FrameworkBundle',
         'Symfony/Bridge/Doctrine',
         'Symfony/Component/Dotenv',

@@ -1,0 +1,56 @@
+import type { ServiceConfig } from '../../core/config.js';
+import type { Reason } from '../../core/outcome.js';
+import { planSymfonyConnector } from '../../plan/symfony-connector.js';
+import { connectorNames } from '../../templates/connector.js';
+import { connectorClasses } from '../../templates/symfony/optional-parts.js';
+import { placeClasses } from '../../templates/symfony/place.js';
+import { readGenerated, tablesOf, writeGenerated } from '../../workspace/generated.js';
+import type { Change } from '../../workspace/sink.js';
+import type { CommandContext } from '../context.js';
+import type { RelayOptions } from '../options.js';
+import { recordFiles } from '../update/record.js';
+import type { Delivery } from './cdc.js';
+
+/** Returns what Debezium is to deliver for a Symfony service, with the serializer that its consumers need. */
+export function symfonyDelivery(
+  context: CommandContext,
+  options: RelayOptions,
+  service: ServiceConfig,
+): Omit<Delivery, 'open'> {
+  const { topics, obstacles, undecoded, outdated } = planSymfonyConnector(context.workspace, service);
+  // The serializer can only be configured once it is written.
+  if (options.switch !== undefined) return { service, topics, obstacles: [...obstacles, ...undecoded, ...outdated] };
+  const warnings = [...undecoded, ...limitsOf(service, topics)];
+  return { service, topics, obstacles, warnings, code: serializerChanges(context, options, service) };
+}
+
+function serializerChanges(
+  { workspace, config }: CommandContext,
+  options: RelayOptions,
+  service: ServiceConfig,
+): readonly Change[] {
+  const known = readGenerated(workspace, service);
+  const tables = tablesOf(config, known);
+  const files = placeClasses({ workspace, service, tables }, connectorClasses).filter(
+    ({ file }) => workspace.read(file) === null,
+  );
+  const changes = files.map(({ file, content }) => ({ file, before: null, after: content }));
+  if (options.write !== true || files.length === 0) return changes;
+  const generated = recordFiles(workspace, { ...service, ...known?.stack }, { files, tables });
+  return [...changes, writeGenerated(workspace, service, generated)];
+}
+
+function limitsOf(service: ServiceConfig, topics: ReadonlyMap<string, string>): readonly Reason[] {
+  const routes = [...topics].map(([name, topic]) => `'${name}' to the topic '${topic}'`).join(', ');
+  return [
+    `The connector sends ${routes === '' ? 'no transport to its topic' : `the transport ${routes}; check that production has these names`}. A row for a port, for several transports or for any other, as by a TransportNamesStamp, goes to '${connectorNames(service).connector}.unrouted', where no handler gets it.`,
+    "The body is the row's payload, not what the transport's serializer writes. Every other application that reads these topics has to decode it too.",
+    "The transport's sender does not run: a DelayStamp delays nothing, the key is the aggregate id, and no stamp or serializer sets a key, partition or header.",
+    "Rows stay 'pending', so 'app:outbox:purge' deletes none of them: see outbox-connector.sql. Low-priority types are not sampled.",
+    ...(service.database === 'mysql' || service.database === 'mariadb'
+      ? [
+          "'doctrine:migrations:diff' will propose to drop the column 'id_text', which the connector needs. Remove that statement.",
+        ]
+      : []),
+  ].map((message) => ({ code: 'connector-limit', message }));
+}
