@@ -10,6 +10,8 @@ export const SYNTAX = {
   except: '(except)',
   /** The whole condition: the kernel's environment is `test`. */
   isTestEnvironment: '(is test environment)',
+  /** The literal `null`, as an operator without operands. */
+  null: '(null)',
   /** `throw` as an expression, and `exit`. */
   throw: '(throw)',
   /** An assignment to a property of the argument. */

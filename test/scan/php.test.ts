@@ -125,3 +125,61 @@ it('takes publishers and writers from the configuration, by class', () => {
   expect(scan(files).findings).toEqual([]);
   expect(scan(files, wrappers).findings).toMatchObject([{ kind: 'lost-event', handler: { name: 'Desk.book' } }]);
 });
+
+describe('a guard on the type of an argument', () => {
+  const guarded = `if ($signal instanceof Spoken) { ${DISPATCH} }`;
+  it.each([
+    ["show('Lamp is clean.')", guarded, 0],
+    ['show(7)', `if (!$signal instanceof Spoken) { return; } ${DISPATCH}`, 0],
+    ['show([])', `if (rand() && $signal instanceof Spoken) { ${DISPATCH} }`, 0],
+    ['show()', `if (is_object($signal)) { ${DISPATCH} }`, 0],
+    ['show(signal: Tickets::CLEAN)', `if (\\is_string($signal)) { return; } ${DISPATCH}`, 0],
+    ["pass('clean')", guarded, 0],
+    ['show(Horn::Long)', guarded, 1],
+    ["show($this->radio->last() ?? 'clean')", guarded, 1],
+    ["show('clean'); $this->tickets->show($this->radio->last())", guarded, 1],
+    ["show('clean')", `if (rand()) { $signal = lookUp($signal); } ${guarded}`, 1],
+    ["show('clean')", `$signal = lookUp($signal); ${guarded}`, 1],
+    ["show('clean')", `if (rand() || $signal instanceof Spoken) { ${DISPATCH} }`, 1],
+    ['show(Horn::class)', `if (is_a($signal, Spoken::class, true)) { ${DISPATCH} }`, 1],
+  ])('%s with %s', (call, body, count) => {
+    const { findings } = scan({
+      'src/Desk.php': desk(`$this->em->flush(); $this->tickets->${call};`),
+      'src/Tickets.php': `<?php namespace Ferry;
+        interface Spoken {}
+        enum Horn: string implements Spoken { case Long = 'long'; }
+        class Tickets {
+          const CLEAN = 'clean';
+          function __construct(private \\Symfony\\Component\\Messenger\\MessageBusInterface $bus) {}
+          function pass($signal) { $this->show($signal); }
+          function show($signal = null) { ${body} }
+        }`,
+    });
+    expect(findings).toHaveLength(count);
+  });
+});
+
+it.each([
+  ['0', '0', 'lost-event'],
+  ['0', '10', 'phantom-event'],
+  ['-1', '0', 'phantom-event'],
+  ['5', 'self::EARLY', 'phantom-event'],
+])(
+  'runs a synchronous handler that writes at priority %s, and one that publishes at %s: %s',
+  (write, publish, kind) => {
+    const handler = (name: string, priority: string, body: string): string =>
+      desk(body)
+        .replace(
+          'final class Booked {}',
+          `#[\\Symfony\\Component\\Messenger\\Attribute\\AsMessageHandler(priority: ${priority})]`,
+        )
+        .replace('Desk {', `${name} { const EARLY = 20;`)
+        .replace('book()', '__invoke(Book $book)');
+    const { findings } = scan({
+      'src/Desk.php': `${desk('$this->bus->dispatch(new Book());')} class Book {}`,
+      'src/Save.php': handler('Save', write, '$this->em->flush();'),
+      'src/Tell.php': handler('Tell', publish, DISPATCH),
+    });
+    expect(findings.map((each) => each.kind)).toEqual([kind]);
+  },
+);

@@ -7,6 +7,7 @@ import { runMigration } from '../../src/cli/migration/index.js';
 import { temporaryProject } from '../project.js';
 import { service } from './service.js';
 import { mariadb, postgres, target, type Target } from './target.js';
+import { outboxify } from '../cli/in-process.js';
 
 const databases = { postgresql: postgres.available, mariadb: mariadb.available, sqlite: true };
 const php = await service('php');
@@ -168,3 +169,24 @@ describe.skipIf(!php.available)('Doctrine', () => {
     expect(await project.at.tables()).toEqual([]);
   });
 });
+
+it.skipIf(!php.available || !postgres.available)(
+  'check --db asks for the inbox only once it has a migration',
+  async () => {
+    const project = {
+      root: symfonyProject('attribute'),
+      at: await target('postgresql'),
+      mapping: 'attribute' as const,
+    };
+    const cli = (...args: string[]) => outboxify(args, { cwd: project.root });
+    await cli('migration', 'outbox', '--database', 'postgresql', '--write');
+    await doctrine(project, 'migrate', 'up');
+    expect(await cli('check', '--db', project.at.url)).toMatchObject({ code: 0 });
+
+    await cli('migration', 'inbox', '--write');
+    expect(await cli('check', '--db', project.at.url)).toMatchObject({
+      code: 1,
+      stdout: expect.stringMatching(/inbox +table-missing/),
+    });
+  },
+);

@@ -4,7 +4,7 @@ import { plain, UNKNOWN, type Scope, type Value } from '../domain/values.js';
 import { EVENT_TYPE_FIELD } from '../heuristics/buses.js';
 import { assignersOf } from '../symbols/assignments.js';
 import { evaluate, nameValue } from './evaluate.js';
-import { optionAt } from './options.js';
+import { decidedTest, optionAt } from './options.js';
 import type { Frame, InterpreterState } from './state.js';
 import { collect } from './steps.js';
 
@@ -23,7 +23,7 @@ function isEnumMember(state: InterpreterState, { file }: Frame, e: Expression): 
 }
 
 /** What a parameter is in this run that the call itself says; null: it may be something else. */
-function givenAs(state: InterpreterState, frame: Frame, e: Expression): Value | null {
+export function givenAs(state: InterpreterState, frame: Frame, e: Expression): Value | null {
   if (e.kind !== 'name' || !isParameter(frame.scope, e.name)) return null;
   // Only the function around can give a parameter another value.
   const { start } = frame.ref.span;
@@ -70,7 +70,7 @@ export function flagOf(state: InterpreterState, frame: Frame, test: Expression):
       return option === null ? null : (option === part.parts[1].value) === (part.operator === '===');
     }
     const value = givenAs(state, frame, part);
-    return value?.kind === 'boolean' ? value.value : optionAt(frame.scope, part);
+    return value?.kind === 'boolean' ? value.value : (optionAt(frame.scope, part) ?? decidedTest(frame.scope, part));
   });
 }
 
@@ -82,7 +82,7 @@ export function isParameter(scope: Scope, name: string): boolean {
 
 /** What comparing a parameter with texts comes to in this run, `name === 'orders' || name === 'returns'`; null: either. */
 export function comparedConstant(state: InterpreterState, frame: Frame, test: Expression): boolean | null {
-  return outcomeOf(test, (part) => compared(state, frame, part));
+  return outcomeOf(test, (part) => decidedTest(frame.scope, part) ?? compared(state, frame, part));
 }
 
 function compared(state: InterpreterState, frame: Frame, test: Expression): boolean | null {

@@ -2,7 +2,14 @@ import type { Entry } from '../../core/finding.js';
 import type { Span } from '../../core/place.js';
 import type { CallFact, DecoratorFact, Expression, FunctionFact, Range, TypeFact } from '../../ir/facts.js';
 import type { Node } from '../domain/effects.js';
-import { UNKNOWN, type ExternalValue, type FunctionValue, type InstanceValue, type Value } from '../domain/values.js';
+import {
+  UNKNOWN,
+  type ExternalValue,
+  type FunctionValue,
+  type Options,
+  type InstanceValue,
+  type Value,
+} from '../domain/values.js';
 import type { ClassRef } from '../symbols/program.js';
 import type { Call } from './calls.js';
 import type { WrittenQuery } from './queries.js';
@@ -24,6 +31,8 @@ export interface Model {
   readonly call?: (state: InterpreterState, frame: Frame, target: CallTarget, call: Call) => Value | null;
   /** Runs before a function of the project is entered. Returns true if calling it counts as a publish. */
   readonly enter?: (state: InterpreterState, frame: Frame, fn: FunctionValue, call: Call) => true | null;
+  /** Returns the results of the callee's tests that the call decides, by `testKey`. */
+  readonly decideTests?: (state: InterpreterState, frame: Frame, fn: FunctionValue, call: Call) => Options | null;
   /** Replaces the arguments of a function of the project with less precise ones, so that more calls share a summary. */
   readonly widen?: (state: InterpreterState, args: readonly Value[]) => readonly Value[] | null;
   /** Runs after the body of a function, and may replace the frame's effects. */
@@ -139,6 +148,7 @@ export function combineModels(models: readonly Model[]): Required<Model> {
     arguments: ask((model) => model.arguments),
     call: ask(({ call }) => call),
     enter: ask(({ enter }) => enter),
+    decideTests: ask(({ decideTests }) => decideTests),
     widen: ask(({ widen }) => widen),
     finish: ask(({ finish }) => finish),
     member: ask(({ member }) => member),

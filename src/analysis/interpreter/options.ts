@@ -7,13 +7,15 @@ import type { Frame, InterpreterState } from './state.js';
 
 /** The options of a call that stay what they are in the whole run of the callee; undefined: there are none. */
 export function optionsOf(
-  { program }: InterpreterState,
-  { file }: Frame,
+  state: InterpreterState,
+  frame: Frame,
   { fn, call }: { readonly fn: FunctionValue; readonly call: Call },
 ): Options | undefined {
+  const [{ program }, { file }] = [state, frame];
+  const decided = state.model.decideTests(state, frame, fn, call) ?? undefined;
   const fact = program.functionFact(fn.file, fn.id);
-  if (fn.preset !== undefined || fn.isGivenList === true || fact.decorators.length > 0) return undefined;
-  let options: Map<string, boolean> | undefined;
+  if (fn.preset !== undefined || fn.isGivenList === true || fact.decorators.length > 0) return decided;
+  let options = decided && new Map(decided);
   call.fact.args.forEach((arg, index) => {
     const [given, parameter] = [call.args[index], fact.parameters[index]];
     // A library gives a callback other arguments than those that are written at its own call.
@@ -32,6 +34,16 @@ export function optionsOf(
     }
   });
   return options;
+}
+
+/** The key under which the result of a test is kept among the options. */
+export function testKey({ start, end }: Expression): string {
+  return `${start}:${end}`;
+}
+
+/** The result of a test that the call has decided; null: it has not. */
+export function decidedTest(scope: Scope, test: Expression): boolean | null {
+  return scope.options?.get(testKey(test)) ?? (scope.parent === null ? null : decidedTest(scope.parent, test));
 }
 
 /** What an expression is that names such an option; null: it names none. */
@@ -65,7 +77,7 @@ function namesFor(option: string, binding: BindingFact, uses: Uses): readonly st
   ];
 }
 
-const usesIn = oncePerObject(({ functions }: FileFacts) =>
+export const usesIn = oncePerObject(({ functions }: FileFacts) =>
   oncePerObject((fact: FunctionFact): Uses => {
     const steps = allSteps(fact.body);
     const declared = [...fact.parameters, ...steps].flatMap((each) =>

@@ -12,6 +12,11 @@ import type { CommandContext } from '../context.js';
 import { databaseTarget, toMongodbTarget } from '../database.js';
 import type { CheckOptions } from '../options.js';
 import type { Part } from './index.js';
+import type { ServiceConfig } from '../../core/config.js';
+import { createsTable } from '../../migrations/existing.js';
+import { hasSymfonyCode } from '../../templates/symfony/application.js';
+import { applicationFiles } from '../../workspace/php-sources.js';
+import type { Workspace } from '../../workspace/workspace.js';
 
 /** The tables of a database, and with `--probe` how they do. Only those that the service's code uses: one that publishes and never subscribes has no inbox. */
 export async function checkTables(
@@ -25,9 +30,11 @@ export async function checkTables(
   });
   const read = (file: string): string | null =>
     service === null ? null : readCodeFile(context.workspace, service, file);
+  const isDue = (role: TableRole): boolean =>
+    service?.orm === 'doctrine' && isDueInPhp(context.workspace, service, role, tables[role]);
   const used: readonly TableRole[] = [
-    ...(read('store') !== null ? ['outbox' as const] : []),
-    ...(read('inbox') !== null ? ['inbox' as const] : []),
+    ...(read('store') !== null || isDue('outbox') ? ['outbox' as const] : []),
+    ...(read('inbox') !== null || isDue('inbox') ? ['inbox' as const] : []),
   ];
   const roles = used.length > 0 ? used : (['outbox', 'inbox'] as const);
   if (isMongodb(url)) {
@@ -55,4 +62,16 @@ export async function checkTables(
     problems: [...result.problems, ...problems],
     checked: [...result.checked, ...probeRules.map(({ id }) => id)],
   };
+}
+
+/** A PHP service may have a table's migration without the generated code. */
+function isDueInPhp(workspace: Workspace, service: ServiceConfig, role: TableRole, table: string): boolean {
+  return (
+    hasSymfonyCode(workspace, service, role) ||
+    applicationFiles(workspace, service.root).some(
+      (file) =>
+        /\.sql$|(?:migration|Version\d).*\.php$/i.test(file) &&
+        createsTable({ file, text: workspace.read(file) ?? '' }, table),
+    )
+  );
 }

@@ -53,6 +53,8 @@ export function readExpression(context: Context, node: PhpNode | null): Expressi
       return readHeredoc(context, node);
     case 'integer':
       return { kind: 'number', value: Number(sourceOf(tree, node).replaceAll('_', '')), start, end };
+    case 'null':
+      return { kind: 'other', operator: SYNTAX.null, parts: [], start, end };
     case 'boolean':
       return { kind: 'boolean', value: sourceOf(tree, node).toLowerCase() === 'true', start, end };
     case 'array_creation_expression':

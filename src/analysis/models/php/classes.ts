@@ -110,6 +110,27 @@ export function constantText(
   return `${e.object.name}::${e.name}`;
 }
 
+/** Returns the expression that a class constant of the project is defined as, or the given one if it is none. */
+export function constantValue(
+  state: InterpreterState,
+  file: string,
+  e: Expression | undefined,
+  depth = 0,
+): Expression | undefined {
+  if (
+    e?.kind !== 'member' ||
+    e.object.kind !== 'name' ||
+    `${e.object.name}${e.name}`.includes('$') ||
+    depth > LONGEST_CHAIN
+  )
+    return e;
+  for (const { declaration } of ancestorsByName(state, file, e.object.name).values()) {
+    const value = declaration?.constants.find(({ name, isStatic }) => isStatic && name === e.name)?.value;
+    if (declaration !== null && value != null) return constantValue(state, declaration.file, value, depth + 1);
+  }
+  return e;
+}
+
 /** Returns an attribute's argument, given by name or at a position. */
 export function attributeArgument({ args }: DecoratorFact, name: string, position: number): Expression | undefined {
   const last = args.at(-1);

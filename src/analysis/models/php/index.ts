@@ -9,10 +9,12 @@ import type { Model } from '../../interpreter/model.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { ancestorsOf } from './classes.js';
 import { append, callFunction, callLibrary, itemsAmong, runCallable } from './functions.js';
+import { decideTypeGuards } from './type-guards.js';
 
 /** PHP's own syntax and functions, and the fallback for every call that no other model knows. */
 export const phpModel: Model = {
   specialForm,
+  decideTests: decideTypeGuards,
   widen: (_state, args) => args.map((arg) => (isTelling(arg) ? arg : UNKNOWN)),
   instance: (_state, instance) => ({ ...instance, isExact: true }),
   construction: (_state, _frame, { kind, callee, args }) => {

@@ -1,6 +1,6 @@
 import type { Expression } from '../../../ir/facts.js';
 import type { InterpreterState } from '../../interpreter/state.js';
-import { constantText } from '../php/classes.js';
+import { constantText, constantValue } from '../php/classes.js';
 import type { Listener } from './listeners.js';
 
 /** API Platform's `EventPriorities` of `kernel.view`. https://api-platform.com/docs/core/events/ */
@@ -23,7 +23,10 @@ const RESPONSE =
 
 /** Returns a listener's priority as text: a number, a constant, or a constant with an offset such as `…::POST_WRITE -1`. */
 export function priorityText(state: InterpreterState, file: string, e: Expression | undefined): string | null {
-  if (e?.kind === 'number') return String(e.value);
+  const literal = constantValue(state, file, e);
+  if (literal?.kind === 'number') return String(literal.value);
+  const [negated, other] = literal?.kind === 'other' && literal.operator === '-' ? literal.parts : [];
+  if (negated?.kind === 'number' && other === undefined) return String(-negated.value);
   if (e?.kind !== 'other') return constantText(state, file, e);
   const [base, offset] = e.parts;
   if (offset?.kind !== 'number' || (e.operator !== '+' && e.operator !== '-')) return null;

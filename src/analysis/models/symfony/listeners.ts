@@ -41,7 +41,15 @@ function findListeners(
       (a.attributes['bus'] === b.attributes['bus'] || a.attributes['bus'] === undefined);
     return own.filter((each, index) => !own.some((other, at) => at > index && isSame(each, other)));
   });
-  return groupBy(all, ({ subject }) => subject);
+  // Priority orders the listeners of one subject only: those of a message's class run before those of its interfaces.
+  return groupBy(
+    all.toSorted((a, b) => priorityOf(b) - priorityOf(a)),
+    ({ subject }) => subject,
+  );
+}
+
+function priorityOf({ attributes }: Listener): number {
+  return (attributes['priority'] ?? '').split(' ').reduce((sum, term) => sum + (Number(term) || 0), 0);
 }
 
 /** Message handlers, by the type that they handle. */
@@ -49,9 +57,14 @@ export const messageHandlersOf = oncePerObject((state: InterpreterState) =>
   findListeners(state, (ref, { name, attributes }) => {
     if (name !== MESSAGE_HANDLER) return [];
     const listed = listedSubjects(state, ref, 'getHandledMessages');
-    const pairs = listed.length > 0 ? listed : [[attributes['handles'], attributes['method']] as const];
-    return pairs.flatMap(([subject, method]) =>
-      toListeners(state, ref, { subject, method: method ?? '__invoke', attributes }),
+    const pairs: readonly Partial<Listed>[] =
+      listed.length > 0 ? listed : [[attributes['handles'], attributes['method']] as const];
+    return pairs.flatMap(([subject, method, priority]) =>
+      toListeners(state, ref, {
+        subject,
+        method: method ?? '__invoke',
+        attributes: priority == null ? attributes : { ...attributes, priority },
+      }),
     );
   }),
 );
@@ -111,7 +124,8 @@ export function listedSubjects(state: InterpreterState, ref: ClassRef, name: str
   const add = (subject: string | null, value?: Expression): void => {
     const methods = value === undefined ? [] : methodsIn(value);
     if (subject === null) return;
-    if (methods.length === 0) listed.push([subject, undefined]);
+    if (methods.length === 0)
+      listed.push([subject, undefined, priorityText(state, method.file, priorityIn(value, ''))]);
     for (const each of methods) listed.push([subject, each, priorityText(state, method.file, priorityIn(value, each))]);
   };
   const addAll = (e: Expression | null): void => {
@@ -130,8 +144,9 @@ export function listedSubjects(state: InterpreterState, ref: ClassRef, name: str
   return listed;
 }
 
-/** Returns what follows a method's name in `['onPlaced', 10]`, also in a list of such pairs. */
+/** Returns what follows a method's name in `['onPlaced', 10]`, also in a list of such pairs, or the value of the key `priority`. */
 function priorityIn(e: Expression | undefined, method: string): Expression | undefined {
+  if (e?.kind === 'object') return e.properties.find(({ name }) => name === 'priority')?.value;
   if (e?.kind !== 'array') return undefined;
   const [first, second] = e.items;
   if (first?.kind === 'string') return first.value === method ? second : undefined;

@@ -21,7 +21,7 @@ export const ENTITY_LISTENER = 'doctrine.orm.entity_listener';
 const ATTRIBUTES: Readonly<Record<string, readonly [tag: string, parameters: readonly string[]]>> = {
   'Symfony\\Component\\Messenger\\Attribute\\AsMessageHandler': [
     MESSAGE_HANDLER,
-    ['bus', 'fromTransport', 'handles', 'method'],
+    ['bus', 'fromTransport', 'handles', 'method', 'priority'],
   ],
   'Symfony\\Component\\EventDispatcher\\Attribute\\AsEventListener': [EVENT_LISTENER, ['event', 'method', 'priority']],
   'Doctrine\\Bundle\\DoctrineBundle\\Attribute\\AsDoctrineListener': [DOCTRINE_LISTENER, ['event']],
