@@ -145,6 +145,17 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
       expect((await shop.rows()).map(({ status }) => status)).toEqual(['sent', 'pending', 'sent']);
     });
 
+    it('commits a batch in which a transport rolled back its own transaction, as doctrine:// does on Symfony 6.4', async () => {
+      await shop.run(String.raw`
+        $table = new Acme\Shop\Outbox\Storage\DoctrineOutboxRepository($this->em, new Acme\Shop\Outbox\Doctrine\Sql($this->em), new Acme\Shop\Outbox\Doctrine\Transactions($this->em));
+        $table->withLocks(function () {
+          $this->outbox->store(new OrderPlaced(1));
+          $this->em->beginTransaction();
+          $this->em->rollback();
+        });`);
+      expect(await shop.rows()).toHaveLength(1);
+    });
+
     it('counts attempts for messages that are rejected like an outage while others get through', async () => {
       for (const order of [2, 3]) writeFileSync(shop.file(`async.rejects-${order}`), '');
       await storeOrders(30);

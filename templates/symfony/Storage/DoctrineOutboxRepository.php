@@ -47,6 +47,10 @@ final class DoctrineOutboxRepository implements OutboxRepository
     public function withLocks(callable $work): mixed
     {
         $connection = $this->connection();
+        // A transport may roll back a transaction of its own. Before DBAL 4, that would spoil the whole batch by default.
+        if (method_exists($connection, 'getEventManager') && !$connection->isTransactionActive()) {
+            $connection->setNestTransactionsWithSavepoints(true);
+        }
         try {
             if ($this->sql->isMysql()) {
                 // REPEATABLE READ would lock the gaps between rows, and block the application's inserts.

@@ -6,7 +6,7 @@ import { symfonyRuntimeChanges } from '../../../src/templates/symfony/whitelist.
 import { openWorkspace } from '../../../src/workspace/disk.js';
 import { outboxify } from '../../cli/in-process.js';
 import { temporaryProject } from '../../project.js';
-import { installVendor } from '../../symfony/vendor.js';
+import { installVendor, phpString } from '../../symfony/vendor.js';
 import { service } from '../service.js';
 import { target, type Dialect, type Target } from '../target.js';
 
@@ -82,6 +82,7 @@ export class Shop {
     mkdirSync(shop.file('.'), { recursive: true });
     if (migrates === true) {
       await shop.run(String.raw`
+        require ${phpString(path.resolve('test/services/doctrine/AbstractMigration.php'))};
         foreach (glob('migrations/*.php') as $file) {
           require $file;
           (new ('DoctrineMigrations\\'.basename($file, '.php'))($this->em->getConnection()))->execute('up', new Doctrine\DBAL\Schema\Schema());
