@@ -92,7 +92,7 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
     it('do not wait for a row that a relay holds, and keep the error of one that it has tried', async () => {
       await shop.run(`
         foreach (range(1, 3) as $id) ${scoped}(new OrderPlaced($id));
-        $relay = $GLOBALS['relay'] = Doctrine\\DBAL\\DriverManager::getConnection(['url' => getenv('DATABASE_URL')]);
+        $relay = $GLOBALS['relay'] = Doctrine\\DBAL\\DriverManager::getConnection($this->em->getConnection()->getParams());
         $relay->executeStatement("UPDATE outbox SET last_error = 'refused' WHERE aggregate_id = '2'");
         $id = $relay->fetchOne("SELECT id FROM outbox WHERE aggregate_id = '1'");
         $relay->beginTransaction();

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -19,9 +20,13 @@ describe.each(['postgresql', 'mariadb'] as const)('the PHP relay on a partitione
         flags: { outbox: ['--partitions', 'procedure'] },
         migrates: true,
         prepare: (root) => {
+          const installed = execFileSync(php.url, ['test/services/doctrine/console.php', 'version'], {
+            encoding: 'utf8',
+          });
+          const { dbal } = JSON.parse(installed) as { readonly dbal: string };
           writeFileSync(
             path.join(root, 'composer.lock'),
-            '{"packages": [{"name": "doctrine/dbal", "version": "3.6.1"}]}',
+            JSON.stringify({ packages: [{ name: 'doctrine/dbal', version: dbal }] }),
           );
           const file = path.join(root, 'composer.json');
           writeFileSync(file, readFileSync(file, 'utf8').replace('"require": {', '$& "symfony/lock": "5.4.*",'));

@@ -65,7 +65,7 @@ describe.skipIf(!php.available || !database.available)('the rewritten shapes', (
     writeFileSync(path.join(shop.folder, 'calls.php'), SCRIPT);
     run('bin/console', 'lint:container');
     run('bin/console', 'doctrine:migrations:migrate', '--no-interaction');
-    await query(database.url, 'CREATE TABLE orders (id int, status text); CREATE SEQUENCE orders_id_seq');
+    await query(database.url, 'CREATE TABLE orders (id serial, status text)');
 
     // An insert also runs PersistListener.
     expect(JSON.parse(run('calls.php'))).toEqual({
