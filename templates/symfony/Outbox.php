@@ -49,14 +49,14 @@ class Outbox implements OutboxInterface
         return $this->insert($envelope, Destination::transports($this->transports->namesFor($envelope)), $alsoSends);
     }
 
-    public function dualPublish(array $messageClasses, callable $work, bool $logSendErrors = false, bool $readCommitted = false): mixed
+    public function dualPublish(array $messageClasses, callable $work, bool $logSendErrors = false, bool $readCommitted = false, bool $keep = false): mixed
     {
-        return $this->scopes->run($this->scope($messageClasses, true, $logSendErrors), $work, false, $readCommitted);
+        return $this->run($this->scope($messageClasses, true, $logSendErrors), $work, $readCommitted, $keep);
     }
 
-    public function storeOnly(array $messageClasses, callable $work, bool $logSendErrors = false, bool $readCommitted = false): mixed
+    public function storeOnly(array $messageClasses, callable $work, bool $logSendErrors = false, bool $readCommitted = false, bool $keep = false): mixed
     {
-        return $this->scopes->run($this->scope($messageClasses, false, $logSendErrors), $work, false, $readCommitted);
+        return $this->run($this->scope($messageClasses, false, $logSendErrors), $work, $readCommitted, $keep);
     }
 
     public function publishThrough(string $port, string $method, array $messages): void
@@ -68,6 +68,39 @@ class Outbox implements OutboxInterface
             fn (object $message): Envelope => $this->insert(new Envelope($message), Destination::port($port, $method), false),
             static fn (array $messages) => $service->$method(...$messages),
         );
+    }
+
+    public function publishWith(string $route, object $client, string $method, mixed ...$arguments): void
+    {
+        if (null === $this->scopes->findListing(ClientCall::class)) {
+            ClientCall::invoke($client, $method, $arguments);
+
+            return;
+        }
+        $stamp = new EventIdStamp();
+        $this->scopes->capturePortCall(
+            [ClientCall::create($client, $arguments, $stamp->getEventId())],
+            fn (ClientCall $call): Envelope => $this->insert(new Envelope($call, [$stamp]), Destination::port($route, 'send'), false),
+            static fn (array $calls) => ClientCall::invoke($client, $method, $calls[0]->arguments()),
+        );
+    }
+
+    public function transactional(callable $work, bool $logSendErrors = false, bool $readCommitted = false, bool $keep = false): mixed
+    {
+        $scope = $this->scope([], false, $logSendErrors);
+        $scope->joinsDeferred = true;
+
+        return $this->run($scope, $work, $readCommitted, $keep);
+    }
+
+    public function commitSoFar(): void
+    {
+        $this->scopes->commitSoFar();
+    }
+
+    private function run(Scope $scope, callable $work, bool $readCommitted, bool $keep): mixed
+    {
+        return $keep ? $this->scopes->runAndKeep($scope, $work, $readCommitted) : $this->scopes->run($scope, $work, false, $readCommitted);
     }
 
     /** @param class-string[] $messageClasses */

@@ -31,10 +31,11 @@ interface OutboxInterface
      * @param callable(): T  $work
      * @param bool           $logSendErrors  log an error of the send instead of throwing it
      * @param bool           $readCommitted  on MySQL, a new transaction sees what others commit while it runs
+     * @param bool           $keep           after an error of $work, commit what it has written and dispatched, and then throw
      *
      * @return T
      */
-    public function dualPublish(array $messageClasses, callable $work, bool $logSendErrors = false, bool $readCommitted = false): mixed;
+    public function dualPublish(array $messageClasses, callable $work, bool $logSendErrors = false, bool $readCommitted = false, bool $keep = false): mixed;
 
     /**
      * Runs $work in a transaction. The listed messages that it dispatches are stored, and only the relay sends them.
@@ -45,10 +46,11 @@ interface OutboxInterface
      * @param callable(): T  $work
      * @param bool           $logSendErrors  log an error of sending other messages instead of throwing it
      * @param bool           $readCommitted  on MySQL, a new transaction sees what others commit while it runs
+     * @param bool           $keep           after an error of $work, commit what it has written and dispatched, and then throw
      *
      * @return T
      */
-    public function storeOnly(array $messageClasses, callable $work, bool $logSendErrors = false, bool $readCommitted = false): mixed;
+    public function storeOnly(array $messageClasses, callable $work, bool $logSendErrors = false, bool $readCommitted = false, bool $keep = false): mixed;
 
     /**
      * Stands for `$port->$method(...$messages)` inside dualPublish() or storeOnly().
@@ -57,4 +59,25 @@ interface OutboxInterface
      * @param object[]     $messages
      */
     public function publishThrough(string $port, string $method, array $messages): void;
+
+    /**
+     * Stands for `$client->$method(...$arguments)`. A scope that lists ClientCall stores the call; elsewhere it is made at once.
+     *
+     * @param class-string $route the PortRoute through which the relay repeats the call
+     */
+    public function publishWith(string $route, object $client, string $method, mixed ...$arguments): void;
+
+    /**
+     * A scope that stores nothing: messages for `doctrine://` commit with $work, and others are sent after the commit.
+     *
+     * @template T
+     *
+     * @param callable(): T $work
+     *
+     * @return T
+     */
+    public function transactional(callable $work, bool $logSendErrors = false, bool $readCommitted = false, bool $keep = false): mixed;
+
+    /** Commits and sends what the open scope has done, and lets it go on. Does nothing inside another transaction, scope or inbox. */
+    public function commitSoFar(): void;
 }

@@ -9,6 +9,7 @@ import { unitName } from '../deployment.js';
 import { readTemplate } from '../files.js';
 import { hasEventEntity, outboxNamespace } from './application.js';
 import { ifPresent, leaderClasses, optionalOutboxClasses, renderSymfonyPurge } from './optional-parts.js';
+import { findRewriteClasses } from './rewrite-classes.js';
 import { renderWiring, usualWiring, type WiringFile } from './wiring.js';
 
 /** What both the outbox and the inbox need. */
@@ -34,6 +35,7 @@ const shared = [
 
 const own: Readonly<Record<TableRole, readonly string[]>> = {
   outbox: [
+    'ClientCall.php',
     'Outbox.php',
     'OutboxInterface.php',
     'Payload/Decoder.php',
@@ -100,7 +102,10 @@ export interface SymfonyTarget {
 
 /** Returns the classes of the outbox or the inbox, and the configuration that registers them. */
 export function renderSymfonyFiles(target: SymfonyTarget, role: TableRole): NewFile[] {
-  const optional = role === 'outbox' ? optionalOutboxClasses(target) : [];
+  const optional =
+    role === 'outbox'
+      ? [...optionalOutboxClasses(target), ...findRewriteClasses(target.workspace, target.service)]
+      : [];
   return [...placeClasses(target, [...shared, ...own[role], ...optional]), ...placeWiring(target)];
 }
 

@@ -15,6 +15,12 @@ final class Transactions
     private int $depth = 0;
     private int $writes = 0;
 
+    /** How many of the writes commitSoFar() has committed. */
+    private int $committedWrites = 0;
+
+    /** Begins the transaction that run() has opened; null if the open one is a caller's. */
+    private ?\Closure $begin = null;
+
     /** The depth of the call of run() that owns the entities; 0 if none does. */
     private int $ownerDepth = 0;
 
@@ -66,7 +72,7 @@ final class Transactions
         try {
             return $connection->isTransactionActive() ? $this->inSavepoint($connection, $work) : $this->inTransaction($connection, $work, $readCommitted);
         } catch (\Throwable $error) {
-            $this->isStale = $this->writes > $writes || $this->isStale;
+            $this->isStale = $this->writes > max($writes, $this->committedWrites) || $this->isStale;
             if ($this->isStale && $this->ownerDepth === $this->depth) {
                 $this->isStale = false;
                 $this->entityManager->clear();
@@ -83,6 +89,29 @@ final class Transactions
             if (0 === --$this->depth) {
                 $events->removeEventListener([Events::onFlush], $this);
             }
+        }
+    }
+
+    /** Whether the only open transaction is that of one call of run(). */
+    public function canCommitSoFar(): bool
+    {
+        return null !== $this->begin && 1 === $this->depth && 1 === $this->level();
+    }
+
+    /** Commits the transaction of run(), calls $afterCommit, and begins another one whatever has failed. */
+    public function commitSoFar(\Closure $afterCommit): void
+    {
+        $connection = $this->entityManager->getConnection();
+        $begin = $this->begin;
+        try {
+            $connection->releaseSavepoint('outbox_1');
+            $connection->commit();
+            $this->committedWrites = $this->writes;
+            $afterCommit();
+        } finally {
+            $this->rollBack();
+            ($this->begin = $begin)();
+            $connection->createSavepoint('outbox_1');
         }
     }
 
@@ -124,27 +153,45 @@ final class Transactions
         if ($this->isStale) {
             throw new \LogicException('Cannot flush: an outbox scope was rolled back, and the entity manager still has its changes.');
         }
-        $unit = $this->entityManager->getUnitOfWork();
-        if ($unit->getScheduledEntityInsertions() || $unit->getScheduledEntityUpdates() || $unit->getScheduledEntityDeletions()
-            || $unit->getScheduledCollectionUpdates() || $unit->getScheduledCollectionDeletions()) {
+        if (self::hasScheduledWrites($this->entityManager)) {
             ++$this->writes;
         }
     }
 
-    private function inTransaction(Connection $connection, callable $work, bool $readCommitted): mixed
+    /** Whether the flush that is running has anything to write. */
+    public static function hasScheduledWrites(EntityManagerInterface $entityManager): bool
     {
-        // Before DBAL 4, which dropped getEventManager(), a nested rollback spoils the whole transaction by default.
-        $lacksSavepoints = method_exists($connection, 'getEventManager') && !$connection->getNestTransactionsWithSavepoints();
-        if ($lacksSavepoints) {
+        $unit = $entityManager->getUnitOfWork();
+
+        return $unit->getScheduledEntityInsertions() || $unit->getScheduledEntityUpdates() || $unit->getScheduledEntityDeletions()
+            || $unit->getScheduledCollectionUpdates() || $unit->getScheduledCollectionDeletions();
+    }
+
+    /** Returns whether they were off. Before DBAL 4, which dropped getEventManager(), a nested rollback then spoils the whole transaction. */
+    public function enableSavepoints(): bool
+    {
+        $connection = $this->entityManager->getConnection();
+        $wereOff = method_exists($connection, 'getEventManager') && !$connection->getNestTransactionsWithSavepoints();
+        if ($wereOff) {
             $connection->setNestTransactionsWithSavepoints(true);
         }
-        try {
+
+        return $wereOff;
+    }
+
+    private function inTransaction(Connection $connection, callable $work, bool $readCommitted): mixed
+    {
+        $lacksSavepoints = $this->enableSavepoints();
+        $this->begin = function () use ($connection, $readCommitted): void {
             // MySQL rejects this inside a transaction that DBAL does not know of, such as one around a test.
             if ($readCommitted && (new Sql($this->entityManager))->isMysql() && $this->isIdle()) {
                 // It applies to the next transaction only. DBAL's setTransactionIsolation() would change the session.
                 $connection->executeStatement('SET TRANSACTION ISOLATION LEVEL READ COMMITTED');
             }
             $connection->beginTransaction();
+        };
+        try {
+            ($this->begin)();
             // COMMIT succeeds even if the database gave up the transaction over an error that $work caught. RELEASE fails.
             $result = $this->inSavepoint($connection, $work);
             $connection->commit();
@@ -155,6 +202,7 @@ final class Transactions
 
             throw $error;
         } finally {
+            $this->begin = null;
             if ($lacksSavepoints && !$connection->isTransactionActive()) {
                 $connection->setNestTransactionsWithSavepoints(false);
             }

@@ -40,8 +40,12 @@ final class OutboxMiddleware implements MiddlewareInterface
     /** Messenger would hold such a message until the scope has ended, too late to store it. The scope delays the send instead. */
     private function wouldLeaveScope(Envelope $envelope): bool
     {
-        return null !== $envelope->last(DispatchAfterCurrentBusStamp::class)
-            && null !== $this->scopes->findListing($envelope->getMessage())
-            && $this->transports->isAsynchronous($envelope);
+        if (null === $envelope->last(DispatchAfterCurrentBusStamp::class) || !$this->scopes->isOpen()) {
+            return false;
+        }
+
+        return null === $this->scopes->findListing($envelope->getMessage())
+            ? $this->scopes->joinsDeferred($this->transports->routed($envelope))
+            : $this->transports->isAsynchronous($envelope);
     }
 }

@@ -34,7 +34,7 @@ final class OutboxSendersLocator implements SendersLocatorInterface
         $names = array_map('strval', array_keys($brokers));
         // A row names `sync://` only if it has no other transport.
         foreach ($brokers ?: ($this->legacySends->isWatching($envelope) ? $senders : []) as $name => $sender) {
-            $senders[$name] = CapturingSender::create(fn (Envelope $sent): Envelope => $this->scopes->isOpen() && [] !== $names
+            $senders[$name] = CapturingSender::create($sender, fn (Envelope $sent): Envelope => $this->scopes->isOpen() && [] !== $names
                 ? $this->scopes->captureSend($sent, $sender, (string) $name, $names)
                 : $this->legacySends->send($sent, $sender, (string) $name));
         }

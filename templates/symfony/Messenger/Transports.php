@@ -46,7 +46,7 @@ final class Transports
     }
 
     /** @return array<string, SenderInterface> */
-    private function routed(Envelope $envelope): array
+    public function routed(Envelope $envelope): array
     {
         $senders = [];
         foreach ($this->outboxSenders->getSenders($envelope) as $name => $sender) {

@@ -6,7 +6,7 @@ namespace App\Outbox\Scope;
 
 use App\Outbox\Doctrine\Transactions;
 
-/** @internal the state of one call of dualPublish(), storeOnly() or handleOnce() */
+/** @internal the state of one call of dualPublish(), storeOnly(), transactional() or handleOnce() */
 final class Scope
 {
     /** @var list<DeferredSend> */
@@ -18,7 +18,11 @@ final class Scope
     /** The transaction nesting level at which the work runs. */
     public int $level = 0;
 
+    /** Fails the scope, even if the work catches it. */
     public ?\Throwable $storeError = null;
+
+    /** Whether a message for `doctrine://` joins the transaction despite a DispatchAfterCurrentBusStamp. */
+    public bool $joinsDeferred = false;
 
     /** @param class-string[] $messageClasses */
     private function __construct(
@@ -45,10 +49,10 @@ final class Scope
         return new self([], false, false, $transactions, null);
     }
 
-    public function lists(object $message): bool
+    public function lists(object|string $message): bool
     {
         foreach ($this->messageClasses as $class) {
-            if ($message instanceof $class) {
+            if (is_a($message, $class, true)) {
                 return true;
             }
         }

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace App\Outbox\Scope;
 
 use App\Outbox\EventIdStamp;
+use App\Outbox\Messenger\CapturingSender;
 use App\Outbox\Messenger\DeduplicationLocks;
 use Psr\Log\LoggerInterface;
 use Symfony\Component\Messenger\Envelope;
@@ -37,8 +38,8 @@ final class Scopes
         return [] !== $this->open;
     }
 
-    /** Returns the innermost scope that lists the message. */
-    public function findListing(object $message): ?Scope
+    /** Returns the innermost scope that lists the message, or the class. */
+    public function findListing(object|string $message): ?Scope
     {
         foreach ($this->open as $scope) {
             if ($scope->lists($message)) {
@@ -62,6 +63,75 @@ final class Scopes
         }
 
         return $result;
+    }
+
+    /** Like run(), but an error of $work is thrown after the commit of what it has done. */
+    public function runAndKeep(Scope $scope, callable $work, bool $readCommitted): mixed
+    {
+        $failure = null;
+        try {
+            $result = $this->run($scope, static function () use ($work, &$failure) {
+                try {
+                    return $work();
+                } catch (\Throwable $failure) {
+                    return null;
+                }
+            }, false, $readCommitted);
+        } catch (\Throwable $error) {
+            if (null === $failure) {
+                throw $error;
+            }
+            $this->logger?->error('Could not commit or send the work of a failed outbox scope: {error}', ['error' => $error->getMessage(), 'exception' => $error]);
+        }
+
+        return null === $failure ? $result : throw $failure;
+    }
+
+    /** Runs $work in a transaction that $commit ends, also after an error, and then sends what it has dispatched. */
+    public function runBeforeCommit(Scope $scope, \Closure $work, \Closure $commit): void
+    {
+        try {
+            $this->runInside($scope, $work);
+        } finally {
+            $commit();
+            $this->send($scope->sends, [], true);
+        }
+    }
+
+    public function commitSoFar(): void
+    {
+        if (1 !== \count($this->open) || !$this->open[0]->transactions->canCommitSoFar()) {
+            return;
+        }
+        $scope = $this->open[0];
+        if (null !== $scope->storeError) {
+            throw $scope->storeError;
+        }
+        // What a port dispatches while it sends is not part of the work.
+        $this->open = [];
+        $isCommitted = false;
+        try {
+            $scope->transactions->commitSoFar(function () use ($scope, &$isCommitted): void {
+                $isCommitted = true;
+                [$sends, $rows, $scope->sends, $scope->rows] = [$scope->sends, $scope->rows, [], []];
+                $this->send($sends, $rows, true);
+                $this->legacySends->flushIfDue();
+            });
+        } catch (\Throwable $error) {
+            $scope->storeError = $isCommitted ? null : $error;
+
+            throw $error;
+        } finally {
+            $this->open = [$scope];
+        }
+    }
+
+    /** @param SenderInterface[] $senders */
+    public function joinsDeferred(array $senders): bool
+    {
+        return \in_array(true, array_column($this->open, 'joinsDeferred'), true)
+            && [] !== $senders
+            && $senders === array_filter($senders, fn (object $sender): bool => $sender instanceof CapturingSender && $this->open[0]->transactions->cover($sender->transport));
     }
 
     /** @param \Closure(string[]): string[] $findExisting returns those of the given ids that have a row */
@@ -156,17 +226,7 @@ final class Scopes
     private function runInTransaction(Scope $scope, callable $work, bool $ownsEntities, bool $readCommitted): mixed
     {
         try {
-            return $scope->transactions->run(function () use ($scope, $work) {
-                $scope->level = $scope->transactions->level();
-                array_unshift($this->open, $scope);
-                try {
-                    $result = $work();
-                } finally {
-                    array_shift($this->open);
-                }
-
-                return null === $scope->storeError ? $result : throw $scope->storeError;
-            }, $ownsEntities, $readCommitted);
+            return $scope->transactions->run(fn () => $this->runInside($scope, $work), $ownsEntities, $readCommitted);
         } catch (\Throwable $error) {
             foreach ($scope->sends as $send) {
                 $send->undo();
@@ -174,6 +234,19 @@ final class Scopes
 
             throw $error;
         }
+    }
+
+    private function runInside(Scope $scope, callable $work): mixed
+    {
+        $scope->level = $scope->transactions->level();
+        array_unshift($this->open, $scope);
+        try {
+            $result = $work();
+        } finally {
+            array_shift($this->open);
+        }
+
+        return null === $scope->storeError ? $result : throw $scope->storeError;
     }
 
     /** @param \Closure(): Envelope $store */

@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace App\Outbox\Testing;
 
+use App\Outbox\ClientCall;
 use App\Outbox\EventId;
 use App\Outbox\EventIdStamp;
 use App\Outbox\OutboxInterface;
@@ -41,12 +42,12 @@ final class InMemoryOutbox implements OutboxInterface
         return $envelope;
     }
 
-    public function dualPublish(array $messageClasses, callable $work, bool $logSendErrors = false, bool $readCommitted = false): mixed
+    public function dualPublish(array $messageClasses, callable $work, bool $logSendErrors = false, bool $readCommitted = false, bool $keep = false): mixed
     {
         return $work();
     }
 
-    public function storeOnly(array $messageClasses, callable $work, bool $logSendErrors = false, bool $readCommitted = false): mixed
+    public function storeOnly(array $messageClasses, callable $work, bool $logSendErrors = false, bool $readCommitted = false, bool $keep = false): mixed
     {
         return $work();
     }
@@ -55,6 +56,20 @@ final class InMemoryOutbox implements OutboxInterface
     {
         array_push($this->messages, ...array_values($messages));
         self::findPort($port)?->$method(...$messages);
+    }
+
+    public function publishWith(string $route, object $client, string $method, mixed ...$arguments): void
+    {
+        ClientCall::invoke($client, $method, $arguments);
+    }
+
+    public function transactional(callable $work, bool $logSendErrors = false, bool $readCommitted = false, bool $keep = false): mixed
+    {
+        return $work();
+    }
+
+    public function commitSoFar(): void
+    {
     }
 
     /** The call names only the port's type. The test gave its double to the caller, as a property or an argument. */
