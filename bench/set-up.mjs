@@ -2,9 +2,12 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { analyse } from '../dist/src/analysis/analyse.js';
+import { loadPhpParser } from '../dist/src/frontends/php/parse.js';
 import { completeConfig, readConfig } from '../dist/src/workspace/config.js';
 import { openWorkspace } from '../dist/src/workspace/disk.js';
 import { resolveServices } from '../dist/src/workspace/services.js';
+
+await loadPhpParser();
 
 const cli = fileURLToPath(new URL('../bin/outboxify.js', import.meta.url));
 

@@ -4,13 +4,13 @@ import { canInstallPackages, findExecutable, installPackages, run } from './syst
 /** There is no Packagist on every machine; Debian has Doctrine, but not its bundles and migrations: stand-ins in the tests do their part. */
 const packages = [
   'phpunit',
-  ...['cli', 'pgsql', 'mysql', 'sqlite3', 'xml', 'mbstring', 'amqp', 'predis', 'doctrine-orm', 'doctrine-annotations'].map((name) => `php-${name}`),
+  ...['cli', 'pgsql', 'mysql', 'sqlite3', 'xml', 'mbstring', 'amqp', 'amqplib', 'predis', 'doctrine-orm', 'doctrine-annotations'].map((name) => `php-${name}`),
   ...['framework-bundle', 'cache', 'console', 'doctrine-bridge', 'dotenv', 'lock', 'uid', 'yaml'].map((name) => `php-symfony-${name}`),
   ...['messenger', 'amqp-messenger', 'doctrine-messenger', 'serializer', 'property-access', 'property-info'].map((name) => `php-symfony-${name}`),
 ];
 
 const components = ['Cache', 'Console', 'Dotenv', 'Lock', 'Messenger/Bridge/Amqp', 'Messenger/Bridge/Doctrine', 'PropertyAccess', 'Serializer', 'Uid', 'Yaml'];
-const libraries = ['Predis', 'Doctrine/ORM', 'Doctrine/Common/Annotations', 'Symfony/Bridge/Doctrine', 'Symfony/Bundle/FrameworkBundle', ...components.map((name) => `Symfony/Component/${name}`)];
+const libraries = ['PhpAmqpLib', 'Predis', 'Doctrine/ORM', 'Doctrine/Common/Annotations', 'Symfony/Bridge/Doctrine', 'Symfony/Bundle/FrameworkBundle', ...components.map((name) => `Symfony/Component/${name}`)];
 
 /** Answers the path of a PHP that has Symfony and Doctrine. */
 export async function findPhp() {

@@ -11,6 +11,7 @@ import { INTERNAL_ERROR, toRefusal } from './engine/internal-error.js';
 import { encodingProblems } from '../editing/encoding.js';
 import { formatChanges, formatNewChanges } from '../editing/format.js';
 import { findingsOfHandler, planInbox, planRewrite } from './planner.js';
+import { PLAIN_TRANSACTION } from './php/planner.js';
 import { provePhp } from './php/verify.js';
 import { noteExactAssertions } from './typescript/outbox-only/publish-tests.js';
 import { prove } from './typescript/verify.js';
@@ -209,6 +210,7 @@ export interface RewritePreview {
   readonly reasons: readonly Reason[];
   readonly questions?: readonly Question[];
   readonly snippet?: string;
+  readonly needsNoOutbox?: true;
   /** Unified diff; empty when it is not possible. */
   readonly patch: string;
 }
@@ -219,8 +221,9 @@ export function previewRewrite(input: RewriteInput, finding: Finding, wishes: Re
     : [finding];
   if (findings === null) return { possible: false, reasons: [], patch: '' };
   const to = finding.stage === 'legacy' ? 'dual-publish' : 'outbox-only';
-  const { result } = planRewrite(findings, to, contextFor(input, finding.handler.file, wishes));
-  return preview(input.workspace, result, finding.handler);
+  const { result, codemod } = planRewrite(findings, to, contextFor(input, finding.handler.file, wishes));
+  const shown = preview(input.workspace, result, finding.handler);
+  return codemod === PLAIN_TRANSACTION ? { ...shown, needsNoOutbox: true } : shown;
 }
 
 /** What giving a subscriber its inbox would do. Planned, not proved. */

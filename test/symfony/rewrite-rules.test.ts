@@ -60,8 +60,10 @@ const handlerRules: readonly Rule[] = [
   { name: 'a closed connection', body: `${FLUSH} $this->db->close(); ${SEND}`, outcome: 'transaction-shape' },
   { name: 'a catch that reacts to a failed send', body: `${FLUSH} try { ${SEND} } catch (\\Exception) { return false; } return true;`, outcome: 'send?' },
   { name: 'one caught send and one thrown', body: `${FLUSH} try { ${SEND} } catch (\\Exception) {} $this->bus->dispatch(new OrderPlaced(1));`, outcome: 'send?' },
-  { name: 'a publish before a rethrow', body: `${FLUSH} try { $order->pay(); } catch (\\DomainException $e) { ${SEND} throw $e; }`, outcome: 'publish-in-catch throw?' },
-  { name: 'a publish in finally', body: `try { ${FLUSH} } finally { ${SEND} }`, outcome: 'publish-in-finally' },
+  { name: 'a publish before a rethrow', body: `${FLUSH} try { $order->pay(); } catch (\\DomainException $e) { ${SEND} throw $e; }`, outcome: '' },
+  { name: 'a publish in finally', body: `try { ${FLUSH} } finally { ${SEND} }`, outcome: '' },
+  { name: 'a publish in finally, after a statement that aborts the transaction', body: `try { ${INSERT} } finally { ${SEND} }`, outcome: 'publish-in-finally' },
+  { name: 'a publish before a rethrow in a transaction', body: `$this->db->transactional(function () use ($order) { ${FLUSH} try { $order->pay(); } catch (\\DomainException $e) { ${SEND} throw $e; } });`, outcome: 'publish-in-catch throw?' },
   { name: "the broker's id", body: `${FLUSH} $sent = ${SEND} return $sent->last(TransportMessageIdStamp::class);`, outcome: 'publish-result-used' },
   { name: 'a message changed after a deferred dispatch', body: `${FLUSH} $m = new OrderPaid(1); $this->bus->dispatch($m, [new DispatchAfterCurrentBusStamp()]); $m->orderId = 2;`, outcome: 'message-changed-behind' },
   { name: 'extract', body: `extract($rows); ${FLUSH} ${SEND}`, outcome: 'closure-unsafe' },
@@ -75,7 +77,7 @@ const handlerRules: readonly Rule[] = [
   { name: 'an entity in the message', body: SPECIAL, files: message('function __construct(public Order $order) {}'), outcome: 'entity?' },
   { name: 'a second connection that it does not use', body: `${INSERT} ${SEND}`, files: TWO_CONNECTIONS, outcome: '' },
   { name: 'a second connection', signature: 'run(Connection $archiveConnection)', body: `$archiveConnection->insert('log', []); ${SEND}`, files: TWO_CONNECTIONS, outcome: 'database?' },
-  { name: 'doctrine://', body: `${FLUSH} ${SEND}`, files: edited('config/packages/messenger.yaml', '%env(MESSENGER_TRANSPORT_DSN)%', 'doctrine://default'), outcome: 'own-outbox' },
+  { name: 'doctrine://', body: `${FLUSH} ${SEND}`, files: edited('config/packages/messenger.yaml', '%env(MESSENGER_TRANSPORT_DSN)%', 'doctrine://default'), outcome: '' },
   { name: 'a port that swallows errors', body: PORT, files: edited('src/Bus/AmqpPublisher.php', "$exchange->publish(json_encode($event), 'stock.changed');", "try { $exchange->publish('', 'a'); } catch (\\AMQPException) {}"), outcome: 'publisher-does-more' },
   { name: 'a port whose messages have no id', body: PORT, files: { 'src/Message/StockChanged.php': '<?php namespace App\\Message; class StockChanged {}' }, outcome: 'duplicates?' },
   { name: 'a client in the handler', signature: 'run(\\AMQPExchange $exchange)', body: `${FLUSH} $exchange->publish('', 'a');`, outcome: 'no-codemod' },
@@ -96,7 +98,8 @@ describe('dual-publish', () => {
 
   it.each([
     ['postPersist', ''],
-    ['postFlush', 'hook'],
+    ['postFlush', ''],
+    ['onFlush', 'hook'],
   ])('a %s listener: %s', (event, outcome) =>
     check({ name: event, body: FLUSH, files: listener(event, SEND), outcome }, `Listener.${event}`, 'dual-publish'),
   );

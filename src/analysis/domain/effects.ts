@@ -151,8 +151,10 @@ export interface StoreEffect extends At {
 export interface Capture {
   /** Null: the scope around it decides. */
   readonly stage: 'dual-publish' | 'outbox-only' | null;
-  /** `all`: whatever is published inside, on any client. */
-  readonly classes: readonly string[] | 'all';
+  /** `all`: whatever is published inside, on any client. `call`: the same, but only in a scope that lists `ClientCall`. */
+  readonly classes: readonly string[] | 'all' | 'call';
+  /** A deferred message for the same database joins its transaction. */
+  readonly joinsDeferred?: boolean;
 }
 
 /** Code that the analysis could not look into, as the two parts of a hint. */

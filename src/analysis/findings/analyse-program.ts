@@ -27,7 +27,7 @@ import { findingGroups, type EntryWalk } from './findings.js';
 import { observedEvents } from './observers.js';
 import { classifyPublishes } from './safe.js';
 import { findJoinedPools } from './joined-pools.js';
-import { applyScopes } from './scoped.js';
+import { applyScopes, withOwnPartialCommits } from './scoped.js';
 import { specialFunctions } from './special-functions.js';
 import { findStoredEvents } from './stored-events.js';
 import { subscribersOf } from './subscribers.js';
@@ -120,8 +120,10 @@ export function analyseProgram({
     joinsAtPool,
   );
   return {
-    findings: staged.findings.map((finding) => withPassedClasses(state, finding)),
-    safe: [...safe, ...staged.safe],
+    findings: staged.findings.map((finding) =>
+      withOwnPartialCommits(withPassedClasses(state, finding), scopeCallsOf(state)),
+    ),
+    safe: [...safe.map((each) => withOwnPartialCommits(each, scopeCallsOf(state))), ...staged.safe],
     subscribers,
     stored: [...findStoredEvents(entries), ...staged.stored],
     unresolved: [...unresolvedOf(entries, findings, { safe, undecided, isRelay }), ...cutShort(state, entries)].sort(

@@ -75,6 +75,21 @@ function findPartialCommits({ publish }: Finding, scope: ScopeCall, { keeping, c
   return found;
 }
 
+/** In PHP the walk has given each publish its stage. Adds what the scopes of its handler commit before their end. */
+export function withOwnPartialCommits<T extends Finding | SafePublish>(
+  publish: T,
+  { keeping, commits }: ScopeCalls,
+): T {
+  const { handler } = publish;
+  if (handler?.file.endsWith('.php') !== true) return publish;
+  const has = (calls: ReadonlyMap<string, Span>): boolean =>
+    [...calls.values()].some((call) => isWithin(call, handler.span));
+  const partialCommits = (['keep', 'commit-so-far'] as const).filter((kind) =>
+    has(kind === 'keep' ? keeping : commits),
+  );
+  return partialCommits.length === 0 ? publish : { ...publish, partialCommits };
+}
+
 function scopeOf(
   { handler, publish, writes }: Finding,
   calls: ScopeCalls,

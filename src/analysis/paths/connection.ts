@@ -28,9 +28,16 @@ export function endedBy(node: Extract<Node, { kind: 'open' | 'commit' | 'rollbac
 /** Returns the context inside a scope. */
 export function insideScope(node: Extract<Node, { kind: 'scope' }>, context: Context): Context {
   if (node.flushes !== true && node.capture === undefined) return context;
+  if (node.capture?.classes === 'call' && !context.captures.some(listsClientCall)) return context;
   const end = { span: node.transaction.site.span, line: node.line, isEnd: true };
   const opened = node.capture === undefined ? [] : [{ ...node.capture, depth: context.stack.length, end }];
   return { ...context, flushes: context.flushes || node.flushes === true, captures: [...context.captures, ...opened] };
+}
+
+const CLIENT_CALL = 'ClientCall';
+
+function listsClientCall({ classes }: Capture): boolean {
+  return typeof classes !== 'string' && classes.some((name) => name.endsWith(`\\${CLIENT_CALL}`));
 }
 
 /** What the scopes around a publish do with it. */
@@ -45,8 +52,11 @@ export interface Captured {
 export function capturedBy(effect: PublishEffect, { captures, stack }: Context): Captured | null {
   const [outermost] = captures;
   const isOfPort = captures.some(({ classes }) => classes === 'all');
-  if (outermost === undefined || (effect.messageClasses === undefined && !isOfPort)) return null;
-  const scope = captures.findLast(({ stage, classes }) => stage !== null && (isOfPort || listsAll(classes, effect)));
+  const isOfCall = !isOfPort && captures.some(({ classes }) => classes === 'call');
+  if (outermost === undefined || (effect.messageClasses === undefined && !isOfPort && !isOfCall)) return null;
+  const scope = isOfCall
+    ? captures.findLast(listsClientCall)
+    : captures.findLast(({ stage, classes }) => stage !== null && (isOfPort || listsAll(classes, effect)));
   if (scope === undefined) return effect.joins === undefined ? { end: outermost.end, store: null, isSent: true } : null;
   const { span, line } = stack[scope.depth] ?? effect;
   const isSent = scope.stage === 'dual-publish';
@@ -56,7 +66,7 @@ export function capturedBy(effect: PublishEffect, { captures, stack }: Context):
     line,
     awaited: true,
     event: null,
-    type: effect.destination,
+    type: isOfCall ? CLIENT_CALL : effect.destination,
     transaction: { kind: 'connection' },
     isAlsoSent: isSent,
   };
@@ -68,7 +78,9 @@ export function isStoredAtOnce(nodes: readonly Node[], context: Context): boolea
   const isStored = (node: Node): boolean =>
     node.kind === 'choice'
       ? node.arms.flat().every(isStored)
-      : node.kind === 'publish' && capturedBy(node, context)?.store != null;
+      : node.kind === 'publish' &&
+        (capturedBy(node, context)?.store != null ||
+          (node.joins !== undefined && context.captures.some(({ joinsDeferred }) => joinsDeferred)));
   return context.captures.length > 0 && nodes.every(isStored);
 }
 

@@ -485,8 +485,10 @@ class Walker {
 
   private scope(node: Extract<Node, { kind: 'scope' }>, state: State, outer: Context): State | null {
     const context = insideScope(node, outer);
-    if (node.isOfConnection === true && outermostTransaction(state) !== null)
-      return this.run(node.body, state, context);
+    if (node.isOfConnection === true && (outermostTransaction(state) !== null || node.capture?.classes === 'call')) {
+      const returned: State[] = [];
+      return merge([this.run(node.body, state, { ...context, returned }), ...returned]);
+    }
     const ambient =
       node.ambient === 'no'
         ? context.ambient

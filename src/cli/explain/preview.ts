@@ -53,16 +53,20 @@ export async function createPreview(
   const previewOf = (finding: Finding): Preview => {
     const service = serviceOf(services, finding.handler.file);
     expectJoin(service);
-    const planned = previewRewrite({ analysis, workspace: withOutbox, config: complete }, finding);
+    const { needsNoOutbox = false, ...planned } = previewRewrite(
+      { analysis, workspace: withOutbox, config: complete },
+      finding,
+    );
     if (!service) return planned;
     const isOfPhp = isPhp(finding.handler.file);
     const hasCode = isOfPhp
       ? hasSymfonyCode(workspace, service, 'outbox')
       : findCodeFile(workspace, service, 'store') !== null;
     const stops =
-      (isOfPhp ? obstacles.get(service) : undefined) ?? (planned.possible ? failures.get(keyOf(finding)) : undefined);
+      (isOfPhp && !needsNoOutbox ? obstacles.get(service) : undefined) ??
+      (planned.possible ? failures.get(keyOf(finding)) : undefined);
     if (stops !== undefined) return { possible: false, reasons: stops, patch: '' };
-    if (hasCode) return planned;
+    if (hasCode || needsNoOutbox) return planned;
     const compiler = isOfPhp ? null : planCompiler(workspace, service);
     if (compiler !== null && compiler.refusals.length > 0) return withCompiler(planned, compiler);
     if (!planned.possible) return planned;

@@ -6,6 +6,7 @@ import { handlerSubject, isFindingAt } from '../../core/subject.js';
 import { serviceFacts } from '../../plan/facts.js';
 import { eventOf } from '../../plan/handlers.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
+import { needsOnlyTransaction } from '../../rewrite/php/rules/own-database.js';
 import { prepareRewrite } from '../../rewrite/execute.js';
 import { findingsOfHandler } from '../../rewrite/planner.js';
 import { hasCodemod } from '../../rewrite/typescript/stacks/supported.js';
@@ -108,7 +109,7 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
     label: name === id ? handler.name : name,
     service,
     about: { name: handler.name, file: handler.file, destination: null, stage: to, id: name === id ? id : null },
-    subject: `outbox: ${to} ${handler.name} (${findings.map(eventOf).join(', ')})`,
+    subject: `outbox: ${findings.every(needsOnlyTransaction) ? 'one transaction in' : to} ${handler.name} (${findings.map(eventOf).join(', ')})`,
     async prepare() {
       // Without a codemod the gate does not matter: the rewrite is refused, with what to do by hand.
       const isGated = options.force === undefined && findings.every(hasCodemod);

@@ -3,6 +3,7 @@ import { invocation, shellWord } from '../../core/invocation.js';
 import type { TableFacts } from '../../plan/facts.js';
 import { eventOf } from '../../plan/handlers.js';
 import type { Prepared } from '../../rewrite/execute.js';
+import { needsOnlyTransaction } from '../../rewrite/php/rules/own-database.js';
 import type { Quote, Section } from '../git/description.js';
 import type { RewriteStage } from '../../rewrite/engine/codemod.js';
 
@@ -26,8 +27,9 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
   const handler = quote(findings[0]?.handler.name ?? name);
   const inboxes = subscribers.length === 0 ? '' : `: ${subscribers.map((each) => quote(each.name)).join(', ')}`;
   const everyInbox = `The inbox of every subscriber${inboxes}. Check other repositories too.`;
-  const texts =
-    to === 'dual-publish'
+  const texts = findings.every(needsOnlyTransaction)
+    ? { changes: [], first: [], back: 'Nothing else has to be undone.' }
+    : to === 'dual-publish'
       ? {
           changes: [
             `${handler} stores ${events} in the outbox, in the same transaction as its write. If either fails, both are rolled back.`,

@@ -29,7 +29,9 @@ export function compareRewrite(scans: Scans, promised: Promised, others: Others)
   const handler = findings[0]?.handler;
   if (handler === undefined) return null;
   const own = findingsOf(scans.after, handler).filter(isForOutbox);
-  const due = stage !== 'dual-publish' ? 0 : others === 'stay' ? findings.length : 1;
+  // A message for the same database is safe once it is in the transaction.
+  const isStored = findings.some(({ publish }) => publish.transport !== 'same-database');
+  const due = stage !== 'dual-publish' ? 0 : others === 'stay' ? findings.length : Number(isStored);
   return (
     findWrongStage(own, stage) ??
     (own.length < due

@@ -26,6 +26,7 @@ import {
 } from './source/nodes.js';
 import { classAround, isTestFile } from './source/project.js';
 import { assignedValues, ENVELOPE } from './trace/types.js';
+import { isThroughPort } from './scoped/ports.js';
 import { planScoped } from './scoped/dual-publish.js';
 import { removeBus } from './unused-bus/remove-bus.js';
 
@@ -73,10 +74,12 @@ export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodRe
 }
 
 /** Whether a scope lists only messages of these findings, whose subscribers the gate has checked. */
-function storesOnly({ code: { project } }: Plan, scope: Located, findings: HandlerFindings): boolean {
+function storesOnly({ code }: Plan, scope: Located, findings: HandlerFindings): boolean {
   const { file, node } = scope;
   if (findOutboxCalls(scope, /^publishThrough$/).length > 0) return true;
-  const own = findings.flatMap(({ publish }) => publish.messageClasses ?? []).flatMap((name) => project.lineage(name));
+  const own = findings
+    .flatMap((each) => (isThroughPort(each) ? code.generatedClass('ClientCall') : (each.publish.messageClasses ?? [])))
+    .flatMap((name) => code.project.lineage(name));
   return findAll(argumentValues(node).slice(0, 1), ({ type }) => type === 'class_constant_access_expression').every(
     ({ children: [name] }) => name !== undefined && own.includes(classNameOf(file, name)),
   );

@@ -10,6 +10,12 @@ import { planScoped } from './scoped/dual-publish.js';
 import { planInboxScope } from './scoped/inbox.js';
 import { planOutboxOnly } from './outbox-only.js';
 import type { Plan } from './rules/plan-state.js';
+import { planTransaction } from './explicit/transaction.js';
+import { needsOnlyTransaction } from './rules/own-database.js';
+import { isAfterFlush } from './scoped/flush-listener.js';
+
+/** The one codemod whose result calls no generated code. */
+export const PLAIN_TRANSACTION = 'symfony-transaction';
 
 function planFor(subject: Plan['subject'], context: CodemodContext): Plan {
   return { code: new PhpCode(context), subject, verdict: new Verdict(context.answers) };
@@ -25,20 +31,31 @@ export function planPhpRewrite(findings: HandlerFindings, to: RewriteStage, cont
     }),
   });
   if (to === 'outbox-only') return attempt('symfony-outbox-only', planOutboxOnly);
-  const explicit = context.form === 'captured' ? null : attempt('symfony-explicit', planExplicit);
+  const isPlain = findings.every(needsOnlyTransaction);
+  const [id, planFirst] = isPlain ? [PLAIN_TRANSACTION, planTransaction] : ['symfony-explicit', planExplicit];
+  const explicit = context.form === 'captured' || findings.some(isAfterFlush) ? null : attempt(id, planFirst);
   if (explicit !== null && (explicit.result.kind === 'edits' || context.form === 'explicit')) return explicit;
-  // Answers decide whether a rewrite happens, not its form.
-  return attempt('symfony-scoped', planScoped);
+  const scoped = attempt('symfony-scoped', planScoped);
+  // A plain transaction needs no generated code, so it may only lack answers where a scope is refused.
+  const onlyAsks =
+    explicit?.result.kind === 'blocked' &&
+    !isRefused(explicit) &&
+    explicit.result.questions.every((each) => context.answers[each.id] === undefined);
+  return isPlain && onlyAsks && isRefused(scoped) ? explicit : scoped;
 }
 
-/** Doctrine fires these inside the transaction of a flush. */
-const IN_FLUSH = /^(?:postPersist|preUpdate|postUpdate|postRemove)$/;
+function isRefused({ result }: Planned): boolean {
+  return result.kind === 'blocked' ? result.reasons.length > 0 : result.kind !== 'edits';
+}
+
+/** Doctrine fires these inside the transaction of a flush, or can be made to. */
+const IN_FLUSH = /^(?:postPersist|preUpdate|postUpdate|postRemove|postFlush)$/;
 
 function guardFinding({ handler, publish, writes, confidence }: Finding): void {
   const at = `${publish.file}:${publish.line}`;
   if (publish.transport === 'in-process')
     refuse('in-process', `The message at ${at} is handled in this process, so a relay has nobody to send it to.`);
-  if (publish.bus === OUTBOX || publish.transport === 'same-database')
+  if (publish.bus === OUTBOX)
     refuse(
       'own-outbox',
       `The message at ${at} goes into a table of the same database, outside the transaction of the write. It needs no outbox: put both into one 'wrapInTransaction'.`,
@@ -60,7 +77,7 @@ function guardFinding({ handler, publish, writes, confidence }: Finding): void {
   if (hook !== undefined && !IN_FLUSH.test(hook.operation))
     refuse(
       'hook',
-      `Doctrine calls '${handler.name}' (${handler.file}:${handler.line}) at '${hook.operation}', outside the transaction of the flush. Dispatch in 'postPersist', 'postUpdate' or 'postRemove' instead and run this again: the scope then sends after the commit.`,
+      `Doctrine calls '${handler.name}' (${handler.file}:${handler.line}) at '${hook.operation}', outside the transaction of the flush. Dispatch in 'postPersist', 'postUpdate', 'postRemove' or 'postFlush' instead and run this again: the scope then sends after the commit.`,
     );
 }
 

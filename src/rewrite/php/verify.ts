@@ -29,8 +29,10 @@ function findLostCall(changes: readonly Change[], promised: Promised): Reason | 
     if (before === null || after === null || !isPhp(file)) continue;
     const [old = [], kept = []] = [before, after].map((text) => {
       const tree = parseFile(file, text);
-      // `publishThrough` names the method that it calls.
-      const named = [...text.matchAll(/->publishThrough\([^,]+, '(\w+)'/g)].map(([, name = '']) => name);
+      // `publishThrough` and `publishWith` name the method that they call.
+      const named = [...text.matchAll(/->publish(?:Through\(|With\([^,]+, )[^,]+, '(\w+)'/g)].map(
+        ([, name = '']) => name,
+      );
       return [...findAll([tree.root], isCall).map((call) => nameOf(tree, call)), ...named].filter((name) =>
         /^\w*$/.test(name),
       );

@@ -98,12 +98,18 @@ const rules = {
     rewritten.sent.some(({ isInTransaction, about }) => isInTransaction && about !== null),
   'sent-at-outbox-only': ({ stage, rewritten }: Runs) =>
     stage === 'outbox-only' && rewritten.sent.some((each) => isAmong(each, rewritten.relayed)),
-  'message-without-write': ({ rewritten, undisturbed }: Runs) =>
+  'message-without-write': ({ old, rewritten, undisturbed, questions }: Runs) =>
     // A handler that never flushes a row reports it all the same, before and after.
-    deliveredBy(rewritten).some((each) => isCommitted(each, undisturbed) && !isCommitted(each, rewritten)),
+    deliveredBy(rewritten).some(
+      (each) =>
+        isCommitted(each, undisturbed) &&
+        !isCommitted(each, rewritten) &&
+        !(questions.includes('in-parts') && isAmong(each, old.sent) && !isCommitted(each, old)),
+    ),
   'write-without-row': (runs: Runs) => {
     const { old, rewritten, undisturbed } = runs;
-    const failed = rewritten.error !== null && runs.fault !== null;
+    // A scope that commits in parts says that an error may skip a message, as it does in the old handler.
+    const failed = rewritten.error !== null && runs.fault !== null && !runs.questions.includes('in-parts');
     const due = [...old.sent, ...rewritten.sent, ...(failed ? undisturbed.sent : [])].filter(
       (each) => !each.isRolledBack,
     );

@@ -135,7 +135,10 @@ function rewriteAll(start: Files, to: RewriteStage, rewrites: Rewritten['rewrite
         handler.file.startsWith(`${folderOf(program)}/`),
       );
       if (finding === undefined || rewrite.refusal !== null) continue;
-      const changes = round < MAX_ROUNDS ? plan({ input, finding, to, rewrite }, {}) : 'still-reported';
+      const changes =
+        round < MAX_ROUNDS
+          ? plan({ input, finding, to, rewrite, choice: program.seed % 2 === 0 ? 0 : -1 }, {})
+          : 'still-reported';
       if (typeof changes === 'string') rewrite.refusal = to === 'dual-publish' ? changes : `${changes} (${to})`;
       else Object.assign(files, changes);
       hasChanged ||= typeof changes !== 'string';
@@ -149,6 +152,8 @@ interface Step {
   readonly finding: Finding;
   readonly to: RewriteStage;
   readonly rewrite: Rewrite;
+  /** The position of the choice that each question gets. */
+  readonly choice: number;
 }
 
 /** What a result may hold besides edits. */
@@ -170,7 +175,15 @@ function plan(step: Step, answers: Readonly<Record<string, string>>): Files | st
     if (changes.some(([file, text]) => file.endsWith('.php') && parsePhp(text).errors.length > 0))
       return 'does-not-parse';
     if (to === 'dual-publish') rewrite.codemods.push(codemod ?? '');
-    rewrite.questions.push(...Object.keys(answers).map((id) => id.replace(/:.*/, '')));
+    rewrite.questions.push(
+      ...Object.entries(answers).map(([id, value]) => (value === 'keep' ? value : id.replace(/:.*/, ''))),
+    );
+    if (
+      result.followUps.some((note) =>
+        /still leaves that write without its event|leaves the (?:first|earlier) writes/.test(note),
+      )
+    )
+      rewrite.questions.push('in-parts');
     return Object.fromEntries(changes);
   }
   const { reason, reasons = [], questions = [] } = result as Obstacles;
@@ -178,6 +191,6 @@ function plan(step: Step, answers: Readonly<Record<string, string>>): Files | st
   if (unanswered.length === 0 || reasons.length > 0) return (reasons[0] ?? reason)?.code ?? 'unanswered';
   return plan(step, {
     ...answers,
-    ...Object.fromEntries(unanswered.map(({ id, choices }) => [id, choices[0]?.value ?? ''])),
+    ...Object.fromEntries(unanswered.map(({ id, choices }) => [id, choices.at(step.choice)?.value ?? ''])),
   });
 }

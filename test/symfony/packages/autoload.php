@@ -24,6 +24,7 @@ return static function (string $project): void {
     }
 
     $folders = [
+        'PhpAmqpLib\\' => dirname((string) stream_resolve_include_path('PhpAmqpLib/autoload.php')),
         'Doctrine\\Bundle\\' => __DIR__,
         'Doctrine\\Migrations\\' => __DIR__.'/../../services/doctrine',
         'Symfony\\Component\\Messenger\\' => __DIR__.'/Messenger',

@@ -89,7 +89,8 @@ export function entryOf(state: InterpreterState, value: FunctionValue, nodes: re
     inside: [toTransaction(state, site, { body: [write, body] })],
     after: [write, body],
   };
-  return { entry: 'subscriber', nodes: around[LIFECYCLE.get(event) ?? 'after'], isAlways: true };
+  const isHeld = event === 'postFlush' && fact.decorators.some(({ name }) => name.endsWith('\\BeforeCommit'));
+  return { entry: 'subscriber', nodes: around[isHeld ? 'inside' : (LIFECYCLE.get(event) ?? 'after')], isAlways: true };
 }
 
 /** Whether Symfony calls a method when a request, a command or the handling of a message has ended. */

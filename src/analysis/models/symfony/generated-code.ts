@@ -6,6 +6,7 @@ import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { collect } from '../../interpreter/steps.js';
 import { typeValue } from '../../interpreter/typing.js';
 import { spanKey } from '../../symbols/keys.js';
+import { scopeCallsOf } from '../libraries/scope-calls.js';
 import { itemsAmong, runCallable } from '../php/functions.js';
 import { serviceValue } from './container.js';
 import { pushOneOf } from './deliveries.js';
@@ -29,6 +30,20 @@ export function callGenerated(state: InterpreterState, frame: Frame, call: Call)
       const guard: Node = { kind: 'guard', ...siteOf(frame, call), transaction: { kind: 'connection' } };
       return runScope(state, frame, { work: third, capture: { stage: null, classes: [] }, before: [guard] }, call);
     }
+    case 'transactional':
+      return runScope(
+        state,
+        frame,
+        { work: first, capture: { stage: null, classes: [], joinsDeferred: true }, before: [] },
+        call,
+      );
+    case 'commitSoFar': {
+      const { span } = siteOf(frame, call);
+      scopeCallsOf(state).commits.set(spanKey(span), span);
+      return UNKNOWN;
+    }
+    case 'publishWith':
+      return publishWith(state, frame, call);
     case 'publishThrough':
       return publishThrough(state, frame, call);
     default:
@@ -57,6 +72,9 @@ function runScope(
     result = runCallable(state, frame, work, { ...call, args: [] });
   });
   const site = { style: 'callback', span: siteOf(frame, call).span, function: frame.home.name } as const;
+  const keep = call.args[call.fact.argumentNames?.indexOf('$keep') ?? (call.method === 'transactional' ? 3 : 4)];
+  if (keep !== undefined && !(keep.kind === 'boolean' && !keep.value))
+    scopeCallsOf(state).keeping.set(spanKey(site.span), site.span);
   frame.nodes.push(toTransaction(state, site, { body: [...before, ...body], capture }));
   return result;
 }
@@ -69,13 +87,30 @@ function publishThrough(state: InterpreterState, frame: Frame, call: Call): Valu
   const type = { kind: 'reference', name: port.value, module: port.value, args: [] } as const;
   const service = configured.kind === 'unknown' ? typeValue(state, frame.file, type) : configured;
   const inner: Call = { ...call, method: method.value, args: [union(...itemsAmong([messages]))] };
+  return callCaptured(state, frame, { service, classes: 'all' }, inner);
+}
+
+/** `publishWith(Route::class, $producer, 'publish', $body)` is `$producer->publish($body)`. */
+function publishWith(state: InterpreterState, frame: Frame, call: Call): Value {
+  const [, service = UNKNOWN, method, ...args] = call.args;
+  if (method?.kind !== 'string') return UNKNOWN;
+  const fact = { ...call.fact, args: call.fact.args.slice(3), argumentNames: call.fact.argumentNames?.slice(3) };
+  return callCaptured(state, frame, { service, classes: 'call' }, { ...call, fact, method: method.value, args });
+}
+
+function callCaptured(
+  state: InterpreterState,
+  frame: Frame,
+  { service, classes }: { readonly service: Value; readonly classes: 'all' | 'call' },
+  call: Call,
+): Value {
   const body = collect(frame, () =>
     pushOneOf(
       frame,
-      alternatives(service).map((each) => collect(frame, () => callMember(state, frame, each, inner))),
+      alternatives(service).map((each) => collect(frame, () => callMember(state, frame, each, call))),
     ),
   );
   const site = { style: 'callback', span: siteOf(frame, call).span, function: frame.home.name } as const;
-  frame.nodes.push(toTransaction(state, site, { body, capture: { stage: null, classes: 'all' } }));
+  frame.nodes.push(toTransaction(state, site, { body, capture: { stage: null, classes } }));
   return UNKNOWN;
 }

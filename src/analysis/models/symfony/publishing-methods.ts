@@ -19,6 +19,7 @@ export function publishingMethods(
     'dispatchMessage',
     'store',
     'publishThrough',
+    'publishWith',
     ...(imported.has(HANDLE_TRAIT) ? ['handle'] : []),
     ...(types.includes('transport') ? ['send'] : []),
     ...(hasClient ? BROKER_METHODS : []),

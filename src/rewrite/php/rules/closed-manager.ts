@@ -1,11 +1,24 @@
 import { classNameOf } from '../../../frontends/php/names.js';
 import { childOfType, childrenOfType, fieldOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import type { PhpCode } from '../trace/code.js';
-import { ask, type ScopePlan } from './plan-state.js';
+import { isCommittedBetween } from './partial-commits.js';
+import { followsAllWork, KEEP, keepWork } from './throws.js';
+import { answerTo, ask, type ScopePlan } from './plan-state.js';
 import { surveyOf } from '../trace/regions.js';
 import { hasOwnMiddleware } from '../trace/routing.js';
-import { ancestorsOf, contains, describe, isCall, nameOf, unwrap, type Located } from '../source/nodes.js';
-import { createdClass } from '../source/project.js';
+import {
+  ancestorsOf,
+  contains,
+  describe,
+  enclosingFunction,
+  isCall,
+  nameOf,
+  unwrap,
+  type Located,
+} from '../source/nodes.js';
+import { leavesFunction } from '../source/flow.js';
+import { flushesAfterRequest } from './late-flushes.js';
+import { classAround, createdClass } from '../source/project.js';
 import { catchAround, isWrite, mayPrecede, rethrows, swallowersOf, type Step } from '../trace/steps.js';
 import { callsOf, methodAround } from './callers.js';
 
@@ -14,14 +27,25 @@ import { callsOf, methodAround } from './callers.js';
  * Asks if code goes on after such a failure.
  */
 export function checkClosedManager(plan: ScopePlan): void {
-  const { code, region, steps } = plan;
-  const failing = steps.filter((step) => mayFailAfterFlush(plan, step));
+  const { code, region, steps, partial } = plan;
+  const failing = steps.filter(
+    (step) => mayFailAfterFlush(plan, step) && (partial?.keeps !== true || abortsTransaction(plan, step)),
+  );
   const [first] = region.statements;
   if (failing.length === 0 || first === undefined) return;
   const clause = findSurvivor({ code, failing, seen: new Set() }, { file: region.file, node: first });
   const cause = clause && failing.find((step) => mayReach(code, step, clause));
   if (clause === undefined || cause === undefined) return;
-  ask(
+  const canKeep = partial !== undefined && !partial.keeps && failing.every((step) => !abortsTransaction(plan, step));
+  if (
+    canKeep &&
+    !plan.isJoined &&
+    answerTo(plan, 'closed') === undefined &&
+    answerTo(plan, 'throw') === undefined &&
+    failing.every((step) => followsAllWork(plan, step))
+  )
+    return keepWork(plan, cause);
+  const answer = ask(
     plan,
     ['closed'],
     `${describe(clause)} goes on after an error, as from ${describe(cause)}. The scope would then have rolled its writes back and closed the entity manager. Can the code that follows do without it? If not, move the 'try' into the scope, or call 'resetManager' there.`,
@@ -30,19 +54,30 @@ export function checkClosedManager(plan: ScopePlan): void {
         value: 'yes',
         text: "After such an error the writes are undone, and every later 'persist' or 'flush' of this request or command throws. A failure that the code records is lost, and so are the remaining rounds of a loop.",
       },
+      ...(canKeep && answerTo(plan, 'throw') === undefined ? [KEEP] : []),
     ],
   );
+  if (canKeep) partial.keeps = answer === KEEP.value;
+}
+
+function abortsTransaction({ code }: ScopePlan, { kind, transactions }: Step): boolean {
+  return kind === 'statement' && transactions.length === 0 && !code.isOnMysql;
 }
 
 /** A flush that fails closes the entity manager today, too. */
-function mayFailAfterFlush({ code, steps }: ScopePlan, step: Step): boolean {
+function mayFailAfterFlush({ code, steps, partial }: ScopePlan, step: Step): boolean {
   const isChecked =
     step.kind === 'publish' && [...code.settings.messenger.buses.keys()].some((bus) => hasOwnMiddleware(code, bus));
   return (
     (isChecked || ['throw', 'external', 'statement', 'library'].includes(step.kind)) &&
     swallowersOf(step, /^(?:Throwable|Exception)$/).length === 0 &&
     !step.transactions.some(closesManager) &&
-    steps.some((each) => (each.kind === 'flush' || each.kind === 'publish') && mayPrecede(each, step))
+    steps.some(
+      (each) =>
+        (each.kind === 'flush' || each.kind === 'publish') &&
+        mayPrecede(each, step) &&
+        !isCommittedBetween(partial?.points ?? [], each, step),
+    )
   );
 }
 
@@ -59,6 +94,18 @@ function mayReach({ project }: PhpCode, step: Step, { file, node }: Located): bo
   const type = createdClass({ file: step.file, node: unwrap(thrown) });
   // What a `catch` throws again is a step of its own.
   return type === null ? catchAround(step) === undefined : project.lineage(type).some((name) => caught.includes(name));
+}
+
+/** Whether a `catch` returns from a controller's action or a command, after which nothing of the project writes. */
+function endsEntry(code: PhpCode, method: Located, clause: PhpNode): boolean {
+  const owner = classAround(method)?.name ?? '';
+  return (
+    code.project.lineage(owner).some((name) => /Controller$|\\Console\\Command\\Command$/.test(name)) &&
+    callsOf(code, method).length === 0 &&
+    enclosingFunction(clause) === method.node &&
+    leavesFunction(fieldOf(clause, 'body') ?? clause) &&
+    !flushesAfterRequest(code)
+  );
 }
 
 interface Search {
@@ -84,7 +131,8 @@ function findSurvivor(search: Search, place: Located): Located | undefined {
     const clause =
       catches.find(
         (each) =>
-          failing.some((step) => mayReach(code, step, { file, node: each })) && (!rethrows(each) || writesIn(each)),
+          failing.some((step) => mayReach(code, step, { file, node: each })) &&
+          (!(rethrows(each) || endsEntry(code, method, each)) || writesIn(each)),
       ) ?? (last !== undefined && !contains(last, place.node) && writesIn(last) ? last : undefined);
     if (clause !== undefined) return { file, node: clause };
   }

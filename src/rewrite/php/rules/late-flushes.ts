@@ -21,7 +21,11 @@ function findLateFlushes(code: PhpCode, ends: readonly ('message' | 'request')[]
   });
 }
 
-function isAlwaysFlushed(steps: readonly Step[], change: Step): boolean {
+export function flushesAfterRequest(code: PhpCode): boolean {
+  return listenersAfter(code, 'request').some((method) => surveyOf(code, method).some(({ kind }) => kind === 'flush'));
+}
+
+export function isAlwaysFlushed(steps: readonly Step[], change: Step): boolean {
   const clause = catchAround(change);
   const isReached = (flush: Step): boolean =>
     clause === undefined ||

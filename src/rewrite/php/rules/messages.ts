@@ -70,8 +70,13 @@ export function checkConsumer({ code, verdict }: Plan, message: string): void {
   const isConsumed = context.analysis.result.subscribers.some(
     ({ file, destination }) => isInService(context.service, file) && names.includes(destination ?? ''),
   );
-  // Symfony's own messages have their handlers in the framework.
-  if (isConsumed || message.startsWith('Symfony\\')) return;
+  // The messages of Symfony and of its bundles have their handlers there.
+  if (
+    isConsumed ||
+    message.startsWith('Symfony\\') ||
+    (/Bundle\\/.test(message) && project.findClass(message) === null)
+  )
+    return;
   const stamp = code.generatedClass('Outbox').replace(/Outbox$/, 'EventIdStamp');
   verdict.ask(
     questionId('consumer', message),

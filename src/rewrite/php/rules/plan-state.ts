@@ -4,6 +4,7 @@ import { questionId, type Verdict } from '../../engine/verdict.js';
 import type { PhpCode } from '../trace/code.js';
 import type { Region } from '../source/region.js';
 import type { Step } from '../trace/steps.js';
+import type { PartialCommits } from './partial-commits.js';
 
 /** What every rule of one rewrite works on. */
 export interface Plan {
@@ -23,6 +24,10 @@ export interface ScopePlan extends Plan {
   readonly isJoined: boolean;
   /** Whether the transaction is that of an inbox. */
   readonly isSubscriber: boolean;
+  /** Absent where the transaction can only commit or roll back as a whole. */
+  readonly partial?: PartialCommits | undefined;
+  /** Whether the region is a `postFlush` listener that is to run before the flush commits. */
+  readonly isInFlush?: boolean;
 }
 
 /** Asks a question about the handler. `details` tell it from others of its kind. */
@@ -36,8 +41,8 @@ export function ask(
 }
 
 /** Returns the answer that was given to a question about the handler, without asking it. */
-export function answerTo({ subject, verdict }: Plan, kind: string): string | undefined {
-  return verdict.answerTo(questionId(kind, subject.file, subject.name));
+export function answerTo({ subject, verdict }: Plan, kind: string, ...details: readonly string[]): string | undefined {
+  return verdict.answerTo(questionId(kind, subject.file, subject.name, ...details));
 }
 
 export function describeSubject({ subject: { name, file, line } }: Pick<Plan, 'subject'>): string {

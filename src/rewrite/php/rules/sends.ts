@@ -10,16 +10,10 @@ import {
   nameOf,
   type Located,
 } from '../source/nodes.js';
-import {
-  catchAround,
-  levelsOf,
-  rethrows,
-  surroundingsOf,
-  swallowersOf,
-  type Level,
-  type Step,
-} from '../trace/steps.js';
+import { levelsOf, rethrows, surroundingsOf, swallowersOf, type Level, type Step } from '../trace/steps.js';
 import { withoutEnvelope } from '../trace/types.js';
+import { isToOwnDatabase } from './own-database.js';
+import { failureAround, outlivesFailure } from './throws.js';
 
 export const SEND_ERRORS =
   /^(?:Throwable|Exception|RuntimeException|ExceptionInterface|\w*(?:Transport|Messenger|AMQP|Redis)\w*)$/i;
@@ -31,10 +25,15 @@ const GO_ON = {
 
 /** Checks what changes when the sends wait for the commit. Returns whether their errors have to be logged, not thrown. */
 export function checkSends(plan: ScopePlan): boolean {
-  const publishes = plan.steps.filter(({ kind }) => kind === 'publish');
-  for (const step of publishes) {
+  const all = plan.steps.filter(({ kind }) => kind === 'publish');
+  const publishes = all.filter((step) => !isToOwnDatabase(plan, step));
+  for (const step of all) {
     checkFailurePath(plan, step);
-    checkResult(plan, step);
+    if (publishes.includes(step)) checkResult(plan, step);
+    else if (!plan.code.isOnMysql && swallowersOf(step, SEND_ERRORS).length > 0)
+      plan.verdict.notes.add(
+        `If the database refuses the message of ${describe(step)}, the writes are now rolled back and an error is thrown, despite the 'catch' around it.`,
+      );
     checkClosures(plan, step);
     checkLaterChange(plan, step);
   }
@@ -77,16 +76,16 @@ function checkLaterChange({ verdict }: ScopePlan, step: Step): void {
 }
 
 /** A message that announces a failure would be dropped with the rollback. */
-function checkFailurePath({ verdict }: ScopePlan, step: Step): void {
-  const clause = catchAround(step);
-  const isThrow = ({ type }: PhpNode): boolean => type === 'throw_expression';
-  const isSwallowed = (level: Level): boolean => swallowersOf(level, /^(?:Throwable|Exception)$/).length > 0;
-  if (clause !== undefined && findAll([clause.node], isThrow).length > 0 && !isSwallowed(clause))
+function checkFailurePath(plan: ScopePlan, step: Step): void {
+  const { verdict, partial } = plan;
+  const clause = failureAround(step);
+  if (clause === undefined || (partial?.keeps === true && outlivesFailure(plan, step))) return;
+  if (clause.node.type === 'catch_clause')
     verdict.refuse(
       'publish-in-catch',
       `${describe(step)} announces a failure, which then rolls the transaction back with the message. Publish it in a caller.`,
     );
-  if (surroundingsOf(step).some(({ node }) => node.type === 'finally_clause'))
+  else
     verdict.refuse(
       'publish-in-finally',
       `${describe(step)} is in a 'finally'. After a failure it would be rolled back, and not sent as today. Publish it in a caller.`,

@@ -19,6 +19,7 @@ import type { PhpCode } from '../trace/code.js';
 import { surveyOf } from '../trace/regions.js';
 import { findRowChanges, VARYING, type RowChange } from '../trace/row-changes.js';
 import { mayPrecede, rootOf, surroundingsOf, type Level, type Step } from '../trace/steps.js';
+import { isCommittedBetween, type CommitPoint } from './partial-commits.js';
 import { ask, type ScopePlan } from './plan-state.js';
 
 /** Asks about the hazards of a region. Returns whether its transaction has to be READ COMMITTED. */
@@ -26,11 +27,13 @@ export function checkSharedTransaction(plan: ScopePlan): boolean {
   const { code, steps, isJoined } = plan;
   if (isJoined) return false;
   const changes = findRowChanges(code, steps, findPendingChanges(plan));
-  const deadlock = findOpposedUpdates(changes) ?? (code.isOnMysql ? findChildBeforeParent(changes) : null);
+  const points = plan.partial?.points ?? [];
+  const deadlock =
+    findOpposedUpdates(changes, points) ?? (code.isOnMysql ? findChildBeforeParent(changes, points) : null);
   if (deadlock !== null) askAbout(plan, toDeadlockQuestion(deadlock, plan.isSubscriber));
   if (code.isOnMysql) return checkSnapshot(plan);
   const timed = changes.filter((change) => change.kind === 'insert' && takesTime(code, change));
-  const tied = findPair(timed, (one, other) => one.table === other.table);
+  const tied = findPair(timed, points, (one, other) => one.table === other.table);
   if (tied !== null) askAbout(plan, toTimeQuestion(...tied));
   return false;
 }
@@ -67,18 +70,26 @@ function isNewlyJoined(first: Step, second: Step): boolean {
 /** Describes the first two changes, or one change twice, that pass a test and are to share a transaction. */
 function findPair(
   changes: readonly RowChange[],
+  points: readonly CommitPoint[],
   test: (one: RowChange, other: RowChange) => boolean,
 ): readonly [string, string] | null {
   for (const [at, first] of changes.entries()) {
-    const second = changes.slice(at).find((each) => test(first, each) && isNewlyJoined(first.step, each.step));
+    const second = changes
+      .slice(at)
+      .find(
+        (each) =>
+          test(first, each) &&
+          isNewlyJoined(first.step, each.step) &&
+          !isCommittedBetween(points, first.step, each.step),
+      );
     if (second !== undefined) return [describe(first.source), describe(second.source)];
   }
   return null;
 }
 
-function findOpposedUpdates(changes: readonly RowChange[]): string | null {
+function findOpposedUpdates(changes: readonly RowChange[], points: readonly CommitPoint[]): string | null {
   const updates = changes.filter(({ kind }) => kind === 'update');
-  const pair = findPair(updates, (one, other) => one.table === other.table && locksOtherRow(one, other));
+  const pair = findPair(updates, points, (one, other) => one.table === other.table && locksOtherRow(one, other));
   return pair === null ? null : describeOpposedUpdates(...pair);
 }
 
@@ -91,7 +102,7 @@ function locksOtherRow({ step, keys }: RowChange, other: RowChange): boolean {
 }
 
 /** InnoDB checks a foreign key with a shared lock on the parent, which the update then has to make exclusive. */
-function findChildBeforeParent(changes: readonly RowChange[]): string | null {
+function findChildBeforeParent(changes: readonly RowChange[], points: readonly CommitPoint[]): string | null {
   // A parent that is updated earlier is locked already, and one in the child's own transaction deadlocks today.
   const isLockedBy = ({ step }: RowChange, { table }: RowChange): boolean =>
     changes.some(
@@ -108,6 +119,7 @@ function findChildBeforeParent(changes: readonly RowChange[]): string | null {
     !/\bColumn\b/.test(child.text);
   const pair = findPair(
     changes,
+    points,
     (one, other) =>
       one.kind === 'insert' &&
       other.kind === 'update' &&

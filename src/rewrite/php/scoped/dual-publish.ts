@@ -1,3 +1,4 @@
+import type { Edit } from '../../../core/edit.js';
 import type { Finding } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import { shortName } from '../../../ir/php.js';
@@ -15,9 +16,17 @@ import { contains, type Located } from '../source/nodes.js';
 import { referenceTakers } from '../source/references.js';
 import type { Region } from '../source/region.js';
 import { traceRegion } from '../trace/tracer.js';
+import { needsOnlyTransaction, ONE_TRANSACTION, OWN_DATABASE } from '../rules/own-database.js';
+import { hasCurrentScopes, requireGenerated } from '../rules/run-time.js';
+import { indentAt, indentUnit, insert, startsLine, withComments } from '../source/layout.js';
+import { classAround } from '../source/project.js';
+import { rewriteClientCalls } from './client-edits.js';
+import { BEFORE_COMMIT, isAfterFlush, markListener, planListenerScope } from './flush-listener.js';
 
 export const ALL_OR_NOTHING =
   'The writes and their messages now commit together. An error between the first write and the last publish rolls all of them back, and messages are sent only after the commit.';
+const IN_PARTS =
+  'Each message now commits together with the writes since the last commit, and is sent only after that.';
 const JOINED =
   'The messages are now stored in the transaction that is already open, and sent after its commit. A failed send is logged, not thrown.';
 export const DEPLOY_FIRST =
@@ -27,18 +36,15 @@ export const DEPLOY_FIRST =
 export function planScoped(plan: Plan, findings: HandlerFindings, method: ScopeMethod = 'dualPublish'): CodemodResult {
   const { code, verdict } = plan;
   const handler = readFunction(plan, findings[0].handler.span);
-  const regions = handler === null ? null : findRegions(code, handler, findings);
-  if (handler !== null && regions === null)
+  const plans = handler === null ? null : planRegions(plan, handler, findings);
+  if (handler !== null && plans === null)
     verdict.refuse(
       'publish-not-found',
       `The write and the publish of ${describeSubject(plan)} are not statements of one function body. Put them into one.`,
     );
-  if (handler === null || regions === null) return blocked(plan, renderSnippet(findings));
-  checkFlushingCallers(plan, handler);
+  if (handler === null || plans === null) return blocked(plan, renderSnippet(findings));
   const injector = new Injector(plan, handler);
   const imports = new Imports(handler.file, handler.node.start);
-  const plans = regions.map((region) => toScopePlan(plan, handler, region, findings));
-  if (!plans.every(({ isJoined }) => isJoined)) checkFlushAfterScope(plan, handler);
   const planned = plans.map((each) => {
     const scope = checkScope(each);
     const captures = planCaptures(
@@ -47,18 +53,72 @@ export function planScoped(plan: Plan, findings: HandlerFindings, method: ScopeM
       verdict,
     );
     const { wrapper, edits } = renderScope({ ...scope, method }, injector, imports);
-    return { scope, edits: [...wrapRegion(each.region, captures, [wrapper]), ...edits] };
+    if (scope.messages.length === 0 && verdict.reasons.length === 0) requireGenerated(plan, 'Outbox.php');
+    return {
+      scope,
+      edits: [...wrapRegion(each.region, captures, [wrapper]), ...insertCommits(each, injector), ...edits],
+    };
   });
-  const injected = injector.edits(imports);
-  const isReadCommitted = planned.some(({ scope }) => scope.isReadCommitted);
-  if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'outbox', isReadCommitted);
+  const scopes = planned.map(({ scope }) => scope);
+  const home = { name: classAround(handler)?.name, injector, imports };
+  const edits = [
+    ...injector.edits(imports),
+    ...(findings.some(isAfterFlush) ? [markListener(plan, handler, imports)] : []),
+    ...planned.flatMap((each) => each.edits),
+    ...rewriteClientCalls(
+      plan,
+      scopes.flatMap(({ clientCalls }) => clientCalls),
+      home,
+    ),
+  ];
+  if (verdict.reasons.length === 0)
+    checkGeneratedCode(
+      plan,
+      'outbox',
+      scopes.some(({ isReadCommitted }) => isReadCommitted),
+    );
   if (isBlocked(plan)) return blocked(plan, renderSnippet(findings));
-  return toResult(
-    plan,
-    [...imports.edits(), ...injected, ...planned.flatMap(({ edits }) => edits)],
-    planned.map(({ scope }) => scope),
-    [plans.every(({ isJoined }) => isJoined) ? JOINED : ALL_OR_NOTHING, DEPLOY_FIRST],
-  );
+  return toResult(plan, [...imports.edits(), ...edits], scopes, describeChange(plans, findings));
+}
+
+function planRegions(plan: Plan, handler: Located, findings: HandlerFindings): readonly ScopePlan[] | null {
+  if (findings.some(isAfterFlush)) {
+    const scope = planListenerScope(plan, handler, findings);
+    return scope && [scope];
+  }
+  const plans = findRegions(plan.code, handler, findings)?.map((region) => ({
+    ...toScopePlan(plan, handler, region, findings),
+    partial: hasCurrentScopes(plan) ? { points: [], keeps: false } : undefined,
+  }));
+  if (plans === undefined) return null;
+  checkFlushingCallers(plan, handler);
+  if (!plans.every(({ isJoined }) => isJoined)) checkFlushAfterScope(plan, handler);
+  return plans;
+}
+
+function insertCommits({ region: { file, start }, partial }: ScopePlan, injector: Injector): readonly Edit[] {
+  const call = `${injector.use('Outbox')}->commitSoFar();`;
+  const edits = (partial?.points ?? []).map(({ statement, side }) => {
+    const indent = indentAt(file.text, statement.start) + (startsLine(file.text, start) ? indentUnit(file) : '');
+    const isOnOwnLine = startsLine(file.text, statement.start);
+    const range = isOnOwnLine ? withComments(file, statement) : statement;
+    const gap = isOnOwnLine ? `\n${indent}` : ' ';
+    return side === 'before' ? insert(file, range.start, call + gap) : insert(file, range.end, gap + call);
+  });
+  return [...new Map(edits.map((edit) => [edit.start, edit])).values()];
+}
+
+function describeChange(plans: readonly ScopePlan[], findings: HandlerFindings): readonly string[] {
+  const change = ({ isInFlush, isJoined, partial }: ScopePlan): string => {
+    if (isInFlush === true) return BEFORE_COMMIT;
+    if (partial !== undefined && (partial.keeps || partial.points.length > 0) && !isJoined) return IN_PARTS;
+    return findings.every(needsOnlyTransaction) ? ONE_TRANSACTION : isJoined ? JOINED : ALL_OR_NOTHING;
+  };
+  return [
+    ...new Set(plans.map(change)),
+    ...(findings.some(needsOnlyTransaction) ? [OWN_DATABASE] : []),
+    ...(findings.every(needsOnlyTransaction) ? [] : [DEPLOY_FIRST]),
+  ];
 }
 
 export function toScopePlan(plan: Plan, handler: Located, region: Region, all: readonly Finding[]): ScopePlan {

@@ -3,6 +3,7 @@ import type { CodemodResult } from '../../../core/outcome.js';
 import { isSameSpan } from '../../../core/place.js';
 import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
 import { consumerOf } from '../../engine/consumer.js';
+import { rewriteClientCalls } from './client-edits.js';
 import { Injector } from './injection.js';
 import { answerTo, ask, describeSubject, type Plan, type ScopePlan } from '../rules/plan-state.js';
 import { hasTransactionMiddleware } from '../trace/routing.js';
@@ -74,6 +75,7 @@ export function planInboxScope(plan: Plan, subscriber: Subscriber): CodemodResul
   const outbox = scope.messages.length === 0 ? null : renderScope(scope, injector, imports);
   const captures = planCaptures(region, { takesReference: referenceTakers(code.project), mayReturn: false }, verdict);
   const edits = [
+    ...rewriteClientCalls(plan, scope.clientCalls, { name: classAround(handler)?.name, injector, imports }),
     ...injector.edits(imports),
     ...wrapRegion(region, captures, outbox === null ? [inbox] : [inbox, outbox.wrapper]),
     ...(outbox?.edits ?? []),

@@ -54,6 +54,13 @@ export class Injector {
     return `$this->${name}`;
   }
 
+  /** Like `use`, for a service that is not generated. Tests that build the class are not given it. */
+  useService(type: string, label: string): string {
+    const name = this.freeName(label);
+    this.added.set(name, type);
+    return `$this->${name}`;
+  }
+
   /** Returns the edits that inject what `use` has named, or refuses. */
   edits(imports: Imports): readonly Edit[] {
     const { owner, place, plan } = this;
@@ -130,7 +137,10 @@ export class Injector {
       );
     };
     for (let count = 0; ; count += 1) {
-      const candidate = count === 0 ? service.toLowerCase() : `message${service}${count === 1 ? '' : count}`;
+      const candidate =
+        count === 0
+          ? service.replace(/^./, (first) => first.toLowerCase())
+          : `message${service}${count === 1 ? '' : count}`;
       if (isFree(candidate)) return candidate;
     }
   }

@@ -1,9 +1,10 @@
 import type { Edit } from '../../../core/edit.js';
 import type { Finding } from '../../../core/finding.js';
+import { groupBy } from '../../../core/group.js';
 import { isSameSpan } from '../../../core/place.js';
 import { shortName } from '../../../ir/php.js';
 import { childOfType, fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
-import { questionId } from '../../engine/verdict.js';
+import { questionId, Verdict } from '../../engine/verdict.js';
 import type { ScopePlan } from '../rules/plan-state.js';
 import { checkMessage, findEventIdOwner } from '../rules/messages.js';
 import { doesMoreThanLog, SEND_ERRORS, useOf } from '../rules/sends.js';
@@ -25,6 +26,8 @@ import { catchAround, isInside, isWrite, rootOf, swallowersOf, type Level, type 
 import { classOf } from '../trace/types.js';
 import { isWiredByName } from '../trace/wiring.js';
 import { checkPortInKernels } from '../rules/kernels.js';
+import { isEntity } from '../trace/entities.js';
+import { checkClientCall, DUPLICATES, findClientCall, stepsBelow, type ClientCall } from './client-calls.js';
 
 /** A call of a project's publisher that does not end in Messenger. The relay repeats it for each message. */
 export interface PortCall extends Level {
@@ -32,22 +35,43 @@ export interface PortCall extends Level {
   readonly message: string;
 }
 
-/** Returns the calls through which the region reaches a client other than Messenger. Refuses those that cannot be repeated. */
-export function findPortCalls(plan: ScopePlan): readonly PortCall[] {
-  const publishes = plan.findings.map(({ publish }) => publish).filter(({ bus }) => bus !== 'messenger');
-  const roots = plan.steps
-    .filter((step) => step.kind === 'publish' && publishes.some(({ span }) => isSameSpan(span, spanOf(step))))
-    .map((step) => rootOf(step));
-  if (publishes.length > 0 && roots.length === 0) refuseClient(plan, `'${publishes[0]?.bus ?? ''}'`);
-  return [...new Map(roots.map((root) => [root.node, root])).values()].flatMap((root) => toPortCall(plan, root) ?? []);
+export interface StoredCalls {
+  readonly portCalls: readonly PortCall[];
+  readonly clientCalls: readonly ClientCall[];
 }
 
-function refuseClient({ verdict }: ScopePlan, what: string): null {
+/** Returns the calls through which the region reaches a client other than Messenger. Refuses those that cannot be repeated. */
+export function findStoredCalls(plan: ScopePlan): StoredCalls {
+  const publishes = plan.findings.filter(isThroughPort).map(({ publish }) => publish);
+  const steps = plan.steps.filter(
+    (step) => step.kind === 'publish' && publishes.some(({ span }) => isSameSpan(span, spanOf(step))),
+  );
+  const bus = publishes[0]?.bus ?? '';
+  if (publishes.length > 0 && steps.length === 0) refuseClient(plan, `The call of '${bus}' was not found`);
+  const [portCalls, clientCalls]: [PortCall[], ClientCall[]] = [[], []];
+  for (const group of groupBy(steps, (step) => rootOf(step).node).values()) {
+    const root = rootOf(group[0] as Step);
+    const trial = new Verdict({});
+    const port = toPortCall({ ...plan, verdict: trial }, root);
+    const found = group.map((step) => findClientCall(plan, step));
+    const calls = found.filter((each) => typeof each !== 'string');
+    const obstacle = found.find((each) => typeof each === 'string');
+    // A port's messages keep their class, but an entity is better stored as what the publisher makes of it.
+    const message = plan.code.project.findClass(port?.message ?? '');
+    const fits = trial.reasons.length === 0 && message !== null && !isEntity(plan.code, message);
+    if (port !== null && (fits || obstacle !== undefined)) portCalls.push(toPortCall(plan, root) ?? port);
+    else if (obstacle !== undefined) refuseClient(plan, obstacle);
+    else clientCalls.push(...calls);
+  }
+  for (const call of clientCalls) checkClientCall(plan, call, bus);
+  return { portCalls, clientCalls };
+}
+
+function refuseClient({ verdict }: ScopePlan, obstacle: string): void {
   verdict.refuse(
     'no-codemod',
-    `${what} publishes without Messenger, and the relay can only repeat a call such as '$this->bus->publish($event)'. In the handler, call a service whose method takes the message as one typed object.`,
+    `${obstacle}, so the relay cannot repeat the publish. Move all use of the client into one method of a service, which takes scalars and arrays or one typed message.`,
   );
-  return null;
 }
 
 function toPortCall(plan: ScopePlan, call: Level): PortCall | null {
@@ -69,8 +93,7 @@ function toPortCall(plan: ScopePlan, call: Level): PortCall | null {
   const given = argumentsOf(node);
   const fits = parameter?.type === 'variadic_parameter' || (given.length === 1 && !isSpread(given[0]));
   const isPlain = node.type === 'member_call_expression' && given.every((each) => fieldOf(each, 'name') === undefined);
-  if (port === null || property === null || message === null || !fits || !isPlain || given.length === 0)
-    return refuseClient(plan, describe(call));
+  if (port === null || property === null || message === null || !fits || !isPlain || given.length === 0) return null;
   const found = { ...call, port, message };
   checkWiring(plan, found, property);
   checkPortInKernels(plan, port);
@@ -98,7 +121,7 @@ function checkWiring({ code, verdict }: ScopePlan, call: PortCall, property: str
 
 function checkPort(plan: ScopePlan, call: PortCall): void {
   const { code, steps, verdict } = plan;
-  const inner = stepsIn(steps, call);
+  const inner = stepsBelow(steps, call);
   if (useOf(call) !== 'discarded')
     verdict.refuse(
       'publish-result-used',
@@ -117,12 +140,7 @@ function checkPort(plan: ScopePlan, call: PortCall): void {
     verdict.ask(
       questionId('duplicates', call.message),
       `'${shortName(call.message)}' has no 'eventId', and '${shortName(call.port)}' carries no stamp, so consumers cannot tell the relay's copy from the original. Do they bear each message twice? If not, give the class an 'eventId' first.`,
-      [
-        {
-          value: 'yes',
-          text: 'From the cut-over until outbox-only, each message arrives twice, and after that whenever the relay retries. No inbox can skip the copy, so its consumer repeats the work: a second payment, a second mail.',
-        },
-      ],
+      [DUPLICATES],
     );
   verdict.notes.add(
     `The relay calls '${shortName(call.port)}::${nameOf(call.file, call.node)}' and marks the message as sent when that returns. Let it wait for the broker's confirmation.`,
@@ -151,17 +169,16 @@ function isMessage({ file, node: clause }: Located, argument: PhpNode, parameter
   return parameters.includes(text) || (/^\$\w*(?:event|message)s?$/i.test(text) && text !== nameOf(file, clause));
 }
 
-/** The steps that the port's own code takes. */
-export function stepsIn(steps: readonly Step[], call: Level): readonly Step[] {
-  return steps.filter((step) => step.frame !== call.frame && rootOf(step).node === call.node);
-}
-
 /** Turns `$this->bus->publish(…)` into `$this->outbox->publishThrough(Bus::class, 'publish', […])`. */
 export function rewritePortCall(call: PortCall, outbox: string, imports: Imports): readonly Edit[] {
   const { file, node } = call;
-  const list = fieldOf(node, 'arguments') ?? node;
   const head = `${outbox}->publishThrough(${imports.nameFor(call.port)}::class, ${quote(nameOf(file, node))}, [`;
-  const end = list.end - 1;
+  return [...replaceCallHead(call, head), insert(file, node.end - 1, ']')];
+}
+
+/** Replaces a call up to and including its opening parenthesis. */
+export function replaceCallHead({ file, node }: Located, head: string): readonly Edit[] {
+  const list = fieldOf(node, 'arguments') ?? node;
   // Line breaks before the arguments get their indentation from the wrap, so only the first line is replaced.
   const firstLine = /^[^\r\n]*/.exec(file.text.slice(node.start, list.start + 1))?.[0] ?? '';
   const rest = [...file.text.slice(node.start + firstLine.length, list.start + 1).matchAll(/\S[^\r\n]*/g)];
@@ -171,7 +188,6 @@ export function rewritePortCall(call: PortCall, outbox: string, imports: Imports
       const start = node.start + firstLine.length + index;
       return replace(file, { start, end: start + text.length }, '');
     }),
-    insert(file, end, ']'),
   ];
 }
 

@@ -4,8 +4,12 @@ import type { CodemodResult } from '../../../core/outcome.js';
 import { symfonyRuntimeChanges } from '../../../templates/symfony/whitelist.js';
 import type { Injector } from './injection.js';
 import { describeSubject, type Plan, type ScopePlan } from '../rules/plan-state.js';
-import { findPortCalls, isThroughPort, rewritePortCall, stepsIn, type PortCall } from './ports.js';
+import { findStoredCalls, isThroughPort, rewritePortCall, type StoredCalls } from './ports.js';
+import { stepsBelow } from './client-calls.js';
+import { renderClientRoutes } from '../../../templates/symfony/client-route.js';
+import { needsOnlyTransaction, sendsInTransaction } from '../rules/own-database.js';
 import { checkConsumer, checkMessage } from '../rules/messages.js';
+import { checkDeferredHandlers } from '../rules/deferred-handlers.js';
 import { checkSends } from '../rules/sends.js';
 import { checkConnection } from '../rules/connection.js';
 import { checkSharedTransaction } from '../rules/shared-transaction.js';
@@ -20,36 +24,50 @@ export type ScopeMethod = 'dualPublish' | 'storeOnly';
 export const READ_COMMITTED_ARGUMENT = ', readCommitted: true';
 
 /** What a scope stores. */
-export interface Scope {
+export interface Scope extends StoredCalls {
   readonly method: ScopeMethod;
   readonly messages: readonly string[];
-  readonly portCalls: readonly PortCall[];
   readonly logsSendErrors: boolean;
   readonly isReadCommitted: boolean;
+  readonly keeps: boolean;
 }
 
 /** Applies every rule to a region that gets a transaction, and returns what its scope stores. */
 export function checkScope(plan: ScopePlan, otherMessages: readonly string[] = []): Scope {
-  const portCalls = findPortCalls(plan);
+  const { portCalls, clientCalls } = findStoredCalls(plan);
   // A port runs after the commit, so it counts as one publish.
   const steps = plan.steps.flatMap((step) => {
-    const call = portCalls.find((each) => stepsIn([step], each).length > 0);
+    const call = [...portCalls, ...clientCalls].find((each) => stepsBelow([step], each).length > 0);
     return call === undefined ? step : step.kind === 'publish' ? { ...step, ...call } : [];
   });
   const outer = { ...plan, steps };
-  const dispatched = [
-    ...new Set([...plan.findings.flatMap((each) => dispatchedClasses(plan, each)), ...otherMessages]),
-  ];
+  const stored = plan.findings.filter((each) => !(needsOnlyTransaction(each) && sendsInTransaction(plan)));
+  const dispatched = [...new Set([...stored.flatMap((each) => dispatchedClasses(plan, each)), ...otherMessages])];
   for (const message of dispatched) {
     checkMessage(plan, message);
     checkConsumer(plan, message);
   }
+  checkDeferredHandlers(plan);
   checkMovable(plan.region, plan.verdict);
   checkTransaction(outer);
   const isReadCommitted = checkSharedTransaction(outer);
   checkConnection(outer);
-  const messages = [...new Set([...dispatched, ...portCalls.map(({ message }) => message)])];
-  return { method: 'dualPublish', messages, portCalls, logsSendErrors: checkSends(outer), isReadCommitted };
+  const messages = [
+    ...new Set([
+      ...dispatched,
+      ...portCalls.map(({ message }) => message),
+      ...clientCalls.map(() => plan.code.generatedClass('ClientCall')),
+    ]),
+  ];
+  return {
+    method: 'dualPublish',
+    messages,
+    portCalls,
+    clientCalls,
+    logsSendErrors: checkSends(outer),
+    isReadCommitted,
+    keeps: plan.partial?.keeps === true,
+  };
 }
 
 export function dispatchedClasses({ verdict }: Plan, finding: Finding): readonly string[] {
@@ -65,15 +83,21 @@ export function dispatchedClasses({ verdict }: Plan, finding: Finding): readonly
 
 /** Returns the call of `dualPublish`, and the edits that it needs inside its region. */
 export function renderScope(
-  { method, messages, portCalls, logsSendErrors, isReadCommitted }: Scope,
+  { method, messages, portCalls, logsSendErrors, isReadCommitted, keeps }: Scope,
   injector: Injector,
   imports: Imports,
 ): { readonly wrapper: Wrapper; readonly edits: readonly Edit[] } {
   const outbox = injector.use('Outbox');
   const classes = messages.map((name) => `${imports.nameFor(name)}::class`).join(', ');
-  const options = (logsSendErrors ? ', logSendErrors: true' : '') + (isReadCommitted ? READ_COMMITTED_ARGUMENT : '');
+  const options =
+    (logsSendErrors ? ', logSendErrors: true' : '') +
+    (isReadCommitted ? READ_COMMITTED_ARGUMENT : '') +
+    (keeps ? ', keep: true' : '');
   return {
-    wrapper: { open: `${outbox}->${method}([${classes}], `, close: `${options})` },
+    wrapper: {
+      open: messages.length === 0 ? `${outbox}->transactional(` : `${outbox}->${method}([${classes}], `,
+      close: `${options})`,
+    },
     edits: portCalls.flatMap((call) => rewritePortCall(call, outbox, imports)),
   };
 }
@@ -113,17 +137,18 @@ export function blocked({ verdict: { reasons, questions } }: Plan, snippet: stri
 export function toResult(
   { code, verdict }: Plan,
   edits: readonly Edit[],
-  scopes: readonly Pick<Scope, 'messages' | 'portCalls'>[],
+  scopes: readonly Pick<Scope, 'messages' | 'portCalls' | 'clientCalls'>[],
   followUps: readonly string[],
 ): CodemodResult {
   const whitelist = symfonyRuntimeChanges(code.context.workspace, code.context.service, {
     messages: scopes.flatMap(({ messages }) => messages),
     ports: scopes.flatMap(({ portCalls }) => portCalls.map(({ port }) => port)),
   });
+  const routes = scopes.flatMap(({ clientCalls }) => clientCalls.flatMap(({ route }) => route ?? []));
   return {
     kind: 'edits',
     edits: [...edits, ...whitelist.edits],
-    newFiles: whitelist.newFiles,
+    newFiles: [...whitelist.newFiles, ...renderClientRoutes(code.context.workspace, code.context.service, routes)],
     followUps: [...followUps, ...verdict.notes],
     answers: verdict.answered,
   };

@@ -1,5 +1,5 @@
 import { childOfType, childrenOfType, fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
-import { ancestorsOf, findOwn, isLoop, type PhpFile } from './nodes.js';
+import { ancestorsOf, findOwn, isFunction, isLoop, type PhpFile } from './nodes.js';
 
 const BLOCKS = /^(?:compound_statement|colon_block|case_statement|default_statement)$/;
 
@@ -74,5 +74,8 @@ export function isExclusive(first: PhpNode, second: PhpNode): boolean {
   if (common.type === 'if_statement' || common.type === 'conditional_expression') return arm?.field !== 'condition';
   if (common.type === 'switch_block' && arm?.children.at(-1)?.type === 'break_statement') return true;
   const isGuarded = below.some(({ type }) => type === 'try_statement') || common.type === 'try_statement';
-  return !isGuarded && below.some((node) => isBlock(node) && leavesFunction(node));
+  // A `return` in a closure leaves only that.
+  return (
+    !isGuarded && below.slice(below.findLastIndex(isFunction) + 1).some((node) => isBlock(node) && leavesFunction(node))
+  );
 }

@@ -63,7 +63,7 @@ export class PhpCode {
   }
 
   /** The fully qualified name of a generated class. */
-  generatedClass(name: 'Outbox' | 'Inbox'): string {
+  generatedClass(name: 'Outbox' | 'Inbox' | 'ClientCall' | 'BeforeCommit'): string {
     return `${outboxNamespace(this.context.workspace, this.context.service) ?? 'App\\Outbox'}\\${name}`;
   }
 }

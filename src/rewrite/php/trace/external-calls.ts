@@ -12,11 +12,11 @@ const EXTERNAL_FUNCTIONS =
 
 /** Packages that compute in the process, only log and measure, or use the connection that the transaction is on. */
 const LOCAL_PACKAGES =
-  /^(?:Doctrine\\(?!ODM)|DoctrineExtensions\\|Gedmo\\|Psr\\(?:Log|Clock|Container|EventDispatcher|Http\\Message)\\|Monolog\\|Sentry\\|Prometheus\\|OpenTelemetry\\|Twig\\|Ramsey\\|Carbon\\|Cake\\Chronos\\|Brick\\|Money\\|Webmozart\\|Assert\\|Faker\\|Pagerfanta\\|Knp\\Component\\Pager\\|League\\(?:CommonMark|HTMLToMarkdown|Uri)\\|JMS\\Serializer\\|Cocur\\|libphonenumber\\|phpseclib\d?\\Crypt\\|Firebase\\JWT\\|Lcobucci\\|Lambdish\\|SymfonyCasts\\|Symfony\\(?:Bridge\\(?:Doctrine|Twig|Monolog)|Bundle\\(?:FrameworkBundle|SecurityBundle)|Contracts\\(?:EventDispatcher|Translation|Service)|Component\\(?:Asset|Clock|Console|DependencyInjection|EventDispatcher|ExpressionLanguage|Form|HtmlSanitizer|HttpFoundation|HttpKernel|Intl|Messenger|Mime|OptionsResolver|PasswordHasher|Property\w+|Routing|Security|Serializer|Stopwatch|String|Translation|Uid|Validator|Workflow|Yaml))\\)/;
+  /^(?:Doctrine\\(?!ODM)|DoctrineExtensions\\|Gedmo\\|Psr\\(?:Log|Clock|Container|EventDispatcher|Http\\Message)\\|Monolog\\|Sentry\\|Prometheus\\|OpenTelemetry\\|Twig\\|Ramsey\\|Carbon\\|Cake\\Chronos\\|Brick\\|Money\\|Webmozart\\|Assert\\|Faker\\|Pagerfanta\\|Knp\\Component\\Pager\\|League\\(?:CommonMark|HTMLToMarkdown|Uri)\\|JMS\\Serializer\\|Cocur\\|libphonenumber\\|phpseclib\d?\\Crypt\\|Firebase\\JWT\\|Lcobucci\\|Lambdish\\|Hashids\\|Sqids\\|Nette\\Utils\\(?!FileSystem)|Illuminate\\Support\\|PhpAmqpLib\\(?:Message|Wire)\\|EasyCorp\\|Lexik\\Bundle\\JWT|SM\\|SymfonyCasts\\|Symfony\\(?:Bridge\\(?:Doctrine|Twig|Monolog)|Bundle\\(?:FrameworkBundle|SecurityBundle)|Contracts\\(?:EventDispatcher|Translation|Service)|Component\\(?:Asset|Clock|Console|DependencyInjection|EventDispatcher|ExpressionLanguage|Form|HtmlSanitizer|HttpFoundation|HttpKernel|Intl|Messenger|Mime|OptionsResolver|PasswordHasher|Property\w+|Routing|Security|Serializer|Stopwatch|String|Translation|Uid|Validator|Workflow|Yaml))\\)/;
 
 /** Services of any package whose name says that they compute. */
 const LOCAL_SERVICES =
-  /(?:Signer|Slugger|Hasher|Encoder|[nN]ormalizer|Serializer|Formatter|Parser|Mapper|Factory|(?:Url|Token|Id|Uuid)Generator|Clock|Logger)(?:Interface)?$/;
+  /(?:Signer|Slugger|Hasher|Encoder|[nN]ormalizer|Serializer|Formatter|Parser|Mapper|Factory|(?:Url|Token|Id|Uuid)Generator|Clock|Logger|IriConverter|NameConverter|ClassResolver|Validator|Calculator|Sanitizer|Purifier|Inflector|Translator|Router|Paginator|Hydrator|Transformer)(?:Interface)?$/;
 
 /** Clients, of which any method but a few may leave the process. */
 const CLIENTS =
@@ -24,7 +24,11 @@ const CLIENTS =
 const CACHES = /\\(?:Simple)?Cache\\/;
 const READS = /^(?:get|is|has|find|to)/;
 const SENDS = /^(?:(?:send|upload|download|notify|publish)\w*|request|post|flush|deliver|charge|refund)$/;
-const NEVER_FAIL = /^(?:(?:get|is|has|to|with|set)(?:[A-Z0-9]|$)|(?:id|value|count|format|now|v[47])$)/;
+const NEVER_FAIL =
+  /^(?:(?:get|is|has|to|with|set)(?:[A-Z0-9]|$)|(?:id|value|count|format|now|v[47]|map|filter|first|last|contains|u[ak]?sort|equals|addFlash|trans|createQueryBuilder|expr|(?:add)?(?:[sS]elect|[oO]rderBy|[gG]roupBy)|(?:and|or)?[wW]here|(?:left|inner)?[jJ]oin)$)/;
+/** Methods of any service that describe it, or convert a value. */
+const COMPUTES =
+  /^(?:get(?:Class(?:Name|Metadata)?|Name|Alias|Locale|Options?|Parameter)|supports\w*|(?:en|de)code|(?:de)?normalize|(?:de|un)?serialize|slugify|hash|format\w*|createNew)$/;
 const BUILDERS = /^(?:with|set[A-Z]|create(?:Lock|Request)$|is[A-Z])/;
 
 /** Whether a call outside the project may wait for, or act on, something that no rollback reaches. */
@@ -44,7 +48,8 @@ export function isExternal(code: PhpCode, call: Located, resolved: ResolvedCall 
   if (CACHES.test(type))
     return /^(?:delete|invalidate|clear|save|commit|set(?:Multiple)?$)/.test(name) && !/Item(?:Interface)?$/.test(type);
   if (CLIENTS.test(type)) return !BUILDERS.test(name) || /Redis|Memcached/.test(type);
-  if (LOCAL_PACKAGES.test(type) || LOCAL_SERVICES.test(type) || !type.includes('\\')) return false;
+  if (LOCAL_PACKAGES.test(type) || LOCAL_SERVICES.test(type) || COMPUTES.test(name) || !type.includes('\\'))
+    return false;
   const own = code.project.findClass(type);
   // An interface whose implementation was not found.
   if (own !== null) return own.node.type === 'interface_declaration' && isService(call) && !READS.test(name);
@@ -83,6 +88,8 @@ export function receiverClass(
 export function mayThrow({ file, node }: Located, resolved: ResolvedCall | undefined): boolean {
   const name = nameOf(file, node);
   if (resolved?.callee.kind === 'external' && /^Doctrine\\Common\\Collections\\/.test(resolved.callee.module))
+    return false;
+  if (resolved?.callee.kind === 'external' && /\\Console\\(?:Style|Output|Helper)\\/.test(resolved.callee.module))
     return false;
   if (node.type === 'object_creation_expression') return false;
   if (node.type === 'function_call_expression')

@@ -1,7 +1,7 @@
 import { oncePerObject } from '../../../core/memo.js';
 import { childrenOfType, fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { isExclusive, leavesFunction } from '../source/flow.js';
-import { ancestorsOf, contains, findOwn, isLoop, type Located, type PhpFile } from '../source/nodes.js';
+import { ancestorsOf, contains, describe, findOwn, isLoop, type Located, type PhpFile } from '../source/nodes.js';
 
 /** One run of a function below a region. */
 export interface Frame {
@@ -73,6 +73,11 @@ export function rootOf(step: Level): Level {
   return levelsOf(step)[0] ?? step;
 }
 
+/** Names the call of the region that leads to a step, for a message. */
+export function viaText(step: Step): string {
+  return step.frame.caller === null ? '' : `, reached through ${describe(rootOf(step))},`;
+}
+
 /** Returns the nodes around a step that are in the region or below it, innermost first. */
 export const surroundingsOf: (step: Level) => readonly Level[] = oncePerObject(({ frame, file, node }) => [
   ...ancestorsOf(node, frame.fn)
@@ -99,11 +104,15 @@ export function mayPrecede(first: Step, second: Step): boolean {
 }
 
 /** Whether one of these steps is a write that is committed today when another step runs. */
-export function followsCommit(steps: readonly Step[], step: Step): boolean {
+export function followsCommit(
+  steps: readonly Step[],
+  step: Step,
+  counts: (write: Step) => boolean = () => true,
+): boolean {
   const [own] = step.transactions;
   const isPending = ({ transactions: [outermost] }: Step): boolean =>
     outermost !== undefined && own?.node === outermost.node && own.frame === outermost.frame;
-  return steps.some((write) => isWrite(write) && !isPending(write) && mayPrecede(write, step));
+  return steps.some((write) => isWrite(write) && !isPending(write) && mayPrecede(write, step) && counts(write));
 }
 
 /** Returns the catches around a step that take an error whose class matches, and do not pass it on; innermost first. */

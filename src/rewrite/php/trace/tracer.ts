@@ -120,6 +120,9 @@ class Tracer {
     for (let each = node.parent; each !== null && each !== frame.fn; each = each.parent) {
       const call = isClosure(each) ? each.parent?.parent?.parent : null;
       if (call == null || !isCall(call) || !frame.statements.some((statement) => contains(statement, call))) continue;
+      // What such a scope has written may stand before its end, as it would without the scope.
+      if (/\bkeep:\s*true\b|->commitSoFar\(/.test(sourceOf(file, call)) && nameOf(file, call) !== 'handleOnce')
+        continue;
       if (RUNS_TRANSACTION.test(nameOf(file, call)) || this.code.resolved({ file, node: call })?.effects.transaction)
         calls.unshift({ frame, file, node: call });
     }
@@ -141,6 +144,7 @@ class Tracer {
     if (level.node.type === 'function_call_expression' && /^(?:exit|die|dd)$/i.test(name))
       return this.add('exit', level);
     if (RUNS_TRANSACTION.test(name) && functions.every(({ file }) => code.isGenerated(file))) return this.flush(level);
+    if (name === 'commitSoFar' && functions.length === 0) return;
     if (functions.length > 0) return this.enterAll(functions, level, []);
     if (resolved?.deliveries !== undefined || code.isPublish(level)) return this.dispatch(level, resolved);
     if (name === 'flush' && isOfDoctrine(level, resolved)) return this.flush(level);

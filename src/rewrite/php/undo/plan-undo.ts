@@ -124,15 +124,16 @@ function unusedRoutes(workspace: Workspace, config: Config, service: ServiceConf
   if (routes.length === 0) return new Set();
   const project = new PhpProject(workspace, service.root);
   const { findings, stored = [] } = analyse(workspace, config).result;
-  const texts = ['->dualPublish(', '->storeOnly(', '->publishThrough(']
+  const texts = ['->dualPublish(', '->storeOnly(', '->publishThrough(', '->publishWith(']
     .flatMap((call) => project.sourcesMentioning(call))
     .filter(({ path }) => !isInFolder(path, service.outbox))
     .map(({ text }) => text);
   const listed = texts.flatMap((text) =>
-    [...text.matchAll(/->(?:dualPublish|storeOnly|publishThrough)\(\s*(\[[^\]]*\]|[^,]*)/g)].flatMap(([, list = '']) =>
-      [...list.matchAll(/(\w+)::class/g)].map(
-        ([, alias = '']) => new RegExp(`(\\w+)\\s+as\\s+${alias}\\b`).exec(text)?.[1] ?? alias,
-      ),
+    [...text.matchAll(/->(?:dualPublish|storeOnly|publishThrough|publishWith)\(\s*(\[[^\]]*\]|[^,]*)/g)].flatMap(
+      ([, list = '']) =>
+        [...list.matchAll(/(\w+)::class/g)].map(
+          ([, alias = '']) => new RegExp(`(\\w+)\\s+as\\s+${alias}\\b`).exec(text)?.[1] ?? alias,
+        ),
     ),
   );
   const names = [

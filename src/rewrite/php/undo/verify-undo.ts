@@ -4,7 +4,7 @@ import type { Workspace } from '../../../workspace/workspace.js';
 import { changed, type UndoProof } from '../../engine/proof.js';
 import type { UndoPlan } from '../../engine/undo-records.js';
 import { checkSyntax } from '../source/syntax-check.js';
-import { compareUndo } from '../../engine/scan-comparison.js';
+import { compareUndo, type Scans } from '../../engine/scan-comparison.js';
 
 /** Verifies a PHP undo in memory: it parses, and a scan shows the handler where it was and every other subscriber unchanged. */
 export function provePhpUndo(workspace: Workspace, config: Config, { changes, record }: UndoPlan): UndoProof {
@@ -15,6 +15,22 @@ export function provePhpUndo(workspace: Workspace, config: Config, { changes, re
   const { problem, isLinted } = checkSyntax(changes);
   if (problem !== null) return refused(problem.code, problem.message);
   const scans = { before: analyse(workspace, config), after: analyse(changed(workspace, changes), config) };
-  const differs = compareUndo(scans, record, 'follow');
+  const differs = compareUndo(scans, record, 'follow') ?? findUncapturedHandler(scans, changed(workspace, changes));
   return differs === null ? { reasons: [], typesChecked: isLinted } : refused('scan-differs', differs);
+}
+
+/** The first rewrite that reaches a shared publisher gives it `publishWith`, and later ones rely on that. */
+function findUncapturedHandler({ before, after }: Scans, workspace: Workspace): string | null {
+  const known = new Set(
+    before.result.findings.filter(({ stage }) => stage === 'legacy').map(({ handler }) => handler.name),
+  );
+  const left = after.result.findings.find(
+    ({ stage, handler: { name, span } }) =>
+      stage === 'legacy' &&
+      !known.has(name) &&
+      workspace.read(span.file)?.slice(span.start, span.end).includes('ClientCall::class'),
+  );
+  return left === undefined
+    ? null
+    : `'${left.handler.name}' would no longer store its call at ${left.publish.file}:${left.publish.line}, so it has to be undone first.`;
 }

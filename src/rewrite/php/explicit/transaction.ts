@@ -1,0 +1,151 @@
+import type { CodemodResult } from '../../../core/outcome.js';
+import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
+import { findSymfonyObstacle } from '../../../templates/symfony/application.js';
+import type { HandlerFindings } from '../../engine/codemod.js';
+import { refuse } from '../../engine/refusal.js';
+import { findConstructions } from '../project-tests/constructions.js';
+import { checkFlushingCallers } from '../rules/callers.js';
+import { checkFlushAfterScope, isAlwaysFlushed } from '../rules/late-flushes.js';
+import { hasDeferredDispatch, isToOwnDatabase, ONE_TRANSACTION, OWN_DATABASE } from '../rules/own-database.js';
+import { describeSubject, type Plan, type ScopePlan } from '../rules/plan-state.js';
+import { toScopePlan } from '../scoped/dual-publish.js';
+import { Injector } from '../scoped/injection.js';
+import { blocked, checkScope, isBlocked, readFunction } from '../scoped/scope.js';
+import { planCaptures, wrapRegion } from '../source/closure.js';
+import { Imports } from '../source/imports.js';
+import { ancestorsOf, contains, describe, isLoop, nameOf, parametersOf, type Located } from '../source/nodes.js';
+import { classAround, declaredClass, findMethod, propertiesOf } from '../source/project.js';
+import { referenceTakers } from '../source/references.js';
+import { findRegions, surveyOf } from '../trace/regions.js';
+import { isWrite, rootOf, swallowersOf } from '../trace/steps.js';
+import { flushListeners } from '../trace/tracer.js';
+
+const SNIPPET = `$this->entityManager->wrapInTransaction(function (): void {
+    // The writes, and the dispatch.
+});`;
+
+const MANAGER = 'Doctrine\\ORM\\EntityManagerInterface';
+
+/**
+ * Puts a transaction of Doctrine's own around writes and their messages for `doctrine://`.
+ * Throws a refusal where only a scope keeps the behaviour.
+ */
+export function planTransaction(plan: Plan, findings: HandlerFindings): CodemodResult {
+  const { code, verdict } = plan;
+  const handler = readFunction(plan, findings[0].handler.span);
+  if (handler === null) return blocked(plan, SNIPPET);
+  const [owner, regions] = [classAround(handler), findRegions(code, handler, findings)];
+  if (owner === null || regions === null)
+    refuse(
+      'publish-not-found',
+      `The write and the publish of ${describeSubject(plan)} are not statements of one method.`,
+    );
+  if (findConstructions(code.project, owner, nameOf(handler.file, handler.node)).length > 0)
+    refuse(
+      'constructed-by-hand',
+      `A test builds the class of ${describeSubject(plan)}, and a mocked 'wrapInTransaction' does not run its closure.`,
+    );
+  checkFlushingCallers(plan, handler);
+  checkFlushAfterScope(plan, handler);
+  const injector = new Injector(plan, handler);
+  const imports = new Imports(handler.file, handler.node.start);
+  const wraps = regions.flatMap((region) => {
+    const scope = toScopePlan(plan, handler, region, findings);
+    guardSteps(scope);
+    if (checkScope(scope).isReadCommitted)
+      refuse('transaction-shape', `${describeSubject(plan)} reads twice, so its transaction has to be READ COMMITTED.`);
+    const manager = findManager(scope, handler) ?? injector.useService(MANAGER, 'EntityManager');
+    const open = mayWrap(scope) ? `${manager}->wrapInTransaction(` : `${manager}->getConnection()->transactional(`;
+    if (!mayWrap(scope) && Object.keys(verdict.answered).some((id) => /^(?:closed|throw):/.test(id)))
+      refuse(
+        'transaction-shape',
+        `After a rollback in ${describeSubject(plan)}, the entity manager would take its changes for saved.`,
+      );
+    const captures = planCaptures(region, { takesReference: referenceTakers(code.project), mayReturn: true }, verdict);
+    return wrapRegion(region, captures, [{ open, close: ')' }]);
+  });
+  const injected = injector.edits(imports);
+  // Promoted parameters and attributes need PHP 8.
+  const isPlain =
+    findMethod(owner, '__construct') !== undefined &&
+    injected.some(({ text }) => /\$this->\w+ = /.test(text)) &&
+    !injected.some(({ text }) => text.includes('#['));
+  if (injected.length > 0 && isOld(plan) && !isPlain)
+    refuse(
+      'not-injectable',
+      `Give the class of ${describeSubject(plan)} an 'EntityManagerInterface' property, and run this again.`,
+    );
+  if (isBlocked(plan)) return blocked(plan, SNIPPET);
+  const followUps = [ONE_TRANSACTION, OWN_DATABASE, ...verdict.notes];
+  return { kind: 'edits', edits: [...imports.edits(), ...injected, ...wraps], followUps, answers: verdict.answered };
+}
+
+function isOld({ code: { context } }: Plan): boolean {
+  return findSymfonyObstacle(context.workspace, context.service) !== null;
+}
+
+function guardSteps(plan: ScopePlan): void {
+  const { steps } = plan;
+  const sends = steps.filter(({ kind }) => kind === 'publish' || kind === 'mail');
+  const early = sends.find((step) => !isToOwnDatabase(plan, step));
+  if (early !== undefined)
+    refuse('several-publishes', `${describe(early)} may go to a broker, and would do so before the commit.`);
+  if (hasDeferredDispatch(plan) || plan.isJoined)
+    refuse(
+      'publish-options',
+      `A 'DispatchAfterCurrentBusStamp' may take a message of ${describeSubject(plan)} out of the transaction.`,
+    );
+  // Before DBAL 4 a nested rollback spoils the whole transaction, and PostgreSQL turns the commit after a caught error into a rollback.
+  const caught = steps.find(
+    (step) =>
+      step.kind === 'rollback' ||
+      ((isWrite(step) || step.kind === 'read' || sends.includes(step)) && swallowersOf(step, /./).length > 0),
+  );
+  if (caught !== undefined)
+    refuse('catch-in-span', `The code may go on after ${describe(caught)}, which takes savepoints.`);
+}
+
+/** `wrapInTransaction` ends with a flush, and closes the entity manager after any error, also one before the first write. */
+function mayWrap(plan: ScopePlan): boolean {
+  const { code, steps, region } = plan;
+  const first = steps.find(({ kind }) => kind === 'flush');
+  const survey = surveyOf(code, { file: region.file, node: region.fn }).filter(
+    (step) => rootOf(step).node.end <= region.end,
+  );
+  return (
+    first !== undefined &&
+    !isOld(plan) &&
+    !ancestorsOf(rootOf(first).node).some(
+      (node) => contains(region, node) && (isLoop(node) || node.type === 'if_statement'),
+    ) &&
+    !steps.some(({ kind, index }) => index < first.index && /^(?:throw|external|library|statement)$/.test(kind)) &&
+    survey.every(
+      (step) => step.kind !== 'change' || !contains(region, rootOf(step).node) || isAlwaysFlushed(survey, step),
+    ) &&
+    (['preFlush', 'onFlush', 'postFlush'] as const).every((event) => flushListeners(code, event).length === 0)
+  );
+}
+
+/** Returns the entity manager that the handler has at hand, if that can only be the default one. */
+function findManager({ code, region, steps }: ScopePlan, handler: Located): string | undefined {
+  const { file, fn } = region;
+  const isManager = (type: string | null): boolean => type === MANAGER || type === 'Doctrine\\ORM\\EntityManager';
+  const own = [
+    ...parametersOf(fn)
+      .filter((node) => isManager(declaredClass({ file, node })))
+      .map((node) => ({ node, text: nameOf(file, node) })),
+    ...propertiesOf(classAround(handler) ?? handler)
+      .filter(({ type }) => isManager(type))
+      .map(({ name, node }) => ({ node, text: `$this->${name}` })),
+  ];
+  const flushed = steps
+    .filter(({ kind, frame }) => kind === 'flush' && frame.caller === null)
+    .filter((step) => {
+      const callee = code.resolved(step)?.callee;
+      return callee?.kind === 'external' && isManager(callee.module);
+    })
+    .map(({ node }) => sourceOf(file, fieldOf(node, 'object')))
+    .find((text) => /^\$this->\w+$/.test(text) || own.some((each) => each.text === text));
+  const certain = own.find(({ node }) => !/\?|null/i.test(sourceOf(file, node)));
+  return flushed ?? (code.settings.entityManagers.length <= 1 ? certain?.text : undefined);
+}

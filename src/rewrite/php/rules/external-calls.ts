@@ -1,0 +1,91 @@
+import { createHash } from 'node:crypto';
+import { groupBy } from '../../../core/group.js';
+import { sourceOf } from '../../../frontends/php/syntax.js';
+import { contains, describe, type Located } from '../source/nodes.js';
+import { catchAround, isWrite, mayPrecede, rootOf, viaText, type Step } from '../trace/steps.js';
+import { followsOpenWrite, statementsAround, type CommitPoint } from './partial-commits.js';
+import { answerTo, ask, type ScopePlan } from './plan-state.js';
+
+const INSIDE = {
+  value: 'inside',
+  text: 'It runs before the commit. A crash or a failed commit after it undoes the write but not the call, so a retry repeats the call: a second payment, a second mail. The transaction and its locks are held meanwhile, and the receiver cannot see the write. A failure of the call rolls the write back and closes the entity manager. If it frees a lock, the next request gets in before the write is visible.',
+};
+
+const COMMIT_BEFORE = {
+  value: 'commit-before',
+  text: "What was written before the call is committed first, as it is today, and the event commits with the writes after the call. A crash or a failure in between leaves the first writes, and what the call did, without that event. Inside a caller's transaction, scope or inbox nothing commits early.",
+};
+
+const QUESTION =
+  'can run after a write and may reach outside the process. May that happen inside the transaction? If not, move it after the last publish.';
+
+/** Asks about the calls that may leave the process: once for each place that allows a commit, and once for all others. */
+export function checkExternalCalls(plan: ScopePlan): void {
+  const calls = plan.steps.filter(
+    (each) => (each.kind === 'external' || each.kind === 'lock') && catchAround(each) === undefined,
+  );
+  const rest = new Map<string, readonly Step[]>();
+  for (const [name, group] of groupBy(calls, (step) => callName(rootOf(step)))) {
+    const late = group.filter((step) => followsOpenWrite(plan, step));
+    if (late.length === 0) continue;
+    const points = findCommitPoints(plan, late);
+    if (points.length === 0 && answerTo(plan, 'external', name) !== INSIDE.value) rest.set(name, late);
+    else if (askAbout(plan, name, [late], points.length > 0) === COMMIT_BEFORE.value)
+      plan.partial?.points.push(...points);
+  }
+  // The id tells which calls an answer was given for.
+  if (rest.size > 0) askAbout(plan, joinNames([...rest.keys()]), [...rest.values()], false);
+  const early = calls.filter((step) => step.transactions.length === 0 && !followsOpenWrite(plan, step));
+  if (early.length > 0)
+    plan.verdict.notes.add(`The transaction is already open, with nothing written, during ${listOf(early)}.`);
+}
+
+function joinNames([first = '', ...more]: readonly string[]): string {
+  const hash = createHash('sha256').update(more.join()).digest('hex').slice(0, 6);
+  return more.length === 0 ? first : `${first.replace(/-$/, '')}-${hash}`;
+}
+
+function askAbout(plan: ScopePlan, name: string, groups: readonly (readonly Step[])[], canCommit: boolean): string {
+  const places = new Map(groups.toReversed().map((group) => [listOf(group), viaText(group[0] as Step)]));
+  const text = [...places]
+    .map((parts) => parts.join(''))
+    .reverse()
+    .join(' and ');
+  return ask(plan, ['external', name], `${text} ${QUESTION}`, canCommit ? [INSIDE, COMMIT_BEFORE] : [INSIDE]);
+}
+
+/** Returns the commits that leave nothing uncommitted during these calls; none unless a write and a publish follow each. */
+function findCommitPoints(plan: ScopePlan, calls: readonly Step[]): readonly CommitPoint[] {
+  const { steps, partial } = plan;
+  if (partial === undefined || plan.isInFlush === true) return [];
+  const points: CommitPoint[] = [];
+  const planned = { steps, partial: { ...partial, points } };
+  for (const call of calls) {
+    if (!followsOpenWrite(planned, call)) continue;
+    const [statement] = statementsAround(plan, call);
+    const later = steps.filter((step) => step.index > call.index && mayPrecede(call, step) && !isOnFailure(step));
+    if (statement === undefined || !later.some(isWrite) || !later.some(({ kind }) => kind === 'publish')) return [];
+    points.push({ statement, side: 'before' });
+    const isInOwnTransaction = call.transactions.some((opening) => !contains(statement, rootOf(opening).node));
+    if (isInOwnTransaction || followsOpenWrite(planned, call)) return [];
+  }
+  return points;
+}
+
+function isOnFailure(step: Step): boolean {
+  return catchAround(step) !== undefined;
+}
+
+const LISTED = 5;
+
+function listOf(steps: readonly Step[]): string {
+  const all = [...new Set(steps.map(describe))];
+  return all.slice(0, LISTED).join(', ') + (all.length > LISTED ? ` and ${all.length - LISTED} more` : '');
+}
+
+/** `$this->dispatcher->dispatch(new Saved($order))` is `dispatcher.dispatch-Saved`. */
+function callName({ file, node }: Located): string {
+  const text = sourceOf(file, node);
+  const message = /^[^(]*\(\s*new\s+(?:[\w\\]*\\)?(\w+)/.exec(text)?.[1] ?? '';
+  return `${text.replace(/^\$(?:this->)?|\([^]*/g, '').replaceAll('->', '.')}-${message}`;
+}

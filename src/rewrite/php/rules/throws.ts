@@ -1,0 +1,129 @@
+import { transactionsOf } from '../../../core/finding.js';
+import { isSameSpan } from '../../../core/place.js';
+import { describe, findAll, nameOf, spanOf, unwrap } from '../source/nodes.js';
+import { createdClass } from '../source/project.js';
+import {
+  catchAround,
+  finallyAround,
+  isInside,
+  isWrite,
+  levelsOf,
+  mayPrecede,
+  swallowersOf,
+  viaText,
+  type Level,
+  type Step,
+} from '../trace/steps.js';
+import { followsOpenWrite } from './partial-commits.js';
+import { answerTo, ask, type ScopePlan } from './plan-state.js';
+
+/** Errors that show a fault of the program. Nobody relies on the write before one of them. */
+const FAULTS = /^(?:Logic|InvalidArgument|UnexpectedValue|BadMethodCall|OutOfRange|Length)Exception$|^\w*Error$/;
+/** Functions that only read or convert a value. */
+const CONVERSIONS =
+  /^(?:__construct$|(?:to|from|map|get|is|has|serialize|normalize|transform|format|build|make)(?:[A-Z]|$))/;
+
+export const KEEP = {
+  value: 'keep',
+  text: 'After an error, the scope commits what was written and dispatched so far and throws the error on. An error between a write and its publish still leaves that write without its event, and one between a publish and its flush the event without its write, as it does today; a crash does neither. A deadlock, a lost connection, or on PostgreSQL a failed query outside a flush, still rolls everything back.',
+};
+
+/** Decides whether an error rolls the work back. It asks unless the code shows that the work has to stand. */
+export function checkThrows(plan: ScopePlan): void {
+  const { steps, partial } = plan;
+  if (partial?.keeps === true) return;
+  const announcing = steps.filter((step) => step.kind === 'publish' && failureAround(step) !== undefined);
+  const throwing = steps.filter((step) => step.kind === 'throw' && undoesWork(plan, step));
+  const recording = steps.find(recordsFailure);
+  const first = recording ?? throwing[0] ?? announcing[0];
+  if (first === undefined) return;
+  const isAnnounced = announcing.length > 0 && announcing.every((step) => outlivesFailure(plan, step));
+  const isLate =
+    recording === undefined && announcing.length === 0 && throwing.every((step) => followsAllWork(plan, step));
+  if (partial !== undefined && (isAnnounced || (isLate && answerTo(plan, 'throw') === undefined)))
+    return keepWork(plan, announcing[0] ?? first);
+  if (first.kind === 'publish') return;
+  const question =
+    recording === undefined
+      ? 'can run after a write or a publish, which stands today. May it roll that back?'
+      : "is in a 'finally', so it also writes after an error, and that write stands today. May the error roll it back?";
+  const answer = ask(
+    plan,
+    ['throw'],
+    `${describe(first)}${viaText(first)} ${question}`,
+    partial === undefined ? [ROLL_BACK] : [ROLL_BACK, KEEP],
+  );
+  if (partial !== undefined) partial.keeps = answer === KEEP.value;
+}
+
+export function keepWork({ partial, verdict }: ScopePlan, cause: Step): void {
+  if (partial !== undefined) partial.keeps = true;
+  verdict.notes.add(`The scope has 'keep: true' because of ${describe(cause)}. ${KEEP.text}`);
+}
+
+/** Whether an error at a step can only come after the writes and their messages. */
+export function followsAllWork({ steps }: ScopePlan, step: Step): boolean {
+  const publishes = steps.filter(({ kind }) => kind === 'publish');
+  return (
+    catchAround(step) === undefined &&
+    publishes.some((publish) => mayPrecede(publish, step)) &&
+    [...publishes, ...steps.filter(isWrite)].every(({ index }) => index < step.index)
+  );
+}
+
+/** Returns the `finally`, or the `catch` that throws, through which an error leaves the region after a step. */
+export function failureAround(step: Step): Level | undefined {
+  const clause = catchAround(step);
+  const throws =
+    clause !== undefined &&
+    findAll([clause.node], ({ type }) => type === 'throw_expression').length > 0 &&
+    swallowersOf(clause, /^(?:Throwable|Exception)$/).length === 0;
+  return throws ? clause : finallyAround(step);
+}
+
+/** Whether `keep` commits a message about a failure: no other transaction is around it, and the failure has not aborted the scope's. */
+export function outlivesFailure({ code, steps, findings, isJoined }: ScopePlan, publish: Step): boolean {
+  const own = steps.flatMap(({ transactions }) => transactions).map(spanOf);
+  const hasOuter = findings
+    .flatMap(({ writes }) => writes.flatMap(transactionsOf))
+    .some((site) => site !== null && !own.some((span) => isSameSpan(span, site.span)));
+  const clause = failureAround(publish) ?? publish;
+  const guarded = { ...clause, node: clause.node.parent ?? clause.node };
+  const mayAbort = (step: Step): boolean =>
+    step.kind === 'statement' && step.transactions.length === 0 && isInside(step, guarded) && !isInside(step, clause);
+  return !isJoined && !hasOuter && publish.transactions.length === 0 && (code.isOnMysql || !steps.some(mayAbort));
+}
+
+const ROLL_BACK = {
+  value: 'roll-back',
+  text: 'An error undoes every write before it, also a failure state, an attempt counter or the record of a payment that was made, so a retry starts from the beginning. No message is sent, and the entity manager is closed.',
+};
+
+/** Whether a write in a `finally` is committed today while an error passes through, and that error leaves the region. */
+function recordsFailure(step: Step): boolean {
+  const clause = isWrite(step) ? finallyAround(step) : undefined;
+  if (clause?.node.parent == null) return false;
+  const statement = { ...clause, node: clause.node.parent };
+  return (
+    swallowersOf(statement, /^Throwable$/).length === 0 &&
+    step.transactions.every((opening) => isInside(opening, clause))
+  );
+}
+
+function undoesWork({ steps, partial }: ScopePlan, step: Step): boolean {
+  const [thrown] = step.node.children;
+  const type = thrown === undefined ? null : createdClass({ file: step.file, node: unwrap(thrown) });
+  const short = (type ?? '').replace(/^.*\\|\W/g, '');
+  if (swallowersOf(step, new RegExp(`^(?:Throwable|Exception|${short})$`)).length > 0) return false;
+  // A `catch` passes on a failure that would roll back anyway. Only what it has recorded itself is at stake.
+  const handler = catchAround(step);
+  const earlier = handler === undefined ? steps : steps.filter((each) => isInside(each, handler));
+  const isHelper = ({ frame }: Level): boolean =>
+    (CONVERSIONS.test(nameOf(frame.file, frame.fn)) || FAULTS.test(type ?? '')) &&
+    !steps.some((each) => isWrite(each) && levelsOf(each).some((level) => level.frame === frame));
+  const followsPublish =
+    step.frame.caller === null && earlier.some((each) => each.kind === 'publish' && mayPrecede(each, step));
+  return (
+    (followsPublish || followsOpenWrite({ steps: earlier, partial }, step)) && !levelsOf(step).slice(1).some(isHelper)
+  );
+}

@@ -1,0 +1,69 @@
+/** A `postFlush` listener gets a scope, and an attribute that makes it run before the flush commits. */
+import type { Edit } from '../../../core/edit.js';
+import type { Finding } from '../../../core/finding.js';
+import { fieldOf } from '../../../frontends/php/syntax.js';
+import { toDeadlockQuestion } from '../../engine/shared-transaction.js';
+import { ask, type Plan, type ScopePlan } from '../rules/plan-state.js';
+import { requireGenerated } from '../rules/run-time.js';
+import type { Imports } from '../source/imports.js';
+import { indentAt, insert, startsLine } from '../source/layout.js';
+import { bodyOf, contains, describe, nameOf, type Located } from '../source/nodes.js';
+import { toRegion } from '../source/region.js';
+import { surveyOf } from '../trace/regions.js';
+import { isWrite, rootOf, type Step } from '../trace/steps.js';
+import { traceRegion } from '../trace/tracer.js';
+
+export const BEFORE_COMMIT =
+  "The listener now runs before its flush commits, and its messages are stored with the data. It runs, and they are sent, ahead of all other 'postFlush' listeners, also those of bundles. Each flush that writes takes a savepoint and holds its locks until the listener returns. If the listener throws, the flush still commits; if a message cannot be stored, it is rolled back.";
+
+/** Whether the write of a finding is the flush that has just committed. */
+export function isAfterFlush({ writes }: Finding): boolean {
+  return writes.some(
+    ({ receiver, operation, transaction }) => receiver === null && operation === 'postFlush' && transaction === null,
+  );
+}
+
+/** The scope starts after the guards, which every flush passes. Its first step is the flush itself. */
+export function planListenerScope(plan: Plan, handler: Located, findings: readonly Finding[]): ScopePlan | null {
+  const { file, node: fn } = handler;
+  const effects = surveyOf(plan.code, handler).filter(({ kind }) => kind !== 'library' && kind !== 'change');
+  const from = bodyOf(fn).findIndex((statement) => effects.some((step) => contains(statement, rootOf(step).node)));
+  const region = toRegion(file, fn, bodyOf(fn).slice(from));
+  const steps = region === null ? [] : traceRegion(plan.code, region, plan.verdict);
+  if (region === null || steps[0] === undefined) return null;
+  const flush: Step = {
+    ...rootOf(steps[0]),
+    node: fieldOf(fn, 'name') ?? fn,
+    kind: 'flush',
+    index: -1,
+    transactions: [],
+  };
+  const write = steps.find(isWrite);
+  if (write !== undefined) {
+    const cause = `${describe(write)} would write while the rows of the first flush are still locked. Two calls that take rows in opposite order deadlock.`;
+    const { kind, text, choice } = toDeadlockQuestion(cause, false);
+    ask(plan, [kind], text, [choice]);
+  }
+  const partial = { points: [], keeps: true };
+  return {
+    ...plan,
+    region,
+    findings,
+    steps: [flush, ...steps],
+    isJoined: false,
+    isSubscriber: false,
+    isInFlush: true,
+    partial,
+  };
+}
+
+export function markListener(plan: Plan, { file, node }: Located, imports: Imports): Edit {
+  if (nameOf(file, node) !== 'postFlush')
+    plan.verdict.refuse(
+      'hook',
+      `'${plan.subject.name}' (${file.path}) listens to 'postFlush'. Give the method that name, and run this again.`,
+    );
+  else requireGenerated(plan, 'Doctrine/FlushTransaction.php');
+  const gap = startsLine(file.text, node.start) ? `\n${indentAt(file.text, node.start)}` : ' ';
+  return insert(file, node.start, `#[${imports.nameFor(plan.code.generatedClass('BeforeCommit'))}]${gap}`);
+}
