@@ -127,7 +127,19 @@ export function composerDatabase(workspace: Workspace, root: string): ComposerDa
     (file) => /\/doctrine\.(?:ya?ml|php)$/.test(file) && !/(?:^|\/)(?:vendor|var|dev|tests?)\//i.test(file),
   );
   const environments = below.map((file) => file.replace(/(?<=^|\/)config\/.*/, '.env'));
-  return databaseIn(workspace, usual) ?? databaseIn(workspace, [...usual, ...environments, ...below]);
+  return (
+    databaseIn(workspace, usual) ??
+    databaseIn(workspace, [...usual, ...environments, ...below]) ??
+    agreedDatabase(workspace, root)
+  );
+}
+
+/** Where the defaults name none: the server on which the other environments agree. Tests and developers often use SQLite instead. */
+function agreedDatabase(workspace: Workspace, root: string): ComposerDatabase | null {
+  const found = ['prod', 'staging', 'dev', 'docker', 'test', 'sample', 'template', 'local.dist', 'local.example']
+    .flatMap((name) => databaseIn(workspace, [joinPath(root, `.env.${name}`)]) ?? [])
+    .filter(({ database }) => database !== 'sqlite');
+  return new Set(found.map(({ database }) => database)).size === 1 ? (found[0] ?? null) : null;
 }
 
 function databaseIn(workspace: Workspace, files: readonly string[]): ComposerDatabase | null {

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
-import { check, edited, FLUSH, HTTP, open, php, SEND, type Rule } from './rules.js';
+import { temporaryProject } from '../project.js';
+import { base, check, edited, FLUSH, HTTP, open, php, SEND, type Rule } from './rules.js';
 
 const subject = (body: string, more: Partial<Rule> = {}) =>
   open({ name: '', body, outcome: '', ...more }, 'dual-publish');
@@ -12,10 +13,13 @@ describe('the choices of a handler', () => {
   it.each([
     ['a call between two writes', `${FLUSH} ${HTTP} ${FLUSH} ${SEND}`, ['inside commit-before']],
     ['a call after the last write', `${FLUSH} ${HTTP} ${SEND}`, ['inside']],
+    ['a publish between the call and the next write', `${FLUSH} ${HTTP} ${SEND} ${FLUSH} ${SEND}`, ['inside']],
     ['several such calls', `${FLUSH} ${HTTP} unlink('a'); sleep(1); ${SEND}`, ['inside']],
     ['a call after a write of the same helper', `$this->both(); ${FLUSH} ${SEND}`, ['inside']],
     ['a call in a transaction of its own', `${FLUSH} $this->db->beginTransaction(); ${HTTP} ${FLUSH} $this->db->commit(); ${SEND}`, ['inside']],
     ['a service that only converts', `${FLUSH} $this->codec->encode(1); $this->codec->getClass(); ${SEND}`, []],
+    ['a count of the written table', `$this->em->persist(new Order()); ${FLUSH} if ($this->em->getRepository(Order::class)->count([]) > 9) { ${SEND} }`, ['miss']],
+    ['a count of another one', `$this->db->insert('log', []); $this->db->fetchOne('SELECT count(*) FROM seat'); ${SEND}`, []],
     ['a throw before the publish', `${FLUSH} ${THROW} ${SEND}`, ['roll-back keep']],
     ['a throw after it', `${FLUSH} if ($order->isPaid()) { ${SEND} ${THROW} }`, []],
     ['batches that announce their rows afterwards', `foreach ($rows as $i => $row) { if (0 === $i % 20) { ${FLUSH} ${SEND} } } ${FLUSH} ${SEND}`, []],
@@ -114,6 +118,17 @@ describe("a call of a broker's client", () => {
     shop.undo('Subject.run', 'dual-publish');
     expect(shop.files()).toEqual(before);
   });
+});
+
+it('finds the database in the file of another environment', async () => {
+  const files = {
+    '.env': '',
+    '.env.dev': 'DATABASE_URL=postgresql://127.0.0.1/shop',
+    '.env.test': 'DATABASE_URL=sqlite:///a',
+  };
+  const cwd = temporaryProject({ ...base, ...files });
+
+  expect(await outboxify(['migration', 'outbox'], { cwd })).toMatchObject({ code: 0 });
 });
 
 it('refuses a message that the handler of a deferred event dispatches', () => {

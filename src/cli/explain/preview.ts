@@ -69,7 +69,8 @@ export async function createPreview(
     if (hasCode || needsNoOutbox) return planned;
     const compiler = isOfPhp ? null : planCompiler(workspace, service);
     if (compiler !== null && compiler.refusals.length > 0) return withCompiler(planned, compiler);
-    if (!planned.possible) return planned;
+    const onlyAsks = isOfPhp && planned.reasons.length === 0;
+    if (!planned.possible && !(onlyAsks && service.database === null)) return planned;
     if (service.database === null) {
       const message = `The database of '${service.name}' is not known, so its outbox cannot be generated. Set 'database' of the service in outboxify.json.`;
       return { possible: false, reasons: [{ code: 'database-unsupported', message }], patch: '' };

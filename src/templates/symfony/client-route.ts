@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import type { ServiceConfig } from '../../core/config.js';
 import type { NewFile } from '../../core/outcome.js';
-import { shortName } from '../../ir/php.js';
 import { joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { outboxNamespace } from './application.js';
+import { shortName } from './whitelist.js';
 
 type Placed = Pick<ServiceConfig, 'root' | 'outbox'>;
 

@@ -172,7 +172,7 @@ function onlyReads({ file, node }: Located): boolean {
 }
 
 /** The `persist` and `remove` calls before a flush read best inside its transaction. */
-function withPersists(region: Region, manager: string): Region {
+export function withPersists(region: Region, manager: string): Region {
   const { file, fn, statements } = region;
   const block = statements[0]?.parent;
   if (block == null || !isBlock(block)) return region;

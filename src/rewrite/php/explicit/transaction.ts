@@ -19,6 +19,7 @@ import { referenceTakers } from '../source/references.js';
 import { findRegions, surveyOf } from '../trace/regions.js';
 import { isWrite, rootOf, swallowersOf } from '../trace/steps.js';
 import { flushListeners } from '../trace/tracer.js';
+import { withPersists } from './dual-publish.js';
 
 const SNIPPET = `$this->entityManager->wrapInTransaction(function (): void {
     // The writes, and the dispatch.
@@ -56,13 +57,15 @@ export function planTransaction(plan: Plan, findings: HandlerFindings): CodemodR
       refuse('transaction-shape', `${describeSubject(plan)} reads twice, so its transaction has to be READ COMMITTED.`);
     const manager = findManager(scope, handler) ?? injector.useService(MANAGER, 'EntityManager');
     const open = mayWrap(scope) ? `${manager}->wrapInTransaction(` : `${manager}->getConnection()->transactional(`;
-    if (!mayWrap(scope) && Object.keys(verdict.answered).some((id) => /^(?:closed|throw):/.test(id)))
+    const asked = [...Object.keys(verdict.answered), ...verdict.questions.map(({ id }) => id)];
+    if (!mayWrap(scope) && asked.some((id) => id.startsWith('closed:')))
       refuse(
         'transaction-shape',
         `After a rollback in ${describeSubject(plan)}, the entity manager would take its changes for saved.`,
       );
-    const captures = planCaptures(region, { takesReference: referenceTakers(code.project), mayReturn: true }, verdict);
-    return wrapRegion(region, captures, [{ open, close: ')' }]);
+    const wrapped = regions.length === 1 ? withPersists(region, manager) : region;
+    const captures = planCaptures(wrapped, { takesReference: referenceTakers(code.project), mayReturn: true }, verdict);
+    return wrapRegion(wrapped, captures, [{ open, close: ')' }]);
   });
   const injected = injector.edits(imports);
   // Promoted parameters and attributes need PHP 8.

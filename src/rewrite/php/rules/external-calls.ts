@@ -54,7 +54,7 @@ function askAbout(plan: ScopePlan, name: string, groups: readonly (readonly Step
   return ask(plan, ['external', name], `${text} ${QUESTION}`, canCommit ? [INSIDE, COMMIT_BEFORE] : [INSIDE]);
 }
 
-/** Returns the commits that leave nothing uncommitted during these calls; none unless a write and a publish follow each. */
+/** Returns the commits that leave nothing uncommitted during these calls; none unless writes and then publishes follow each. */
 function findCommitPoints(plan: ScopePlan, calls: readonly Step[]): readonly CommitPoint[] {
   const { steps, partial } = plan;
   if (partial === undefined || plan.isInFlush === true) return [];
@@ -64,7 +64,9 @@ function findCommitPoints(plan: ScopePlan, calls: readonly Step[]): readonly Com
     if (!followsOpenWrite(planned, call)) continue;
     const [statement] = statementsAround(plan, call);
     const later = steps.filter((step) => step.index > call.index && mayPrecede(call, step) && !isOnFailure(step));
-    if (statement === undefined || !later.some(isWrite) || !later.some(({ kind }) => kind === 'publish')) return [];
+    // A message that precedes a write may be about what was committed, and a failure of that write would drop it.
+    const write = later.findLastIndex(isWrite);
+    if (statement === undefined || write === -1 || later.findIndex(({ kind }) => kind === 'publish') < write) return [];
     points.push({ statement, side: 'before' });
     const isInOwnTransaction = call.transactions.some((opening) => !contains(statement, rootOf(opening).node));
     if (isInOwnTransaction || followsOpenWrite(planned, call)) return [];

@@ -1,6 +1,6 @@
 /** What changes under concurrent requests when flushes and statements that committed one by one share a transaction. */
 import { oncePerObject } from '../../../core/memo.js';
-import { sourceOf } from '../../../frontends/php/syntax.js';
+import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
 import { shortName } from '../../../ir/php.js';
 import { isInFolder } from '../../../workspace/paths.js';
 import {
@@ -12,6 +12,7 @@ import {
   toIsolationQuestion,
   toTableKey,
   toTimeQuestion,
+  toVisibilityQuestion,
   type HazardQuestion,
 } from '../../engine/shared-transaction.js';
 import { argumentsOf, describe, isLoop, nameOf } from '../source/nodes.js';
@@ -19,6 +20,7 @@ import type { PhpCode } from '../trace/code.js';
 import { surveyOf } from '../trace/regions.js';
 import { findRowChanges, VARYING, type RowChange } from '../trace/row-changes.js';
 import { mayPrecede, rootOf, surroundingsOf, type Level, type Step } from '../trace/steps.js';
+import { classOf } from '../trace/types.js';
 import { isCommittedBetween, type CommitPoint } from './partial-commits.js';
 import { ask, type ScopePlan } from './plan-state.js';
 
@@ -31,6 +33,7 @@ export function checkSharedTransaction(plan: ScopePlan): boolean {
   const deadlock =
     findOpposedUpdates(changes, points) ?? (code.isOnMysql ? findChildBeforeParent(changes, points) : null);
   if (deadlock !== null) askAbout(plan, toDeadlockQuestion(deadlock, plan.isSubscriber));
+  checkVisibility(plan, changes);
   if (code.isOnMysql) return checkSnapshot(plan);
   const timed = changes.filter((change) => change.kind === 'insert' && takesTime(code, change));
   const tied = findPair(timed, points, (one, other) => one.table === other.table);
@@ -40,6 +43,33 @@ export function checkSharedTransaction(plan: ScopePlan): boolean {
 
 function askAbout(plan: ScopePlan, { kind, text, choice }: HazardQuestion): void {
   ask(plan, [kind], text, [choice]);
+}
+
+/** A count after a write sees the writes of other calls today, and would miss them until they commit. */
+function checkVisibility(plan: ScopePlan, changes: readonly RowChange[]): void {
+  for (const read of plan.steps.filter(({ kind }) => kind === 'read')) {
+    const text = sourceOf(read.file, read.frame.caller === null ? read.node : read.frame.fn);
+    if (
+      !/^(?:count|findBy\w*|matching)$/.test(nameOf(read.file, read.node)) &&
+      !/['"\s>](?:COUNT|SUM|MAX|MIN|AVG|EXISTS) ?\((?!\$)/i.test(text)
+    )
+      continue;
+    const receiver = fieldOf(read.node, 'object') ?? read.node;
+    const owners = [read.frame.self, classOf(plan.code.project, { file: read.file, node: receiver })].map((name) =>
+      shortName(name ?? ''),
+    );
+    const tables = [...owners, ...(text.match(/\w+/g) ?? [])].map((word) =>
+      toTableKey(word.replace(/^Doctrine|Repository(?:Interface)?$/g, '')),
+    );
+    const change = changes.find(
+      ({ step, table, entity }) =>
+        [table, toTableKey(shortName(entity?.name ?? table))].some((name) => tables.includes(name)) &&
+        step.index < read.index &&
+        isNewlyJoined(step, read) &&
+        !isCommittedBetween(plan.partial?.points ?? [], step, read),
+    );
+    if (change !== undefined) return askAbout(plan, toVisibilityQuestion(describe(change.source), describe(read)));
+  }
 }
 
 /** A region may begin at its first flush, which also writes what the function has changed before it. */

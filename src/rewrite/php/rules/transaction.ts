@@ -16,6 +16,7 @@ import { checkClosedManager } from './closed-manager.js';
 import { checkExternalCalls } from './external-calls.js';
 import { checkCaughtFlushes } from './flushes.js';
 import { checkLocks } from './locks.js';
+import { findLeftOpen } from './open-transactions.js';
 import { checkThrows } from './throws.js';
 
 /** Checks what one transaction around a region would change. Each early commit leaves the later rules less to ask. */
@@ -43,6 +44,12 @@ function checkBalance({ steps, verdict, isJoined }: ScopePlan): void {
     verdict.refuse(
       'transaction-shape',
       `${describe(unbalanced)} belongs to a transaction that begins or ends somewhere else, so no scope fits around it. Begin and commit in one function, or use 'wrapInTransaction'.`,
+    );
+  const left = unbalanced === undefined ? findLeftOpen(steps) : undefined;
+  if (left !== undefined)
+    verdict.refuse(
+      'transaction-shape',
+      `A branch after ${describe(left)} neither commits nor rolls back, so a transaction around it could not commit. End it in each branch.`,
     );
   const connection = isJoined
     ? undefined

@@ -186,9 +186,9 @@ class Tracer {
     const listeners = this.listenersOf(level, resolved);
     const isMessenger = resolved?.callee.kind === 'external' && resolved.callee.module.includes('\\Messenger\\');
     const opens = isMessenger && resolved.effects.transaction && listeners.length > 0;
-    const { writes } = this;
+    const { writes, unflushed } = this;
     this.enterAll(listeners, level, opens ? [level] : []);
-    if (opens && (resolved.effects.write || this.writes > writes)) this.flush(level);
+    if (opens && (resolved.effects.write || this.writes > writes || this.unflushed !== unflushed)) this.flush(level);
     if (!this.code.isPublish(level)) return;
     // A bus of the project also carries messages that are handled at once.
     const type = isMessenger ? messageClass(this.code, level, 0) : null;
