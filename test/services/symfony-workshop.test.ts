@@ -93,7 +93,7 @@ describe.each(['postgresql', 'mariadb'] as const)('rewritten handlers on %s', (d
       }
       shop.write(Object.entries(collectorFiles).map(([file, after]) => ({ file, before: null, after })));
       await runOk(shop.folder, ['update', '--write'], url);
-      await rewrite('Collector.postFlush');
+      await rewrite('Collector.postFlush', 'wait');
       installVendor(shop.folder);
       writeFileSync(path.join(shop.folder, 'call.php'), CALL);
       await run('bin/console', 'doctrine:migrations:migrate', '--no-interaction');

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
+import { Shop } from './rewrites.js';
 import { base, check, edited, FLUSH, HTTP, open, php, SEND, type Rule } from './rules.js';
 
 const subject = (body: string, more: Partial<Rule> = {}) =>
@@ -25,6 +26,7 @@ describe('the choices of a handler', () => {
     ['batches that announce their rows afterwards', `foreach ($rows as $i => $row) { if (0 === $i % 20) { ${FLUSH} ${SEND} } } ${FLUSH} ${SEND}`, []],
     ['batches after a write of their own', `${FLUSH} foreach ($rows as $i => $row) { ${SEND} ${PERIODIC} } ${FLUSH}`, ['one-transaction each-batch']],
     ['batches with one message at the end', `foreach ($rows as $i => $row) { ${PERIODIC} } ${FLUSH} ${SEND}`, ['one-transaction each-batch']],
+    ['a change after the flush of its message', `foreach ($rows as $i => $row) { ${SEND} ${PERIODIC} $this->em->persist(new Order()); } ${FLUSH}`, ['one-transaction each-batch']],
     ['a message that may be about the next batch', `foreach ($rows as $i => $row) { ${PERIODIC} ${SEND} } ${FLUSH}`, ['one-transaction']],
     ['a result of its own transaction', `$id = $this->em->wrapInTransaction(function () use ($order) { $this->em->persist($order); return 1; }); ${SEND}`, []],
   ])('with %s', async (_, body, expected) => {
@@ -78,6 +80,18 @@ describe('a message for doctrine://', () => {
     shop.undo('Subject.run', 'dual-publish');
     expect(shop.files()).toEqual(before);
   });
+});
+
+it('sends a batch for doctrine:// to the set-up, where it would otherwise have only a harmful answer', async () => {
+  const files = edited('config/packages/messenger.yaml', '%env(MESSENGER_TRANSPORT_DSN)%', 'doctrine://default');
+  const source = subject(`foreach ($rows as $i => $row) { ${SEND} ${PERIODIC} } ${FLUSH}`).read('Subject');
+  const shop = new Shop({ ...base, ...files, 'src/Service/Subject.php': source }, []);
+
+  expect(await shop.rewrite('Subject.run', 'dual-publish')).toMatchObject({
+    reasons: [{ code: 'no-outbox' }],
+    questions: [],
+  });
+  expect((await outboxify(['scan'], { cwd: shop.folder })).stdout).toContain('rewrite Subject.run');
 });
 
 describe("a call of a broker's client", () => {

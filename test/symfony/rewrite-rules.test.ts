@@ -66,6 +66,7 @@ const handlerRules: readonly Rule[] = [
   { name: 'a publish before a rethrow', body: `${FLUSH} try { $order->pay(); } catch (\\DomainException $e) { ${SEND} throw $e; }`, outcome: '' },
   { name: 'a publish in finally', body: `try { ${FLUSH} } finally { ${SEND} }`, outcome: '' },
   { name: 'a publish in finally, after a statement that aborts the transaction', body: `try { ${INSERT} } finally { ${SEND} }`, outcome: 'publish-in-finally' },
+  { name: 'a publish in finally, after a read that may abort it', body: `try { ${FLUSH} $this->db->fetchOne('SELECT 1'); } finally { ${SEND} }`, outcome: 'publish-in-finally' },
   { name: 'a publish before a rethrow in a transaction', body: `$this->db->transactional(function () use ($order) { ${FLUSH} try { $order->pay(); } catch (\\DomainException $e) { ${SEND} throw $e; } });`, outcome: 'publish-in-catch throw?' },
   { name: "the broker's id", body: `${FLUSH} $sent = ${SEND} return $sent->last(TransportMessageIdStamp::class);`, outcome: 'publish-result-used' },
   { name: 'a message changed after a deferred dispatch', body: `${FLUSH} $m = new OrderPaid(1); $this->bus->dispatch($m, [new DispatchAfterCurrentBusStamp()]); $m->orderId = 2;`, outcome: 'message-changed-behind' },

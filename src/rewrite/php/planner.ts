@@ -1,6 +1,7 @@
 import { OUTBOX, type Finding, type Subscriber } from '../../core/finding.js';
 import type { CodemodResult } from '../../core/outcome.js';
 import { API_PLATFORM_WRITE } from '../../ir/php.js';
+import { findSymfonyObstacle } from '../../templates/symfony/application.js';
 import type { CodemodContext, HandlerFindings, Planned, RewriteStage } from '../engine/codemod.js';
 import { guarded, refuse } from '../engine/refusal.js';
 import { Verdict } from '../engine/verdict.js';
@@ -36,16 +37,20 @@ export function planPhpRewrite(findings: HandlerFindings, to: RewriteStage, cont
   const explicit = context.form === 'captured' || findings.some(isAfterFlush) ? null : attempt(id, planFirst);
   if (explicit !== null && (explicit.result.kind === 'edits' || context.form === 'explicit')) return explicit;
   const scoped = attempt('symfony-scoped', planScoped);
-  // A plain transaction needs no generated code, so it may only lack answers where a scope is refused.
-  const onlyAsks =
-    explicit?.result.kind === 'blocked' &&
-    !isRefused(explicit) &&
-    explicit.result.questions.every((each) => context.answers[each.id] === undefined);
-  return isPlain && onlyAsks && isRefused(scoped) ? explicit : scoped;
+  const prefersPlain = isPlain && explicit !== null && asksEnough(explicit.result, scoped.result, context);
+  return prefersPlain ? explicit : scoped;
 }
 
-function isRefused({ result }: Planned): boolean {
-  return result.kind === 'blocked' ? result.reasons.length > 0 : result.kind !== 'edits';
+/**
+ * A plain transaction needs no generated code, so it may only lack answers where a scope is refused. Its questions must not hide
+ * a better choice that a scope has once its code is there.
+ */
+function asksEnough(plain: CodemodResult, scoped: CodemodResult, { workspace, service }: CodemodContext): boolean {
+  if (plain.kind !== 'blocked' || plain.reasons.length > 0 || scoped.kind !== 'blocked' || scoped.reasons.length === 0)
+    return false;
+  const needsSetup =
+    scoped.reasons.every(({ code }) => code === 'no-outbox') && findSymfonyObstacle(workspace, service) === null;
+  return !needsSetup || JSON.stringify(plain.questions) === JSON.stringify(scoped.questions);
 }
 
 /** Doctrine fires these inside the transaction of a flush, or can be made to. */

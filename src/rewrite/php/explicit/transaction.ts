@@ -8,7 +8,7 @@ import { checkFlushingCallers } from '../rules/callers.js';
 import { checkFlushAfterScope, isAlwaysFlushed } from '../rules/late-flushes.js';
 import { hasDeferredDispatch, isToOwnDatabase, ONE_TRANSACTION, OWN_DATABASE } from '../rules/own-database.js';
 import { describeSubject, type Plan, type ScopePlan } from '../rules/plan-state.js';
-import { toScopePlan } from '../scoped/dual-publish.js';
+import { renderSnippet, toScopePlan } from '../scoped/dual-publish.js';
 import { Injector } from '../scoped/injection.js';
 import { blocked, checkScope, isBlocked, readFunction } from '../scoped/scope.js';
 import { planCaptures, wrapRegion } from '../source/closure.js';
@@ -21,10 +21,6 @@ import { isWrite, rootOf, swallowersOf } from '../trace/steps.js';
 import { flushListeners } from '../trace/tracer.js';
 import { withPersists } from './dual-publish.js';
 
-const SNIPPET = `$this->entityManager->wrapInTransaction(function (): void {
-    // The writes, and the dispatch.
-});`;
-
 const MANAGER = 'Doctrine\\ORM\\EntityManagerInterface';
 
 /**
@@ -34,7 +30,7 @@ const MANAGER = 'Doctrine\\ORM\\EntityManagerInterface';
 export function planTransaction(plan: Plan, findings: HandlerFindings): CodemodResult {
   const { code, verdict } = plan;
   const handler = readFunction(plan, findings[0].handler.span);
-  if (handler === null) return blocked(plan, SNIPPET);
+  if (handler === null) return blocked(plan, renderSnippet(findings));
   const [owner, regions] = [classAround(handler), findRegions(code, handler, findings)];
   if (owner === null || regions === null)
     refuse(
@@ -78,7 +74,7 @@ export function planTransaction(plan: Plan, findings: HandlerFindings): CodemodR
       'not-injectable',
       `Give the class of ${describeSubject(plan)} an 'EntityManagerInterface' property, and run this again.`,
     );
-  if (isBlocked(plan)) return blocked(plan, SNIPPET);
+  if (isBlocked(plan)) return blocked(plan, renderSnippet(findings));
   const followUps = [ONE_TRANSACTION, OWN_DATABASE, ...verdict.notes];
   return { kind: 'edits', edits: [...imports.edits(), ...injected, ...wraps], followUps, answers: verdict.answered };
 }

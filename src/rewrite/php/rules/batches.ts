@@ -1,6 +1,6 @@
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { leavesFunction, statementsOf } from '../source/flow.js';
-import { contains, describe, isCall, isLoop, nameOf, ownPropertyName, type Located } from '../source/nodes.js';
+import { contains, describe, findOwn, isCall, isLoop, nameOf, ownPropertyName, type Located } from '../source/nodes.js';
 import { isInside, isWrite, mayPrecede, rootOf, surroundingsOf, type Level, type Step } from '../trace/steps.js';
 import { parameterOf } from '../trace/types.js';
 import { statementsAround, type CommitPoint } from './partial-commits.js';
@@ -13,7 +13,7 @@ const ONE_TRANSACTION = {
 
 const EACH_BATCH = {
   value: 'each-batch',
-  text: 'Each batch commits as it does today, with the messages up to there. A crash or a failure leaves the earlier writes without the messages that would have followed.',
+  text: 'Each batch commits as it does today, with the messages up to there. A crash or a failure leaves the earlier writes without the messages that would have followed, and the earlier messages without what was not yet flushed.',
 };
 
 /** A loop that commits round by round goes on doing so if each batch has its own messages. Otherwise its owner decides. */
@@ -34,7 +34,18 @@ export function checkBatches(plan: ScopePlan): void {
     EACH_BATCH.value
   )
     return;
-  plan.partial?.points.push(...points.flat());
+  const ends = points.flat();
+  // One that ends a block is enough for the blocks inside its last statement, unless they repeat.
+  const isCovered = ({ statement }: CommitPoint): boolean =>
+    ends.some(
+      (outer) =>
+        outer.statement !== statement &&
+        contains(outer.statement, statement) &&
+        statement.parent?.children.at(-1) === statement &&
+        statement.parent.parent === outer.statement &&
+        !isLoop(outer.statement),
+    );
+  plan.partial?.points.push(...ends.filter((end) => !isCovered(end)));
 }
 
 function findBatchLoops({ steps }: ScopePlan): readonly Level[] {
@@ -59,7 +70,13 @@ function hasOwnMessages({ steps, region }: ScopePlan, loops: readonly Level[]): 
   const shapeOf = (step: Step): string => sourceOf(region.file, rootOf(step).node).replace(/\$(?!this\b)\w+|\s/g, '');
   const shapes = new Set(inside.filter(isPublish).map(shapeOf));
   const last = inside.findLast(isWrite) as Step;
+  // A message would commit without a change that follows the flush, or that a `return` leaves unflushed.
+  const isEarly = inside.some((step) => isPublish(step) && step.index < last.index);
+  const leavesChange =
+    inside.some(({ kind, index }) => kind === 'change' && index > last.index) ||
+    loops.some(({ node }) => findOwn([node], ({ type }) => type === 'return_statement').length > 0);
   return (
+    !(isEarly && leavesChange) &&
     loops.every((loop) => inside.some((step) => isPublish(step) && isInside(step, loop))) &&
     outside.every((step) => (isPublish(step) ? shapes.has(shapeOf(step)) : !isWrite(step) || !mayPrecede(step, last)))
   );

@@ -1,11 +1,12 @@
-import type { ResolvedCall } from '../../../core/finding.js';
+import { transactionsOf, type ResolvedCall, type TransactionSite } from '../../../core/finding.js';
+import { isSameSpan } from '../../../core/place.js';
 import { groupBy } from '../../../core/group.js';
 import { oncePerObject } from '../../../core/memo.js';
 import type { Analysis } from '../../../analysis/analysis.js';
 import type { PhpCode } from '../trace/code.js';
-import { describeSubject, type Plan } from './plan-state.js';
+import { describeSubject, type Plan, type ScopePlan } from './plan-state.js';
 import { surveyOf } from '../trace/regions.js';
-import { ancestorsOf, describe, isCall, isClosure, isFunction, nameOf, type Located } from '../source/nodes.js';
+import { ancestorsOf, describe, isCall, isClosure, isFunction, nameOf, spanOf, type Located } from '../source/nodes.js';
 import { isWrite, rootOf } from '../trace/steps.js';
 import { RUNS_TRANSACTION } from '../trace/tracer.js';
 import { mayLeaveFlush } from './flushes.js';
@@ -25,6 +26,14 @@ const callsByCallee = oncePerObject((analysis: Analysis) =>
 /** Returns the calls that run a function, directly or as a listener. */
 export function callsOf(code: PhpCode, { file, node }: Located): readonly ResolvedCall[] {
   return (callsByCallee(code.context.analysis).get(`${file.path}:${node.end}`) ?? []).map(({ call }) => call);
+}
+
+/** Returns the transactions that a caller, a middleware or a flush may have open around a region. */
+export function findOuterTransactions({ steps, findings }: ScopePlan): readonly TransactionSite[] {
+  const own = steps.flatMap(({ transactions }) => transactions).map(spanOf);
+  return findings
+    .flatMap(({ writes }) => writes.flatMap(transactionsOf))
+    .flatMap((site) => (site === null || own.some((span) => isSameSpan(span, site.span)) ? [] : site));
 }
 
 /** Returns the method or named function that a node is in. */

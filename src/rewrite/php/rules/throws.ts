@@ -1,6 +1,4 @@
-import { transactionsOf } from '../../../core/finding.js';
-import { isSameSpan } from '../../../core/place.js';
-import { describe, findAll, nameOf, spanOf, unwrap } from '../source/nodes.js';
+import { describe, findAll, nameOf, unwrap } from '../source/nodes.js';
 import { createdClass } from '../source/project.js';
 import {
   catchAround,
@@ -14,6 +12,7 @@ import {
   type Level,
   type Step,
 } from '../trace/steps.js';
+import { findOuterTransactions } from './callers.js';
 import { followsOpenWrite } from './partial-commits.js';
 import { answerTo, ask, type ScopePlan } from './plan-state.js';
 
@@ -25,7 +24,7 @@ const CONVERSIONS =
 
 export const KEEP = {
   value: 'keep',
-  text: 'After an error, the scope commits what was written and dispatched so far and throws the error on. An error between a write and its publish still leaves that write without its event, and one between a publish and its flush the event without its write, as it does today; a crash does neither. A deadlock, a lost connection, or on PostgreSQL a failed query outside a flush, still rolls everything back.',
+  text: 'After an error, the scope commits what was written and dispatched so far and throws the error on. An error between a write and its publish still leaves that write without its event, and one between a publish and its flush the event without its write, as it does today; a crash does neither. A deadlock, a lost connection, or on PostgreSQL a failed query outside a flush, still rolls everything back and closes the entity manager, and a write or a dispatch after it throws an error of its own.',
 };
 
 /** Decides whether an error rolls the work back. It asks unless the code shows that the work has to stand. */
@@ -82,21 +81,22 @@ export function failureAround(step: Step): Level | undefined {
 }
 
 /** Whether `keep` commits a message about a failure: no other transaction is around it, and the failure has not aborted the scope's. */
-export function outlivesFailure({ code, steps, findings, isJoined }: ScopePlan, publish: Step): boolean {
-  const own = steps.flatMap(({ transactions }) => transactions).map(spanOf);
-  const hasOuter = findings
-    .flatMap(({ writes }) => writes.flatMap(transactionsOf))
-    .some((site) => site !== null && !own.some((span) => isSameSpan(span, site.span)));
+export function outlivesFailure(plan: ScopePlan, publish: Step): boolean {
+  const { code, steps, isJoined } = plan;
+  const hasOuter = findOuterTransactions(plan).length > 0;
   const clause = failureAround(publish) ?? publish;
   const guarded = { ...clause, node: clause.node.parent ?? clause.node };
   const mayAbort = (step: Step): boolean =>
-    step.kind === 'statement' && step.transactions.length === 0 && isInside(step, guarded) && !isInside(step, clause);
+    (step.kind === 'statement' || step.kind === 'read') &&
+    step.transactions.length === 0 &&
+    isInside(step, guarded) &&
+    !isInside(step, clause);
   return !isJoined && !hasOuter && publish.transactions.length === 0 && (code.isOnMysql || !steps.some(mayAbort));
 }
 
 const ROLL_BACK = {
   value: 'roll-back',
-  text: 'An error undoes every write before it, also a failure state, an attempt counter or the record of a payment that was made, so a retry starts from the beginning. No message is sent, and the entity manager is closed.',
+  text: 'An error undoes every write since the last commit, also a failure state, an attempt counter or the record of a payment that was made, so a retry starts from there. None of their messages is sent, and the entity manager is closed.',
 };
 
 /** Whether a write in a `finally` is committed today while an error passes through, and that error leaves the region. */

@@ -6,7 +6,7 @@ import type { HandlerFindings } from '../../engine/codemod.js';
 import { Injector } from './injection.js';
 import { describeSubject, type Plan, type ScopePlan } from '../rules/plan-state.js';
 import { anchorOf, findRegions, isInInbox, hasOuterTransaction, surveyOf } from '../trace/regions.js';
-import { checkFlushingCallers } from '../rules/callers.js';
+import { checkFlushingCallers, findOuterTransactions } from '../rules/callers.js';
 import { checkFlushAfterScope } from '../rules/late-flushes.js';
 import { checkGeneratedCode } from '../rules/service.js';
 import { blocked, checkScope, isBlocked, readFunction, renderScope, toResult, type ScopeMethod } from './scope.js';
@@ -20,8 +20,9 @@ import { needsOnlyTransaction, ONE_TRANSACTION, OWN_DATABASE } from '../rules/ow
 import { hasCurrentScopes, requireGenerated } from '../rules/run-time.js';
 import { indentAt, indentUnit, insert, startsLine, withComments } from '../source/layout.js';
 import { classAround } from '../source/project.js';
+import { isThroughPort } from './ports.js';
 import { rewriteClientCalls } from './client-edits.js';
-import { BEFORE_COMMIT, isAfterFlush, markListener, planListenerScope } from './flush-listener.js';
+import { BEFORE_COMMIT, isAfterFlush, markListener, planListenerScope, WAITS } from './flush-listener.js';
 
 export const ALL_OR_NOTHING =
   'The writes and their messages now commit together. An error between the first write and the last publish rolls all of them back, and messages are sent only after the commit.';
@@ -114,10 +115,13 @@ function describeChange(plans: readonly ScopePlan[], findings: HandlerFindings):
     if (partial !== undefined && (partial.keeps || partial.points.length > 0) && !isJoined) return IN_PARTS;
     return findings.every(needsOnlyTransaction) ? ONE_TRANSACTION : isJoined ? JOINED : ALL_OR_NOTHING;
   };
+  // The end of a dispatch follows the commit of its middleware at once.
+  const isHook = findings.some(({ writes }) => writes.some(({ receiver }) => receiver === null));
+  const waits = plans.flatMap(findOuterTransactions).some(({ style }) => isHook || style !== 'ambient');
   return [
     ...new Set(plans.map(change)),
     ...(findings.some(needsOnlyTransaction) ? [OWN_DATABASE] : []),
-    ...(findings.every(needsOnlyTransaction) ? [] : [DEPLOY_FIRST]),
+    ...(findings.every(needsOnlyTransaction) ? [] : [...(waits ? [WAITS] : []), DEPLOY_FIRST]),
   ];
 }
 
@@ -135,13 +139,25 @@ export function toScopePlan(plan: Plan, handler: Located, region: Region, all: r
   return { ...plan, region, findings, steps, isJoined, isSubscriber: false };
 }
 
+const PORT_SNIPPET = `// A scope does not see a call of a broker's client. Move that into a service, and give it a PortRoute and its message a Route.
+$this->outbox->dualPublish([YourMessage::class], function (): void {
+    // The writes, with their flush.
+    $this->outbox->publishThrough(YourPublisher::class, 'publish', [new YourMessage()]);
+});`;
+
+const TRANSACTION_SNIPPET = `$this->entityManager->wrapInTransaction(function (): void {
+    // The writes, and the dispatch.
+});`;
+
 /** The code to write by hand. */
 export function renderSnippet(findings: HandlerFindings): string {
+  if (findings.some(isThroughPort)) return PORT_SNIPPET;
+  if (findings.every(needsOnlyTransaction)) return TRANSACTION_SNIPPET;
   const classes = new Set(findings.flatMap(({ publish }) => publish.messageClasses ?? []).map(shortName));
   const places = (all: readonly { readonly file: string; readonly line: number }[]): string =>
     [...new Set(all.map(({ file, line }) => `${file}:${line}`))].slice(0, 4).join(', ');
   return [
-    '// Inject the generated Outbox, and add a class to its Routes folder for each message.',
+    '// Inject the generated OutboxInterface, and add a class to its Routes folder for each message.',
     `$this->outbox->dualPublish([${[...(classes.size > 0 ? classes : ['Message'])].map((name) => `${name}::class`).join(', ')}], function (): void {`,
     `    // The writes, with their flush: ${places(findings.flatMap(({ writes }) => writes))}`,
     `    // The dispatch: ${places(findings.map(({ publish }) => publish))}`,

@@ -14,7 +14,10 @@ import { isWrite, rootOf, type Step } from '../trace/steps.js';
 import { traceRegion } from '../trace/tracer.js';
 
 export const BEFORE_COMMIT =
-  "The listener now runs before its flush commits, and its messages are stored with the data. It runs, and they are sent, ahead of all other 'postFlush' listeners, also those of bundles. Each flush that writes takes a savepoint and holds its locks until the listener returns. If the listener throws, the flush still commits; if a message cannot be stored, it is rolled back.";
+  "The listener now runs before its flush commits, and its messages are stored with the data. It runs ahead of all other 'postFlush' listeners, also those of bundles, and outside a caller's transaction its messages are sent before those run. Each flush that writes takes a savepoint and holds its locks until the listener returns. If the listener throws, the flush still commits; if a message cannot be stored, it is rolled back.";
+
+export const WAITS =
+  "Doctrine does not report the commit of a caller's transaction. Messages stored in one are sent at the next dispatch outside a transaction, or when the request, message or command ends. A long command holds them in memory until then, unless a scope is put around its transaction. If it is killed, they wait for the relay.";
 
 /** Whether the write of a finding is the flush that has just committed. */
 export function isAfterFlush({ writes }: Finding): boolean {
@@ -44,6 +47,7 @@ export function planListenerScope(plan: Plan, handler: Located, findings: readon
     const { kind, text, choice } = toDeadlockQuestion(cause, false);
     ask(plan, [kind], text, [choice]);
   }
+  askAboutOwnTransactions(plan);
   const partial = { points: [], keeps: true };
   return {
     ...plan,
@@ -55,6 +59,21 @@ export function planListenerScope(plan: Plan, handler: Located, findings: readon
     isInFlush: true,
     partial,
   };
+}
+
+/** Any flush fires the listener, so this changes code that the patch does not show. */
+function askAboutOwnTransactions(plan: Plan): void {
+  const { code } = plan;
+  const [file] = ['->wrapInTransaction(', '->beginTransaction(', '->transactional(']
+    .flatMap((call) => code.project.sourcesMentioning(call))
+    .filter(({ path }) => !code.isGenerated(path) && !/migration/i.test(path));
+  if (file !== undefined)
+    ask(
+      plan,
+      ['delay'],
+      `'${file.path}' opens a transaction of its own. May the listener's messages for a flush in such a transaction be sent later than today?`,
+      [{ value: 'wait', text: WAITS }],
+    );
 }
 
 export function markListener(plan: Plan, { file, node }: Located, imports: Imports): Edit {

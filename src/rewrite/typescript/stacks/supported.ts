@@ -25,7 +25,7 @@ export function isOfPackage({ bus, transport }: Publish): boolean {
 
 /** Whether codemods exist for the language and the libraries of a finding. Whether one can prove its rewrite, only a preview tells. */
 export function hasCodemod({ handler, publish, writes }: Finding): boolean {
-  if (isPhp(handler.file)) return publish.bus !== OUTBOX && publish.transport !== 'same-database';
+  if (isPhp(handler.file)) return publish.bus !== OUTBOX;
   const isCapturable =
     capturedBuses.has(publish.bus) ||
     repeatedBuses.test(publish.bus) ||
