@@ -7,6 +7,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { compilerFlags } from './v8-flags.mjs';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 
@@ -64,7 +65,7 @@ function compile() {
   const state = () => `${inputs} ${digest(filesBelow('dist'))}\n`;
   if (existsSync(stamp) && readFileSync(stamp, 'utf8') === state()) return;
   removeStaleOutput();
-  const { status } = spawnSync(process.execPath, [compiler, '-p', 'tsconfig.build.json'], { stdio: ['ignore', 2, 2] });
+  const { status } = spawnSync(process.execPath, [...compilerFlags, compiler, '-p', 'tsconfig.build.json'], { stdio: ['ignore', 2, 2] });
   if (status !== 0) process.exit(status ?? 1);
   mkdirSync(path.dirname(stamp), { recursive: true });
   rmSync(stamp, { force: true });

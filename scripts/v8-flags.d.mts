@@ -1,0 +1,2 @@
+export const v8Flags: string[];
+export const compilerFlags: string[];
