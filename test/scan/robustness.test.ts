@@ -1,11 +1,9 @@
+import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { analyse } from '../../src/analysis/analyse.js';
 import type { ScanResult } from '../../src/core/report.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
-
-/** No scan below may take longer, on a slow machine with others at work. */
-const LIMIT_MS = 45_000;
 
 const manifest = {
   'package.json': JSON.stringify({ name: 'bees', dependencies: { typeorm: '^0.3.20', amqplib: '^0.10.4' } }),
@@ -25,10 +23,17 @@ export class Hive {
 `;
 
 function scan(files: Readonly<Record<string, string>>): ScanResult {
-  const started = performance.now();
-  const { result } = analyse(memoryWorkspace(files), defaultConfig);
-  expect(performance.now() - started).toBeLessThan(LIMIT_MS);
-  return result;
+  return analyse(memoryWorkspace(files), defaultConfig).result;
+}
+
+/** The calls that the third step in size adds, over those of the second: 1 for linear work, and 5/3 for quadratic work. */
+function growthOfWork(projectOf: (size: number) => Record<string, string>, step: number): number {
+  // The first scan also does what is done once in a process.
+  const input = JSON.stringify([1, step, 2 * step, 3 * step].map(projectOf));
+  const output = execFileSync(process.execPath, ['test/scan/count-calls.mjs'], { input, encoding: 'utf8' });
+  const [, small, medium, large] = JSON.parse(output) as [number, number, number, number];
+  expect(medium).toBeGreaterThan(small);
+  return (large - medium) / (medium - small);
 }
 
 const handlers = (result: ScanResult): string[] => result.findings.map((finding) => finding.handler.name);
@@ -207,17 +212,23 @@ export function tell(channel: Channel, comb: Record<string, any>, path = 'comb')
   });
 
   it('is not held up by a map that thousands of calls fill', () => {
-    const cells = `export const cells = new Map<string, object>();\n${lines(15_000, (index) => `cells.set('cell ${index}', { row: ${index}, of: { side: ${index}, wax: [${index}] } });`)}`;
-    const started = performance.now();
-    expect(handlers(scan({ ...manifest, 'src/hive.ts': hive, 'src/cells.ts': cells }))).toEqual(['Hive.seal']);
-    expect(performance.now() - started).toBeLessThan(10_000);
+    const projectOf = (size: number) => ({
+      ...manifest,
+      'src/hive.ts': hive,
+      'src/cells.ts': `export const cells = new Map<string, object>();\n${lines(size, (index) => `cells.set('cell ${index}', { row: ${index}, of: { side: ${index}, wax: [${index}] } });`)}`,
+    });
+    expect(handlers(scan(projectOf(15_000)))).toEqual(['Hive.seal']);
+    expect(growthOfWork(projectOf, 300)).toBeLessThan(1.1);
   });
 
   it('is not held up by a list that is doubled again and again', () => {
-    const source = `import { Hive } from './hive';\nexport async function start(hive: Hive): Promise<void> {\n  const cells0 = [{ row: 1 }];\n${lines(40, (index) => `  const cells${index + 1} = cells${index}.concat(cells${index});`)}\n  await hive.seal(String(cells40));\n}\n`;
-    const started = performance.now();
-    expect(handlers(scan({ ...manifest, 'src/hive.ts': hive, 'src/start.ts': source }))).toContain('Hive.seal');
-    expect(performance.now() - started).toBeLessThan(10_000);
+    const projectOf = (size: number) => ({
+      ...manifest,
+      'src/hive.ts': hive,
+      'src/start.ts': `import { Hive } from './hive';\nexport async function start(hive: Hive): Promise<void> {\n  const cells0 = [{ row: 1 }];\n${lines(size, (index) => `  const cells${index + 1} = cells${index}.concat(cells${index});`)}\n  await hive.seal(String(cells${size}));\n}\n`,
+    });
+    expect(growthOfWork(projectOf, 7)).toBeLessThan(5 / 3);
+    expect(handlers(scan(projectOf(40)))).toContain('Hive.seal');
   });
 
   it('follows functions that call each other with one callback', () => {
