@@ -2,13 +2,6 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 /** A fresh checkout has no timings, so Vitest goes by file size, and a short file with a long test would end the run alone. */
 const SLOWEST = [
-  'services/shop',
-  'services/demo',
-  'services/readme-sequence',
-  'services/generated-code-compiles',
-  'services/default-form',
-  'services/example-apps',
-  'services/wizard',
   'services/scope-of-every-orm',
   'services/service',
   'services/relay-broker-down',
@@ -18,7 +11,6 @@ const SLOWEST = [
   'services/oracle-concurrent',
   'services/oracle-php',
   'services/faults',
-  'services/release-node',
   'services/release-stored',
   'codemods/codemods',
   'cli/gates',
@@ -29,12 +21,41 @@ const SLOWEST = [
   'wizard/no-terminal',
 ];
 
+/**
+ * These keep a core busy, while most other service tests wait for a server. Started together, they would compete at first and
+ * leave the cores idle later, so they are spread over the run, the longest first.
+ */
+const BUSY = [
+  'services/shop',
+  'services/demo',
+  'services/readme-sequence',
+  'services/generated-code-compiles',
+  'services/example-apps',
+  'services/default-form',
+  'services/wizard',
+  'services/migration-mikro-orm',
+  'services/release-node',
+  'services/older-compilers',
+  'services/schema-migration',
+  'services/migration-typeorm',
+];
+/** The share of the other files that start before the last busy one. The rest fill the time until it ends. */
+const SPREAD = 0.75;
+
+const positionIn = (names: readonly string[], { moduleId }: TestSpecification): number =>
+  names.findIndex((name) => moduleId.endsWith(`/test/${name}.test.ts`));
+
 export class SlowestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rank = ({ moduleId }: TestSpecification): number => {
-      const at = SLOWEST.findIndex((name) => moduleId.endsWith(`/test/${name}.test.ts`));
+    const rank = (file: TestSpecification): number => {
+      const at = positionIn(SLOWEST, file);
       return at < 0 ? SLOWEST.length : at;
     };
-    return (await super.sort(files)).sort((a, b) => rank(a) - rank(b));
+    const sorted = await super.sort(files);
+    const busy = BUSY.flatMap((name) => sorted.filter((file) => positionIn([name], file) === 0));
+    const order = sorted.filter((file) => !busy.includes(file)).sort((a, b) => rank(a) - rank(b));
+    const gap = (order.length * SPREAD) / Math.max(busy.length - 1, 1);
+    for (const [at, file] of busy.entries()) order.splice(Math.floor(at * gap) + at, 0, file);
+    return order;
   }
 }
