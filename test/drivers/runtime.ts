@@ -14,6 +14,7 @@ import type * as Notes from '../../templates/outbox/send-notes.js';
 import type * as Inbox from '../../templates/outbox/with-inbox.js';
 import { linkPackages, type InstalledTool } from '../tools/link.js';
 import type { Engine } from './server.js';
+import { transpile } from '../transpile.js';
 
 export const repository = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -60,7 +61,7 @@ export function toCommonJs(text: string): string {
     experimentalDecorators: true,
     useDefineForClassFields: false,
   };
-  return ts.transpileModule(text, { compilerOptions }).outputText;
+  return transpile(text, { compilerOptions });
 }
 
 const compiled = new Map<string, string>();

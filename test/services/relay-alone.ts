@@ -12,6 +12,7 @@ import { createStatements } from '../../src/schema/create.js';
 import { tableSpecs } from '../../src/schema/tables.js';
 import { renderStandalone } from '../templates/render.js';
 import { freePort } from './relay-kit.js';
+import { transpile } from '../transpile.js';
 
 type Stack = Pick<ServiceConfig, 'orm'> & { readonly database: 'postgresql' | 'mariadb' };
 
@@ -77,9 +78,9 @@ export function buildAlone(stack: Stack, queue: string): string {
     mkdirSync(path.dirname(target), { recursive: true });
     writeFileSync(
       target,
-      ts.transpileModule(text, {
+      transpile(text, {
         compilerOptions: { module: ts.ModuleKind.CommonJS, target: ts.ScriptTarget.ES2022, esModuleInterop: true },
-      }).outputText,
+      }),
     );
   }
   return folder;

@@ -8,6 +8,7 @@ import { afterAll } from 'vitest';
 import type { ServiceConfig } from '../../src/core/config.js';
 import { defaultTables } from '../../src/schema/tables.js';
 import { renderInboxFiles, renderOutboxFiles, renderRelayFiles } from '../../src/templates/place.js';
+import { transpile } from '../transpile.js';
 
 const service: ServiceConfig = {
   name: 'orders',
@@ -159,7 +160,7 @@ export function buildRelayApp() {
 }
 
 function compile(directory: string, file: string, text: string): void {
-  const { outputText } = ts.transpileModule(text, {
+  const outputText = transpile(text, {
     compilerOptions: {
       module: ts.ModuleKind.CommonJS,
       target: ts.ScriptTarget.ES2022,

@@ -3,6 +3,7 @@ import path from 'node:path';
 import ts from 'typescript';
 import { onTestFinished } from 'vitest';
 import { renderAll } from '../templates/render.js';
+import { transpile } from '../transpile.js';
 
 /** An application with every kind of background work. Each kind prints a line when it is set up or runs. */
 const appModule = `import { RabbitMQModule, RabbitSubscribe } from '@golevelup/nestjs-rabbitmq';
@@ -118,7 +119,7 @@ export function buildBusyApp(nest: 10 | 11): string {
   for (const [file, text] of files) {
     const target = path.join(folder, file.replace(/\.ts$/, '.js'));
     mkdirSync(path.dirname(target), { recursive: true });
-    writeFileSync(target, ts.transpileModule(text, { compilerOptions }).outputText);
+    writeFileSync(target, transpile(text, { compilerOptions }));
   }
   const link = (name: string, installed = name): void => {
     const at = path.join(folder, 'node_modules', name);

@@ -12,6 +12,7 @@ import { renderStandalone } from '../templates/render.js';
 import { connectWithTables } from './generated-tables.js';
 import { eventually, statusCounts, storeEvents } from './relay-kit.js';
 import { freshDatabase, ownBroker, service, type OwnBroker } from './service.js';
+import { transpile } from '../transpile.js';
 
 const database = await freshDatabase();
 const [kafka, nats, redis] = [await service('kafka'), await service('nats'), await service('redis')];
@@ -107,9 +108,9 @@ describe.skipIf(!database.available || !kafka.available || !nats.available || !r
         mkdirSync(path.dirname(target), { recursive: true });
         writeFileSync(
           target,
-          ts.transpileModule(file.endsWith('/routes.ts') ? routes : content, {
+          transpile(file.endsWith('/routes.ts') ? routes : content, {
             compilerOptions: { module: ts.ModuleKind.CommonJS, target: ts.ScriptTarget.ES2022, esModuleInterop: true },
-          }).outputText,
+          }),
         );
       }
       return folder;

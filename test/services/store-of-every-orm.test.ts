@@ -29,6 +29,7 @@ import type * as Store from '../../templates/outbox/store.js';
 import { eventually, fakePublisher, quickOptions } from './relay-kit.js';
 import { service } from './service.js';
 import { isHere, target, type Target } from './target.js';
+import { transpile } from '../transpile.js';
 
 const prisma = await service('prisma');
 const require = createRequire(import.meta.url);
@@ -348,8 +349,7 @@ async function generated(orm: string, dialect: Dialect) {
     const text = target === 'relay/leader' ? onlyLeaders(template, []) : template;
     writeFileSync(
       path.join(folder, `${target}.js`),
-      ts.transpileModule(text, { compilerOptions: { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022 } })
-        .outputText,
+      transpile(text, { compilerOptions: { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022 } }),
     );
   }
   writeFileSync(path.join(folder, 'package.json'), '{"type":"module"}');

@@ -22,6 +22,7 @@ import type { OutboxEntry } from '../../templates/outbox/store.js';
 import { eventually, quickOptions } from './relay-kit.js';
 import { service } from './service.js';
 import { mariadb, postgres, target } from './target.js';
+import { transpile } from '../transpile.js';
 
 const rabbitmq = await service('rabbitmq');
 const tables = { ...defaultTables, traceparent: true };
@@ -58,9 +59,9 @@ function generate(dialect: 'postgresql' | 'mariadb') {
     mkdirSync(path.dirname(path.join(folder, file)), { recursive: true });
     writeFileSync(
       path.join(folder, file.replace(/\.ts$/, '.js')),
-      ts.transpileModule(content, {
+      transpile(content, {
         compilerOptions: { module: ts.ModuleKind.CommonJS, target: ts.ScriptTarget.ES2022, esModuleInterop: true },
-      }).outputText,
+      }),
     );
   }
   const require = createRequire(path.join(folder, 'outbox/index.js'));

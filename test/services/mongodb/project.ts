@@ -14,6 +14,7 @@ import { renderRelayFiles } from '../../../src/templates/place.js';
 import { withRouteTypes } from '../../../src/templates/route-types.js';
 import { resolveServices } from '../../../src/workspace/services.js';
 import { linkPackages } from '../../tools/link.js';
+import { transpile } from '../../transpile.js';
 
 /** Drivers and Mongoose in the versions that are served. */
 export const stacks = [
@@ -114,9 +115,9 @@ export function place({ orm, tool }: Stack, more: Readonly<Record<string, string
     if (file.endsWith('.ts'))
       writeFileSync(
         target.replace(/\.ts$/, '.js'),
-        ts.transpileModule(text, {
+        transpile(text, {
           compilerOptions: { module: ts.ModuleKind.CommonJS, target: ts.ScriptTarget.ES2022, esModuleInterop: true },
-        }).outputText,
+        }),
       );
   }
   return folder;
