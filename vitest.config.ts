@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { defineConfig, type Plugin } from 'vitest/config';
+import { v8Flags as execArgv } from './scripts/v8-flags.mjs';
 import { SlowestFirst } from './test/slowest-first.js';
 
 const keeper = 'test/services/setup.ts';
@@ -15,6 +16,7 @@ const fromBuild: Plugin = {
   name: 'from-build',
   enforce: 'pre',
   resolveId(specifier, importer) {
+    if (specifier === 'typescript') return path.join(root, 'test/typescript.mjs');
     if (importer === undefined || !specifier.startsWith('.') || !path.relative(root, importer).startsWith('test')) return null;
     const built = path.join(root, 'dist', path.relative(root, path.resolve(path.dirname(importer), specifier)));
     return built.endsWith('.js') && existsSync(built) && !readFileSync(importer, 'utf8').includes('vi.mock(') ? built : null;
@@ -22,14 +24,13 @@ const fromBuild: Plugin = {
 };
 const server = { deps: { external: [/[\\/]dist[\\/](?:src|codemods)[\\/]/] } };
 
-/**
- * Every core is busy, so V8's helper threads only take time from other tests, and a larger young generation collects less
- * often. Node refuses a flag that its V8 has renamed, so later versions get none.
- */
-const execArgv =
-  Number.parseInt(process.versions.node) <= 22
-    ? ['--min-semi-space-size=64', '--max-semi-space-size=64', '--no-turbo-inlining', '--single-threaded-gc']
-    : [];
+/** Files with cases that only the long tests run; see test/repetitions.ts. */
+const repeated = [
+  'codemods/codemods',
+  'scan/mutations',
+  'services/generated-code-compiles',
+  'services/older-compilers',
+].map((name) => `test/${name}.test.ts`);
 
 /** The suites of `npm test`, `npm run test:services` and `npm run test:long`; see docs/development.md. */
 export default defineConfig({
@@ -43,7 +44,7 @@ export default defineConfig({
           server,
           execArgv,
           isolate: false,
-          setupFiles: ['test/fresh-modules.ts'],
+          setupFiles: ['test/fresh-modules.ts', 'test/parse-once.ts'],
           // Vitest's default leaves one core free, which on two cores is half of the machine.
           maxWorkers: '100%',
           testTimeout: 60_000,
@@ -65,9 +66,9 @@ export default defineConfig({
           sequence: { groupOrder: 1 },
           testTimeout: 120_000,
           hookTimeout: 180_000,
-          include: [`test/${name}/**/*.test.ts`],
+          include: [`test/${name}/**/*.test.ts`, ...(name === 'long' ? repeated : [])],
           globalSetup: ['test/tools/setup.ts', keeper],
-          provide: { postgres: 'postgres' as const },
+          provide: { postgres: 'postgres' as const, isLong: name === 'long' },
         },
       })),
     ],

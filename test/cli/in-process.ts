@@ -1,6 +1,7 @@
 import { vi } from 'vitest';
 import { runCommandLine } from '../../dist/src/cli/main.js';
 import type { RunOptions, RunResult } from './run.js';
+import '../parse-once.js';
 
 /** `main`: the command line of the sources, for a test that mocks one of them. */
 type Options = Pick<RunOptions, 'cwd' | 'env'> & { readonly main?: typeof runCommandLine };

@@ -19,12 +19,22 @@ import {
 } from './harness.js';
 import { applyEdits } from '../../src/core/edit.js';
 import { refusalReasons } from '../../src/rewrite/engine/reasons.js';
+import { repetitions } from '../repetitions.js';
 
 const cases = readCases();
 const update = isUpdating();
 
-describe.each(cases.filter(({ name }) => !name.startsWith('skip-')))('$codemod/$name', (fixture) => {
-  it.each(update ? (['plain'] as const) : (['plain', 'crlf and tabs'] as const))('%s', async (variant) => {
+const rewritten = cases.filter(({ name }) => !name.startsWith('skip-'));
+
+/** Every third fixture of each codemod also runs with other line ends and indentation; in the long tests, all do. */
+function variantsOf(fixture: Case): Variant[] {
+  if (update) return ['plain'];
+  const position = rewritten.filter(({ codemod }) => codemod === fixture.codemod).indexOf(fixture);
+  return position % 3 === 0 ? ['plain', 'crlf and tabs'] : ['plain', ...repetitions('crlf and tabs')];
+}
+
+describe.each(rewritten)('$codemod/$name', (fixture) => {
+  it.each(variantsOf(fixture))('%s', async (variant) => {
     await rewrite(fixture, variant);
   });
 });

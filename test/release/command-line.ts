@@ -2,6 +2,7 @@ import { createRequire } from 'node:module';
 import path from 'node:path';
 import { vi } from 'vitest';
 import type * as Main from '../../src/cli/main.js';
+import '../parse-once.js';
 
 /** Loads a file of the built package with Node's own loader, as a user's program does. */
 export function loadBuilt<Module>(file: string): Module {

@@ -3,6 +3,7 @@ import path from 'node:path';
 import ts from 'typescript';
 import { run } from './command-line.js';
 import { copyProject, editFile, readText, userEdit, type Release } from './fixture.js';
+import { hostFor } from '../templates/problems.js';
 
 const linesAroundEdit = "  assertName('type', type);\n  assertName('aggregateType', aggregateType);\n";
 const conflict = /^<{7} .*\n([^]*?)^={7}\n([^]*?)^>{7} .*\n/gm;
@@ -40,7 +41,7 @@ export function compile(folder: string): string[] {
     ts.sys,
     folder,
   );
-  const program = ts.createProgram(fileNames, options);
+  const program = ts.createProgram(fileNames, options, hostFor(options));
   const diagnostics = [...ts.getPreEmitDiagnostics(program), ...program.emit().diagnostics];
   return diagnostics.map(
     ({ file, messageText }) => `${file?.fileName ?? ''}: ${ts.flattenDiagnosticMessageText(messageText, '\n')}`,

@@ -4,6 +4,7 @@ import { analyse } from '../../src/analysis/analyse.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
+import { repetitions } from '../repetitions.js';
 
 const fixtures = path.resolve(import.meta.dirname, '../../fixtures/scan');
 const workspace = openWorkspace(fixtures, defaultConfig);
@@ -37,7 +38,7 @@ function mutated(text: string, random: () => number): string {
   ] as string;
 }
 
-it.each([1, 2, 3, 4])(
+it.each([1, ...repetitions(2, 3, 4)])(
   'reads every file with pieces deleted, doubled or moved, or passes it over and says so (seed %i)',
   (seed) => {
     const random = numbers(seed);

@@ -10,6 +10,7 @@ import { completeConfig, defaultConfig } from '../../src/workspace/config.js';
 import { resolveServices } from '../../src/workspace/services.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { findHandler, findSubscriber, fixtures, isUpdating, readCases, readTree } from '../codemods/harness.js';
+import '../parse-once.js';
 
 // A fixture tests its own codemod. This runs it as a user does: with the real generated code, and without naming a form.
 

@@ -8,6 +8,7 @@ import { query } from '../release/fixture.js';
 import { ExampleApp, type Started } from './example-app.js';
 import { eventually } from './relay-kit.js';
 import { freshDatabase, service } from './service.js';
+import { compile } from '../templates/problems.js';
 
 const [rabbitmq, redis, kafka, prisma] = await Promise.all([
   service('rabbitmq'),
@@ -57,7 +58,7 @@ const queue = { name: 'tickets', add: async (_, { data }) => console.log(data.ti
 await new TicketService({ create: async (title) => ({ id: 1, title }) }, new TicketEvents(queue)).open('mocked');`,
     async build(app) {
       await app.node('node_modules/prisma/build/index.js', 'generate');
-      await app.node('node_modules/typescript/bin/tsc');
+      compile(app.root);
     },
     // `prisma migrate deploy` downloads its engine, so the test runs the same SQL files itself.
     async migrate(app, url) {

@@ -3,14 +3,16 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import js from '@eslint/js';
 import { ESLint } from 'eslint';
+import type ts from 'typescript';
 import tseslint from 'typescript-eslint';
 import { afterAll, describe, expect, it } from 'vitest';
 import { defaultTables } from '../../src/schema/tables.js';
 import type { CodeStyle } from '../../src/templates/code-style.js';
 import type { RelayLeader } from '../../src/templates/leaders.js';
 import { relayTransports, type RelayTransport } from '../../src/templates/publishers.js';
-import { problemsOf, strict } from '../templates/problems.js';
+import { check, problemsOf, strict } from '../templates/problems.js';
 import { renderAll, renderJoin, renderStandalone, renderTestsOf } from '../templates/render.js';
+import { repetitions } from '../repetitions.js';
 
 const repository = fileURLToPath(new URL('../..', import.meta.url));
 const cache = path.join(repository, 'node_modules', '.cache');
@@ -56,7 +58,11 @@ interface Case {
   readonly leaders?: readonly RelayLeader[];
   /** With the tests that a service gets: the types of their runner take long to read. */
   readonly hasTests?: boolean;
+  /** The files that also have to pass the type-checked rules of typescript-eslint, and their number. */
+  readonly linted?: readonly [pattern: string, count: unknown];
 }
+
+const overThirty: unknown = expect.toSatisfy((count: number) => count > 30);
 
 const cases: readonly Case[] = [
   {
@@ -65,12 +71,14 @@ const cases: readonly Case[] = [
     style: { importExtension: '', quotes: 'single', metrics: 'opentelemetry', tracing: 'opentelemetry' },
     transports: ['nest', 'amqp'],
     traceparent: true,
+    linted: ['source/**/*.ts', overThirty],
   },
   {
     name: 'CommonJS with double quotes, Nest clients only, with prom-client',
     compilerOptions: nestStarter,
     style: { importExtension: '', quotes: 'double', metrics: 'prom-client' },
     transports: ['nest'],
+    linted: ['source/**/*.ts', overThirty],
   },
   {
     name: 'CommonJS for an old target, without strict',
@@ -85,12 +93,12 @@ const cases: readonly Case[] = [
     transports: ['nest', 'amqp'],
     leaders: ['redis'],
   },
-  {
+  ...repetitions<Case>({
     name: 'CommonJS with kafkajs and BullMQ',
     compilerOptions: nestStarter,
     style: { importExtension: '', quotes: 'single' },
     transports: ['kafkajs', 'bullmq'],
-  },
+  }),
   {
     name: 'ESM by Node, with prom-client',
     compilerOptions: nodeEsm,
@@ -105,6 +113,7 @@ const cases: readonly Case[] = [
     transports: ['amqp'],
     esm: true,
     hasTests: true,
+    linted: ['source/outbox/*{.test,test-database}.ts', 3],
   },
   // The types of @nats-io are not found by the way in which TypeScript looked for modules before package.json had exports.
   {
@@ -122,6 +131,7 @@ const cases: readonly Case[] = [
     esm: true,
     traceparent: true,
     leaders: ['ioredis', 'etcd'],
+    linted: ['source/outbox/relay/*.ts', overThirty],
   },
   {
     name: 'CommonJS with TypeORM 1 and ioredis 6',
@@ -210,14 +220,23 @@ function placeEveryOrm(
 describe('the generated code', () => {
   it.each(cases)(
     'compiles: $name',
-    (project) => {
-      expect(problemsOf(place(project, project.name.replaceAll(/\W+/g, '-')))).toEqual([]);
+    async (project) => {
+      const root = place(project, project.name.replaceAll(/\W+/g, '-'));
+      const { program, problems } = check(root);
+      expect(problems).toEqual([]);
+      if (project.linted === undefined) return;
+      const [pattern, expectedCount] = project.linted;
+      expect(await lint(program, `${root}/${pattern}`)).toEqual({ count: expectedCount, problems: [] });
     },
     120_000,
   );
 
-  it('compiles for every ORM and driver, with a relay that stands by itself', () => {
-    expect(problemsOf(placeEveryOrm())).toEqual([]);
+  it('compiles and passes the linter for every ORM and driver, with a relay that stands by itself', async () => {
+    const root = placeEveryOrm();
+    const { program, problems } = check(root);
+    expect(problems).toEqual([]);
+    const pattern = `${root}/*/source/outbox/{,relay/}{database,rows,open-database,main,test-database,join}.ts`;
+    expect(await lint(program, pattern)).toEqual({ count: overThirty, problems: [] });
   });
 
   it.each([
@@ -242,53 +261,32 @@ describe('the generated code', () => {
     120_000,
   );
 
-  it('would not compile with a mistake in it', () => {
+  it('would not compile or pass the linter with a mistake in it', async () => {
     const [project] = cases;
     if (project === undefined) throw new Error('no case');
     const root = place(project, 'mistake');
     writeFileSync(
       path.join(root, 'source/outbox/routes.ts'),
-      "export type Route = { transport: 'nest' };\nexport const routes = {};\n",
+      "export type Route = { transport: 'nest' };\nexport const routes = {};\nPromise.resolve();\n",
     );
-    expect(problemsOf(root)).not.toEqual([]);
+    const { program, problems } = check(root);
+    expect(problems).not.toEqual([]);
+    expect((await lint(program, `${root}/source/outbox/routes.ts`)).problems.join()).toContain('no-floating-promises');
   });
-
-  it('passes the type-checked rules of typescript-eslint, as they are and under both kinds of quotes', async () => {
-    const roots = cases.slice(0, 2).map((project, index) => place(project, `lint-${index}`));
-    const { count, problems } = await lint([
-      ...roots.map((root) => `${root}/source/**/*.ts`),
-      `${placeEveryOrm()}/*/source/outbox/{,relay/}{database,rows,open-database,main,test-database,join}.ts`,
-    ]);
-    expect(count).toBeGreaterThan(30);
-    expect(problems).toEqual([]);
-  });
-
-  it('passes them in the tests that a service gets', async () => {
-    const project = cases.find(({ hasTests }) => hasTests);
-    if (project === undefined) throw new Error('no case');
-    expect(await lint([`${place(project, 'lint-tests')}/source/outbox/*{.test,test-database}.ts`])).toEqual({
-      count: 3,
-      problems: [],
-    });
-  });
-
-  it('passes them for every broker', async () => {
-    const project = cases.find(({ transports }) => transports === relayTransports);
-    if (project === undefined) throw new Error('no case');
-    const { count, problems } = await lint([`${place(project, 'lint-brokers')}/source/outbox/relay/*.ts`]);
-    expect(count).toBeGreaterThan(30);
-    expect(problems).toEqual([]);
-  }, 120_000);
 });
 
-async function lint(files: string[]): Promise<{ readonly count: number; readonly problems: readonly string[] }> {
+/** Lints with the types that the compiler has already worked out. */
+async function lint(
+  program: ts.Program,
+  files: string,
+): Promise<{ readonly count: number; readonly problems: readonly string[] }> {
   const eslint = new ESLint({
     cwd: directory,
     overrideConfigFile: true,
     overrideConfig: [
       js.configs.recommended,
       ...tseslint.configs.recommendedTypeChecked,
-      { languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: directory } } },
+      { languageOptions: { parserOptions: { programs: [program], tsconfigRootDir: directory } } },
     ] as never,
     ignore: false,
   });

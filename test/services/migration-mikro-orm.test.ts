@@ -10,6 +10,7 @@ import { temporaryProject } from '../project.js';
 import { linkPackages } from '../tools/link.js';
 import { upgradeOutbox, writeOlderOutbox } from './older-outbox.js';
 import { isHere, keepsApart, target, type Dialect, type Target } from './target.js';
+import { hostFor } from '../templates/problems.js';
 
 const run = promisify(execFile);
 const runner = fileURLToPath(new URL('../tools/mikro-orm-runner.mjs', import.meta.url));
@@ -214,6 +215,7 @@ describe('MikroORM, by its own migrator', () => {
       const program = ts.createProgram(
         roots.flatMap((root) => scriptsIn(root).map((file) => path.join(root, file))),
         options,
+        hostFor(options),
       );
       const wrong = ts
         .getPreEmitDiagnostics(program)

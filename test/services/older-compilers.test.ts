@@ -8,6 +8,7 @@ import { defaultTables } from '../../src/schema/tables.js';
 import type { CodeStyle } from '../../src/templates/code-style.js';
 import { placeWithImports } from '../../src/templates/place.js';
 import { renderAll, renderJoin, renderStandalone, renderTestsOf, service } from '../templates/render.js';
+import { repetitions } from '../repetitions.js';
 
 const repository = fileURLToPath(new URL('../..', import.meta.url));
 const cache = path.join(repository, 'node_modules', '.cache');
@@ -91,16 +92,12 @@ const isAboutUnknown = (message: string | current.DiagnosticMessageChain): boole
 
 const style: CodeStyle = { importExtension: '', quotes: 'single', hasOldNodeTypes: true };
 
-it('generates code that TypeScript 4.1 accepts', () => {
-  expect(compile(oldest, { ...style, typescript: [4, 1] })).toEqual([]);
-});
-
 it('generates code that compiles with noImplicitAny and without strictNullChecks', () => {
   expect(compile(current, { ...style, widensNulls: true })).toEqual([]);
 });
 
-it('generates code that TypeScript 4.1 accepts with the typings of Node 14', () => {
-  expect(compile(oldest, { ...style, typescript: [4, 1], hasNode14Types: true })).toEqual([]);
+it.each([14, ...repetitions(16)])('generates code that TypeScript 4.1 accepts with the typings of Node %i', (node) => {
+  expect(compile(oldest, { ...style, typescript: [4, 1], hasNode14Types: node === 14 })).toEqual([]);
 });
 
 it("generates code that today's TypeScript accepts with the typings of Node 16", () => {

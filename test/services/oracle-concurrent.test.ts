@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ruleOf, runBatch } from '../oracle/campaign.js';
 import { asSubscriber, contended, contentionsOf } from '../oracle/contention.js';
 import { service } from './service.js';
+import '../parse-once.js';
 
 const [postgresql, mariadb, mongodb] = await Promise.all([service('postgres'), service('mariadb'), service('mongodb')]);
 const servers = { postgresql, mariadb, mongodb };

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { programsFrom, runBatch } from '../oracle/campaign.js';
 import { orms, type OrmName } from '../oracle/orms.js';
 import { service } from './service.js';
+import '../parse-once.js';
 
 const [postgresql, mariadb, mongodb, prisma] = await Promise.all([
   service('postgres'),

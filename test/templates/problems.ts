@@ -4,14 +4,17 @@ import ts from 'typescript';
 /** The typings of packages are most of a program, so they are parsed once for each set of options. */
 const typings = new Map<string, ts.SourceFile | undefined>();
 
-function hostFor(options: ts.CompilerOptions): ts.CompilerHost {
+export function hostFor(options: ts.CompilerOptions): ts.CompilerHost {
   const host = ts.createCompilerHost(options);
   return {
     ...host,
+    jsDocParsingMode: ts.JSDocParsingMode.ParseForTypeErrors, // as in tsc
     getSourceFile(file, how) {
       if (!/\.d\.[cm]?ts$/.test(file)) return host.getSourceFile(file, how);
       const key = JSON.stringify([file, how, options.module, options.moduleResolution, options.strict]);
-      if (!typings.has(key)) typings.set(key, host.getSourceFile(file, how));
+      // Prisma's client is generated anew in the same place.
+      if (!typings.has(key) || typings.get(key)?.text !== host.readFile(file))
+        typings.set(key, host.getSourceFile(file, how));
       return typings.get(key);
     },
   };
@@ -29,7 +32,7 @@ export function compile(root: string): void {
   program.emit();
 }
 
-function check(root: string): { program: ts.Program; problems: string[] } {
+export function check(root: string): { program: ts.Program; problems: string[] } {
   const { config } = ts.readConfigFile(path.join(root, 'tsconfig.json'), ts.sys.readFile) as { config: unknown };
   const { options, fileNames, errors } = ts.parseJsonConfigFileContent(config, ts.sys, root);
   const program = ts.createProgram(fileNames, options, hostFor(options));

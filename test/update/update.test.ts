@@ -9,7 +9,7 @@ import type { ChangeOutcome } from '../../src/core/outcome.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { readGenerated, writeGenerated } from '../../src/workspace/generated.js';
 import { diskSink } from '../../src/workspace/sink.js';
-import { outboxify } from '../cli/run.js';
+import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
 
 const service = { root: '.', outbox: 'src/outbox' };
