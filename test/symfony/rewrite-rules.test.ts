@@ -37,6 +37,7 @@ class Listener {
 // prettier-ignore
 const handlerRules: readonly Rule[] = [
   { name: 'HTTP after the write', body: `${FLUSH} ${HTTP} ${SEND}`, outcome: 'external?' },
+  { name: 'HTTP with a double in the source', body: `${FLUSH} ${HTTP} ${SEND}`, files: { 'src/Service/Spy.php': php('class Spy implements HttpClientInterface { function request($method, $url) {} }') }, outcome: 'external?' },
   { name: 'HTTP before the write', body: `${SEND} ${HTTP} ${FLUSH}`, outcome: '' },
   { name: 'HTTP in the other branch', body: `if ($rows) { ${FLUSH} } else { ${HTTP} } ${SEND}`, outcome: '' },
   { name: 'HTTP in its own transaction', body: `$this->em->wrapInTransaction(function () { ${FLUSH} ${HTTP} }); ${SEND}`, outcome: '' },
@@ -141,6 +142,15 @@ describe('dual-publish', () => {
 
     expect(followUps.join('\n')).toContain("need an 'Outbox' argument: tests/DirectTest.php");
   });
+});
+
+it('names the fields of a stored message that look like secrets', async () => {
+  const shop = open(
+    { name: '', body: SPECIAL, files: message('public string $rawToken;'), outcome: '' },
+    'dual-publish',
+  );
+
+  expect((await shop.rewrite('Subject.run', 'dual-publish')).followUps.join()).toContain("a secret ('rawToken')");
 });
 
 describe('inbox', () => {

@@ -1,6 +1,7 @@
 import { shortName } from '../../../ir/php.js';
 import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
 import { isInService } from '../../../workspace/services.js';
+import { noteSecretFields } from '../../engine/secrets.js';
 import { questionId } from '../../engine/verdict.js';
 import type { PhpCode } from '../trace/code.js';
 import type { Plan } from './plan-state.js';
@@ -25,6 +26,13 @@ export function checkMessage(plan: Plan, message: string): void {
         },
       ],
     );
+  noteSecretFields(
+    verdict,
+    `'${shortName(message)}'`,
+    familyOf(code, message)
+      .flatMap(propertiesOf)
+      .map(({ name }) => name),
+  );
   checkEventId(plan, message);
 }
 

@@ -60,6 +60,18 @@ export function isExternal(code: PhpCode, call: Located, resolved: ResolvedCall 
   );
 }
 
+/** A project's class for the interface of a package's client may only be a test double, while production has the real one. */
+export function mayBeOfPackage(code: PhpCode, call: Located): boolean {
+  const type = receiverClass(code, call, undefined);
+  return (
+    type !== null &&
+    code.project.findClass(type) === null &&
+    CLIENTS.test(type) &&
+    isExternal(code, call, undefined) &&
+    !isQueuedMail(code, call, undefined)
+  );
+}
+
 /** Whether a call is on something that the class was given, such as `$this->stripe->charges`. */
 function isService({ file, node }: Located): boolean {
   return /^\$this(?:\s*->\w+)+$/.test(sourceOf(file, fieldOf(node, 'object')));

@@ -5,7 +5,7 @@ import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.j
 import type { Verdict } from '../../engine/verdict.js';
 import { spanKey, type PhpCode } from './code.js';
 import { assignedProperty, mayBeManaged } from './entity-changes.js';
-import { isExternal, isQueuedMail, mayThrow } from './external-calls.js';
+import { isExternal, isQueuedMail, mayBeOfPackage, mayThrow } from './external-calls.js';
 import { flagsOf, isSwitchedOff } from './flags.js';
 import { dropsLock, isDrop, lockUseOf } from './locks.js';
 import { mayLeave } from './routing.js';
@@ -145,6 +145,7 @@ class Tracer {
       return this.add('exit', level);
     if (RUNS_TRANSACTION.test(name) && functions.every(({ file }) => code.isGenerated(file))) return this.flush(level);
     if (name === 'commitSoFar' && functions.length === 0) return;
+    if (functions.length > 0 && mayBeOfPackage(code, level)) this.add('external', level);
     if (functions.length > 0) return this.enterAll(functions, level, []);
     if (resolved?.deliveries !== undefined || code.isPublish(level)) return this.dispatch(level, resolved);
     if (name === 'flush' && isOfDoctrine(level, resolved)) return this.flush(level);

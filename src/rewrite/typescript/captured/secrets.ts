@@ -1,3 +1,4 @@
+import { noteSecretFields } from '../../engine/secrets.js';
 import { ts } from '../../../core/typescript.js';
 import { isFunctionNode } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
@@ -6,24 +7,10 @@ import { followFurther } from '../trace/alternatives.js';
 import type { Code } from '../trace/code.js';
 import { describe, type Frame, type PublishStep } from '../trace/trace.js';
 
-const SECRET =
-  /(?:^|_)(?:pass(?:word|wd|phrase)(?:_hash)?|secret|credentials?|authorization|jwt|otp|(?<!(?:page|next|continuation|lock)_)token|(?:api|access|secret|private|signing|encryption)_?key|(?:reset|verification|magic|invite|activation)_(?:code|link|url))$/;
 const MAX_NODES = 2_000;
 
-/** A broker forgets a message soon. The outbox keeps it, where other people and the backups can read it. */
 export function noteSecrets({ code, verdict }: PlanState, step: PublishStep): void {
-  const names = findNames(code, step).filter((name) =>
-    SECRET.test(
-      name
-        .replace(/([a-z\d])-?([A-Z])/g, '$1_$2')
-        .replaceAll('-', '_')
-        .toLowerCase(),
-    ),
-  );
-  if (names.length > 0)
-    verdict.notes.add(
-      `The message of ${describe(step.call)} appears to hold a secret (${names.map((name) => `'${name}'`).join(', ')}). It is now stored unencrypted in the outbox table, and so in backups and replicas, until its row is purged. Send an id instead, or restrict who can read that table.`,
-    );
+  noteSecretFields(verdict, `The message of ${describe(step.call)}`, findNames(code, step));
 }
 
 /** Returns the names of the fields and variables from which the arguments of a publish are built. */
