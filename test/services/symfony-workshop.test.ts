@@ -133,6 +133,14 @@ describe.each(['postgresql', 'mariadb'] as const)('rewritten handlers on %s', (d
 
     if (!hasClients) return;
 
+    it("leaves a caller's transaction at its level if the work flushes after a caught error", async () => {
+      const work = `try { $db->fetchOne('SELECT 1 / 0'); } catch (Exception) {} ${PAY}`;
+      const code = `$db = $em->getConnection(); $db->setNestTransactionsWithSavepoints(true); $db->beginTransaction();
+        (fn () => $this->outbox)->call($get('Parts'))->transactional(function () use ($db, $em) { ${work} });`;
+
+      expect(await call(code)).toMatchObject({ error: 'DriverException', level: 1 });
+    });
+
     async function newQueue(options: object = {}) {
       const connection = await amqp.connect(rabbitmq.url);
       onTestFinished(() => connection.close());

@@ -224,10 +224,7 @@ final class Transactions
             return $result;
         } catch (\Throwable $error) {
             try {
-                while ($connection->getTransactionNestingLevel() > $level) {
-                    $connection->rollBack();
-                }
-                $connection->rollbackSavepoint($savepoint);
+                $this->rollBackTo($connection, $savepoint, $level);
             } catch (\Throwable) {
                 // The whole transaction is gone, as after a deadlock on MySQL. The first error tells why.
                 if ($connection->isTransactionActive()) {
@@ -237,6 +234,22 @@ final class Transactions
 
             throw $error;
         }
+    }
+
+    private function rollBackTo(Connection $connection, string $savepoint, int $level): void
+    {
+        while (($current = $connection->getTransactionNestingLevel()) > $level) {
+            try {
+                $connection->rollBack();
+            } catch (\Throwable) {
+                // DBAL also counts a transaction whose savepoint PostgreSQL refused after an error. Its name depends on the version.
+                $connection->rollbackSavepoint($savepoint);
+                $connection->createSavepoint("DOCTRINE2_SAVEPOINT_$current");
+                $connection->createSavepoint("DOCTRINE_$current");
+                $connection->rollBack();
+            }
+        }
+        $connection->rollbackSavepoint($savepoint);
     }
 
     /** Rolls back every open transaction, also on a connection that is lost. */

@@ -47,10 +47,8 @@ final class DoctrineOutboxRepository implements OutboxRepository
     public function withLocks(callable $work): mixed
     {
         $connection = $this->connection();
-        // A transport may roll back a transaction of its own. Before DBAL 4, that would spoil the whole batch by default.
-        if (method_exists($connection, 'getEventManager') && !$connection->isTransactionActive()) {
-            $connection->setNestTransactionsWithSavepoints(true);
-        }
+        // A transport may roll back a transaction of its own, which must not spoil the batch.
+        $lackedSavepoints = !$connection->isTransactionActive() && $this->transactions->enableSavepoints();
         try {
             if ($this->sql->isMysql()) {
                 // REPEATABLE READ would lock the gaps between rows, and block the application's inserts.
@@ -71,6 +69,10 @@ final class DoctrineOutboxRepository implements OutboxRepository
             $connection->close();
 
             throw $error;
+        } finally {
+            if ($lackedSavepoints && !$connection->isTransactionActive()) {
+                $connection->setNestTransactionsWithSavepoints(false);
+            }
         }
     }
 
