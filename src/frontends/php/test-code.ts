@@ -1,6 +1,7 @@
 import { autoloaded, findComposerManifests } from '../../workspace/composer.js';
 import { isInFolder } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
+import { TEST_ROOT } from './heuristics.js';
 
 const FRAMEWORK =
   /(?:^use|\bextends)\s+\\?(?:PHPUnit\\Framework\\TestCase|PhpSpec\\|Behat\\Behat\\|Codeception\\|(?:Symfony|ApiPlatform)\\[\w\\]+\\Test\\)/m;
@@ -13,7 +14,7 @@ export function testCodeIn(workspace: Workspace): (file: string) => boolean {
     );
   const production = foldersOf('autoload');
   const tests = foldersOf('autoload-dev').filter(
-    (folder) => /test|spec|behat/i.test(folder) && !production.some((each) => isInFolder(each, folder)),
+    (folder) => TEST_ROOT.test(folder) && !production.some((each) => isInFolder(each, folder)),
   );
   return (file) => {
     if (tests.some((folder) => isInFolder(file, folder))) return true;

@@ -1,4 +1,5 @@
 import { joinPath } from '../../../workspace/paths.js';
+import { LOADS_CONFIGURATION } from '../../php/heuristics.js';
 import { classNameOf } from '../../php/names.js';
 import { parsePhp } from '../../php/parse.js';
 import { fieldOf, lineOf, sourceOf, visitNodes, type PhpNode, type PhpTree } from '../../php/syntax.js';
@@ -56,7 +57,7 @@ export function readKernelConfig(
   return collect(source, false, (outer, add) => {
     const giveUp = (node: PhpNode): void => {
       if (
-        /import|load|config/i.test(sourceOf(outer.tree, node)) ||
+        LOADS_CONFIGURATION.test(sourceOf(outer.tree, node)) ||
         /^(?:\$this|parent|self|static)\b/.test(sourceOf(outer.tree, node))
       )
         onGap();
