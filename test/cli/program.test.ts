@@ -139,6 +139,11 @@ describe('a command line and the options it becomes', () => {
       { ...usual, handler: 'a', to: 'dual-publish', form: 'captured' },
     ],
     [
+      'rewrite a --to dual-publish --integration-event',
+      'rewrite',
+      { ...usual, handler: 'a', to: 'dual-publish', integrationEvent: true },
+    ],
+    [
       'rewrite a --to outbox-only --db postgres://x --aggregate-id order.id',
       'rewrite',
       { ...usual, handler: 'a', to: 'outbox-only', db: 'postgres://x', aggregateId: 'order.id' },
