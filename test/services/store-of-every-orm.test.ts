@@ -315,6 +315,7 @@ async function generated(orm: string, dialect: Dialect) {
     dialect
   ];
   const relay = [
+    'back-pressure',
     'batch',
     'breaker',
     'claimed-row',
