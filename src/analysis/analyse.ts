@@ -2,11 +2,10 @@ import { basename } from 'node:path';
 import { buildCatalog, generatedExports, pathExports, type Catalog } from '../adapters/catalog.js';
 import { adapters } from '../adapters/registry.js';
 import type { Config } from '../core/config.js';
-import type { FunctionRef, ResolvedCall } from '../core/finding.js';
-import { groupBy } from '../core/group.js';
+import type { FunctionRef } from '../core/finding.js';
 import { applies } from '../core/heuristic.js';
 import { findOtherLanguages } from '../core/not-read.js';
-import { isWithin, type Place, type Span } from '../core/place.js';
+import type { Place } from '../core/place.js';
 import { phaseCounter, type OnProgress } from '../core/progress.js';
 import { parseScript } from '../frontends/typescript/parse.js';
 import { brokenManifests } from '../workspace/manifests.js';
@@ -17,12 +16,11 @@ import type { Analysis } from './analysis.js';
 import { withAnalysisCache } from './cache.js';
 import { analyseProgram } from './findings/analyse-program.js';
 import { DOCS_FOLDER } from './heuristics/control-flow.js';
-import { functionRef } from './interpreter/state.js';
 import { typescript } from './languages.js';
+import { functionAt, indexCalls } from './lookups.js';
 import { withDoctrine } from './php-project.js';
 import { candidatesAmong } from './symbols/candidates.js';
 import { declaredTypes } from './symbols/declared-types.js';
-import { spanKey } from './symbols/keys.js';
 import { findMissingModules } from './symbols/missing-modules.js';
 import { Program } from './symbols/program.js';
 import { importedPackages, readReached, unreadImports } from './symbols/reach.js';
@@ -68,7 +66,7 @@ function withPhp(scripts: Analysis, php: PhpAnalysis, isWanted: (file: string) =
       ({ file }) => file,
     );
   const findings = php.findings.filter(({ handler, publish }) => isWanted(handler.file) || isWanted(publish.file));
-  const callsByFile = groupBy(calls, ({ span }) => span.file);
+  const callsIn = indexCalls(calls);
   const hasDoctrine = [...program.importedModules()].some((name) => name.startsWith('Doctrine\\'));
   return {
     ...scripts,
@@ -87,17 +85,10 @@ function withPhp(scripts: Analysis, php: PhpAnalysis, isWanted: (file: string) =
     facts: new Map([...scripts.facts, ...program.files]),
     calls: () => [...scripts.calls(), ...calls],
     functionAt: (span) => (program.files.has(span.file) ? functionAt(program, span) : scripts.functionAt(span)),
-    callsIn: (span) =>
-      program.files.has(span.file) ? callsWithin(callsByFile.get(span.file) ?? [], span) : scripts.callsIn(span),
+    callsIn: (span) => (program.files.has(span.file) ? callsIn(span) : scripts.callsIn(span)),
     implementations: (file, typeName) =>
       program.files.has(file) ? implementationsOf(program, file, typeName) : scripts.implementations(file, typeName),
   };
-}
-
-function callsWithin(calls: readonly ResolvedCall[], span: Span): readonly ResolvedCall[] {
-  return calls
-    .filter((call) => isWithin(call.span, span))
-    .sort((a, b) => a.span.start - b.span.start || b.span.end - a.span.end);
 }
 
 function implementationsOf(program: Program, file: string, typeName: string): readonly FunctionRef['className'][] {
@@ -193,7 +184,7 @@ function analyseScripts(project: Workspace, config: Config, options: AnalyseOpti
     facts,
     calls: () => calls,
     functionAt: (span) => functionAt(program, span),
-    callsIn: (span) => callsWithin(calls, span),
+    callsIn: indexCalls(calls),
     sourceFile: (file) => {
       const text = facts.has(file) ? project.read(file) : null;
       return text === null ? null : parseScript(file, text);
@@ -206,15 +197,4 @@ function selector(paths: readonly string[]): (file: string) => boolean {
   const wanted = paths.map((path) => path.replace(/^\.\//, '').replace(/\/$/, ''));
   return (file) =>
     wanted.length === 0 || wanted.some((path) => path === '.' || file === path || file.startsWith(`${path}/`));
-}
-
-function functionAt(program: Program, span: Span): FunctionRef | null {
-  const facts = program.files.get(span.file);
-  let best: FunctionRef | null = null;
-  for (const fact of facts?.functions ?? []) {
-    const ref = functionRef({ program }, span.file, fact);
-    if (isWithin(span, ref.span) && (best === null || isWithin(ref.span, best.span))) best = ref;
-    if (spanKey(ref.span) === spanKey(span)) return ref;
-  }
-  return best;
 }

@@ -1,5 +1,5 @@
-/** The phases of an analysis, in their order. */
-export type Phase = 'reading' | 'parsing' | 'modules' | 'functions' | 'callbacks' | 'paths';
+/** The phases of an analysis and then of a rewrite, in their order. */
+export type Phase = 'reading' | 'parsing' | 'modules' | 'functions' | 'callbacks' | 'paths' | 'planning' | 'types';
 
 /** How far an analysis is. */
 export interface AnalysisProgress {

@@ -155,6 +155,7 @@ async function verify(input: RewriteInput, step: Step): Promise<Prepared> {
     changes,
     serviceRoot: step.service.root,
     promised: step.promised,
+    onProgress: input.onProgress,
   });
   const reasons =
     proof.problems.length > 0 || proof.analysis === null

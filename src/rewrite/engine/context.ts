@@ -2,6 +2,7 @@ import type { Analysis } from '../../analysis/analysis.js';
 import type { Config } from '../../core/config.js';
 import { oncePerObject } from '../../core/memo.js';
 import type { Reason } from '../../core/outcome.js';
+import type { OnProgress } from '../../core/progress.js';
 import { readKeptAnswers } from '../../workspace/answers.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import type { Workspace } from '../../workspace/workspace.js';
@@ -14,6 +15,8 @@ export interface RewriteInput {
   readonly workspace: Workspace;
   readonly config: Config;
   readonly analysis: Analysis;
+  /** Called as a verification advances. */
+  readonly onProgress?: OnProgress;
 }
 
 export interface RewriteWishes {

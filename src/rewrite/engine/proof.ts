@@ -4,6 +4,7 @@ import type { Config } from '../../core/config.js';
 import { applyEdits, type Edit } from '../../core/edit.js';
 import type { Finding, Stage, Subscriber } from '../../core/finding.js';
 import type { NewFile, Reason } from '../../core/outcome.js';
+import type { OnProgress } from '../../core/progress.js';
 import type { Change } from '../../workspace/sink.js';
 import { overlay, type Workspace } from '../../workspace/workspace.js';
 
@@ -57,6 +58,7 @@ export interface ProofInput {
   readonly changes: readonly Change[];
   readonly serviceRoot: string;
   readonly promised: Promised;
+  readonly onProgress?: OnProgress;
 }
 
 /** Whether an undo may be written. */

@@ -10,11 +10,11 @@ import { compareRewrite } from '../engine/scan-comparison.js';
 import { checkSyntax } from './source/syntax-check.js';
 
 /** Verifies a PHP rewrite in memory: it parses, passes `php -l`, loses no call, and a scan shows what was promised. */
-export function provePhp({ workspace, config, before, changes, promised }: ProofInput): Proof {
+export function provePhp({ workspace, config, before, changes, promised, onProgress }: ProofInput): Proof {
   const { problem, isLinted } = checkSyntax(changes);
   const failure = problem ?? findLostCall(changes, promised);
   if (failure !== null) return { problems: [failure], analysis: null, typesChecked: false };
-  const analysis = analyse(changed(workspace, changes), config);
+  const analysis = analyse(changed(workspace, changes), config, { onProgress });
   const differs = compareRewrite({ before, after: analysis }, promised, 'follow');
   return { problems: differs === null ? [] : [reason('scan-differs', differs)], analysis, typesChecked: isLinted };
 }

@@ -21,6 +21,8 @@ export function prove(input: ProofInput): Proof {
       'call-lost',
       `A call of '${lost}' would be gone, which is a fault of outboxify. Rewrite this by hand, and please report it.`,
     );
+  const { onProgress } = input;
+  onProgress?.({ phase: 'types', count: 1, total: 1, file: input.changes[0]?.file ?? input.serviceRoot });
   const types = checkTypes(input.workspace, input.changes, input.serviceRoot);
   if (types !== null && types.reserved[0] !== undefined)
     return failed(
@@ -28,7 +30,7 @@ export function prove(input: ProofInput): Proof {
       `By its type, a message has a field that the event sets itself (${types.reserved.slice(0, 3).join('; ')}). Rename that field, or write down the fields that subscribers need.`,
     );
   if (types !== null && types.errors.length > 0) return failed('type-errors', typeErrors(types.errors));
-  const analysis = analyse(changed(input.workspace, input.changes), input.config);
+  const analysis = analyse(changed(input.workspace, input.changes), input.config, { onProgress });
   const scans = { before: input.before, after: analysis };
   const difference = compareRewrite(scans, input.promised, 'stay') ?? findUnjoinedCall(scans, input.promised);
   if (difference !== null) return { ...failed('scan-differs', difference), analysis };
