@@ -5,7 +5,9 @@ if (major < 20 || (major === 20 && minor < 19)) {
   process.exit(2);
 }
 const { existsSync } = await import('node:fs');
-if (!existsSync(new URL('../dist/src/cli/main.js', import.meta.url))) {
+// A build without dev dependencies has no bundle.
+const entry = ['../dist/cli/main.js', '../dist/src/cli/main.js'].find((file) => existsSync(new URL(file, import.meta.url)));
+if (entry === undefined) {
   const { fileURLToPath } = await import('node:url');
   console.error(
     `outboxify is not built: '${fileURLToPath(new URL('../dist', import.meta.url))}' is missing or incomplete. ` +
@@ -26,5 +28,5 @@ setFlagsFromString(`--heap-growing-percent=${checksTypes ? 300 : 40}`);
 // one that it does not know, so each is set only on the versions that have it.
 if (major <= 22) setFlagsFromString('--no-turbo-inlining --semi-space-growth-factor=16');
 if (checksTypes && major === 20) setFlagsFromString('--interrupt-budget=400000');
-const { main } = await import('../dist/src/cli/main.js');
+const { main } = await import(entry);
 await main(process.argv);

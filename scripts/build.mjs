@@ -1,7 +1,7 @@
 // Compiles src/ and codemods/ into dist/, unless dist/ is exactly what the present sources gave last time.
 // npm runs this as `prepare`: on `npm ci`, on `npm pack` and on an install from a git URL. It writes nothing to
 // standard output, which belongs to `npm pack --json`, and never empties dist/, which running tests may be reading.
-// `--transpile-only`, for action.yml, needs no dev dependencies: it checks no types and writes no declarations.
+// `--transpile-only`, for action.yml, needs no dev dependencies: it checks no types, and writes no declarations and no bundle.
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,7 +13,7 @@ process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 
 const compiler = 'node_modules/typescript/bin/tsc';
 const stamp = 'node_modules/.cache/build.sha256';
-const settings = ['package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.build.json', 'scripts/build.mjs'];
+const settings = ['package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.build.json', 'scripts/build.mjs', 'scripts/bundle.mjs'];
 
 /** @type {(folder: string) => string[]} */
 const filesBelow = (folder) =>
@@ -30,7 +30,7 @@ const digest = (files) =>
     .reduce((hash, file) => hash.update(`\0${file}\0`).update(readFileSync(file)), createHash('sha256'))
     .digest('hex');
 
-/** Removes the output of deleted sources, so that it never survives as a stale module. */
+/** Removes the bundle and the output of deleted sources, so that neither survives as a stale module. */
 function removeStaleOutput() {
   for (const file of filesBelow('dist')) {
     const source = path.relative('dist', file).replace(/\.(?:js|d\.ts)$/, '.ts');
@@ -54,7 +54,7 @@ async function transpile() {
   }
 }
 
-function compile() {
+async function compile() {
   if (!existsSync(compiler)) {
     console.error(
       `Cannot build outboxify: TypeScript is not installed. Run 'npm ci --include=dev' in '${process.cwd()}'.`,
@@ -67,6 +67,7 @@ function compile() {
   removeStaleOutput();
   const { status } = spawnSync(process.execPath, [...compilerFlags, compiler, '-p', 'tsconfig.build.json'], { stdio: ['ignore', 2, 2] });
   if (status !== 0) process.exit(status ?? 1);
+  await (await import('./bundle.mjs')).bundle();
   mkdirSync(path.dirname(stamp), { recursive: true });
   rmSync(stamp, { force: true });
   writeFileSync(stamp, state());
@@ -75,4 +76,4 @@ function compile() {
 const sources = [...filesBelow('src'), ...filesBelow('codemods')];
 
 if (process.argv.includes('--transpile-only')) await transpile();
-else compile();
+else await compile();

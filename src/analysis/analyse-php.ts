@@ -58,6 +58,7 @@ export function analysePhp(workspace: Workspace, config: Config, onProgress?: On
   const reader = fileReader(workspace.read, workspace.caches?.phpFacts, phpFrontend);
   const count = phaseCounter(onProgress, 'parsing', () => sources.length);
   const facts = new Map<string, FileFacts>();
+  reader.parseAhead('php', sources.toSorted());
   for (const file of sources.toSorted()) {
     count(file);
     const read = reader.read(file);

@@ -119,6 +119,7 @@ function analyseScripts(project: Workspace, config: Config, options: AnalyseOpti
     { workspace, resolve: links.resolve, frontend, catalog, config },
   );
   const reader = fileReader(workspace.read, workspace.caches?.facts, frontend);
+  reader.parseAhead('typescript', candidates.files);
   const facts = readReached(candidates.files, sources, { ...links, ...frontend, onProgress }, reader.read);
   const declared = declaredTypes(workspace, catalog, reader.read);
   for (const each of declared) facts.set(each.file, each);

@@ -45,6 +45,7 @@ export function openWorkspace(root: string, config: Pick<Config, 'exclude'>, { i
             phpFacts: openCache(realRoot, 'php-facts'),
             analysis: openCache(realRoot, 'analysis'),
             result: openCache(realRoot, 'result'),
+            plans: openCache(realRoot, 'plans'),
           },
         }
       : {}),

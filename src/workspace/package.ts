@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
@@ -40,18 +41,21 @@ function versionOf(name: string): string {
 
 /** Changes with the parsers, and with a folder of outboxify's own code: a checkout keeps its version through edits. */
 export const buildOf = oncePerText((folder: string): string => {
-  const directory = fileURLToPath(new URL(`../${folder}`, import.meta.url));
+  const here = path.dirname(fileURLToPath(import.meta.url));
+  // The bundle has all code in one folder.
+  const directory = path.basename(here) === 'workspace' ? path.join(here, '..', folder) : here;
   const files = readdirSync(directory, { recursive: true, encoding: 'utf8' })
     .filter((file) => /(?<!\.d)\.[jt]s$/.test(file))
     .sort();
-  return [
+  const parts = [
     version(),
     ...parsers.map(versionOf),
     ...files.map((file) => {
       const { size, mtimeMs } = statSync(path.join(directory, file));
       return `${file} ${size} ${mtimeMs}`;
     }),
-  ].join('\n');
+  ];
+  return createHash('sha1').update(parts.join('\n')).digest('base64');
 });
 
 /** Whether the package ships a file; relative to its root. */

@@ -23,10 +23,10 @@ interface RecordedResult<T> extends Recorded<T> {
  */
 export async function withResultCache<T>(
   workspace: Workspace,
-  inputs: unknown,
+  { name, inputs }: { readonly name: 'result' | 'plans'; readonly inputs: unknown },
   work: (workspace: Workspace) => Promise<T>,
 ): Promise<T> {
-  const cache = workspace.caches?.result;
+  const cache = workspace.caches?.[name];
   if (cache === undefined || workspace.files().length < FEWEST_FILES) return work(workspace);
   const key = cacheKey(workspace, [inputs, workspace.skipped()]);
   const skippedBefore = new Set(workspace.skipped());

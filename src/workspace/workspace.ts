@@ -28,12 +28,13 @@ export interface Workspace {
   readonly surroundings: Surroundings | null;
   /** Files that were asked for and could not be read as text. */
   skipped(): readonly SkippedFile[];
-  /** The facts of each file, the interpreter's results, and the last scan's report. Undefined: nothing is cached. */
+  /** The facts of each file, the interpreter's results, and the last scan's report and verdicts. Undefined: nothing is cached. */
   readonly caches?: {
     readonly facts: Cache;
     readonly phpFacts?: Cache;
     readonly analysis: Cache;
     readonly result?: Cache;
+    readonly plans?: Cache;
   };
 }
 

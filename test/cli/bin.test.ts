@@ -561,6 +561,7 @@ export async function load(url, context, next) { appendFileSync(${JSON.stringify
   });
   expect(result.code).toBe(1);
   const loaded = readFileSync(log, 'utf8');
-  expect(loaded).toContain('/dist/src/cli/main.js');
+  expect(loaded).toContain('/dist/cli/main.js');
+  expect(loaded).not.toContain('/dist/src/');
   expect(loaded).not.toMatch(/node_modules\/(?:knex|pg|mysql2|inquirer|@inquirer|jscodeshift|recast|diff)\//);
 });

@@ -1,11 +1,16 @@
 import { createHash } from 'node:crypto';
+import { getOrMake } from '../../core/memo.js';
 import type { SkippedFile } from '../../core/report.js';
+import { startParsing, workersFor, type Language, type ParsePool } from '../../frontends/parse-pool.js';
 import type { FileFacts } from '../../ir/facts.js';
 import type { Frontend, Reading } from '../../ir/frontend.js';
+import { fromJson, toJson } from '../../ir/readings.js';
 import { FEWEST_FILES, type Cache } from '../../workspace/cache.js';
 import type { Workspace } from '../../workspace/workspace.js';
 
 export interface FileReader {
+  /** Announces files that will be read in this order, so that other threads can parse some of them. */
+  parseAhead(language: Language, files: readonly string[]): void;
   /** Facts of a file; null: it is not there, or passed over. */
   read(file: string): FileFacts | null;
   /** Why files were passed over. */
@@ -21,18 +26,29 @@ export function fileReader(read: Workspace['read'], cache: Cache | undefined, fr
   const skipped: SkippedFile[] = [];
   const entries = new Map<string, Buffer>();
   let isNew = false;
+  let pool: ParsePool | undefined;
+  const keys = new Map<string, string>();
+  const keyFor = (file: string, text: string): string => getOrMake(keys, file, () => keyOf(frontend, file, text));
   const readingOf = (file: string, text: string): Reading => {
-    if (cache === undefined) return frontend.read(file, text);
-    const key = keyOf(frontend, file, text);
-    const known = cache.get(key);
-    const reading = (known === null ? null : restored(file, known)) ?? frontend.read(file, text);
-    const bytes = known ?? toBytes(reading);
-    if (bytes !== null) entries.set(key, bytes);
+    const known = cache?.get(keyFor(file, text)) ?? null;
+    const ready = known ?? pool?.take(file) ?? null;
+    const reading = (ready === null ? null : fromJson(file, ready)) ?? frontend.read(file, text);
+    if (cache === undefined) return reading;
+    const bytes = ready ?? toJson(reading);
+    if (bytes !== null) entries.set(keyFor(file, text), typeof bytes === 'string' ? Buffer.from(bytes) : bytes);
     isNew ||= bytes !== known;
     return reading;
   };
   return {
     skipped,
+    parseAhead(language, files) {
+      const sources = files.flatMap((file) => {
+        const text = read(file);
+        return text === null || cache?.get(keyFor(file, text)) != null ? [] : { file, text };
+      });
+      const count = workersFor(sources);
+      if (count > 0) pool = startParsing(language, sources, count);
+    },
     read(file) {
       const text = read(file);
       if (text === null) return null;
@@ -42,6 +58,7 @@ export function fileReader(read: Workspace['read'], cache: Cache | undefined, fr
       return 'facts' in reading ? reading.facts : null;
     },
     done() {
+      pool?.close();
       if (isNew && entries.size >= FEWEST_FILES) cache?.replace(entries);
       entries.clear();
     },
@@ -51,33 +68,4 @@ export function fileReader(read: Workspace['read'], cache: Cache | undefined, fr
 /** Equal for equal texts under one name that are read by the same code. */
 function keyOf(frontend: FileFrontend, file: string, text: string): string {
   return createHash('sha1').update(`${frontend.version()}\0${file}\0${text}`).digest('base64');
-}
-
-/** Null: it is not kept. Whether a file can be parsed may depend on the stack that is left, and facts may nest deeper than they can be written. */
-function toBytes(reading: Reading): Buffer | null {
-  if ('skipped' in reading && reading.skipped.reason === 'unparsable') return null;
-  try {
-    return Buffer.from(JSON.stringify(reading));
-  } catch (error) {
-    if (error instanceof RangeError) return null;
-    throw error;
-  }
-}
-
-/** A table without a prototype comes back with one. Null: it can't be read. */
-function restored(file: string, bytes: Buffer): Reading | null {
-  try {
-    const reading = JSON.parse(bytes.toString()) as Reading;
-    if ('skipped' in reading) return reading;
-    return {
-      ...reading,
-      facts: {
-        ...reading.facts,
-        file,
-        declarations: Object.assign(Object.create(null) as object, reading.facts.declarations),
-      },
-    };
-  } catch {
-    return null;
-  }
 }

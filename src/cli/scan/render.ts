@@ -6,7 +6,7 @@ import type { CommandContext } from '../context.js';
 import type { Scan } from './run.js';
 
 export interface RenderOptions {
-  readonly format: Format;
+  readonly format: Exclude<Format, 'json'>;
   readonly context: CommandContext;
   readonly urlOf: (place: Place) => string;
 }
@@ -25,13 +25,6 @@ export async function render({ result, analysis }: Scan, { format, context, urlO
         hasCodemod,
         urlOf: hasLinks ? urlOf : undefined,
         width: process.stdout.columns || undefined,
-      });
-    }
-    case 'json': {
-      const { createPreview } = await import('../explain/preview.js');
-      return (await import('../../report/json.js')).renderJson(result, {
-        tool,
-        rewriteOf: await createPreview(await analysis(), context),
       });
     }
     case 'markdown':
