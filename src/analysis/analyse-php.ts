@@ -7,7 +7,8 @@ import { linkDeclarations, phpFrontend } from '../frontends/php/index.js';
 import { isPhpParserLoaded } from '../frontends/php/parse.js';
 import type { FileFacts, FunctionFact } from '../ir/facts.js';
 import { isInFolder } from '../workspace/paths.js';
-import type { Workspace } from '../workspace/workspace.js';
+import type { RereadWorkspace } from '../workspace/workspace.js';
+import { withAnalysisCache } from './cache.js';
 import { analyseProgram, type ProgramAnalysis } from './findings/analyse-program.js';
 import { DOCS_FOLDER } from './heuristics/control-flow.js';
 import { phpModel } from './models/php/index.js';
@@ -43,7 +44,7 @@ function sliceOf(program: Program, methods: readonly string[]): ReadonlySet<Func
 }
 
 /** Analyses a project's PHP. Null if it has none, or the parser was not loaded. */
-export function analysePhp(workspace: Workspace, config: Config, onProgress?: OnProgress): PhpAnalysis | null {
+export function analysePhp(workspace: RereadWorkspace, config: Config, onProgress?: OnProgress): PhpAnalysis | null {
   const disabled = new Set(config.disabledHeuristics);
   const all = isPhpParserLoaded() ? phpFrontend.findSources(workspace.files(), disabled) : [];
   if (all.length === 0) return null;
@@ -69,26 +70,28 @@ export function analysePhp(workspace: Workspace, config: Config, onProgress?: On
   const program = new Program(facts, links.resolve);
   const applications = readApplications(workspace);
   const unread = [...workspace.skipped().filter(({ file }) => phpFrontend.isSource(file)), ...reader.skipped];
-  const project = describeProject(workspace, { applications, generated, sources, skipped: unread });
   const own = (wrappers: readonly WrapperConfig[]): readonly WrapperConfig[] =>
     wrappers.filter(isPhpWrapper).map((wrapper) => ({ ...wrapper, export: wrapper.module }));
   const methods = [
     ...publishingMethods(program.importedModules(), applications),
     ...own(config.publishers).flatMap(({ method }) => method ?? []),
   ];
-  const found = analyseProgram({
-    workspace,
-    config: { ...config, publishers: own(config.publishers), writers: own(config.writers) },
-    program,
-    catalog: buildCatalog([]),
-    missingModules: new Map(),
-    isJavaScript: false,
-    // Any call into a file that was not read may publish.
-    slice: unread.length > 0 ? undefined : sliceOf(program, methods),
-    frontend: phpFrontend,
-    models: [symfonyModel(project), phpModel],
-    onProgress,
-    skipped: unread,
-  });
+  const inputs = { config, scripts: new Set(facts.keys()), skipped: unread, slot: 'phpAnalysis' } as const;
+  const found = withAnalysisCache(workspace, inputs, (read) =>
+    analyseProgram({
+      workspace: read,
+      config: { ...config, publishers: own(config.publishers), writers: own(config.writers) },
+      program,
+      catalog: buildCatalog([]),
+      missingModules: new Map(),
+      isJavaScript: false,
+      // Any call into a file that was not read may publish.
+      slice: unread.length > 0 ? undefined : sliceOf(program, methods),
+      frontend: phpFrontend,
+      models: [symfonyModel(describeProject(read, { applications, generated, sources, skipped: unread })), phpModel],
+      onProgress,
+      skipped: unread,
+    }),
+  );
   return { ...found, program, skipped: [...applications.flatMap(({ problems }) => problems), ...reader.skipped] };
 }

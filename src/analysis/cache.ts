@@ -11,15 +11,17 @@ interface Inputs {
   /** Scripts whose facts it is given. The texts of other scripts only decide which these are. */
   readonly scripts: ReadonlySet<string>;
   readonly skipped: readonly SkippedFile[];
+  /** Each language has its own cache, because a cache holds one result. */
+  readonly slot?: 'analysis' | 'phpAnalysis';
 }
 
 /** Returns the cached result if no input file has changed. The result must be plain data. */
 export function withAnalysisCache<T>(
   workspace: RereadWorkspace,
-  { config, scripts, skipped }: Inputs,
+  { config, scripts, skipped, slot = 'analysis' }: Inputs,
   work: (workspace: Workspace) => T,
 ): T {
-  const cache = workspace.caches?.analysis;
+  const cache = workspace.caches?.[slot];
   if (cache === undefined || workspace.texts.size < FEWEST_FILES) return work(workspace);
   const key = cacheKey(workspace, [config, [...scripts], skipped]);
   const cached = restore<Recorded<T>>(cache.get(key));

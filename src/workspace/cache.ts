@@ -31,7 +31,10 @@ const DAYS = 30;
 const DIGEST = 20;
 
 /** One of the caches of a project: in its `node_modules`, or else where the user's caches are. One that is broken counts as empty; one that can't be written is done without. */
-export function openCache(root: string, name: 'facts' | 'php-facts' | 'analysis' | 'result' | 'plans'): Cache {
+export function openCache(
+  root: string,
+  name: 'facts' | 'php-facts' | 'analysis' | 'php-analysis' | 'result' | 'plans',
+): Cache {
   const own = path.join(root, 'node_modules');
   const folder = existsSync(own) ? path.join(own, '.cache', 'outboxify') : path.join(userFolder(), 'outboxify');
   const file = path.join(folder, `${digest([root]).toString('hex').slice(0, 16)}.${name}.cache`);

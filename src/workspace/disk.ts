@@ -44,6 +44,7 @@ export function openWorkspace(root: string, config: Pick<Config, 'exclude'>, { i
             facts: openCache(realRoot, 'facts'),
             phpFacts: openCache(realRoot, 'php-facts'),
             analysis: openCache(realRoot, 'analysis'),
+            phpAnalysis: openCache(realRoot, 'php-analysis'),
             result: openCache(realRoot, 'result'),
             plans: openCache(realRoot, 'plans'),
           },

@@ -33,6 +33,7 @@ export interface Workspace {
     readonly facts: Cache;
     readonly phpFacts?: Cache;
     readonly analysis: Cache;
+    readonly phpAnalysis?: Cache;
     readonly result?: Cache;
     readonly plans?: Cache;
   };
@@ -72,6 +73,7 @@ export function overlay(workspace: Workspace, changes: ReadonlyMap<string, strin
       facts: readOnly(workspace.caches.facts),
       phpFacts: workspace.caches.phpFacts && readOnly(workspace.caches.phpFacts),
       analysis: readOnly(workspace.caches.analysis),
+      phpAnalysis: workspace.caches.phpAnalysis && readOnly(workspace.caches.phpAnalysis),
     },
   };
 }
