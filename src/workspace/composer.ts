@@ -1,3 +1,4 @@
+import { oncePerFileText } from '../core/memo.js';
 import type { Database } from './data-source.js';
 import { parseLooseJson, toObject } from './json.js';
 import type { Manifest } from './manifests.js';
@@ -159,6 +160,8 @@ function databaseIn(workspace: Workspace, files: readonly string[]): ComposerDat
   return { database: isMariadb ? 'mariadb' : 'mysql', isExact: isMariadb || version !== undefined };
 }
 
+const parseJson = oncePerFileText((text) => toObject(parseLooseJson(text)));
+
 function readJson(workspace: Workspace, file: string): Readonly<Record<string, unknown>> {
-  return toObject(parseLooseJson(workspace.read(file) ?? ''));
+  return parseJson(file, workspace.read(file) ?? '');
 }

@@ -14,6 +14,7 @@ import { findFiles, isGlob } from './glob.js';
 import type { Kernel } from './kernels.js';
 import { readKernelConfig, readPhpConfig } from './php/read-php.js';
 import { readYamlConfig } from './read-yaml.js';
+import { readOnce } from './read-once.js';
 
 export interface Loader extends Pick<ConfigSource, 'constant' | 'report'> {
   readonly workspace: Workspace;
@@ -75,8 +76,8 @@ function load(loader: Loader, roots: readonly ConfigDocument[], rootFile: string
 function readFile(loader: Loader, file: string): readonly ConfigDocument[] {
   const text = loader.workspace.read(file);
   if (text === null) loader.report({ file, line: 1 }, 'it cannot be read as text');
-  else if (file.endsWith('.php')) return readPhpConfig({ ...loader, file, text });
-  else if (!file.endsWith('.xml')) return readYamlConfig({ ...loader, file, text });
+  else if (file.endsWith('.php')) return readOnce({ ...loader, file, text }, readPhpConfig);
+  else if (!file.endsWith('.xml')) return readOnce({ ...loader, file, text }, readYamlConfig);
   else {
     const at = text.search(/<(?:\w+:)?(?:messenger|service|prototype|import)\b/);
     if (at !== -1) loader.report({ file, line: lineOf({ text }, at) }, 'XML configuration is not supported');

@@ -9,7 +9,6 @@ import { unitName } from '../deployment.js';
 import { readTemplate } from '../files.js';
 import { hasEventEntity, outboxNamespace } from './application.js';
 import { ifPresent, leaderClasses, optionalOutboxClasses, renderSymfonyPurge } from './optional-parts.js';
-import { findRewriteClasses } from './rewrite-classes.js';
 import { renderWiring, usualWiring, type WiringFile } from './wiring.js';
 
 /** What both the outbox and the inbox need. */
@@ -102,10 +101,7 @@ export interface SymfonyTarget {
 
 /** Returns the classes of the outbox or the inbox, and the configuration that registers them. */
 export function renderSymfonyFiles(target: SymfonyTarget, role: TableRole): NewFile[] {
-  const optional =
-    role === 'outbox'
-      ? [...optionalOutboxClasses(target), ...findRewriteClasses(target.workspace, target.service)]
-      : [];
+  const optional = role === 'outbox' ? optionalOutboxClasses(target) : [];
   return [...placeClasses(target, [...shared, ...own[role], ...optional]), ...placeWiring(target)];
 }
 

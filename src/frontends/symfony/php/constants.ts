@@ -1,6 +1,6 @@
 import { namespaceFolder } from '../../../workspace/composer.js';
 import type { Workspace } from '../../../workspace/workspace.js';
-import { parsePhp } from '../../php/parse.js';
+import { parseClassFile } from '../read-once.js';
 import { withoutLeadingBackslash, type ConfigValue } from '../config-value.js';
 import { constantInFile } from './expressions.js';
 
@@ -25,7 +25,7 @@ export function constantReader(workspace: Workspace, root: string): (name: strin
     if (text === null) return undefined;
     const state = {
       file: `${path}.php`,
-      tree: parsePhp(text),
+      tree: parseClassFile(`${path}.php`, text),
       variables: new Map(),
       constant,
       giveUp: () => undefined,

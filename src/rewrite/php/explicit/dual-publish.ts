@@ -21,7 +21,7 @@ import { argumentsOf, findAll, isCall, nameOf, type Located, type PhpFile } from
 import { classAround } from '../source/project.js';
 import { referenceTakers } from '../source/references.js';
 import { toRegion, type Region } from '../source/region.js';
-import { flushListeners } from '../trace/tracer.js';
+import { flushListeners } from '../trace/callees.js';
 import { classOf, ENVELOPE, withoutEnvelope } from '../trace/types.js';
 import { ALL_OR_NOTHING, DEPLOY_FIRST, renderSnippet, toScopePlan } from '../scoped/dual-publish.js';
 

@@ -16,9 +16,10 @@ import { Imports } from '../source/imports.js';
 import { ancestorsOf, contains, describe, isLoop, nameOf, parametersOf, type Located } from '../source/nodes.js';
 import { classAround, declaredClass, findMethod, propertiesOf } from '../source/project.js';
 import { referenceTakers } from '../source/references.js';
-import { findRegions, surveyOf } from '../trace/regions.js';
+import { findRegions } from '../trace/regions.js';
+import { surveyOf } from '../trace/traces.js';
 import { isWrite, rootOf, swallowersOf } from '../trace/steps.js';
-import { flushListeners } from '../trace/tracer.js';
+import { flushListeners } from '../trace/callees.js';
 import { withPersists } from './dual-publish.js';
 
 const MANAGER = 'Doctrine\\ORM\\EntityManagerInterface';

@@ -22,6 +22,7 @@ import {
   type PhpClass,
   type PhpProject,
 } from '../source/project.js';
+import { mayBuildInTest } from '../source/mentions.js';
 
 /** A place where a test builds a class, or calls its constructor. */
 export interface Construction extends Located {
@@ -40,14 +41,17 @@ type Family = ReadonlyMap<string, boolean>;
 /** Returns where tests build a class or a subclass. Doubles that run none of its code are left out. */
 export function findConstructions(project: PhpProject, owner: PhpClass, method = ''): readonly Construction[] {
   const family = new Map([owner, ...project.descendants(owner.name)].map(({ name }) => [name, true]));
-  const files = new Set<PhpFile>();
+  // In the order of their first mention. One that cannot build any of the classes is not parsed.
+  const files = new Map<string, PhpFile | undefined>();
   const found: Construction[] = [];
   // The loop also visits the subclasses that it adds.
   for (const [name, isDirect] of family) {
-    const tests = project
-      .filesMentioning(shortName(name))
-      .flatMap((path) => (isTestFile(path) ? (project.file(path) ?? []) : []));
-    for (const file of tests) files.add(file);
+    const paths = project.filesMentioning(shortName(name)).filter(isTestFile);
+    const tests = paths.flatMap((path) =>
+      mayBuildInTest(project.text(path), shortName(name)) ? (project.file(path) ?? []) : [],
+    );
+    for (const path of paths) files.set(path, files.get(path));
+    for (const file of tests) files.set(file.path, file);
     for (const child of tests.flatMap((file) => subclassesIn(file, name))) {
       const { file, node } = child;
       const constructor = findMethod(child, '__construct');
@@ -59,9 +63,11 @@ export function findConstructions(project: PhpProject, owner: PhpClass, method =
   }
   return [
     ...found,
-    ...[...files].flatMap((file) =>
-      findAll([file.root], isCall).flatMap((node) => readCall({ file, node }, family, method) ?? []),
-    ),
+    ...[...files.values()]
+      .filter((file) => file !== undefined)
+      .flatMap((file) =>
+        findAll([file.root], isCall).flatMap((node) => readCall({ file, node }, family, method) ?? []),
+      ),
   ];
 }
 

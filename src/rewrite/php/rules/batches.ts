@@ -65,8 +65,8 @@ const isPublish = ({ kind }: Step): boolean => kind === 'publish';
 
 /** Whether each loop publishes, nothing is written before them, and only their last batch is announced after them. */
 function hasOwnMessages({ steps, region }: ScopePlan, loops: readonly Level[]): boolean {
-  const inside = steps.filter((step) => loops.some((loop) => isInside(step, loop)));
-  const outside = steps.filter((step) => !inside.includes(step));
+  const isInLoop = (step: Step): boolean => loops.some((loop) => isInside(step, loop));
+  const [inside, outside] = [steps.filter(isInLoop), steps.filter((step) => !isInLoop(step))];
   const shapeOf = (step: Step): string => sourceOf(region.file, rootOf(step).node).replace(/\$(?!this\b)\w+|\s/g, '');
   const shapes = new Set(inside.filter(isPublish).map(shapeOf));
   const last = inside.findLast(isWrite) as Step;

@@ -5,10 +5,10 @@ import { oncePerObject } from '../../../core/memo.js';
 import type { Analysis } from '../../../analysis/analysis.js';
 import type { PhpCode } from '../trace/code.js';
 import { describeSubject, type Plan, type ScopePlan } from './plan-state.js';
-import { surveyOf } from '../trace/regions.js';
+import { surveyOf } from '../trace/traces.js';
 import { ancestorsOf, describe, isCall, isClosure, isFunction, nameOf, spanOf, type Located } from '../source/nodes.js';
 import { isWrite, rootOf } from '../trace/steps.js';
-import { RUNS_TRANSACTION } from '../trace/tracer.js';
+import { RUNS_TRANSACTION } from '../trace/actions.js';
 import { mayLeaveFlush } from './flushes.js';
 
 const callsByCallee = oncePerObject((analysis: Analysis) =>

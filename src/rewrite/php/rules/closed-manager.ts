@@ -1,10 +1,11 @@
+import { oncePerObject } from '../../../core/memo.js';
 import { classNameOf } from '../../../frontends/php/names.js';
 import { childOfType, childrenOfType, fieldOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import type { PhpCode } from '../trace/code.js';
 import { isCommittedBetween } from './partial-commits.js';
 import { followsAllWork, KEEP, keepWork } from './throws.js';
 import { answerTo, ask, type ScopePlan } from './plan-state.js';
-import { surveyOf } from '../trace/regions.js';
+import { surveyOf } from '../trace/traces.js';
 import { hasOwnMiddleware } from '../trace/routing.js';
 import {
   ancestorsOf,
@@ -19,7 +20,7 @@ import {
 import { leavesFunction } from '../source/flow.js';
 import { flushesAfterRequest } from './late-flushes.js';
 import { classAround, createdClass } from '../source/project.js';
-import { catchAround, isWrite, mayPrecede, rethrows, swallowersOf, type Step } from '../trace/steps.js';
+import { catchAround, isWrite, mayPrecede, picking, rethrows, swallowersOf, type Step } from '../trace/steps.js';
 import { callsOf, methodAround } from './callers.js';
 
 /**
@@ -28,21 +29,24 @@ import { callsOf, methodAround } from './callers.js';
  */
 export function checkClosedManager(plan: ScopePlan): void {
   const { code, region, steps, partial } = plan;
-  const failing = steps.filter(
-    (step) => mayFailAfterFlush(plan, step) && (partial?.keeps !== true || abortsTransaction(plan, step)),
-  );
   const [first] = region.statements;
-  if (failing.length === 0 || first === undefined) return;
-  const clause = findSurvivor({ code, failing, seen: new Set() }, { file: region.file, node: first });
-  const cause = clause && failing.find((step) => mayReach(code, step, clause));
+  const mayFail = oncePerObject(
+    (step: Step) => mayFailAfterFlush(plan, step) && (partial?.keeps !== true || abortsTransaction(plan, step)),
+  );
+  if (first === undefined || !steps.some(mayFail)) return;
+  const findCause = (clause: Located): Step | undefined =>
+    steps.find((step) => mayFail(step) && mayReach(code, step, clause));
+  const clause = findSurvivor({ code, findCause, seen: new Set() }, { file: region.file, node: first });
+  const cause = clause && findCause(clause);
   if (clause === undefined || cause === undefined) return;
-  const canKeep = partial !== undefined && !partial.keeps && failing.every((step) => !abortsTransaction(plan, step));
+  const canKeep =
+    partial !== undefined && !partial.keeps && !steps.some((step) => abortsTransaction(plan, step) && mayFail(step));
   if (
     canKeep &&
     !plan.isJoined &&
     answerTo(plan, 'closed') === undefined &&
     answerTo(plan, 'throw') === undefined &&
-    failing.every((step) => followsAllWork(plan, step))
+    steps.every((step) => !mayFail(step) || followsAllWork(plan, step))
   )
     return keepWork(plan, cause);
   const answer = ask(
@@ -64,6 +68,8 @@ function abortsTransaction({ code }: ScopePlan, { kind, transactions }: Step): b
   return kind === 'statement' && transactions.length === 0 && !code.isOnMysql;
 }
 
+const flushesAndPublishes = picking('flush', 'publish');
+
 /** A flush that fails closes the entity manager today, too. */
 function mayFailAfterFlush({ code, steps, partial }: ScopePlan, step: Step): boolean {
   const isChecked =
@@ -72,11 +78,8 @@ function mayFailAfterFlush({ code, steps, partial }: ScopePlan, step: Step): boo
     (isChecked || ['throw', 'external', 'statement', 'library'].includes(step.kind)) &&
     swallowersOf(step, /^(?:Throwable|Exception)$/).length === 0 &&
     !step.transactions.some(closesManager) &&
-    steps.some(
-      (each) =>
-        (each.kind === 'flush' || each.kind === 'publish') &&
-        mayPrecede(each, step) &&
-        !isCommittedBetween(partial?.points ?? [], each, step),
+    flushesAndPublishes(steps).some(
+      (each) => mayPrecede(each, step) && !isCommittedBetween(partial?.points ?? [], each, step),
     )
   );
 }
@@ -110,14 +113,15 @@ function endsEntry(code: PhpCode, method: Located, clause: PhpNode): boolean {
 
 interface Search {
   readonly code: PhpCode;
-  readonly failing: readonly Step[];
+  /** Returns the first step whose failure a clause may see. */
+  readonly findCause: (clause: Located) => Step | undefined;
   /** The methods whose callers have been searched. */
   readonly seen: Set<PhpNode>;
 }
 
 /** Returns a `catch` or `finally` around a place, or around a call that leads there, after which the entity manager may be used. */
 function findSurvivor(search: Search, place: Located): Located | undefined {
-  const { code, failing, seen } = search;
+  const { code, findCause, seen } = search;
   const { file } = place;
   const method = methodAround(place);
   if (method === undefined) return undefined;
@@ -131,7 +135,7 @@ function findSurvivor(search: Search, place: Located): Located | undefined {
     const clause =
       catches.find(
         (each) =>
-          failing.some((step) => mayReach(code, step, { file, node: each })) &&
+          findCause({ file, node: each }) !== undefined &&
           (!(rethrows(each) || endsEntry(code, method, each)) || writesIn(each)),
       ) ?? (last !== undefined && !contains(last, place.node) && writesIn(last) ? last : undefined);
     if (clause !== undefined) return { file, node: clause };

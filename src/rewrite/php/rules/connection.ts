@@ -1,10 +1,9 @@
-import { oncePerObject } from '../../../core/memo.js';
 import { entriesOf, valueAt } from '../../../frontends/symfony/config-value.js';
 import { loadConfig } from '../../../frontends/symfony/documents.js';
 import { findKernels } from '../../../frontends/symfony/kernels.js';
 import { constantReader } from '../../../frontends/symfony/php/constants.js';
 import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
-import type { PhpCode } from '../trace/code.js';
+import { oncePerService, type PhpCode } from '../trace/code.js';
 import { ask, type ScopePlan } from './plan-state.js';
 import { describe, nameOf, parametersOf, type Located } from '../source/nodes.js';
 import { classAround, declaredClass, findMethod } from '../source/project.js';
@@ -70,7 +69,7 @@ function plain(name: string): string {
 }
 
 /** Whether an entity manager other than the default one has entities. Some only serve migrations. */
-const hasOtherMappings = oncePerObject(({ context: { workspace }, settings }: PhpCode): boolean => {
+const hasOtherMappings = oncePerService(({ context: { workspace }, settings }: PhpCode): boolean => {
   const constant = constantReader(workspace, settings.root);
   return findKernels(workspace, settings.root)
     .flatMap((kernel) => loadConfig({ workspace, kernel, constant, report: () => undefined }).documents)

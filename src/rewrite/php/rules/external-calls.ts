@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { groupBy } from '../../../core/group.js';
 import { sourceOf } from '../../../frontends/php/syntax.js';
 import { contains, describe, type Located } from '../source/nodes.js';
-import { catchAround, isWrite, mayPrecede, rootOf, viaText, type Step } from '../trace/steps.js';
+import { catchAround, isWrite, mayPrecede, picking, rootOf, viaText, type Step } from '../trace/steps.js';
 import { followsOpenWrite, statementsAround, type CommitPoint } from './partial-commits.js';
 import { answerTo, ask, type ScopePlan } from './plan-state.js';
 
@@ -54,6 +54,8 @@ function askAbout(plan: ScopePlan, name: string, groups: readonly (readonly Step
   return ask(plan, ['external', name], `${text} ${QUESTION}`, canCommit ? [INSIDE, COMMIT_BEFORE] : [INSIDE]);
 }
 
+const writesAndPublishes = picking('flush', 'statement', 'publish');
+
 /** Returns the commits that leave nothing uncommitted during these calls; none unless writes and then publishes follow each. */
 function findCommitPoints(plan: ScopePlan, calls: readonly Step[]): readonly CommitPoint[] {
   const { steps, partial } = plan;
@@ -63,7 +65,9 @@ function findCommitPoints(plan: ScopePlan, calls: readonly Step[]): readonly Com
   for (const call of calls) {
     if (!followsOpenWrite(planned, call)) continue;
     const [statement] = statementsAround(plan, call);
-    const later = steps.filter((step) => step.index > call.index && mayPrecede(call, step) && !isOnFailure(step));
+    const later = writesAndPublishes(steps).filter(
+      (step) => step.index > call.index && mayPrecede(call, step) && !isOnFailure(step),
+    );
     // A message that precedes a write may be about what was committed, and a failure of that write would drop it.
     const write = later.findLastIndex(isWrite);
     if (statement === undefined || write === -1 || later.findIndex(({ kind }) => kind === 'publish') < write) return [];

@@ -1,13 +1,29 @@
+import { oncePerObject } from '../../../core/memo.js';
 import type { PhpNode } from '../../../frontends/php/syntax.js';
 import type { ScopePlan } from './plan-state.js';
-import { contains, describe, findAll, findOwn, isCall, nameOf } from '../source/nodes.js';
-import { isInside, isWrite, mayPrecede, rootOf, swallowersOf, type Level, type Step } from '../trace/steps.js';
+import { contains, describe, findAll, findOwn, isCall, nameOf, oncePerNode } from '../source/nodes.js';
+import {
+  flushesAmong,
+  isInside,
+  isWrite,
+  mayPrecede,
+  rootOf,
+  swallowersOf,
+  writesAmong,
+  type Level,
+  type Step,
+} from '../trace/steps.js';
+
+const persistsIn = oncePerNode(({ file, node: fn }) =>
+  findAll([fn], (node) => isCall(node) && nameOf(file, node) === 'persist'),
+);
 
 /** Whether the function of two steps calls `persist` between them. */
 function persistsBetween(first: Step, second: Step): boolean {
   const [from, to] = [rootOf(first), rootOf(second)];
-  const isPersist = (node: PhpNode): boolean => isCall(node) && nameOf(from.file, node) === 'persist';
-  return findAll([from.frame.fn], isPersist).some(({ start, end }) => start >= from.node.end && end <= to.node.start);
+  return persistsIn({ file: from.file, node: from.frame.fn }).some(
+    ({ start, end }) => start >= from.node.end && end <= to.node.start,
+  );
 }
 
 /** A scope outlives a failed flush that its work catches, and would commit the messages about what was not saved. */
@@ -30,7 +46,7 @@ export function checkCaughtFlushes({ steps, verdict }: ScopePlan, errors: RegExp
 
 /** Whether a function never writes, or can publish about something that it has persisted and then end without a flush. */
 export function mayLeaveFlush(steps: readonly Step[]): boolean {
-  const isLeft = (publish: Step): boolean => !steps.some((step) => isWrite(step) && alwaysFollows(step, publish));
+  const isLeft = (publish: Step): boolean => !writesAmong(steps).some((step) => alwaysFollows(step, publish));
   return (
     !steps.some(isWrite) ||
     steps.some((step) => step.kind === 'publish' && mayReportUnflushed(steps, step) && isLeft(step))
@@ -42,22 +58,26 @@ export function alwaysFollows(second: Step, first: Step): boolean {
   if (second.index <= first.index) return false;
   const [from, to] = [rootOf(first), rootOf(second)];
   const isOptional = (node: PhpNode): boolean =>
-    /^(?:(?:if|switch|for|foreach|while|case)_statement|(?:else|else_if|catch)_clause)$/.test(node.type) &&
-    contains(node, to.node) &&
-    !contains(node, from.node);
+    node.type !== 'return_statement' && contains(node, to.node) && !contains(node, from.node);
   const isReturn = ({ type, start, end }: PhpNode): boolean =>
     type === 'return_statement' && start >= from.node.end && end <= to.node.start;
-  return findOwn(from.frame.statements, (node) => isOptional(node) || isReturn(node)).length === 0;
+  return !branchesAndReturns(from.frame.statements).some((node) => isOptional(node) || isReturn(node));
 }
 
+const branchesAndReturns = oncePerObject((statements: readonly PhpNode[]) =>
+  findOwn(statements, ({ type }) =>
+    /^(?:(?:if|switch|for|foreach|while|case|return)_statement|(?:else|else_if|catch)_clause)$/.test(type),
+  ),
+);
+
 function mayReportUnflushed(steps: readonly Step[], publish: Step): boolean {
-  const write = steps.findLast((step) => isWrite(step) && step.index < publish.index);
+  const write = writesAmong(steps).findLast((step) => step.index < publish.index);
   return write === undefined || persistsBetween(write, publish);
 }
 
 /** Whether another flush always runs between a publish and this one. */
 function isFlushedBefore(steps: readonly Step[], publish: Step, flush: Step): boolean {
-  return steps.some((step) => step.kind === 'flush' && step.index < flush.index && alwaysFollows(step, publish));
+  return flushesAmong(steps).some((step) => step.index < flush.index && alwaysFollows(step, publish));
 }
 
 /** Whether a publish is in a transaction of the code's own that the `try` rolls back. */

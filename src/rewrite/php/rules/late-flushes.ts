@@ -1,9 +1,19 @@
 import type { PhpCode } from '../trace/code.js';
 import { listenersAfter, ownMiddleware } from '../trace/middleware.js';
 import { describeSubject, type Plan } from './plan-state.js';
-import { surveyOf } from '../trace/regions.js';
+import { surveyOf } from '../trace/traces.js';
 import { describe, nameOf, type Located } from '../source/nodes.js';
-import { catchAround, finallyAround, isInside, levelsOf, mayPrecede, type Step } from '../trace/steps.js';
+import {
+  catchAround,
+  finallyAround,
+  flushesAmong,
+  isInside,
+  levelsOf,
+  mayPrecede,
+  picking,
+  publishesAmong,
+  type Step,
+} from '../trace/steps.js';
 import { alwaysFollows } from './flushes.js';
 
 interface LateFlush {
@@ -25,14 +35,16 @@ export function flushesAfterRequest(code: PhpCode): boolean {
   return listenersAfter(code, 'request').some((method) => surveyOf(code, method).some(({ kind }) => kind === 'flush'));
 }
 
+const throwsAmong = picking('throw');
+
 export function isAlwaysFlushed(steps: readonly Step[], change: Step): boolean {
   const clause = catchAround(change);
   const isReached = (flush: Step): boolean =>
     clause === undefined ||
     isInside(flush, clause) ||
-    steps.every((step) => step.kind !== 'throw' || !isInside(step, clause)) ||
+    throwsAmong(steps).every((step) => !isInside(step, clause)) ||
     finallyAround(flush) !== undefined;
-  return steps.some((step) => step.kind === 'flush' && alwaysFollows(step, change) && isReached(step));
+  return flushesAmong(steps).some((step) => alwaysFollows(step, change) && isReached(step));
 }
 
 /** Returns why the inbox's record would commit before the handler's changes are flushed, or null. */
@@ -43,7 +55,7 @@ export function findFlushAfterInbox(plan: Plan, steps: readonly Step[]): string 
   // A `persist` that no flush follows counts on one elsewhere, also where that cannot be seen.
   const isLeft = (change: Step): boolean =>
     /^(?:persist|remove)$/.test(nameOf(change.file, change.node)) &&
-    !steps.some((step) => step.kind === 'flush' && mayPrecede(change, step));
+    !flushesAmong(steps).some((step) => mayPrecede(change, step));
   const isOwn = (change: Step): boolean =>
     levelsOf(change).every((level) => plan.code.resolved(level)?.deliveries === undefined);
   const isSavedLate = (change: Step): boolean => flushes.some(({ isForOthers }) => isForOthers || isOwn(change));
@@ -55,9 +67,8 @@ export function findFlushAfterInbox(plan: Plan, steps: readonly Step[]): string 
 /** Refuses a scope that would commit a message about a change which a middleware or a listener flushes afterwards. */
 export function checkFlushAfterScope(plan: Plan, handler: Located): void {
   const steps = surveyOf(plan.code, handler);
-  const isAnnounced = (change: Step): boolean =>
-    steps.some((step) => step.kind === 'publish' && mayPrecede(change, step));
-  const change = steps.find((step) => step.kind === 'change' && isAnnounced(step) && !isAlwaysFlushed(steps, step));
+  const isAnnounced = (change: Step): boolean => publishesAmong(steps).some((step) => mayPrecede(change, step));
+  const change = steps.find((step) => step.kind === 'change' && !isAlwaysFlushed(steps, step) && isAnnounced(step));
   const flushes = change === undefined ? [] : findLateFlushes(plan.code, ['message', 'request']);
   const late = flushes.find(({ isForOthers }) => isForOthers)?.flush;
   if (change !== undefined && late !== undefined)

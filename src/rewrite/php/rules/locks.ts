@@ -2,7 +2,7 @@ import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.j
 import { isStore } from '../trace/locks.js';
 import { ownMiddleware } from '../trace/middleware.js';
 import type { ScopePlan } from './plan-state.js';
-import { surveyOf } from '../trace/regions.js';
+import { surveyOf } from '../trace/traces.js';
 import {
   ancestorsOf,
   argumentValues,

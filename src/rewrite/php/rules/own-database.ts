@@ -6,7 +6,7 @@ import { sourceOf } from '../../../frontends/php/syntax.js';
 import { spanOf } from '../source/nodes.js';
 import { transportsOf } from '../trace/routing.js';
 import { levelsOf, type Step } from '../trace/steps.js';
-import { messageClass } from '../trace/tracer.js';
+import { messageClass } from '../trace/message-class.js';
 import type { ScopePlan } from './plan-state.js';
 
 export const ONE_TRANSACTION =

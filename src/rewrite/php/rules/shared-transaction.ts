@@ -1,5 +1,5 @@
 /** What changes under concurrent requests when flushes and statements that committed one by one share a transaction. */
-import { oncePerObject } from '../../../core/memo.js';
+import { oncePerText } from '../../../core/memo.js';
 import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
 import { shortName } from '../../../ir/php.js';
 import { isInFolder } from '../../../workspace/paths.js';
@@ -16,8 +16,8 @@ import {
   type HazardQuestion,
 } from '../../engine/shared-transaction.js';
 import { argumentsOf, describe, isLoop, nameOf } from '../source/nodes.js';
-import type { PhpCode } from '../trace/code.js';
-import { surveyOf } from '../trace/regions.js';
+import { oncePerService, type PhpCode } from '../trace/code.js';
+import { surveyOf } from '../trace/traces.js';
 import { findRowChanges, VARYING, type RowChange } from '../trace/row-changes.js';
 import { mayPrecede, rootOf, surroundingsOf, type Level, type Step } from '../trace/steps.js';
 import { classOf } from '../trace/types.js';
@@ -47,6 +47,7 @@ function askAbout(plan: ScopePlan, { kind, text, choice }: HazardQuestion): void
 
 /** A count after a write sees the writes of other calls today, and would miss them until they commit. */
 function checkVisibility(plan: ScopePlan, changes: readonly RowChange[]): void {
+  const keyOf = oncePerText((name) => toTableKey(shortName(name)));
   for (const read of plan.steps.filter(({ kind }) => kind === 'read')) {
     const text = sourceOf(read.file, read.frame.caller === null ? read.node : read.frame.fn);
     if (
@@ -58,12 +59,14 @@ function checkVisibility(plan: ScopePlan, changes: readonly RowChange[]): void {
     const owners = [read.frame.self, classOf(plan.code.project, { file: read.file, node: receiver })].map((name) =>
       shortName(name ?? ''),
     );
-    const tables = [...owners, ...(text.match(/\w+/g) ?? [])].map((word) =>
-      toTableKey(word.replace(/^Doctrine|Repository(?:Interface)?$/g, '')),
+    const tables = new Set(
+      [...owners, ...(text.match(/\w+/g) ?? [])].map((word) =>
+        keyOf(word.replace(/^Doctrine|Repository(?:Interface)?$/g, '')),
+      ),
     );
     const change = changes.find(
       ({ step, table, entity }) =>
-        [table, toTableKey(shortName(entity?.name ?? table))].some((name) => tables.includes(name)) &&
+        (tables.has(table) || tables.has(keyOf(entity?.name ?? table))) &&
         step.index < read.index &&
         isNewlyJoined(step, read) &&
         !isCommittedBetween(plan.partial?.points ?? [], step, read),
@@ -161,11 +164,12 @@ function findChildBeforeParent(changes: readonly RowChange[], points: readonly C
 }
 
 /** The columns whose default is the time, from the migrations and SQL files of a service. */
-const findTimedColumns = oncePerObject(({ context: { workspace, service } }: PhpCode) =>
+const findTimedColumns = oncePerService(({ context: { workspace, service } }) =>
   workspace
     .files()
     .filter((file) => /\.sql$|migration.*\.php$/i.test(file) && isInFolder(file, service.root))
     .flatMap((file) => (workspace.read(file) ?? '').split(/\b(?:CREATE|ALTER) TABLE\s+(?:IF NOT EXISTS\s+)?/i).slice(1))
+    .filter((text) => /\bDEFAULT\s+(?:now\(\)|CURRENT_TIMESTAMP)/i.test(text))
     .flatMap((text) =>
       [...text.matchAll(/(\w+)\W*\s(?:TIMESTAMP|SET\s)[^,;]*?\bDEFAULT\s+(?:now\(\)|CURRENT_TIMESTAMP)/gi)].map(
         ([, column = '']) => ({ table: toTableKey(/(\w+)\W*\s/.exec(text)?.[1] ?? ''), column: toTableKey(column) }),
@@ -177,8 +181,9 @@ const findTimedColumns = oncePerObject(({ context: { workspace, service } }: Php
 function takesTime(code: PhpCode, { entity, table, text }: RowChange): boolean {
   const isOmitted = /\binsertable\W+false/.test(text);
   if (SQL_TIME.test(text) && (entity === null || isOmitted)) return true;
-  const named = isOmitted ? '' : text.toLowerCase().replaceAll('_', '');
-  return findTimedColumns(code).some((each) => each.table === table && !named.includes(each.column));
+  const columns = findTimedColumns(code).filter((each) => each.table === table);
+  const named = isOmitted || columns.length === 0 ? '' : text.toLowerCase().replaceAll('_', '');
+  return columns.some(({ column }) => !named.includes(column));
 }
 
 /** At REPEATABLE READ, the default of MySQL, every read sees the database as the first one did. */

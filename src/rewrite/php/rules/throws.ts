@@ -7,8 +7,10 @@ import {
   isWrite,
   levelsOf,
   mayPrecede,
+  publishesAmong,
   swallowersOf,
   viaText,
+  writesAmong,
   type Level,
   type Step,
 } from '../trace/steps.js';
@@ -62,11 +64,11 @@ export function keepWork({ partial, verdict }: ScopePlan, cause: Step): void {
 
 /** Whether an error at a step can only come after the writes and their messages. */
 export function followsAllWork({ steps }: ScopePlan, step: Step): boolean {
-  const publishes = steps.filter(({ kind }) => kind === 'publish');
+  const publishes = publishesAmong(steps);
   return (
     catchAround(step) === undefined &&
     publishes.some((publish) => mayPrecede(publish, step)) &&
-    [...publishes, ...steps.filter(isWrite)].every(({ index }) => index < step.index)
+    [...publishes, ...writesAmong(steps)].every(({ index }) => index < step.index)
   );
 }
 
@@ -120,7 +122,7 @@ function undoesWork({ steps, partial }: ScopePlan, step: Step): boolean {
   const earlier = handler === undefined ? steps : steps.filter((each) => isInside(each, handler));
   const isHelper = ({ frame }: Level): boolean =>
     (CONVERSIONS.test(nameOf(frame.file, frame.fn)) || FAULTS.test(type ?? '')) &&
-    !steps.some((each) => isWrite(each) && levelsOf(each).some((level) => level.frame === frame));
+    !writesAmong(steps).some((each) => levelsOf(each).some((level) => level.frame === frame));
   const followsPublish =
     step.frame.caller === null && earlier.some((each) => each.kind === 'publish' && mayPrecede(each, step));
   return (

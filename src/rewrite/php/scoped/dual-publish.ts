@@ -5,7 +5,8 @@ import { shortName } from '../../../ir/php.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { Injector } from './injection.js';
 import { describeSubject, type Plan, type ScopePlan } from '../rules/plan-state.js';
-import { anchorOf, findRegions, isInInbox, hasOuterTransaction, surveyOf } from '../trace/regions.js';
+import { anchorOf, findRegions, isInInbox, hasOuterTransaction } from '../trace/regions.js';
+import { surveyOf, traceRegion } from '../trace/traces.js';
 import { checkFlushingCallers, findOuterTransactions } from '../rules/callers.js';
 import { checkFlushAfterScope } from '../rules/late-flushes.js';
 import { checkGeneratedCode } from '../rules/service.js';
@@ -15,7 +16,6 @@ import { Imports } from '../source/imports.js';
 import { contains, type Located } from '../source/nodes.js';
 import { referenceTakers } from '../source/references.js';
 import type { Region } from '../source/region.js';
-import { traceRegion } from '../trace/tracer.js';
 import { needsOnlyTransaction, ONE_TRANSACTION, OWN_DATABASE } from '../rules/own-database.js';
 import { hasCurrentScopes, requireGenerated } from '../rules/run-time.js';
 import { indentAt, indentUnit, insert, startsLine, withComments } from '../source/layout.js';
@@ -126,7 +126,7 @@ function describeChange(plans: readonly ScopePlan[], findings: HandlerFindings):
 }
 
 export function toScopePlan(plan: Plan, handler: Located, region: Region, all: readonly Finding[]): ScopePlan {
-  const steps = traceRegion(plan.code, region, plan.verdict);
+  const steps = traceRegion(plan.code, region);
   const isReached = ({ publish }: Finding): boolean => {
     const anchor = anchorOf(plan.code, handler, publish);
     return anchor !== undefined && contains(region, anchor);

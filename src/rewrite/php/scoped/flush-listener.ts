@@ -9,9 +9,8 @@ import type { Imports } from '../source/imports.js';
 import { indentAt, insert, startsLine } from '../source/layout.js';
 import { bodyOf, contains, describe, nameOf, type Located } from '../source/nodes.js';
 import { toRegion } from '../source/region.js';
-import { surveyOf } from '../trace/regions.js';
+import { surveyOf, traceRegion } from '../trace/traces.js';
 import { isWrite, rootOf, type Step } from '../trace/steps.js';
-import { traceRegion } from '../trace/tracer.js';
 
 export const BEFORE_COMMIT =
   "The listener now runs before its flush commits, and its messages are stored with the data. It runs ahead of all other 'postFlush' listeners, also those of bundles, and outside a caller's transaction its messages are sent before those run. Each flush that writes takes a savepoint and holds its locks until the listener returns. If the listener throws, the flush still commits; if a message cannot be stored, it is rolled back.";
@@ -32,7 +31,7 @@ export function planListenerScope(plan: Plan, handler: Located, findings: readon
   const effects = surveyOf(plan.code, handler).filter(({ kind }) => kind !== 'library' && kind !== 'change');
   const from = bodyOf(fn).findIndex((statement) => effects.some((step) => contains(statement, rootOf(step).node)));
   const region = toRegion(file, fn, bodyOf(fn).slice(from));
-  const steps = region === null ? [] : traceRegion(plan.code, region, plan.verdict);
+  const steps = region === null ? [] : traceRegion(plan.code, region);
   if (region === null || steps[0] === undefined) return null;
   const flush: Step = {
     ...rootOf(steps[0]),

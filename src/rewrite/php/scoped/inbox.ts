@@ -27,7 +27,8 @@ import { classAround, declaredClass, traitsOf } from '../source/project.js';
 import { referenceTakers } from '../source/references.js';
 import { toRegion } from '../source/region.js';
 import { isWrite, levelsOf, type Step } from '../trace/steps.js';
-import { messageClass, traceRegion } from '../trace/tracer.js';
+import { messageClass } from '../trace/message-class.js';
+import { traceRegion } from '../trace/traces.js';
 import { DEPLOY_FIRST } from './dual-publish.js';
 
 const ONCE =
@@ -49,7 +50,7 @@ export function planInboxScope(plan: Plan, subscriber: Subscriber): CodemodResul
   if (handler === null) return blocked(plan, SNIPPET);
   if (code.context.idempotent !== null) return markIdempotent(plan, handler, code.context.idempotent);
   const region = toRegion(handler.file, handler.node, bodyOf(handler.node));
-  const steps = region === null ? [] : traceRegion(code, region, verdict);
+  const steps = region === null ? [] : traceRegion(code, region);
   const writes = subscriber.writes || steps.some(isWrite);
   const publishes = steps.some(({ kind }) => kind === 'publish');
   const isJoined = isUnderMiddleware(plan, handler);

@@ -20,6 +20,7 @@ import {
   type PhpClass,
 } from '../source/project.js';
 import { isEntity } from '../trace/entities.js';
+import { mayCreate } from '../source/mentions.js';
 
 const REQUIRED = 'Symfony\\Contracts\\Service\\Attribute\\Required';
 
@@ -151,7 +152,7 @@ export function creationsOf({ project }: PhpCode, family: readonly PhpClass[]): 
   const names = family.map(({ name }) => name);
   const paths = new Set(names.flatMap((name) => project.filesMentioning(shortName(name))));
   return [...paths]
-    .filter((path) => !isTestFile(path))
+    .filter((path) => !isTestFile(path) && names.some((name) => mayCreate(project.text(path), shortName(name))))
     .flatMap((path) => project.file(path) ?? [])
     .flatMap((file) =>
       findAll([file.root], (node) => names.includes(createdClass({ file, node }) ?? '')).map((node) => ({

@@ -1,3 +1,4 @@
+import { oncePerObject } from '../../../core/memo.js';
 import { childOfType, childrenOfType, fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { ancestorsOf, findOwn, isFunction, isLoop, type PhpFile } from './nodes.js';
 
@@ -36,7 +37,7 @@ export function outcomesOf(statement: PhpNode): readonly PhpNode[] {
 }
 
 /** Whether a statement always ends in `return` or `throw`. */
-export function leavesFunction(statement: PhpNode): boolean {
+export const leavesFunction: (statement: PhpNode) => boolean = oncePerObject((statement) => {
   if (statement.type === 'return_statement') return true;
   if (statement.type === 'expression_statement') return statement.children[0]?.type === 'throw_expression';
   if (isBlock(statement))
@@ -45,7 +46,7 @@ export function leavesFunction(statement: PhpNode): boolean {
   if (statement.type !== 'if_statement') return false;
   const { bodies, isTotal } = branchesOf(statement);
   return isTotal && bodies.every(leavesFunction);
-}
+});
 
 function staysIn(block: PhpNode): (jump: PhpNode) => boolean {
   return (jump) =>
@@ -64,6 +65,13 @@ export function isTail(statement: PhpNode, fn: PhpNode): boolean {
 
 /** Whether `second` cannot run after `first` in one pass through their function. */
 export function isExclusive(first: PhpNode, second: PhpNode): boolean {
+  return first !== second && exclusionsOf(first)(second);
+}
+
+/** Many pairs of steps part at the same two calls. */
+const exclusionsOf = oncePerObject((first: PhpNode) => oncePerObject((second: PhpNode) => excludes(first, second)));
+
+function excludes(first: PhpNode, second: PhpNode): boolean {
   const around = new Set([second, ...ancestorsOf(second)]);
   const own = [first, ...ancestorsOf(first)];
   const common = own.find((node) => around.has(node));

@@ -21,9 +21,19 @@ export interface Located {
   readonly node: PhpNode;
 }
 
+/** A function of a node, worked out once and kept as long as its tree is. `make` must not return undefined. */
+export function oncePerNode<V>(make: (place: Located) => V): (place: Located) => V {
+  const known = new WeakMap<PhpNode, V>();
+  return (place) => {
+    let value = known.get(place.node);
+    if (value === undefined) known.set(place.node, (value = make(place)));
+    return value;
+  };
+}
+
 type NodeTest = (node: PhpNode) => boolean;
 
-function ofType(...types: readonly string[]): NodeTest {
+export function ofType(...types: readonly string[]): NodeTest {
   const wanted = new Set(types);
   return ({ type }) => wanted.has(type);
 }
@@ -62,11 +72,12 @@ export function ancestorsOf(node: PhpNode, limit: PhpNode | null = null): readon
 
 /** Returns the node itself or its nearest ancestor that passes a test. */
 export function closest(node: PhpNode, test: NodeTest): PhpNode | undefined {
-  return [node, ...ancestorsOf(node)].find(test);
+  for (let each: PhpNode | null = node; each !== null; each = each.parent) if (test(each)) return each;
+  return undefined;
 }
 
 export function enclosingFunction(node: PhpNode): PhpNode | undefined {
-  return ancestorsOf(node).find(isFunction);
+  return node.parent === null ? undefined : closest(node.parent, isFunction);
 }
 
 /** Returns the nodes under `roots` that pass a test. It does not look into those that `isClosed` accepts. */

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../core/group.js';
 import { oncePerObject, oncePerText } from '../../../core/memo.js';
 import type { Span } from '../../../core/place.js';
 import { classNameOf, nameScopeAt } from '../../../frontends/php/names.js';
@@ -7,7 +6,18 @@ import { parsePhp } from '../../../frontends/php/parse.js';
 import { childrenOfType, fieldOf, nodeAt, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { applicationFiles } from '../../../workspace/php-sources.js';
 import type { Workspace } from '../../../workspace/workspace.js';
-import { closest, findAll, isClass, isFunction, isName, nameOf, type Located, type PhpFile } from './nodes.js';
+import { indexClasses, type ClassIndex } from './class-index.js';
+import {
+  closest,
+  findAll,
+  isClass,
+  isFunction,
+  isName,
+  nameOf,
+  oncePerNode,
+  type Located,
+  type PhpFile,
+} from './nodes.js';
 import { isPhp } from '../../engine/languages.js';
 
 /** A class, interface, trait or enum of the project. */
@@ -27,14 +37,15 @@ export function parseFile(path: string, text: string): PhpFile {
 /** The PHP files of one service, parsed on demand. */
 export class PhpProject {
   readonly file: (path: string) => PhpFile | null;
+  /** A file's text, without parsing it. */
+  readonly text: (path: string) => string;
   /** Paths of the files whose text contains a word. */
   readonly filesMentioning: (word: string) => readonly string[];
   readonly findClass: (name: string) => PhpClass | null;
 
   /** Doctrine's XML mappings. */
   readonly mappingFiles: readonly string[];
-  /** By short name: the files that appear to declare such a class. */
-  private readonly declarations: () => ReadonlyMap<string, readonly { readonly path: string }[]>;
+  private readonly index: () => ClassIndex;
 
   constructor(workspace: Workspace, root: string) {
     const read = oncePerText((path) => workspace.read(path));
@@ -45,14 +56,16 @@ export class PhpProject {
       const text = isPhp(path) ? read(path) : null;
       return text === null ? null : parseFile(path, text);
     });
-    this.filesMentioning = oncePerText((word) => paths.filter((path) => read(path)?.includes(word)));
-    let declarations: ReturnType<typeof this.declarations> | undefined;
-    this.declarations = () =>
-      (declarations ??= groupBy(
-        paths
-          .filter((path) => !isTestFile(path))
-          .flatMap((path) => declaredNames(read(path) ?? '').map((name) => ({ path, name }))),
-        ({ name }) => name,
+    this.text = (path) => read(path) ?? '';
+    let texts: readonly string[] | undefined;
+    this.filesMentioning = oncePerText((word) =>
+      paths.filter((_, at) => (texts ??= paths.map(this.text))[at]?.includes(word)),
+    );
+    let index: ClassIndex | undefined;
+    this.index = () =>
+      (index ??= indexClasses(
+        paths.filter((path) => !isTestFile(path)),
+        read,
       ));
     this.findClass = oncePerText(
       (name) => this.classesNamed(shortName(name)).find((each) => each.name === name) ?? null,
@@ -73,10 +86,11 @@ export class PhpProject {
 
   /** Returns the classes outside tests that have this short name. */
   classesNamed(short: string): readonly PhpClass[] {
-    return (this.declarations().get(short) ?? [])
-      .flatMap(({ path }) => this.file(path) ?? [])
-      .flatMap(classesIn)
-      .filter(({ name }) => shortName(name) === short);
+    return this.classesOf(this.index().declaring.get(short)).filter(({ name }) => shortName(name) === short);
+  }
+
+  private classesOf(paths: readonly string[] = []): readonly PhpClass[] {
+    return paths.flatMap((path) => this.file(path) ?? []).flatMap(classesIn);
   }
 
   /** Returns the files outside tests whose text contains a word. */
@@ -101,7 +115,7 @@ export class PhpProject {
     const found = new Map<string, PhpClass>();
     const names = new Set([name]);
     for (const each of names)
-      for (const other of this.sourcesMentioning(shortName(each)).flatMap(classesIn)) {
+      for (const other of this.classesOf(this.index().inheriting.get(shortName(each).toLowerCase()))) {
         const parents = [...namesIn(other, 'base_clause'), ...namesIn(other, 'class_interface_clause')];
         if (![...parents, ...traitsOf(other)].includes(each)) continue;
         found.set(other.name, other);
@@ -109,14 +123,6 @@ export class PhpProject {
       }
     return [...found.values()];
   });
-}
-
-function declaredNames(text: string): readonly string[] {
-  return [
-    ...new Set(
-      [...text.matchAll(/\b(?:class|interface|trait|enum)\s+(?=([\p{L}\p{N}_]+))/gu)].map(([, name = '']) => name),
-    ),
-  ];
 }
 
 export const classesIn = oncePerObject((file: PhpFile): readonly PhpClass[] =>
@@ -129,10 +135,10 @@ export function classAround({ file, node }: Located): PhpClass | null {
   return found === undefined ? null : toClass({ file, node: found });
 }
 
-function toClass({ file, node }: Located): PhpClass {
+const toClass = oncePerNode(({ file, node }): PhpClass => {
   const { namespace } = nameScopeAt(file, node.start);
   return { file, node, name: [namespace, nameOf(file, node)].filter(Boolean).join('\\') };
-}
+});
 
 export function namesIn({ file, node }: Located, clause: 'base_clause' | 'class_interface_clause'): readonly string[] {
   return childrenOfType(node, clause).flatMap(({ children }) => children.map((each) => classNameOf(file, each)));
@@ -163,7 +169,7 @@ export interface Property {
   readonly node: PhpNode;
 }
 
-export function propertiesOf(owner: Located): readonly Property[] {
+export const propertiesOf = oncePerNode((owner): readonly Property[] => {
   const { file } = owner;
   const constructor = findMethod(owner, '__construct');
   const promoted = childrenOfType(constructor && fieldOf(constructor, 'parameters'), 'property_promotion_parameter');
@@ -178,7 +184,7 @@ export function propertiesOf(owner: Located): readonly Property[] {
       childrenOfType(node, 'property_element').map((element) => toProperty(node, element)),
     ),
   ];
-}
+});
 
 /** Returns the class that a parameter or property is declared with, or null. */
 export function declaredClass({ file, node }: Located): string | null {

@@ -1,6 +1,6 @@
-import { oncePerObject } from '../../../core/memo.js';
-import { findAll, isFunction, nameOf, parametersOf } from './nodes.js';
-import type { PhpProject } from './project.js';
+import { oncePerObject, oncePerText } from '../../../core/memo.js';
+import { findAll, isFunction, nameOf, parametersOf, type PhpFile } from './nodes.js';
+import { isTestFile, type PhpProject } from './project.js';
 import type { TakesReference } from './variables.js';
 
 /** Functions and methods of PHP, Doctrine and Symfony with a parameter by reference. */
@@ -9,12 +9,23 @@ const BUILT_IN =
 
 /** Tells by name alone. Passing a variable by reference without need is harmless; the opposite loses a value. */
 export const referenceTakers = oncePerObject((project: PhpProject): TakesReference => {
-  const names = new Set<string>();
-  for (const file of ['&$', '& $', '&...'].flatMap((mark) => project.sourcesMentioning(mark)))
-    for (const fn of findAll([file.root], isFunction))
-      if (parametersOf(fn).some(({ children }) => children.some(({ type }) => type === 'reference_modifier')))
-        names.add(nameOf(file, fn).toLowerCase());
+  const marked = project
+    .filesMentioning('&')
+    .filter((path) => !isTestFile(path) && /(?<!&)&\s*(?:\$|\.\.\.)/.test(project.text(path)))
+    .map((path) => ({ path, text: project.text(path).toLowerCase() }));
+  const isTaker = oncePerText((name) =>
+    marked.some(({ path, text }) => {
+      const file = text.includes(name) ? project.file(path) : null;
+      return file !== null && takersIn(file).has(name);
+    }),
+  );
   // A closure has no name, and neither has a call through a variable.
-  if (names.has('__invoke')) names.add('');
-  return (name) => BUILT_IN.test(name) || names.has(name.toLowerCase());
+  return (name) => BUILT_IN.test(name) || isTaker(name.toLowerCase()) || (name === '' && isTaker('__invoke'));
+});
+
+const takersIn = oncePerObject((file: PhpFile): ReadonlySet<string> => {
+  const takers = findAll([file.root], isFunction).filter((fn) =>
+    parametersOf(fn).some(({ children }) => children.some(({ type }) => type === 'reference_modifier')),
+  );
+  return new Set(takers.map((fn) => nameOf(file, fn).toLowerCase()));
 });

@@ -1,24 +1,29 @@
 import type { Analysis } from '../../../analysis/analysis.js';
 import { isForOutbox, type ResolvedCall } from '../../../core/finding.js';
-import { getOrMake, oncePerObject } from '../../../core/memo.js';
+import { groupBy } from '../../../core/group.js';
+import { getOrMake, oncePerObject, oncePerText } from '../../../core/memo.js';
 import type { Span } from '../../../core/place.js';
 import { readSymfonySettings } from '../../../frontends/symfony/read-settings.js';
 import type { SymfonySettings } from '../../../ir/symfony-settings.js';
 import { outboxNamespace } from '../../../templates/symfony/application.js';
 import { isInFolder } from '../../../workspace/paths.js';
+import type { Workspace } from '../../../workspace/workspace.js';
 import type { CodemodContext } from '../../engine/codemod.js';
 import { spanOf, type Located } from '../source/nodes.js';
 import { PhpProject } from '../source/project.js';
 
-export const spanKey = ({ file, start, end }: Span): string => `${file}:${start}:${end}`;
+const spanKey = ({ file, start, end }: Span): string => `${file}:${start}:${end}`;
 
 /** What all previews of one scan share. */
 const sharedBy = oncePerObject((analysis: Analysis) => {
   const { findings, safe } = analysis.result;
   const publishes = findings.filter(isForOutbox).map(({ publish }) => publish);
   const unpaired = safe.filter(({ reason }) => reason === 'no-write' || reason === 'exclusive-branches');
+  const byFile = groupBy([...analysis.calls()], ({ span }) => span.file);
   return {
-    calls: new Map([...analysis.calls()].map((call) => [spanKey(call.span), call])),
+    calls: oncePerText(
+      (file) => new Map(byFile.get(file)?.map((call) => [`${call.span.start}:${call.span.end}`, call])),
+    ),
     publishes: new Set([...publishes, ...unpaired].map(({ span }) => spanKey(span))),
     messages: new Set(publishes.flatMap(({ messageClasses = [] }) => messageClasses)),
     services: new Map<string, { readonly project: PhpProject; readonly settings: SymfonySettings }>(),
@@ -45,7 +50,7 @@ export class PhpCode {
   }
 
   resolved(call: Located): ResolvedCall | undefined {
-    return sharedBy(this.context.analysis).calls.get(spanKey(spanOf(call)));
+    return sharedBy(this.context.analysis).calls(call.file.path).get(`${call.node.start}:${call.node.end}`);
   }
 
   /** Whether a call may hand a message to a broker. */
@@ -66,4 +71,10 @@ export class PhpCode {
   generatedClass(name: 'Outbox' | 'Inbox' | 'ClientCall' | 'BeforeCommit'): string {
     return `${outboxNamespace(this.context.workspace, this.context.service) ?? 'App\\Outbox'}\\${name}`;
   }
+}
+
+/** A function of a service's code and configuration, worked out once for all plans on one analysis and workspace. */
+export function oncePerService<V>(make: (code: PhpCode) => V): (code: PhpCode) => V {
+  const known = oncePerObject((_: PhpProject) => new WeakMap<Workspace, V>());
+  return (code) => getOrMake(known(code.project), code.context.workspace, () => make(code));
 }

@@ -1,13 +1,15 @@
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import type { PhpCode } from './code.js';
-import type { Located } from '../source/nodes.js';
+import { ofType, type Located } from '../source/nodes.js';
 import { classAround } from '../source/project.js';
 import { assignedValues, classOf } from './types.js';
 import { isEntity } from './entities.js';
 
+const isAssignment = ofType('assignment_expression', 'augmented_assignment_expression', 'update_expression');
+
 /** Returns `$a->b` for `$a->b = …`, `$a->b[] = …`, `$a->b += …` and `++$a->b`. */
 export function assignedProperty(node: PhpNode): PhpNode | undefined {
-  if (!/^(?:(?:augmented_)?assignment|update)_expression$/.test(node.type)) return undefined;
+  if (!isAssignment(node)) return undefined;
   let target = fieldOf(node, 'left') ?? fieldOf(node, 'argument');
   while (target?.type === 'subscript_expression') [target] = target.children;
   return target?.type === 'member_access_expression' ? target : undefined;
@@ -30,5 +32,7 @@ function isOfEntity(code: PhpCode, { file, node }: Located): boolean {
   const type = isThis ? (classAround({ file, node })?.name ?? null) : classOf(code.project, { file, node });
   if (type === null) return true;
   const owner = code.project.findClass(type);
-  return owner !== null && [owner, ...code.project.descendants(type)].some((each) => isEntity(code, each));
+  return (
+    owner !== null && (isEntity(code, owner) || code.project.descendants(type).some((each) => isEntity(code, each)))
+  );
 }

@@ -1,3 +1,4 @@
+import { getOrMake } from '../../../core/memo.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import {
   ancestorsOf,
@@ -5,6 +6,7 @@ import {
   contains,
   findAll,
   nameOf,
+  oncePerNode,
   parametersOf,
   unwrap,
   type Located,
@@ -13,12 +15,29 @@ import type { Frame } from './steps.js';
 
 /** Returns the parameters that a call fixes to `true` or `false`, as in `save($order, flush: false)`. */
 export function flagsOf(callee: Located, call: Located, outer: Frame['flags']): Frame['flags'] {
+  const known = getOrMake(passed, call.node, () => new Map<PhpNode, readonly Passed[]>());
+  let flags: Map<string, boolean> | undefined;
+  for (const [name, given] of getOrMake(known, callee.node, () => readPassed(callee, call))) {
+    const value = typeof given === 'string' ? outer.get(given) : given;
+    if (value !== undefined && !changedVariables(callee).has(name)) (flags ??= new Map()).set(name, value);
+  }
+  return flags ?? NO_FLAGS;
+}
+
+const NO_FLAGS: Frame['flags'] = new Map();
+
+/** A parameter with its value, or with the caller's variable that it is given. */
+type Passed = readonly [name: string, given: boolean | string];
+
+/** By call, and then by callee. */
+const passed = new WeakMap<PhpNode, Map<PhpNode, readonly Passed[]>>();
+
+function readPassed(callee: Located, call: Located): readonly Passed[] {
   const given = argumentsOf(call.node);
-  const flags = new Map<string, boolean>();
   // Only a direct call passes these arguments: a bus passes its own.
   const isDirect = nameOf(call.file, call.node).toLowerCase() === nameOf(callee.file, callee.node).toLowerCase();
-  if (!isDirect || given.some((each) => sourceOf(call.file, each).startsWith('...'))) return flags;
-  for (const [index, parameter] of parametersOf(callee.node).entries()) {
+  if (!isDirect || given.some((each) => sourceOf(call.file, each).startsWith('...'))) return [];
+  return parametersOf(callee.node).flatMap((parameter, index): Passed[] => {
     const name = nameOf(callee.file, parameter);
     const positional =
       given[index] !== undefined && fieldOf(given[index], 'name') === undefined ? given[index] : undefined;
@@ -27,21 +46,20 @@ export function flagsOf(callee: Located, call: Located, outer: Frame['flags']): 
       argument === undefined
         ? sourceOf(callee.file, fieldOf(parameter, 'default_value'))
         : sourceOf(call.file, argument.children.at(-1));
-    const value = /^(?:true|false)$/i.test(text) ? /^t/i.test(text) : argument && outer.get(text);
-    if (value !== undefined && isOnlyRead(callee, name)) flags.set(name, value);
-  }
-  return flags;
+    if (/^(?:true|false)$/i.test(text)) return [[name, /^t/i.test(text)]];
+    return argument?.children.at(-1)?.type === 'variable_name' ? [[name, text]] : [];
+  });
 }
 
-function isOnlyRead({ file, node: fn }: Located, name: string): boolean {
+const READERS = /^(?:parenthesized_expression|unary_op_expression|binary_expression|conditional_expression|argument)$/;
+
+/** The variables that a function may do more with than read them. */
+const changedVariables = oncePerNode(({ file, node: fn }): ReadonlySet<string> => {
   const body = fn.children.filter(({ field }) => field === 'body');
-  return findAll(body, (node) => node.type === 'variable_name' && sourceOf(file, node) === name).every(
-    ({ field, parent }) =>
-      /^(?:parenthesized_expression|unary_op_expression|binary_expression|conditional_expression|argument)$/.test(
-        parent?.type ?? '',
-      ) || field === 'right',
-  );
-}
+  const mayChange = ({ type, field, parent }: PhpNode): boolean =>
+    type === 'variable_name' && field !== 'right' && !READERS.test(parent?.type ?? '');
+  return new Set(findAll(body, mayChange).map((node) => sourceOf(file, node)));
+});
 
 /** Whether the frame's flags rule out the branch that a node is in. */
 export function isSwitchedOff(frame: Frame, node: PhpNode): boolean {

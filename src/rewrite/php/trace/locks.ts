@@ -47,14 +47,6 @@ function namesLock(text: string): boolean {
 
 /** Returns whether a call takes or releases a lock, or null. */
 export function lockUseOf(code: PhpCode, call: Located, resolved: ResolvedCall | undefined): LockUse | null {
-  // The tracer meets one call in many situations.
-  if (!uses.has(call.node)) uses.set(call.node, findUse(code, call, resolved));
-  return uses.get(call.node) ?? null;
-}
-
-const uses = new WeakMap<PhpNode, LockUse | null>();
-
-function findUse(code: PhpCode, call: Located, resolved: ResolvedCall | undefined): LockUse | null {
   if (call.node.type === 'object_creation_expression') return isGuard(code, call) ? 'lock' : null;
   if (call.node.type === 'function_call_expression') return useOfFunction(call);
   const name = nameOf(call.file, call.node);

@@ -1,10 +1,10 @@
-import { oncePerObject } from '../../../core/memo.js';
-import type { PhpCode } from './code.js';
+import { getOrMake } from '../../../core/memo.js';
+import { oncePerService, type PhpCode } from './code.js';
 import { findAll, nameOf, type Located } from '../source/nodes.js';
 import { classesIn, findMethod, namesIn, type PhpClass } from '../source/project.js';
 
 /** Returns the `handle` method of each of the project's middleware that a bus lists. */
-export const ownMiddleware = oncePerObject((code: PhpCode): readonly Located[] => {
+export const ownMiddleware = oncePerService((code: PhpCode): readonly Located[] => {
   const { project, settings } = code;
   const classOfService = (id: string): string => {
     const target = settings.aliases.get(id) ?? id;
@@ -47,7 +47,12 @@ const LATER_EVENTS = {
 
 /** Returns the methods of the classes that listen to the end of a message's handling, or of a request. */
 export function listenersAfter(code: PhpCode, what: keyof typeof LATER_EVENTS): readonly Located[] {
-  const events: readonly string[] = LATER_EVENTS[what];
+  return getOrMake(laterListeners(code), what, () => findListeners(code, LATER_EVENTS[what]));
+}
+
+const laterListeners = oncePerService(() => new Map<string, readonly Located[]>());
+
+function findListeners(code: PhpCode, events: readonly string[]): readonly Located[] {
   const configured = [...code.settings.services.values()]
     .filter(({ tags }) => tags.some(({ attributes }) => events.some((event) => attributes['event']?.endsWith(event))))
     .flatMap(({ className }) => code.project.findClass(className)?.file ?? []);

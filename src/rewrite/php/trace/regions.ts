@@ -1,14 +1,12 @@
 import { transactionsOf, type Finding, type Publish, type TransactionSite, type Write } from '../../../core/finding.js';
-import { getOrMake, oncePerObject } from '../../../core/memo.js';
 import { isSameSpan, isWithin, type Span } from '../../../core/place.js';
 import { sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
-import { Verdict } from '../../engine/verdict.js';
 import type { PhpCode } from './code.js';
 import { isExclusive } from '../source/flow.js';
 import { ancestorsOf, bodyOf, contains, findAll, isCall, nameOf, spanOf, type Located } from '../source/nodes.js';
 import { findRegion, mergeRegions, type Region } from '../source/region.js';
-import { levelsOf, rootOf, type Step } from './steps.js';
-import { traceRegion } from './tracer.js';
+import { levelsOf, publishesAmong, rootOf, type Level, type Step } from './steps.js';
+import { surveyOf } from './traces.js';
 
 /** Returns the call in the handler that leads to a write or a publish. */
 export function anchorOf(code: PhpCode, handler: Located, { path, span }: Publish | Write): PhpNode | undefined {
@@ -21,8 +19,9 @@ export function anchorOf(code: PhpCode, handler: Located, { path, span }: Publis
 export function hasOuterTransaction(handler: Located, findings: readonly Finding[], survey: readonly Step[]): boolean {
   const body = bodyOf(handler.node).map((node) => spanOf({ file: handler.file, node }));
   const isInBody = ({ span }: TransactionSite): boolean => body.some((each) => isWithin(span, each));
+  let places: readonly Span[] | undefined;
   const isBelow = ({ span }: TransactionSite): boolean =>
-    survey.some((step) => levelsOf(step).some((level) => isSameSpan(spanOf(level), span)));
+    (places ??= placesOf(survey)).some((each) => isSameSpan(each, span));
   return findings.every(({ publish, writes }) => {
     // One bus adapter may open the transaction around the handler, and be called by it as well. Then the order decides.
     const isAroundPublish = (site: TransactionSite): boolean =>
@@ -40,6 +39,14 @@ export function hasOuterTransaction(handler: Located, findings: readonly Finding
     };
     return writes.every((write) => transactionsOf(write).every((site) => isOuter(write, site)));
   });
+}
+
+/** The spans of some steps and of the calls that lead to them, each once. */
+function placesOf(steps: readonly Step[]): readonly Span[] {
+  const levels = new Map<PhpNode, Level>();
+  for (const step of steps)
+    for (let level: Level | null = step; level !== null; level = level.frame.caller) levels.set(level.node, level);
+  return [...levels.values()].map(spanOf);
 }
 
 /** Returns one region for each group of writes and publishes that belong together; null if there is none for some. */
@@ -65,14 +72,6 @@ function inOrder(a: PhpNode, b: PhpNode): readonly [PhpNode, PhpNode] {
   return a.start <= b.start ? [a, b] : [b, a];
 }
 
-/** What the whole body of a function does, or that of a `catch` or `finally`. */
-export function surveyOf(code: PhpCode, { file, node: fn }: Located): readonly Step[] {
-  const whole = { file, fn, start: fn.start, end: fn.end, statements: bodyOf(fn), continues: [], returns: true };
-  return getOrMake(surveys(code), fn, () => traceRegion(code, whole, new Verdict({})));
-}
-
-const surveys = oncePerObject((_: PhpCode) => new Map<PhpNode, readonly Step[]>());
-
 /** A finding shows one way to its publish. The handler may call the same helper in other places too. */
 function publishAnchors(
   code: PhpCode,
@@ -83,9 +82,9 @@ function publishAnchors(
   const shown = anchorOf(code, handler, publish);
   if (shown === undefined) return [];
   const rest: readonly Span[] = [...publish.path.slice(1).map(({ span }) => span), publish.span];
-  const twins = survey.flatMap((step) => {
+  const twins = publishesAmong(survey).flatMap((step) => {
     const [root, ...below] = levelsOf(step);
-    if (step.kind !== 'publish' || root === undefined) return [];
+    if (root === undefined) return [];
     const isSameWay =
       below.length === rest.length && below.every((each, at) => isSameSpan(spanOf(each), rest[at] as Span));
     // Through a port alone, another call is another message unless it names the same class.

@@ -1,4 +1,5 @@
 /** Which rows the flushes and statements of a trace add or lock, as far as their text tells. */
+import { oncePerObject } from '../../../core/memo.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { shortName } from '../../../ir/php.js';
 import { toTableKey } from '../../engine/shared-transaction.js';
@@ -55,15 +56,19 @@ function readEntityChange(code: PhpCode, change: Step, step: Step | undefined): 
   const isLoaded = !isNew && (key.includes(VARYING) || /->(?:find|get|load)\w*\(/.test(key));
   // Nobody else sees a new row, and `persist` of a loaded entity writes nothing.
   if (method === 'persist' ? isLoaded : isNew) return null;
-  const entity = [...origins.map((each) => typeOf(code, each)), /([\w\\]+)::(?:class|\w+\()/.exec(key)?.[1]]
-    .map((name) => (name == null ? null : findEntity(code, name)))
-    .find((each) => each !== null);
-  if (entity === undefined) return null;
+  let entity: PhpClass | null = null;
+  for (const each of origins) entity ??= findEntity(code, typeOf(code, each));
+  entity ??= findEntity(code, /(?<![\w\\])([\w\\]+)::(?:class|\w+\()/.exec(key)?.[1] ?? null);
+  if (entity === null) return null;
   const { text } = entity.file;
-  const table = normalize(/\bTable\(\s*(?:name\s*[:=]\s*)?['"]([^'"]+)/.exec(text)?.[1] ?? entity.name);
+  const table = tableOf(entity);
   const source = origins.findLast((each) => sourceOf(each.file, each.node) === '$this')?.frame.caller ?? change;
   return { source, step, kind: method === 'persist' ? 'insert' : 'update', table, keys: [key], entity, text };
 }
+
+const tableOf = oncePerObject(({ file, name }: PhpClass) =>
+  normalize(/\bTable\(\s*(?:name\s*[:=]\s*)?['"]([^'"]+)/.exec(file.text)?.[1] ?? name),
+);
 
 function typeOf({ project }: PhpCode, { file, node }: Level): string | null {
   return sourceOf(file, node) === '$this'
@@ -71,10 +76,12 @@ function typeOf({ project }: PhpCode, { file, node }: Level): string | null {
     : classOf(project, { file, node });
 }
 
-function findEntity(code: PhpCode, name: string): PhpClass | null {
+function findEntity(code: PhpCode, name: string | null): PhpClass | null {
+  if (name === null) return null;
   const exact = code.project.findClass(name);
   const candidates = exact === null ? code.project.classesNamed(shortName(name)) : [exact];
-  return [...candidates, ...code.project.descendants(name)].find((each) => isEntity(code, each)) ?? null;
+  const isMapped = (each: PhpClass): boolean => isEntity(code, each);
+  return candidates.find(isMapped) ?? code.project.descendants(name).find(isMapped) ?? null;
 }
 
 const WRITE =
@@ -153,7 +160,7 @@ function expand(level: Level, depth = 0): string {
   const { file, node } = origin;
   if (node.type === 'variable_name') return isLoopVariable(origin) ? VARYING : sourceOf(file, node);
   if (depth > 2) return sourceOf(file, node);
-  return findAll([node], ({ type }) => type === 'variable_name').reduceRight(
+  return variablesIn(node).reduceRight(
     (text, each) =>
       text.slice(0, each.start - node.start) +
       expand({ ...origin, node: each }, depth + 1) +
@@ -162,8 +169,12 @@ function expand(level: Level, depth = 0): string {
   );
 }
 
+const variablesIn = oncePerObject((node: PhpNode) => findAll([node], ({ type }) => type === 'variable_name'));
+
 function isLoopVariable({ file, node, frame }: Level): boolean {
+  const loops = ancestorsOf(node, frame.fn).filter(isLoop);
+  if (loops.length === 0) return false;
   const name = `\\${sourceOf(file, node)}\\b`;
   const changes = new RegExp(`\\bas\\s[^)]*${name}|(?:\\+\\+|--)${name}|${name}\\s*(?:\\+\\+|--|[-+]?=(?![=>]))`);
-  return ancestorsOf(node, frame.fn).some((each) => isLoop(each) && changes.test(sourceOf(file, each)));
+  return loops.some((each) => changes.test(sourceOf(file, each)));
 }

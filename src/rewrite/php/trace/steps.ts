@@ -15,6 +15,8 @@ export interface Frame {
   readonly flags: ReadonlyMap<string, boolean>;
   /** The call that leads here; null for the region itself. */
   readonly caller: Level | null;
+  /** The number of calls that lead here. */
+  readonly depth: number;
 }
 
 /** A node of a frame. */
@@ -63,6 +65,15 @@ export function isWrite({ kind }: Step): boolean {
   return kind === 'flush' || kind === 'statement';
 }
 
+/** Returns a function that picks the steps of some kinds, once for each trace: rules that compare pairs ask again and again. */
+export function picking(...kinds: readonly StepKind[]): (steps: readonly Step[]) => readonly Step[] {
+  return oncePerObject((steps) => steps.filter(({ kind }) => kinds.includes(kind)));
+}
+
+export const writesAmong = picking('flush', 'statement');
+export const flushesAmong = picking('flush');
+export const publishesAmong = picking('publish');
+
 /** Returns the calls from the region down to a step, and the step itself. */
 export const levelsOf: (step: Level) => readonly Level[] = oncePerObject((step) =>
   step.frame.caller === null ? [step] : [...levelsOf(step.frame.caller), step],
@@ -70,7 +81,9 @@ export const levelsOf: (step: Level) => readonly Level[] = oncePerObject((step) 
 
 /** Returns the node of the region itself that leads to a step. */
 export function rootOf(step: Level): Level {
-  return levelsOf(step)[0] ?? step;
+  let root = step;
+  while (root.frame.caller !== null) root = root.frame.caller;
+  return root;
 }
 
 /** Names the call of the region that leads to a step, for a message. */
@@ -89,7 +102,9 @@ export const surroundingsOf: (step: Level) => readonly Level[] = oncePerObject((
 const outermostLoop = oncePerObject((step: Level) => surroundingsOf(step).findLast(({ node }) => isLoop(node)) ?? null);
 
 export function isInside(step: Level, { frame, node }: Level): boolean {
-  return levelsOf(step).some((level) => level.frame === frame && contains(node, level.node));
+  for (let level: Level | null = step; level !== null; level = level.frame.caller)
+    if (level.frame === frame) return contains(node, level.node);
+  return false;
 }
 
 /** Whether `first` may have run when `second` does. */
@@ -98,9 +113,15 @@ export function mayPrecede(first: Step, second: Step): boolean {
   const loop = outermostLoop(first);
   if (loop !== null && isInside(second, loop)) return true;
   if (first.index > second.index) return false;
-  const [own, other] = [levelsOf(first), levelsOf(second)];
-  const depth = own.findLastIndex(({ frame }, index) => other[index]?.frame === frame);
-  return !isExclusive((own[depth] ?? first).node, (other[depth] ?? second).node);
+  let own: Level = first;
+  let other: Level = second;
+  while (own.frame !== other.frame) {
+    if (own.frame.caller !== null && own.frame.depth >= other.frame.depth) own = own.frame.caller;
+    else if (other.frame.caller !== null) other = other.frame.caller;
+    // They are of different traces.
+    else return !isExclusive(first.node, second.node);
+  }
+  return !isExclusive(own.node, other.node);
 }
 
 /** Whether one of these steps is a write that is committed today when another step runs. */
@@ -112,18 +133,20 @@ export function followsCommit(
   const [own] = step.transactions;
   const isPending = ({ transactions: [outermost] }: Step): boolean =>
     outermost !== undefined && own?.node === outermost.node && own.frame === outermost.frame;
-  return steps.some((write) => isWrite(write) && !isPending(write) && mayPrecede(write, step) && counts(write));
+  return writesAmong(steps).some((write) => !isPending(write) && mayPrecede(write, step) && counts(write));
 }
 
 /** Returns the catches around a step that take an error whose class matches, and do not pass it on; innermost first. */
 export function swallowersOf(step: Level, types: RegExp): readonly Level[] {
-  return surroundingsOf(step).flatMap(({ frame, file, node }) => {
-    const body = fieldOf(node, 'body');
-    if (node.type !== 'try_statement' || body === undefined || !isInside(step, { frame, file, node: body })) return [];
-    return childrenOfType(node, 'catch_clause')
-      .filter((clause) => caughtTypes({ file, node: clause }).some((type) => types.test(type)) && !rethrows(clause))
-      .map((clause) => ({ frame, file, node: clause }));
-  });
+  return surroundingsOf(step)
+    .filter(({ node }) => node.type === 'try_statement')
+    .flatMap(({ frame, file, node }) => {
+      const body = fieldOf(node, 'body');
+      if (body === undefined || !isInside(step, { frame, file, node: body })) return [];
+      return childrenOfType(node, 'catch_clause')
+        .filter((clause) => caughtTypes({ file, node: clause }).some((type) => types.test(type)) && !rethrows(clause))
+        .map((clause) => ({ frame, file, node: clause }));
+    });
 }
 
 /** The short names of the classes that a `catch` takes. */

@@ -1,3 +1,4 @@
+import { groupBy } from '../../../core/group.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import {
   ancestorsOf,
@@ -5,6 +6,7 @@ import {
   findAll,
   isFunction,
   nameOf,
+  oncePerNode,
   ownPropertyName,
   parametersOf,
   unwrap,
@@ -32,8 +34,12 @@ export function classOf(project: PhpProject, { file, node: written }: Located): 
 
 function propertyClass(project: PhpProject, place: Located, name: string): string | null {
   const own = classAround(place);
-  const owners = own === null ? [] : project.lineage(own.name).flatMap((each) => project.findClass(each) ?? []);
-  return owners.flatMap(propertiesOf).find((each) => each.name === name)?.type ?? null;
+  for (const each of own === null ? [] : project.lineage(own.name)) {
+    const owner = project.findClass(each);
+    const property = owner && propertiesOf(owner).find((other) => other.name === name);
+    if (property != null) return property.type;
+  }
+  return null;
 }
 
 /** Returns the parameter that a variable names, also of a function around its closure. */
@@ -46,12 +52,17 @@ export function parameterOf({ file, node }: Located): PhpNode | undefined {
 
 /** Returns every expression that is assigned to a variable in its method. */
 export function assignedValues({ file, node }: Located): readonly PhpNode[] {
-  const isAssignment = (each: PhpNode): boolean =>
-    each.type === 'assignment_expression' && sourceOf(file, fieldOf(each, 'left')) === sourceOf(file, node);
-  return findAll(ancestorsOf(node).filter(isFunction).slice(-1), isAssignment).flatMap(
-    (each) => fieldOf(each, 'right') ?? [],
-  );
+  const method = ancestorsOf(node).findLast(isFunction);
+  const assignments = method && assignmentsIn({ file, node: method }).get(sourceOf(file, node));
+  return assignments?.flatMap((each) => fieldOf(each, 'right') ?? []) ?? [];
 }
+
+const assignmentsIn = oncePerNode(({ file, node }) =>
+  groupBy(
+    findAll([node], ({ type }) => type === 'assignment_expression'),
+    (each) => sourceOf(file, fieldOf(each, 'left')),
+  ),
+);
 
 /** Returns the message in `new Envelope($message)`, `Envelope::wrap($message)` or `$envelope->with(…)`, else the expression. */
 export function withoutEnvelope({ file, node: written }: Located): PhpNode {
