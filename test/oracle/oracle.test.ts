@@ -6,7 +6,10 @@ import { all, type Program } from './grammar.js';
 const postgres = await service('postgres');
 const onPostgres = { engine: 'postgresql', serverUrl: postgres.url } as const;
 
-describe.skipIf(!postgres.available)('the oracle', () => {
+/** A batch is a fixed amount of work, so this limit is only there to end one that hangs. */
+const timeout = 600_000;
+
+describe.skipIf(!postgres.available)('the oracle', { timeout }, () => {
   it("finds no difference in the tool's rewrites", async () => {
     const reports = [
       await runBatch({ ...onPostgres, by: 'tool', orm: 'typeorm', programs: programsFrom(1, 40) }),
@@ -97,7 +100,7 @@ describe.skipIf(!postgres.available)('the oracle', () => {
   });
 });
 
-describe.skipIf(!postgres.available)('the oracle of subscribers', () => {
+describe.skipIf(!postgres.available)('the oracle of subscribers', { timeout }, () => {
   it("finds no difference in the tool's inboxes", async () => {
     const reports = [
       await runBatch({ ...onPostgres, by: 'tool', orm: 'pg', isJavaScript: true, programs: subscribersFrom(1, 8) }),

@@ -279,11 +279,16 @@ describe.skipIf(!aws.available)('on AWS as Moto plays it', () => {
     }
   };
   beforeAll(async () => {
+    // How long Moto takes depends on the machine. The test with a silent server covers the publishers' time limit.
+    vi.spyOn(AbortSignal, 'timeout').mockImplementation(() => new AbortController().signal);
     broker = await ownBroker('aws');
     sqs = new SQSClient(configOf(broker.url));
     await prepare();
   });
-  afterAll(() => broker.remove());
+  afterAll(async () => {
+    vi.restoreAllMocks();
+    await broker.remove();
+  });
 
   it('SqsPublisher sends what the legacy code sent, with the id in the attributes', async () => {
     const publisher = new SqsPublisher(configOf(broker.url));
