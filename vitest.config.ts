@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
+import { globSync } from 'tinyglobby';
 import { defineConfig, type Plugin } from 'vitest/config';
 import { v8Flags as execArgv } from './scripts/v8-flags.mjs';
 import { SlowestFirst } from './test/slowest-first.js';
@@ -25,12 +26,9 @@ const fromBuild: Plugin = {
 const server = { deps: { external: [/[\\/]dist[\\/](?:src|codemods)[\\/]/] } };
 
 /** Files with cases that only the long tests run; see test/repetitions.ts. */
-const repeated = [
-  'codemods/codemods',
-  'scan/mutations',
-  'services/generated-code-compiles',
-  'services/older-compilers',
-].map((name) => `test/${name}.test.ts`);
+const repeated = globSync('test/*/*.test.ts', { cwd: root }).filter((file) =>
+  readFileSync(path.join(root, file), 'utf8').includes("'../repetitions.js'"),
+);
 
 /** The suites of `npm test`, `npm run test:services` and `npm run test:long`; see docs/development.md. */
 export default defineConfig({

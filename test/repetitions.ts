@@ -6,10 +6,15 @@ declare module 'vitest' {
   }
 }
 
+/** Whether this is `npm run test:long`. */
+export function isLong(): boolean {
+  return inject('isLong') === true;
+}
+
 /**
  * Returns these cases in `npm run test:long`, and none elsewhere. It is for further seeds, and for further combinations of what
- * other cases cover. List the test file under `repeated` in vitest.config.ts.
+ * other cases cover. The long tests include every test file that imports this module.
  */
 export function repetitions<const Case>(...cases: Case[]): Case[] {
-  return inject('isLong') === true ? cases : [];
+  return isLong() ? cases : [];
 }

@@ -2,6 +2,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 /** A fresh checkout has no timings, so Vitest goes by file size, and a short file with a long test would end the run alone. */
 const SLOWEST = [
+  'services/scope-joined',
   'services/scope-of-every-orm',
   'services/service',
   'services/relay-broker-down',
@@ -13,7 +14,6 @@ const SLOWEST = [
   'services/faults',
   'services/release-stored',
   'codemods/codemods',
-  'cli/gates',
   'scan/fixtures',
   'pack/pack',
   'oracle/oracle',
@@ -26,7 +26,6 @@ const SLOWEST = [
  * leave the cores idle later, so they are spread over the run, the longest first.
  */
 const BUSY = [
-  'services/shop',
   'services/demo',
   'services/readme-sequence',
   'services/generated-code-compiles',

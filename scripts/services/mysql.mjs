@@ -25,5 +25,5 @@ async function find() {
 /** It refuses root unless that is said, and its program may lie where no other user can read. */
 function startServer(server, directory) {
   const asRoot = process.getuid?.() === 0 ? ['--user=root'] : [];
-  return startMysqlServer({ name: 'MySQL', server, prepare: [server, '--no-defaults', '--initialize-insecure', ...asRoot], user: {}, directory, flags: ['--mysqlx=OFF', '--server-id=1', ...asRoot] });
+  return startMysqlServer({ name: 'MySQL', server, prepare: [server, '--no-defaults', '--initialize-insecure', ...asRoot], user: {}, directory, flags: ['--mysqlx=OFF', '--server-id=1', '--sync-binlog=0', '--innodb-doublewrite=OFF', ...asRoot] });
 }

@@ -1,21 +1,36 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { readTree } from '../codemods/harness.js';
 import { temporaryProject } from '../project.js';
+import { isLong } from '../repetitions.js';
 import { outboxify } from './in-process.js';
 import { orderProject } from './project.js';
 
-async function migrated(files: Record<string, string>) {
-  const cwd = temporaryProject({ ...orderProject, ...files });
+function open(files: Record<string, string>) {
+  const cwd = temporaryProject(files);
   const run = async (line: string) => {
     const { code, stdout } = await outboxify([...line.split(' '), '--format', 'json'], { cwd });
     return { code, ...JSON.parse(stdout) };
   };
+  return { cwd, run };
+}
+
+async function migrate(files: Record<string, string>) {
+  const { cwd, run } = open({ ...orderProject, ...files });
   for (const table of ['outbox', 'inbox']) await run(`migration ${table} --write`);
   await run('rewrite OrderService.place --to dual-publish --write');
   await run('check --update-baseline');
   return { cwd, run };
 }
+
+let migratedFiles: Record<string, string>;
+beforeAll(async () => {
+  migratedFiles = Object.fromEntries(readTree((await migrate({})).cwd));
+});
+
+/** Returns a copy of the migrated project, with these files added afterwards. */
+const migrated = (files: Record<string, string>) => open({ ...migratedFiles, ...files });
 
 describe('a subscriber that asks the inbox', () => {
   const subscriber = (body: string): string => `import { Controller } from '@nestjs/common';
@@ -98,15 +113,19 @@ export class Tally {
     ],
     ['in a catch', `try { ${transaction(ask, inside)} } catch { ${outside} }`, outside],
     ['through a command', 'await this.commands.execute(new Count());\n' + transaction(ask, inside), 'async execute()'],
-  ])('has no inbox if it writes %s', async (_, body, culprit) => {
+  ])('has no inbox if it writes %s', async (name, body, culprit) => {
     const text = subscriber(body);
     const line = text.split('\n').findLastIndex((each) => each.includes(culprit)) + 1;
-    const { run } = await migrated({ 'src/tally.ts': text });
+    // The baseline and the gates read the same verdict as `check`, whatever the shape.
+    const triesGates =
+      isLong() || ['before its transaction', 'for duplicates only', 'through a command'].includes(name);
+    const { run } = await (triesGates ? migrate : migrated)({ 'src/tally.ts': text });
     expect((await run('scan')).subscribers).toMatchObject([{ inbox: false }]);
     expect(await run('check')).toMatchObject({
       code: 1,
       problems: [{ rule: 'write-outside-inbox', file: 'src/tally.ts', line }],
     });
+    if (!triesGates) return;
     expect((await run('inbox Tally.onPlaced')).reasons).toMatchObject([{ code: 'write-outside-inbox' }]);
     for (const command of ['relay', 'rewrite OrderService.place --to outbox-only'])
       expect((await run(command)).reasons).toContainEqual({
@@ -130,15 +149,15 @@ export class Tally {
       `// outboxify-ignore write-outside-inbox: an upsert\nawait this.orders.upsert({}, ['id']);\n${transaction(ask, inside)}`,
     ],
   ])('has an inbox if it writes %s', async (_, body) => {
-    const { run } = await migrated({ 'src/tally.ts': subscriber(body) });
+    const { run } = migrated({ 'src/tally.ts': subscriber(body) });
     expect((await run('scan')).subscribers).toMatchObject([{ inbox: true }]);
     expect(await run('check')).toMatchObject({ code: 0, problems: [] });
   });
 });
 
 describe('a stored type without a route', () => {
-  async function withRoutes(edit: (text: string) => string) {
-    const project = await migrated({ 'src/app.module.ts': 'export class AppModule {}\n' });
+  function withRoutes(edit: (text: string) => string) {
+    const project = migrated({ 'src/app.module.ts': 'export class AppModule {}\n' });
     const file = path.join(project.cwd, 'src/outbox/routes.ts');
     writeFileSync(file, edit(readFileSync(file, 'utf8')));
     return project.run;
@@ -146,7 +165,7 @@ describe('a stored type without a route', () => {
   const codesOf = (reasons) => reasons.map(({ code }) => code);
 
   test('fails check, also after a new baseline, blocks outbox-only, and is named by relay and status', async () => {
-    const run = await withRoutes((text) => text.replace("'order.placed': {", "'order.renamed': {"));
+    const run = withRoutes((text) => text.replace("'order.placed': {", "'order.renamed': {"));
     await run('check --update-baseline');
     expect(await run('check')).toMatchObject({
       code: 1,
@@ -160,7 +179,7 @@ describe('a stored type without a route', () => {
   });
 
   test('is reported for every type if routes.ts is gone, and as a warning if the type is computed', async () => {
-    const { cwd, run } = await migrated({});
+    const { cwd, run } = migrated({});
     const file = path.join(cwd, 'src/order.service.ts');
     const source = readFileSync(file, 'utf8');
     writeFileSync(file, source.replace("type: 'order.placed'", 'type: `order.${order.id}`'));
@@ -175,7 +194,7 @@ describe('a stored type without a route', () => {
     ['is made by a function', (text) => text.replace(/'order\.placed': (\{[^}]*\})/, "'order.placed': toRoute($1)")],
     ['may come from a spread', (text) => text.replace(/'order\.placed': \{[^}]*\}/, '...otherRoutes')],
   ])('is not claimed where the route %s', async (_, edit) => {
-    const run = await withRoutes(edit);
+    const run = withRoutes(edit);
     expect(await run('check')).toMatchObject({ code: 0, problems: [] });
     expect(codesOf((await run('rewrite OrderService.place --to outbox-only')).reasons)).not.toContain('missing-route');
   });

@@ -1,15 +1,18 @@
+import { symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import {
   changedFiles,
   createProject,
   findHandler,
+  fixtures,
   isUpdating,
   openProject,
   planCase,
   prepareCase,
   readCases,
   readTree,
+  root,
   undo,
   updateExpected,
   variants,
@@ -18,8 +21,12 @@ import {
   type Variant,
 } from './harness.js';
 import { applyEdits } from '../../src/core/edit.js';
+import { checkTypes } from '../../src/editing/types-check.js';
 import { refusalReasons } from '../../src/rewrite/engine/reasons.js';
-import { repetitions } from '../repetitions.js';
+import { defaultConfig } from '../../src/workspace/config.js';
+import { openWorkspace } from '../../src/workspace/disk.js';
+import { temporaryProject } from '../project.js';
+import { isLong, repetitions } from '../repetitions.js';
 
 const cases = readCases();
 const update = isUpdating();
@@ -33,6 +40,34 @@ function variantsOf(fixture: Case): Variant[] {
   return position % 3 === 0 ? ['plain', 'crlf and tabs'] : ['plain', ...repetitions('crlf and tabs')];
 }
 
+/** Loading the typings takes most of a rewrite, so the results of the other fixtures are checked together below. */
+function isCheckedAlone(fixture: Case): boolean {
+  return update || isLong() || rewritten.find(({ codemod }) => codemod === fixture.codemod) === fixture;
+}
+
+it.skipIf(update)('the expected results pass the type check of a rewrite', { timeout: 300_000 }, () => {
+  const base = readTree(path.join(fixtures, '_base'));
+  const files = Object.fromEntries(base);
+  base.delete('tsconfig.json'); // files under the same tsconfig share a program
+  const changes = rewritten.flatMap(({ codemod, name, folder }) => {
+    const prefix = `${codemod}/${name}/`;
+    for (const [file, text] of [...base, ...readTree(path.join(folder, 'input'))]) files[prefix + file] = text;
+    return [...readTree(path.join(folder, 'expected'), prefix)].map(([file, after]) => ({
+      file,
+      before: files[file] ?? null,
+      after,
+    }));
+  });
+  const after = "import { DataSource } from 'typeorm';\nexport const count: number = DataSource;\n";
+  const control = { file: 'src/mistake.ts', before: '', after };
+  const folder = temporaryProject(files);
+  symlinkSync(path.join(root, 'node_modules'), path.join(folder, 'node_modules'), 'junction');
+  expect(checkTypes(openWorkspace(folder, defaultConfig), [control, ...changes], '.')).toEqual({
+    errors: [expect.stringContaining(control.file)],
+    reserved: [],
+  });
+});
+
 describe.each(rewritten)('$codemod/$name', (fixture) => {
   it.each(variantsOf(fixture))('%s', async (variant) => {
     await rewrite(fixture, variant);
@@ -40,7 +75,8 @@ describe.each(rewritten)('$codemod/$name', (fixture) => {
 });
 
 async function rewrite(fixture: Case, variant: Variant): Promise<void> {
-  const project = createProject(fixture, variant, variant === 'plain');
+  const hasTypes = variant === 'plain' && isCheckedAlone(fixture);
+  const project = createProject(fixture, variant, hasTypes);
   try {
     const input = openProject(project.folder);
     if (fixture.handler !== undefined) {
@@ -60,7 +96,7 @@ async function rewrite(fixture: Case, variant: Variant): Promise<void> {
     expect(prepared.reasons, 'the rewrite is proved').toEqual([]);
     expect(prepared.codemod).toBe(fixture.codemod);
     expect(prepared.followUps.join('\n')).toContain(fixture.says ?? '');
-    expect(prepared.typesChecked).toBe(variant === 'plain');
+    expect(prepared.typesChecked).toBe(hasTypes);
     if (planned?.result.kind !== 'edits') throw new Error('no edits');
     for (const file of new Set(planned.result.edits.map((edit) => edit.file))) {
       const own = planned.result.edits.filter((edit) => edit.file === file);

@@ -42,8 +42,13 @@ function mapSources(files: Files, change: (text: string) => string): Files {
   );
 }
 
-const identity = (finding: Finding): string =>
-  `${finding.id} ${finding.kind} ${placeOf(finding)} ${finding.handler.name}`;
+const identities = ({ findings }: ScanResult, addedLines: number): string[] =>
+  findings
+    .map((finding) => {
+      const place = placeOf(finding).replace(/\d+$/, (line) => String(Number(line) + addedLines));
+      return `${finding.id} ${finding.kind} ${place} ${finding.handler.name}`;
+    })
+    .sort();
 const none = (problems: readonly string[]): void => expect(problems, problems.join('\n')).toEqual([]);
 const ids = (result: ScanResult): string[] => result.findings.map((finding) => finding.id).sort();
 
@@ -63,17 +68,12 @@ for (const adapter of foldersIn(root)) {
         });
 
         it('says the same under CRLF, in another order of files, and further down the page', () => {
-          const before = result.findings.map(identity).sort();
-          const crlf = scan(mapSources(files, (text) => text.replace(/\n/g, '\r\n')));
-          // Symfony loads its configuration in the order of the file names, so that order stays.
-          const reversed = scan(
-            files,
+          const changed = scan(
+            mapSources(files, (text) => `\n\n${text}`.replace(/\n/g, '\r\n')),
+            // Symfony loads its configuration in the order of the file names, so that order stays.
             'composer.json' in files ? {} : { files: () => Object.keys(files).sort().reverse() },
           );
-          const lower = scan(mapSources(files, (text) => `\n\n${text}`));
-          expect(crlf.findings.map(identity).sort()).toEqual(before);
-          expect(reversed.findings.map(identity).sort()).toEqual(before);
-          expect(ids(lower)).toEqual(ids(result));
+          expect(identities(changed, 0)).toEqual(identities(result, 2));
           expect(new Set(ids(result)).size).toBe(result.findings.length);
         });
       });

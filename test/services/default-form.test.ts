@@ -11,6 +11,7 @@ import { resolveServices } from '../../src/workspace/services.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { findHandler, findSubscriber, fixtures, isUpdating, readCases, readTree } from '../codemods/harness.js';
 import '../parse-once.js';
+import { isLong } from '../repetitions.js';
 
 // A fixture tests its own codemod. This runs it as a user does: with the real generated code, and without naming a form.
 
@@ -50,7 +51,13 @@ async function outcomeOf(fixture): Promise<string> {
 }
 
 // Outbox-only has one form. A refusal by the compiler needs the types, which take seconds.
-it.each(readCases().filter(({ to, types }) => to !== 'outbox-only' && types !== true))(
+const cases = readCases().filter(({ to, types }) => to !== 'outbox-only' && types !== true);
+// These get the rewrite that their own test verifies, so a sample of them is enough.
+const repeated = cases
+  .filter(({ codemod, byDefault, reason }) => byDefault === codemod && reason === undefined)
+  .filter((_, at) => at % 4 !== 0);
+
+it.each(cases.filter((fixture) => isLong() || isUpdating() || !repeated.includes(fixture)))(
   '$codemod/$name',
   async (fixture) => {
     const byDefault = await outcomeOf(fixture);

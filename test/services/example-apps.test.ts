@@ -5,6 +5,7 @@ import amqp from 'amqplib';
 import { Kafka, logLevel } from 'kafkajs';
 import { expect, it, onTestFinished } from 'vitest';
 import { query } from '../release/fixture.js';
+import { repetitions } from '../repetitions.js';
 import { ExampleApp, type Started } from './example-app.js';
 import { eventually } from './relay-kit.js';
 import { freshDatabase, service } from './service.js';
@@ -233,7 +234,8 @@ sender.${sendMethod} = function (...args) {
   }
 }
 
-for (const example of examples) {
+// The first two cover TypeScript and JavaScript. The others repeat the walk on a further ORM and broker.
+for (const example of [...examples.slice(0, 2), ...repetitions(...examples.slice(2))]) {
   const database = await freshDatabase();
 
   it.skipIf(!example.isAvailable || !database.available)(

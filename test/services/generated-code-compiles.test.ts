@@ -99,13 +99,13 @@ const cases: readonly Case[] = [
     style: { importExtension: '', quotes: 'single' },
     transports: ['kafkajs', 'bullmq'],
   }),
-  {
+  ...repetitions<Case>({
     name: 'ESM by Node, with prom-client',
     compilerOptions: nodeEsm,
     style: { importExtension: '.js', quotes: 'single', metrics: 'prom-client' },
     transports: ['nest', 'amqp'],
     esm: true,
-  },
+  }),
   {
     name: 'ESM by Node, amqplib only',
     compilerOptions: nodeEsm,
@@ -116,13 +116,13 @@ const cases: readonly Case[] = [
     linted: ['source/outbox/*{.test,test-database}.ts', 3],
   },
   // The types of @nats-io are not found by the way in which TypeScript looked for modules before package.json had exports.
-  {
+  ...repetitions<Case>({
     name: 'CommonJS with every broker',
     compilerOptions: nestStarter,
     style: { importExtension: '', quotes: 'single' },
     transports: relayTransports.filter((transport) => transport !== 'nats-io'),
     leaders: ['redis'],
-  },
+  }),
   {
     name: 'ESM with type stripping and every broker',
     compilerOptions: { ...nodeEsm, allowImportingTsExtensions: true, erasableSyntaxOnly: true, noEmit: true },
@@ -239,10 +239,7 @@ describe('the generated code', () => {
     expect(await lint(program, pattern)).toEqual({ count: overThirty, problems: [] });
   });
 
-  it.each([
-    { name: 'javascript', esm: false },
-    { name: 'javascript-esm', esm: true },
-  ])(
+  it.each([{ name: 'javascript', esm: false }, ...repetitions({ name: 'javascript-esm', esm: true })])(
     'compiles beside sources in JavaScript: $name',
     ({ name, esm }) => {
       const root = placeEveryOrm({

@@ -21,7 +21,10 @@ const placed: Route = { transport: 'kafka', topic: 'orders', headers: { tenant: 
 type CreatePublisher = (broker: string, options?: { readonly allowAutoTopicCreation?: boolean }) => Promise<Publisher>;
 
 /** The tests that the publisher of every Kafka client has to pass. */
-export function testKafkaPublisher(create: CreatePublisher): void {
+export function testKafkaPublisher(
+  create: CreatePublisher,
+  outages: readonly ('stop' | 'kill')[] = ['stop', 'kill'],
+): void {
   it.each([
     ['that is not there', () => nowhere],
     ['that does not answer', silentServer],
@@ -153,7 +156,7 @@ export function testKafkaPublisher(create: CreatePublisher): void {
     });
     afterAll(() => broker.remove());
 
-    it.each(['stop', 'kill'] as const)(
+    it.each(outages)(
       "is no message's fault, and gets what comes after (%s)",
       async (how) => {
         const publisher = await create(broker.url);

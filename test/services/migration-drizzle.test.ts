@@ -6,6 +6,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { runMigration } from '../../src/cli/migration/index.js';
 import { temporaryProject } from '../project.js';
 import { linkPackages } from '../tools/link.js';
+import { repetitions } from '../repetitions.js';
 import { upgradeOutbox, writeOlderOutbox } from './older-outbox.js';
 import { isHere, keepsApart, target, type Dialect, type Target } from './target.js';
 
@@ -83,7 +84,7 @@ describe('Drizzle, by drizzle-kit itself', () => {
     },
   );
 
-  for (const dialect of ['postgresql', 'mysql', 'mariadb', 'sqlite'] as const) {
+  for (const dialect of ['postgresql', 'mysql', 'sqlite', ...repetitions('mariadb')] as const) {
     it.skipIf(!isHere[dialect])(`on ${dialect}: migrates, and then has nothing to do`, async () => {
       const { root, at, kit } = await project(dialect);
       await kit('generate');

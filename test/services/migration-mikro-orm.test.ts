@@ -8,6 +8,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { runMigration } from '../../src/cli/migration/index.js';
 import { temporaryProject } from '../project.js';
 import { linkPackages } from '../tools/link.js';
+import { repetitions } from '../repetitions.js';
 import { upgradeOutbox, writeOlderOutbox } from './older-outbox.js';
 import { isHere, keepsApart, target, type Dialect, type Target } from './target.js';
 import { hostFor } from '../templates/problems.js';
@@ -118,14 +119,16 @@ function scriptsIn(root: string): readonly string[] {
 
 const cases: readonly Case[] = [
   { major: 5, dialect: 'postgresql', form: 'decorators' },
-  { major: 5, dialect: 'mariadb', form: 'schema' },
-  { major: 6, dialect: 'postgresql', form: 'schema', isListed: true },
   { major: 6, dialect: 'mariadb', form: 'decorators' },
-  { major: 6, dialect: 'sqlite', form: 'define' },
   { major: 7, dialect: 'postgresql', form: 'define', isListed: true },
-  { major: 7, dialect: 'mysql', form: 'define' },
-  { major: 7, dialect: 'mariadb', form: 'decorators' },
   { major: 7, dialect: 'sqlite', form: 'schema' },
+  ...repetitions<Case>(
+    { major: 5, dialect: 'mariadb', form: 'schema' },
+    { major: 6, dialect: 'postgresql', form: 'schema', isListed: true },
+    { major: 6, dialect: 'sqlite', form: 'define' },
+    { major: 7, dialect: 'mysql', form: 'define' },
+    { major: 7, dialect: 'mariadb', form: 'decorators' },
+  ),
 ];
 
 const snapshotIn = (root: string): string =>

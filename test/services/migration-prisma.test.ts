@@ -8,6 +8,7 @@ import { runMigration } from '../../src/cli/migration/index.js';
 import type { MigrationOptions } from '../../src/cli/options.js';
 import { isMysql } from '../../src/schema/tables.js';
 import { temporaryProject } from '../project.js';
+import { repetitions } from '../repetitions.js';
 import { upgradeOutbox, writeOlderOutbox } from './older-outbox.js';
 import { withEngine } from './prisma-engine.js';
 import { isHere, keepsApart, postgres, target, type Dialect } from './target.js';
@@ -93,7 +94,7 @@ const wayBack = (root: string): string[] =>
     )
     .reverse();
 
-describe.each([6, 7] as const)('migrations of Prisma, run by its engine of version %i', (version) => {
+describe.each([...repetitions(6), 7] as const)('migrations of Prisma, run by its engine of version %i', (version) => {
   it.skipIf(!postgres.available).each(['postgresql', 'sqlite'] as const)(
     'on %s: up, down, up again, and nothing to do afterwards',
     async (dialect) => {

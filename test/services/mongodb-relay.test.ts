@@ -14,6 +14,7 @@ import type { OutboxMessage } from '../../templates/outbox/relay/publisher.js';
 import type * as RelayModule from '../../templates/outbox/relay/relay.js';
 import type * as Rows from '../../templates/outbox/relay/rows.js';
 import type * as Store from '../../templates/outbox/store.js';
+import { repetitions } from '../repetitions.js';
 import { connect, stacks, type MongodbProject } from './mongodb/project.js';
 import { eventually, fakePublisher, quickOptions } from './relay-kit.js';
 import { service } from './service.js';
@@ -85,25 +86,28 @@ async function publishAll(
   return published;
 }
 
-describe.skipIf(!mongodb.available).each(stacks)('a relay through $orm of $tool', (stack) => {
-  it("publishes each event once, beside another relay, and gives up what can't be sent", async () => {
-    const project = await connect(stack, mongodb.url);
-    const events = await storeEvents(project, 24);
-    await storeEvents(project, 1, 'order.odd');
-    await storeEvents(project, 1, 'order.unknown');
-    const published = await publishAll(project, 2, { maxAttempts: 2 }, ({ type }) => type === 'order.odd');
-    expect(published.map(({ id }) => id).sort()).toEqual(events.map(({ eventId }) => eventId).sort());
+describe.skipIf(!mongodb.available).each([stacks[0], stacks[3], ...repetitions(stacks[1], stacks[2])])(
+  'a relay through $orm of $tool',
+  (stack) => {
+    it("publishes each event once, beside another relay, and gives up what can't be sent", async () => {
+      const project = await connect(stack, mongodb.url);
+      const events = await storeEvents(project, 24);
+      await storeEvents(project, 1, 'order.odd');
+      await storeEvents(project, 1, 'order.unknown');
+      const published = await publishAll(project, 2, { maxAttempts: 2 }, ({ type }) => type === 'order.odd');
+      expect(published.map(({ id }) => id).sort()).toEqual(events.map(({ eventId }) => eventId).sort());
 
-    const documents = await project.documents('outbox');
-    expect(documents.filter(({ status }) => status !== 'sent')).toMatchObject([
-      { message_type: 'order.odd', status: 'failed', attempts: 2, last_error: "can't be $sent", sent_at: null },
-      { message_type: 'order.unknown', status: 'pending', attempts: 0 },
-    ]);
-    for (const document of documents.filter(({ status }) => status === 'sent'))
-      expect(document).toMatchObject({ attempts: 0, last_error: null, sent_at: expect.any(Date) as Date });
-    expect(documents.some((document) => 'lease' in document)).toBe(false);
-  });
-});
+      const documents = await project.documents('outbox');
+      expect(documents.filter(({ status }) => status !== 'sent')).toMatchObject([
+        { message_type: 'order.odd', status: 'failed', attempts: 2, last_error: "can't be $sent", sent_at: null },
+        { message_type: 'order.unknown', status: 'pending', attempts: 0 },
+      ]);
+      for (const document of documents.filter(({ status }) => status === 'sent'))
+        expect(document).toMatchObject({ attempts: 0, last_error: null, sent_at: expect.any(Date) as Date });
+      expect(documents.some((document) => 'lease' in document)).toBe(false);
+    });
+  },
+);
 
 describe.skipIf(!mongodb.available)('a relay on MongoDB', () => {
   let project: MongodbProject;

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ruleOf, runBatch } from '../oracle/campaign.js';
 import { asSubscriber, contended, contentionsOf } from '../oracle/contention.js';
+import { repetitions } from '../repetitions.js';
 import { service } from './service.js';
 import '../parse-once.js';
 
@@ -23,7 +24,7 @@ describe.skipIf(!postgresql.available || !mariadb.available)('the oracle with co
   it.each([
     ['pg', 'postgresql', ['lock-in-span', 'external-await']],
     ['mysql2', 'mariadb', ['lock-in-span', 'external-await']],
-    ['typeorm', 'mariadb', ['lock-in-span', 'external-await']],
+    ...repetitions(['typeorm', 'mariadb', ['lock-in-span', 'external-await']]),
     ['sequelize', 'postgresql', ['lock-in-span', 'external-await', 'hook']],
   ])('finds no difference for %s on %s', async (orm, engine, refusals) => {
     const report = await run(orm, engine, contentionsOf(orm));

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { programsFrom, runBatch } from '../oracle/campaign.js';
 import { orms, type OrmName } from '../oracle/orms.js';
+import { repetitions } from '../repetitions.js';
 import { service } from './service.js';
 import '../parse-once.js';
 
@@ -19,7 +20,7 @@ const stacks = (Object.keys(orms) as OrmName[])
 
 describe.each(stacks)('the oracle for $orm on $engine', ({ orm, engine }) => {
   const { available, url: serverUrl } = servers[engine];
-  it.skipIf(!available || (orm === 'prisma' && !prisma.available)).each(['tool', 'hand'] as const)(
+  it.skipIf(!available || (orm === 'prisma' && !prisma.available)).each(['tool', ...repetitions('hand')] as const)(
     'finds no difference in rewrites by %s',
     async (by) => {
       const programs = programsFrom(by === 'tool' ? 1 : 100, 4);

@@ -3,6 +3,7 @@ import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { BullmqPublisher } from '../../templates/outbox/relay/bullmq-publisher.js';
 import type { Route } from '../../templates/outbox/routes.js';
+import { repetitions } from '../repetitions.js';
 import { messageOf, nowhere, outcomeOf, publishWhenBack, silentServer } from './publisher-kit.js';
 import { eventually } from './relay-kit.js';
 import { ownBroker, type OwnBroker, service } from './service.js';
@@ -93,14 +94,17 @@ describe.skipIf(!redis.available)('BullmqPublisher', () => {
     client.disconnect();
   });
 
-  it.each(['stop', 'kill'] as const)('waits for a server that went down, and then goes on (%s)', async (how) => {
-    expect(await outcomeOf(publisher, placed)).toBe('sent');
-    await broker[how]();
-    expect(await Promise.all([outcomeOf(publisher, placed), outcomeOf(publisher, placed)])).toEqual([
-      expect.stringMatching(/^broker: /),
-      expect.stringMatching(/^broker: /),
-    ]);
-    await broker.start();
-    await publishWhenBack(publisher, placed, messageOf());
-  });
+  it.each([...repetitions('stop'), 'kill'] as const)(
+    'waits for a server that went down, and then goes on (%s)',
+    async (how) => {
+      expect(await outcomeOf(publisher, placed)).toBe('sent');
+      await broker[how]();
+      expect(await Promise.all([outcomeOf(publisher, placed), outcomeOf(publisher, placed)])).toEqual([
+        expect.stringMatching(/^broker: /),
+        expect.stringMatching(/^broker: /),
+      ]);
+      await broker.start();
+      await publishWhenBack(publisher, placed, messageOf());
+    },
+  );
 });

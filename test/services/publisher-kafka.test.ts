@@ -3,13 +3,17 @@ import { Kafka, logLevel, type Admin, type ISocketFactory, type ProducerConfig }
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { KafkajsPublisher } from '../../templates/outbox/relay/kafkajs-publisher.js';
 import type { Route } from '../../templates/outbox/routes.js';
+import { repetitions } from '../repetitions.js';
 import { kafka, testKafkaPublisher } from './kafka-publishers.js';
 import { messageOf, outcomeOf, publishWhenBack } from './publisher-kit.js';
 import { eventually } from './relay-kit.js';
 import { ownBroker, type OwnBroker } from './service.js';
 
 describe('the publisher to Kafka with kafkajs', () => {
-  testKafkaPublisher(async (broker, options = {}) => new KafkajsPublisher({ brokers: [broker] }, options));
+  testKafkaPublisher(
+    async (broker, options = {}) => new KafkajsPublisher({ brokers: [broker] }, options),
+    [...repetitions('stop'), 'kill'],
+  );
 });
 
 it.skipIf(!kafka.available)('KafkajsPublisher sends a batch by one request for each topic', async () => {

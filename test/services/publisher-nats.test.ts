@@ -4,6 +4,7 @@ import { NatsIoPublisher } from '../../templates/outbox/relay/nats-io-publisher.
 import { NatsPublisher } from '../../templates/outbox/relay/nats-publisher.js';
 import type { Publisher } from '../../templates/outbox/relay/publisher.js';
 import type { Route } from '../../templates/outbox/routes.js';
+import { repetitions } from '../repetitions.js';
 import { messageOf, nowhere, outcomeOf, publishWhenBack, silentServer } from './publisher-kit.js';
 import { ownBroker, type OwnBroker, service } from './service.js';
 
@@ -138,15 +139,18 @@ describe.each(clients)('the publisher to NATS with $client', ({ create }) => {
       ]).toEqual(['sent', 'sent', expect.stringMatching(/^broker: maximum messages exceeded/)]);
     });
 
-    it.each(['stop', 'kill'] as const)('waits for a server that went down, and then goes on (%s)', async (how) => {
-      expect(await outcomeOf(publisher, placed)).toBe('sent');
-      await broker[how]();
-      expect(await Promise.all([outcomeOf(publisher, placed), outcomeOf(publisher, placed)])).toEqual([
-        expect.stringMatching(/^broker: /),
-        expect.stringMatching(/^broker: /),
-      ]);
-      await broker.start();
-      await publishWhenBack(publisher, placed, messageOf());
-    });
+    it.each([...repetitions('stop'), 'kill'] as const)(
+      'waits for a server that went down, and then goes on (%s)',
+      async (how) => {
+        expect(await outcomeOf(publisher, placed)).toBe('sent');
+        await broker[how]();
+        expect(await Promise.all([outcomeOf(publisher, placed), outcomeOf(publisher, placed)])).toEqual([
+          expect.stringMatching(/^broker: /),
+          expect.stringMatching(/^broker: /),
+        ]);
+        await broker.start();
+        await publishWhenBack(publisher, placed, messageOf());
+      },
+    );
   });
 });

@@ -3,6 +3,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { IoredisPublisher } from '../../templates/outbox/relay/ioredis-publisher.js';
 import { RedisPublisher } from '../../templates/outbox/relay/redis-publisher.js';
 import type { Route } from '../../templates/outbox/routes.js';
+import { repetitions } from '../repetitions.js';
 import { messageOf, nowhere, outcomeOf, publishWhenBack, silentServer } from './publisher-kit.js';
 import { ownBroker, type OwnBroker, service } from './service.js';
 
@@ -92,15 +93,18 @@ describe.each(clients)('the publisher to Redis Streams with %s', (_, create) => 
       expect(await outcomeOf(publisher, placed)).toBe('sent');
     });
 
-    it.each(['stop', 'kill'] as const)('waits for a server that went down, and then goes on (%s)', async (how) => {
-      expect(await outcomeOf(publisher, placed)).toBe('sent');
-      await broker[how]();
-      expect(await Promise.all([outcomeOf(publisher, placed), outcomeOf(publisher, placed)])).toEqual([
-        expect.stringMatching(/^broker: /),
-        expect.stringMatching(/^broker: /),
-      ]);
-      await broker.start();
-      await publishWhenBack(publisher, placed, messageOf());
-    });
+    it.each([...repetitions('stop'), 'kill'] as const)(
+      'waits for a server that went down, and then goes on (%s)',
+      async (how) => {
+        expect(await outcomeOf(publisher, placed)).toBe('sent');
+        await broker[how]();
+        expect(await Promise.all([outcomeOf(publisher, placed), outcomeOf(publisher, placed)])).toEqual([
+          expect.stringMatching(/^broker: /),
+          expect.stringMatching(/^broker: /),
+        ]);
+        await broker.start();
+        await publishWhenBack(publisher, placed, messageOf());
+      },
+    );
   });
 });

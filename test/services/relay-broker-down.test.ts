@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import amqp from 'amqplib';
 import type { DataSource } from 'typeorm';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { repetitions } from '../repetitions.js';
 import { connectWithTables } from './generated-tables.js';
 import { buildRelayApp } from './relay-app.js';
 import { eventually, statusCounts, storeEvents } from './relay-kit.js';
@@ -11,6 +12,10 @@ const database = await freshDatabase();
 const rabbitmq = await service('rabbitmq');
 /** The full minute takes its time: OUTBOXIFY_TEST_OUTAGE_SECONDS=60. */
 const outageMs = Number(process.env['OUTBOXIFY_TEST_OUTAGE_SECONDS'] ?? 20) * 1_000;
+
+/** Leaves out autovacuum and the growth of a file, which can hold up any statement for a moment. */
+const blockedStatements = `SELECT waiter.query FROM pg_stat_activity waiter JOIN pg_stat_activity holder ON holder.pid = ANY (pg_blocking_pids(waiter.pid))
+  WHERE waiter.datname = current_database() AND waiter.wait_event_type = 'Lock' AND waiter.wait_event <> 'extend' AND holder.backend_type = 'client backend'`;
 
 describe.skipIf(!database.available || !rabbitmq.available)('a broker that goes down', () => {
   const app = buildRelayApp();
@@ -34,50 +39,49 @@ describe.skipIf(!database.available || !rabbitmq.available)('a broker that goes 
     await work(await connection.createChannel());
     await connection.close();
   };
-  /** Stores events of both types for a while; answers their ids, and how long each store with its commit took. */
-  const produce = async (milliseconds: number): Promise<{ ids: string[]; medianMs: number }> => {
-    const endsAt = Date.now() + milliseconds;
+  /** Stores events of both types until `isDone`, and returns their ids. Fails if a store waits for a lock of the relay. */
+  const produce = async (isDone: (count: number) => boolean): Promise<string[]> => {
     const ids: string[] = [];
-    const times: number[] = [];
-    while (Date.now() < endsAt) {
-      const startedAt = performance.now();
-      ids.push(...(await storeEvents(dataSource, 1, ids.length % 2 === 0 ? 'order.placed' : 'order.paid')));
-      times.push(performance.now() - startedAt);
+    while (!isDone(ids.length)) {
+      const storing = storeEvents(dataSource, 1, ids.length % 2 === 0 ? 'order.placed' : 'order.paid');
+      do expect(await dataSource.query(blockedStatements)).toEqual([]);
+      while (await Promise.race([storing.then(() => false), sleep(5, true)]));
+      ids.push(...(await storing));
       await sleep(10);
     }
-    return { ids, medianMs: times.sort((a, b) => a - b)[Math.floor(times.length / 2)] ?? 0 };
+    return ids;
   };
 
-  it.each([
-    ['stop', outageMs],
-    ['kill', outageMs / 2],
-  ] as const)(
-    'costs no attempt, loses nothing and slows no producer (%s)',
+  it.each([...repetitions(['stop', outageMs]), ['kill', outageMs / 2]] as const)(
+    'costs no attempt, loses nothing and blocks no producer (%s)',
     async (how, outageMs) => {
       await dataSource.query('TRUNCATE outbox');
       const relay = app.start({ DATABASE_URL: database.url, AMQP_URL: broker.url, NODE_ENV: 'production' });
-      const before = await produce(3_000);
+      const before = await produce((count) => count === 100);
       await eventually(
         () => statusCounts(dataSource),
-        (counts) => counts['sent'] === before.ids.length,
+        (counts) => counts['sent'] === before.length,
       );
 
-      const outage = Promise.all([produce(outageMs), broker[how]()]);
-      const [during] = await outage;
+      const readFaults = () => relay.log.filter(({ event }) => event === 'outbox-relay.broker-down');
+      const startedAt = Date.now();
+      const isOver = (): boolean =>
+        Date.now() - startedAt >= outageMs && readFaults().some(({ waitMs }) => waitMs === 4_000);
+      const [during] = await Promise.all([produce(isOver), broker[how]()]);
       expect(
         (await dataSource.query(
           "SELECT count(*)::int AS count FROM outbox WHERE attempts > 0 OR status = 'failed' OR last_error IS NOT NULL",
         )) as unknown,
       ).toEqual([{ count: 0 }]);
       expect((await statusCounts(dataSource))['pending']).toBeGreaterThan(0);
-      const faults = relay.log.filter(({ event }) => event === 'outbox-relay.broker-down');
+      const faults = readFaults();
+      const seconds = (Date.now() - startedAt) / 1_000;
       expect(new Set(faults.map(({ broker: name }) => name))).toEqual(new Set(['amqp', 'nest:ORDERS_CLIENT']));
       expect(faults.map(({ waitMs }) => waitMs)).toEqual(expect.arrayContaining([1_000, 2_000, 4_000]));
-      expect(faults.length).toBeLessThan(2 * Math.log2(outageMs / 1_000) + 2 * (outageMs / 30_000) + 6);
-      expect(during.medianMs).toBeLessThan(before.medianMs * 2 + 5);
+      expect(faults.length).toBeLessThan(2 * Math.log2(seconds) + 2 * (seconds / 30) + 6);
 
       await broker.start();
-      const ids = [...before.ids, ...during.ids];
+      const ids = [...before, ...during];
       await eventually(
         () => statusCounts(dataSource),
         (counts) => counts['sent'] === ids.length,

@@ -11,6 +11,7 @@ import { createStatements } from '../../src/schema/create.js';
 import { defaultTables, outboxTable } from '../../src/schema/tables.js';
 import { temporaryProject } from '../project.js';
 import { compile } from '../templates/problems.js';
+import { repetitions } from '../repetitions.js';
 import { freshDatabase } from './service.js';
 
 const run = promisify(execFile);
@@ -98,7 +99,7 @@ describe.skipIf(!database.available).each(variants)('generated migrations, with 
   });
 });
 
-describe.skipIf(!database.available).each(['typeorm', 'typeorm-1'] as const)(
+describe.skipIf(!database.available).each(['typeorm', ...repetitions('typeorm-1')] as const)(
   'the index of a table that is in use, with %s',
   (typeorm) => {
     it('is made without a transaction, and taken back', async () => {

@@ -10,6 +10,7 @@ import { prisma } from '../drivers/stacks/prisma.js';
 import { sequelize } from '../drivers/stacks/sequelize.js';
 import { typeorm } from '../drivers/stacks/typeorm.js';
 import { describeDriver } from '../drivers/table.js';
+import { repetitions } from '../repetitions.js';
 import { service } from './service.js';
 
 const [postgres, mysql, mariadb, mongo, client] = await Promise.all([
@@ -19,21 +20,21 @@ const [postgres, mysql, mariadb, mongo, client] = await Promise.all([
   service('mongodb'),
   service('prisma'),
 ]);
-const everywhere = [
-  objection,
-  sequelize,
-  drizzle(),
-  kysely(),
-  mikroOrm(7),
-  ...(client.available ? [prisma(client.url)] : []),
-];
+const prismas = client.available ? [prisma(client.url)] : [];
+const builders = [objection, sequelize, drizzle(), kysely()];
 
-// test/database/scope.test.ts has TypeORM, Knex and pg on PostgreSQL.
-for (const stack of [...everywhere, typeorm('typeorm-1'), mikroOrm(5), mikroOrm(6)])
+// test/database/scope.test.ts has TypeORM, Knex and pg on PostgreSQL. scope-joined.test.ts runs the same drivers on the other
+// versions, and on MariaDB.
+for (const stack of [
+  ...builders,
+  mikroOrm(7),
+  ...prismas,
+  ...repetitions(typeorm('typeorm-1'), mikroOrm(5), mikroOrm(6)),
+])
   describeDriver(stack, 'postgresql', postgres);
-for (const stack of [...everywhere, typeorm(), knex, mysql2]) {
+for (const stack of [mysql2, mikroOrm(7), ...prismas, ...repetitions(...builders, typeorm(), knex)])
   describeDriver(stack, 'mysql', mysql);
-  // Only Prisma differs between the two: it has savepoints on MariaDB.
-  if (stack.orm === 'prisma' || stack.orm === 'mysql2') describeDriver(stack, 'mariadb', mariadb);
-}
-for (const stack of [mongodb(6), mongodb(7), mongoose(8), mongoose(9)]) describeDriver(stack, 'mongodb', mongo);
+// Only Prisma differs between the two: it has savepoints on MariaDB.
+for (const stack of repetitions(mysql2, ...prismas)) describeDriver(stack, 'mariadb', mariadb);
+for (const stack of [mongodb(7), mongoose(8), ...repetitions(mongodb(6), mongoose(9))])
+  describeDriver(stack, 'mongodb', mongo);

@@ -26,6 +26,7 @@ import { RelayMetrics } from '../../templates/outbox/relay/metrics.js';
 import type { OutboxMessage } from '../../templates/outbox/relay/publisher.js';
 import type * as RelayModule from '../../templates/outbox/relay/relay.js';
 import type * as Store from '../../templates/outbox/store.js';
+import { repetitions } from '../repetitions.js';
 import { eventually, fakePublisher, quickOptions } from './relay-kit.js';
 import { service } from './service.js';
 import { isHere, target, type Target } from './target.js';
@@ -54,7 +55,7 @@ const orms: readonly {
 }[] = [
   {
     name: 'typeorm',
-    dialects: ['postgresql', 'mysql', 'mariadb', 'sqlite'],
+    dialects: ['postgresql', 'mysql', ...repetitions('mariadb'), 'sqlite'],
     async connect(url, dialect) {
       const options = {
         postgresql: { type: 'postgres', url },
@@ -73,7 +74,7 @@ const orms: readonly {
   },
   {
     name: 'knex',
-    dialects: ['postgresql', 'mysql', 'mariadb', 'sqlite'],
+    dialects: ['postgresql', 'mysql', ...repetitions('mariadb'), 'sqlite'],
     async connect(url, dialect) {
       const database =
         dialect === 'sqlite'
@@ -89,7 +90,7 @@ const orms: readonly {
   },
   {
     name: 'kysely',
-    dialects: ['postgresql', 'mysql', 'mariadb', 'sqlite'],
+    dialects: ['postgresql', 'mysql', ...repetitions('mariadb'), 'sqlite'],
     async connect(url, dialect) {
       const server = (): KyselyDialect =>
         dialect === 'postgresql'
@@ -108,7 +109,7 @@ const orms: readonly {
   },
   {
     name: 'sequelize',
-    dialects: ['postgresql', 'mysql', 'mariadb'],
+    dialects: ['postgresql', 'mysql', ...repetitions('mariadb')],
     async connect(url, dialect) {
       const database = new Sequelize(url, { dialect: dialect === 'postgresql' ? 'postgres' : 'mysql', logging: false });
       const ended = await database.transaction();
@@ -170,7 +171,7 @@ const orms: readonly {
   },
   {
     name: 'drizzle',
-    dialects: ['postgresql', 'mysql', 'mariadb'],
+    dialects: ['postgresql', 'mysql', ...repetitions('mariadb')],
     async connect(url, dialect) {
       const pool = dialect === 'postgresql' ? new pg.Pool({ connectionString: url }) : createPool(url);
       const database = pool instanceof pg.Pool ? drizzlePostgres(pool) : drizzleMysql(pool);

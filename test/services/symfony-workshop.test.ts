@@ -10,6 +10,7 @@ import { onMariadb } from '../symfony/accounts.js';
 import { Shop } from '../symfony/rewrites.js';
 import { installVendor } from '../symfony/vendor.js';
 import { collectorFiles, workshopFiles } from '../symfony/workshop.js';
+import { repetitions } from '../repetitions.js';
 import { eventually } from './relay-kit.js';
 import { service } from './service.js';
 import { isHere, target, type Target } from './target.js';
@@ -44,7 +45,7 @@ $report(null);
 const STORE = 'INSERT (IGNORE )?INTO \\W?outbox';
 const PAY = '$order = new App\\Entity\\Order(); $em->persist($order); $em->flush(); $order->pay();';
 
-describe.each(['postgresql', 'mariadb'] as const)('rewritten handlers on %s', (dialect) => {
+describe.each(['postgresql', ...repetitions('mariadb')] as const)('rewritten handlers on %s', (dialect) => {
   describe.skipIf(!php.available || !rabbitmq.available || !isHere[dialect])('of the workshop', () => {
     const hasClients = dialect === 'postgresql';
     let shop: Shop;

@@ -5,6 +5,7 @@ import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { runMigration } from '../../src/cli/migration/index.js';
 import { runUpdate } from '../../src/cli/update/index.js';
 import { temporaryProject } from '../project.js';
+import { repetitions } from '../repetitions.js';
 import { connectWithTables } from './generated-tables.js';
 import { freshDatabase, service } from './service.js';
 
@@ -86,7 +87,7 @@ async function run(_: unknown, statement: string, values: unknown[] = []) {
 describe.skipIf(!database.available)('the tests that a service gets', () => {
   beforeAll(async () => (await connectWithTables(database.url)).destroy());
 
-  it.each(['typeorm', 'knex'])(
+  it.each(['knex', ...repetitions('typeorm')])(
     'pass on its own database through %s, fail where the code ignores the transaction, and say when they are skipped',
     async (orm) => {
       const { cwd, tests } = await generate({ [orm]: '*', vitest: '*' });
